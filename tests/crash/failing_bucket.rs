@@ -3,7 +3,7 @@
 use std::thread;
 use std::time::Duration;
 
-use flamestore_clock::{Chance, Clock, SeededChance, SystemClock};
+use flamestore_clock::{Clock, Rng, SeededRng, SystemClock};
 use flamestore_tests::server::Server;
 use flamestore_tests::stores::{FaultyProxy, S3};
 
@@ -21,7 +21,7 @@ fn acknowledged_profiles_count_once_with_a_failing_bucket() {
     let Some(store) = S3::start() else { return };
     let seed = SystemClock::default().now_nanos() as u64;
     println!("seed {seed}");
-    let chance = SeededChance::new(seed);
+    let rng = SeededRng::new(seed);
     let proxy = FaultyProxy::start(store.addr(), seed);
     let flags = proxy.flags(store.flags());
     let flags: Vec<&str> = flags.iter().map(String::as_str).chain(FLAGS.iter().copied()).collect();
@@ -31,7 +31,7 @@ fn acknowledged_profiles_count_once_with_a_failing_bucket() {
     while kill < KILLS || (kill < MAX_KILLS && check_coverage(&load, &proxy).is_err()) {
         proxy.inject_faults(true);
         let running = load.run(&[server.client()]);
-        thread::sleep(Duration::from_millis(LOAD_MS.start + chance.next_u64() % (LOAD_MS.end - LOAD_MS.start)));
+        thread::sleep(Duration::from_millis(LOAD_MS.start + rng.next_u64() % (LOAD_MS.end - LOAD_MS.start)));
         server.kill();
         running.end();
         // Faults occur during every second start too.

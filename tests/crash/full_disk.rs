@@ -7,7 +7,7 @@ use std::process::Command;
 use std::thread;
 use std::time::Duration;
 
-use flamestore_clock::{Chance, Clock, SeededChance, SystemClock};
+use flamestore_clock::{Clock, Rng, SeededRng, SystemClock};
 use flamestore_tests::client::Flame;
 use flamestore_tests::server::Server;
 use flamestore_tests::until;
@@ -74,10 +74,10 @@ fn start_on(disk: &SmallDisk, free_share: &str) -> Server {
 }
 
 /// Returns stacks that need about 40 kB both in the log and in a block.
-fn stacks(push: usize, chance: &SeededChance) -> String {
+fn stacks(push: usize, rng: &SeededRng) -> String {
     let mut stacks = format!("main;push{push} 1\n");
     for _ in 0..STACKS {
-        stacks += &format!("main;{:x} 1\n", chance.next_u128());
+        stacks += &format!("main;{:x} 1\n", rng.next_u128());
     }
     stacks
 }
@@ -88,11 +88,11 @@ fn the_oldest_blocks_are_deleted_if_the_disk_is_full() {
     let Some(disk) = small_disk(dir.path()) else { return };
     let mut server = start_on(&disk, "0.5");
     let client = server.client();
-    let chance = SeededChance::new(9);
+    let rng = SeededRng::new(9);
     let start = SystemClock::default().now_millis() / 1000;
     let (mut refused, mut sent) = (0, 0);
     for push in 0..PUSHES {
-        let stacks = stacks(push, &chance);
+        let stacks = stacks(push, &rng);
         sent += stacks.len() as u64;
         // While the disk is full, pushes fail, but a retry succeeds.
         loop {
@@ -129,11 +129,11 @@ fn blocks(disk: &SmallDisk) -> Vec<PathBuf> {
 
 /// Pushes until the disk has `count` blocks. Returns the number of pushes.
 fn fill(server: &Server, disk: &SmallDisk, count: usize) -> usize {
-    let (client, chance) = (server.client(), SeededChance::new(7));
+    let (client, rng) = (server.client(), SeededRng::new(7));
     let now = SystemClock::default().now_millis() / 1000;
     let mut pushed = 0;
     until("enough blocks", || {
-        let (status, text) = client.push_folded("full", now, &stacks(pushed, &chance)).expect("an answer");
+        let (status, text) = client.push_folded("full", now, &stacks(pushed, &rng)).expect("an answer");
         assert_eq!(status, 200, "{text}");
         pushed += 1;
         let found = blocks(disk).len();
@@ -196,10 +196,10 @@ fn the_oldest_blocks_are_deleted_if_no_inodes_are_free() {
     let others = disk.0.join("others");
     fs::create_dir(&others).expect("a folder");
     (0..).take_while(|n: &u32| fs::File::create(others.join(n.to_string())).is_ok()).for_each(drop);
-    let (chance, now) = (SeededChance::new(8), SystemClock::default().now_millis() / 1000);
+    let (rng, now) = (SeededRng::new(8), SystemClock::default().now_millis() / 1000);
     let mut pushed = 0;
     until("new blocks on a disk without free inodes", || {
-        let answer = server.client().push_folded("full", now, &stacks(1000 + pushed, &chance));
+        let answer = server.client().push_folded("full", now, &stacks(1000 + pushed, &rng));
         pushed += 1;
         let new = blocks(&disk).iter().filter(|block| !before.contains(block)).count();
         if new >= 3 { Ok(()) } else { Err(format!("{new} new blocks; {answer:?}")) }

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use flamestore_clock::{Chance, Clock, SeededChance, SystemClock};
+use flamestore_clock::{Clock, Rng, SeededRng, SystemClock};
 use flamestore_tests::server::Server;
 use flamestore_tests::until;
 
@@ -32,8 +32,8 @@ fn the_log_recovers_when_the_bucket_is_available_again() {
     fs::rename(&bucket, bucket.with_extension("away")).expect("the bucket is removed");
     fs::write(&bucket, "no folder").expect("a file replaces the bucket");
 
-    let (client, chance, at) = (server.client(), SeededChance::new(3), SystemClock::default().now_millis() / 1000);
-    let stacks = || (0..STACKS).map(|_| format!("main;{:x} 1\n", chance.next_u128())).collect::<String>();
+    let (client, rng, at) = (server.client(), SeededRng::new(3), SystemClock::default().now_millis() / 1000);
+    let stacks = || (0..STACKS).map(|_| format!("main;{:x} 1\n", rng.next_u128())).collect::<String>();
     let mut acknowledged = 0;
     let refused = (0..MAX_PUSHES).find_map(|_| {
         let (status, text) = client.push_folded("full", at, &stacks()).expect("an answer");

@@ -3,7 +3,7 @@
 use std::thread;
 use std::time::Duration;
 
-use flamestore_clock::{Chance, Clock, SeededChance, SystemClock};
+use flamestore_clock::{Clock, Rng, SeededRng, SystemClock};
 use flamestore_tests::files;
 use flamestore_tests::server::Server;
 
@@ -20,13 +20,13 @@ const LOAD_MS: std::ops::Range<u64> = 20..400;
 fn acknowledged_profiles_count_once_after_every_kill() {
     let seed = SystemClock::default().now_nanos() as u64;
     println!("seed {seed}");
-    let chance = SeededChance::new(seed);
+    let rng = SeededRng::new(seed);
     let mut server = Server::start(FLAGS);
     let load = Load::new();
     let mut kill = 0;
     while kill < KILLS || (kill < MAX_KILLS && check_coverage(&server, &load).is_err()) {
         let running = load.run(&[server.client()]);
-        thread::sleep(Duration::from_millis(LOAD_MS.start + chance.next_u64() % (LOAD_MS.end - LOAD_MS.start)));
+        thread::sleep(Duration::from_millis(LOAD_MS.start + rng.next_u64() % (LOAD_MS.end - LOAD_MS.start)));
         server.kill();
         running.end();
         server.start_again();

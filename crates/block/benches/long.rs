@@ -24,20 +24,20 @@ fn main() {
 
 /// Most samples of a pod use a few of the stacks, and some use any.
 fn dataset() -> held::Dataset {
-    let mut chance = made::Chance(1);
+    let mut rng = made::Rng(1);
     let mut dataset = made::dataset("checkout", 1, SIZE);
     dataset.series.retain(|s| s.profile_type == made::TYPES[1]);
     for series in &mut dataset.series {
-        let first = chance.below(SIZE.stacks / 2);
+        let first = rng.below(SIZE.stacks / 2);
         series.profiles = (0..HOURS * HOUR / made::STEP_NANOS)
             .map(|tick| {
                 let time_nanos = START_NANOS + tick * made::STEP_NANOS;
                 let mut profile = held::Profile { time_nanos, ..held::Profile::default() };
-                for _ in 0..100 + chance.below(80) {
-                    let common = first + chance.below(30) * chance.below(30);
-                    let stack = if chance.once_in(100) { chance.below(SIZE.stacks / 2) } else { common };
+                for _ in 0..100 + rng.below(80) {
+                    let common = first + rng.below(30) * rng.below(30);
+                    let stack = if rng.once_in(100) { rng.below(SIZE.stacks / 2) } else { common };
                     profile.stacks.push(1 + stack as u32);
-                    profile.values.push(10_000_000 * (1 + chance.below(5)) as i64);
+                    profile.values.push(10_000_000 * (1 + rng.below(5)) as i64);
                 }
                 profile
             })

@@ -89,7 +89,7 @@ impl Clock for ManualClock {
 }
 
 /// Random bits (not for secrets).
-pub trait Chance: Send + Sync + fmt::Debug {
+pub trait Rng: Send + Sync + fmt::Debug {
     fn next_u64(&self) -> u64;
 
     fn next_u128(&self) -> u128 {
@@ -99,11 +99,11 @@ pub trait Chance: Send + Sync + fmt::Debug {
 
 /// SplitMix64 (Steele, Lea, Flood 2014): every seed gives a full-period sequence.
 #[derive(Debug)]
-pub struct SeededChance(Mutex<u64>);
+pub struct SeededRng(Mutex<u64>);
 
-impl SeededChance {
+impl SeededRng {
     pub fn new(seed: u64) -> Self {
-        SeededChance(Mutex::new(seed))
+        SeededRng(Mutex::new(seed))
     }
 
     /// Seeded by the system.
@@ -114,7 +114,7 @@ impl SeededChance {
     }
 }
 
-impl Chance for SeededChance {
+impl Rng for SeededRng {
     fn next_u64(&self) -> u64 {
         let mut state = self.0.lock();
         *state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
@@ -131,9 +131,9 @@ mod tests {
 
     #[test]
     fn the_same_seed_gives_the_same_bits() {
-        let (a, b) = (SeededChance::new(7), SeededChance::new(7));
+        let (a, b) = (SeededRng::new(7), SeededRng::new(7));
         assert_eq!((a.next_u64(), a.next_u128()), (b.next_u64(), b.next_u128()));
-        assert_ne!(a.next_u64(), SeededChance::new(8).next_u64());
+        assert_ne!(a.next_u64(), SeededRng::new(8).next_u64());
     }
 
     #[test]

@@ -7,7 +7,7 @@ mod store;
 use std::time::Instant;
 
 use flamestore_api::{Ingester, PushedProfile, Reader};
-use flamestore_clock::{Chance, SeededChance};
+use flamestore_clock::{Rng, SeededRng};
 use flamestore_model::{Labels, ProfileId, Select, StoredSeries, TenantId, TimeRange, TreeQuery};
 use flamestore_pprof::NormalizeOptions;
 use flamestore_pprof::encode::PprofWriter;
@@ -70,8 +70,8 @@ async fn trees(dir: &std::path::Path, rounds: u64, blocks: u64, calls: usize) {
 }
 
 /// Returns a random number below `n`.
-fn below(chance: &SeededChance, n: u64) -> u64 {
-    chance.next_u64() % n
+fn below(rng: &SeededRng, n: u64) -> u64 {
+    rng.next_u64() % n
 }
 
 struct Service {
@@ -83,16 +83,16 @@ struct Service {
 
 impl Service {
     fn new(number: u64) -> Self {
-        let chance = SeededChance::new(number);
+        let rng = SeededRng::new(number);
         let mut stacks: Vec<Vec<u64>> = Vec::new();
         for _ in 0..STACKS {
             let mut stack = match stacks.len() as u64 {
                 0 => Vec::new(),
-                n => stacks[below(&chance, n) as usize].clone(),
+                n => stacks[below(&rng, n) as usize].clone(),
             };
-            stack.truncate(DEPTH - 1 - below(&chance, 5) as usize);
+            stack.truncate(DEPTH - 1 - below(&rng, 5) as usize);
             while stack.len() < DEPTH {
-                stack.push(below(&chance, STACKS));
+                stack.push(below(&rng, STACKS));
             }
             stacks.push(stack);
         }
@@ -106,11 +106,11 @@ impl Service {
 
     fn profile(&self, round: u64, pod: u64) -> PushedProfile {
         let number = (self.number * PODS + pod) << 32 | round;
-        let chance = SeededChance::new(number);
+        let rng = SeededRng::new(number);
         let mut w = PprofWriter::new();
         w.sample_type("cpu", "nanoseconds");
         for _ in 0..SAMPLES {
-            let stack = &self.stacks[below(&chance, STACKS) as usize];
+            let stack = &self.stacks[below(&rng, STACKS) as usize];
             let frame = |function: &u64| w.frame(&self.functions[*function as usize]);
             let frames: Vec<u64> = stack.iter().rev().map(frame).collect();
             w.sample(&frames, &[10_000_000], &[]);

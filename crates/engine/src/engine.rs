@@ -7,7 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use flamestore_api::{Answer, Ingester, PushedProfile, Query, QueryResult, Reader};
 use flamestore_block::{BlockCache, Ulid};
-use flamestore_clock::{Chance, Clock};
+use flamestore_clock::{Clock, Rng};
 use flamestore_index::Snapshot;
 use flamestore_memory::Budget;
 use flamestore_model::{Fault, FaultId, TenantId};
@@ -38,7 +38,7 @@ pub struct EngineParts {
     /// The memory budget of the process. Profiles that are not in blocks yet take a share of it.
     pub memory: Budget,
     pub clock: Arc<dyn Clock>,
-    pub chance: Arc<dyn Chance>,
+    pub rng: Arc<dyn Rng>,
     pub observer: Arc<dyn EngineObserver>,
     pub wal_observer: Arc<dyn flamestore_wal::WalObserver>,
 }
@@ -70,15 +70,15 @@ impl Engine {
 
     /// Loads the list of blocks and replays the log. Call it once.
     pub async fn start(&self) -> Result<Replayed, Fault> {
-        let EngineParts { config, bucket, cache, memory, clock, chance, observer, wal_observer } = self.parts.clone();
+        let EngineParts { config, bucket, cache, memory, clock, rng, observer, wal_observer } = self.parts.clone();
         let started = clock.monotonic_nanos();
         let (wal, log, ingester, flushed_below, recent_blocks, cuts) = {
-            let (config, clock, chance) = (config.clone(), clock.clone(), chance.clone());
+            let (config, clock, rng) = (config.clone(), clock.clone(), rng.clone());
             blocking(move || {
                 // The log's lock protects the whole data folder from a second process.
                 let dir = config.data_dir.join("wal");
-                let (wal, log) = Wal::open(&dir, config.wal, clock, chance.clone(), wal_observer)?;
-                let ingester = identity::load_or_make(&config.data_dir, &*chance, "")?;
+                let (wal, log) = Wal::open(&dir, config.wal, clock, rng.clone(), wal_observer)?;
+                let ingester = identity::load_or_make(&config.data_dir, &*rng, "")?;
                 let flushed_below = flushed::load(&config.data_dir)?;
                 let recent_blocks = recent_blocks::load(&config.data_dir)?;
                 let cuts = Cuts::load(&config.data_dir)?;

@@ -3,7 +3,7 @@
 use std::io::ErrorKind;
 use std::path::Path;
 
-use flamestore_clock::Chance;
+use flamestore_clock::Rng;
 use flamestore_model::{Fault, ProfileId};
 
 use crate::small_file;
@@ -17,7 +17,7 @@ const RANDOM_DIGITS: usize = 12;
 
 /// Reads the id, or creates a random one at the first start. A new id starts with `process`, the name of the process,
 /// so that operators recognise it.
-pub fn load_or_make(dir: &Path, chance: &dyn Chance, process: &str) -> Result<String, Fault> {
+pub fn load_or_make(dir: &Path, rng: &dyn Rng, process: &str) -> Result<String, Fault> {
     let path = dir.join(FILE);
     let failed = |e| small_file::failed(&path, e);
     match std::fs::metadata(&path) {
@@ -29,7 +29,7 @@ pub fn load_or_make(dir: &Path, chance: &dyn Chance, process: &str) -> Result<St
         }
         Ok(_) => {}
         Err(e) if e.kind() == ErrorKind::NotFound => {
-            let random = ProfileId(chance.next_u128().to_be_bytes()).to_string();
+            let random = ProfileId(rng.next_u128().to_be_bytes()).to_string();
             let name = match process {
                 "" => random,
                 process => format!("{}-{}", sanitized(process), &random[random.len() - RANDOM_DIGITS..]),
@@ -53,23 +53,23 @@ fn sanitized(process: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use flamestore_clock::SeededChance;
+    use flamestore_clock::SeededRng;
 
     use super::*;
 
     #[test]
     fn the_name_stays_and_an_empty_file_is_refused() {
         let dir = tempfile::tempdir().unwrap();
-        let name = load_or_make(dir.path(), &SeededChance::new(1), "").unwrap();
-        assert_eq!(load_or_make(dir.path(), &SeededChance::new(2), "host").unwrap(), name);
+        let name = load_or_make(dir.path(), &SeededRng::new(1), "").unwrap();
+        assert_eq!(load_or_make(dir.path(), &SeededRng::new(2), "host").unwrap(), name);
         std::fs::write(dir.path().join(FILE), "").unwrap();
-        assert!(load_or_make(dir.path(), &SeededChance::new(3), "").unwrap_err().message.contains("restore it"));
+        assert!(load_or_make(dir.path(), &SeededRng::new(3), "").unwrap_err().message.contains("restore it"));
     }
 
     #[test]
     fn a_new_name_starts_with_the_process_name() {
         let dir = tempfile::tempdir().unwrap();
-        let name = load_or_make(dir.path(), &SeededChance::new(1), "ingester-0/\u{fc}").unwrap();
+        let name = load_or_make(dir.path(), &SeededRng::new(1), "ingester-0/\u{fc}").unwrap();
         assert!(name.starts_with("ingester-0-") && name.len() == "ingester-0-".len() + RANDOM_DIGITS, "{name}");
     }
 }

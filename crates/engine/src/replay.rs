@@ -304,16 +304,16 @@ fn apply(receiver: &Mutex<Receiver<Work>>, found: &Progress) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use flamestore_clock::{SeededChance, SystemClock};
+    use flamestore_clock::{SeededRng, SystemClock};
     use flamestore_wal::{SilentWalObserver, Wal, WalOptions};
 
     #[tokio::test]
     async fn an_unreadable_segment_fails_the_replay_instead_of_counting_as_damaged() {
         let dir = tempfile::tempdir().unwrap();
         let open = || {
-            let (clock, chance) = (Arc::new(SystemClock::default()), Arc::new(SeededChance::new(1)));
+            let (clock, rng) = (Arc::new(SystemClock::default()), Arc::new(SeededRng::new(1)));
             let options = WalOptions { segment_bytes: 1, ..WalOptions::default() };
-            Wal::open(dir.path(), options, clock, chance, Arc::new(SilentWalObserver)).unwrap()
+            Wal::open(dir.path(), options, clock, rng, Arc::new(SilentWalObserver)).unwrap()
         };
         let (wal, _) = open();
         for _ in 0..3 {

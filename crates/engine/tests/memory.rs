@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use flamestore_api::{Ingester, PushedProfile, Reader};
 use flamestore_block::BlockCache;
-use flamestore_clock::{ManualClock, SeededChance};
+use flamestore_clock::{ManualClock, SeededRng};
 use flamestore_engine::{Engine, EngineConfig, EngineParts, SilentEngineObserver};
 use flamestore_memory::{Budget, Usage};
 use flamestore_model::{Labels, ProfileId, ProfileType, Select, StoredSeries, TenantId, TimeRange, TreeQuery};
@@ -97,7 +97,7 @@ async fn check(profiles: &[Profile]) -> Result<(), TestCaseError> {
         cache: BlockCache::within(&budget.part("block_cache", 32 << 20), None, 32 << 20),
         memory: budget.clone(),
         clock: ManualClock::at_nanos(START_MS * 1_000_000),
-        chance: Arc::new(SeededChance::new(1)),
+        rng: Arc::new(SeededRng::new(1)),
         observer: Arc::new(SilentEngineObserver),
         wal_observer: Arc::new(flamestore_wal::SilentWalObserver),
     }));

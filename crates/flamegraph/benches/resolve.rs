@@ -30,10 +30,10 @@ fn dataset(nodes: u32) -> (Symbols, Vec<i64>) {
         });
     }
     let mut values = vec![0];
-    let mut chance = 1u32;
+    let mut rng = 1u32;
     for node in 1..=nodes {
-        chance = chance.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
-        let back = 1 + (chance >> 16) % 200.min(node);
+        rng = rng.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
+        let back = 1 + (rng >> 16) % 200.min(node);
         // No two nodes have the same parent and function.
         let location = (node * 7) % FUNCTIONS;
         symbols.stacks.parent.push(node - back);
@@ -41,7 +41,7 @@ fn dataset(nodes: u32) -> (Symbols, Vec<i64>) {
         symbols.stacks.fn_node.push(node);
         symbols.fn_tree.parent.push(node - back);
         symbols.fn_tree.name.push(symbols.functions[location as usize].name);
-        values.push(i64::from(chance >> 20));
+        values.push(i64::from(rng >> 20));
     }
     (symbols, values)
 }

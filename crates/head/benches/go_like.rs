@@ -9,9 +9,9 @@ pub(crate) const SAMPLES: usize = 163;
 pub(crate) const DEPTH: usize = 17;
 
 /// A random number generator (splitmix64) with a fixed seed, so that every run uses the same profiles.
-pub(crate) struct Chance(pub(crate) u64);
+pub(crate) struct Rng(pub(crate) u64);
 
-impl Chance {
+impl Rng {
     pub(crate) fn below(&mut self, n: u64) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;
@@ -30,16 +30,16 @@ pub(crate) struct Service {
 impl Service {
     /// Creates a service with about `stacks` different stacks. Many of them differ only near the leaf, like real ones.
     pub(crate) fn new(stacks: usize) -> Self {
-        let mut chance = Chance(7);
+        let mut rng = Rng(7);
         let mut all: Vec<Vec<u32>> = Vec::new();
         for _ in 0..stacks {
             let mut stack = match all.len() as u64 {
                 0 => Vec::new(),
-                n => all[chance.below(n) as usize].clone(),
+                n => all[rng.below(n) as usize].clone(),
             };
-            stack.truncate(DEPTH - 1 - chance.below(5) as usize);
+            stack.truncate(DEPTH - 1 - rng.below(5) as usize);
             while stack.len() < DEPTH {
-                stack.push(chance.below(stacks as u64) as u32);
+                stack.push(rng.below(stacks as u64) as u32);
             }
             all.push(stack);
         }
@@ -48,13 +48,13 @@ impl Service {
 
     /// Returns a profile with `types` sample types. Like in heap profiles, every sample has values for the first half
     /// of the types, but only a third of the samples have values for the others.
-    pub(crate) fn profile(&self, chance: &mut Chance, types: usize) -> Normalized {
+    pub(crate) fn profile(&self, rng: &mut Rng, types: usize) -> Normalized {
         let mut b = Builder::default();
         for _ in 0..SAMPLES {
-            let stack = &self.stacks[chance.below(self.stacks.len() as u64) as usize];
-            let live = chance.below(3) == 0;
+            let stack = &self.stacks[rng.below(self.stacks.len() as u64) as usize];
+            let live = rng.below(3) == 0;
             let values: Vec<i64> = (0..types)
-                .map(|t| if t < types.div_ceil(2) || live { 1 + chance.below(1 << 24) as i64 } else { 0 })
+                .map(|t| if t < types.div_ceil(2) || live { 1 + rng.below(1 << 24) as i64 } else { 0 })
                 .collect();
             b.sample(stack, &values);
         }

@@ -8,7 +8,7 @@ use divan::counter::ItemsCount;
 use flamestore_flamegraph::TreeMerger;
 use flamestore_head::DatasetHead;
 use flamestore_model::{ProfileId, ProfileType, Select, TimeRange, TreeQuery};
-use go_like::{Chance, Service, profile_type, series};
+use go_like::{Rng, Service, profile_type, series};
 
 fn main() {
     divan::main();
@@ -19,11 +19,11 @@ const PODS: usize = 20;
 
 fn head(stacks: usize) -> (DatasetHead, u64) {
     let service = Service::new(stacks);
-    let mut chance = Chance(1);
+    let mut rng = Rng(1);
     let mut head = DatasetHead::new("checkout");
     let mut samples = 0;
     for i in 0..PROFILES {
-        let profile = service.profile(&mut chance, 2);
+        let profile = service.profile(&mut rng, 2);
         let stored = series(i % PODS, 2);
         head.append(&profile, i as i64, ProfileId::default(), &stored[1..]).expect("the append succeeds");
         samples +=

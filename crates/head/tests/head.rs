@@ -13,7 +13,7 @@ use flamestore_model::{
 };
 use flamestore_pprof::profile::{Function, Line, Location, NO_MAPPING, Sample, StrRef};
 use flamestore_pprof::{Group, Normalized, Profile};
-use go_like::{Chance, Service};
+use go_like::{Rng, Service};
 use proptest::prelude::*;
 
 #[global_allocator]
@@ -537,8 +537,8 @@ proptest! {
 #[test]
 fn the_reported_size_matches_the_allocator() {
     let service = Service::new(3_000);
-    let mut chance = Chance(3);
-    let profiles: Vec<_> = (0..600).map(|_| service.profile(&mut chance, 4)).collect();
+    let mut rng = Rng(3);
+    let profiles: Vec<_> = (0..600).map(|_| service.profile(&mut rng, 4)).collect();
     let stored: Vec<_> = (0..40).map(|pod| go_like::series(pod, 4)).collect();
     let before = allocated();
     // The labels are copied deeply, as in a real push, so that they are not shared.

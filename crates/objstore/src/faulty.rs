@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use flamestore_clock::{Chance, SeededChance};
+use flamestore_clock::{Rng, SeededRng};
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use futures::{FutureExt, StreamExt, TryStreamExt};
@@ -68,8 +68,8 @@ impl Faulty {
 
     /// Injects random faults. The same seed and order of calls give the same faults. Rates are per thousand calls.
     pub fn seeded(inner: Arc<dyn ObjectStore>, seed: u64, before_permille: u64, after_permille: u64) -> Self {
-        let chance = SeededChance::new(seed);
-        Self::by_rule(inner, move |_, _| match chance.next_u64() % 1000 {
+        let rng = SeededRng::new(seed);
+        Self::by_rule(inner, move |_, _| match rng.next_u64() % 1000 {
             x if x < before_permille => Verdict::FailBefore,
             x if x < before_permille + after_permille => Verdict::FailAfter,
             _ => Verdict::Pass,

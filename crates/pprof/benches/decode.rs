@@ -50,21 +50,21 @@ fn plain(shape: &Shape) -> Vec<u8> {
     let mapping = w.mapping(&mapping, binary, 0);
     // A fixed pseudo-random sequence, so that all runs are comparable.
     let mut state = 1u64;
-    let mut chance = |n: u64| {
+    let mut rng = |n: u64| {
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (state >> 33) % n
     };
     for row in 0..shape.samples {
         let mut stack = Vec::new();
         for depth in 0..shape.depth {
-            let variant = chance(1 + depth * depth / 4);
+            let variant = rng(1 + depth * depth / 4);
             let id = depth * 1000 + variant;
             let generic = if shape.generics && id % 9 == 0 { "[go.shape.int]" } else { "" };
             let name =
                 w.string(&format!("example.com/team/service/pkg{}.(*Type{}){generic}.method{id}", id % 40, id % 100));
             let file = w.string(&format!("/src/pkg{}/file{}.go", id % 40, id % 100));
             let function = w.function(name, name, file, (id % 500) as i64);
-            let address = 0x40_1000 + id * 512 + chance(2) * 64;
+            let address = 0x40_1000 + id * 512 + rng(2) * 64;
             stack.push(w.location(mapping, address, &[(function, (address % 900) as i64)], false));
         }
         stack.reverse();
@@ -72,7 +72,7 @@ fn plain(shape: &Shape) -> Vec<u8> {
         let span = format!("{:016x}", row / 2 + 1);
         let labels =
             [EncodedLabel::Text { key: "thread", text: &thread }, EncodedLabel::Text { key: "span_id", text: &span }];
-        let events = 1 + chance(20) as i64;
+        let events = 1 + rng(20) as i64;
         w.sample(&stack, &[events, events * 10_000_000], if shape.labels { &labels } else { &[] });
     }
     w.finish()

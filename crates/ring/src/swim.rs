@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_clock::{Chance, Clock};
+use flamestore_clock::{Clock, Rng};
 use flamestore_config::config::{MemberlistSection as Settings, RingSection as RingSettings};
 use flamestore_model::Fault;
 use memberlist::delegate::{CompositeDelegate, VoidDelegate};
@@ -65,12 +65,12 @@ impl SwimGossip {
         settings: &Settings,
         ring: &RingSettings,
         clock: Arc<dyn Clock>,
-        chance: &dyn Chance,
+        rng: &dyn Rng,
     ) -> Result<Arc<Self>, Fault> {
         let joining = Joining::new(settings)?;
         let table = Arc::<Table>::default();
         let messages = Arc::new(Messages::new(settings.retransmit_factor));
-        let nodes = start_nodes(settings, ring, chance, || {
+        let nodes = start_nodes(settings, ring, rng, || {
             CompositeDelegate::new().with_node_delegate(TableDelegate::new(table.clone(), messages.clone()))
         })
         .await?;
@@ -199,7 +199,7 @@ async fn heartbeats(shared: Arc<Shared>, period: Duration, timeout: Duration, go
 async fn start_nodes(
     settings: &Settings,
     ring: &RingSettings,
-    chance: &dyn Chance,
+    rng: &dyn Rng,
     delegate: impl Fn() -> Delegate,
 ) -> Result<Nodes, Fault> {
     let label = Label::try_from(settings.cluster_label.as_str())
@@ -212,7 +212,7 @@ async fn start_nodes(
     let mut tries = if settings.bind_port == 0 { BIND_TRIES } else { 1 };
     loop {
         tries -= 1;
-        let id = SmolStr::from(format!("{name}-{:08x}", chance.next_u64() as u32));
+        let id = SmolStr::from(format!("{name}-{:08x}", rng.next_u64() as u32));
         let mut transport = NetTransportOptions::<SmolStr, TokioSocketAddrResolver, TokioTcp>::new(id)
             .with_max_packet_size(MAX_PACKET_BYTES);
         for address in &bind {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_clock::{SeededChance, SystemClock};
+use flamestore_clock::{SeededRng, SystemClock};
 use flamestore_config::{Config, LoadContext, Loaded, load};
 use flamestore_model::Fault;
 use flamestore_ring::{Cluster, Gossip, Member, MemberState, Role, SwimGossip};
@@ -44,8 +44,8 @@ fn member(id: &str, started_ms: i64) -> Member {
 }
 
 async fn start(config: &Config) -> Result<Arc<SwimGossip>, Fault> {
-    let chance = SeededChance::from_system();
-    SwimGossip::start(&config.memberlist, &config.ring, Arc::new(SystemClock::default()), &chance).await
+    let rng = SeededRng::from_system();
+    SwimGossip::start(&config.memberlist, &config.ring, Arc::new(SystemClock::default()), &rng).await
 }
 
 async fn join(id: &str, join: &[String]) -> Arc<SwimGossip> {

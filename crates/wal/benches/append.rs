@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use flamestore_clock::{SeededChance, SystemClock};
+use flamestore_clock::{SeededRng, SystemClock};
 use flamestore_wal::{Batch, Wal, WalObserver, WalOptions};
 
 #[derive(Default)]
@@ -36,8 +36,8 @@ fn main() {
     for callers in [1, 8, 64, 256] {
         let dir = tempfile::tempdir_in(&folder).expect("a folder");
         let seen = Arc::new(Syncs::default());
-        let (clock, chance) = (Arc::new(SystemClock::default()), Arc::new(SeededChance::new(1)));
-        let (wal, _) = Wal::open(dir.path(), WalOptions::default(), clock, chance, seen.clone()).expect("a log");
+        let (clock, rng) = (Arc::new(SystemClock::default()), Arc::new(SeededRng::new(1)));
+        let (wal, _) = Wal::open(dir.path(), WalOptions::default(), clock, rng, seen.clone()).expect("a log");
         let wal = Arc::new(wal);
         let started = Instant::now();
         let mut nanos: Vec<u64> = runtime.block_on(async {

@@ -136,8 +136,7 @@ impl Writer {
 
     /// Creates a segment. Its header and its directory entry are synced before any record is written.
     fn create(&self) -> io::Result<OpenSegment> {
-        let header =
-            Header { salt: self.shared.chance.next_u64(), first_lsn: self.next_lsn, synced_lsn: self.synced_lsn };
+        let header = Header { salt: self.shared.rng.next_u64(), first_lsn: self.next_lsn, synced_lsn: self.synced_lsn };
         let path: PathBuf = self.shared.dir.join(file_name(self.next_lsn));
         fail_point!("wal-create", |_| Err(io::Error::other("injected")));
         // An existing file with this name has no acknowledged records: opening the log has checked that, and a failed

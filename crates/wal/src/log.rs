@@ -9,7 +9,7 @@ use std::thread::JoinHandle;
 
 use bytes::Bytes;
 use crc32c::crc32c_append;
-use flamestore_clock::{Chance, Clock};
+use flamestore_clock::{Clock, Rng};
 use flamestore_model::{Fault, FaultId, Kind};
 use parking_lot::{Condvar, Mutex};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
@@ -41,7 +41,7 @@ pub(crate) struct Shared {
     pub(crate) dir: PathBuf,
     pub(crate) options: WalOptions,
     pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) chance: Arc<dyn Chance>,
+    pub(crate) rng: Arc<dyn Rng>,
     pub(crate) observer: Arc<dyn WalObserver>,
     pub(crate) queue: Mutex<Queue>,
     pub(crate) wake: Condvar,
@@ -96,7 +96,7 @@ impl Wal {
         dir: &Path,
         options: WalOptions,
         clock: Arc<dyn Clock>,
-        chance: Arc<dyn Chance>,
+        rng: Arc<dyn Rng>,
         observer: Arc<dyn WalObserver>,
     ) -> Result<(Wal, Recovered), Fault> {
         std::fs::create_dir_all(dir).map_err(|e| {
@@ -114,7 +114,7 @@ impl Wal {
             dir: dir.to_path_buf(),
             options,
             clock,
-            chance,
+            rng,
             observer,
             queue: Mutex::default(),
             wake: Condvar::new(),
@@ -282,7 +282,7 @@ fn lock(dir: &Path) -> Result<File, Fault> {
 
 #[cfg(test)]
 mod tests {
-    use flamestore_clock::{SeededChance, SystemClock};
+    use flamestore_clock::{SeededRng, SystemClock};
     use proptest::prelude::*;
 
     use super::*;
@@ -294,8 +294,8 @@ mod tests {
     }
 
     fn open_with(dir: &Path, options: WalOptions, observer: Arc<dyn WalObserver>) -> Result<(Wal, Recovered), Fault> {
-        let chance = Arc::new(SeededChance::new(7));
-        Wal::open(dir, options, Arc::new(SystemClock::default()), chance, observer)
+        let rng = Arc::new(SeededRng::new(7));
+        Wal::open(dir, options, Arc::new(SystemClock::default()), rng, observer)
     }
 
     fn runtime() -> tokio::runtime::Runtime {

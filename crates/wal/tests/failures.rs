@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use fail::FailScenario;
-use flamestore_clock::{SeededChance, SystemClock};
+use flamestore_clock::{SeededRng, SystemClock};
 use flamestore_model::Kind;
 use flamestore_wal::{Recovered, SilentWalObserver, Wal, WalOptions};
 
 fn open(dir: &Path, revive_after: Duration) -> (Wal, Recovered) {
     let options = WalOptions { revive_after, segment_bytes: 200, ..WalOptions::default() };
-    let (clock, chance) = (Arc::new(SystemClock::default()), Arc::new(SeededChance::from_system()));
-    Wal::open(dir, options, clock, chance, Arc::new(SilentWalObserver)).unwrap()
+    let (clock, rng) = (Arc::new(SystemClock::default()), Arc::new(SeededRng::from_system()));
+    Wal::open(dir, options, clock, rng, Arc::new(SilentWalObserver)).unwrap()
 }
 
 async fn append(wal: &Wal, text: &'static str) -> Result<u64, flamestore_model::Fault> {
@@ -81,8 +81,8 @@ async fn appends_fail_if_the_queue_stays_full() {
     let dir = tempfile::tempdir().unwrap();
     let options =
         WalOptions { max_queue_bytes: 100, max_queue_wait: Duration::from_millis(20), ..WalOptions::default() };
-    let (clock, chance) = (Arc::new(SystemClock::default()), Arc::new(SeededChance::new(1)));
-    let (wal, _) = Wal::open(dir.path(), options, clock, chance, Arc::new(SilentWalObserver)).unwrap();
+    let (clock, rng) = (Arc::new(SystemClock::default()), Arc::new(SeededRng::new(1)));
+    let (wal, _) = Wal::open(dir.path(), options, clock, rng, Arc::new(SilentWalObserver)).unwrap();
     fail::cfg("wal-before-write", "pause").unwrap();
     let one = || wal.append(vec![vec![Bytes::from_static(&[0; 84])]]);
     let stuck = one();

@@ -138,7 +138,7 @@ impl Compactor {
         let view = self.view(&index).await?;
         let overlapping: Vec<Ulid> = view.listed().filter(|b| b.range().overlaps(range)).map(|b| b.ulid).collect();
         let asked_ms = self.parts.clock.now_millis();
-        let numbers = [from_ms.to_le_bytes(), until_ms.to_le_bytes(), self.parts.chance.next_u64().to_le_bytes()];
+        let numbers = [from_ms.to_le_bytes(), until_ms.to_le_bytes(), self.parts.rng.next_u64().to_le_bytes()];
         let blocks: Vec<u8> = overlapping.iter().flat_map(|b| b.0.to_le_bytes()).collect();
         let id_parts = [b"deletion".as_slice(), numbers.as_flattened(), selector.as_bytes(), &blocks];
         let mut deletion = Deletion {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_block::{BlockCache, Spill};
-use flamestore_clock::{Chance, Clock};
+use flamestore_clock::{Clock, Rng};
 use flamestore_index::store::KEEP_SNAPSHOTS_FOR;
 use flamestore_index::{Index, Snapshot, View};
 use flamestore_limits::Overrides;
@@ -34,7 +34,7 @@ pub struct CompactorParts {
     /// For merging.
     pub memory: Budget,
     pub clock: Arc<dyn Clock>,
-    pub chance: Arc<dyn Chance>,
+    pub rng: Arc<dyn Rng>,
     pub disk: Arc<dyn Disk>,
     pub flusher: Arc<dyn Flush>,
     pub follower: Arc<dyn Follow>,
@@ -70,7 +70,7 @@ impl Compactor {
     /// Does no I/O.
     pub fn new(config: CompactorConfig, parts: CompactorParts) -> Self {
         let spill = Spill::new(&config.data_dir);
-        let leases = Leases::new(parts.chance.next_u128());
+        let leases = Leases::new(parts.rng.next_u128());
         let started_ms = parts.clock.now_millis();
         let deletion_clock = DeletionClock::new(parts.clock.clone(), config.deletion_delay);
         Compactor {

@@ -79,7 +79,7 @@ impl Distributor {
         admission.check()?;
         let labels = UploadLabels::of(&upload, limits)?;
         observer.identify(&labels);
-        let reception = Reception::now(&*self.parts.clock, &*self.parts.chance);
+        let reception = Reception::now(&*self.parts.clock, &*self.parts.rng);
         let UploadLabels { labels, groups } = labels;
         let annotations = admission.admit(&groups, reception.nanos, declared_bytes, labels.text_bytes())?;
         Ok(PlacedUpload {

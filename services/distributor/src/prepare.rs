@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use flamestore_api::{Ingester, PushedProfile};
-use flamestore_clock::{Chance, Clock};
+use flamestore_clock::{Clock, Rng};
 use flamestore_formats::RawProfile;
 use flamestore_limits::{HumanDuration, Limits};
 use flamestore_model::labels::names;
@@ -55,9 +55,9 @@ pub(crate) struct Reception {
 }
 
 impl Reception {
-    pub(crate) fn now(clock: &dyn Clock, chance: &dyn Chance) -> Self {
+    pub(crate) fn now(clock: &dyn Clock, rng: &dyn Rng) -> Self {
         let nanos = clock.now_nanos();
-        Reception { nanos, profile_id: ProfileId::v7((nanos / 1_000_000).max(0) as u64, chance.next_u128()) }
+        Reception { nanos, profile_id: ProfileId::v7((nanos / 1_000_000).max(0) as u64, rng.next_u128()) }
     }
 }
 
@@ -65,7 +65,7 @@ impl Reception {
 pub(crate) struct Preparer<'a> {
     pub(crate) limits: &'a Arc<Limits>,
     pub(crate) clock: &'a Arc<dyn Clock>,
-    pub(crate) chance: &'a dyn Chance,
+    pub(crate) rng: &'a dyn Rng,
     pub(crate) request_budget: &'a RequestBudget,
 }
 
@@ -88,7 +88,7 @@ impl Preparer<'_> {
         report.received(upload.pprof.len(), &profile, parse_nanos);
         let mut annotations = admit(profile.text.len())?;
         let (samples, bytes) = (profile.samples.len(), upload.pprof.len());
-        let verdict = sampling::verdict(limits, &groups, self.chance);
+        let verdict = sampling::verdict(limits, &groups, self.rng);
         let keeps_stacks = verdict != Verdict::Dropped;
         if !keeps_stacks && !limits.keep_stripped_profiles {
             report.discarded(Discard::DroppedBySamplingRules, samples as u64, bytes);

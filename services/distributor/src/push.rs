@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_api::Ingester;
-use flamestore_clock::{Chance, Clock};
+use flamestore_clock::{Clock, Rng};
 use flamestore_formats::{Notes, RawProfile};
 use flamestore_limits::{HumanDuration, Limits, Overrides};
 use flamestore_model::{Fault, Kind, TenantId};
@@ -29,7 +29,7 @@ pub struct DistributorParts {
     pub destination: Destination,
     pub overrides: Arc<Overrides>,
     pub clock: Arc<dyn Clock>,
-    pub chance: Arc<dyn Chance>,
+    pub rng: Arc<dyn Rng>,
     pub observer: Arc<dyn DistributorObserver>,
 }
 
@@ -152,7 +152,7 @@ impl Distributor {
         request_budget: &RequestBudget,
     ) -> Result<(PushReceipt, Faults), Fault> {
         let parts = &self.parts;
-        let preparer = Preparer { limits, clock: &parts.clock, chance: &*parts.chance, request_budget };
+        let preparer = Preparer { limits, clock: &parts.clock, rng: &*parts.rng, request_budget };
         let mut admission = Admission::new(&self.gates, tenant, limits);
         let (mut receipt, mut faults) = (PushReceipt::default(), Faults::default());
         let (mut accepted, mut reports) = (StoreBatch::default(), Vec::new());
@@ -167,7 +167,7 @@ impl Distributor {
                 admission.check()?;
                 let labels = UploadLabels::of(&upload, limits)?;
                 observer.identify(&labels);
-                let reception = Reception::now(&*parts.clock, &*parts.chance);
+                let reception = Reception::now(&*parts.clock, &*parts.rng);
                 let (groups, label_bytes) = (labels.groups.clone(), labels.labels.text_bytes());
                 let admit = |inflated| admission.admit(&groups, reception.nanos, inflated, label_bytes);
                 preparer.prepare(upload, labels, reception, &mut report, admit).await

@@ -1,6 +1,6 @@
 //! Decides which profiles of sampled usage groups are stored.
 
-use flamestore_clock::Chance;
+use flamestore_clock::Rng;
 use flamestore_limits::Limits;
 
 /// The sampling decision for a profile.
@@ -19,9 +19,9 @@ pub(crate) enum Verdict<'a> {
 }
 
 /// Decides randomly for one profile with these usage groups.
-pub(crate) fn verdict<'a>(limits: &Limits, groups: &[&'a str], chance: &dyn Chance) -> Verdict<'a> {
+pub(crate) fn verdict<'a>(limits: &Limits, groups: &[&'a str], rng: &dyn Rng) -> Verdict<'a> {
     match limits.distributor_sampling.as_ref().and_then(|sampling| sampling.share_of(groups)) {
-        Some((_, share)) if fraction(chance.next_u64()) >= share => Verdict::Dropped,
+        Some((_, share)) if fraction(rng.next_u64()) >= share => Verdict::Dropped,
         Some((usage_group, probability)) if probability < 1.0 => Verdict::Sampled { usage_group, probability },
         _ => Verdict::Kept,
     }
@@ -35,18 +35,18 @@ fn fraction(bits: u64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use flamestore_clock::SeededChance;
+    use flamestore_clock::SeededRng;
     use serde_json::json;
 
     #[test]
     fn profiles_are_kept_with_the_configured_probability() {
-        let chance = SeededChance::new(7);
+        let rng = SeededRng::new(7);
         let count = |group: &'static str, expected: Verdict<'static>| {
             let mut limits = Limits::default();
             let shares = json!({"usage_groups": {"none": {"probability": 0}, "third": {"probability": 0.3},
                 "all": {"probability": 1}}});
             limits.set("distributor_sampling", &shares).unwrap();
-            (0..10_000).filter(|_| verdict(&limits, &[group], &chance) == expected).count()
+            (0..10_000).filter(|_| verdict(&limits, &[group], &rng) == expected).count()
         };
         assert_eq!(count("none", Verdict::Dropped), 10_000);
         assert_eq!((count("all", Verdict::Kept), count("unnamed", Verdict::Kept)), (10_000, 10_000));

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use flamestore_api::Ingester;
-use flamestore_clock::{Chance, Clock};
+use flamestore_clock::{Clock, Rng};
 use flamestore_limits::{Limits, Overrides};
 use flamestore_model::{Fault, TenantId};
 use flamestore_proto::flamestore::internal::v1 as wire;
@@ -27,7 +27,7 @@ pub struct UploadStore {
 pub struct UploadParts {
     pub overrides: Arc<Overrides>,
     pub clock: Arc<dyn Clock>,
-    pub chance: Arc<dyn Chance>,
+    pub rng: Arc<dyn Rng>,
     pub decode_budget: Arc<DecodeBudget>,
 }
 
@@ -84,8 +84,8 @@ impl UploadStore {
     ) -> Result<PreparedProfile, Fault> {
         let ReceivedUpload { profile, reception, annotations, .. } = upload_wire::from_wire(upload)?;
         let labels = UploadLabels::of(&profile, limits)?;
-        let UploadParts { clock, chance, .. } = &self.parts;
-        let preparer = Preparer { limits, clock, chance: &**chance, request_budget };
+        let UploadParts { clock, rng, .. } = &self.parts;
+        let preparer = Preparer { limits, clock, rng: &**rng, request_budget };
         preparer.prepare(profile, labels, reception, report, |_| Ok(annotations)).await
     }
 }

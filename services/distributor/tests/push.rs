@@ -7,7 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use flamestore_api::{Ingester, PushedProfile};
-use flamestore_clock::{ManualClock, SeededChance};
+use flamestore_clock::{ManualClock, SeededRng};
 use flamestore_distributor::observe::{DistributorObserver, ReceivedSizes};
 use flamestore_distributor::{Destination, Distributor, DistributorParts};
 use flamestore_formats::{Arrival, Notes, RawProfile, TimeRepair};
@@ -71,7 +71,7 @@ fn fixture(max_profiles: usize, limits: Limits) -> Fixture {
         destination: Destination::Local(ingester.clone()),
         overrides: Arc::new(Overrides::new(limits)),
         clock: clock.clone(),
-        chance: Arc::new(SeededChance::new(1)),
+        rng: Arc::new(SeededRng::new(1)),
         observer: counter.clone(),
     });
     Fixture { counter, distributor, ingester, clock }

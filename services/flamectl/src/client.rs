@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use flamestore_clock::{Chance, SeededChance};
+use flamestore_clock::{Rng, SeededRng};
 use flate2::read::MultiGzDecoder;
 use http::header::{ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, LOCATION};
 use http::{HeaderMap, Response, StatusCode};
@@ -41,7 +41,7 @@ pub(crate) struct Client {
     agent: Agent,
     url: String,
     headers: Vec<(&'static str, String)>,
-    chance: SeededChance,
+    rng: SeededRng,
     /// Whether a response was marked as partial.
     partial: Cell<bool>,
 }
@@ -116,7 +116,7 @@ impl Client {
             agent: config.build().into(),
             url,
             headers,
-            chance: SeededChance::from_system(),
+            rng: SeededRng::from_system(),
             partial: Cell::new(false),
         })
     }
@@ -173,7 +173,7 @@ impl Client {
                 Err(refused) => refused,
             };
             tries += 1;
-            let wait = refused.later.and_then(|later| later.wait(tries, left, self.chance.next_u64()));
+            let wait = refused.later.and_then(|later| later.wait(tries, left, self.rng.next_u64()));
             let Some(wait) = wait else { return Err(refused.failure) };
             waits(&refused.failure, wait);
             thread::sleep(wait);

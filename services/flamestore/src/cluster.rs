@@ -49,7 +49,7 @@ pub(crate) async fn services(
     let upload_parts = UploadParts {
         overrides: common.overrides.clone(),
         clock: common.clock.clone(),
-        chance: common.chance.clone(),
+        rng: common.rng.clone(),
         decode_budget: decode_budget.clone(),
     };
     if runs(Role::Ingester) {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_clock::{Chance, Clock, SeededChance};
+use flamestore_clock::{Clock, Rng, SeededRng};
 use flamestore_compactor::Compactor;
 use flamestore_config::Config;
 use flamestore_limits::Overrides;
@@ -26,7 +26,7 @@ const BUCKET_PAUSE: Duration = Duration::from_secs(2);
 pub(crate) struct Common {
     pub(crate) config: Config,
     pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) chance: Arc<dyn Chance>,
+    pub(crate) rng: Arc<dyn Rng>,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) observers: Arc<Observers>,
     pub(crate) bucket: Bucket,
@@ -47,12 +47,12 @@ impl Common {
         let metrics = Metrics::new(&build).with_max_tenant_histograms(config.server.max_tenant_histograms);
         let metrics = Arc::new(metrics);
         let observers = Observers::new(metrics.clone(), clock.clone());
-        let chance = Arc::new(SeededChance::from_system());
+        let rng = Arc::new(SeededRng::from_system());
         let bucket = flamestore_storage::open(&config)?;
         let bucket = bucket.observed(observers.clone(), clock.clone());
         let overrides = Arc::new(Overrides::new(config.limits.clone()));
         let traces = traces(&config)?;
-        Ok(Common { config, clock, chance, metrics, observers, bucket, overrides, traces, memory })
+        Ok(Common { config, clock, rng, metrics, observers, bucket, overrides, traces, memory })
     }
 }
 
@@ -79,7 +79,7 @@ pub(crate) async fn try_bucket(common: &Common, compactor: Option<&Compactor>) -
         tracing::warn!(%fault, "the disk of the bucket is full, and not enough space could be freed");
     }
     for _ in 1..BUCKET_TRIES {
-        match self_test::run(&common.bucket, common.chance.next_u128()).await {
+        match self_test::run(&common.bucket, common.rng.next_u128()).await {
             Err(fault) if flamestore_objstore::is_disk_full(&fault) => {
                 tracing::error!(%fault, "the bucket is full: queries work, and new profiles stay in the log");
                 return Ok(());
@@ -91,5 +91,5 @@ pub(crate) async fn try_bucket(common: &Common, compactor: Option<&Compactor>) -
             tried => return tried,
         }
     }
-    self_test::run(&common.bucket, common.chance.next_u128()).await
+    self_test::run(&common.bucket, common.rng.next_u128()).await
 }

@@ -23,7 +23,7 @@ impl Membership {
     pub(crate) async fn start(common: &Common, id: String, http: SocketAddr, grpc: SocketAddr) -> Result<Self, Fault> {
         let config = &common.config;
         let (settings, ring) = (&config.memberlist, &config.ring);
-        let gossip = SwimGossip::start(settings, ring, common.clock.clone(), &*common.chance).await?;
+        let gossip = SwimGossip::start(settings, ring, common.clock.clone(), &*common.rng).await?;
         let host = match config.ingester.address.as_str() {
             "" => gossip.address().ip().to_string(),
             address => address.to_owned(),
@@ -99,7 +99,7 @@ pub(crate) fn name(common: &Common) -> Result<String, Fault> {
         let dir = &config.pyroscopedb.data_path;
         std::fs::create_dir_all(dir)
             .map_err(|e| Fault::unavailable(format!("{} cannot be created", dir.display())).caused_by(e))?;
-        return identity::load_or_make(dir, &*common.chance, &process);
+        return identity::load_or_make(dir, &*common.rng, &process);
     }
     // The port distinguishes several processes on one machine.
     Ok(format!("{}-{process}-{}", roles(config), config.server.grpc_listen_port))

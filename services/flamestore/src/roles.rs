@@ -22,7 +22,7 @@ pub(crate) fn engine(common: &Common, disk: Option<DiskCache>) -> Arc<Engine> {
         disk,
         memory: common.memory.budget.clone(),
         clock: common.clock.clone(),
-        chance: common.chance.clone(),
+        rng: common.rng.clone(),
         observer: common.observers.clone(),
         wal_observer: common.observers.clone(),
     };
@@ -40,7 +40,7 @@ pub(crate) fn distributor(
         destination,
         overrides: common.overrides.clone(),
         clock: common.clock.clone(),
-        chance: common.chance.clone(),
+        rng: common.rng.clone(),
         observer: common.observers.clone(),
     };
     Arc::new(Distributor::new(parts).with_distributors(distributors))
@@ -80,7 +80,7 @@ pub(crate) fn compactor(common: &Common, flusher: Arc<dyn Flush>, follower: Arc<
         overrides: common.overrides.clone(),
         memory: common.memory.budget.part("compaction", common.memory.parts.compaction),
         clock: common.clock.clone(),
-        chance: common.chance.clone(),
+        rng: common.rng.clone(),
         disk: Arc::new(FileSystem),
         flusher,
         follower,

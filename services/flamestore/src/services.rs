@@ -82,7 +82,7 @@ impl Services {
                 bucket: common.bucket.clone(),
                 overrides: common.overrides.clone(),
                 clock: common.clock.clone(),
-                chance: common.chance.clone(),
+                rng: common.rng.clone(),
                 recording_rules: config.recording_rules_enabled,
             };
             routes = reading.add_to(routes);

@@ -6,7 +6,7 @@ pub mod settings;
 use std::sync::Arc;
 
 use flamestore_block::BlockCache;
-use flamestore_clock::{Chance, Clock};
+use flamestore_clock::{Clock, Rng};
 use flamestore_config::Config;
 use flamestore_engine::{Engine, EngineConfig, EngineObserver, EngineParts, Replayed};
 use flamestore_limits::Overrides;
@@ -22,7 +22,7 @@ pub struct IngesterParts {
     pub disk: Option<DiskCache>,
     pub memory: Budget,
     pub clock: Arc<dyn Clock>,
-    pub chance: Arc<dyn Chance>,
+    pub rng: Arc<dyn Rng>,
     pub observer: Arc<dyn EngineObserver>,
     pub wal_observer: Arc<dyn flamestore_wal::WalObserver>,
 }
@@ -52,13 +52,13 @@ pub fn block_cache(
 
 /// Creates the storage engine. [`start`] starts it.
 pub fn engine(config: &Config, parts: IngesterParts) -> Arc<Engine> {
-    let IngesterParts { overrides, bucket, disk, memory, clock, chance, observer, wal_observer } = parts;
+    let IngesterParts { overrides, bucket, disk, memory, clock, rng, observer, wal_observer } = parts;
     let cache = block_cache(&config.querier, disk, &memory);
     let config = EngineConfig {
         max_push_memory_bytes: split::largest_heads_bytes(memory.max_bytes()),
         ..settings::engine(config)
     };
-    let engine = Engine::new(EngineParts { config, bucket, cache, memory, clock, chance, observer, wal_observer });
+    let engine = Engine::new(EngineParts { config, bucket, cache, memory, clock, rng, observer, wal_observer });
     Arc::new(engine.with_max_series(Arc::new(move |tenant| overrides.of(tenant).max_series(1))))
 }
 

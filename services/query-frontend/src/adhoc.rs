@@ -13,7 +13,7 @@ use std::sync::Arc;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use flamestore_clock::{Chance, Clock};
+use flamestore_clock::{Clock, Rng};
 use flamestore_flamegraph::Diff;
 use flamestore_limits::Overrides;
 use flamestore_model::{Fault, FaultId, Kind, TenantId};
@@ -46,7 +46,7 @@ pub struct AdHocParts {
     pub bucket: Bucket,
     pub overrides: Arc<Overrides>,
     pub clock: Arc<dyn Clock>,
-    pub chance: Arc<dyn Chance>,
+    pub rng: Arc<dyn Rng>,
 }
 
 /// The JSON of an uploaded file in the bucket.
@@ -115,7 +115,7 @@ impl AdHocRpc {
             return Err(Fault::new(Kind::TooLarge, format!("the file is larger than {MAX_FILE_BYTES} bytes")));
         }
         let now_ms = stored.uploaded_at_ms;
-        let id = id::make(now_ms, self.0.chance.next_u128(), &stored.name);
+        let id = id::make(now_ms, self.0.rng.next_u128(), &stored.name);
         // A file that cannot be displayed is not stored.
         let (declared_bytes, same) = (file::declared_bytes(&file), stored.clone());
         let open = move |cap| file::open(&same.name, &file, None, cap).and_then(|opened| render(opened, max_nodes));
@@ -294,7 +294,7 @@ impl AdHocProfileService for AdHocRpc {
 
 #[cfg(test)]
 mod tests {
-    use flamestore_clock::{ManualClock, SeededChance};
+    use flamestore_clock::{ManualClock, SeededRng};
     use flamestore_limits::Limits;
 
     use super::*;
@@ -304,7 +304,7 @@ mod tests {
             bucket: Bucket::in_memory(),
             overrides: Arc::new(Overrides::new(Limits::default())),
             clock: ManualClock::at_nanos(1_795_000_000_000_000_000),
-            chance: Arc::new(SeededChance::new(1)),
+            rng: Arc::new(SeededRng::new(1)),
         })
     }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use flamestore_clock::{Chance, Clock};
+use flamestore_clock::{Clock, Rng};
 use flamestore_limits::Overrides;
 use flamestore_objstore::Bucket;
 use flamestore_proto::adhocprofiles::v1::ad_hoc_profile_service_server::AdHocProfileServiceServer;
@@ -31,7 +31,7 @@ pub struct FrontendServices {
     pub bucket: Bucket,
     pub overrides: Arc<Overrides>,
     pub clock: Arc<dyn Clock>,
-    pub chance: Arc<dyn Chance>,
+    pub rng: Arc<dyn Rng>,
     /// Whether to serve recording rules.
     pub recording_rules: bool,
 }
@@ -39,9 +39,8 @@ pub struct FrontendServices {
 impl FrontendServices {
     /// Adds the services to the routes.
     pub fn add_to(self, routes: Routes) -> Routes {
-        let FrontendServices { frontend, bucket, overrides, clock, chance, recording_rules } = self;
-        let adhoc =
-            adhoc::AdHocParts { bucket: bucket.clone(), overrides: overrides.clone(), clock, chance: chance.clone() };
+        let FrontendServices { frontend, bucket, overrides, clock, rng, recording_rules } = self;
+        let adhoc = adhoc::AdHocParts { bucket: bucket.clone(), overrides: overrides.clone(), clock, rng: rng.clone() };
         let about = VersionRpc { recording_rules };
         let routes = routes
             .add_service(served!(QuerierServiceServer::new(QuerierRpc(frontend))))
@@ -54,7 +53,7 @@ impl FrontendServices {
         if !recording_rules {
             return routes;
         }
-        let rules = RulesRpc::new(rules::RuleParts { bucket, overrides, chance });
+        let rules = RulesRpc::new(rules::RuleParts { bucket, overrides, rng });
         routes.add_service(served!(RecordingRulesServiceServer::new(rules)))
     }
 }

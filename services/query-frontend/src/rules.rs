@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use flamestore_clock::Chance;
+use flamestore_clock::Rng;
 use flamestore_limits::recording_rule::{
     ExternalLabel, FunctionFilter, MetricType, RecordingRule, StacktraceFilter, id_of, is_id,
 };
@@ -33,7 +33,7 @@ pub struct RulesRpc(Arc<Store>);
 pub struct RuleParts {
     pub bucket: Bucket,
     pub overrides: Arc<Overrides>,
-    pub chance: Arc<dyn Chance>,
+    pub rng: Arc<dyn Rng>,
 }
 
 struct Store {
@@ -105,7 +105,7 @@ impl Store {
             let taken = |id: &String| all.iter().chain(limits.recording_rules.iter()).any(|known| known.id == *id);
             // Ids are short, so a collision is possible.
             rule.id = loop {
-                let id = id_of(self.parts.chance.next_u128());
+                let id = id_of(self.parts.rng.next_u128());
                 if !taken(&id) {
                     break id;
                 }
@@ -245,7 +245,7 @@ impl RecordingRulesService for RulesRpc {
 
 #[cfg(test)]
 mod tests {
-    use flamestore_clock::SeededChance;
+    use flamestore_clock::SeededRng;
 
     use super::*;
 
@@ -254,7 +254,7 @@ mod tests {
         RulesRpc::new(RuleParts {
             bucket: bucket.clone(),
             overrides: Arc::new(Overrides::new(limits)),
-            chance: Arc::new(SeededChance::new(1)),
+            rng: Arc::new(SeededRng::new(1)),
         })
     }
 

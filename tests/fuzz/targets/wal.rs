@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use flamestore_clock::{SeededChance, SystemClock};
+use flamestore_clock::{SeededRng, SystemClock};
 use flamestore_wal::{SilentWalObserver, Wal, WalOptions};
 use libfuzzer_sys::fuzz_target;
 
@@ -11,8 +11,8 @@ fuzz_target!(|bytes: &[u8]| {
     // Uses an in-memory file system if possible, because opening a log syncs.
     let dir = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a folder");
     std::fs::write(dir.path().join(format!("{:020}.wal", 1)), bytes).expect("a segment");
-    let (clock, chance) = (Arc::new(SystemClock::default()), Arc::new(SeededChance::new(1)));
-    let Ok((_, found)) = Wal::open(dir.path(), WalOptions::default(), clock, chance, Arc::new(SilentWalObserver)) else { return };
+    let (clock, rng) = (Arc::new(SystemClock::default()), Arc::new(SeededRng::new(1)));
+    let Ok((_, found)) = Wal::open(dir.path(), WalOptions::default(), clock, rng, Arc::new(SilentWalObserver)) else { return };
     for segment in &found.segments {
         let Ok(records) = segment.records() else { continue };
         let read: usize = records.filter_map(Result::ok).map(|record| record.payload.len()).sum();

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::thread;
 use std::time::Duration;
 
-use flamestore_clock::{Chance, SeededChance};
+use flamestore_clock::{Rng, SeededRng};
 
 /// Maximum delay of a request.
 const MAX_DELAY: Duration = Duration::from_millis(80);
@@ -23,7 +23,7 @@ pub struct FaultyProxy {
 
 struct Inside {
     store: SocketAddr,
-    chance: SeededChance,
+    rng: SeededRng,
     injects_faults: AtomicBool,
     fault_counts: FaultCounts,
 }
@@ -52,9 +52,9 @@ impl FaultyProxy {
     pub fn start(store: SocketAddr, seed: u64) -> FaultyProxy {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let addr = listener.local_addr().expect("its address");
-        let chance = SeededChance::new(seed);
+        let rng = SeededRng::new(seed);
         let inside =
-            Arc::new(Inside { store, chance, injects_faults: false.into(), fault_counts: FaultCounts::default() });
+            Arc::new(Inside { store, rng, injects_faults: false.into(), fault_counts: FaultCounts::default() });
         let shared = inside.clone();
         thread::spawn(move || {
             for client in listener.incoming().flatten() {
@@ -97,7 +97,7 @@ impl Inside {
         let mut answers = client.try_clone()?;
         let mut requests = BufReader::new(client);
         while let Some(request) = Message::read(&mut requests)? {
-            let dice = if self.injects_faults.load(SeqCst) { self.chance.next_u64() % 100 } else { 100 };
+            let dice = if self.injects_faults.load(SeqCst) { self.rng.next_u64() % 100 } else { 100 };
             let count = |counter: &AtomicU64| counter.fetch_add(1, SeqCst);
             match dice {
                 0..4 => {

@@ -1,7 +1,7 @@
 //! Generates the profiles of services for a month. Most samples repeat known stacks with new values, and some have a
 //! new stack.
 
-use flamestore_clock::{Chance, SeededChance};
+use flamestore_clock::{Rng, SeededRng};
 use flamestore_pprof::encode::PprofWriter;
 use flamestore_proto::push::v1::{PushRequest, RawProfileSeries, RawSample};
 use flamestore_proto::types::v1::LabelPair;
@@ -37,7 +37,7 @@ impl Default for Month {
 pub(crate) struct Service {
     index: usize,
     samples: usize,
-    chance: SeededChance,
+    rng: SeededRng,
     /// The functions of each stack, leaf first.
     stacks: Vec<Vec<u64>>,
 }
@@ -51,7 +51,7 @@ impl Service {
         let mut service = Service {
             index,
             samples: month.samples,
-            chance: SeededChance::new(index as u64 + 1),
+            rng: SeededRng::new(index as u64 + 1),
             stacks: vec![(0..4).collect()],
         };
         for _ in 1..STACKS {
@@ -112,7 +112,7 @@ impl Service {
     }
 
     fn below(&self, bound: u64) -> u64 {
-        self.chance.next_u64() % bound.max(1)
+        self.rng.next_u64() % bound.max(1)
     }
 }
 

@@ -5,7 +5,7 @@ use flamestore_block::Block;
 use flamestore_flamegraph::{ProfileMerge, TreeMerger};
 use flamestore_model::{Fault, Kind};
 
-use crate::made::{self, Chance, Size};
+use crate::made::{self, Rng, Size};
 use crate::{everything, naive, open, written};
 use flamestore_objstore::Bucket;
 
@@ -30,15 +30,15 @@ async fn a_damaged_byte_is_named() {
         bucket.put(&good.meta.key(name), content.bytes().unwrap()).await.unwrap();
     }
     let truth = ask(&open(&bucket, good.meta.clone())).await.unwrap();
-    let mut chance = Chance(1);
+    let mut rng = Rng(1);
     let mut noticed = 0;
     for (name, content) in &good.files {
         let bytes = content.bytes().unwrap();
         let key = good.meta.key(name);
         for _ in 0..6 {
-            let at = chance.below(bytes.len() as u64) as usize;
+            let at = rng.below(bytes.len() as u64) as usize;
             let mut damaged = bytes.to_vec();
-            damaged[at] ^= 1 << chance.below(8);
+            damaged[at] ^= 1 << rng.below(8);
             bucket.put(&key, damaged.into()).await.unwrap();
             match ask(&open(&bucket, good.meta.clone())).await {
                 Ok(answer) => assert_eq!(answer, truth, "{name} with byte {at} damaged"),

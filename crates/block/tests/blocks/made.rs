@@ -8,9 +8,9 @@ use std::collections::HashMap;
 use crate::held::{Dataset, Profile, Series, fold_by_name};
 
 /// A random number generator (splitmix64). The same seed gives the same dataset.
-pub(crate) struct Chance(pub(crate) u64);
+pub(crate) struct Rng(pub(crate) u64);
 
-impl Chance {
+impl Rng {
     pub(crate) fn below(&mut self, n: u64) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;
@@ -44,8 +44,8 @@ pub(crate) const START_NANOS: i64 = 1_763_697_600_000_000_000;
 pub(crate) const STEP_NANOS: i64 = 15_000_000_000;
 
 pub(crate) fn dataset(service: &str, seed: u64, size: Size) -> Dataset {
-    let mut chance = Chance(seed);
-    let symbols = symbols(&mut chance, size);
+    let mut rng = Rng(seed);
+    let symbols = symbols(&mut rng, size);
     let stacks = symbols.stacks.parent.len() as u64;
     let mut series = Vec::new();
     for pod in 0..size.pods {
@@ -56,9 +56,8 @@ pub(crate) fn dataset(service: &str, seed: u64, size: Size) -> Dataset {
                 ("pod", &format!("{service}-{pod}")),
                 ("zone", ["", "eu", "us"][pod as usize % 3]),
             ]);
-            let profiles = (0..chance.below(size.profiles + 1))
-                .map(|tick| profile(&mut chance, size, stacks, t, pod, tick))
-                .collect();
+            let profiles =
+                (0..rng.below(size.profiles + 1)).map(|tick| profile(&mut rng, size, stacks, t, pod, tick)).collect();
             series.push(Series { labels, profile_type: kind.to_string(), profiles });
         }
     }
@@ -67,19 +66,19 @@ pub(crate) fn dataset(service: &str, seed: u64, size: Size) -> Dataset {
     dataset
 }
 
-fn profile(chance: &mut Chance, size: Size, stacks: u64, kind: usize, pod: u64, tick: u64) -> Profile {
-    let n = 1 + chance.below(size.samples);
+fn profile(rng: &mut Rng, size: Size, stacks: u64, kind: usize, pod: u64, tick: u64) -> Profile {
+    let n = 1 + rng.below(size.samples);
     // Some profiles have the same time as others, and some have the same id.
-    let time_nanos = START_NANOS + (tick - u64::from(tick > 0 && chance.once_in(8))) as i64 * STEP_NANOS;
+    let time_nanos = START_NANOS + (tick - u64::from(tick > 0 && rng.once_in(8))) as i64 * STEP_NANOS;
     let profile_id = ProfileId((u128::from(pod) << 64 | u128::from(tick / 2)).to_be_bytes());
     let mut p = Profile { time_nanos, duration_nanos: 10_000_000 * kind as i64, profile_id, ..Profile::default() };
-    let linked = size.links && chance.once_in(2);
+    let linked = size.links && rng.once_in(2);
     for _ in 0..n {
-        p.stacks.push(chance.below(stacks) as u32);
-        p.values.push(if kind == 1 { 10_000_000 * (1 + chance.below(5)) } else { 1 + chance.below(1 << 40) } as i64);
+        p.stacks.push(rng.below(stacks) as u32);
+        p.values.push(if kind == 1 { 10_000_000 * (1 + rng.below(5)) } else { 1 + rng.below(1 << 40) } as i64);
         if linked {
-            p.span_ids.push(chance.below(4));
-            p.trace_ids.push(u128::from(chance.below(3)) << 70);
+            p.span_ids.push(rng.below(4));
+            p.trace_ids.push(u128::from(rng.below(3)) << 70);
         }
     }
     if kind == 2 {
@@ -91,14 +90,14 @@ fn profile(chance: &mut Chance, size: Size, stacks: u64, kind: usize, pod: u64, 
 }
 
 /// Creates locations with no, one or three lines, with and without a mapping, and a tree of stacks.
-fn symbols(chance: &mut Chance, size: Size) -> Symbols {
+fn symbols(rng: &mut Rng, size: Size) -> Symbols {
     let mut s = Symbols::default();
     let file = s.strings.push("main.go");
     for i in 0..size.functions {
         let name = s.strings.push(&format!("pkg{}.f{i}", i % 7));
-        let system_name = if chance.once_in(3) { s.strings.push(&format!("_Zf{i}")) } else { name };
-        let filename = if chance.once_in(4) { 0 } else { file };
-        s.functions.push(Function { name, system_name, filename, start_line: chance.below(100) as i64 });
+        let system_name = if rng.once_in(3) { s.strings.push(&format!("_Zf{i}")) } else { name };
+        let filename = if rng.once_in(4) { 0 } else { file };
+        s.functions.push(Function { name, system_name, filename, start_line: rng.below(100) as i64 });
     }
     for i in 0..2 {
         let filename = s.strings.push(["/bin/app", "/lib/libc.so"][i]);
@@ -113,23 +112,23 @@ fn symbols(chance: &mut Chance, size: Size) -> Symbols {
     }
     for i in 0..size.functions {
         let first_line = s.lines.len() as u32;
-        let lines = [1, 1, 1, 3, 0][chance.below(5) as usize];
+        let lines = [1, 1, 1, 3, 0][rng.below(5) as usize];
         for _ in 0..lines {
-            let function = chance.below(size.functions) as u32;
-            s.lines.push(Line { function, line: chance.below(1000) as i64 - 1 });
+            let function = rng.below(size.functions) as u32;
+            s.lines.push(Line { function, line: rng.below(1000) as i64 - 1 });
         }
         s.locations.push(Location {
-            mapping: if chance.once_in(5) { NO_MAPPING } else { chance.below(2) as u32 },
-            address: if chance.once_in(9) { u64::MAX - i } else { 0x1000 + i * 16 },
-            is_folded: chance.once_in(10),
+            mapping: if rng.once_in(5) { NO_MAPPING } else { rng.below(2) as u32 },
+            address: if rng.once_in(9) { u64::MAX - i } else { 0x1000 + i * 16 },
+            is_folded: rng.once_in(10),
             first_line,
             end_line: first_line + lines,
         });
     }
     let mut known = HashMap::new();
     for _ in 0..size.stacks {
-        let parent = chance.below(s.stacks.parent.len() as u64) as u32;
-        let location = chance.below(size.functions) as u32;
+        let parent = rng.below(s.stacks.parent.len() as u64) as u32;
+        let location = rng.below(size.functions) as u32;
         known.entry((parent, location)).or_insert_with(|| {
             s.stacks.parent.push(parent);
             s.stacks.location.push(location);

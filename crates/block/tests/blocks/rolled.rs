@@ -7,7 +7,7 @@ use flamestore_objstore::Bucket;
 use proptest::prelude::*;
 
 use crate::held::{Dataset, Profile};
-use crate::made::{self, Chance, Size, TYPES};
+use crate::made::{self, Rng, Size, TYPES};
 use crate::round_trip::{runtime, same_answers};
 use crate::{block_meta, everything, naive, open};
 
@@ -25,24 +25,24 @@ pub(crate) const FILES: [&str; 6] = [
 /// Creates many profiles with few stacks, with times of a few hours around zero. If `wild` is set, values can be very
 /// large.
 pub(crate) fn dataset(service: &str, seed: u64, wild: bool) -> Dataset {
-    let mut chance = Chance(seed);
+    let mut rng = Rng(seed);
     let mut dataset = made::dataset(service, seed, SIZE);
     let stacks = dataset.symbols.stacks.parent.len() as u64;
     for series in &mut dataset.series {
-        let (from, minutes) = (chance.below(150) as i64 - 90, 1 + chance.below(150));
-        for _ in 0..chance.below(2 * minutes + 60) {
-            let mut time_nanos = (from + chance.below(minutes) as i64) * MINUTE;
-            if chance.once_in(2) {
-                time_nanos += [-1, 1, 30_000_000_000][chance.below(3) as usize];
+        let (from, minutes) = (rng.below(150) as i64 - 90, 1 + rng.below(150));
+        for _ in 0..rng.below(2 * minutes + 60) {
+            let mut time_nanos = (from + rng.below(minutes) as i64) * MINUTE;
+            if rng.once_in(2) {
+                time_nanos += [-1, 1, 30_000_000_000][rng.below(3) as usize];
             }
             let mut profile = Profile {
                 time_nanos,
-                profile_id: ProfileId(u128::from(chance.below(1 << 40)).to_be_bytes()),
+                profile_id: ProfileId(u128::from(rng.below(1 << 40)).to_be_bytes()),
                 ..Profile::default()
             };
-            let samples = if chance.once_in(20) { 0 } else { chance.below(160) };
+            let samples = if rng.once_in(20) { 0 } else { rng.below(160) };
             for _ in 0..samples {
-                let (stack, value) = (chance.below(stacks.min(6)), chance.below(1 << 63) as i64);
+                let (stack, value) = (rng.below(stacks.min(6)), rng.below(1 << 63) as i64);
                 profile.stacks.push(stack as u32);
                 profile.values.push(if wild { value } else { value % 1000 });
             }
@@ -171,14 +171,14 @@ proptest! {
 fn long() -> Dataset {
     let size = Size { functions: 300, stacks: 700, pods: 3, profiles: 0, samples: 1, links: false };
     let mut dataset = made::dataset("a", 7, size);
-    let mut chance = Chance(3);
+    let mut rng = Rng(3);
     for series in dataset.series.iter_mut().filter(|s| s.profile_type == TYPES[1]) {
         series.profiles = (0..4 * 60 * 6)
             .map(|i| {
                 let mut profile = Profile { time_nanos: i * MINUTE / 6, ..Profile::default() };
                 for _ in 0..60 {
-                    profile.stacks.push(1 + chance.below(40) as u32);
-                    profile.values.push(1 + chance.below(1 << 30) as i64);
+                    profile.stacks.push(1 + rng.below(40) as u32);
+                    profile.values.push(1 + rng.below(1 << 30) as i64);
                 }
                 profile
             })

@@ -6,7 +6,7 @@ use flamestore_block::Meta;
 use flamestore_block::read::BlockDamage;
 use flamestore_objstore::Bucket;
 
-use crate::made::{self, Chance, Size};
+use crate::made::{self, Rng, Size};
 use crate::{open, rolled, stored};
 
 const SIZE: Size = Size { functions: 300, stacks: 900, pods: 3, profiles: 60, samples: 90, links: true };
@@ -35,12 +35,12 @@ async fn an_intact_block_has_no_damage() {
 async fn every_damaged_byte_is_named_with_its_place() {
     let (bucket, block) = stored(&[made::dataset("a", 1, SIZE)]).await;
     let good = block.meta();
-    let mut chance = Chance(7);
+    let mut rng = Rng(7);
     let mut places = Vec::new();
     for file in &good.files {
-        let (key, at) = (good.key(&file.path), chance.below(file.size));
+        let (key, at) = (good.key(&file.path), rng.below(file.size));
         let mut damaged = bucket.get(&key).await.unwrap().to_vec();
-        damaged[at as usize] ^= 1 << chance.below(8);
+        damaged[at as usize] ^= 1 << rng.below(8);
         bucket.put(&key, damaged.into()).await.unwrap();
         places.push((key, at));
     }

@@ -6,7 +6,7 @@ use flamestore_objstore::Bucket;
 use proptest::prelude::*;
 
 use crate::held::Dataset;
-use crate::made::{self, Chance, START_NANOS, STEP_NANOS, Size};
+use crate::made::{self, Rng, START_NANOS, STEP_NANOS, Size};
 use crate::{block_meta, files, merged, open, runtime, shuffled, stored};
 
 const SMALL: Size = Size { functions: 30, stacks: 90, pods: 3, profiles: 12, samples: 9, links: true };
@@ -25,9 +25,9 @@ fn part(all: &[Dataset], parts: u64, number: u64, seed: u64, twice: bool) -> Vec
         let name = series.labels.fingerprint().0;
         series.profiles.retain(|p| {
             let id = u128::from_be_bytes(p.profile_id.0) as u64 ^ p.time_nanos as u64 ^ name;
-            let mut chance = Chance(seed ^ id);
-            let home = chance.below(parts);
-            home == number || (twice && chance.once_in(4) && (home + 1) % parts == number)
+            let mut rng = Rng(seed ^ id);
+            let home = rng.below(parts);
+            home == number || (twice && rng.once_in(4) && (home + 1) % parts == number)
         });
     }
     part.iter().map(|d| shuffled::interned_otherwise(d, seed ^ number)).collect()

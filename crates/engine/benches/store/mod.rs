@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use flamestore_block::BlockCache;
-use flamestore_clock::{SeededChance, SystemClock};
+use flamestore_clock::{SeededRng, SystemClock};
 use flamestore_engine::{Engine, EngineConfig, EngineParts, SilentEngineObserver};
 use flamestore_objstore::Bucket;
 
@@ -17,7 +17,7 @@ pub(crate) async fn start_with(dir: &Path, change: impl FnOnce(&mut EngineConfig
         bucket: Bucket::filesystem(dir.join("bucket")).expect("a bucket"),
         cache: BlockCache::new(256 << 20),
         clock: Arc::new(SystemClock::default()),
-        chance: Arc::new(SeededChance::from_system()),
+        rng: Arc::new(SeededRng::from_system()),
         observer: Arc::new(SilentEngineObserver),
         wal_observer: Arc::new(flamestore_wal::SilentWalObserver),
     });

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use flamestore_api::Reader;
 use flamestore_block::{Meta, Ulid};
-use flamestore_clock::{Chance, SeededChance};
+use flamestore_clock::{Rng, SeededRng};
 use flamestore_engine::Engine;
 use flamestore_index::{Dead, Deletion, Snapshot, Why};
 use flamestore_model::{ProfileId, Reads, TimeRange};
@@ -198,8 +198,8 @@ fn cached_results_stay_correct_after_deletions_and_compactions() {
     let _shared = shared_fail_points();
     runtime().block_on(async {
         for seed in 0..3 {
-            let chance = SeededChance::new(seed);
-            let below = |bound: i64| (chance.next_u64() % bound as u64) as i64;
+            let rng = SeededRng::new(seed);
+            let below = |bound: i64| (rng.next_u64() % bound as u64) as i64;
             let bound = [1 << 20, 30_000][below(2) as usize];
             let mut stored = Stored::new(bound).await;
             stored.steps(20).await;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use flamestore_api::{Ingester, PushedProfile, Reader};
 use flamestore_block::BlockCache;
-use flamestore_clock::{ManualClock, SeededChance};
+use flamestore_clock::{ManualClock, SeededRng};
 use flamestore_engine::{Engine, EngineConfig, EngineParts, SilentEngineObserver};
 use flamestore_flamegraph::Tree;
 use flamestore_memory::Budget;
@@ -195,7 +195,7 @@ impl Disk {
             bucket: self.bucket.clone(),
             cache: BlockCache::new(16 << 20),
             clock: self.clock.clone(),
-            chance: Arc::new(SeededChance::from_system()),
+            rng: Arc::new(SeededRng::from_system()),
             observer: Arc::new(SilentEngineObserver),
             wal_observer: Arc::new(flamestore_wal::SilentWalObserver),
         }))

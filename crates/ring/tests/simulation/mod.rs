@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_clock::{Chance, ManualClock, SeededChance};
+use flamestore_clock::{ManualClock, Rng, SeededRng};
 use flamestore_ring::{Cluster, Member, MemberState, Placement, Role, StaticGossip};
 
 pub(crate) const SERVICES: usize = 1000;
@@ -48,13 +48,11 @@ pub(crate) fn run(distributors: usize, instances: usize, profile_bytes: u64) -> 
     let ring = cluster.ring(Role::Ingester);
     let index = |id: &str| ring.members().position(|m| m.id == id).unwrap();
 
-    let chance = SeededChance::new(1);
+    let rng = SeededRng::new(1);
     let harmonic: f64 = (1..=SERVICES).map(|n| 1.0 / n as f64).sum();
     let sizes = (1..=SERVICES).map(|n| (instances as f64 / harmonic / n as f64).round().max(1.0) as usize);
     let series: Vec<Vec<(u64, u64)>> = sizes
-        .map(|size| {
-            (0..size).map(|_| (chance.next_u64(), profile_bytes / 2 + chance.next_u64() % profile_bytes)).collect()
-        })
+        .map(|size| (0..size).map(|_| (rng.next_u64(), profile_bytes / 2 + rng.next_u64() % profile_bytes)).collect())
         .collect();
 
     let mut loads = vec![0_u64; INGESTERS];
@@ -65,7 +63,7 @@ pub(crate) fn run(distributors: usize, instances: usize, profile_bytes: u64) -> 
         for (service, series) in series.iter().enumerate() {
             let name = format!("service-{service}");
             for (labels, bytes) in series {
-                let placement = &placements[chance.next_u64() as usize % distributors];
+                let placement = &placements[rng.next_u64() as usize % distributors];
                 let placed = placement.place("tenant", &name, *labels, *bytes as usize);
                 if round >= WARM_UP {
                     let member = index(&placed.members().next().unwrap().id);

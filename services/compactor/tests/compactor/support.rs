@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use flamestore_api::{Ingester, PushedProfile, Reader};
 use flamestore_block::{BlockCache, Meta};
-use flamestore_clock::{Chance, Clock, ManualClock, SeededChance};
+use flamestore_clock::{Clock, ManualClock, Rng, SeededRng};
 use flamestore_compaction::PlanConfig;
 use flamestore_compactor::{Compactor, CompactorConfig, CompactorObserver, CompactorParts};
 use flamestore_engine::{Engine, EngineConfig};
@@ -111,7 +111,7 @@ impl flamestore_engine::EngineObserver for EventCounts {
 /// Injects random faults into bucket calls while it is active.
 pub(crate) struct FaultInjector {
     is_active: AtomicBool,
-    chance: SeededChance,
+    rng: SeededRng,
     flips_left: AtomicU64,
     /// All calls so far that write, list or fail, with their results.
     trace: Mutex<Vec<String>>,
@@ -140,7 +140,7 @@ impl FaultInjector {
         }
         let events = &self.events;
         let reads = matches!(op, BucketOperation::Get | BucketOperation::GetRange);
-        let (verdict, counter) = match self.chance.next_u64() % 100 {
+        let (verdict, counter) = match self.rng.next_u64() % 100 {
             0 | 1 => (Verdict::FailBefore, &events.failed_before),
             2 | 3 => (Verdict::FailAfter, &events.failed_after),
             4 | 5 => (Verdict::Throttle, &events.throttled),
@@ -156,9 +156,9 @@ impl FaultInjector {
 
     /// Returns how often a call yields, so that other tasks run first.
     fn delay(&self) -> u64 {
-        let delayed = self.is_active.load(SeqCst) && self.chance.next_u64().is_multiple_of(4);
+        let delayed = self.is_active.load(SeqCst) && self.rng.next_u64().is_multiple_of(4);
         self.events.delayed.fetch_add(u64::from(delayed), SeqCst);
-        if delayed { 1 + self.chance.next_u64() % 8 } else { 0 }
+        if delayed { 1 + self.rng.next_u64() % 8 } else { 0 }
     }
 }
 
@@ -181,7 +181,7 @@ pub(crate) struct World {
     pub(crate) calls_left: Arc<AtomicI64>,
     pub(crate) injector: Arc<FaultInjector>,
     pub(crate) clock: Arc<ManualClock>,
-    pub(crate) chance: SeededChance,
+    pub(crate) rng: SeededRng,
     pub(crate) events: Arc<EventCounts>,
     pub(crate) setup: Setup,
     pub(crate) process: Option<(Arc<Engine>, Compactor)>,
@@ -198,7 +198,7 @@ impl World {
         let calls_left = Arc::new(AtomicI64::new(-1));
         let injector = Arc::new(FaultInjector {
             is_active: AtomicBool::new(false),
-            chance: SeededChance::new(seed ^ 0x5707),
+            rng: SeededRng::new(seed ^ 0x5707),
             flips_left: AtomicU64::new(0),
             trace: Mutex::default(),
             events: events.clone(),
@@ -247,8 +247,8 @@ impl World {
         let clock = ManualClock::at_nanos(START_NANOS);
         let dir = tempfile::tempdir().unwrap();
         let process = Some(start(&dir, &bucket, &clock, &events, &setup).await.unwrap());
-        let chance = SeededChance::new(seed);
-        World { dir, bucket, calls_left, injector, clock, chance, events, setup, process, pushed: vec![] }
+        let rng = SeededRng::new(seed);
+        World { dir, bucket, calls_left, injector, clock, rng, events, setup, process, pushed: vec![] }
     }
 
     /// Another process on the same bucket, with its own data folder.
@@ -257,8 +257,8 @@ impl World {
         let setup = world.setup.clone();
         let (bucket, clock, events) = (world.bucket.clone(), world.clock.clone(), world.events.clone());
         let process = Some(start_as(4, &dir, &bucket, &clock, &events, &setup).await.unwrap());
-        let (calls_left, injector, chance) = (world.calls_left.clone(), world.injector.clone(), SeededChance::new(4));
-        World { dir, bucket, calls_left, injector, clock, chance, events, setup, process, pushed: vec![] }
+        let (calls_left, injector, rng) = (world.calls_left.clone(), world.injector.clone(), SeededRng::new(4));
+        World { dir, bucket, calls_left, injector, clock, rng, events, setup, process, pushed: vec![] }
     }
 
     pub(crate) fn engine(&self) -> &Engine {
@@ -270,7 +270,7 @@ impl World {
     }
 
     pub(crate) fn below(&self, n: u64) -> u64 {
-        self.chance.next_u64() % n
+        self.rng.next_u64() % n
     }
 
     /// Kills the process and starts a new one. With injected faults this may take several attempts.
@@ -316,7 +316,7 @@ impl World {
     pub(crate) async fn push(&mut self) {
         let tenant = self.below(2) as u8;
         let time = self.clock.now_nanos() - self.below(40 * 60) as i64 * 1_000_000_000;
-        let id = ProfileId::v7((time / 1_000_000) as u64, self.chance.next_u128());
+        let id = ProfileId::v7((time / 1_000_000) as u64, self.rng.next_u128());
         let (service, pod, stack) = (self.below(3), self.below(2), self.below(4));
         let value = 350 + self.below(1000) as i64;
         self.push_one(tenant, service, pod, stack, time, id, value).await;
@@ -397,8 +397,8 @@ impl World {
     }
 
     /// A random time in the last hours, often at or next to a multiple of an hour or of five minutes.
-    fn border(range: TimeRange, chance: &SeededChance) -> i64 {
-        let below = |n: u64| (chance.next_u64() % n) as i64;
+    fn border(range: TimeRange, rng: &SeededRng) -> i64 {
+        let below = |n: u64| (rng.next_u64() % n) as i64;
         let at = range.to_nanos - below(300) * 60_000_000_000;
         let grid = [HOUR, HOUR / 12, 1][below(3) as usize];
         (at.div_euclid(grid) * grid + below(3) - 1).clamp(range.from_nanos, range.to_nanos)
@@ -446,8 +446,8 @@ impl World {
             let tree = self.engine().tree(&tenant, &query).await.unwrap().value;
             assert_eq!(tree.total(), expected.values().sum::<i64>(), "{when}: tenant {t}");
             // A range that cuts through roll-ups or ends at their borders.
-            let chance = SeededChance::new(now as u64 ^ u64::from(t));
-            let (a, b) = (Self::border(range, &chance), Self::border(range, &chance));
+            let rng = SeededRng::new(now as u64 ^ u64::from(t));
+            let (a, b) = (Self::border(range, &rng), Self::border(range, &rng));
             let cut = TimeRange { from_nanos: a.min(b), to_nanos: a.max(b) };
             let inside = self.pushed.iter().filter(|p| p.tenant == t && range.contains(p.time) && cut.contains(p.time));
             let expected: i64 = inside.map(|p| p.value).sum();
@@ -512,7 +512,7 @@ async fn start_as(
         bucket: bucket.clone(),
         cache: BlockCache::new(16 << 20),
         clock: clock.clone(),
-        chance: Arc::new(SeededChance::new(seed)),
+        rng: Arc::new(SeededRng::new(seed)),
         observer: events.clone(),
         wal_observer: Arc::new(flamestore_wal::SilentWalObserver),
     }));
@@ -563,7 +563,7 @@ pub(crate) fn compactor(
             memory: flamestore_memory::Budget::unlimited(),
             clock: clock.clone(),
             disk: setup.disk.clone(),
-            chance: Arc::new(SeededChance::new(11)),
+            rng: Arc::new(SeededRng::new(11)),
             flusher: Arc::new(StoreFollows { engine: engine.clone(), name: name.map(str::to_owned) }),
             follower: Arc::new(StoreFollows { engine, name: None }),
             observer: events.clone(),

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use flamestore_api::{Ingester, PushedProfile, Reader};
 use flamestore_block::BlockCache;
-use flamestore_clock::{Chance, Clock, ManualClock, SeededChance};
+use flamestore_clock::{Clock, ManualClock, Rng, SeededRng};
 use flamestore_compaction::PlanConfig;
 use flamestore_compactor::observe::SilentCompactorObserver;
 use flamestore_compactor::{Compactor, CompactorConfig, CompactorParts, FileSystem};
@@ -62,7 +62,7 @@ struct Sample {
 
 struct World {
     clock: Arc<ManualClock>,
-    chance: SeededChance,
+    rng: SeededRng,
     bucket: Bucket,
     engine: Arc<Engine>,
     compactor: Compactor,
@@ -82,7 +82,7 @@ impl World {
             bucket: bucket.clone(),
             cache: BlockCache::new(CACHE_BYTES),
             clock: clock.clone(),
-            chance: Arc::new(SeededChance::new(1)),
+            rng: Arc::new(SeededRng::new(1)),
             observer: Arc::new(flamestore_engine::SilentEngineObserver),
             wal_observer: Arc::new(flamestore_wal::SilentWalObserver),
         }));
@@ -115,7 +115,7 @@ impl World {
             overrides: Arc::new(Overrides::new(limits)),
             memory: flamestore_memory::Budget::unlimited(),
             clock: clock.clone(),
-            chance: Arc::new(SeededChance::new(2)),
+            rng: Arc::new(SeededRng::new(2)),
             disk: Arc::new(FileSystem),
             flusher: Arc::new(StoreFollows { engine: engine.clone(), name: None }),
             follower: Arc::new(StoreFollows { engine: engine.clone(), name: None }),
@@ -123,7 +123,7 @@ impl World {
         };
         let compactor = Compactor::new(config, parts);
         let tenant = TenantId::parse("anonymous").unwrap();
-        World { clock, chance: SeededChance::new(3), bucket, engine, compactor, tenant }
+        World { clock, rng: SeededRng::new(3), bucket, engine, compactor, tenant }
     }
 
     /// A profile of each service.
@@ -136,19 +136,18 @@ impl World {
             let root = w.frame("main");
             let mut left = VALUE;
             for n in 0..8 {
-                let value = if n == 7 { left } else { 1 + (self.chance.next_u64() % 100) as i64 };
+                let value = if n == 7 { left } else { 1 + (self.rng.next_u64() % 100) as i64 };
                 left -= value;
-                let frames =
-                    [w.frame(&format!("leaf{service}_{}", self.chance.next_u64() % 50)), w.frame("work"), root];
+                let frames = [w.frame(&format!("leaf{service}_{}", self.rng.next_u64() % 50)), w.frame("work"), root];
                 w.sample(&frames, &[value], &[]);
             }
             let labels = Labels::from_pairs([
                 ("service_name", format!("svc-{service}")),
-                ("pod", format!("p{}", self.chance.next_u64() % 4)),
+                ("pod", format!("p{}", self.rng.next_u64() % 4)),
                 ("__profile_type__", TYPE.to_owned()),
             ]);
             PushedProfile {
-                profile_id: ProfileId::v7((now / 1_000_000) as u64, self.chance.next_u128()),
+                profile_id: ProfileId::v7((now / 1_000_000) as u64, self.rng.next_u128()),
                 time_nanos: now,
                 raw: w.finish().into(),
                 options: NormalizeOptions::default(),

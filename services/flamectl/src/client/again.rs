@@ -27,11 +27,11 @@ impl Later {
         Some(Later { after: Duration::from_secs(seconds.unwrap_or_default()) })
     }
 
-    /// Returns the delay after `tries` attempts, or `None` if it exceeds the remaining time `left`. `chance` is a
+    /// Returns the delay after `tries` attempts, or `None` if it exceeds the remaining time `left`. `rng` is a
     /// random number for jitter, so that many clients do not retry simultaneously.
-    pub(super) fn wait(self, tries: u32, left: Duration, chance: u64) -> Option<Duration> {
+    pub(super) fn wait(self, tries: u32, left: Duration, rng: u64) -> Option<Duration> {
         let own = FIRST_WAIT.checked_mul(1 << tries.saturating_sub(1).min(MAX_TRIES))?;
-        let share = (chance % 1000) as u32;
+        let share = (rng % 1000) as u32;
         let wait = self.after.max(own / 2).checked_add(own / 2 * share / 1000)?;
         (tries < MAX_TRIES && wait <= left).then_some(wait)
     }
