@@ -87,6 +87,7 @@ fn server() -> Server {
 }
 
 #[test]
+#[ignore = "needs curl and jq"]
 fn documented_commands_succeed() {
     let server = server();
     let home = tempfile::tempdir().expect("a directory");

@@ -126,6 +126,7 @@ fn an_export_without_data_is_an_empty_gzip_file() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn go_tool_pprof_reads_an_export_by_url() {
     if !tools::have("go", "go", &["version"]) {
         return;

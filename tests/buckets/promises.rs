@@ -12,12 +12,14 @@ const NOTHING: flamestore_objstore::Environment<'static> = &|_| None;
 const PREFIX: &str = "profiles/of us";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs SeaweedFS"]
 async fn s3_provides_all_guarantees() {
     let Some(server) = S3::start() else { return };
     conformance::run(&s3::open(&server.settings(), PREFIX, NOTHING).expect("a bucket")).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Node.js"]
 async fn azure_provides_all_guarantees() {
     let Some(server) = Azurite::start() else { return };
     let settings = azure::AzureSettings {

@@ -11,6 +11,7 @@ use super::{go_build, number, work};
 const SELECTOR: &str = r#"{service_name="compat.golang", region="eu"}"#;
 
 #[test]
+#[ignore = "needs Go"]
 fn the_go_sdk_sends_all_profile_types_and_tags() {
     if !tools::have("go", "go", &["version"]) {
         return;

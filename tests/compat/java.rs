@@ -13,6 +13,7 @@ const SELECTOR: &str = r#"{service_name="compat.java", region="eu"}"#;
 const ALLOCATION_INTERVAL: &str = "64k";
 
 #[test]
+#[ignore = "needs Java and Maven"]
 fn the_java_agent_sends_cpu_allocations_locks_and_labels() {
     let tools = [("java", "-version"), ("javac", "-version"), ("mvn", "--version")];
     if !tools.iter().all(|(tool, flag)| tools::have(tool, tool, &[flag])) {

@@ -11,6 +11,7 @@ use super::{build, built, number, sources, work};
 const SELECTOR: &str = r#"{service_name="compat.nodejs", region="eu"}"#;
 
 #[test]
+#[ignore = "needs Node.js"]
 fn the_node_sdk_sends_wall_cpu_heap_and_labels() {
     if !tools::have("node", "node", &["--version"]) || !tools::have("npm", "npm", &["--version"]) {
         return;

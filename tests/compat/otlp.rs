@@ -21,6 +21,7 @@ const REVISIONS: [(&str, &[&str]); 3] = [
 ];
 
 #[test]
+#[ignore = "needs Go"]
 fn every_released_version_of_otlp_is_supported() {
     if !tools::have("go", "go", &["version"]) {
         return;
@@ -47,6 +48,7 @@ fn every_released_version_of_otlp_is_supported() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn exports_of_the_collector_keep_their_spans() {
     if !tools::have("go", "go", &["version"]) {
         return;

@@ -12,6 +12,7 @@ use super::arrived::{about, check, running};
 use super::{built, number, sources, work};
 
 #[test]
+#[ignore = "needs Python"]
 fn the_python_sdk_sends_cpu_memory_and_tags() {
     if !tools::python_has("pyroscope") {
         return;
@@ -37,6 +38,7 @@ fn the_python_sdk_sends_cpu_memory_and_tags() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn speedscope_files_of_py_spy_are_accepted() {
     let python = tools::python();
     let beside = Path::new(&python).with_file_name("py-spy");

@@ -9,6 +9,7 @@ use super::arrived::{check, flame, running};
 use super::{build, built, sources, work};
 
 #[test]
+#[ignore = "needs minutes to build the SDK"]
 fn the_rust_sdk_sends_cpu_and_tags() {
     let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".into());
     if !tools::have("cargo", &cargo, &["--version"]) {

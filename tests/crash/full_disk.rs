@@ -83,6 +83,7 @@ fn stacks(push: usize, rng: &SeededRng) -> String {
 }
 
 #[test]
+#[ignore = "needs root, to mount a file system"]
 fn the_oldest_blocks_are_deleted_if_the_disk_is_full() {
     let dir = tempfile::tempdir().expect("a directory");
     let Some(disk) = small_disk(dir.path()) else { return };
@@ -160,6 +161,7 @@ fn leave_free(disk: &SmallDisk, bytes: u64) {
 }
 
 #[test]
+#[ignore = "needs root, to mount a file system"]
 fn a_server_can_start_on_a_full_disk() {
     let dir = tempfile::tempdir().expect("a directory");
     let Some(disk) = small_disk(dir.path()) else { return };
@@ -183,6 +185,7 @@ fn a_server_can_start_on_a_full_disk() {
 }
 
 #[test]
+#[ignore = "needs root, to mount a file system"]
 fn the_oldest_blocks_are_deleted_if_no_inodes_are_free() {
     let dir = tempfile::tempdir().expect("a directory");
     let disk = match SmallDisk::mount(dir.path(), "size=256m,nr_inodes=400") {
@@ -208,6 +211,7 @@ fn the_oldest_blocks_are_deleted_if_no_inodes_are_free() {
 }
 
 #[test]
+#[ignore = "needs root, to mount a file system"]
 fn blocks_with_hard_links_are_not_all_deleted() {
     let dir = tempfile::tempdir().expect("a directory");
     let Some(disk) = small_disk(dir.path()) else { return };

@@ -16,6 +16,7 @@ const MAX_PUSHES: usize = 2000;
 const NANOS: i64 = 10_000_000;
 
 #[test]
+#[ignore = "needs root, to mount a file system"]
 fn the_log_recovers_when_the_bucket_is_available_again() {
     let dir = tempfile::tempdir().expect("a directory");
     let disk = match SmallDisk::new(dir.path(), DISK_MIB) {

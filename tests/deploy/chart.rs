@@ -35,6 +35,7 @@ fn text_lines(text: &str) -> impl Iterator<Item = &str> {
 }
 
 #[test]
+#[ignore = "needs Helm"]
 fn the_rendered_chart_has_not_changed() {
     if !tools::have("helm", "helm", &["version"]) {
         return;
@@ -55,6 +56,7 @@ fn the_rendered_chart_has_not_changed() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn all_supported_kubernetes_versions_accept_the_chart() {
     if !tools::python_has("kubernetes_validate") {
         return;
@@ -70,6 +72,7 @@ fn all_supported_kubernetes_versions_accept_the_chart() {
 
 /// Decodes custom resources with the types of their controllers, because the Kubernetes schemas do not include them.
 #[test]
+#[ignore = "needs Go"]
 fn controllers_accept_the_custom_resources() {
     let rendered = cases().into_iter().map(|(_, rendered)| rendered);
     if let Some(found) = check("manifests", rendered) {
@@ -78,6 +81,7 @@ fn controllers_accept_the_custom_resources() {
 }
 
 #[test]
+#[ignore = "needs Helm"]
 fn unsafe_and_unknown_values_are_rejected() {
     if !tools::have("helm", "helm", &["version"]) {
         return;
@@ -98,6 +102,7 @@ fn unsafe_and_unknown_values_are_rejected() {
 }
 
 #[test]
+#[ignore = "needs Helm"]
 fn values_without_effect_are_listed_after_the_installation() {
     if !tools::have("helm", "helm", &["version"]) {
         return;

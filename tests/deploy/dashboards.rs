@@ -32,6 +32,7 @@ fn targets(panel: &Value) -> &Vec<Value> {
 }
 
 #[test]
+#[ignore = "needs Prometheus"]
 fn all_panels_of_the_operations_dashboard_have_data() {
     let quick = ["-compactor.compaction-interval=1s", "-compactor.cleanup-interval=1s"];
     let server = Server::start(&[&quick[..], &["-validation.reject-older-than=0"]].concat());
@@ -193,6 +194,7 @@ fn all_panels_of_the_profiling_dashboard_have_data() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn the_dashboards_have_no_unknown_or_missing_fields() {
     if let Some(panels) = check("dashboards", files("deploy/grafana/dashboards")) {
         let panels: Vec<usize> = panels.lines().map(|count| count.parse().expect("a number of panels")).collect();

@@ -18,6 +18,7 @@ fn has_promtool() -> bool {
 }
 
 #[test]
+#[ignore = "needs Prometheus"]
 fn the_unit_tests_of_the_rules_succeed() {
     if has_promtool() {
         run(Command::new("promtool").args(["check", "rules"]).args(files("deploy/prometheus/rules")), LIMIT);
@@ -44,6 +45,7 @@ fn all_alerts_have_a_test_and_an_entry_in_the_runbook() {
 }
 
 #[test]
+#[ignore = "needs Prometheus"]
 fn promtool_reports_no_problems_in_the_metrics() {
     if !has_promtool() {
         return;

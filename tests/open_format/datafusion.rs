@@ -6,6 +6,7 @@ use super::lived::lived;
 use super::{answer, document, exported, python};
 
 #[test]
+#[ignore = "needs Python"]
 fn datafusion_returns_the_same_results_as_the_server() {
     if !tools::python_has("datafusion") {
         return;

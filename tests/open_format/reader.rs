@@ -9,6 +9,7 @@ use super::lived::lived;
 use super::{answer, python};
 
 #[test]
+#[ignore = "needs Python"]
 fn the_documentation_is_sufficient_to_read_blocks() {
     if !tools::python_has("pyarrow") {
         return;

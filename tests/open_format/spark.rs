@@ -9,6 +9,7 @@ use super::{answer, document, exported, python};
 
 /// Skipped in CI, because the package has 450 MB and the test takes 90 seconds.
 #[test]
+#[ignore = "needs Python and Java"]
 fn spark_returns_the_same_results_as_the_server() {
     let found = Command::new(tools::python()).args(["-c", "import pyspark"]).output();
     if !found.is_ok_and(|o| o.status.success()) {
