@@ -78,7 +78,7 @@ mod tests {
     fn the_short_help_names_nothing_that_is_not_used_and_the_long_one_says_what_is_not() {
         assert!(!help().contains("Not used yet"), "{}", help());
         let all = help_all();
-        assert!(all.contains("Blocks written at a time. (default 1) Not used yet: "), "{all}");
+        assert!(all.contains("Maximum concurrent flushes. (default 1) Not used yet: "), "{all}");
         assert!(COMMON.iter().all(|flag| registry().by_flag(flag).is_some()));
     }
 }

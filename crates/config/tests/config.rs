@@ -240,7 +240,7 @@ fn mistakes_are_told_with_their_place_and_the_nearest_name() {
         ("server: {http_listen_port: many}\n", "\"many\" is not a port"),
         ("storage: {backend: swift}\n", "not one of filesystem, s3, gcs, azure"),
         ("storage: {backend: s3}\n", "storage.s3.bucket_name: must be set"),
-        ("server: {http_tls_config: {cert_file: a.pem}}\n", "TLS is not served here"),
+        ("server: {http_tls_config: {cert_file: a.pem}}\n", "TLS is not supported"),
         ("memberlist: {tls_enabled: true}\n", "gossip is not encrypted"),
         ("compactor: {cleanup_interval: 0}\n", "compactor.cleanup_interval: must be longer than 0"),
         ("target: distributer\n", "-modules lists them"),

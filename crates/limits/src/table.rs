@@ -114,58 +114,58 @@ macro_rules! limits {
     };
 }
 
-const V2: Effect = Effect::None("there is one storage layout and one write path here");
+const V2: Effect = Effect::None("there is only one storage layout and one write path");
 const SHARDS: Effect = Effect::None("placement follows the observed load, not a fixed number of shards");
 const ENFORCED: Effect = Effect::Enforced;
 
 limits! {
-    /// Bytes a tenant may push in a second, in MiB of uncompressed pprof and label text, averaged by a token bucket.
+    /// Ingestion rate limit of a tenant, in MiB of uncompressed pprof and label text per second.
     ingestion_rate_mb: f64 = 4.0, Some("distributor.ingestion-rate-limit-mb"), ENFORCED;
-    /// Size of that bucket in MiB. Never less than one whole profile: see `max_profile_size_bytes`.
+    /// Burst size of the ingestion rate limit, in MiB; raised to `max_profile_size_bytes` if that is larger.
     ingestion_burst_size_mb: f64 = 2.0, Some("distributor.ingestion-burst-size-mb"), ENFORCED;
-    /// Largest request body in MiB.
+    /// Maximum size of a request body, in MiB.
     ingestion_body_limit_mb: f64 = 256.0, Some("distributor.ingestion-body-limit-mb"), ENFORCED;
-    /// A quota by period, set from outside.
+    /// Ingestion quota per period, maintained by an external system.
     ingestion_limit: Option<IngestLimit> = None, None, ENFORCED;
-    /// Share of each usage group that is kept.
+    /// Sampling probability per usage group.
     distributor_sampling: Option<DistributorSampling> = None, None, ENFORCED;
     /// Stores labels and totals of profiles that sampling drops, without stacks, in series with the label
     /// `__sampled__="true"`.
     keep_stripped_profiles: bool = false, Some("distributor.sampling.keep-stripped-profiles"), ENFORCED;
-    /// Shows profiles kept without their stacks, which queries leave out otherwise.
+    /// Includes profiles that were stored without stacks in query results.
     include_stripped_profiles: bool = false, Some("query-backend.include-stripped-profiles"), ENFORCED;
-    /// Series of one push that are processed at a time.
+    /// Maximum series of one push processed concurrently.
     push_max_concurrency: u64 = 256, Some("distributor.push.max-concurrency"),
         Effect::None("the series of a push are decoded one after another and written in one batch");
-    /// Longest label name in bytes.
+    /// Maximum length of a label name, in bytes.
     max_label_name_length: u64 = 1024, Some("validation.max-length-label-name"), ENFORCED;
-    /// Longest label value in bytes.
+    /// Maximum length of a label value, in bytes.
     max_label_value_length: u64 = 2048, Some("validation.max-length-label-value"), ENFORCED;
-    /// Most labels of a series, `__name__` and `service_name` included.
+    /// Maximum labels per series, including `__name__` and `service_name`.
     max_label_names_per_series: u64 = 30, Some("validation.max-label-names-per-series"), ENFORCED;
-    /// Values `__session_id__` is folded into; 0 drops the label.
+    /// Maximum distinct values of `__session_id__` per series; 0 drops the label.
     max_sessions_per_series: u64 = 0, Some("validation.max-sessions-per-series"), ENFORCED;
-    /// Stores labels strictly by name, without the private ones first.
+    /// Sorts labels strictly by name.
     enforce_labels_order: bool = false, Some("validation.enforce-labels-order"),
-        Effect::None("labels are always stored by name");
-    /// Takes label names in any UTF-8; when false, dots become underscores and other names outside `[a-zA-Z0-9_]` are refused.
+        Effect::None("labels are always sorted by name");
+    /// Accepts any UTF-8 label name. If false, dots become underscores and other names outside `[a-zA-Z0-9_]` are rejected.
     disable_label_sanitization: bool = true, Some("validation.disable-label-sanitization"), ENFORCED;
-    /// Largest uncompressed profile in bytes; 0 = no bound but the request body.
+    /// Maximum uncompressed size of a profile, in bytes; 0 = only the body limit applies.
     max_profile_size_bytes: u64 = 4_194_304, Some("validation.max-profile-size-bytes"), ENFORCED;
-    /// Most samples in a profile.
+    /// Maximum samples per profile.
     max_profile_stacktrace_samples: u64 = 16_000, Some("validation.max-profile-stacktrace-samples"), ENFORCED;
-    /// Most labels on a sample.
+    /// Maximum labels per sample.
     max_profile_stacktrace_sample_labels: u64 = 100, Some("validation.max-profile-stacktrace-sample-labels"), ENFORCED;
-    /// Deepest stack; deeper ones keep the root side.
+    /// Maximum stack depth. Deeper stacks are truncated at the leaf end.
     max_profile_stacktrace_depth: u64 = 1000, Some("validation.max-profile-stacktrace-depth"), ENFORCED;
-    /// Longest symbol in bytes; longer ones keep their tail.
+    /// Maximum length of a symbol, in bytes. Longer symbols are truncated at the start.
     max_profile_symbol_value_length: u64 = 65_535, Some("validation.max-profile-symbol-value-length"), ENFORCED;
-    /// Names of parts of a tenant's data, each with its selector.
+    /// Usage groups: named label selectors for metrics, sampling and quotas.
     distributor_usage_groups: UsageGroups = UsageGroups::none(), None, ENFORCED;
     /// Window in which profiles of a series are summed before they are stored.
     distributor_aggregation_window: HumanDuration = HumanDuration::ZERO, Some("distributor.aggregation-window"),
         Effect::None("profiles are never summed before they are stored");
-    /// Period of that sum.
+    /// Aggregation period.
     distributor_aggregation_period: HumanDuration = HumanDuration::ZERO, Some("distributor.aggregation-period"),
         Effect::None("profiles are never summed before they are stored");
     /// Relabelling rules for incoming series, in Prometheus' format.
@@ -176,106 +176,106 @@ limits! {
     /// Rules, keep and drop only, on `__type__` and `__unit__` of each value column.
     sample_type_relabeling_rules: KeepOrDropRules = KeepOrDropRules::default(),
         Some("distributor.sample-type-relabeling-rules"), ENFORCED;
-    /// Ingesters a tenant's data goes to; 0 = all.
+    /// Ingesters per tenant; 0 = all.
     ingestion_tenant_shard_size: u64 = 0, Some("distributor.ingestion-tenant-shard-size"), SHARDS;
     /// Minimum duration of accepted pushes.
     ingestion_artificial_delay: HumanDuration = HumanDuration::ZERO, Some("distributor.ingestion-artificial-delay"), ENFORCED;
-    /// Most series of a tenant in the heads of one ingester; 0 = no bound. Counted from one cut of the heads to the next.
+    /// Maximum series of a tenant in one ingester between two flushes; 0 = unlimited.
     max_local_series_per_tenant: u64 = 0, Some("ingester.max-local-series-per-tenant"), ENFORCED;
-    /// Most series of a tenant in the heads of all ingesters; 0 = no bound.
+    /// Like `max_local_series_per_tenant`; the lower one applies. Each ingester enforces the full value on its own.
     max_global_series_per_tenant: u64 = 50_000, Some("ingester.max-global-series-per-tenant"), ENFORCED;
-    /// Maximum lookback of queries; earlier starts are moved up. 0 = to the oldest profile that is kept.
+    /// Maximum query lookback; an earlier start time is clamped. 0 = unlimited.
     max_query_lookback: HumanDuration = HumanDuration::ZERO, Some("querier.max-query-lookback"), ENFORCED;
-    /// Longest range of a query; one second more is taken too, as clients read the clock for each end. 0 = any.
+    /// Maximum time range of a query, with one second of tolerance; 0 = unlimited.
     max_query_length: HumanDuration = HumanDuration::ZERO, Some("querier.max-query-length"), ENFORCED;
-    /// Parts of a query that run at a time; 0 = as many as there are cores.
+    /// Maximum concurrent subqueries of a query; 0 = the number of cores.
     max_query_parallelism: u64 = 0, Some("querier.max-query-parallelism"), ENFORCED;
-    /// Answers AnalyzeQuery.
+    /// Enables AnalyzeQuery.
     query_analysis_enabled: bool = true, Some("querier.query-analysis-enabled"), ENFORCED;
-    /// Lets AnalyzeQuery count series.
+    /// Enables series counts in AnalyzeQuery.
     query_analysis_series_enabled: bool = false, Some("querier.query-analysis-series-enabled"), ENFORCED;
-    /// Nodes of a flame graph when the query names no number; 0 = all.
+    /// Default node limit of a flame graph; 0 = unlimited.
     max_flamegraph_nodes_default: u64 = 8192, Some("querier.max-flamegraph-nodes-default"), ENFORCED;
-    /// Most nodes a query may ask for; 0 = any.
+    /// Maximum node limit that a query may request; 0 = unlimited.
     max_flamegraph_nodes_max: u64 = 1_048_576, Some("querier.max-flamegraph-nodes-max"), ENFORCED;
-    /// Whether the two above hold for merged pprof too.
+    /// Applies the node limits of flame graphs to merged pprof profiles too.
     max_flamegraph_nodes_on_select_merge_profile: bool = false,
         Some("querier.max-flamegraph-nodes-on-select-merge-profile"), ENFORCED;
-    /// Store-gateways a tenant's blocks are read by; 0 = all.
+    /// Store-gateways per tenant; 0 = all.
     store_gateway_tenant_shard_size: u64 = 0, Some("store-gateway.tenant-shard-size"), SHARDS;
-    /// In a cluster, several queriers share a query by multiples of this; 0 = one answers it.
+    /// In a cluster, splits a query across queriers at multiples of this interval; 0 = disabled.
     split_queries_by_interval: HumanDuration = HumanDuration::ZERO, Some("querier.split-queries-by-interval"), ENFORCED;
-    /// Checks partial answers before they are merged.
+    /// Validates partial results before merging them.
     query_sanitize_on_merge: bool = true, Some("querier.sanitize-on-merge"),
-        Effect::None("profiles are made sound when they arrive");
-    /// Queries a tenant may run in the background.
+        Effect::None("profiles are validated at ingestion");
+    /// Maximum concurrent asynchronous queries per tenant.
     max_async_query_concurrency: u64 = 5, Some("query-frontend.max-async-query-concurrency"),
-        Effect::None("queries are answered at once");
-    /// Age at which blocks are deleted; 0 leaves the decision to `retention_period`.
+        Effect::None("queries are always synchronous");
+    /// Retention period of blocks; 0 = use `retention_period`.
     compactor_blocks_retention_period: HumanDuration = HumanDuration::ZERO, Some("compactor.blocks-retention-period"), ENFORCED;
     /// Shards a compaction splits blocks into.
     compactor_split_and_merge_shards: u64 = 0, Some("compactor.split-and-merge-shards"), SHARDS;
-    /// Shards of one stage of that split.
+    /// Shards per stage of a split compaction.
     compactor_split_and_merge_stage_size: u64 = 0, Some("compactor.split-and-merge-stage-size"), SHARDS;
     /// Groups blocks are split in.
     compactor_split_groups: u64 = 1, Some("compactor.split-groups"), SHARDS;
-    /// Compactors a tenant is worked on by; 0 = all.
+    /// Compactors per tenant; 0 = all.
     compactor_tenant_shard_size: u64 = 0, Some("compactor.compactor-tenant-shard-size"), SHARDS;
     /// Age at which objects without a committed block are deleted.
     compactor_partial_block_deletion_delay: HumanDuration = HumanDuration::from_secs(86_400),
         Some("compactor.partial-block-deletion-delay"), ENFORCED;
     /// Writes sums of 5 minutes and 1 hour next to the profiles.
     compactor_downsampler_enabled: bool = true, Some("compactor.compactor-downsampler-enabled"),
-        Effect::None("sums of five minutes and of hours are always written with compacted blocks");
+        Effect::None("compaction always writes five-minute and one-hour roll-ups");
     /// Encryption of this tenant's objects.
     s3_sse_type: String = String::new(), None, Effect::None("encryption is set for the whole bucket");
-    /// Key of that encryption.
+    /// KMS key of this tenant's objects.
     s3_sse_kms_key_id: String = String::new(), None, Effect::None("encryption is set for the whole bucket");
-    /// Context of that encryption.
+    /// KMS encryption context of this tenant's objects.
     s3_sse_kms_encryption_context: String = String::new(), None, Effect::None("encryption is set for the whole bucket");
-    /// Oldest profile taken, before now. 0 = any.
+    /// Rejects profiles older than this; 0 = disabled.
     reject_older_than: HumanDuration = HumanDuration::from_secs(3600), Some("validation.reject-older-than"), ENFORCED;
-    /// Newest profile taken, after now. 0 = any.
+    /// Rejects profiles further in the future than this; 0 = disabled.
     reject_newer_than: HumanDuration = HumanDuration::from_secs(600), Some("validation.reject-newer-than"), ENFORCED;
     /// Write path of Pyroscope.
     write_path: String = "segment-writer".to_owned(), Some("write-path"), V2;
-    /// Share of the first write path.
+    /// Fraction of writes sent to ingesters.
     write_path_ingester_weight: f64 = 1.0, Some("write-path.ingester-weight"), V2;
-    /// Share of the second write path.
+    /// Fraction of writes sent to segment writers.
     write_path_segment_writer_weight: f64 = 0.0, Some("write-path.segment-writer-weight"), V2;
-    /// Time-out of the second write path.
+    /// Timeout of writes to segment writers.
     write_path_segment_writer_timeout: HumanDuration = HumanDuration::from_secs(5), Some("write-path.segment-writer-timeout"), V2;
-    /// Compression between the parts.
+    /// Compression of writes between processes.
     write_path_compression: String = "none".to_owned(), Some("write-path.compression"), V2;
-    /// Answers before the data is durable.
-    async_ingest: bool = false, Some("async-ingest"), Effect::None("a push is answered when its data is durable, never before");
-    /// Whether the second storage layout is read.
+    /// Acknowledges pushes before they are durable.
+    async_ingest: bool = false, Some("async-ingest"), Effect::None("a push is acknowledged only after its data is durable");
+    /// Enables Pyroscope's query backend.
     enable_query_backend: bool = true, Some("enable-query-backend"), V2;
-    /// Since when.
+    /// Start of the time range that the query backend serves.
     enable_query_backend_from: String = "auto".to_owned(), Some("enable-query-backend-from"), V2;
     /// Encoding of trees between processes.
     query_tree_enabled: bool = false, Some("querier.query-tree-enabled"), V2;
-    /// Age at which blocks are deleted where `compactor_blocks_retention_period` is 0; both 0 = never.
+    /// Retention period if `compactor_blocks_retention_period` is 0. If both are 0, blocks do not expire.
     retention_period: HumanDuration = HumanDuration::from_secs(31 * 86_400), Some("retention-period"), ENFORCED;
     /// Shards of a tenant.
     adaptive_placement_tenant_shards: u64 = 0, Some("adaptive-placement.tenant-shards"), SHARDS;
-    /// Shards of a service at first.
+    /// Initial shards per service.
     adaptive_placement_default_dataset_shards: u64 = 1, Some("adaptive-placement.default-dataset-shards"), SHARDS;
     /// Load balancing of shards.
     adaptive_placement_load_balancing: String = "dynamic".to_owned(), Some("adaptive-placement.load-balancing"), SHARDS;
-    /// Fewest shards of a service.
+    /// Minimum shards per service.
     adaptive_placement_min_dataset_shards: u64 = 1, Some("adaptive-placement.min-dataset-shards"), SHARDS;
-    /// Most shards of a service.
+    /// Maximum shards per service.
     adaptive_placement_max_dataset_shards: u64 = 1024, Some("adaptive-placement.max-dataset-shards"), SHARDS;
-    /// Bytes a second that ask for one more shard.
+    /// Bytes per second per shard.
     adaptive_placement_unit_size_bytes: u64 = 131_072, Some("adaptive-placement.unit-size-bytes"), SHARDS;
     /// Window in which shards are added quickly.
     adaptive_placement_burst_window: HumanDuration = HumanDuration::from_secs(17 * 60), Some("adaptive-placement.burst-window"), SHARDS;
     /// Window before shards are taken away.
     adaptive_placement_decay_window: HumanDuration = HumanDuration::from_secs(19 * 60), Some("adaptive-placement.decay-window"), SHARDS;
-    /// Recording rules that are listed beside those that users make, and that users cannot change.
+    /// Provisioned recording rules, which are read-only in the API.
     recording_rules: ProvisionedRules = ProvisionedRules::default(), None, ENFORCED;
-    /// Most recording rules that users may make; 0 = no limit.
+    /// Maximum recording rules created through the API; 0 = unlimited.
     max_recording_rules: u64 = 25, Some("recording-rules.max-rules-per-tenant"), ENFORCED;
     /// Symbolising of native frames on the server.
     symbolizer: Symbolizer = Symbolizer::default(), None, Effect::None("native frames are shown by address");

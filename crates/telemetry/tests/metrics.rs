@@ -51,7 +51,7 @@ fn classic_text_has_the_exact_names_with_their_heads() {
         "pyroscope_distributor_received_compressed_bytes_sum{type=\"process_cpu\",tenant=\"team-a\"} 20000",
         "pyroscope_distributor_received_decompressed_bytes_total_sum{stage=\"normalized\",tenant=\"team-a\"} 40000",
         "# TYPE pyroscope_discarded_samples_total counter",
-        "# HELP pyroscope_discarded_samples_total Samples that were thrown away.",
+        "# HELP pyroscope_discarded_samples_total Discarded samples.",
         "pyroscope_discarded_samples_total{reason=\"rate_limited\",tenant=\"team-a\"} 7",
         "pyroscope_ingester_profile_samples_received_total 300",
         "pyroscope_compactor_compactions_total 1",

@@ -3,13 +3,13 @@
 use crate::key::{Key, KeyKind::*, Subtree};
 
 const GO: &str = "it tunes Pyroscope's network library";
-const RING: &str = "ring state travels by gossip only, under memberlist.*";
+const RING: &str = "the ring is shared by gossip only; see memberlist.*";
 const READY: &str = "an ingester is ready as soon as its log is replayed";
-const CLUSTER: &str = "gossip chooses this itself";
-const HTTP: &str = "the object store client chooses this itself";
-const ROLL_UPS: &str = "sums of five minutes and of hours are always written with compacted blocks";
+const CLUSTER: &str = "this gossip setting is not configurable";
+const HTTP: &str = "this setting of the object store client is not configurable";
+const ROLL_UPS: &str = "compaction always writes five-minute and one-hour roll-ups";
 const COMPACT: &str = "compaction reads its sources directly and repeats failed jobs with the next run";
-const ONE_LAYOUT: &str = "there is one storage layout here: nothing to choose and nothing to coordinate";
+const ONE_LAYOUT: &str = "there is only one storage layout";
 const TRACES: &str = "spans have the attributes of the OpenTelemetry conventions, and no headers";
 
 /// Single keys in sections that are otherwise used.
@@ -22,7 +22,7 @@ pub(super) const KEYS: &[Key] = &[
         Bool,
         "profiles of the server are not linked to its spans",
     ),
-    Key::no_effect("analytics.reporting_enabled", "usage-stats.enabled", Bool, "nothing is ever reported to anybody"),
+    Key::no_effect("analytics.reporting_enabled", "usage-stats.enabled", Bool, "usage statistics are never sent"),
     Key::no_effect("self_profiling.mutex_profile_fraction", "self-profiling.mutex-profile-fraction", Int, GO),
     Key::no_effect("self_profiling.block_profile_rate", "self-profiling.block-profile-rate", Int, GO),
     Key::no_effect("self_profiling.use_k6_middleware", "self-profiling.use-k6-middleware", Bool, GO),
@@ -30,28 +30,28 @@ pub(super) const KEYS: &[Key] = &[
         "runtime_config.http_client_disable_keep_alives",
         "runtime-config.http-client-disable-keep-alives",
         Bool,
-        "connections to servers of runtime files are kept",
+        "keep-alive is always enabled",
     ),
-    Key::no_effect("admin_server.mode", "admin-server.mode", Text, "operations pages stand on the public port"),
+    Key::no_effect("admin_server.mode", "admin-server.mode", Text, "admin pages are served on the HTTP port"),
     Key::no_effect(
         "admin_server.http_listen_address",
         "admin-server.http-listen-address",
         Text,
-        "operations pages stand on the public port",
+        "admin pages are served on the HTTP port",
     ),
     Key::no_effect(
         "admin_server.http_listen_port",
         "admin-server.http-listen-port",
         Port,
-        "operations pages stand on the public port",
+        "admin pages are served on the HTTP port",
     ),
     Key::no_effect("server.http_listen_network", "server.http-listen-network", Text, GO),
     Key::no_effect("server.grpc_listen_network", "server.grpc-listen-network", Text, GO),
     Key::no_effect("server.grpc_listen_conn_limit", "server.grpc-conn-limit", Int, GO),
     Key::no_effect("server.grpc_collect_max_streams_by_conn", "server.grpc-collect-max-streams-by-conn", Bool, GO),
     Key::no_effect("server.proxy_protocol_enabled", "server.proxy-protocol-enabled", Bool, GO),
-    Key::no_effect("server.tls_cipher_suites", "server.tls-cipher-suites", Text, "TLS is not served here"),
-    Key::no_effect("server.tls_min_version", "server.tls-min-version", Text, "TLS is not served here"),
+    Key::no_effect("server.tls_cipher_suites", "server.tls-cipher-suites", Text, "TLS is not supported"),
+    Key::no_effect("server.tls_min_version", "server.tls-min-version", Text, "TLS is not supported"),
     Key::no_effect(
         "server.register_instrumentation",
         "server.register-instrumentation",
@@ -170,7 +170,7 @@ pub(super) const KEYS: &[Key] = &[
         "memberlist.tls_enabled",
         "memberlist.tls-enabled",
         Bool,
-        "gossip is not encrypted here: keep it inside a private network",
+        "gossip is not encrypted: keep it inside a private network",
     ),
     Key::no_effect("memberlist.tls_cert_path", "memberlist.tls-cert-path", Text, CLUSTER),
     Key::no_effect("memberlist.tls_key_path", "memberlist.tls-key-path", Text, CLUSTER),
@@ -184,7 +184,7 @@ pub(super) const KEYS: &[Key] = &[
         "ingester.lifecycler.heartbeat_timeout",
         "ingester.heartbeat-timeout",
         Duration,
-        "ingester.lifecycler.ring.heartbeat_timeout holds for all",
+        "ingester.lifecycler.ring.heartbeat_timeout applies to every role",
     ),
     Key::no_effect(
         "ingester.lifecycler.num_tokens",
@@ -205,19 +205,19 @@ pub(super) const KEYS: &[Key] = &[
         "ingester.lifecycler.final_sleep",
         "ingester.final-sleep",
         Duration,
-        "an ingester leaves when its heads are written",
+        "an ingester exits as soon as its heads are flushed",
     ),
     Key::no_effect(
         "ingester.lifecycler.tokens_file_path",
         "ingester.tokens-file-path",
         Text,
-        "tokens follow from the ingester's name",
+        "tokens are derived from the ingester's name",
     ),
     Key::no_effect(
         "pyroscopedb.symbols_partition_label",
         "pyroscopedb.symbols-partition-label",
         Text,
-        "symbols are kept by service",
+        "symbols are partitioned by service",
     ),
     Key::no_effect(
         "querier.query_store_after",
@@ -291,16 +291,16 @@ pub(super) const SUBTREES: &[Subtree] = &[
     Subtree::new("", "storage.gcs.max-", HTTP),
     Subtree::new("storage.swift", "storage.swift.", "storage.backend is filesystem, s3, gcs or azure"),
     Subtree::new("storage.cos", "storage.cos.", "storage.backend is filesystem, s3, gcs or azure"),
-    Subtree::new("frontend", "query-frontend.", "the query front end has nothing to set but limits"),
+    Subtree::new("frontend", "query-frontend.", "the query-frontend is configured by limits.*"),
     Subtree::new("frontend_worker.grpc_client_config", "querier.frontend-client.", GO),
+    Subtree::new("query_scheduler", "query-scheduler.", "queries are queued without a separate scheduler"),
     Subtree::new(
-        "query_scheduler",
-        "query-scheduler.",
-        "queries wait in the query front end, not in a part of their own",
+        "store_gateway",
+        "store-gateway.",
+        "store-gateways read blocks on demand; querier.* sets their caches",
     ),
-    Subtree::new("store_gateway", "store-gateway.", "queries read blocks directly from the bucket"),
-    Subtree::new("", "blocks-storage.", "queries read blocks directly from the bucket"),
-    Subtree::new("overrides_exporter", "overrides-exporter.", "limits stand in /metrics of every process"),
+    Subtree::new("", "blocks-storage.", "store-gateways read blocks on demand; querier.* sets their caches"),
+    Subtree::new("overrides_exporter", "overrides-exporter.", "every process exports limits in /metrics"),
     Subtree::new("metastore", "metastore.", ONE_LAYOUT),
     Subtree::new("segment_writer", "segment-writer.", ONE_LAYOUT),
     Subtree::new("query_backend", "query-backend.", ONE_LAYOUT),
@@ -308,13 +308,9 @@ pub(super) const SUBTREES: &[Subtree] = &[
     Subtree::new("adaptive_placement", "adaptive-placement.", ONE_LAYOUT),
     Subtree::new("symbolizer", "symbolizer.", "native frames are shown by address"),
     Subtree::new("debug_info", "debug-info.", "native frames are shown by address"),
-    Subtree::new("embedded_grafana", "embedded-grafana.", "Grafana is not built in: run it beside"),
-    Subtree::new(
-        "distributor.receivers",
-        "",
-        "OTLP is the only receiver, and its endpoints are all there is to set: the public port takes it in any case",
-    ),
-    Subtree::new("storage.trace", "", "blocks are kept where storage.backend and storage.filesystem.dir say"),
+    Subtree::new("embedded_grafana", "embedded-grafana.", "Grafana is not embedded: run it separately"),
+    Subtree::new("distributor.receivers", "", "OTLP is the only receiver, and only its endpoints are configurable"),
+    Subtree::new("storage.trace", "", "set storage.backend and storage.filesystem.dir instead"),
     Subtree::new("query", "", "set limits.max_query_length and limits.max_flamegraph_nodes_default instead"),
     Subtree::new("pyroscope", "", "profiles are pushed, not scraped: let Alloy or an SDK send them"),
 ];

@@ -2,15 +2,15 @@
 
 /// YAML paths (whole, or what they begin with when they end in a dot) and why they do nothing yet.
 const NOT_YET: &[(&str, &str)] = &[
-    ("pyroscopedb.row_group_target_size", "row groups are cut by the writer's own rules"),
+    ("pyroscopedb.row_group_target_size", "the block writer chooses the size of row groups"),
     ("self_profiling.", "the server does not push its own profiles yet; it serves them under /debug/pprof"),
-    ("ingester.wal_dir", "the log stands in pyroscopedb.data_path"),
-    ("ingester.wal_commit_delay", "a commit waits for nothing but the one before it"),
+    ("ingester.wal_dir", "the log is always in pyroscopedb.data_path"),
+    ("ingester.wal_commit_delay", "a commit starts as soon as the previous one ends"),
     ("ingester.flush_concurrency", "blocks are written one at a time"),
     ("ingester.lifecycler.ring.replication_factor", "each profile is stored by one ingester"),
     ("ingester.lifecycler.ring.zone_awareness_enabled", "each profile is stored by one ingester"),
-    ("server.grpc_server_max_recv_msg_size", "messages are bounded by the limits of their kind"),
-    ("server.grpc_server_max_send_msg_size", "messages are bounded by the limits of their kind"),
+    ("server.grpc_server_max_recv_msg_size", "each kind of message has its own size limit"),
+    ("server.grpc_server_max_send_msg_size", "each kind of message has its own size limit"),
     ("server.grpc_server_max_concurrent_streams", "streams are bounded by the connection"),
     ("server.log_request_at_info_level_enabled", "requests are counted, not logged"),
     ("limits.max_query_parallelism", "a query reads a fixed number of blocks at a time"),

@@ -2,7 +2,7 @@
 
 use crate::key::{Key, KeyKind::*};
 
-const TLS: &str = "TLS is not served here: put a proxy in front, and leave this empty";
+const TLS: &str = "TLS is not supported: terminate it in a proxy and leave this empty";
 
 pub(super) const KEYS: &[Key] = &[
     Key::active(
@@ -10,106 +10,106 @@ pub(super) const KEYS: &[Key] = &[
         "server.http-listen-address",
         Text,
         "",
-        "Address of the public port; empty = all.",
+        "Listen address of the HTTP port; empty = all interfaces.",
     ),
     Key::active(
         "server.http_listen_port",
         "server.http-listen-port",
         Port,
         "4040",
-        "Port of everything public: HTTP/1.1 and HTTP/2 in clear.",
+        "Port of the public API and the UI: HTTP/1.1 and HTTP/2, without TLS.",
     ),
     Key::active(
         "server.http_listen_conn_limit",
         "server.http-conn-limit",
         Int,
         "0",
-        "Most connections on each port at a time, further ones wait; 0 = 10000.",
+        "Maximum open connections per port; further connections wait. 0 = 10000.",
     ),
     Key::active(
         "server.grpc_listen_address",
         "server.grpc-listen-address",
         Text,
         "",
-        "Address of the internal gRPC port; empty = all.",
+        "Listen address of the gRPC port; empty = all interfaces.",
     ),
     Key::active(
         "server.grpc_listen_port",
         "server.grpc-listen-port",
         Port,
         "9095",
-        "Port of internal gRPC and of gRPC health.",
+        "Port for calls between cluster members. It also serves every public route.",
     ),
     Key::active(
         "server.graceful_shutdown_timeout",
         "server.graceful-shutdown-timeout",
         Duration,
         "30s",
-        "How long open requests may take to end when the process is told to stop.",
+        "How long shutdown waits for requests in progress.",
     ),
     Key::active(
         "server.http_server_read_timeout",
         "server.http-read-timeout",
         Duration,
         "30s",
-        "How long a client may send nothing of a request that it has begun.",
+        "Timeout for a client that stalls while sending a request.",
     ),
     Key::active(
         "server.http_server_read_header_timeout",
         "server.http-read-header-timeout",
         Duration,
         "0s",
-        "How long a client may take to send the headers; 0 = 10s.",
+        "Timeout for reading request headers; 0 = 10s.",
     ),
     Key::active(
         "server.http_server_write_timeout",
         "server.http-write-timeout",
         Duration,
         "30s",
-        "How long a client may read nothing of an answer. How long answering may take is querier.timeout.",
+        "Timeout for a client that stalls while reading a response. querier.timeout limits the query itself.",
     ),
     Key::active(
         "server.http_server_idle_timeout",
         "server.http-idle-timeout",
         Duration,
         "2m",
-        "How long a connection may stay open between requests.",
+        "Timeout for idle connections.",
     ),
     Key::active(
         "server.grpc_server_max_recv_msg_size",
         "server.grpc-max-recv-msg-size-bytes",
         Int,
         "104857600",
-        "Largest gRPC message taken, in bytes.",
+        "Maximum size of a received gRPC message, in bytes.",
     ),
     Key::active(
         "server.grpc_server_max_send_msg_size",
         "server.grpc-max-send-msg-size-bytes",
         Int,
         "104857600",
-        "Largest gRPC message sent, in bytes.",
+        "Maximum size of a sent gRPC message, in bytes.",
     ),
     Key::active(
         "server.grpc_server_max_concurrent_streams",
         "server.grpc-max-concurrent-streams",
         Int,
         "100",
-        "Most HTTP/2 streams of one connection at a time; 0 = no bound.",
+        "Maximum concurrent HTTP/2 streams per connection; 0 = unlimited.",
     ),
-    Key::active("server.http_path_prefix", "server.path-prefix", Text, "", "Path put before every route."),
+    Key::active("server.http_path_prefix", "server.path-prefix", Text, "", "Path prefix of every route."),
     Key::active(
         "server.log_format",
         "log.format",
         OneOf(&["logfmt", "json"]),
         "logfmt",
-        "Form of the log on standard error.",
+        "Format of the log on standard error.",
     ),
     Key::active(
         "server.log_level",
         "log.level",
         OneOf(&["debug", "info", "warn", "error"]),
         "info",
-        "Least important level that is logged.",
+        "Minimum log level.",
     ),
     Key::active(
         "server.log_request_at_info_level_enabled",
@@ -123,8 +123,8 @@ pub(super) const KEYS: &[Key] = &[
         "server.max-tenant-histograms",
         Int,
         "20",
-        "Most tenants that have histograms of their own in /metrics, about 250 series each; those of further ones are one \
-         tenant, other.",
+        "Maximum tenants with their own histograms in /metrics, about 250 series each. Further tenants are counted as \
+         `other`.",
     ),
     Key::refused("server.http_tls_config.cert", "", Text, TLS),
     Key::refused("server.http_tls_config.key", "", Secret, TLS),

@@ -17,7 +17,7 @@ pub(super) fn register(r: &mut Registrar, build: &BuildInfo) {
     r.component("process")
         .gauge_by(
             "pyroscope_build_info",
-            "Always 1; the labels say which build this is",
+            "Build information in labels; the value is always 1",
             ["version", "revision", "branch", "goversion", "goos", "goarch"],
         )
         .with([

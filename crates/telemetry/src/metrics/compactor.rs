@@ -56,25 +56,28 @@ impl CompactorMetrics {
     pub(super) fn register(r: &mut Registrar) -> Self {
         r.component("compactor");
         CompactorMetrics {
-            runs_started_total: r.counter("pyroscope_compactor_runs_started_total", "Runs begun"),
-            runs_completed_total: r.counter("pyroscope_compactor_runs_completed_total", "Runs that ended well"),
-            runs_failed_total: r.counter("pyroscope_compactor_runs_failed_total", "Runs that failed"),
+            runs_started_total: r.counter("pyroscope_compactor_runs_started_total", "Compaction runs started"),
+            runs_completed_total: r.counter("pyroscope_compactor_runs_completed_total", "Successful compaction runs"),
+            runs_failed_total: r.counter("pyroscope_compactor_runs_failed_total", "Failed compaction runs"),
             last_successful_run_timestamp_seconds: r.gauge(
                 "pyroscope_compactor_last_successful_run_timestamp_seconds",
-                "When the last run ended well, in Unix seconds",
+                "Unix time of the last successful compaction run",
             ),
-            tenants_discovered: r.gauge("pyroscope_compactor_tenants_discovered", "Tenants the current run found"),
-            tenants_skipped: r.gauge("pyroscope_compactor_tenants_skipped", "Tenants the current run left to others"),
-            tenants_processing_succeeded: r
-                .gauge("pyroscope_compactor_tenants_processing_succeeded", "Tenants the current run is done with"),
+            tenants_discovered: r
+                .gauge("pyroscope_compactor_tenants_discovered", "Tenants discovered in the current run"),
+            tenants_skipped: r.gauge("pyroscope_compactor_tenants_skipped", "Tenants skipped in the current run"),
+            tenants_processing_succeeded: r.gauge(
+                "pyroscope_compactor_tenants_processing_succeeded",
+                "Tenants processed successfully in the current run",
+            ),
             tenants_processing_failed: r
-                .gauge("pyroscope_compactor_tenants_processing_failed", "Tenants the current run failed at"),
+                .gauge("pyroscope_compactor_tenants_processing_failed", "Tenants that failed in the current run"),
             group_compaction_runs_started_total: r
-                .counter("pyroscope_compactor_group_compaction_runs_started_total", "Compactions begun"),
+                .counter("pyroscope_compactor_group_compaction_runs_started_total", "Compaction jobs started"),
             group_compaction_runs_completed_total: r
-                .counter("pyroscope_compactor_group_compaction_runs_completed_total", "Compactions that ended well"),
+                .counter("pyroscope_compactor_group_compaction_runs_completed_total", "Successful compaction jobs"),
             group_compactions_failures_total: r
-                .counter("pyroscope_compactor_group_compactions_failures_total", "Compactions that failed"),
+                .counter("pyroscope_compactor_group_compactions_failures_total", "Failed compaction jobs"),
             compactor_compactions_total: r
                 .counter("pyroscope_compactor_compactions_total", "Blocks made by compaction"),
             compactions_total: r.counter_by(
@@ -84,37 +87,35 @@ impl CompactorMetrics {
             ),
             compaction_duration_seconds: r.histogram_by(
                 "pyroscope_compaction_duration_seconds",
-                "Time of a compaction",
+                "Duration of a compaction job",
                 ["level"],
                 work_seconds,
             ),
             compaction_size_bytes: r.histogram_by(
                 "pyroscope_compaction_size_bytes",
-                "Size of a block made by compaction",
+                "Size of a compacted block",
                 ["level"],
                 object_bytes,
             ),
             compaction_cpu_seconds_total: r
-                .counter_f64("flamestore_compactor_merge_cpu_seconds_total", "Time that merging blocks has computed"),
+                .counter_f64("flamestore_compactor_merge_cpu_seconds_total", "CPU time spent merging blocks"),
             compaction_source_bytes_total: r
                 .counter("flamestore_compactor_merge_source_bytes_total", "Bytes of the blocks that were merged"),
             compaction_spilled_bytes_total: r.counter(
                 "flamestore_compactor_merge_spilled_bytes_total",
                 "Bytes that merges have written to compactor.data_dir",
             ),
-            compaction_peak_memory_bytes: r.gauge(
-                "flamestore_compactor_merge_peak_memory_bytes",
-                "The most memory that the last merge has held, as it counts itself",
-            ),
+            compaction_peak_memory_bytes: r
+                .gauge("flamestore_compactor_merge_peak_memory_bytes", "Peak accounted memory of the last merge"),
             compaction_samples: r.histogram_by(
                 "pyroscope_compaction_samples",
-                "Samples of a block made by compaction",
+                "Samples per compacted block",
                 ["level"],
                 numbers,
             ),
             compaction_range_seconds: r.histogram_by(
                 "pyroscope_compaction_range_seconds",
-                "Time that a block made by compaction covers",
+                "Time range of a compacted block",
                 ["level"],
                 span_seconds,
             ),
@@ -125,37 +126,36 @@ impl CompactorMetrics {
             ),
             retention_stopped: r.gauge_by(
                 "flamestore_compactor_disk_retention_stopped",
-                "1 while the disk is nearly full and no more blocks are deleted: what was deleted did not become free \
-                 (nothing_freed), or only the newest blocks are left (minimum_kept)",
+                "1 if retention stopped on a nearly full disk, because deleting freed no space (nothing_freed) or \
+                 only the newest blocks remain (minimum_kept)",
                 ["reason"],
             ),
             blocks_cleaned_total: r.counter("pyroscope_compactor_blocks_cleaned_total", "Blocks deleted"),
             block_cleanup_started_total: r
-                .counter("pyroscope_compactor_block_cleanup_started_total", "Cleanings begun"),
+                .counter("pyroscope_compactor_block_cleanup_started_total", "Cleanups started"),
             block_cleanup_completed_total: r
-                .counter("pyroscope_compactor_block_cleanup_completed_total", "Cleanings that ended well"),
-            block_cleanup_failed_total: r
-                .counter("pyroscope_compactor_block_cleanup_failed_total", "Cleanings that failed"),
+                .counter("pyroscope_compactor_block_cleanup_completed_total", "Successful cleanups"),
+            block_cleanup_failed_total: r.counter("pyroscope_compactor_block_cleanup_failed_total", "Failed cleanups"),
             block_cleanup_failures_total: r
                 .counter("pyroscope_compactor_block_cleanup_failures_total", "Blocks that could not be deleted"),
             block_cleanup_last_successful_run_timestamp_seconds: r.gauge(
                 "pyroscope_compactor_block_cleanup_last_successful_run_timestamp_seconds",
-                "When the last cleaning ended well, in Unix seconds",
+                "Unix time of the last successful cleanup",
             ),
             blocks: BlocksByTenant::register(r),
             corrupt_objects_total: r.counter_by(
                 "flamestore_corrupt_objects_total",
-                "Objects found with damaged content",
+                "Corrupt objects found",
                 ["tenant"],
             ),
             lease_conflicts_total: r.counter_by(
                 "flamestore_compactor_lease_conflicts_total",
-                "Compactions that another compactor was found to have a lease on",
+                "Compaction jobs found leased by another compactor",
                 ["tenant"],
             ),
             lease_failures_total: r.counter_by(
                 "flamestore_compactor_lease_failures_total",
-                "Leases that could not be read or written; the work was done without",
+                "Failed lease reads and writes; the job ran without a lease",
                 ["tenant"],
             ),
         }

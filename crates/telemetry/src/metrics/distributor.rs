@@ -82,7 +82,7 @@ impl DistributorMetrics {
         DistributorMetrics {
             received_compressed_bytes: r.histogram_by(
                 "pyroscope_distributor_received_compressed_bytes",
-                "Size of a profile as it came",
+                "Size of a profile as received",
                 labels,
                 profile_bytes,
             ),
@@ -123,7 +123,7 @@ impl DistributorMetrics {
             ),
             parse_duration_seconds: r.histogram(
                 "pyroscope_distributor_parse_duration_seconds",
-                "Time to read a profile",
+                "Time to parse a profile",
                 quick_seconds,
             ),
             push_batch_series: r.histogram_by(
@@ -139,17 +139,17 @@ impl DistributorMetrics {
             ),
             usage_group_discarded_bytes_total: r.counter_by(
                 "pyroscope_usage_group_discarded_bytes_total",
-                "Bytes of profiles that were thrown away, by usage group",
+                "Bytes of discarded profiles, by usage group",
                 ["reason", "tenant", "usage_group"],
             ),
             repaired_times_total: r.counter_by(
                 "flamestore_distributor_repaired_times_total",
-                "Profiles without a time, or with one that cannot be right, which got that of their request",
+                "Profiles whose missing or implausible timestamp was replaced by that of the request",
                 ["tenant", "format", "reason"],
             ),
             profile_value_total: r.counter_by(
                 "flamestore_profile_value_total",
-                "Sum of the values of all profiles kept, in the unit that the profile type names",
+                "Sum of the values of stored profiles, in the unit of the profile type",
                 ["tenant", "service_name", "profile_type"],
             ),
             profile_value_profiles_total: r.counter_by(
@@ -157,10 +157,8 @@ impl DistributorMetrics {
                 "Profiles that are summed in flamestore_profile_value_total",
                 ["tenant", "service_name", "profile_type"],
             ),
-            replication_factor: r.gauge(
-                "pyroscope_distributor_replication_factor",
-                "Ingesters that hold each profile before a push is answered",
-            ),
+            replication_factor: r
+                .gauge("pyroscope_distributor_replication_factor", "Number of ingesters that store each profile"),
             ingester_clients: r
                 .gauge("pyroscope_distributor_ingester_clients", "Ingesters this distributor is connected to"),
             profile_samples_received_total: r

@@ -42,55 +42,59 @@ impl HeadMetrics {
             series: r.gauge("pyroscope_tsdb_head_series", "Series in memory"),
             profiles_created_total: r.counter_by(
                 "pyroscope_head_profiles_created_total",
-                "Profiles that came into memory",
+                "Profiles added to heads",
                 ["profile_name"],
             ),
             received_sample_values_total: r.counter_by(
                 "pyroscope_head_received_sample_values_total",
-                "Sample values that came to the heads",
+                "Sample values received by heads",
                 ["profile_name"],
             ),
             ingested_sample_values_total: r.counter_by(
                 "pyroscope_head_ingested_sample_values_total",
-                "Sample values that the heads kept",
+                "Sample values stored in heads",
                 ["profile_name"],
             ),
             flushed_block_size_bytes: r.histogram(
                 "pyroscope_head_flushed_block_size_bytes",
-                "Size of a block written from a head",
+                "Size of a flushed block",
                 object_bytes,
             ),
             flushed_block_duration_seconds: r.histogram(
                 "pyroscope_head_flushed_block_duration_seconds",
-                "Time to write a block from a head",
+                "Time to flush a block",
                 work_seconds,
             ),
             flushed_block_series: r.histogram(
                 "pyroscope_head_flushed_block_series",
-                "Series of a block written from a head",
+                "Series per flushed block",
                 numbers,
             ),
             flushed_block_samples: r.histogram(
                 "pyroscope_head_flushed_block_samples",
-                "Samples of a block written from a head",
+                "Samples per flushed block",
                 numbers,
             ),
             flushed_block_profiles: r.histogram(
                 "pyroscope_head_flushed_block_profiles",
-                "Profiles of a block written from a head",
+                "Profiles per flushed block",
                 numbers,
             ),
             block_duration_seconds: r.histogram(
                 "pyroscope_head_block_duration_seconds",
-                "Time that a block written from a head covers",
+                "Time range of a flushed block",
                 span_seconds,
             ),
             flushed_blocks_total: r.counter_by(
                 "pyroscope_head_flushed_blocks_total",
-                "Blocks written from heads, or failed to be",
+                "Block flushes by status",
                 ["status"],
             ),
-            flushed_reason_total: r.counter_by("pyroscope_head_flushed_reason_total", "Why heads were cut", ["reason"]),
+            flushed_reason_total: r.counter_by(
+                "pyroscope_head_flushed_reason_total",
+                "Head flushes by reason",
+                ["reason"],
+            ),
             rows_written_total: r.counter("pyroscope_rows_written_total", "Rows written to blocks"),
         }
     }

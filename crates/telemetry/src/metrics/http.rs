@@ -50,7 +50,7 @@ impl HttpMetrics {
         HttpMetrics {
             request_duration_seconds: r.histogram_by(
                 "pyroscope_request_duration_seconds",
-                "Time from the headers of a request to the end of its answer",
+                "Time from the request headers to the end of the response",
                 ["method", "route", "status_code", "ws"],
                 request_seconds,
             ),
@@ -62,17 +62,13 @@ impl HttpMetrics {
             ),
             response_message_bytes: r.histogram_by(
                 "pyroscope_response_message_bytes",
-                "Size of answers as sent",
+                "Size of response bodies as sent",
                 ["method", "route"],
                 message_bytes,
             ),
-            inflight_requests: r.gauge_by(
-                "pyroscope_inflight_requests",
-                "Requests being answered now",
-                ["method", "route"],
-            ),
-            tcp_connections: r.gauge_by("pyroscope_tcp_connections", "Connections open now", ["protocol"]),
-            panic_total: r.counter("pyroscope_panic_total", "Panics that were caught, each a bug"),
+            inflight_requests: r.gauge_by("pyroscope_inflight_requests", "Requests in progress", ["method", "route"]),
+            tcp_connections: r.gauge_by("pyroscope_tcp_connections", "Open connections", ["protocol"]),
+            panic_total: r.counter("pyroscope_panic_total", "Recovered panics; each indicates a bug"),
             routes: RwLock::default(),
         }
     }

@@ -23,12 +23,12 @@ impl LimitMetrics {
         LimitMetrics {
             discarded_samples_total: r.counter_by(
                 "pyroscope_discarded_samples_total",
-                "Samples that were thrown away",
+                "Discarded samples",
                 ["reason", "tenant"],
             ),
             discarded_bytes_total: r.counter_by(
                 "pyroscope_discarded_bytes_total",
-                "Bytes of profiles that were thrown away",
+                "Bytes of discarded profiles",
                 ["reason", "tenant"],
             ),
             defaults: r.gauge_f64_by(
@@ -38,16 +38,16 @@ impl LimitMetrics {
             ),
             overrides: r.gauge_f64_by(
                 "pyroscope_limits_overrides",
-                "Limits that differ for a tenant",
+                "Per-tenant limit overrides",
                 ["limit_name", "tenant"],
             ),
             last_reload_successful: r.gauge(
                 "runtime_config_last_reload_successful",
-                "1 when the runtime files in force are the ones on disk, and when there are none",
+                "1 if the last reload of the runtime configuration succeeded, or if there is none",
             ),
             runtime_config_hash: r.gauge_by(
                 "runtime_config_hash",
-                "Always 1; the label tells versions of the runtime files apart",
+                "Hash of the active runtime configuration in a label; the value is always 1",
                 ["hash"],
             ),
         }

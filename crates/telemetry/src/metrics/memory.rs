@@ -17,17 +17,17 @@ impl MemoryMetrics {
         MemoryMetrics {
             budget_bytes: r.gauge_by(
                 "flamestore_memory_budget_bytes",
-                "Memory that a part of the process may have; `process` is all parts together",
+                "Memory budget by component; `process` is the total",
                 ["part"],
             ),
             reserved_bytes: r.gauge_by(
                 "flamestore_memory_reserved_bytes",
-                "Memory that a part of the process has taken of that; `process` is all parts together",
+                "Memory reserved from the budget; `process` is the total",
                 ["part"],
             ),
             peak_bytes: r.gauge_by(
                 "flamestore_memory_peak_bytes",
-                "The most memory that a part of the process has taken at a time since the start",
+                "Peak reserved memory since the process started",
                 ["part"],
             ),
         }

@@ -58,7 +58,7 @@ impl ObjstoreMetrics {
         r.component("object store");
         let labels = ["bucket", "operation"];
         ObjstoreMetrics {
-            operations_total: r.counter_by("objstore_bucket_operations_total", "Operations begun", labels),
+            operations_total: r.counter_by("objstore_bucket_operations_total", "Operations started", labels),
             operation_failures_total: r.counter_by(
                 "objstore_bucket_operation_failures_total",
                 "Operations that failed",
@@ -66,7 +66,7 @@ impl ObjstoreMetrics {
             ),
             operation_duration_seconds: r.histogram_by(
                 "objstore_bucket_operation_duration_seconds",
-                "Time of an operation",
+                "Duration of an operation",
                 labels,
                 request_seconds,
             ),
@@ -78,7 +78,7 @@ impl ObjstoreMetrics {
             ),
             last_successful_upload_time: r.gauge_f64_by(
                 "objstore_bucket_last_successful_upload_time",
-                "When the last upload ended well, in Unix seconds",
+                "Unix time of the last successful upload",
                 ["bucket"],
             ),
         }

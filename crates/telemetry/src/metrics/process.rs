@@ -15,10 +15,10 @@ const TICKS_PER_SECOND: f64 = 100.0;
 
 const FAMILIES: [(&str, &str, &str); 7] = [
     ("process_cpu_seconds_total", "counter", "CPU time used, user and system"),
-    ("process_resident_memory_bytes", "gauge", "Memory in use"),
-    ("process_virtual_memory_bytes", "gauge", "Memory mapped"),
-    ("process_open_fds", "gauge", "Open files and sockets"),
-    ("process_max_fds", "gauge", "Most files and sockets that may be open"),
+    ("process_resident_memory_bytes", "Resident memory size", "Memory in use"),
+    ("process_virtual_memory_bytes", "Virtual memory size", "Memory mapped"),
+    ("process_open_fds", "Open file descriptors", "Open files and sockets"),
+    ("process_max_fds", "Limit of open file descriptors", "Most files and sockets that may be open"),
     ("process_start_time_seconds", "gauge", "When the process started, in Unix seconds"),
     ("process_threads", "gauge", "Threads"),
 ];
@@ -106,10 +106,18 @@ mod heap {
     use tikv_jemalloc_ctl::{epoch, stats};
 
     pub(super) const FAMILIES: [(&str, &str, &str); 4] = [
-        ("flamestore_heap_allocated_bytes", "gauge", "Bytes the program asked for and has not freed"),
-        ("flamestore_heap_active_bytes", "gauge", "Bytes of pages with something in them"),
-        ("flamestore_heap_resident_bytes", "gauge", "Bytes the allocator holds in memory"),
-        ("flamestore_heap_retained_bytes", "gauge", "Bytes of address space kept for later"),
+        (
+            "flamestore_heap_allocated_bytes",
+            "Heap bytes allocated and not freed",
+            "Bytes the program asked for and has not freed",
+        ),
+        ("flamestore_heap_active_bytes", "Bytes in active heap pages", "Bytes of pages with something in them"),
+        ("flamestore_heap_resident_bytes", "Resident bytes of the allocator", "Bytes the allocator holds in memory"),
+        (
+            "flamestore_heap_retained_bytes",
+            "Virtual memory retained by the allocator",
+            "Bytes of address space kept for later",
+        ),
     ];
 
     #[derive(Debug)]

@@ -32,11 +32,11 @@ impl QueryMetrics {
         QueryMetrics {
             duration_seconds: r.histogram_by(
                 "pyroscope_query_frontend_duration_seconds",
-                "Time to answer a query",
+                "Query duration",
                 ["method"],
                 request_seconds,
             ),
-            in_progress: r.gauge("pyroscope_query_frontend_queries_in_progress", "Queries being answered now"),
+            in_progress: r.gauge("pyroscope_query_frontend_queries_in_progress", "Queries in progress"),
             queue_length: r.gauge("pyroscope_query_scheduler_queue_length", "Queries waiting in the queue"),
             queue_duration_seconds: r.histogram(
                 "pyroscope_query_scheduler_queue_duration_seconds",
@@ -46,11 +46,7 @@ impl QueryMetrics {
             blocks_loaded: r.gauge("pyroscope_bucket_store_blocks_loaded", "Blocks known from the bucket"),
             block_load_failures_total: r
                 .counter("pyroscope_bucket_store_block_load_failures_total", "Blocks that could not be read"),
-            bucket_requests: r.histogram(
-                "flamestore_query_bucket_requests",
-                "Requests for content that one query sent to the bucket",
-                numbers,
-            ),
+            bucket_requests: r.histogram("flamestore_query_bucket_requests", "Bucket read requests per query", numbers),
             bucket_bytes: r.histogram(
                 "flamestore_query_bucket_bytes",
                 "Bytes that one query fetched from the bucket",
@@ -58,18 +54,14 @@ impl QueryMetrics {
             ),
             cache_lookups_total: r.counter_by(
                 "flamestore_query_cache_lookups_total",
-                "What queries looked for in a cache: tables of blocks, results (blocks asked), pages on the disk",
+                "Cache lookups: block tables, results (one per block) and disk pages",
                 ["cache"],
             ),
-            cache_hits_total: r.counter_by(
-                "flamestore_query_cache_hits_total",
-                "What queries looked for in a cache, and found",
-                ["cache"],
-            ),
-            cache_bytes: r.gauge_by("flamestore_query_cache_bytes", "Bytes that a cache holds", ["cache"]),
+            cache_hits_total: r.counter_by("flamestore_query_cache_hits_total", "Cache hits", ["cache"]),
+            cache_bytes: r.gauge_by("flamestore_query_cache_bytes", "Cache size", ["cache"]),
             damaged_pages_total: r.counter(
                 "flamestore_disk_cache_damaged_pages_total",
-                "Pages of the disk cache that were damaged and came from the bucket again",
+                "Corrupt disk cache pages that were fetched from the bucket again",
             ),
         }
     }

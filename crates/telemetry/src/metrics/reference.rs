@@ -9,11 +9,11 @@ const HEAD: &str = "\
 
 Generated from the registry in `crates/telemetry`; do not edit by hand.
 
-`/metrics` answers classic text, OpenMetrics or protobuf, as the scraper asks; histograms carry classic and native buckets,
-the native ones in protobuf only. Names that begin with `flamestore_` exist only here; the others are those of Grafana
+`/metrics` serves Prometheus text, OpenMetrics or protobuf, by content negotiation. Histograms have classic buckets, and
+native buckets in protobuf. Names that begin with `flamestore_` are specific to Flamestore; the others are those of Grafana
 Pyroscope.
 
-Series stay bounded, however many tenants and profile names there are; what has no series of its own is counted as `other`:
+Cardinality is bounded. Tenants and profile names above the limits are counted as `other`:
 
 - 500 tenants have counters, until they have pushed nothing for two days.
 - 20 tenants have histograms (`server.max_tenant_histograms`), until they have pushed nothing for an hour.

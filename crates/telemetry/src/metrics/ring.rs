@@ -31,17 +31,17 @@ impl RingMetrics {
         r.component("ring");
         RingMetrics {
             members: r.gauge_by("pyroscope_ring_members", "Members of a ring by state", ["name", "state"]),
-            tokens_total: r.gauge_by("pyroscope_ring_tokens_total", "Points on a ring", ["name"]),
+            tokens_total: r.gauge_by("pyroscope_ring_tokens_total", "Tokens in a ring", ["name"]),
             oldest_member_timestamp: r.gauge_by(
                 "pyroscope_ring_oldest_member_timestamp",
-                "Unix time of the oldest last heartbeat of a ring's members in a state",
+                "Unix time of the oldest heartbeat among the members of a ring, by state",
                 ["name", "state"],
             ),
             cluster_members_count: r
-                .gauge("pyroscope_memberlist_client_cluster_members_count", "Processes that gossip knows to be alive"),
+                .gauge("pyroscope_memberlist_client_cluster_members_count", "Live members known through gossip"),
             cluster_node_health_score: r.gauge(
                 "pyroscope_memberlist_client_cluster_node_health_score",
-                "0 when gossip of this process is well, more when it is late",
+                "Gossip health score of this process: 0 is healthy, higher is worse",
             ),
         }
     }

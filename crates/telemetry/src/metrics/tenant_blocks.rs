@@ -83,12 +83,12 @@ impl BlocksByTenant {
             partial: r.gauge_by("pyroscope_bucket_blocks_partials_count", "Blocks that were never committed", ["user"]),
             quarantined: r.gauge_by(
                 "flamestore_compactor_quarantined_blocks",
-                "Blocks that cannot be read and are left alone",
+                "Unreadable blocks in quarantine",
                 ["tenant"],
             ),
             lost: r.gauge_by(
                 "flamestore_compactor_lost_blocks",
-                "Blocks of the last 30 days that the bucket has lost: answers go on without them",
+                "Blocks lost from the bucket in the last 30 days; queries omit their data",
                 ["tenant"],
             ),
             oldest_uncompacted_seconds: r.gauge_f64_by(
@@ -108,12 +108,12 @@ impl BlocksByTenant {
             ),
             jobs_due: r.gauge_by(
                 "flamestore_compactor_jobs_due",
-                "Compactions that the last run found due",
+                "Compaction jobs planned in the last run",
                 ["tenant"],
             ),
             jobs_left_to_others: r.gauge_by(
                 "flamestore_compactor_jobs_left_to_others",
-                "Compactions that the last run left to another compactor, which has a lease on them",
+                "Jobs skipped in the last run because another compactor held the lease",
                 ["tenant"],
             ),
             known: Mutex::default(),

@@ -28,7 +28,7 @@ impl WalMetrics {
         WalMetrics {
             fsync_duration_seconds: r.histogram(
                 "flamestore_wal_fsync_duration_seconds",
-                "Time of one fdatasync",
+                "Duration of fdatasync",
                 quick_seconds,
             ),
             commit_records: r.histogram("flamestore_wal_commit_records", "Pushes that shared one fdatasync", numbers),
@@ -36,18 +36,17 @@ impl WalMetrics {
             records_total: r.counter("flamestore_wal_records_total", "Records written to the log"),
             failures_total: r.counter(
                 "flamestore_wal_failures_total",
-                "Writes to the log that failed, and each second in which it still could not be written; pushes are refused \
-                 then",
+                "Failed log writes, plus one per second while the log stays unwritable and pushes are rejected",
             ),
             size_bytes: r.gauge("flamestore_wal_size_bytes", "Size of the log on disk"),
-            segments: r.gauge("flamestore_wal_segments", "Files of the log"),
-            replayed_records_total: r
-                .counter("flamestore_wal_replayed_records_total", "Records read back at the start"),
+            segments: r.gauge("flamestore_wal_segments", "Log segments on disk"),
+            replayed_records_total: r.counter("flamestore_wal_replayed_records_total", "Records replayed at startup"),
             torn_bytes_total: r.counter(
                 "flamestore_wal_torn_bytes_total",
-                "Bytes at the end of the log that were never acknowledged and cut off at the start",
+                "Unacknowledged bytes truncated from the end of the log at startup",
             ),
-            replay_duration_seconds: r.gauge_f64("flamestore_wal_replay_duration_seconds", "Time the last replay took"),
+            replay_duration_seconds: r
+                .gauge_f64("flamestore_wal_replay_duration_seconds", "Duration of the last replay"),
         }
     }
 }
