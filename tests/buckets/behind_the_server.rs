@@ -42,14 +42,14 @@ fn check_profiles_in_bucket(flags: &[String], secret: Option<&str>) {
 }
 
 #[test]
-#[ignore = "needs SeaweedFS"]
+#[ignore = "needs versitygw"]
 fn another_server_finds_profiles_in_s3() {
     let Some(store) = S3::start() else { return };
     check_profiles_in_bucket(&store.flags(), Some(S3::SECRET));
 }
 
 #[test]
-#[ignore = "needs SeaweedFS and OpenSSL"]
+#[ignore = "needs versitygw and Go"]
 fn https_requires_a_trusted_certificate() {
     let Some(store) = S3::start_with_tls() else { return };
     let certificate = store.certificate().expect("a certificate").display().to_string();

@@ -12,7 +12,7 @@ const NOTHING: flamestore_objstore::Environment<'static> = &|_| None;
 const PREFIX: &str = "profiles/of us";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs SeaweedFS"]
+#[ignore = "needs versitygw"]
 async fn s3_provides_all_guarantees() {
     let Some(server) = S3::start() else { return };
     conformance::run(&s3::open(&server.settings(), PREFIX, NOTHING).expect("a bucket")).await;

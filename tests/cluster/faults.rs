@@ -35,7 +35,7 @@ struct Cluster {
 }
 
 #[test]
-#[ignore = "needs SeaweedFS"]
+#[ignore = "needs versitygw"]
 fn every_profile_counts_once_during_upgrades_and_faults() {
     let Some(store) = S3::start() else { return };
     let flags: Vec<String> = store.flags().into_iter().chain(FLAGS.map(String::from)).collect();

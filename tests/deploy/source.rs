@@ -46,7 +46,7 @@ fn git_has_all_source_files() {
 
 /// Runs only if `FLAMESTORE_TEST_INSTALL` is set, because it compiles everything again.
 #[test]
-#[ignore = "needs git and Node.js"]
+#[ignore = "compiles all dependencies again: .ci/run cargo-install"]
 fn cargo_install_works_with_a_git_url() {
     if std::env::var_os("FLAMESTORE_TEST_INSTALL").is_none() {
         println!("skipped: FLAMESTORE_TEST_INSTALL is not set");

@@ -163,7 +163,7 @@ fn exported_blocks_equal_those_in_the_bucket() {
 }
 
 #[test]
-#[ignore = "needs SeaweedFS"]
+#[ignore = "needs versitygw"]
 fn blocks_in_s3_are_verified_and_listed() {
     let Some(store) = S3::start() else { return };
     let flags = store.flags();

@@ -27,7 +27,7 @@ fn duckdb_returns_the_same_results_as_the_server() {
 }
 
 #[test]
-#[ignore = "needs SeaweedFS and DuckDB"]
+#[ignore = "needs versitygw and DuckDB"]
 fn duckdb_reads_ranges_from_s3() {
     let found = format!("import sys; sys.path.insert(0, {:?}); import duckdb_extension_httpfs", httpfs());
     let needed = "DuckDB with httpfs (pip install --target target/duckdb-httpfs -r tests/requirements-httpfs.txt)";
