@@ -9,7 +9,7 @@ import { Explore } from './pages/explore';
 import { Labels } from './pages/labels';
 import { Services } from './pages/services';
 import { StatusPage } from './pages/status';
-import { href, type Page, place } from './state/location';
+import { href, location, type Page } from './state/location';
 import { askLogin } from './state/session';
 
 const TITLES: Partial<Record<Page, string>> = {
@@ -20,7 +20,7 @@ const TITLES: Partial<Record<Page, string>> = {
 };
 
 function Content() {
-  switch (place.value.page) {
+  switch (location.value.page) {
     case '':
       return <Services />;
     case 'explore':
@@ -52,7 +52,7 @@ function Content() {
 }
 
 export function App() {
-  const title = TITLES[place.value.page];
+  const title = TITLES[location.value.page];
   useEffect(() => {
     document.title = title ? `${title} · Flamestore` : 'Flamestore';
   }, [title]);

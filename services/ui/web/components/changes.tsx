@@ -3,7 +3,7 @@ import type { FunctionChange, Selection } from '../api/querier';
 import type { Unit } from '../query/profile-type';
 import { formatChange, formatShare, formatValue } from '../query/units';
 import { useLoad } from '../state/load';
-import { place, set } from '../state/location';
+import { location, set } from '../state/location';
 import { look } from '../state/look';
 import { querier } from '../state/session';
 import { type Column, FunctionTable } from './function-table';
@@ -35,7 +35,7 @@ interface Props {
 /** The functions of both sides by how much they changed; the one that grew most stands first. */
 export function Changes({ left, right, unit, search, onFunction }: Props) {
   const { relative, view } = look('both');
-  const only = KINDS.find(([kind]) => kind === place.value.params.get('only'))?.[0] ?? 'all';
+  const only = KINDS.find(([kind]) => kind === location.value.params.get('only'))?.[0] ?? 'all';
   const table = useLoad(`changes ${JSON.stringify([left, right])}`, (signal) =>
     querier.changes(left, right, MOST, signal),
   );

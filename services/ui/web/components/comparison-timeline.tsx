@@ -4,7 +4,7 @@ import { describeSpan, type Range, roughly } from '../query/time';
 import { formatRate, formatValue, toRate } from '../query/units';
 import { type Chart, loadChart } from '../state/chart';
 import { useLoad } from '../state/load';
-import { place, set } from '../state/location';
+import { location, set } from '../state/location';
 import { formatSegments, segmentsOf } from '../state/segments';
 import { allMatchers } from '../state/selection';
 import { scheme, tenant, utc } from '../state/session';
@@ -112,7 +112,7 @@ async function loadLines(lines: readonly Line[], range: Range, signal: AbortSign
 
 function Stretches({ sides, selections }: { sides: Sides; selections: Record<Which, Selection> }) {
   const { left, right } = selections;
-  const segments = segmentsOf(left.range, right.range, now.value, place.value.params.get('within'));
+  const segments = segmentsOf(left.range, right.range, now.value, location.value.params.get('within'));
   const lines = linesOf(selections);
   const question = `${tenant.value} sides ${JSON.stringify([segments, lines])}`;
   const charts = useLoad(question, async (signal) => ({

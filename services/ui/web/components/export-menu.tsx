@@ -2,9 +2,9 @@ import { useState } from 'preact/hooks';
 import type { Selection } from '../api/querier';
 import type { FlameGraph } from '../flame/graph';
 import type { Unit } from '../query/profile-type';
-import { place } from '../state/location';
+import { location } from '../state/location';
 import { look } from '../state/look';
-import { keep, kept, scheme } from '../state/session';
+import { preferences, scheme, setPreferences } from '../state/session';
 import { copy } from './frame-actions';
 import { Popover } from './popover';
 
@@ -103,8 +103,8 @@ export function ExportMenu(props: Props) {
 }
 
 function Grafana({ selection }: { selection: Selection }) {
-  const { grafana, grafanaSource } = kept.value;
-  const { params } = place.value;
+  const { grafana, grafanaSource } = preferences.value;
+  const { params } = location.value;
   const query = {
     refId: 'A',
     datasource: { type: 'grafana-pyroscope-datasource', uid: grafanaSource },
@@ -126,7 +126,7 @@ function Grafana({ selection }: { selection: Selection }) {
           type="url"
           placeholder="https://grafana.example.com"
           value={grafana}
-          onInput={(e) => keep({ grafana: e.currentTarget.value.trim() })}
+          onInput={(e) => setPreferences({ grafana: e.currentTarget.value.trim() })}
         />
       </label>
       <label>
@@ -134,7 +134,7 @@ function Grafana({ selection }: { selection: Selection }) {
         <input
           type="text"
           value={grafanaSource}
-          onInput={(e) => keep({ grafanaSource: e.currentTarget.value.trim() })}
+          onInput={(e) => setPreferences({ grafanaSource: e.currentTarget.value.trim() })}
         />
       </label>
       {valid && (

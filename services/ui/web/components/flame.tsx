@@ -1,4 +1,4 @@
-import { useEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import { type FlameEvents, type FlameState, FlameView } from '../flame/view';
 
 interface Props extends FlameState, FlameEvents {
@@ -13,7 +13,7 @@ export function Flame(props: Props) {
   const latest = useRef(props);
   latest.current = props;
 
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (!host.current) return;
     const events: FlameEvents = {
       zoom: (node) => latest.current.zoom(node),
@@ -24,6 +24,7 @@ export function Flame(props: Props) {
     view.current = new FlameView(host.current, events, latest.current.label);
     return () => view.current?.destroy();
   }, []);
-  useEffect(() => view.current?.update(props));
+  // An effect after the next paint would let a quick second key press start from the old selection.
+  useLayoutEffect(() => view.current?.update(props));
   return <div class={`flame ${props.class ?? ''}`} ref={host} />;
 }

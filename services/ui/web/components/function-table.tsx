@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { pattern } from '../flame/search';
-import { place, set } from '../state/location';
+import { location, set } from '../state/location';
 
 export interface Column<Row> {
   id: string;
@@ -29,7 +29,7 @@ const MOST_SHOWN = 300;
 /** Rows about functions, sorted by any column; the search of the page narrows them. */
 export function FunctionTable<Row>(props: Props<Row>) {
   const { caption, rows, columns, name, param, defaultSort, search, footer } = props;
-  const sort = place.value.params.get(param) ?? defaultSort;
+  const sort = location.value.params.get(param) ?? defaultSort;
   const descending = sort.startsWith('-');
   const by = columns.find((c) => c.id === sort.replace('-', '')) ?? columns[0];
   const matches = search.trim() ? pattern(search.trim()) : () => true;

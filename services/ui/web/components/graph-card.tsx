@@ -3,7 +3,7 @@ import type { ProfileType } from '../query/profile-type';
 import { formatPeriod } from '../query/time';
 import { formatRate, formatValue, toRate } from '../query/units';
 import { useLoad } from '../state/load';
-import { place, set } from '../state/location';
+import { location, set } from '../state/location';
 import { formatPath, parsePath } from '../state/path';
 import { querier, utc } from '../state/session';
 import { ExportMenu } from './export-menu';
@@ -38,7 +38,7 @@ function Detail({ nodes }: { nodes: number }) {
 
 /** The merged profile of a selection. */
 export function GraphCard({ selection, question, type, name }: Props) {
-  const { params } = place.value;
+  const { params } = location.value;
   const nodes = Number(params.get('nodes')) || DEFAULT_NODES;
   const callSite = parsePath(params.get('at'));
   const answer = useLoad(`${question} ${nodes} ${callSite.join(';')}`, async (signal) => {

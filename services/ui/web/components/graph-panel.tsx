@@ -4,7 +4,7 @@ import { type FlameGraph, isEmpty, nameOf, nodeAt, pathOf, TRUNCATED } from '../
 import { search } from '../flame/search';
 import type { Unit } from '../query/profile-type';
 import { formatShare } from '../query/units';
-import { place, set } from '../state/location';
+import { location, set } from '../state/location';
 import { look, type View } from '../state/look';
 import { formatPath, parsePath } from '../state/path';
 import { scheme } from '../state/session';
@@ -58,7 +58,7 @@ export function GraphPanel(props: Props) {
   const { graph, unit, label, actions, table, tools, toolbar = true, onDetail, defaultView = 'graph' } = props;
   const { view, upwards, colorBy, relative, search: text } = look(defaultView);
   const difference = graph.difference !== undefined;
-  const focusPath = place.value.params.get('focus');
+  const focusPath = location.value.params.get('focus');
   const focus = useMemo(() => nodeAt(graph, parsePath(focusPath)), [graph, focusPath]);
   const found = useMemo(() => search(graph, text), [graph, text]);
   const cut = useMemo(() => truncatedBelow(graph, focus), [graph, focus]);

@@ -1,6 +1,6 @@
 import { useEffect, useRef } from 'preact/hooks';
-import { href, type Page, place } from '../state/location';
-import { askLogin, keep, kept, type Theme, tenant } from '../state/session';
+import { href, location, type Page } from '../state/location';
+import { askLogin, preferences, setPreferences, type Theme, tenant } from '../state/session';
 import { Icon } from './icon';
 
 const PAGES: readonly [Page, string][] = [
@@ -24,13 +24,13 @@ function carried(page: Page): URLSearchParams {
   const next = new URLSearchParams();
   const names =
     page === '' ? ['from', 'until', 'tenant', 'utc'] : ['query', 'from', 'until', 'tenant', 'utc', 'keep', 'hide'];
-  for (const name of names) for (const value of place.value.params.getAll(name)) next.append(name, value);
+  for (const name of names) for (const value of location.value.params.getAll(name)) next.append(name, value);
   return next;
 }
 
 export function Header() {
-  const theme = THEMES[kept.value.theme];
-  const { page: current } = place.value;
+  const theme = THEMES[preferences.value.theme];
+  const { page: current } = location.value;
   const nav = useRef<HTMLElement>(null);
   // On a phone the row of pages is wider than the screen.
   useEffect(() => {
@@ -61,9 +61,9 @@ export function Header() {
         class="control icon"
         title={theme.title}
         aria-label={theme.title}
-        onClick={() => keep({ theme: theme.next })}
+        onClick={() => setPreferences({ theme: theme.next })}
       >
-        <Icon name={kept.value.theme} />
+        <Icon name={preferences.value.theme} />
       </button>
     </header>
   );

@@ -2,7 +2,7 @@ import type { Series } from '../api/querier';
 import type { Matcher, Operator } from '../query/selector';
 import { formatChange, formatRate, formatShare, formatValue } from '../query/units';
 import type { Chart } from '../state/chart';
-import { href, place } from '../state/location';
+import { href, location } from '../state/location';
 import { type Choice, writeQuery } from '../state/selection';
 import { scheme } from '../state/session';
 import { SAME } from '../state/sides';
@@ -24,7 +24,7 @@ function withLabel(choice: Choice, name: string, op: Operator, value: string): C
 }
 
 function Links({ choice, name, value }: { choice: Choice; name: string; value: string }) {
-  const { params } = place.value;
+  const { params } = location.value;
   const common = Object.fromEntries(['from', 'until', 'tenant', 'utc'].map((key) => [key, params.getAll(key)]));
   const it = writeQuery(withLabel(choice, name, '=', value));
   const others = writeQuery(withLabel(choice, name, '!=', value));

@@ -3,7 +3,7 @@ import type { ProfileType } from '../query/profile-type';
 import type { Range } from '../query/time';
 import { formatRate, formatShare, toRate } from '../query/units';
 import type { Chart } from '../state/chart';
-import { place, set } from '../state/location';
+import { location, set } from '../state/location';
 import { readQuery, writeQuery } from '../state/selection';
 import { scheme } from '../state/session';
 import { seriesColor } from './timeline';
@@ -23,7 +23,7 @@ export function Legend({ chart }: { chart: Chart }) {
   const { series, names, type, range, group } = chart;
   const all = series.reduce((sum, one) => sum + sumOf(one), 0);
   const narrow = (value: string | undefined) => {
-    const { choice } = readQuery(place.value.params.get('query'));
+    const { choice } = readQuery(location.value.params.get('query'));
     const next =
       group === 'service_name'
         ? { ...choice, service: value ?? '' }

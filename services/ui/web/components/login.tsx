@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { set } from '../state/location';
-import { askLogin, client, keep, kept, tenant } from '../state/session';
+import { askLogin, client, preferences, setPreferences, tenant } from '../state/session';
 import { refresh } from '../state/time';
 
 const MOST_TENANTS = 20;
@@ -24,7 +24,7 @@ function basic(user: string, secret: string): string {
 
 /** Tenant and login. They are kept in this browser; a login never stands in an address. */
 export function Login() {
-  const before = read(kept.value.authorization);
+  const before = read(preferences.value.authorization);
   const [way, setWay] = useState<Way>(before.way);
   const [name, setName] = useState(tenant.value);
   const [user, setUser] = useState(before.user);
@@ -39,12 +39,12 @@ export function Login() {
   const submit = async (event: Event) => {
     event.preventDefault();
     const authorization = { none: '', basic: basic(user, secret), bearer: `Bearer ${secret.trim()}` }[way];
-    keep({ authorization, tenant: name.trim() });
+    setPreferences({ authorization, tenant: name.trim() });
     set({ tenant: name.trim() });
     try {
       await client.call('querier.v1.QuerierService/GetProfileStats', {});
-      const known = [name.trim(), ...kept.value.tenants].filter(Boolean);
-      keep({ tenants: [...new Set(known)].slice(0, MOST_TENANTS) });
+      const known = [name.trim(), ...preferences.value.tenants].filter(Boolean);
+      setPreferences({ tenants: [...new Set(known)].slice(0, MOST_TENANTS) });
       close();
       refresh();
     } catch (e) {
@@ -68,7 +68,7 @@ export function Login() {
           />
         </label>
         <datalist id="tenants">
-          {kept.value.tenants.map((tenant) => (
+          {preferences.value.tenants.map((tenant) => (
             <option key={tenant} value={tenant} />
           ))}
         </datalist>

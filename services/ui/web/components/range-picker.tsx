@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import { DAY, describeSpan, formatMoment, HOUR, MINUTE, parseTime, type Span, zoneName } from '../query/time';
 import { set } from '../state/location';
-import { keep, utc } from '../state/session';
+import { setPreferences, utc } from '../state/session';
 import { now, refresh, refreshEvery, setSpan, span, tryResolve } from '../state/time';
 import { Icon } from './icon';
 import { Popover } from './popover';
@@ -91,7 +91,7 @@ export function RangePicker() {
                   type="checkbox"
                   checked={utc.value}
                   onChange={(e) => {
-                    keep({ utc: e.currentTarget.checked });
+                    setPreferences({ utc: e.currentTarget.checked });
                     set({ utc: e.currentTarget.checked ? '1' : '0' });
                   }}
                 />

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { place, set } from '../state/location';
+import { location, set } from '../state/location';
 import { Popover } from './popover';
 
 const PRESETS = [
@@ -9,16 +9,16 @@ const PRESETS = [
 ];
 
 function add(param: 'keep' | 'hide', value: string) {
-  set({ [param]: [...new Set([...place.value.params.getAll(param), value])], focus: null });
+  set({ [param]: [...new Set([...location.value.params.getAll(param), value])], focus: null });
 }
 
 function remove(param: 'keep' | 'hide', value: string) {
-  set({ [param]: place.value.params.getAll(param).filter((one) => one !== value), focus: null });
+  set({ [param]: location.value.params.getAll(param).filter((one) => one !== value), focus: null });
 }
 
 /** Edits the functions that a stack must hold, or must not, for it to count. */
 export function StackFilters() {
-  const { params } = place.value;
+  const { params } = location.value;
   const [text, setText] = useState('');
   return (
     <div class="filters" role="group" aria-label="Stack filters">

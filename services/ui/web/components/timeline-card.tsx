@@ -2,7 +2,7 @@ import type { Selection } from '../api/querier';
 import type { ProfileType } from '../query/profile-type';
 import { loadChart } from '../state/chart';
 import { useLoad } from '../state/load';
-import { place, set } from '../state/location';
+import { location, set } from '../state/location';
 import { querier } from '../state/session';
 import { setSpan } from '../state/time';
 import { Heatmap } from './heatmap';
@@ -66,7 +66,7 @@ function Rates({ selection, question, group }: Omit<Props, 'labels' | 'type'> & 
 /** Shows the values over time: as rates, or as a distribution of single profiles or spans. */
 export function TimelineCard({ labels, ...props }: Props) {
   const { type } = props;
-  const { params } = place.value;
+  const { params } = location.value;
   const group = params.get('group') ?? '';
   const kind = (['profiles', 'spans'] as const).find((one) => one === params.get('chart')) ?? 'rate';
   return (

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
-import { place, set } from '../state/location';
-import { keep, kept } from '../state/session';
+import { location, set } from '../state/location';
+import { preferences, setPreferences } from '../state/session';
 import { Popover } from './popover';
 
 const IDS = [
@@ -13,22 +13,22 @@ function words(text: string): string[] {
   return text.split(/[\s,]+/).filter(Boolean);
 }
 
-/** The address of an id in the tracing system, if the template of this browser has a place for ids of its kind. */
+/** The address of an id in the tracing system, if the template of this browser has a placeholder for ids of its kind. */
 function linkTo(param: string, id: string): string | undefined {
-  const { traceLink } = kept.value;
-  const place = `{${param}}`;
-  if (!/^https?:\/\//.test(traceLink) || !traceLink.includes(place)) return undefined;
-  return traceLink.replaceAll(place, encodeURIComponent(id));
+  const { traceLink } = preferences.value;
+  const placeholder = `{${param}}`;
+  if (!/^https?:\/\//.test(traceLink) || !traceLink.includes(placeholder)) return undefined;
+  return traceLink.replaceAll(placeholder, encodeURIComponent(id));
 }
 
 function Form({ close }: { close(): void }) {
-  const { params } = place.value;
+  const { params } = location.value;
   const [ids, setIds] = useState(() =>
     Object.fromEntries(IDS.map(({ param }) => [param, params.getAll(param).join(' ')])),
   );
   const wrong = IDS.find(({ param, pattern }) => words(ids[param] ?? '').some((id) => !pattern.test(id)));
   const both = words(ids.trace ?? '').length > 0 && words(ids.span ?? '').length > 0;
-  const { traceLink } = kept.value;
+  const { traceLink } = preferences.value;
   return (
     <form
       onSubmit={(e) => {
@@ -61,7 +61,7 @@ function Form({ close }: { close(): void }) {
           spellcheck={false}
           placeholder="https://tempo.example.com/trace/{trace}"
           value={traceLink}
-          onInput={(e) => keep({ traceLink: e.currentTarget.value.trim() })}
+          onInput={(e) => setPreferences({ traceLink: e.currentTarget.value.trim() })}
         />
       </label>
     </form>
@@ -70,7 +70,7 @@ function Form({ close }: { close(): void }) {
 
 /** Narrows a page to samples of traces, spans or single profiles. */
 export function TraceFilter() {
-  const { params } = place.value;
+  const { params } = location.value;
   const chosen = IDS.flatMap(({ param }) =>
     params
       .getAll(param)

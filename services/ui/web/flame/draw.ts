@@ -186,11 +186,11 @@ export function longestFitting(name: string, room: number): string {
   return found ?? `${(shorter.at(-1) ?? name).slice(0, Math.max(1, room - 1))}…`;
 }
 
-/** The node at a place of the canvas. */
+/** The node at a position on the canvas. */
 export function nodeUnder(scene: Scene, x: number, y: number): number | undefined {
   const { graph, window } = scene;
-  const place = Math.floor((y + scene.scrollTop) / ROW);
-  const level = scene.upwards ? graph.levels.length - 2 - place : place;
+  const row = Math.floor((y + scene.scrollTop) / ROW);
+  const level = scene.upwards ? graph.levels.length - 2 - row : row;
   if (level < 0 || level >= graph.levels.length - 1) return undefined;
   const value = window.from + (x / scene.width) * (window.to - window.from);
   const end = graph.levels[level + 1] ?? 0;

@@ -41,8 +41,8 @@ export function search(graph: FlameGraph, text: string): Found | undefined {
   }
   const nodes = new Uint32Array(before[count] ?? 0);
   for (let node = 0; node < count; node += 1) {
-    const place = before[node] ?? 0;
-    if ((before[node + 1] ?? 0) > place) nodes[place] = node;
+    const index = before[node] ?? 0;
+    if ((before[node + 1] ?? 0) > index) nodes[index] = node;
   }
   return { before, nodes, value };
 }

@@ -25,7 +25,7 @@ export interface FlameEvents {
   /** A frame was clicked, or entered with the keyboard: it is to fill the width. */
   zoom(node: number): void;
   select(node: number | undefined): void;
-  /** The actions of a frame are asked for, at a place of the page. */
+  /** The actions of a frame are asked for, at a position on the page. */
   menu(node: number, x: number, y: number): void;
   /** Lines of text about a node, the name first. */
   describe(node: number): string[];
@@ -116,14 +116,14 @@ export class FlameView {
     this.redraw();
   }
 
-  /** The node drawn at a place of the canvas. */
+  /** The node drawn at a position on the canvas. */
   at(x: number, y: number): number | undefined {
     const scene = this.scene();
     return scene && nodeUnder(scene, x, y);
   }
 
   /** The position of the middle of a node on the canvas. */
-  place(node: number): { x: number; y: number } | undefined {
+  position(node: number): { x: number; y: number } | undefined {
     const scene = this.scene();
     if (!scene) return undefined;
     const { graph, window, width, upwards, scrollTop } = scene;
@@ -288,9 +288,9 @@ export class FlameView {
     } else if (event.key === 'Escape') {
       this.events.zoom(0);
     } else if (event.key === 'ContextMenu' || event.key === 'm') {
-      const place = this.place(selected);
+      const position = this.position(selected);
       const box = this.canvas.getBoundingClientRect();
-      if (place) this.events.menu(selected, box.left + place.x, box.top + place.y);
+      if (position) this.events.menu(selected, box.left + position.x, box.top + position.y);
     } else {
       return;
     }
@@ -299,10 +299,11 @@ export class FlameView {
 
   private select(node: number) {
     this.events.select(node);
-    const place = this.place(node);
-    if (!place) return;
-    if (place.y < ROW) this.host.scrollTop += place.y - ROW;
-    else if (place.y > this.host.clientHeight - ROW) this.host.scrollTop += place.y - this.host.clientHeight + ROW;
+    const position = this.position(node);
+    if (!position) return;
+    if (position.y < ROW) this.host.scrollTop += position.y - ROW;
+    else if (position.y > this.host.clientHeight - ROW)
+      this.host.scrollTop += position.y - this.host.clientHeight + ROW;
   }
 }
 

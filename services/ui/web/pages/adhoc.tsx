@@ -10,7 +10,7 @@ import type { Unit } from '../query/profile-type';
 import { formatInstant } from '../query/time';
 import { formatValue } from '../query/units';
 import { useLoad } from '../state/load';
-import { place, set } from '../state/location';
+import { location, set } from '../state/location';
 import { client, tenant, utc } from '../state/session';
 
 const NODES = 16384;
@@ -117,7 +117,7 @@ function Uploads({ uploads, id, against, remove }: UploadsProps) {
 
 /** Profiles from files, without a service that sends them. */
 export function AdhocPage() {
-  const { params } = place.value;
+  const { params } = location.value;
   const [id, against, type] = [params.get('id') ?? '', params.get('with') ?? '', params.get('type') ?? ''];
   const adhoc = useMemo(() => new Adhoc(client), []);
   const uploads = useLoad(`${tenant.value} uploads`, (signal) => adhoc.list(signal));

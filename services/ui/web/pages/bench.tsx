@@ -3,7 +3,7 @@ import { fromLevels } from '../flame/graph';
 import { search } from '../flame/search';
 import { sequence, synthetic } from '../flame/synthetic';
 import { type FlameState, FlameView } from '../flame/view';
-import { place } from '../state/location';
+import { location } from '../state/location';
 import { scheme } from '../state/session';
 
 const ROUNDS = 60;
@@ -100,7 +100,7 @@ async function measure(
 export function Bench() {
   const host = useRef<HTMLDivElement>(null);
   const [result, setResult] = useState<{ nodes: number; timings: Timing[] }>();
-  const count = Number(place.value.params.get('nodes')) || 100_000;
+  const count = Number(location.value.params.get('nodes')) || 100_000;
   useEffect(() => {
     if (!host.current) return;
     const events = { zoom() {}, select() {}, menu() {}, describe: () => [] };

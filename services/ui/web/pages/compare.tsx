@@ -9,7 +9,7 @@ import type { FlameGraph } from '../flame/graph';
 import { search } from '../flame/search';
 import { type ProfileType, profileType } from '../query/profile-type';
 import { type Loaded, useLoad } from '../state/load';
-import { place, set } from '../state/location';
+import { location, set } from '../state/location';
 import { look } from '../state/look';
 import { useServices } from '../state/services';
 import { querier, tenant } from '../state/session';
@@ -36,7 +36,7 @@ interface HalfProps {
 }
 
 function Half({ which, title, side, type, graph }: HalfProps) {
-  const { params } = place.value;
+  const { params } = location.value;
   return (
     <section class={`card half-card ${which}`} aria-label={`Flame graph of the ${title}`}>
       <Answer of={graph}>

@@ -8,7 +8,7 @@ import { Segments } from '../components/segments';
 import { chosenType } from '../components/selectors';
 import { profileType } from '../query/profile-type';
 import { useLoad } from '../state/load';
-import { go, href, place, set } from '../state/location';
+import { go, href, location, set } from '../state/location';
 import { look } from '../state/look';
 import { writeQuery } from '../state/selection';
 import { useServices } from '../state/services';
@@ -21,14 +21,14 @@ const NODES = 8192;
 export function openFunction(side: Side, type: string, fn: string) {
   const { from, until } = side.span;
   const kept = Object.fromEntries(
-    ['keep', 'hide', 'tenant', 'utc'].map((name) => [name, place.value.params.getAll(name)]),
+    ['keep', 'hide', 'tenant', 'utc'].map((name) => [name, location.value.params.getAll(name)]),
   );
   go(href('explore', { ...kept, query: writeQuery({ ...side.choice, type }), from, until, fn }));
 }
 
 /** Compares a selection with a baseline: which functions grew, and where they are called. */
 export function Difference() {
-  const { params } = place.value;
+  const { params } = location.value;
   const sides = readSides();
   const { left, right } = sides;
   const services = useServices(right.resolved.range);

@@ -7,7 +7,7 @@ import { chosenType, Selectors } from '../components/selectors';
 import { TimelineCard } from '../components/timeline-card';
 import { profileType } from '../query/profile-type';
 import { formatSelector } from '../query/selector';
-import { place, set } from '../state/location';
+import { location, set } from '../state/location';
 import { allMatchers, readQuery, selectionOf, writeQuery } from '../state/selection';
 import { useServices } from '../state/services';
 import { tenant } from '../state/session';
@@ -15,7 +15,7 @@ import { resolved } from '../state/time';
 
 /** One selection of profiles: over time, and merged into a flame graph. */
 export function Explore() {
-  const { params } = place.value;
+  const { params } = location.value;
   const { range, problem } = resolved.value;
   const services = useServices(range);
   const { choice, problem: unreadable } = readQuery(params.get('query'));

@@ -10,7 +10,7 @@ import { Timeline } from '../components/timeline';
 import { formatSelector } from '../query/selector';
 import { type Chart, loadChart } from '../state/chart';
 import { useLoad } from '../state/load';
-import { place, set } from '../state/location';
+import { location, set } from '../state/location';
 import { allMatchers, type Choice, readQuery, selectionOf, writeQuery } from '../state/selection';
 import { useServices } from '../state/services';
 import { tenant } from '../state/session';
@@ -53,7 +53,7 @@ function Values({ chart, choice }: { chart: Chart; choice: Choice }) {
 
 /** Shows the cost of each value of a label. */
 export function Labels() {
-  const { params } = place.value;
+  const { params } = location.value;
   const { range, problem } = resolved.value;
   const services = useServices(range);
   const { choice: read, problem: unreadable } = readQuery(params.get('query'));

@@ -9,7 +9,7 @@ import { compareTypes, type ProfileType, profileType } from '../query/profile-ty
 import { DAY, type Range } from '../query/time';
 import { formatChange, formatRate } from '../query/units';
 import { useLoad } from '../state/load';
-import { changed, href, place, set } from '../state/location';
+import { changed, href, location, set } from '../state/location';
 import { writeQuery } from '../state/selection';
 import { type Services as Found, typesOf, useServices } from '../state/services';
 import { querier, tenant } from '../state/session';
@@ -86,7 +86,7 @@ function Change({ row, link }: { row: Row; link: string }) {
 }
 
 function ServiceRow({ row, range }: { row: Row; range: Range }) {
-  const { params } = place.value;
+  const { params } = location.value;
   const [all, setAll] = useState(false);
   const link = (type: string, page: 'explore' | 'diff' = 'explore') =>
     href(
@@ -129,7 +129,7 @@ function ServiceRow({ row, range }: { row: Row; range: Range }) {
 
 /** All services at a glance, the costliest first. */
 export function Services() {
-  const { params } = place.value;
+  const { params } = location.value;
   const { range, problem } = resolved.value;
   const services = useServices(range);
   const find = params.get('find') ?? '';

@@ -107,12 +107,12 @@ export function profileType(id: string): ProfileType {
 /** The most useful first: CPU, then what is allocated, then the rest by group. */
 export function compareTypes(a: ProfileType, b: ProfileType): number {
   const order = Object.keys(KNOWN);
-  const place = ({ id, group }: ProfileType) => {
+  const rank = ({ id, group }: ProfileType) => {
     const [name = '', sample = ''] = id.split(':');
     const known = Math.max(order.indexOf(`${name}:${sample}`), order.indexOf(sample));
     return GROUPS.indexOf(group) * 1000 + (known < 0 ? 999 : known);
   };
-  return place(a) - place(b) || a.id.localeCompare(b.id);
+  return rank(a) - rank(b) || a.id.localeCompare(b.id);
 }
 
 /** The type that a short word such as `cpu` means, among those that exist. */

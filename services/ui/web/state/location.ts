@@ -7,7 +7,7 @@ export const base = new URL('./', document.baseURI).pathname;
 
 export type Page = '' | 'explore' | 'compare' | 'diff' | 'label-explorer' | 'adhoc' | 'status' | 'bench';
 
-export interface Place {
+export interface PageLocation {
   page: Page;
   params: URLSearchParams;
 }
@@ -21,17 +21,17 @@ const OLD: Record<string, Page> = {
   'tag-explorer': 'label-explorer',
 };
 
-export function read(url: URL): Place {
+export function read(url: URL): PageLocation {
   const path = url.pathname.startsWith(base) ? url.pathname.slice(base.length) : url.pathname.replace(/^\//, '');
   const page = (OLD[path] ?? path) as Page;
   // Pyroscope's single view lies at its root.
   return { page: page === '' && url.searchParams.has('query') ? 'explore' : page, params: url.searchParams };
 }
 
-export const place = signal(read(new URL(window.location.href)));
+export const location = signal(read(new URL(window.location.href)));
 
 window.addEventListener('popstate', () => {
-  place.value = read(new URL(window.location.href));
+  location.value = read(new URL(window.location.href));
 });
 
 /** Changes of a set of parameters; empty values are left out of the address. */
@@ -54,14 +54,14 @@ export function go(address: string, how: 'push' | 'replace' = 'push') {
   const url = new URL(address, window.location.href);
   if (url.href === window.location.href) return;
   window.history[how === 'push' ? 'pushState' : 'replaceState'](null, '', url);
-  const from = place.value.page;
-  place.value = read(url);
-  if (place.value.page !== from) window.scrollTo(0, 0);
+  const from = location.value.page;
+  location.value = read(url);
+  if (location.value.page !== from) window.scrollTo(0, 0);
 }
 
 /** Changes parameters of the page shown. `replace` is for what changes with each key pressed. */
 export function set(changes: Changes, how: 'push' | 'replace' = 'push') {
-  go(href(place.value.page, changed(place.value.params, changes)), how);
+  go(href(location.value.page, changed(location.value.params, changes)), how);
 }
 
 /** Lets links within the UI change the page without loading it again. */

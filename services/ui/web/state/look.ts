@@ -1,7 +1,7 @@
 /** The display options of flame graphs, kept in the address: the same for all graphs of a page. */
 
 import type { ColorBy } from '../flame/colors';
-import { place } from './location';
+import { location } from './location';
 
 export type View = 'graph' | 'both' | 'table';
 
@@ -15,7 +15,7 @@ export interface Look {
 }
 
 export function look(defaultView: View = 'graph'): Look {
-  const { params } = place.value;
+  const { params } = location.value;
   const one = <T extends string>(name: string, allowed: readonly T[], otherwise: T): T =>
     allowed.find((value) => value === params.get(name)) ?? otherwise;
   return {

@@ -4,11 +4,11 @@ import { computed, signal } from '@preact/signals';
 import { Client } from '../api/client';
 import { Querier } from '../api/querier';
 import type { Scheme } from '../flame/colors';
-import { base, place } from './location';
+import { base, location } from './location';
 
 export type Theme = 'auto' | 'light' | 'dark';
 
-interface Kept {
+interface Preferences {
   theme: Theme;
   utc: boolean;
   tenant: string;
@@ -23,7 +23,7 @@ interface Kept {
 }
 
 const KEY = 'flamestore';
-const DEFAULTS: Kept = {
+const DEFAULTS: Preferences = {
   theme: 'auto',
   utc: false,
   tenant: '',
@@ -34,29 +34,29 @@ const DEFAULTS: Kept = {
   grafanaSource: '',
 };
 
-function load(): Kept {
+function load(): Preferences {
   try {
-    return { ...DEFAULTS, ...(JSON.parse(localStorage.getItem(KEY) ?? '{}') as Partial<Kept>) };
+    return { ...DEFAULTS, ...(JSON.parse(localStorage.getItem(KEY) ?? '{}') as Partial<Preferences>) };
   } catch {
     return DEFAULTS;
   }
 }
 
-export const kept = signal(load());
+export const preferences = signal(load());
 
-export function keep(changes: Partial<Kept>) {
-  kept.value = { ...kept.value, ...changes };
+export function setPreferences(changes: Partial<Preferences>) {
+  preferences.value = { ...preferences.value, ...changes };
   try {
-    localStorage.setItem(KEY, JSON.stringify(kept.value));
+    localStorage.setItem(KEY, JSON.stringify(preferences.value));
   } catch {
     // A browser that stores nothing forgets with the page.
   }
 }
 
 export const utc = computed(() =>
-  place.value.params.has('utc') ? place.value.params.get('utc') === '1' : kept.value.utc,
+  location.value.params.has('utc') ? location.value.params.get('utc') === '1' : preferences.value.utc,
 );
-export const tenant = computed(() => place.value.params.get('tenant') ?? kept.value.tenant);
+export const tenant = computed(() => location.value.params.get('tenant') ?? preferences.value.tenant);
 
 const prefersDark = window.matchMedia('(prefers-color-scheme: dark)');
 const systemDark = signal(prefersDark.matches);
@@ -65,7 +65,7 @@ prefersDark.addEventListener('change', (e) => {
 });
 
 export const scheme = computed<Scheme>(() => {
-  const { theme } = kept.value;
+  const { theme } = preferences.value;
   return theme === 'auto' ? (systemDark.value ? 'dark' : 'light') : theme;
 });
 
@@ -74,7 +74,7 @@ export const askLogin = signal(false);
 
 export const client = new Client(
   base,
-  () => ({ tenant: tenant.value, authorization: kept.value.authorization }),
+  () => ({ tenant: tenant.value, authorization: preferences.value.authorization }),
   () => {
     askLogin.value = true;
   },

@@ -5,7 +5,7 @@
 
 import type { Selection } from '../api/querier';
 import { parseDuration, type Range, type Span, shift } from '../query/time';
-import { place, set } from './location';
+import { location, set } from './location';
 import { type Choice, readQuery, selectionOf, writeQuery } from './selection';
 import { utc } from './session';
 import { now, type Resolved, span, tryResolve } from './time';
@@ -41,7 +41,7 @@ function earlier(of: Span, range: Range | undefined, against: string): Span {
 }
 
 export function readSides(): Sides {
-  const { params } = place.value;
+  const { params } = location.value;
   const rightSpan = {
     from: params.get('rightFrom') || span.value.from,
     until: params.get('rightUntil') || span.value.until,
@@ -60,7 +60,9 @@ export function readSides(): Sides {
 /** The profiles of a side: of the type that it names, else of `type`. `undefined` if something of it is missing or wrong. */
 export function selectionOfSide({ choice, resolved, problem }: Side, type: string): Selection | undefined {
   const own = choice.type.includes(':') ? choice.type : type;
-  return resolved.range && own && !problem ? selectionOf(choice, own, resolved.range, place.value.params) : undefined;
+  return resolved.range && own && !problem
+    ? selectionOf(choice, own, resolved.range, location.value.params)
+    : undefined;
 }
 
 /** Makes the baseline the same selection at another time. */

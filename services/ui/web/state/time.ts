@@ -2,7 +2,7 @@
 
 import { computed, effect, signal } from '@preact/signals';
 import { BadRange, type Range, resolve, type Span } from '../query/time';
-import { place, set } from './location';
+import { location, set } from './location';
 import { utc } from './session';
 
 export const now = signal(Date.now());
@@ -10,8 +10,8 @@ export const now = signal(Date.now());
 export const DEFAULT_SPAN: Span = { from: 'now-1h', until: 'now' };
 
 export const span = computed<Span>(() => ({
-  from: place.value.params.get('from') || DEFAULT_SPAN.from,
-  until: place.value.params.get('until') || DEFAULT_SPAN.until,
+  from: location.value.params.get('from') || DEFAULT_SPAN.from,
+  until: location.value.params.get('until') || DEFAULT_SPAN.until,
 }));
 
 export type Resolved = { range: Range; problem?: undefined } | { range?: undefined; problem: string };
@@ -37,7 +37,7 @@ export function setSpan(next: Span) {
 }
 
 /** Seconds between refreshes; 0 = none. */
-export const refreshEvery = computed(() => Math.max(0, Number(place.value.params.get('refresh')) || 0));
+export const refreshEvery = computed(() => Math.max(0, Number(location.value.params.get('refresh')) || 0));
 
 export function refreshByClock() {
   effect(() => {
