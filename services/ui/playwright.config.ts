@@ -4,7 +4,7 @@ export default defineConfig({
   testDir: 'tests',
   testMatch: '*.spec.ts',
   workers: 1,
-  retries: 2,
+  forbidOnly: Boolean(process.env.CI),
   // A busy machine takes ten times as long as an idle one.
   timeout: 300_000,
   expect: { timeout: 60_000 },
@@ -17,8 +17,7 @@ export default defineConfig({
     contextOptions: { reducedMotion: 'reduce' },
     launchOptions: {
       executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium',
-      // Chromium refuses to run as root with its sandbox.
-      args: ['--no-sandbox', '--disable-gpu', '--disable-dev-shm-usage'],
+      args: ['--disable-gpu', '--disable-dev-shm-usage'],
     },
   },
 });

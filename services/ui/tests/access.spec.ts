@@ -32,6 +32,8 @@ async function proxy(
           answer.pipe(outgoing);
         },
       );
+      // The browser aborts requests that it no longer needs.
+      forwarded.on('error', () => outgoing.destroy());
       incoming.pipe(forwarded);
     }
   });

@@ -1,5 +1,5 @@
 import type { Locator, Page } from '@playwright/test';
-import { asked, expect, test } from './fixtures';
+import { asked, expect, loaded, test } from './fixtures';
 import { CPU } from './server';
 
 const QUERY = `${CPU}{service_name="checkout"}`;
@@ -53,7 +53,7 @@ test('two versions are compared by their label, or as text', async ({ page }) =>
   await page.getByRole('button', { name: 'Two values of a label' }).click();
   await page.getByRole('option', { name: 'version' }).click();
   await page.getByRole('option', { name: '2.3.1' }).click();
-  const byLabel = asked(page, 'Diff');
+  const byLabel = asked(page, 'Diff', (body) => JSON.stringify(body).includes('version'));
   await page.getByRole('option', { name: '2.4.0' }).click();
   const { left, right } = (await byLabel) as unknown as Sides;
   expect([left.labelSelector, right.labelSelector]).toEqual([
@@ -64,7 +64,7 @@ test('two versions are compared by their label, or as text', async ({ page }) =>
 
   await page.getByRole('button', { name: 'Write both sides as text' }).click();
   await page.getByLabel('Baseline vs comparison').fill('{service="checkout", offset=1d} vs checkout');
-  const asText = asked(page, 'Diff');
+  const asText = asked(page, 'Diff', (body) => !JSON.stringify(body).includes('version'));
   await page.getByRole('button', { name: 'Compare', exact: true }).click();
   const sides = (await asText) as unknown as Sides;
   expect(sides.right.start - sides.left.start).toBe(24 * HOUR);
@@ -94,8 +94,11 @@ test('zoom and search hold for both sides of a comparison', async ({ page }) => 
 });
 
 async function drag(page: Page, handle: Locator, by: number) {
+  // A response can move or replace the handle.
+  await expect(handle).toBeVisible();
+  await loaded(page);
   const box = await handle.boundingBox();
-  if (!box) throw new Error('the handle has no place');
+  if (!box) throw new Error('the handle is not visible');
   const [x, y] = [box.x + box.width / 2, box.y + box.height / 2];
   await page.mouse.move(x, y);
   await page.mouse.down();

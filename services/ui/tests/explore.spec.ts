@@ -6,6 +6,12 @@ const QUERY = `${CPU}{service_name="checkout"}`;
 const address = (parameters: Record<string, string> = {}) =>
   `explore?${new URLSearchParams({ query: QUERY, ...parameters })}`;
 
+/** A fixed range for tests that compare two responses. The oldest profiles leave a relative range over time. */
+function lastHour() {
+  const now = Date.now();
+  return { from: String(now - 3600_000), until: String(now) };
+}
+
 /** Goes to a frame by keyboard and returns what is said of it. */
 async function frame(page: Page, ...keys: string[]): Promise<string> {
   const graph = page.getByRole('application').first();
@@ -58,7 +64,7 @@ test('each kind of label filter reaches the server as chosen', async ({ page }) 
 });
 
 test('an address copied into another browser shows the same', async ({ page, browser, server }) => {
-  await page.goto(address());
+  await page.goto(address(lastHour()));
   await page.getByLabel('Search functions').fill('price');
   await page.getByLabel('Group by').selectOption('region');
   await page.getByRole('button', { name: 'Both' }).click();
@@ -76,17 +82,22 @@ test('an address copied into another browser shows the same', async ({ page, bro
   await other.goto(page.url());
   await expect(other.locator('.functions')).toContainText('applyDiscounts');
   await expect(other.locator('.legend')).toContainText('eu-west');
-  expect(await seen(other)).toEqual(await seen(page));
+  // Each part of both pages has a request of its own.
+  const differences = async () => {
+    const [copy, original] = [await seen(other), await seen(page)];
+    return copy.flatMap((text, i) => (text === original[i] ? [] : [text, original[i]]));
+  };
+  await expect.poll(differences).toEqual([]);
   await context.close();
 });
 
 test('dragging in the timeline narrows the range, and back widens it again', async ({ page }) => {
-  await page.goto(address());
+  await page.goto(address(lastHour()));
   const chart = page.locator('.timeline .u-over');
   await expect(chart).toBeVisible();
   const before = await page.locator('[data-total]').getAttribute('data-total');
   const box = await chart.boundingBox();
-  if (!box) throw new Error('the chart has no place');
+  if (!box) throw new Error('the chart is not visible');
   const question = asked(page, 'SelectMergeStacktraces');
   await page.mouse.move(box.x + box.width * 0.5, box.y + 40);
   await page.mouse.down();
@@ -101,13 +112,13 @@ test('dragging in the timeline narrows the range, and back widens it again', asy
 });
 
 test('a click in the timeline opens one profile', async ({ page }) => {
-  await page.goto(address({ from: 'now-15m' }));
+  await page.goto(address());
   const chart = page.locator('.timeline .u-over');
   const box = await chart.boundingBox();
-  if (!box) throw new Error('the chart has no place');
+  if (!box) throw new Error('the chart is not visible');
   const question = asked(page, 'SelectMergeStacktraces', (body) => Array.isArray(body.profileIdSelector));
-  // Profiles come every two minutes: one of these places has one.
-  for (let x = 0.3; x < 0.7 && !page.url().includes('profile='); x += 0.02) {
+  // Profiles come every 30 seconds: one of these positions has one.
+  for (let x = 0.3; x < 0.7 && !(await page.evaluate(() => location.search)).includes('profile='); x += 0.003) {
     await page.mouse.click(box.x + box.width * x, box.y + 60);
   }
   expect((await question).profileIdSelector).toHaveLength(1);

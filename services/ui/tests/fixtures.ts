@@ -62,6 +62,11 @@ export const test = base.extend<{ sound: undefined }, { server: Server }>({
   ],
 });
 
+/** Waits until no part of the page is loading. */
+export async function loaded(page: Page) {
+  await expect(page.locator('[aria-busy="true"], .answer.stale')).toHaveCount(0);
+}
+
 /** The body of the next call of a method. */
 export function asked(page: Page, method: string, fits: (body: Record<string, unknown>) => boolean = () => true) {
   return page

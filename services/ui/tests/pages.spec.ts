@@ -4,8 +4,8 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import AxeBuilder from '@axe-core/playwright';
-import type { APIRequestContext, Page } from '@playwright/test';
-import { expect, test } from './fixtures';
+import type { APIRequestContext, Page, Request } from '@playwright/test';
+import { expect, loaded, test } from './fixtures';
 import { CPU, RECORDINGS } from './server';
 
 const QUERY = `${CPU}{service_name="checkout"}`;
@@ -34,8 +34,10 @@ const PAGES: Record<string, { path: string | typeof uploaded; ready: string }> =
 };
 
 async function settled(page: Page) {
-  await expect(page.locator('[aria-busy="true"]')).toHaveCount(0);
   await page.waitForLoadState('networkidle');
+  await loaded(page);
+  // Contrast is wrong while a colour or an opacity changes.
+  await page.waitForFunction(() => !document.getAnimations().some((one) => one instanceof CSSTransition));
 }
 
 for (const [name, { path, ready }] of Object.entries(PAGES)) {
@@ -67,13 +69,14 @@ for (const [name, { path, ready }] of Object.entries(PAGES)) {
 }
 
 test('the first page loads within 150 kB', async ({ page }) => {
-  const sizes: number[] = [];
-  page.on('requestfinished', async (request) => {
-    if (/\/assets\/|\/$|icon/.test(request.url())) sizes.push((await request.sizes()).responseBodySize);
+  const requests: Request[] = [];
+  page.on('requestfinished', (request) => {
+    if (/\/assets\/|\/$|icon/.test(request.url())) requests.push(request);
   });
   await page.goto('');
   await expect(page.locator('.service').first()).toBeVisible();
   await settled(page);
+  const sizes = await Promise.all(requests.map(async (request) => (await request.sizes()).responseBodySize));
   const total = sizes.reduce((sum, size) => sum + size, 0);
   expect(sizes.length).toBeGreaterThanOrEqual(3);
   expect(total).toBeGreaterThan(10_000);

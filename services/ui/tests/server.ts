@@ -59,7 +59,8 @@ export async function start(flags: readonly string[], configuration = ''): Promi
   };
   for (let tries = 0; tries < START_TRIES; tries += 1) {
     const address = /msg="?listening.* http="?([\d.]+:\d+)/.exec(log)?.[1];
-    if (address) {
+    // Tests read the lines of the start, which are all in the log before this one.
+    if (address && log.includes('msg="ready"')) {
       const url = `http://${address}/`;
       const ready = await fetch(`${url}ready`).catch(() => undefined);
       if (ready?.ok) return { url, stop, log: () => log };
