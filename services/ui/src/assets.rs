@@ -7,12 +7,9 @@ use axum::response::{IntoResponse, Response};
 use flamestore_rpc::accepts_encoding;
 use http::header::{CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, ETAG, IF_NONE_MATCH, VARY, X_CONTENT_TYPE_OPTIONS};
 use http::{HeaderMap, StatusCode};
-use rust_embed::RustEmbed;
 
-#[derive(RustEmbed)]
-#[folder = "dist/"]
-#[allow_missing = true]
-struct Dist;
+// Defines `Dist`, which embeds the folder that the build script has selected.
+include!(concat!(env!("OUT_DIR"), "/dist.rs"));
 
 /// Encodings in order of preference, with the endings of their files.
 const ENCODINGS: &[(&str, &str)] = &[("br", ".br"), ("gzip", ".gz")];
