@@ -9,7 +9,7 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 use crate::shell::{Failure, cargo, output, root, run, target_dir};
-use crate::ui;
+use crate::{notices, ui};
 
 /// Possible paths of the CA certificates. The image gets the first that exists.
 const CERTIFICATES: [&str; 3] =
@@ -19,6 +19,7 @@ const COMPLETIONS: [(&str, &str); 3] = [
     ("zsh", "share/zsh/site-functions/_flamectl"),
     ("fish", "share/fish/vendor_completions.d/flamectl.fish"),
 ];
+const NOTICES: &str = "share/doc/flamestore/THIRD-PARTY-NOTICES";
 /// Text of the `COPY` commands in `deploy/docker/Dockerfile` that refers to its build stage.
 const BUILD_STAGE: &str = "--from=build ";
 const BUILD_FOLDER: &str = "/src/target/dist/image/";
@@ -47,7 +48,8 @@ pub(crate) fn dist(flags: &[&str]) -> Result<(), Failure> {
             // Environment variables override this setting.
             let revision = format!("env.FLAMESTORE_REVISION = {:?}", revision());
             let settings = ["env.FLAMESTORE_REQUIRE_UI = \"1\"", &revision, &flags];
-            let settings = settings.iter().flat_map(|setting| ["--config", setting]);
+            let settings = settings.into_iter().chain(page_size(std::env::consts::ARCH));
+            let settings = settings.flat_map(|setting| ["--config", setting]);
             let packages = programs.packages.iter().flat_map(|name| ["--package", name]);
             cargo(&["build", "--release", "--locked"].into_iter().chain(settings).chain(packages).collect::<Vec<_>>())?;
             target_dir().join("release")
@@ -60,6 +62,7 @@ pub(crate) fn dist(flags: &[&str]) -> Result<(), Failure> {
     let name = format!("flamestore-{}-{}-linux", env!("CARGO_PKG_VERSION"), std::env::consts::ARCH);
     let tree = out.join(&name);
     fill_tree(&tree, &binaries, &programs.names)?;
+    write(&tree.join(NOTICES), &notices::collect(&programs.packages)?)?;
     fill_image(&out.join("image"), &tree)?;
     let archive = format!("{name}.tar.gz");
     pack(&out, &name, &archive)?;
@@ -68,6 +71,12 @@ pub(crate) fn dist(flags: &[&str]) -> Result<(), Failure> {
     fs::write(out.join("SHA256SUMS"), sums)?;
     println!("{}", out.join(archive).display());
     Ok(())
+}
+
+/// Returns the Cargo setting for the page size of jemalloc, which otherwise takes that of the build machine and aborts
+/// on a kernel with larger pages. Kernels for arm64 have pages of up to 64 KiB.
+fn page_size(arch: &str) -> Option<&'static str> {
+    (arch == "aarch64").then_some("env.JEMALLOC_SYS_WITH_LG_PAGE = \"16\"")
 }
 
 /// Returns the commit, with `-dirty` if files were changed, or `unknown` outside of a repository.
@@ -185,6 +194,9 @@ fn fill_image(image: &Path, tree: &Path) -> Result<(), Failure> {
         let to = files.join(library.trim_start_matches('/'));
         fs::create_dir_all(to.parent().unwrap_or(&files))?;
         fs::copy(&library, to)?;
+    }
+    for file in ["share/doc/flamestore/LICENSE", NOTICES] {
+        write(&files.join("usr").join(file), &fs::read_to_string(tree.join(file))?)?;
     }
     // Compose files and charts for Grafana Pyroscope use this entry point.
     symlink("flamestore", bin.join("pyroscope"))?;

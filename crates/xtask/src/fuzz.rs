@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::shell::{Failure, root, target_dir};
+use crate::shell::{Failure, host, root, target_dir};
 
 /// The compiler flags of `cargo fuzz` without a sanitizer: coverage counters for libFuzzer.
 const COVERAGE: &str = "-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-level=4 \
@@ -62,10 +62,4 @@ fn targets(home: &Path) -> Result<Vec<String>, Failure> {
         .collect();
     names.sort();
     Ok(names)
-}
-
-fn host() -> Result<String, Failure> {
-    let text = crate::shell::output(Path::new("rustc"), &["-vV"])?;
-    let line = text.lines().find_map(|l| l.strip_prefix("host: "));
-    line.map(str::to_owned).ok_or_else(|| Failure("the output of rustc -vV has no host".into()))
 }

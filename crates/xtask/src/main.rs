@@ -4,10 +4,14 @@ mod dist;
 mod edges;
 mod fuzz;
 mod names;
+mod notices;
+mod packages;
 mod references;
+mod rust_version;
 mod shell;
 mod test_run;
 mod ui;
+mod upgrade;
 mod walk;
 
 use std::process::ExitCode;
@@ -16,8 +20,11 @@ use shell::{Failure, cargo, root};
 
 const USAGE: &str = "\
 cargo xtask run [flags]   build and start flamestore on port 4040, data in ./data (flags go to flamestore)
-cargo xtask test          run all tests, including those with the SDKs whose toolchains are installed
-cargo xtask check         check format, lints, allowed dependencies, type names, links in docs/WALK.md and generated references
+cargo xtask test [names]  run the tests that need only Rust, a C compiler and make (names: parts of test names)
+cargo xtask test --all    also run those with SDKs, object stores, containers and long faults (tools: .ci/install)
+cargo xtask upgrade-test REV
+                          build a git revision, and move a cluster under load to it and back
+cargo xtask check         check format, lints, dependencies, rust-version, type names, docs/WALK.md and docs/reference
 cargo xtask references    generate docs/reference
 cargo xtask bench [crate] run the benchmarks with the release profile
 cargo xtask load [flags]  measure a month of profiles with the release profile (minutes; flags: --store s3, --plot FILE, …)
@@ -33,7 +40,8 @@ fn main() -> ExitCode {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     let done = match words.as_slice() {
         ["run", flags @ ..] => run(flags),
-        ["test"] => test_run::run(),
+        ["test", args @ ..] => test_run::run(args),
+        ["upgrade-test", revision] => upgrade::test(revision),
         ["check"] => check(),
         ["references"] => references::write(),
         ["bench"] => cargo(&["bench", "--workspace", "--benches"]),
@@ -44,7 +52,7 @@ fn main() -> ExitCode {
             Ok(seconds) => fuzz::run(seconds),
             Err(_) => Err(Failure(format!("{seconds:?} is not a number of seconds"))),
         },
-        ["ci"] => check().and_then(|()| test_run::run()),
+        ["ci"] => check().and_then(|()| test_run::run(&[])),
         ["dist", flags @ ..] => dist::dist(flags),
         ["ui"] => ui::build(),
         ["ui-test", flags @ ..] => ui::test(flags),
@@ -85,6 +93,7 @@ fn load(flags: &[&str]) -> Result<(), Failure> {
 fn check() -> Result<(), Failure> {
     cargo(&["fmt", "--all", "--check"])?;
     edges::check()?;
+    rust_version::check()?;
     names::check()?;
     walk::check()?;
     cargo(&["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"])?;

@@ -1,8 +1,12 @@
 //! Runs other programs, and finds the folders of the repository.
 
+use std::ffi::OsStr;
 use std::fmt;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
+
+/// Arguments of every build for tests. With other ones, Cargo selects other features and builds dependencies again.
+pub(crate) const TEST_BUILD: &[&str] = &["--workspace", "--features", "flamestore/failpoints"];
 
 /// An error message for the developer.
 #[derive(Debug)]
@@ -20,6 +24,12 @@ impl From<std::io::Error> for Failure {
     }
 }
 
+impl From<serde_json::Error> for Failure {
+    fn from(e: serde_json::Error) -> Self {
+        Failure(e.to_string())
+    }
+}
+
 /// Returns the top folder of the repository.
 pub(crate) fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").components().collect()
@@ -29,35 +39,63 @@ pub(crate) fn target_dir() -> PathBuf {
     std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root().join("target"), PathBuf::from)
 }
 
-pub(crate) fn cargo(args: &[&str]) -> Result<(), Failure> {
-    let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-    run(Path::new(&cargo), args)
+/// Returns the target triple of this machine.
+pub(crate) fn host() -> Result<String, Failure> {
+    Ok(output(Path::new("rustc"), &["--print=host-tuple"])?.trim().to_owned())
 }
 
-/// Builds the server for the tests, and the tests. Builds all packages at once like `cargo test`, because Cargo would
-/// otherwise select other features of dependencies and build them again.
-pub(crate) fn build_for_tests() -> Result<(), Failure> {
-    cargo(&["build", "--workspace", "--bins", "--tests", "--features", "flamestore/failpoints"])
+/// Returns a command that runs in the top folder.
+pub(crate) fn command(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(program);
+    command.current_dir(root());
+    // `cargo run` describes xtask in these variables. Some build scripts watch them, and would run again whenever a
+    // developer changes between `cargo xtask` and `cargo`.
+    for (name, _) in std::env::vars_os() {
+        if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|prefix| name.to_string_lossy().starts_with(prefix)) {
+            command.env_remove(name);
+        }
+    }
+    command
+}
+
+pub(crate) fn cargo_command() -> Command {
+    command(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
+}
+
+pub(crate) fn cargo(args: &[&str]) -> Result<(), Failure> {
+    finish(cargo_command().args(args))
+}
+
+/// Builds the programs and the tests. Returns the JSON messages of Cargo.
+pub(crate) fn build_for_tests() -> Result<String, Failure> {
+    let build = ["build", "--bins", "--tests", "--message-format=json-render-diagnostics"];
+    stdout(cargo_command().args(build).args(TEST_BUILD).stderr(Stdio::inherit()))
 }
 
 pub(crate) fn run(program: &Path, args: &[&str]) -> Result<(), Failure> {
-    let status = Command::new(program).args(args).current_dir(root()).status()?;
-    if status.success() {
-        Ok(())
-    } else {
-        Err(Failure(format!("{} {} failed: {status}", program.display(), args.join(" "))))
-    }
+    finish(command(program).args(args))
 }
 
 pub(crate) fn output(program: &Path, args: &[&str]) -> Result<String, Failure> {
-    let out = Command::new(program).args(args).current_dir(root()).output()?;
+    stdout(command(program).args(args))
+}
+
+/// Runs a command, which must succeed.
+pub(crate) fn finish(command: &mut Command) -> Result<(), Failure> {
+    let status = command.status().map_err(|e| failed(command, e))?;
+    if status.success() { Ok(()) } else { Err(failed(command, status)) }
+}
+
+/// Runs a command, which must succeed. Returns its standard output.
+pub(crate) fn stdout(command: &mut Command) -> Result<String, Failure> {
+    let out = command.output().map_err(|e| failed(command, e))?;
     if !out.status.success() {
-        return Err(Failure(format!(
-            "{} {} failed: {}",
-            program.display(),
-            args.join(" "),
-            String::from_utf8_lossy(&out.stderr)
-        )));
+        return Err(failed(command, format!("{}\n{}", out.status, String::from_utf8_lossy(&out.stderr)).trim_end()));
     }
-    String::from_utf8(out.stdout).map_err(|e| Failure(e.to_string()))
+    String::from_utf8(out.stdout).map_err(|e| failed(command, e))
+}
+
+fn failed(command: &Command, cause: impl fmt::Display) -> Failure {
+    let words: Vec<_> = std::iter::once(command.get_program()).chain(command.get_args()).collect();
+    Failure(format!("{} failed: {cause}", words.join(OsStr::new(" ")).display()))
 }

@@ -1,113 +1,96 @@
-//! `cargo xtask test`: runs all tests, and repeats failed tests one at a time.
+//! `cargo xtask test`: runs each test once, in a process of its own, and reports failed and skipped tests.
 //!
-//! Many tests start servers, so a busy machine can make one fail. A test that also fails alone has found a bug. A test
-//! that passes alone is reported as unstable.
+//! | attribute | the test runs |
+//! |---|---|
+//! | none | always; it needs only Rust, a C compiler and make |
+//! | `#[ignore = "needs …"]` | with `--all` |
+//! | `#[ignore = "…"]` | if its full name is given |
+//!
+//! A test that cannot run on a machine prints `skipped: REASON`. If `CI` is set, this fails the run.
 
-use std::io::{BufRead, BufReader, Write};
-use std::process::{Command, ExitStatus};
+mod list;
+mod process;
+mod report;
 
-use crate::shell::{Failure, build_for_tests, root};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::thread;
 
-/// Maximum number of failed tests to repeat. More failures are not caused by a busy machine.
-const MAX_REPEATED: usize = 10;
+pub(crate) use list::{Test, Tier, all_tests};
+use process::Outcome;
 
-const TEST: [&str; 4] = ["test", "--workspace", "--features", "flamestore/failpoints"];
+use crate::shell::{Failure, TEST_BUILD, cargo};
 
-pub(crate) fn run() -> Result<(), Failure> {
-    build_for_tests()?;
-    // Reports all failures in one run.
-    let (status, outcome) = cargo_test(&["--no-fail-fast"])?;
-    if status.success() {
-        return Ok(());
-    }
-    let Outcome { failed, repeatable } = outcome;
-    if !repeatable || failed.is_empty() || failed.len() > MAX_REPEATED {
-        return Err(Failure(format!("the tests failed: {status}; failing tests: {}", failed.join(", "))));
-    }
-    eprintln!("xtask: running {} failed tests again, one at a time", failed.len());
-    let mut again = vec!["--no-fail-fast", "--tests", "--", "--test-threads=1", "--exact"];
-    again.extend(failed.iter().map(String::as_str));
-    let (status, outcome) = cargo_test(&again)?;
-    if !status.success() {
-        return Err(Failure(format!("failing tests: {}", outcome.failed.join(", "))));
-    }
-    eprintln!("xtask: unstable tests, which passed only the second time: {}", failed.join(", "));
-    Ok(())
+/// Arguments: `--all`, and parts of test names.
+pub(crate) fn run(args: &[&str]) -> Result<(), Failure> {
+    let (flags, filters): (Vec<&str>, Vec<&str>) = args.iter().partition(|arg| arg.starts_with('-'));
+    let all = match flags[..] {
+        [] => false,
+        ["--all"] => true,
+        _ => return Err(Failure(format!("the only flag of test is --all, not {}", flags.join(" ")))),
+    };
+    let tests = all_tests()?;
+    let (selected, left_out) = select(&tests, all, &filters);
+    let has_examples = all && filters.is_empty();
+    let examples = if has_examples { cargo(&[&["test", "--doc", "--quiet"], TEST_BUILD].concat()) } else { Ok(()) };
+
+    let cores = thread::available_parallelism().map_or(1, usize::from);
+    let (quick, heavy): (Vec<&Test>, Vec<&Test>) = selected.iter().partition(|test| test.tier == Tier::Quick);
+    // Many quick tests wait for a timer or the disk. The others run compilers and whole clusters.
+    let mut outcomes = run_concurrently(&quick, 2 * cores);
+    outcomes.extend(run_concurrently(&heavy, cores));
+    print!("{}", report::summary(&outcomes, &left_out));
+    report::verdict(&outcomes, std::env::var_os("CI").is_some()).and(examples)
 }
 
-/// Results of a run, parsed from its output.
-#[derive(Debug, Default, PartialEq, Eq)]
-struct Outcome {
-    /// Names of the failed tests, without duplicates.
-    failed: Vec<String>,
-    /// Whether all failures are of tests that can run separately by name.
-    repeatable: bool,
+/// Runs one test with additional environment variables. A skip is a failure.
+pub(crate) fn run_one(test: &Test, environment: &[(&str, &str)]) -> Result<(), Failure> {
+    let outcome = process::run(test, environment);
+    print!("{}{}", outcome.output, report::line(&outcome));
+    report::verdict(&[outcome], true)
 }
 
-impl Outcome {
-    fn new() -> Self {
-        Outcome { failed: Vec::new(), repeatable: true }
-    }
-
-    fn read(&mut self, line: &str) {
-        let name = line.strip_prefix("test ").and_then(|rest| rest.strip_suffix(" ... FAILED"));
-        if let Some(name) = name.map(|name| name.strip_suffix(" - should panic").unwrap_or(name)) {
-            // Documentation tests have names with spaces. They do not depend on the load of the machine.
-            self.repeatable &= !name.contains(' ');
-            if !self.failed.iter().any(|known| known == name) {
-                self.failed.push(name.to_owned());
-            }
-        }
-        // If a test program is killed, no test name is printed.
-        self.repeatable &= !line.contains("(signal: ") && !line.starts_with("error: could not compile");
-    }
+/// Returns the tests to run, and the tests that match the filters but belong to another tier.
+fn select<'a>(tests: &'a [Test], all: bool, filters: &[&str]) -> (Vec<&'a Test>, Vec<&'a Test>) {
+    let matches = |test: &&Test| filters.is_empty() || filters.iter().any(|part| test.to_string().contains(part));
+    tests.iter().filter(matches).partition(|test| match test.tier {
+        Tier::Quick => true,
+        Tier::Full if all => true,
+        Tier::Full | Tier::Manual(_) => filters.contains(&test.name.as_str()),
+    })
 }
 
-/// Runs the tests. Prints and parses their output.
-fn cargo_test(more: &[&str]) -> Result<(ExitStatus, Outcome), Failure> {
-    let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-    // A single pipe for both streams preserves the order.
-    let (reader, writer) = std::io::pipe()?;
-    let mut command = Command::new(cargo);
-    command.args(TEST).args(more).current_dir(root()).stdout(writer.try_clone()?).stderr(writer);
-    let mut child = command.spawn()?;
-    // The command has an open copy of the writing end.
-    drop(command);
-    let (mut outcome, mut out) = (Outcome::new(), std::io::stdout());
-    let mut reader = BufReader::new(reader);
-    let mut line = Vec::new();
-    while reader.read_until(b'\n', &mut line)? > 0 {
-        out.write_all(&line)?;
-        outcome.read(String::from_utf8_lossy(&line).trim_end());
-        line.clear();
-    }
-    Ok((child.wait()?, outcome))
+fn run_concurrently<'a>(tests: &[&'a Test], workers: usize) -> Vec<Outcome<'a>> {
+    let next = AtomicUsize::new(0);
+    let work = || -> Vec<Outcome<'a>> {
+        std::iter::from_fn(|| tests.get(next.fetch_add(1, Ordering::Relaxed)))
+            .map(|test| process::run(test, &[]))
+            .inspect(|outcome| print!("{}", report::line(outcome)))
+            .collect()
+    };
+    thread::scope(|scope| {
+        let workers: Vec<_> = (0..workers).map(|_| scope.spawn(work)).collect();
+        workers.into_iter().flat_map(|worker| worker.join().expect("a worker does not panic")).collect()
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn outcome(text: &str) -> Outcome {
-        let mut outcome = Outcome::new();
-        text.lines().for_each(|line| outcome.read(line));
-        outcome
+    pub(super) fn test(name: &str, tier: Tier) -> Test {
+        Test { program: Default::default(), name: name.into(), tier }
     }
 
     #[test]
-    fn failed_tests_are_found_once_each() {
-        let found = outcome(
-            "test a::b ... ok\ntest a::c ... FAILED\ntest d - should panic ... FAILED\nfailures:\n    a::c\n\
-             test a::c ... FAILED\ntest result: FAILED. 1 passed; 2 failed",
-        );
-        assert_eq!(found, Outcome { failed: vec!["a::c".into(), "d".into()], repeatable: true });
-    }
-
-    #[test]
-    fn a_killed_program_and_a_documentation_example_are_not_repeated() {
-        assert!(
-            !outcome("process didn't exit successfully: `x` (signal: 6, SIGABRT: process abort signal)").repeatable
-        );
-        assert!(!outcome("test crates/model/src/lib.rs - time (line 3) ... FAILED").repeatable);
+    fn manual_tests_run_only_by_their_full_name() {
+        let manual = Tier::Manual("writes files".into());
+        let tests = [test("a::quick", Tier::Quick), test("b::full", Tier::Full), test("b::manual", manual)];
+        let selected = |all, filters: &[&str]| -> Vec<&str> {
+            select(&tests, all, filters).0.iter().map(|test| test.name.as_str()).collect()
+        };
+        assert_eq!(selected(false, &[]), ["a::quick"]);
+        assert_eq!(selected(true, &[]), ["a::quick", "b::full"]);
+        assert_eq!(selected(true, &["b::"]), ["b::full"]);
+        assert_eq!(selected(false, &["b::full", "b::manual"]), ["b::full", "b::manual"]);
     }
 }

@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime};
 
 use crate::shell::{self, Failure, root};
 
-const DIR: &str = "services/ui";
+pub(crate) const DIR: &str = "services/ui";
 const SOURCES: &[&str] = &["web", "scripts", "package-lock.json", "tsconfig.json", "vite.config.ts"];
 
 /// Delays before retries of downloads.
@@ -23,6 +23,10 @@ pub(crate) fn build() -> Result<(), Failure> {
     }
     install()?;
     npm(&["run", "build"])
+}
+
+pub(crate) fn is_built() -> bool {
+    root().join(DIR).join("dist/index.html").exists()
 }
 
 /// Builds the UI if Node.js is installed. The server also works without it.
@@ -50,7 +54,8 @@ pub(crate) fn test(flags: &[&str]) -> Result<(), Failure> {
     npm(&["run", script])
 }
 
-fn install() -> Result<(), Failure> {
+/// Installs the npm packages, unless they are up to date.
+pub(crate) fn install() -> Result<(), Failure> {
     let dir = root().join(DIR);
     // npm writes this file at the end of an installation.
     if newest(&dir.join("node_modules/.package-lock.json")) > newest(&dir.join("package-lock.json")) {

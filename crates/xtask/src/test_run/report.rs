@@ -1,0 +1,83 @@
+//! Formats the results of a run, and decides whether it has passed.
+
+use super::process::{Outcome, Status};
+use super::{Test, Tier};
+use crate::shell::Failure;
+
+pub(super) fn line(outcome: &Outcome) -> String {
+    let word = match outcome.status {
+        Status::Passed => "ok",
+        Status::Skipped(_) => "skipped",
+        Status::Failed(_) => "FAILED",
+    };
+    format!("test {} ... {word} ({:.1} s)\n", outcome.test, outcome.duration.as_secs_f64())
+}
+
+/// Returns the output of the failed tests, the tests that did not pass with their reasons, and the totals.
+pub(super) fn summary(outcomes: &[Outcome], left_out: &[&Test]) -> String {
+    let (mut text, mut skipped, mut failed) = (String::from("\n"), Vec::new(), Vec::new());
+    for Outcome { test, status, output, .. } in outcomes {
+        match status {
+            Status::Passed => {}
+            Status::Skipped(reason) => skipped.push(format!("skipped: {test}: {reason}\n")),
+            Status::Failed(reason) => {
+                text += &format!("---- {test} ----\n{output}\n");
+                failed.push(format!("FAILED: {test}: {reason}\n"));
+            }
+        }
+    }
+    for test in left_out {
+        if let Tier::Manual(reason) = &test.tier {
+            text += &format!("runs only by name: {}: {reason}\n", test.name);
+        }
+    }
+    let full = left_out.iter().filter(|test| test.tier == Tier::Full).count();
+    if full > 0 {
+        text += &format!("{full} more tests run with --all\n");
+    }
+    text += &(skipped.concat() + &failed.concat());
+    let (skipped, failed) = (skipped.len(), failed.len());
+    let (passed, result) = (outcomes.len() - skipped - failed, if failed == 0 { "ok" } else { "FAILED" });
+    text + &format!("test result: {result}. {passed} passed; {failed} failed; {skipped} skipped\n")
+}
+
+pub(super) fn verdict(outcomes: &[Outcome], skips_fail: bool) -> Result<(), Failure> {
+    if outcomes.is_empty() {
+        Err(Failure("no test was run".into()))
+    } else if outcomes.iter().any(|outcome| matches!(outcome.status, Status::Failed(_))) {
+        Err(Failure("tests failed".into()))
+    } else if skips_fail && outcomes.iter().any(|outcome| outcome.status != Status::Passed) {
+        Err(Failure("tests were skipped: .ci/install installs their tools".into()))
+    } else {
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::test;
+    use super::*;
+
+    fn outcome(test: &Test, status: Status) -> Outcome<'_> {
+        Outcome { test, status, output: "its output".into(), duration: Default::default() }
+    }
+
+    #[test]
+    fn skips_are_listed_and_fail_in_ci() {
+        let test = test("sdk", Tier::Full);
+        let outcomes = [outcome(&test, Status::Passed), outcome(&test, Status::Skipped("go is missing".into()))];
+        let text = summary(&outcomes, &[]);
+        assert!(text.contains("sdk: go is missing\n") && text.ends_with("1 passed; 0 failed; 1 skipped\n"), "{text}");
+        assert!(verdict(&outcomes, false).is_ok());
+        assert!(verdict(&outcomes, true).is_err());
+    }
+
+    #[test]
+    fn one_failure_or_an_empty_run_fails() {
+        let test = test("a", Tier::Quick);
+        let outcomes = [outcome(&test, Status::Passed), outcome(&test, Status::Failed("timeout".into()))];
+        assert!(summary(&outcomes, &[]).contains("its output"));
+        assert!(verdict(&outcomes, false).is_err());
+        assert!(verdict(&[], false).is_err());
+    }
+}
