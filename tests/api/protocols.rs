@@ -203,7 +203,7 @@ fn both_ports_answer_grpc_health_checks() {
 #[test]
 fn a_server_can_listen_only_on_ipv6() {
     if std::net::TcpListener::bind("[::1]:0").is_err() {
-        return;
+        return flamestore_tests::tools::skip("this machine has no IPv6 loopback address");
     }
     let server = Server::start(&["-server.http-listen-address=::1", "-server.grpc-listen-address=::1"]);
     assert!(server.http().is_ipv6() && server.grpc().is_ipv6());

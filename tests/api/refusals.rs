@@ -165,8 +165,10 @@ fn overload_is_reported_as_unavailable_in_every_protocol() {
         let push = push_of(&json!({"samples": samples, "padding": 1000}));
         over_http(&client, "connect-proto", PUSH, "application/proto", &push)
     };
-    // Large pushes first, and then minimal ones until the memory is exhausted for all pushes.
-    let until_refused = |push: &dyn Fn() -> Refused| (0..2000).map(|_| push()).find(|answer| answer.status != 200);
+    // Large pushes first, and then minimal ones until the memory is exhausted for all pushes. A slow disk can
+    // fail a push before that, because the timeout is short.
+    let until_refused =
+        |push: &dyn Fn() -> Refused| (0..2000).map(|_| push()).find(|answer| answer.id == "memory-full");
     until_refused(&|| push(400)).expect("a refusal");
     let smallest = || over_http(&client, "ingest", "/ingest?name=x&format=folded", "text/plain", b"a 1\n");
     let refused = until_refused(&smallest).expect("a refusal");

@@ -10,7 +10,8 @@ const HOUR_MS: i64 = 3_600_000;
 const BUSY: [&str; 4] = [
     "-compactor.compaction-interval=50ms",
     "-compactor.cleanup-interval=50ms",
-    "-compactor.deletion-delay=200ms",
+    // Longer than a query on a busy machine.
+    "-compactor.deletion-delay=5s",
     "-validation.reject-older-than=0",
 ];
 
@@ -82,8 +83,8 @@ fn expired_profiles_are_hidden_and_their_blocks_deleted() {
     let metrics = server.client().get("/metrics").expect("metrics");
     let marked = "pyroscope_compactor_blocks_marked_for_deletion_total{reason=\"retention\"} 1";
     assert!(metrics.contains(marked), "{metrics}");
-    assert!(server.log().contains("compactor: retention: block marked for deletion"));
-    assert!(server.log().contains("compactor: cleanup: deleting block"));
+    server.wait_for_log("compactor: retention: block marked for deletion");
+    server.wait_for_log("compactor: cleanup: deleting block");
     // Operators search for these words.
     for word in ["compactor", "retention", "cleanup", "deleting"] {
         assert!(server.log().lines().any(|line| line.contains("level=info") && line.contains(word)), "{word}");

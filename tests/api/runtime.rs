@@ -54,14 +54,12 @@ fn an_invalid_file_does_not_replace_the_last_valid_one() {
     assert_eq!(overridden("one", "max_label_name_length"), None, "only overridden limits are exported");
     assert_eq!(metric(&server, "pyroscope_limits_defaults{limit_name=\"max_label_names_per_series\"}"), Some(30.0));
     assert_eq!((names_per_series(&server, "one"), names_per_series(&server, "two")), (7, 30));
-    let hash = || {
+    let hashes = || {
         let metrics = server.client().get("/metrics").unwrap();
-        let lines: Vec<_> =
-            metrics.lines().filter(|l| l.starts_with("runtime_config_hash{")).map(str::to_owned).collect();
-        assert_eq!(lines.len(), 1, "{lines:?}");
-        lines[0].clone()
+        metrics.lines().filter(|l| l.starts_with("runtime_config_hash{")).map(str::to_owned).collect::<Vec<_>>()
     };
-    let first = hash();
+    let first = hashes();
+    assert_eq!(first.len(), 1, "{first:?}");
 
     let all = server.client().get("/runtime_config").unwrap();
     assert!(all.contains("max_label_names_per_series: 7") && all.contains("max_label_name_length: 1024"), "{all}");
@@ -73,13 +71,13 @@ fn an_invalid_file_does_not_replace_the_last_valid_one() {
     assert_eq!(names_per_series(&server, "one"), 30, "a tenant without overrides has the defaults");
     // The metrics are updated shortly after the limits.
     until_true("its metrics", || overridden("one", "max_label_names_per_series").is_none());
-    until_true("its hash", || hash() != first);
+    until_true("its hash", || matches!(&hashes()[..], [only] if *only != first[0]));
 
     write(&path, BAD);
     until_true("the failure", || metric(&server, good) == Some(0.0));
     assert_eq!(names_per_series(&server, "two"), 9);
     assert_eq!(overridden("two", "max_label_names_per_series"), Some(9.0));
-    until_true("the line in the log", || server.log().contains("max_lable_name_length"));
+    server.wait_for_log("max_lable_name_length");
     assert!(server.log().contains("the last good one stays in force"), "{}", server.log());
 
     write(&path, BETTER);

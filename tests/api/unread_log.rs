@@ -5,6 +5,7 @@ use std::process::{Child, ChildStderr, Command, Stdio};
 
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::client::Client;
+use flamestore_tests::run::signal;
 use flamestore_tests::server::binary;
 use flamestore_tests::until;
 use tempfile::TempDir;
@@ -76,8 +77,7 @@ fn an_unread_log_does_not_block_the_server() {
     let now = SystemClock::default().now_millis() / 1000;
     let pushed = server.client.push_folded("unread", now, "main;work 3\n").expect("an answer");
     assert_eq!(pushed.0, 200, "{pushed:?}");
-    let told = Command::new("kill").arg(server.child.id().to_string()).status().expect("kill runs");
-    assert!(told.success());
+    signal(server.child.id(), "TERM");
     let ended = until("the exit of the server", || server.child.try_wait().expect("a status").ok_or_else(String::new));
     assert!(ended.success(), "{ended}");
 }

@@ -30,10 +30,7 @@ fn the_server_warns_if_directories_cannot_be_synced() {
     let (source, library) = (dir.path().join("sync.c"), dir.path().join("sync.so"));
     fs::write(&source, NO_DIRECTORY_SYNC).expect("a file");
     let built = Command::new("cc").args(["-shared", "-fPIC", "-o"]).arg(&library).arg(&source).arg("-ldl").output();
-    if !built.as_ref().is_ok_and(|b| b.status.success()) {
-        println!("skipped: the C compiler failed: {built:?}");
-        return;
-    }
+    assert!(built.as_ref().is_ok_and(|b| b.status.success()), "the C compiler failed: {built:?}");
     let library = library.display().to_string();
     let mut server = Server::start_with(&[], &[("LD_PRELOAD", &library)]);
     assert!(server.log().contains("cannot sync directories"), "{}", server.log());
@@ -73,5 +70,5 @@ fn an_empty_bucket_is_an_error_only_after_blocks_were_written() {
     server.stop();
     fs::rename(server.bucket(), server.bucket().with_extension("away")).expect("another bucket");
     server.start_again();
-    until("the error in the log", || if server.log().contains(message) { Ok(()) } else { Err(server.log()) });
+    server.wait_for_log(message);
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use flamestore_model::{Fault, Kind};
 use flamestore_objstore::{gcs, s3, self_test};
+use flamestore_tests::ports::ReservedPort;
 use flamestore_tests::server::binary;
 use flamestore_tests::stores::emulator::Right;
 use flamestore_tests::stores::{BUCKET, Emulator, StoreFaults};
@@ -70,6 +71,7 @@ fn the_server_exits_with_an_error_without_secrets() {
     let dir = tempfile::tempdir().expect("a directory");
     let run = |flags: &[String]| {
         let mut command = Command::new(binary());
+        command.args(["-server.http-listen-address=127.0.0.1", "-server.grpc-listen-address=127.0.0.1"]);
         command.arg("-server.http-listen-port=0").arg("-server.grpc-listen-port=0");
         command.arg(format!("-pyroscopedb.data-path={}", dir.path().display()));
         let ran = command.args(flags).output().expect("it runs");
@@ -83,6 +85,7 @@ fn the_server_exits_with_an_error_without_secrets() {
     let s3 = |more: &[&str]| {
         let mut flags = vec![
             "-storage.backend=s3".to_owned(),
+            format!("-storage.s3.endpoint={}", server.s3().endpoint),
             format!("-storage.s3.bucket-name={BUCKET}"),
             format!("-storage.s3.secret-access-key={secret}"),
         ];
@@ -99,10 +102,8 @@ fn the_server_exits_with_an_error_without_secrets() {
 
 #[test]
 fn an_unreachable_store_is_reported_with_the_cause() {
-    // The socket reserves the port but does not listen.
-    let bound = tokio::net::TcpSocket::new_v4().expect("a socket");
-    bound.bind(([127, 0, 0, 1], 0).into()).expect("a port");
-    let nobody = bound.local_addr().expect("its address");
+    let port = ReservedPort::reserve();
+    let nobody = port.addr();
     let server = Emulator::start(StoreFaults::default());
     let settings = s3::S3Settings { endpoint: nobody.to_string(), ..server.s3() };
     let bucket = s3::open(&settings, "", &|_| None).expect("a bucket");

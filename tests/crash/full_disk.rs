@@ -9,8 +9,9 @@ use std::time::Duration;
 
 use flamestore_clock::{Clock, Rng, SeededRng, SystemClock};
 use flamestore_tests::client::Flame;
+use flamestore_tests::run::signal;
 use flamestore_tests::server::Server;
-use flamestore_tests::until;
+use flamestore_tests::{tools, until};
 use serde_json::json;
 
 const DISK_MIB: u64 = 16;
@@ -23,25 +24,16 @@ const PUSHES: usize = 700;
 pub(super) struct SmallDisk(PathBuf);
 
 impl SmallDisk {
-    /// Mounts a file system, which requires root.
-    pub(super) fn new(dir: &Path, mib: u64) -> Result<SmallDisk, String> {
+    /// Mounts a file system, which requires root. Skips the test if that fails.
+    pub(super) fn new(dir: &Path, mib: u64) -> Option<SmallDisk> {
         Self::mount(dir, &format!("size={mib}m"))
     }
 
-    fn mount(dir: &Path, options: &str) -> Result<SmallDisk, String> {
-        let mounted = Command::new("mount")
-            .args(["-t", "tmpfs", "-o", options, "tmpfs"])
-            .arg(dir)
-            .output()
-            .map_err(|e| e.to_string())?;
-        match mounted.status.success() {
-            true => Ok(SmallDisk(dir.to_owned())),
-            false => Err(String::from_utf8_lossy(&mounted.stderr).into_owned()),
-        }
+    fn mount(dir: &Path, options: &str) -> Option<SmallDisk> {
+        let args = ["-t", "tmpfs", "-o", options, "tmpfs", dir.to_str().expect("a path in UTF-8")];
+        tools::have("the permission to mount a file system", "mount", &args).then(|| SmallDisk(dir.to_owned()))
     }
-}
 
-impl SmallDisk {
     pub(super) fn path(&self) -> &Path {
         &self.0
     }
@@ -51,11 +43,6 @@ impl Drop for SmallDisk {
     fn drop(&mut self) {
         let _ = Command::new("umount").arg("-l").arg(&self.0).status();
     }
-}
-
-/// Mounts a small disk. If this is not possible, prints the reason and returns `None`.
-fn small_disk(dir: &Path) -> Option<SmallDisk> {
-    SmallDisk::new(dir, DISK_MIB).inspect_err(|why| println!("skipped: cannot mount a file system: {why}")).ok()
 }
 
 /// Starts a server with all data on the disk. It keeps `free_share` of the disk free.
@@ -86,7 +73,7 @@ fn stacks(push: usize, rng: &SeededRng) -> String {
 #[ignore = "needs root, to mount a file system"]
 fn the_oldest_blocks_are_deleted_if_the_disk_is_full() {
     let dir = tempfile::tempdir().expect("a directory");
-    let Some(disk) = small_disk(dir.path()) else { return };
+    let Some(disk) = SmallDisk::new(dir.path(), DISK_MIB) else { return };
     let mut server = start_on(&disk, "0.5");
     let client = server.client();
     let rng = SeededRng::new(9);
@@ -96,20 +83,16 @@ fn the_oldest_blocks_are_deleted_if_the_disk_is_full() {
         let stacks = stacks(push, &rng);
         sent += stacks.len() as u64;
         // While the disk is full, pushes fail, but a retry succeeds.
-        loop {
+        until("a successful push", || {
             let (status, text) = client.push_folded("full", start, &stacks).expect("an answer");
-            match status {
-                200 => break,
-                503 => refused += 1,
-                _ => panic!("push {push}: {status} {text}"),
-            }
-            assert!(refused < 2000, "push {push} still fails: {text}");
-            thread::sleep(Duration::from_millis(20));
-        }
+            assert!(matches!(status, 200 | 503), "push {push}: {status} {text}");
+            refused += usize::from(status == 503);
+            if status == 200 { Ok(()) } else { Err(text) }
+        });
     }
     println!("pushed {} MB with a disk of {DISK_MIB} MiB, {refused} pushes failed", sent / 1_000_000);
     assert!(sent > DISK_MIB << 20, "the load must be larger than the disk");
-    assert!(server.log().contains("the disk is nearly full"), "the server must have deleted blocks");
+    server.wait_for_log("the disk is nearly full");
     assert_eq!(client.get("/ready").expect("ready").trim(), "ready");
     let newest = format!("push{}", PUSHES - 1);
     assert!(holds(&server, start, &newest), "the newest push must be stored");
@@ -164,11 +147,13 @@ fn leave_free(disk: &SmallDisk, bytes: u64) {
 #[ignore = "needs root, to mount a file system"]
 fn a_server_can_start_on_a_full_disk() {
     let dir = tempfile::tempdir().expect("a directory");
-    let Some(disk) = small_disk(dir.path()) else { return };
+    let Some(disk) = SmallDisk::new(dir.path(), DISK_MIB) else { return };
     let mut server = start_on(&disk, "0.1");
     fill(&server, &disk, 8);
     server.kill();
-    let before = blocks(&disk);
+    let mut before = blocks(&disk);
+    // The kill can leave an incomplete block, which the server may delete.
+    before.retain(|block| block.join("meta.json").exists());
     leave_free(&disk, 0);
     server.start_again();
     let now = SystemClock::default().now_millis() / 1000;
@@ -188,10 +173,7 @@ fn a_server_can_start_on_a_full_disk() {
 #[ignore = "needs root, to mount a file system"]
 fn the_oldest_blocks_are_deleted_if_no_inodes_are_free() {
     let dir = tempfile::tempdir().expect("a directory");
-    let disk = match SmallDisk::mount(dir.path(), "size=256m,nr_inodes=400") {
-        Ok(disk) => disk,
-        Err(why) => return println!("skipped: a file system cannot be mounted here: {why}"),
-    };
+    let Some(disk) = SmallDisk::mount(dir.path(), "size=256m,nr_inodes=400") else { return };
     let server = start_on(&disk, "0.1");
     fill(&server, &disk, 8);
     let before = blocks(&disk);
@@ -214,18 +196,17 @@ fn the_oldest_blocks_are_deleted_if_no_inodes_are_free() {
 #[ignore = "needs root, to mount a file system"]
 fn blocks_with_hard_links_are_not_all_deleted() {
     let dir = tempfile::tempdir().expect("a directory");
-    let Some(disk) = small_disk(dir.path()) else { return };
+    let Some(disk) = SmallDisk::new(dir.path(), DISK_MIB) else { return };
     let server = start_on(&disk, "0.1");
     fill(&server, &disk, 12);
-    // The last block may still be incomplete.
+    // A flush would rename files during the copy.
+    signal(server.pid(), "STOP");
     let copied = Command::new("cp").arg("-al").arg(disk.0.join("bucket")).arg(disk.0.join("backup")).status();
+    signal(server.pid(), "CONT");
     assert!(copied.expect("cp runs").success());
     let before = fs::read_dir(disk.0.join("backup/anonymous/blocks")).expect("the copy").count();
     leave_free(&disk, 1 << 20);
-    until("the warning in the log", || {
-        let log = server.log();
-        if log.contains("deleting blocks does not free it") { Ok(()) } else { Err(log) }
-    });
+    server.wait_for_log("deleting blocks does not free it");
     // The server checks the disk many times during this delay.
     thread::sleep(Duration::from_secs(2));
     let left = blocks(&disk).len();

@@ -19,13 +19,7 @@ const NANOS: i64 = 10_000_000;
 #[ignore = "needs root, to mount a file system"]
 fn the_log_recovers_when_the_bucket_is_available_again() {
     let dir = tempfile::tempdir().expect("a directory");
-    let disk = match SmallDisk::new(dir.path(), DISK_MIB) {
-        Ok(disk) => disk,
-        Err(why) => {
-            println!("skipped: cannot mount a file system: {why}");
-            return;
-        }
-    };
+    let Some(disk) = SmallDisk::new(dir.path(), DISK_MIB) else { return };
     let data = format!("-pyroscopedb.data-path={}", disk.path().join("local").display());
     let mut server = Server::start(&[&data, "-self-profiling.disable-push=true"]);
     // A file instead of the bucket directory makes all writes fail.

@@ -7,8 +7,8 @@ pub(super) const FLAGS: &[&str] = &[
     "-ingester.wal-segment-bytes=50000",
     "-compactor.compaction-interval=50ms",
     "-compactor.cleanup-interval=50ms",
-    // Queries of these tests take only a few milliseconds.
-    "-compactor.deletion-delay=1s",
+    // Longer than a query on a busy machine.
+    "-compactor.deletion-delay=5s",
     "-distributor.ingestion-rate-limit-mb=1000",
     "-distributor.ingestion-burst-size-mb=1000",
 ];

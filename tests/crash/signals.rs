@@ -2,15 +2,15 @@
 
 use std::io::Write;
 use std::net::TcpStream;
-use std::process::Command;
-use std::time::Duration;
 
 use flamestore_clock::{Clock, SystemClock};
+use flamestore_tests::run::signal;
 use flamestore_tests::{Server, until};
 
 #[test]
 fn a_second_signal_stops_the_server_immediately_without_data_loss() {
-    let mut server = Server::start(&[]);
+    // Only the second signal can end the wait for the incomplete request.
+    let mut server = Server::start(&["-server.graceful-shutdown-timeout=1h", "-server.http-read-timeout=1h"]);
     let clock = SystemClock::default();
     let now = clock.now_millis() / 1000;
     let (status, text) = server.client().push_folded("svc", now - 10, "main;work 5\n").expect("an answer");
@@ -23,14 +23,10 @@ fn a_second_signal_stops_the_server_immediately_without_data_loss() {
         let metrics = server.client().get("/metrics").expect("metrics");
         if metrics.lines().any(|line| line == under_way) { Ok(()) } else { Err(metrics) }
     });
-    let asked = clock.monotonic_nanos();
-    let done = Command::new("kill").arg(server.pid().to_string()).status().expect("kill runs");
-    assert!(done.success());
-    until("the stop", || server.log().contains("msg=\"stopping\"").then_some(()).ok_or_else(|| server.log()));
+    signal(server.pid(), "TERM");
+    server.wait_for_log("msg=\"stopping\"");
     assert!(!server.has_ended(), "the server must wait for the request in progress:\n{}", server.log());
     server.stop();
-    let took = Duration::from_nanos(clock.monotonic_nanos() - asked);
-    assert!(took < Duration::from_secs(15), "{took:?}:\n{}", server.log());
     assert!(server.log().contains("stopped at once"), "{}", server.log());
     server.start_again();
     let found = server.client().cpu("{service_name=\"svc\"}", now - 60, now + 60);
@@ -42,8 +38,7 @@ fn the_server_reports_not_ready_before_it_rejects_requests() {
     let mut server = Server::start(&["-shutdown-delay=1h"]);
     let client = server.client();
     client.get("/ready").expect("ready");
-    let done = Command::new("kill").arg(server.pid().to_string()).status().expect("kill runs");
-    assert!(done.success());
+    signal(server.pid(), "TERM");
     let text = until("the stop", || match client.try_get("/ready") {
         Ok((503, text)) => Ok(text),
         other => Err(format!("{other:?}")),

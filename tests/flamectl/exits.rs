@@ -3,13 +3,15 @@
 use std::net::TcpListener;
 
 use flamestore_tests::Server;
+use flamestore_tests::ports::ReservedPort;
 
 use crate::flamectl::fake::{answer, serve};
 use crate::flamectl::{run, run_at};
 
 #[test]
 fn invalid_arguments_exit_with_2() {
-    let nowhere = "http://127.0.0.1:9";
+    let port = ReservedPort::reserve();
+    let nowhere = &format!("http://{}", port.addr());
     for (args, words) in [
         (&["query", "{a=b}"][..], "cannot be read"),
         (&["query", "x", "--from", "someday"], "--from: \"someday\" is not a time"),
@@ -37,7 +39,9 @@ fn rejected_requests_exit_with_3() {
 
 #[test]
 fn an_unreachable_server_exits_with_4() {
-    run_at("http://127.0.0.1:9", &["ready"], b"").failed(4, "http://127.0.0.1:9 cannot be reached: ");
+    let port = ReservedPort::reserve();
+    let nowhere = format!("http://{}", port.addr());
+    run_at(&nowhere, &["ready"], b"").failed(4, &format!("{nowhere} cannot be reached: "));
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let silent = format!("http://{}", listener.local_addr().expect("its address"));
     run_at(&silent, &["ready", "--timeout", "200ms"], b"").failed(4, "--timeout");

@@ -7,6 +7,7 @@ pub mod golden;
 pub mod gzip;
 pub mod load;
 pub mod member;
+pub mod ports;
 pub mod prometheus;
 pub mod protobuf;
 pub mod raw;

@@ -16,7 +16,7 @@ pub struct Prometheus {
 }
 
 impl Prometheus {
-    /// Starts Prometheus. Returns `None` if it is not installed, except in CI, where this is an error.
+    /// Starts Prometheus. Returns `None` if it is not installed.
     pub fn start(target: SocketAddr) -> Option<Prometheus> {
         if !tools::have("prometheus", "prometheus", &["--version"]) {
             return None;

@@ -19,7 +19,7 @@ pub fn run(command: &mut Command, limit: Duration) -> String {
     try_run(command, limit).unwrap_or_else(|why| panic!("{why}"))
 }
 
-/// Like [`run`], with two retries, for commands that download packages.
+/// Like [`run`], with two retries, for commands that download packages. Never use it for a check.
 pub fn fetch(command: &mut Command, limit: Duration) -> String {
     for pause in FETCH_PAUSES {
         match try_run(command, limit) {
@@ -29,6 +29,17 @@ pub fn fetch(command: &mut Command, limit: Duration) -> String {
         thread::sleep(pause);
     }
     run(command, limit)
+}
+
+/// Sends a signal such as `TERM` to a process.
+#[track_caller]
+pub fn signal(pid: u32, name: &str) {
+    assert!(kill(name, &pid.to_string()), "cannot send {name} to process {pid}");
+}
+
+/// Uses the builtin of the shell, because minimal systems have no `kill` program.
+fn kill(signal: &str, target: &str) -> bool {
+    Command::new("sh").args(["-c", r#"kill -s "$0" -- "$1""#, signal, target]).status().is_ok_and(|s| s.success())
 }
 
 fn try_run(command: &mut Command, limit: Duration) -> Result<String, String> {
@@ -68,7 +79,7 @@ fn wait(child: &mut Child, is_over: impl Fn() -> bool) -> Option<ExitStatus> {
         thread::sleep(PAUSE);
     }
     // Kills the process group, which includes child processes such as compilers.
-    let _ = Command::new("kill").args(["-KILL", "--", &format!("-{}", child.id())]).status();
+    kill("KILL", &format!("-{}", child.id()));
     let _ = child.wait();
     None
 }

@@ -11,6 +11,8 @@ use tempfile::TempDir;
 
 use crate::cgroup::MemoryGroup;
 use crate::client::Client;
+use crate::run::signal;
+use crate::until;
 
 /// Time limit for a server to report its address and to be ready: two minutes, for busy machines.
 const START_TRIES: u32 = 2400;
@@ -95,8 +97,7 @@ impl Server {
 
     /// Stops the process with SIGTERM and waits for its end.
     pub fn stop(&mut self) {
-        let done = Command::new("kill").arg(self.child.id().to_string()).status().expect("kill runs");
-        assert!(done.success());
+        signal(self.pid(), "TERM");
         let status = self.child.wait().expect("the server's end can be waited for");
         assert!(status.success(), "the server ended with {status}:\n{}", self.log());
     }
@@ -139,16 +140,24 @@ impl Server {
         fs::read_to_string(log_path(self.dir.path(), self.starts - 1)).unwrap_or_default()
     }
 
+    /// Waits for a text in the log. The server writes its log in the background, so a line can follow its effect.
+    #[track_caller]
+    pub fn wait_for_log(&self, text: &str) {
+        until(&format!("{text:?} in the log"), || self.log().contains(text).then_some(()).ok_or_else(|| self.log()));
+    }
+
     fn wait_until_ready(&mut self) {
         for _ in 0..START_TRIES {
             let log = self.log();
             if let (Some(http), Some(grpc)) = (listening(&log, "http"), listening(&log, "grpc")) {
                 (self.http, self.grpc) = (http, grpc);
-                if self.client().get("/ready").is_ok_and(|body| body.trim() == "ready") {
+                // Tests read the lines of the start, which are all in the log before this one.
+                if log.contains("msg=\"ready\"") && self.client().get("/ready").is_ok_and(|body| body.trim() == "ready")
+                {
                     return;
                 }
             }
-            assert!(!self.has_ended(), "the server ended instead of starting:\n{log}");
+            assert!(!self.has_ended(), "the server ended instead of starting:\n{}", self.log());
             thread::sleep(START_PAUSE);
         }
         panic!("the server is not ready after {:?}:\n{}", START_PAUSE * START_TRIES, self.log());

@@ -12,7 +12,6 @@ pub use faulty_proxy::FaultyProxy;
 pub use s3::S3;
 
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
 
 /// Name of the bucket or container in each store.
 pub const BUCKET: &str = "flamestore";
@@ -20,13 +19,13 @@ pub const BUCKET: &str = "flamestore";
 /// Returns the folder of a third-party server below the target directory. If it does not exist, calls `install` with an
 /// empty directory.
 fn installed(name: &str, install: impl FnOnce(&Path)) -> PathBuf {
-    // Several tests can need the same server concurrently.
-    static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
-    let _turn = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
     let all = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/tmp/stores");
+    std::fs::create_dir_all(&all).expect("a directory below target");
+    // Tests in other processes can need the same server concurrently.
+    let lock = std::fs::File::create(all.join(format!("{name}.lock"))).expect("a lock file");
+    lock.lock().expect("a lock");
     let home = all.join(name);
     if !home.exists() {
-        std::fs::create_dir_all(&all).expect("a directory below target");
         let new = tempfile::tempdir_in(&all).expect("a directory below target");
         install(new.path());
         // Renaming is atomic, so the folder is always complete.

@@ -1,5 +1,4 @@
-//! Finds tools of other languages. In CI, a missing tool is an error. Elsewhere, the test prints a message and is
-//! skipped.
+//! Finds the programs that tests need, and reports tests that cannot run.
 
 use std::process::Command;
 
@@ -13,12 +12,16 @@ pub fn python_has(module: &str) -> bool {
     have(&format!("python with {module} (tests/requirements.txt)"), &python(), &["-c", &format!("import {module}")])
 }
 
-/// Whether `program` runs successfully with these arguments. In CI, panics if it does not.
+/// Whether `program` runs successfully with these arguments. If not, the test counts as skipped.
 pub fn have(tool: &str, program: &str, args: &[&str]) -> bool {
     let found = Command::new(program).args(args).output().is_ok_and(|o| o.status.success());
-    assert!(found || std::env::var_os("CI").is_none(), "{tool} is missing");
     if !found {
-        println!("skipped: {tool} is missing");
+        skip(&format!("{tool} is missing"));
     }
     found
+}
+
+/// Marks the running test as skipped. `cargo xtask test` lists it with the reason, and fails in CI.
+pub fn skip(reason: &str) {
+    println!("\nskipped: {reason}");
 }

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
-use std::process::Command;
 use std::sync::Mutex;
 use std::thread;
 
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::client::{CPU, Client, Flame};
+use flamestore_tests::run::signal;
 use flamestore_tests::{MemoryGroup, Server, base64, until};
 use serde_json::{Value, json};
 
@@ -102,8 +102,7 @@ impl Container {
 
     /// Kills the server while others use it.
     pub(super) fn kill(&self) {
-        let killed = Command::new("kill").args(["-KILL", &self.server.pid().to_string()]).status();
-        assert!(killed.expect("kill runs").success());
+        signal(self.server.pid(), "KILL");
     }
 
     pub(super) fn client(&self) -> Client {
@@ -122,8 +121,8 @@ impl Container {
         assert!(!self.server.has_ended(), "{mib} MiB, {row}: the server has ended:\n{}", self.server.log());
     }
 
-    pub(super) fn log(&self) -> String {
-        self.server.log()
+    pub(super) fn wait_for_log(&self, text: &str) {
+        self.server.wait_for_log(text);
     }
 
     #[track_caller]

@@ -5,7 +5,6 @@ use std::thread;
 use std::time::Duration;
 
 use flamestore_clock::{Clock, SystemClock};
-use flamestore_tests::until;
 use serde_json::json;
 
 use super::container::{Container, Pushed};
@@ -29,19 +28,19 @@ const HEATMAP_TYPE: &str = "HEATMAP_QUERY_TYPE_INDIVIDUAL";
 const LATEST_KILL_MS: usize = 3000;
 
 #[test]
-#[ignore = "needs root, to create a memory cgroup"]
+#[ignore = "needs a minute of CPU time"]
 fn a_container_of_128_mib_is_never_killed() {
     run_all(128);
 }
 
 #[test]
-#[ignore = "needs root, to create a memory cgroup"]
+#[ignore = "needs a minute of CPU time"]
 fn a_container_of_256_mib_is_never_killed() {
     run_all(256);
 }
 
 #[test]
-#[ignore = "needs root, to create a memory cgroup"]
+#[ignore = "needs a minute of CPU time"]
 fn a_container_of_512_mib_is_never_killed() {
     run_all(512);
 }
@@ -74,10 +73,7 @@ fn run_all(mib: u64) {
         container.check("a restart after a kill");
     }
     container.restart(mib, &["-compactor.compaction-interval=200ms"]);
-    until("a compaction", || match container.log().matches("blocks compacted").count() {
-        0 => Err(container.log()),
-        _ => Ok(()),
-    });
+    container.wait_for_log("blocks compacted");
     container.check("compaction");
     container.check_all();
     container.check("all profiles");

@@ -12,7 +12,7 @@ use super::{answer, document, python};
 /// Returns the folder with the packages of `tests/requirements-httpfs.txt`: DuckDB and its S3 extension.
 fn httpfs() -> PathBuf {
     let set = std::env::var_os("FLAMESTORE_TEST_HTTPFS").map(PathBuf::from);
-    set.unwrap_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/duckdb-httpfs"))
+    set.unwrap_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/tools/duckdb-httpfs"))
 }
 
 #[test]
@@ -30,7 +30,7 @@ fn duckdb_returns_the_same_results_as_the_server() {
 #[ignore = "needs versitygw and DuckDB"]
 fn duckdb_reads_ranges_from_s3() {
     let found = format!("import sys; sys.path.insert(0, {:?}); import duckdb_extension_httpfs", httpfs());
-    let needed = "DuckDB with httpfs (pip install --target target/duckdb-httpfs -r tests/requirements-httpfs.txt)";
+    let needed = "DuckDB with httpfs (tests/requirements-httpfs.txt)";
     if !tools::have(needed, &tools::python(), &["-c", &found]) {
         return;
     }

@@ -172,17 +172,23 @@ fn buckets_of_every_generation_return_the_recorded_results() {
         let dir = format!("--storage.filesystem.dir={}", server.bucket().display());
         let verified = flamectl::run_at("", &["blocks", "verify", &dir], b"");
         assert!(verified.text().ends_with("all is what was written\n"), "{verified:?}");
-        read_by_others(&server.bucket().join(TENANT), &recorded["answers"]);
         server.start_again();
         assert_eq!(answers(&server.client()), recorded["answers"], "{}", generation.display());
     }
 }
 
+#[test]
+#[ignore = "needs Python"]
+fn buckets_of_every_generation_match_the_format_documentation() {
+    if tools::python_has("pyarrow") {
+        for (generation, recorded) in golden::generations(BUCKETS) {
+            read_by_others(&generation.join(TENANT), &recorded["answers"]);
+        }
+    }
+}
+
 /// Compares the recorded results with those of the reader that uses only the format documentation.
 fn read_by_others(tenant: &Path, recorded: &Value) {
-    if !tools::python_has("pyarrow") {
-        return;
-    }
     for service in SERVICES {
         let found = answer(python("reader.py").arg(tenant).args([service, CPU, "0", &i64::MAX.to_string()]));
         let flame = &recorded["flames"][format!("{CPU} of {service}")];

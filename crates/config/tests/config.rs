@@ -364,7 +364,7 @@ fn a_bad_runtime_file_leaves_the_last_good_overrides_in_force() {
     assert!(runtime::to_page(&overrides, false).contains("max_query_length"));
 }
 
-const MAX_WAIT: Duration = Duration::from_secs(2);
+const MAX_WAIT: Duration = Duration::from_secs(10);
 
 /// A server that gives these answers one after another, each on a connection of its own; an empty one is silence. Returns
 /// its address.

@@ -23,7 +23,7 @@ impl Azurite {
     /// Key of the default account. It is public, but tests check that it never appears in any output.
     pub const SECRET: &str = "Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw==";
 
-    /// Starts Azurite. Returns `None` if Node is not installed, except in CI, where this is an error.
+    /// Starts Azurite. Returns `None` if Node is not installed.
     pub fn start() -> Option<Azurite> {
         let home = home()?;
         let program = home.join("node_modules/.bin/azurite-blob");

@@ -8,12 +8,11 @@ use std::time::Duration;
 use flamestore_objstore::s3::{S3Settings, Style};
 use tempfile::TempDir;
 
+use super::BUCKET;
 use super::process::Process;
-use super::{BUCKET, installed};
-use crate::run::{fetch, run};
+use crate::run::run;
 use crate::tools;
 
-const VERSION: &str = "v1.8.0";
 const BUILD_LIMIT: Duration = Duration::from_secs(1800);
 const RUN_LIMIT: Duration = Duration::from_secs(60);
 const KEY: &str = "flamestore-test";
@@ -29,28 +28,30 @@ impl S3 {
     /// The secret key. Tests check that it never appears in any output.
     pub const SECRET: &str = "a-secret-that-nobody-sees";
 
-    /// Starts the server without HTTPS. Returns `None` if Go is not installed, except in CI, where this is an error.
+    /// Starts the server without HTTPS. Returns `None` if it is not installed.
     pub fn start() -> Option<S3> {
-        Some(Self::run(&program()?, None))
+        is_installed().then(|| Self::run(None))
     }
 
     /// Starts the server with HTTPS and a self-signed certificate, see [`Self::certificate`].
     pub fn start_with_tls() -> Option<S3> {
-        let program = program()?;
+        if !is_installed() || !tools::have("go", "go", &["version"]) {
+            return None;
+        }
         let dir = tempfile::tempdir().expect("a directory for the certificate");
         let root = run(Command::new("go").args(["env", "GOROOT"]), RUN_LIMIT);
         let generator = Path::new(root.trim()).join("src/crypto/tls/generate_cert.go");
         let mut go = Command::new("go");
         go.arg("run").arg(generator).args(["--host=127.0.0.1", "--ecdsa-curve=P256"]).current_dir(dir.path());
         run(&mut go, BUILD_LIMIT);
-        Some(Self::run(&program, Some(dir)))
+        Some(Self::run(Some(dir)))
     }
 
-    fn run(program: &Path, tls: Option<TempDir>) -> S3 {
+    fn run(tls: Option<TempDir>) -> S3 {
         let process = Process::start(|addr, dir| {
             let root = dir.path().join("buckets");
             std::fs::create_dir_all(root.join(BUCKET)).expect("a bucket");
-            let mut command = Command::new(program);
+            let mut command = Command::new("versitygw");
             command.env("ROOT_ACCESS_KEY", KEY).env("ROOT_SECRET_KEY", Self::SECRET);
             command.args(["--quiet", "--port", &addr.to_string()]);
             if let Some(tls) = &tls {
@@ -97,13 +98,6 @@ impl S3 {
     }
 }
 
-fn program() -> Option<PathBuf> {
-    if !tools::have("go", "go", &["version"]) {
-        return None;
-    }
-    let home = installed(&format!("versitygw-{VERSION}"), |bin| {
-        let package = format!("github.com/versity/versitygw/cmd/versitygw@{VERSION}");
-        fetch(Command::new("go").args(["install", &package]).env("GOBIN", bin), BUILD_LIMIT);
-    });
-    Some(home.join("versitygw"))
+fn is_installed() -> bool {
+    tools::have("versitygw", "versitygw", &["--version"])
 }

@@ -165,6 +165,17 @@ fn heads_are_cut_by_age_and_by_size() {
         while engine.stats().blocks == 0 {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
+        stop.send(()).unwrap();
+        running.await.unwrap().unwrap();
+        drop(engine);
+
+        // Without a size limit, only its age can cut the next head.
+        let engine = disk.start().await;
+        let (stop, stopped) = tokio::sync::oneshot::channel::<()>();
+        let running = {
+            let engine = engine.clone();
+            tokio::spawn(async move { engine.run(async { drop(stopped.await) }).await })
+        };
         model.push(&engine, Spec::simple(1)).await.unwrap();
         assert!(engine.stats().memory_bytes > 0);
         disk.clock.advance(Duration::from_secs(15 * 60));
