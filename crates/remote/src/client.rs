@@ -14,12 +14,14 @@ use flamestore_proto::flamestore::internal::v1 as wire;
 use flamestore_telemetry::traces::{self, TraceClient, TraceClientLayer};
 use parking_lot::Mutex;
 use prost::Message;
+use tonic::service::interceptor::InterceptedService;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, ConnectError, Status};
 use tower::Layer;
 use wire::store_client::StoreClient;
 
 use crate::push_queue::{Caller, PushOutcome, PushQueue};
+use crate::recipient::{self, AddRecipient};
 use crate::unresponsive::Unresponsive;
 use crate::{answer, fault, memory, push, query};
 
@@ -81,9 +83,9 @@ impl Peers {
         Arc::new(Peers { channels: Mutex::default(), timeouts, traces, memory, unresponsive: Unresponsive::new(clock) })
     }
 
-    /// Moves processes that did not respond recently to the end. `address` returns the address of a process.
-    pub fn unresponsive_last<T>(&self, processes: &mut [T], address: impl Fn(&T) -> &str) {
-        processes.sort_by_cached_key(|process| self.unresponsive.is_avoided(address(process)));
+    /// Moves processes that did not respond recently to the end. `id` returns the member id of a process.
+    pub fn unresponsive_last<T>(&self, processes: &mut [T], id: impl Fn(&T) -> &str) {
+        processes.sort_by_cached_key(|process| self.unresponsive.is_avoided(id(process)));
     }
 
     /// The budget for received responses.
@@ -91,9 +93,10 @@ impl Peers {
         &self.memory
     }
 
-    /// Returns the process at `address` (`host:port`). `name` is used in error messages.
-    pub fn at(&self, address: &str, name: &str) -> Result<Peer, Fault> {
-        let known = self.channels.lock().get(address).cloned();
+    /// Returns the member with this id at `address` (`host:port`). Any other process there refuses its calls.
+    pub fn at(&self, address: &str, member: &str) -> Result<Peer, Fault> {
+        let name = format!("{member} at {address}");
+        let known = self.channels.lock().get(&name).cloned();
         let (channel, pushes) = match known {
             Some(known) => known,
             None => {
@@ -103,14 +106,14 @@ impl Peers {
                     // Connections in use stay open, because their users have clones.
                     channels.clear();
                 }
-                channels.entry(address.to_owned()).or_insert(made).clone()
+                channels.entry(name.clone()).or_insert(made).clone()
             }
         };
         Ok(Peer {
             channel,
             pushes,
-            address: address.to_owned(),
-            name: format!("{name} at {address}"),
+            member: member.to_owned(),
+            name,
             timeouts: self.timeouts,
             memory: self.memory.clone(),
             unresponsive: self.unresponsive.clone(),
@@ -137,7 +140,7 @@ impl Peers {
 pub struct Peer {
     channel: Connection,
     pushes: Arc<PushQueue>,
-    address: String,
+    member: String,
     name: String,
     timeouts: Timeouts,
     memory: Budget,
@@ -160,16 +163,16 @@ impl Peer {
     /// Returns whether the process did not respond recently. From time to time one caller gets false, so that its call
     /// tests the process.
     pub fn is_unresponsive(&self) -> bool {
-        self.unresponsive.is_avoided(&self.address)
+        self.unresponsive.is_avoided(&self.member)
     }
 
     /// Marks the process as unresponsive, because another one was faster with the same request.
     pub fn mark_unresponsive(&self) {
-        self.unresponsive.add(&self.address);
+        self.unresponsive.add(&self.member);
     }
 
-    fn client(&self) -> StoreClient<Connection> {
-        StoreClient::new(self.channel.clone())
+    fn client(&self) -> StoreClient<InterceptedService<Connection, AddRecipient>> {
+        StoreClient::with_interceptor(self.channel.clone(), AddRecipient::new(&self.member))
             .max_decoding_message_size(MAX_MESSAGE_BYTES)
             .max_encoding_message_size(MAX_MESSAGE_BYTES)
     }
@@ -202,7 +205,7 @@ impl Peer {
             memory::grow(&mut memory, chunk.data.len(), &self.memory)?;
             whole.extend_from_slice(&chunk.data);
         }
-        self.unresponsive.remove(&self.address);
+        self.unresponsive.remove(&self.member);
         Ok((whole, memory))
     }
 
@@ -238,7 +241,7 @@ impl Peer {
         let mut client = self.client();
         match tokio::time::timeout(self.timeouts.push, client.upload(request)).await {
             Ok(Ok(response)) => {
-                self.unresponsive.remove(&self.address);
+                self.unresponsive.remove(&self.member);
                 let results = response.into_inner().results;
                 if results.len() != count {
                     return Outcome::Unknown(Fault::corrupt(format!(
@@ -294,19 +297,22 @@ impl Peer {
                 format!("{} does not support this call, because it has another role", self.name),
             );
         }
-        self.unresponsive.add(&self.address);
+        self.unresponsive.add(&self.member);
         let message = format!("{} does not answer: {}", self.name, status.message());
         Fault::of(FaultId::PartUnreachable, message).caused_by(status)
     }
 
     fn late(&self, after: Duration) -> Fault {
-        self.unresponsive.add(&self.address);
+        self.unresponsive.add(&self.member);
         Fault::of(FaultId::PartUnreachable, format!("{} has not answered within {after:?}", self.name))
     }
 }
 
-/// Returns whether a call failed because no connection could be opened.
+/// Returns whether a call failed because no connection could be opened, or because another member has the address.
 fn was_not_sent(status: &Status) -> bool {
+    if status.code() == recipient::MISMATCH {
+        return true;
+    }
     let mut cause = status.source();
     while let Some(error) = cause {
         if error.is::<ConnectError>() {

@@ -11,6 +11,7 @@ mod memory;
 pub mod push;
 mod push_queue;
 pub mod query;
+mod recipient;
 pub mod server;
 mod strings;
 mod unresponsive;

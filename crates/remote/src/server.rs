@@ -11,9 +11,11 @@ use flamestore_proto::flamestore::internal::v1 as wire;
 use futures::Stream;
 use futures::stream::BoxStream;
 use prost::Message;
+use tonic::service::interceptor::InterceptedService;
 use tonic::{Request, Response, Status};
 use wire::store_server::{Store, StoreServer as GrpcServer};
 
+use crate::recipient::CheckRecipient;
 use crate::{answer, fault, memory, push, query};
 
 /// Size of the messages into which a response is split.
@@ -54,9 +56,12 @@ impl StoreServer {
         StoreServer { memory, reader: None, uploads: None, ingester: None, flusher: None }
     }
 
-    /// Returns the gRPC service with its message limits.
-    pub fn service(self) -> GrpcServer<StoreServer> {
-        GrpcServer::new(self).max_decoding_message_size(MAX_MESSAGE_BYTES).max_encoding_message_size(MAX_MESSAGE_BYTES)
+    /// Returns the gRPC service of the member with this id.
+    pub fn service(self, member: &str) -> InterceptedService<GrpcServer<StoreServer>, CheckRecipient> {
+        let service = GrpcServer::new(self)
+            .max_decoding_message_size(MAX_MESSAGE_BYTES)
+            .max_encoding_message_size(MAX_MESSAGE_BYTES);
+        InterceptedService::new(service, CheckRecipient(member.to_owned()))
     }
 
     async fn answer(&self, request: wire::ReadRequest) -> Result<Answer<QueryResult>, Fault> {

@@ -9,13 +9,13 @@ use parking_lot::Mutex;
 
 /// Time for which a process is avoided after a call without a response.
 const AVOIDED_FOR: Duration = Duration::from_secs(10);
-/// Maximum number of remembered addresses. Beyond it the list is cleared, because it may have addresses of processes
+/// Maximum number of remembered members. Beyond it the list is cleared, because it may have processes
 /// that no longer exist.
-const MAX_ADDRESSES: usize = 1024;
+const MAX_MEMBERS: usize = 1024;
 
 pub(crate) struct Unresponsive {
     clock: Arc<dyn Clock>,
-    /// Monotonic time until which each address is avoided.
+    /// Monotonic time until which each member is avoided.
     until_nanos: Mutex<HashMap<String, u64>>,
 }
 
@@ -28,23 +28,23 @@ impl Unresponsive {
         self.clock.monotonic_nanos().saturating_add(AVOIDED_FOR.as_nanos() as u64)
     }
 
-    pub(crate) fn add(&self, address: &str) {
+    pub(crate) fn add(&self, member: &str) {
         let mut until = self.until_nanos.lock();
-        if until.len() >= MAX_ADDRESSES {
+        if until.len() >= MAX_MEMBERS {
             until.clear();
         }
-        until.insert(address.to_owned(), self.next_try_nanos());
+        until.insert(member.to_owned(), self.next_try_nanos());
     }
 
-    pub(crate) fn remove(&self, address: &str) {
-        self.until_nanos.lock().remove(address);
+    pub(crate) fn remove(&self, member: &str) {
+        self.until_nanos.lock().remove(member);
     }
 
     /// Returns whether calls should go to other processes first. When the time is over, only the first caller gets
     /// false. Its call tests whether the process responds again, while other callers still avoid it.
-    pub(crate) fn is_avoided(&self, address: &str) -> bool {
+    pub(crate) fn is_avoided(&self, member: &str) -> bool {
         let mut until = self.until_nanos.lock();
-        let Some(until) = until.get_mut(address) else { return false };
+        let Some(until) = until.get_mut(member) else { return false };
         let is_avoided = self.clock.monotonic_nanos() < *until;
         if !is_avoided {
             *until = self.next_try_nanos();

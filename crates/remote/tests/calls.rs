@@ -8,7 +8,7 @@ use flamestore_api::{Answer, Query, QueryResult, Scope, ScopedReader};
 use flamestore_clock::SystemClock;
 use flamestore_memory::Budget;
 use flamestore_model::{Fault, FaultId, LabelSet, TenantId};
-use flamestore_remote::{Peers, StoreServer, Timeouts};
+use flamestore_remote::{Outcome, Peers, StoreServer, Timeouts};
 use flamestore_telemetry::traces::Traces;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot};
@@ -38,7 +38,7 @@ impl ScopedReader for Labels {
 
 async fn serve(reader: Arc<dyn ScopedReader>) -> SocketAddr {
     let server = StoreServer { reader: Some(reader), ..StoreServer::new(Budget::unlimited()) };
-    let routes = tonic::service::Routes::new(server.service()).into_axum_router();
+    let routes = tonic::service::Routes::new(server.service("querier")).into_axum_router();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     tokio::spawn(async move { axum::serve(listener, routes).await });
@@ -78,4 +78,15 @@ async fn a_response_without_free_memory_is_refused() {
     drop((received, more));
     assert_eq!(memory.used_bytes(), 0);
     assert_eq!(read(&Budget::new("answers", 1 << 19)).await.unwrap_err().id, FaultId::MergeTooLarge);
+}
+
+#[tokio::test]
+async fn a_member_whose_address_was_reused_is_unreachable() {
+    let address = serve(Arc::new(Labels(Vec::new()))).await.to_string();
+    let (peers, tenant) = (peers(Budget::unlimited()), TenantId::anonymous());
+    let replaced = peers.at(&address, "replaced").unwrap();
+    assert_eq!(replaced.read(&tenant, &Scope::Everything, &QUERY).await.unwrap_err().id, FaultId::PartUnreachable);
+    assert_eq!(replaced.flush(None).await.unwrap_err().id, FaultId::PartUnreachable);
+    assert!(matches!(replaced.push(&tenant, Vec::new()).await, Outcome::NotSent(_)));
+    assert!(!peers.at(&address, "querier").unwrap().is_unresponsive());
 }

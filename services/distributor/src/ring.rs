@@ -101,7 +101,7 @@ impl IngesterRing {
         let PlacedUpload { message, service, series } = upload;
         let placed = self.placement.place(tenant.as_str(), &service, series, message.pprof.len());
         let mut owners: Vec<Arc<Member>> = placed.members().take(MAX_TRIES).cloned().collect();
-        self.peers.unresponsive_last(&mut owners, |member| &member.grpc_address);
+        self.peers.unresponsive_last(&mut owners, |member| &member.id);
         owners.reverse();
         Pending { index, message, owners }
     }
@@ -111,7 +111,7 @@ impl IngesterRing {
         let all_failed = |uploads: Vec<Pending>, attempt: fn(UploadOutcome) -> Attempt, fault: &Fault| {
             uploads.into_iter().map(|one| (one, attempt(Err(fault.again())))).collect()
         };
-        let peer = match self.peers.at(&owner.grpc_address, "ingester") {
+        let peer = match self.peers.at(&owner.grpc_address, &owner.id) {
             Ok(peer) => peer,
             Err(fault) => return all_failed(uploads, Attempt::Retry, &fault),
         };

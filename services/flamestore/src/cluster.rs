@@ -115,7 +115,7 @@ pub(crate) async fn services(
         services.runs_compaction = runs(Role::Compactor);
     }
     server.reader = Some(Arc::new(readers));
-    services.internal = Some(tonic::service::Routes::new(server.service()).into_axum_router());
+    services.internal = Some(tonic::service::Routes::new(server.service(&membership.id())).into_axum_router());
     Ok(services)
 }
 
@@ -179,7 +179,7 @@ impl Flush for RemoteFlusher {
                 );
                 return Err(Fault::of(FaultId::PartUnreachable, message));
             };
-            self.peers.at(&member.grpc_address, "ingester")?.flush(Some(tenant)).await?;
+            self.peers.at(&member.grpc_address, &member.id)?.flush(Some(tenant)).await?;
         }
         Ok(())
     }

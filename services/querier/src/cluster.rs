@@ -88,7 +88,7 @@ impl ClusterReader {
             listed.epochs_of(&writer.ingester).into_iter().filter(|epoch| *epoch >= writer.from_epoch).collect();
         listed_epochs.sort_unstable();
         let unlisted = Unlisted { snapshot: listed.seq, from_epoch: writer.from_epoch, listed_epochs };
-        let peer = self.peers.at(&member.grpc_address, "ingester")?;
+        let peer = self.peers.at(&member.grpc_address, &member.id)?;
         let scope = Scope::Unlisted(unlisted);
         let answer = peer.read(tenant, &scope, query);
         let answer = match self.cluster.is_healthy(&member) && !peer.is_unresponsive() {

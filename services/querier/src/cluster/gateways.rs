@@ -58,10 +58,10 @@ impl ClusterReader {
     async fn read_gateway(&self, tenant: &TenantId, share: Share, query: &Query) -> Result<ReceivedAnswer, Fault> {
         let ring = self.cluster.ring(flamestore_ring::Role::StoreGateway);
         let mut members: Vec<_> = ring.owners(share.key).take(MAX_GATEWAYS).collect();
-        self.peers.unresponsive_last(&mut members, |member| &member.grpc_address);
+        self.peers.unresponsive_last(&mut members, |member| &member.id);
         let peers: Vec<Peer> = members
             .into_iter()
-            .map(|member| self.peers.at(&member.grpc_address, "store-gateway"))
+            .map(|member| self.peers.at(&member.grpc_address, &member.id))
             .collect::<Result<_, _>>()?;
         let scope = &Scope::Blocks(share.blocks);
         let read = move |(order, peer)| async move { (order, Peer::read(peer, tenant, scope, query).await) };

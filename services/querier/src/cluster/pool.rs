@@ -48,10 +48,10 @@ impl QuerierPool {
             let first = self.queries.fetch_add(1, Ordering::Relaxed) % queriers.len();
             queriers.rotate_left(first);
         }
-        self.peers.unresponsive_last(&mut queriers, |member| &member.grpc_address);
+        self.peers.unresponsive_last(&mut queriers, |member| &member.id);
         let mut last = Fault::of(FaultId::PartUnreachable, "no querier is running: start one");
         for querier in queriers.into_iter().take(MAX_TRIES) {
-            let peer = self.peers.at(&querier.grpc_address, "querier")?;
+            let peer = self.peers.at(&querier.grpc_address, &querier.id)?;
             match peer.read(tenant, &Scope::Everything, query).await {
                 Ok(received) => return Ok(received),
                 Err(fault) if can_try_another(&fault) => {
