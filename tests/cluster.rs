@@ -1,4 +1,6 @@
 //! Tests clusters of real processes.
 
 mod faults;
+mod programs;
 mod roles;
+mod support;

@@ -23,6 +23,16 @@ fn main() -> Result<(), Box<dyn Error>> {
     let public = prost_types::FileDescriptorSet { file: public.collect() };
     std::fs::write(out.join("descriptors.bin"), public.encode_to_vec())?;
 
+    let mut internal = String::new();
+    for file in descriptors.file.iter().filter(|file| !public.file.contains(file)) {
+        for service in &file.service {
+            internal.extend(
+                service.method.iter().map(|m| format!("/{}.{}/{}\n", file.package(), service.name(), m.name())),
+            );
+        }
+    }
+    std::fs::write(out.join("internal-methods.txt"), internal)?;
+
     tonic_prost_build::configure()
         .bytes(".")
         .codec_path("crate::codec::Codec")

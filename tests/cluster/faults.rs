@@ -1,12 +1,14 @@
 //! Upgrades, kills and suspends every process of a cluster under load.
 
+use std::path::PathBuf;
 use std::thread;
 use std::time::Duration;
 
 use flamestore_tests::load::Load;
-use flamestore_tests::member::{Member, Release};
+use flamestore_tests::member::Member;
+use flamestore_tests::server::binary;
 use flamestore_tests::stores::S3;
-use flamestore_tests::{Client, until};
+use flamestore_tests::{Client, Server, until};
 
 const ROLES: [(&str, usize); 6] = [
     ("store-gateway", 2),
@@ -36,35 +38,13 @@ struct Cluster {
 
 #[test]
 #[ignore = "needs versitygw"]
-fn every_profile_counts_once_during_upgrades_and_faults() {
+fn every_profile_counts_once_while_processes_are_stopped_killed_and_suspended() {
     let Some(store) = S3::start() else { return };
-    let flags: Vec<String> = store.flags().into_iter().chain(FLAGS.map(String::from)).collect();
-    let mut cluster = Cluster { members: Vec::new(), load: Load::new() };
-    for (role, count) in ROLES {
-        for n in 0..count {
-            let member = Member::start(&format!("{role}-{n}"), role, &flags, &cluster.members);
-            cluster.members.push(member);
-        }
-    }
-    let (this, other) = (Release::this(), Release::other());
-    for (role, _) in ROLES {
-        cluster.run_under_load(&format!("an upgrade of every {role}"), |cluster| {
-            for index in cluster.of_role(role) {
-                let others = cluster.gossip_of_others(index);
-                cluster.members[index].server.stop();
-                cluster.members[index].start_again_as(&other, &others);
-            }
-        });
-    }
-    for (role, _) in ROLES {
-        cluster.run_under_load(&format!("SIGKILL and a downgrade of every {role}"), |cluster| {
-            for index in cluster.of_role(role) {
-                let others = cluster.gossip_of_others(index);
-                cluster.members[index].server.kill();
-                cluster.members[index].start_again_as(&this, &others);
-            }
-        });
-    }
+    let mut cluster = Cluster::start(&store, Member::start);
+    cluster.restart_each("a restart", Server::stop);
+    cluster.restart_each("SIGKILL", |server| {
+        server.kill();
+    });
     // Each process is suspended once. Those of different roles are suspended together, which is harder and faster.
     for n in 0..ROLES.map(|(_, count)| count).into_iter().max().unwrap_or(0) {
         cluster.run_under_load(&format!("SIGSTOP of process {n} of each role"), |cluster| {
@@ -78,7 +58,51 @@ fn every_profile_counts_once_during_upgrades_and_faults() {
     assert!(cluster.load.acknowledged() > 200, "only {} pushes were acknowledged", cluster.load.acknowledged());
 }
 
+#[test]
+#[ignore = "run it with `cargo xtask upgrade-test REV`"]
+fn every_profile_counts_once_during_upgrades_and_faults() {
+    let other = PathBuf::from(std::env::var_os("FLAMESTORE_OTHER_RELEASE").expect("the program of another revision"));
+    let Some(store) = S3::start() else { return };
+    let mut cluster =
+        Cluster::start(&store, |name, role, flags, others| Member::start_as(other.clone(), name, role, flags, others));
+    for (what, program) in [("an upgrade", binary()), ("a downgrade", other)] {
+        cluster.restart_each(what, |server| {
+            server.stop();
+            server.set_program(program.clone());
+        });
+    }
+    cluster.restart_each("SIGKILL and an upgrade", |server| {
+        server.kill();
+        server.set_program(binary());
+    });
+    println!("{} pushes were acknowledged and found", cluster.load.acknowledged());
+}
+
 impl Cluster {
+    fn start(store: &S3, start: impl Fn(&str, &str, &[String], &[Member]) -> Member) -> Cluster {
+        let flags: Vec<String> = store.flags().into_iter().chain(FLAGS.map(String::from)).collect();
+        let mut members = Vec::new();
+        for (role, count) in ROLES {
+            for n in 0..count {
+                members.push(start(&format!("{role}-{n}"), role, &flags, &members));
+            }
+        }
+        Cluster { members, load: Load::new() }
+    }
+
+    /// Ends and starts one process after the other.
+    fn restart_each(&mut self, what: &str, end: impl Fn(&mut Server)) {
+        for (role, _) in ROLES {
+            self.run_under_load(&format!("{what} of every {role}"), |cluster| {
+                for index in cluster.of_role(role) {
+                    let others = cluster.gossip_of_others(index);
+                    end(&mut cluster.members[index].server);
+                    cluster.members[index].start_again(&others);
+                }
+            });
+        }
+    }
+
     /// Runs `happen` while clients push and query. Then checks that queries return all profiles.
     fn run_under_load(&mut self, what: &str, happen: impl FnOnce(&mut Cluster)) {
         println!("{what}");

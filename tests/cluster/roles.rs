@@ -1,39 +1,11 @@
 //! Tests a cluster with one process for each role.
 
-use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::member::{Member, shared_directory};
 use flamestore_tests::traces::Collector;
-use flamestore_tests::{Client, Server, folded, until};
+use flamestore_tests::{Server, folded, until};
 use serde_json::{Value, json};
 
-fn now() -> i64 {
-    SystemClock::default().now_nanos() / 1_000_000_000
-}
-
-/// Starts a process for each role. The order ensures that every process finds the ones that it needs.
-fn start_all_roles(flags: &[String]) -> Vec<Member> {
-    let mut members = Vec::new();
-    for role in ["store-gateway", "ingester", "querier", "query-frontend", "distributor", "compactor"] {
-        members.push(Member::start(&format!("{role}-0"), role, flags, &members));
-    }
-    members
-}
-
-fn at<'a>(members: &'a mut [Member], role: &str) -> &'a mut Member {
-    members.iter_mut().find(|member| member.name.starts_with(&format!("{role}-"))).expect(role)
-}
-
-fn total(client: &Client, service: &str) -> Result<i64, String> {
-    let flame = client.whole_cpu(&format!("{{service_name=\"{service}\"}}"), now() - 3600, now() + 1)?;
-    Ok(flame.total / 10_000_000)
-}
-
-fn is(wanted: i64, found: Result<i64, String>) -> Result<(), String> {
-    match found? {
-        found if found == wanted => Ok(()),
-        found => Err(format!("{found}, not {wanted}")),
-    }
-}
+use super::support::{at, is, now, start_all_roles, total};
 
 #[test]
 fn a_cluster_returns_the_same_results_as_one_server() {
@@ -42,12 +14,12 @@ fn a_cluster_returns_the_same_results_as_one_server() {
     let split = vec!["-querier.split-queries-by-interval=30s".to_owned()];
     let mut members = start_all_roles(&[shared_directory(dir.path()), traces.flags().to_vec(), split].concat());
     let alone = Server::start(&[]);
-    let (door, asked) =
+    let (distributor, frontend) =
         (at(&mut members, "distributor").server.client(), at(&mut members, "query-frontend").server.client());
     let start = now() - 60;
     for (n, service) in ["api", "web", "api", "db"].into_iter().enumerate() {
         let stacks = format!("{}{}", folded(&["main", "work"], 3 + n as i64), folded(&["main", "idle"], 2));
-        for client in [&door, &alone.client()] {
+        for client in [&distributor, &alone.client()] {
             assert_eq!(client.push_folded(service, start + n as i64, &stacks).expect("an answer").0, 200);
         }
     }
@@ -74,7 +46,7 @@ fn a_cluster_returns_the_same_results_as_one_server() {
     let same = |when: &str| {
         for (call, body) in &calls {
             let path = format!("querier.v1.QuerierService/{call}");
-            assert_eq!(asked.call(&path, body), alone.client().call(&path, body), "{when}: {call}");
+            assert_eq!(frontend.call(&path, body), alone.client().call(&path, body), "{when}: {call}");
         }
     };
     same("from the ingester's memory");
@@ -84,7 +56,7 @@ fn a_cluster_returns_the_same_results_as_one_server() {
     let ingester = at(&mut members, "ingester");
     ingester.server.stop();
     until("the response from blocks", || {
-        is(26, total(&asked, "api").and_then(|a| Ok(a + total(&asked, "web")? + total(&asked, "db")?)))
+        is(26, total(&frontend, "api").and_then(|a| Ok(a + total(&frontend, "web")? + total(&frontend, "db")?)))
     });
     same("from blocks, without an ingester");
     ingester.start_again(&addresses);
@@ -97,6 +69,9 @@ fn a_cluster_returns_the_same_results_as_one_server() {
             found.iter().any(all).then_some(()).ok_or_else(|| format!("{found:?}"))
         });
     };
+    traced("log.sync", &["distributor", "ingester"]);
+    traced("flush", &["ingester"]);
+    traced("block.read", &["query-frontend", "store-gateway"]);
     traced("ingest", &["distributor", "ingester"]);
     traced("SelectMergeStacktraces", &["query-frontend", "querier", "ingester"]);
     traced("SelectMergeStacktraces", &["query-frontend", "querier", "store-gateway"]);
@@ -106,48 +81,48 @@ fn a_cluster_returns_the_same_results_as_one_server() {
 fn partial_responses_name_the_missing_ingester() {
     let dir = tempfile::tempdir().expect("a directory");
     let mut members = start_all_roles(&shared_directory(dir.path()));
-    let (door, asked) =
+    let (distributor, frontend) =
         (at(&mut members, "distributor").server.client(), at(&mut members, "query-frontend").server.client());
     let addresses: Vec<String> = members.iter().map(Member::gossip).collect();
-    assert_eq!(door.push_folded("api", now(), &folded(&["main"], 5)).expect("an answer").0, 200);
-    until("the profile", || is(5, total(&asked, "api")));
+    assert_eq!(distributor.push_folded("api", now(), &folded(&["main"], 5)).expect("an answer").0, 200);
+    until("the profile", || is(5, total(&frontend, "api")));
     let ingester = at(&mut members, "ingester");
     ingester.server.kill();
-    let partial = until("a partial response", || total(&asked, "api").err().ok_or_else(String::new));
+    let partial = until("a partial response", || total(&frontend, "api").err().ok_or_else(String::new));
     assert!(partial.contains("ingester-0"), "{partial}");
 
-    let ring: Value = serde_json::from_str(&asked.get("/ring?format=json").expect("the ring")).expect("JSON");
+    let ring: Value = serde_json::from_str(&frontend.get("/ring?format=json").expect("the ring")).expect("JSON");
     let form = format!("forget={}", ring["shards"][0]["id"].as_str().expect("the ingester"));
     // The ingester is healthy until its last heartbeat is old enough. Forgetting it twice removes it from the indexes
     // immediately.
     for _ in 0..2 {
-        let (status, body) = asked
+        let (status, body) = frontend
             .post("/ring?format=json", "application/x-www-form-urlencoded", &[], form.as_bytes())
             .expect("an answer");
         assert_eq!(status, 200, "{body}");
     }
-    until("a complete response without its profiles", || is(0, total(&asked, "api")));
+    until("a complete response without its profiles", || is(0, total(&frontend, "api")));
     at(&mut members, "ingester").start_again(&addresses);
-    until("the profile after the restart", || is(5, total(&asked, "api")));
+    until("the profile after the restart", || is(5, total(&frontend, "api")));
 }
 
 #[test]
 fn deleted_profiles_are_hidden_in_heads_and_blocks() {
     let dir = tempfile::tempdir().expect("a directory");
     let mut members = start_all_roles(&shared_directory(dir.path()));
-    let (door, asked) =
+    let (distributor, frontend) =
         (at(&mut members, "distributor").server.client(), at(&mut members, "query-frontend").server.client());
     let pushed = now();
     for (service, count) in [("kept", 3), ("gone", 4)] {
-        assert_eq!(door.push_folded(service, pushed, &folded(&["main"], count)).expect("an answer").0, 200);
+        assert_eq!(distributor.push_folded(service, pushed, &folded(&["main"], count)).expect("an answer").0, 200);
     }
-    until("both", || is(4, total(&asked, "gone")).and(is(3, total(&asked, "kept"))));
+    until("both", || is(4, total(&frontend, "gone")).and(is(3, total(&frontend, "kept"))));
     let path = format!(
         "/api/v1/delete?query=%7Bservice_name%3D%22gone%22%7D&from={}&until={}",
         (pushed - 100) * 1000,
         (pushed + 100) * 1000
     );
-    let (status, body) = asked.post(&path, "text/plain", &[], b"").expect("an answer");
+    let (status, body) = frontend.post(&path, "text/plain", &[], b"").expect("an answer");
     assert!((200..300).contains(&status), "{status}: {body}");
-    until("the rest", || is(0, total(&asked, "gone")).and(is(3, total(&asked, "kept"))));
+    until("the rest", || is(0, total(&frontend, "gone")).and(is(3, total(&frontend, "kept"))));
 }

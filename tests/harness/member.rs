@@ -1,28 +1,12 @@
 //! Processes of a cluster on this machine with a shared bucket.
 
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::server::{Server, binary};
+use tempfile::TempDir;
 
-/// A program and the version that it reports.
-pub struct Release {
-    program: PathBuf,
-    pub version: String,
-}
-
-impl Release {
-    /// The tested program.
-    pub fn this() -> Release {
-        Release { program: binary(), version: "1.0.0".into() }
-    }
-
-    /// The program in `FLAMESTORE_OTHER_RELEASE`. By default, the tested program with another version.
-    pub fn other() -> Release {
-        let program = std::env::var_os("FLAMESTORE_OTHER_RELEASE").map_or_else(binary, PathBuf::from);
-        Release { program, version: "1.1.0".into() }
-    }
-}
+use crate::server::{Server, binary, built};
 
 /// A process with one or more roles.
 pub struct Member {
@@ -32,15 +16,31 @@ pub struct Member {
 }
 
 impl Member {
-    /// Starts a process that joins the other ones. Returns when it is ready.
+    /// Starts a process that joins the other ones. Returns when it is ready. A single role runs as its own program, in
+    /// a folder without the other programs.
     pub fn start(name: &str, roles: &str, flags: &[String], others: &[Member]) -> Member {
-        let mut flags = flags.to_vec();
-        flags.push(format!("-target={roles}"));
+        if roles == "all" || roles.contains(',') {
+            return Self::start_as(binary(), name, roles, flags, others);
+        }
+        let (dir, file) = (tempfile::tempdir().expect("a directory"), format!("flamestore-{roles}"));
+        let program = dir.path().join(&file);
+        fs::hard_link(built(&file), &program).or_else(|_| fs::copy(built(&file), &program).map(drop)).expect("a copy");
+        Self::start_in(dir, program, name, flags.to_vec(), others)
+    }
+
+    /// Starts a `flamestore` program with `-target`.
+    pub fn start_as(program: PathBuf, name: &str, roles: &str, flags: &[String], others: &[Member]) -> Member {
+        let flags = [flags, &[format!("-target={roles}")]].concat();
+        Self::start_in(tempfile::tempdir().expect("a directory"), program, name, flags, others)
+    }
+
+    fn start_in(dir: TempDir, program: PathBuf, name: &str, mut flags: Vec<String>, others: &[Member]) -> Member {
         flags.push("-memberlist.bind-addr=127.0.0.1".into());
         flags.push("-memberlist.bind-port=0".into());
         flags.push(format!("-memberlist.nodename={name}"));
         let all = with_join(&flags, others);
-        let server = Server::start(&all.iter().map(String::as_str).collect::<Vec<_>>());
+        let server =
+            Server::start_program(program, dir, None, &all.iter().map(String::as_str).collect::<Vec<_>>(), &[]);
         Member { name: name.to_owned(), server, flags }
     }
 
@@ -48,13 +48,6 @@ impl Member {
     pub fn start_again(&mut self, others: &[String]) {
         self.server.set_flags(with_addresses(&self.flags, others));
         self.server.start_again();
-    }
-
-    /// Like [`Member::start_again`], with the program of a release.
-    pub fn start_again_as(&mut self, release: &Release, others: &[String]) {
-        self.server.set_flags(with_addresses(&self.flags, others));
-        self.server.set_program(release.program.clone());
-        self.server.start_again_with(&[("FLAMESTORE_VERSION", &release.version)]);
     }
 
     /// Returns the gossip address of the process.

@@ -44,9 +44,18 @@ impl Server {
 
     /// Starts a server with this directory. If there is a group, each of its processes runs in it.
     pub fn start_in(dir: TempDir, group: Option<MemoryGroup>, flags: &[&str], environment: &[(&str, &str)]) -> Server {
+        Self::start_program(binary(), dir, group, flags, environment)
+    }
+
+    pub fn start_program(
+        program: PathBuf,
+        dir: TempDir,
+        group: Option<MemoryGroup>,
+        flags: &[&str],
+        environment: &[(&str, &str)],
+    ) -> Server {
         let flags: Vec<String> = flags.iter().map(|f| (*f).to_owned()).collect();
         let environment: Vec<_> = environment.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
-        let program = binary();
         let child = spawn(command(&program, group.as_ref()), dir.path(), &flags, &environment, 0);
         let unset = SocketAddr::from(([127, 0, 0, 1], 0));
         let mut server = Server { dir, program, flags, environment, child, http: unset, grpc: unset, starts: 1, group };
@@ -188,10 +197,7 @@ fn command(program: &Path, group: Option<&MemoryGroup>) -> Command {
 
 fn spawn(mut command: Command, dir: &Path, flags: &[String], environment: &[(String, String)], start: u32) -> Child {
     let log = File::create(log_path(dir, start)).expect("a log file");
-    // Repeated flags are combined, so `all` must not be added to another role.
-    let target = if flags.iter().any(|flag| flag.starts_with("-target=")) { None } else { Some("-target=all") };
     command
-        .args(target)
         .args(["-server.http-listen-address=127.0.0.1", "-server.http-listen-port=0"])
         .args(["-server.grpc-listen-address=127.0.0.1", "-server.grpc-listen-port=0", "-storage.backend=filesystem"])
         .arg(format!("-storage.filesystem.dir={}", dir.join("bucket").display()))

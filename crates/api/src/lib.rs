@@ -6,5 +6,5 @@ pub mod scope;
 pub mod write;
 
 pub use read::{Answer, Query, QueryResult, Reader};
-pub use scope::{BlockRef, DeletedProfiles, Scope, ScopedReader, Unlisted};
+pub use scope::{BlockRef, DeletedProfiles, Scope, Unlisted, UnreadableBlock};
 pub use write::{Ingester, PushedProfile};

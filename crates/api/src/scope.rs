@@ -1,9 +1,6 @@
-//! The interface for queries on a part of a tenant's profiles, with which several processes share the work of a query.
+//! Parts of a tenant's profiles, with which several processes share the work of a query.
 
-use async_trait::async_trait;
-use flamestore_model::{Fault, Selector, TenantId, TimeRange};
-
-use crate::read::{Answer, Query, QueryResult};
+use flamestore_model::{Selector, TenantId, TimeRange};
 
 /// The profiles that one process reads for a query.
 #[derive(Debug, Clone)]
@@ -45,12 +42,13 @@ pub struct DeletedProfiles {
     pub range: TimeRange,
 }
 
-/// Runs queries on a part of a tenant's profiles.
-#[async_trait]
-pub trait ScopedReader: Send + Sync {
-    /// # Errors
-    /// `IndexMoved` if the snapshot is too old. Read the newest one and try again.
-    async fn read_scope(&self, tenant: &TenantId, scope: Scope, query: &Query) -> Result<Answer<QueryResult>, Fault>;
+/// A block that a query could not read.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct UnreadableBlock {
+    pub tenant: TenantId,
+    pub id: u128,
+    /// Objects of the block are missing. Otherwise they are damaged.
+    pub is_missing: bool,
 }
 
 #[cfg(test)]

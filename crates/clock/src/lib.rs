@@ -17,6 +17,11 @@ pub trait Clock: Send + Sync + fmt::Debug {
     /// Nanoseconds of a monotonic clock; only differences are meaningful.
     fn monotonic_nanos(&self) -> u64;
 
+    /// The time since an earlier value of [`Clock::monotonic_nanos`].
+    fn since(&self, started_nanos: u64) -> Duration {
+        Duration::from_nanos(self.monotonic_nanos().saturating_sub(started_nanos))
+    }
+
     fn now_millis(&self) -> i64 {
         self.now_nanos() / 1_000_000
     }

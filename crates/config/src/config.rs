@@ -235,7 +235,7 @@ pub struct IngesterSection {
     /// Empty = the host's name.
     pub id: String,
     pub address: String,
-    /// 0 = the HTTP port.
+    /// 0 = the gRPC port.
     pub port: u16,
     pub availability_zone: String,
 }

@@ -8,10 +8,10 @@ use flamestore_clock::Clock;
 use flamestore_index::{Index, hidden};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
+use flamestore_query::ReadObserver;
 use futures::{StreamExt, TryStreamExt};
 
 use crate::cuts::REST;
-use crate::observe::EngineObserver;
 use crate::recent_blocks::{Blocks, RecentBlocks};
 use crate::store::TenantBlocks;
 
@@ -46,7 +46,7 @@ pub(crate) struct Source<'a> {
     pub(crate) clock: &'a Arc<dyn Clock>,
     /// The name of this store.
     pub(crate) ingester: &'a str,
-    pub(crate) observer: &'a dyn EngineObserver,
+    pub(crate) observer: &'a dyn ReadObserver,
     /// Number of `meta.json` objects of one tenant that are read concurrently.
     pub(crate) parallel_metas: usize,
 }
@@ -151,7 +151,6 @@ mod tests {
     use futures::FutureExt;
 
     use super::*;
-    use crate::observe::SilentEngineObserver;
 
     #[tokio::test]
     async fn tenants_are_loaded_concurrently_up_to_the_limit() {
@@ -181,7 +180,7 @@ mod tests {
             cache: &BlockCache::new(1 << 20),
             clock: &clock,
             ingester: "i",
-            observer: &SilentEngineObserver,
+            observer: &(),
             parallel_metas: 1,
         };
         load(source, Blocks::new()).await.unwrap();

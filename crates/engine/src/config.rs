@@ -31,14 +31,6 @@ pub struct EngineConfig {
     pub flush_retry: Duration,
     /// Timeout of the flush at shutdown. Profiles that are not flushed stay in the log.
     pub shutdown_flush_timeout: Duration,
-    /// Number of blocks that one query reads concurrently.
-    pub max_parallel_blocks: usize,
-    /// Maximum memory for reading heads and blocks, over all queries.
-    pub max_query_memory_bytes: usize,
-    /// Maximum memory of the merged result of one query, per tenant.
-    pub max_merge_bytes: usize,
-    /// Size of the cache of partial results per block. 0 disables the cache.
-    pub result_cache_bytes: u64,
     /// Number of `meta.json` objects that are read concurrently at the start.
     pub max_parallel_metas: usize,
 }
@@ -58,10 +50,6 @@ impl EngineConfig {
             max_push_wait: Duration::from_secs(5),
             flush_retry: Duration::from_secs(1),
             shutdown_flush_timeout: Duration::from_secs(60),
-            max_parallel_blocks: 8,
-            max_query_memory_bytes: usize::MAX,
-            max_merge_bytes: flamestore_flamegraph::budget::MAX_MERGE_BYTES,
-            result_cache_bytes: 32 << 20,
             max_parallel_metas: 64,
         }
     }

@@ -6,12 +6,13 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use flamestore_api::{Answer, Ingester, PushedProfile, Query, QueryResult, Reader};
-use flamestore_block::{BlockCache, Ulid};
+use flamestore_block::Ulid;
 use flamestore_clock::{Clock, Rng};
-use flamestore_index::Snapshot;
+use flamestore_index::{LocalStore, Snapshot};
 use flamestore_memory::Budget;
 use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_objstore::Bucket;
+use flamestore_query::{ReadContext, blocking};
 use flamestore_wal::Wal;
 use parking_lot::RwLock;
 use tokio::sync::Notify;
@@ -20,8 +21,7 @@ use crate::config::EngineConfig;
 use crate::cuts::Cuts;
 use crate::epoch::Epoch;
 use crate::observe::{EngineObserver, EngineStats, Replayed};
-use crate::push::{blocking, refuse_all};
-use crate::read_context::ReadContext;
+use crate::push::refuse_all;
 use crate::replay::{Flushed, Replay};
 use crate::store::{MaxSeries, State, Store, next_number};
 use crate::{catalog, flushed, identity, recent_blocks};
@@ -34,7 +34,7 @@ const TICK: Duration = Duration::from_secs(1);
 pub struct EngineParts {
     pub config: EngineConfig,
     pub bucket: Bucket,
-    pub cache: Arc<BlockCache>,
+    pub reads: Arc<ReadContext>,
     /// The memory budget of the process. Profiles that are not in blocks yet take a share of it.
     pub memory: Budget,
     pub clock: Arc<dyn Clock>,
@@ -70,7 +70,7 @@ impl Engine {
 
     /// Loads the list of blocks and replays the log. Call it once.
     pub async fn start(&self) -> Result<Replayed, Fault> {
-        let EngineParts { config, bucket, cache, memory, clock, rng, observer, wal_observer } = self.parts.clone();
+        let EngineParts { config, bucket, reads, memory, clock, rng, observer, wal_observer } = self.parts.clone();
         let started = clock.monotonic_nanos();
         let (wal, log, ingester, flushed_below, recent_blocks, cuts) = {
             let (config, clock, rng) = (config.clone(), clock.clone(), rng.clone());
@@ -88,10 +88,10 @@ impl Engine {
         };
         let source = catalog::Source {
             bucket: &bucket,
-            cache: &cache,
+            cache: &reads.cache,
             clock: &clock,
             ingester: &ingester,
-            observer: &*observer,
+            observer: &*reads.observer,
             parallel_metas: config.max_parallel_metas,
         };
         let has_written = !recent_blocks.is_empty();
@@ -116,11 +116,9 @@ impl Engine {
         let mut replay = Replay::new(log, flushed, cuts, budget.clone(), config.max_replay_head_bytes, threads);
         // A placeholder: it is replaced after the replay, before the first push.
         let current = Epoch::new(0, wal.next_lsn(), budget.clone());
-        let reads = ReadContext::new(&config, bucket.clone(), &memory, clock.clone(), observer.clone());
         let store = Store {
             config,
             bucket,
-            cache,
             clock,
             observer,
             max_series: self.max_series.clone(),
@@ -156,7 +154,7 @@ impl Engine {
             state.current = Epoch::new(number, store.wal.next_lsn(), budget);
             state.flushing = rest;
         }
-        let took = Duration::from_nanos(store.clock.monotonic_nanos().saturating_sub(started));
+        let took = store.clock.since(started);
         let replayed = Replayed { took, ..replay.found() };
         store.observer.replayed(&replayed);
         if replayed.damaged == 0 {
@@ -202,36 +200,8 @@ impl Engine {
         self.started()?.flush_now().await
     }
 
-    /// Applies a new snapshot of the bucket index: the live blocks, and the deletions that hide profiles in them. New
-    /// queries read these blocks and those flushed since. Running queries keep the state they started with.
-    ///
-    /// Snapshots must be passed in the order in which they were written.
-    pub fn follow(&self, tenant: &TenantId, now: &Snapshot) -> Result<(), Fault> {
-        self.started()?.follow(tenant, now)
-    }
-
-    /// The blocks of a tenant that new queries read.
-    pub fn block_ids(&self, tenant: &TenantId) -> Vec<Ulid> {
-        self.store.get().map(|store| store.block_ids(tenant)).unwrap_or_default()
-    }
-
-    /// Returns the blocks of a tenant in which queries found missing objects since the last call.
-    pub fn missed_blocks(&self, tenant: &TenantId) -> Vec<Ulid> {
-        self.store.get().map(|store| store.reads.missed.take(tenant)).unwrap_or_default()
-    }
-
-    /// Waits for the next block that a query finds to be corrupt. Each block is reported once.
-    pub async fn damaged_block(&self) -> (TenantId, Ulid) {
-        match self.store.get() {
-            Some(store) => store.reads.damaged.next().await,
-            None => std::future::pending().await,
-        }
-    }
-
-    /// The ids of the blocks that the profiles of a tenant in heads will be written to. Some may be in the bucket
-    /// already.
-    pub fn blocks_to_come(&self, tenant: &TenantId) -> Vec<Ulid> {
-        self.store.get().map(|store| store.pending_block_ids(tenant)).unwrap_or_default()
+    pub fn reads(&self) -> &ReadContext {
+        &self.parts.reads
     }
 
     /// The name of this store. It is kept in the data folder. `None` before the start.
@@ -274,7 +244,10 @@ impl Ingester for Engine {
         };
         // A separate task, so that the push completes if the caller disconnects.
         match tokio::spawn(store.push(tenant.clone(), profiles)).await {
-            Ok(results) => results,
+            Ok((results, syncing)) => {
+                self.parts.observer.synced(syncing);
+                results
+            }
             Err(_) => refuse_all(count, &Fault::internal("a push panicked: this is a bug, see the log")),
         }
     }
@@ -285,5 +258,20 @@ impl Reader for Engine {
     async fn read(&self, tenant: &TenantId, query: &Query) -> Result<Answer<QueryResult>, Fault> {
         let store = self.started()?;
         store.reads.read(tenant, store.snapshot(tenant), query).await
+    }
+}
+
+impl LocalStore for Engine {
+    fn follow(&self, tenant: &TenantId, now: &Snapshot) -> Result<(), Fault> {
+        // A store that is still starting reads the index later.
+        self.store.get().map_or(Ok(()), |store| store.follow(tenant, now))
+    }
+
+    fn block_ids(&self, tenant: &TenantId) -> Vec<Ulid> {
+        self.store.get().map(|store| store.block_ids(tenant)).unwrap_or_default()
+    }
+
+    fn pending_block_ids(&self, tenant: &TenantId) -> Vec<Ulid> {
+        self.store.get().map(|store| store.pending_block_ids(tenant)).unwrap_or_default()
     }
 }

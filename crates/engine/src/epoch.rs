@@ -34,6 +34,8 @@ pub(crate) struct Epoch {
     budget: Budget,
     head_bytes: AtomicUsize,
     log_bytes: AtomicU64,
+    pub(crate) profiles: AtomicU64,
+    pub(crate) samples: AtomicU64,
     pushes: AtomicUsize,
     idle: Notify,
 }
@@ -49,6 +51,8 @@ impl Epoch {
             budget,
             head_bytes: AtomicUsize::new(0),
             log_bytes: AtomicU64::new(0),
+            profiles: AtomicU64::new(0),
+            samples: AtomicU64::new(0),
             pushes: AtomicUsize::new(0),
             idle: Notify::new(),
         })
@@ -143,6 +147,9 @@ impl Epoch {
     ) -> Result<(), Fault> {
         let (grown, result) = self.heads_of(tenant).append(profile, normalized);
         self.head_bytes.fetch_add(grown, Ordering::Relaxed);
+        let groups = profile.series.iter().filter_map(|series| normalized.groups.get(series.group as usize));
+        self.samples.fetch_add(groups.map(|group| group.rows.len() as u64).sum(), Ordering::Relaxed);
+        self.profiles.fetch_add(profile.series.len() as u64, Ordering::Relaxed);
         result
     }
 

@@ -14,6 +14,7 @@ use fail::fail_point;
 use flamestore_block::{Block, BlockMeta, DatasetInput, ProfileInput, SeriesInput, Written, upload, write_block};
 use flamestore_head::DatasetHead;
 use flamestore_model::{Fault, TenantId};
+use flamestore_query::blocking;
 use flamestore_symbols::Symbols;
 use futures::StreamExt;
 use parking_lot::RwLockReadGuard;
@@ -23,7 +24,6 @@ use crate::epoch::Epoch;
 use crate::flush_limits::{FlushLimits, PARALLEL_TENANTS};
 use crate::heads::TenantHeads;
 use crate::observe::{CutReason, FlushedBlock};
-use crate::push::blocking;
 use crate::store::Store;
 
 /// Buffers of the Parquet writers of one block.
@@ -129,7 +129,7 @@ impl Store {
                 Err(fault) => result = Err(fault),
             }
         }
-        written.log(epoch, Duration::from_nanos(self.clock.monotonic_nanos().saturating_sub(started)));
+        written.log(epoch, self.clock.since(started));
         result
     }
 
@@ -167,7 +167,7 @@ impl Store {
         let committed = upload(&self.bucket, tenant, &written).await?;
         fail_point!("engine-after-commit", |_| Err(Fault::unavailable("injected")));
         let meta = committed.meta;
-        let took = Duration::from_nanos(self.clock.monotonic_nanos().saturating_sub(started));
+        let took = self.clock.since(started);
         let covers = meta.max_time_nanos.saturating_sub(meta.min_time_nanos);
         let flushed = FlushedBlock {
             series: meta.stats.series,
@@ -177,7 +177,7 @@ impl Store {
             took,
             covers: Duration::from_nanos(u64::try_from(covers).unwrap_or(0)),
         };
-        let block = Block::open(self.bucket.clone(), tenant.clone(), Arc::new(meta), self.cache.clone())?;
+        let block = Block::open(self.bucket.clone(), tenant.clone(), Arc::new(meta), self.reads.cache.clone())?;
         self.swap(epoch, tenant, Some(Arc::new(block)));
         self.observer.flushed(tenant, &flushed);
         fail_point!("engine-after-swap", |_| Err(Fault::unavailable("injected")));

@@ -9,6 +9,7 @@ use flamestore_memory::{Budget, Reservation};
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, FaultId, Fingerprint, Labels, Select, StoredSeries, TimeRange};
 use flamestore_pprof::Normalized;
+use flamestore_query::Heads;
 use foldhash::fast::RandomState;
 use parking_lot::{Mutex, RwLock};
 
@@ -122,15 +123,6 @@ impl TenantHeads {
             .clone()
     }
 
-    /// The heads of services that the selector may match, sorted by service.
-    pub(crate) fn matching(&self, select: &Select) -> Vec<Arc<Dataset>> {
-        let datasets = self.datasets.read();
-        let mut found: Vec<_> =
-            datasets.iter().filter(|(service, _)| select.selector.admits(names::SERVICE_NAME, service)).collect();
-        found.sort_unstable_by(|a, b| a.0.cmp(b.0));
-        found.into_iter().map(|(_, dataset)| dataset.clone()).collect()
-    }
-
     /// All heads, sorted by service.
     pub(crate) fn all(&self) -> Vec<Arc<Dataset>> {
         let datasets = self.datasets.read();
@@ -138,9 +130,18 @@ impl TenantHeads {
         all.sort_unstable_by(|a, b| a.0.cmp(b.0));
         all.into_iter().map(|(_, dataset)| dataset.clone()).collect()
     }
+}
 
-    /// The times of the first and the last profile since `from_nanos`.
-    pub(crate) fn range_since(&self, from_nanos: i64) -> Option<TimeRange> {
+impl Heads for TenantHeads {
+    fn matching(&self, select: &Select) -> Vec<Arc<Dataset>> {
+        let datasets = self.datasets.read();
+        let mut found: Vec<_> =
+            datasets.iter().filter(|(service, _)| select.selector.admits(names::SERVICE_NAME, service)).collect();
+        found.sort_unstable_by(|a, b| a.0.cmp(b.0));
+        found.into_iter().map(|(_, dataset)| dataset.clone()).collect()
+    }
+
+    fn range_since(&self, from_nanos: i64) -> Option<TimeRange> {
         self.all().iter().filter_map(|dataset| dataset.read().range_since(from_nanos)).reduce(TimeRange::span)
     }
 }

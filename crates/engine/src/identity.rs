@@ -34,6 +34,7 @@ pub fn load_or_make(dir: &Path, rng: &dyn Rng, process: &str) -> Result<String, 
                 "" => random,
                 process => format!("{}-{}", sanitized(process), &random[random.len() - RANDOM_DIGITS..]),
             };
+            std::fs::create_dir_all(dir).map_err(failed)?;
             small_file::replace(dir, FILE, name.as_bytes())?;
             return Ok(name);
         }

@@ -1,11 +1,10 @@
 //! The store of one process: log, heads, flush, blocks, and exact answers over all of them.
 //!
 //! `push` writes a profile to the log, waits for the sync and appends it to a head. `flush` writes heads that were cut
-//! to a block and commits the block in the bucket. `select` answers queries from a snapshot in which every profile is
+//! to a block and commits the block in the bucket. Queries read a snapshot in which every profile is
 //! either in a head or in a block, never in both. `replay` restores the heads from the log after a crash. All of these
 //! work on an `epoch`. This crate does not depend on HTTP, hash rings or other processes.
 
-mod block_reader;
 mod budget;
 mod catalog;
 mod config;
@@ -17,21 +16,16 @@ mod flush_limits;
 mod flushed;
 mod heads;
 pub mod identity;
-mod missed;
 mod observe;
 mod push;
-mod read_context;
 mod recent_blocks;
 mod record;
 mod replay;
-mod results;
-mod select;
 mod small_file;
 mod source_version;
 mod store;
 mod unlisted;
 
-pub use block_reader::BlockReader;
 pub use config::EngineConfig;
 pub use engine::{Engine, EngineParts};
 pub use observe::{CutReason, EngineObserver, EngineStats, FlushedBlock, Replayed, SilentEngineObserver};

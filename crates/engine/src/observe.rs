@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use flamestore_model::{Fault, Reads, TenantId};
+use flamestore_model::{Fault, TenantId};
 
 /// The reason of a cut.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -68,12 +68,8 @@ pub trait EngineObserver: Send + Sync {
     /// The flush will be retried.
     fn flush_failed(&self, _tenant: &TenantId, _fault: &Fault) {}
     fn replayed(&self, _replayed: &Replayed) {}
-    /// A query or the start found a damaged or missing object.
-    fn unreadable(&self, _tenant: &TenantId, _fault: &Fault) {}
-    /// Reports the reads of a query from blocks. Also called for failed queries.
-    fn read(&self, _tenant: &TenantId, _reads: &Reads) {}
-    /// Reports how many pprofs of one push were stored and how many were refused.
-    fn pushed(&self, _tenant: &TenantId, _accepted: usize, _refused: usize) {}
+    /// A push has waited this long for the sync of the log. Called in the task of the request.
+    fn synced(&self, _took: Duration) {}
 }
 
 /// Ignores all events.
@@ -91,6 +87,9 @@ pub struct EngineStats {
     pub head_bytes: usize,
     /// Number of series of all tenants in the current epoch.
     pub series: usize,
+    /// Numbers of profiles and samples in the current epoch.
+    pub profiles: u64,
+    pub samples: u64,
     /// Number of epochs that were cut but are not completely flushed.
     pub epochs_flushing: usize,
     pub log_bytes: u64,
@@ -98,10 +97,4 @@ pub struct EngineStats {
     pub blocks: usize,
     /// Number of tenants with blocks.
     pub tenants: usize,
-    /// Size of the in-memory cache of footers, series and symbols of blocks.
-    pub table_cache_bytes: u64,
-    /// Size of the in-memory cache of partial query results.
-    pub result_cache_bytes: u64,
-    /// Size of the on-disk cache of block files.
-    pub disk_cache_bytes: u64,
 }

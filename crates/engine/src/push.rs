@@ -1,12 +1,14 @@
 //! Handles a push: reserves memory, writes the log, waits for the sync, appends to the heads and returns the results.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use flamestore_api::PushedProfile;
 use flamestore_head::{max_growth, max_growth_of_shared};
 use flamestore_memory::Reservation;
 use flamestore_model::{Fault, FaultId, Kind, StoredSeries, TenantId};
 use flamestore_pprof::{Normalized, declared_bytes, decode, normalize};
+use flamestore_query::blocking;
 
 use crate::budget::admit;
 use crate::epoch::{Epoch, Guard};
@@ -32,17 +34,16 @@ type Decoded = Result<(PushedProfile, Box<Normalized>), Fault>;
 
 impl Store {
     /// Must run to completion even if the caller disconnects: a profile that is in the log must also get into a head.
-    pub(crate) async fn push(self: Arc<Self>, tenant: TenantId, profiles: Vec<PushedProfile>) -> Results {
-        let mut results = Vec::with_capacity(profiles.len());
+    /// Also returns the time spent waiting for the log.
+    pub(crate) async fn push(self: Arc<Self>, tenant: TenantId, profiles: Vec<PushedProfile>) -> (Results, Duration) {
+        let (mut results, mut syncing) = (Vec::with_capacity(profiles.len()), Duration::ZERO);
         for batch in batches(profiles, self.config.max_push_memory_bytes) {
-            results.append(&mut self.push_batch(&tenant, batch).await);
+            results.append(&mut self.push_batch(&tenant, batch, &mut syncing).await);
         }
-        let refused = results.iter().filter(|r| r.is_err()).count();
-        self.observer.pushed(&tenant, results.len() - refused, refused);
-        results
+        (results, syncing)
     }
 
-    async fn push_batch(self: &Arc<Self>, tenant: &TenantId, batch: PushBatch) -> Results {
+    async fn push_batch(self: &Arc<Self>, tenant: &TenantId, batch: PushBatch, syncing: &mut Duration) -> Results {
         let count = batch.profiles.len();
         let (mut decoded, needs, _reservation) = match self.admit_batch(batch).await {
             Ok(admitted) => admitted,
@@ -62,11 +63,13 @@ impl Store {
             .map(|(profile, _)| record::encode(guard.0.number, tenant, profile))
             .collect();
         let log_bytes = records.iter().flatten().map(|part| part.len() as u64).sum();
+        let started = self.clock.monotonic_nanos();
         if !records.is_empty()
             && let Err(fault) = self.wal.append(records).await
         {
             decoded.iter_mut().filter(|d| d.is_ok()).for_each(|d| *d = Err(fault.again()));
         }
+        *syncing += self.clock.since(started);
 
         let inline = needs <= MAX_INLINE_APPLY_BYTES
             && decoded.iter().flatten().all(|(profile, _)| guard.0.is_unlocked(tenant, profile));
@@ -161,13 +164,6 @@ impl Store {
             self.cut_current(CutReason::Size);
         })
     }
-}
-
-/// Runs `work` on the blocking thread pool. It runs to completion even if the caller is dropped.
-pub(crate) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Fault> {
-    tokio::task::spawn_blocking(work)
-        .await
-        .map_err(|e| Fault::internal("a task of the store panicked: this is a bug, see the log").caused_by(e))
 }
 
 fn decode_one(mut profile: PushedProfile) -> Decoded {

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use flamestore_block::ulid::block_id;
-use flamestore_block::{Block, BlockCache, Meta, Origin, Ulid};
+use flamestore_block::{Block, Meta, Origin, Ulid};
 use flamestore_clock::Clock;
 use flamestore_index::hidden;
 use flamestore_memory::Budget;
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
+use flamestore_query::{ReadContext, ReadSnapshot};
 use flamestore_wal::Wal;
 use parking_lot::RwLock;
 use tokio::sync::Notify;
@@ -19,9 +20,7 @@ use crate::config::EngineConfig;
 use crate::cuts::REST;
 use crate::epoch::{Epoch, Guard};
 use crate::flushed;
-use crate::heads::TenantHeads;
 use crate::observe::{CutReason, EngineObserver, EngineStats};
-use crate::read_context::ReadContext;
 use crate::recent_blocks::RecentBlocks;
 
 /// The maximum number of series of a tenant between two cuts. It is called at every push; `None` means no limit.
@@ -30,7 +29,6 @@ pub type MaxSeries = Arc<dyn Fn(&TenantId) -> Option<u64> + Send + Sync>;
 pub(crate) struct Store {
     pub(crate) config: EngineConfig,
     pub(crate) bucket: Bucket,
-    pub(crate) cache: Arc<BlockCache>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) observer: Arc<dyn EngineObserver>,
     pub(crate) max_series: MaxSeries,
@@ -38,7 +36,7 @@ pub(crate) struct Store {
     pub(crate) ingester: String,
     pub(crate) wal: Wal,
     pub(crate) recent_blocks: RecentBlocks,
-    pub(crate) reads: ReadContext,
+    pub(crate) reads: Arc<ReadContext>,
     /// Memory for profiles that are not in blocks yet.
     pub(crate) budget: Budget,
     /// Counts the memory for writing blocks.
@@ -73,21 +71,12 @@ pub(crate) struct TenantBlocks {
     pub(crate) oldest_snapshot: u64,
 }
 
-/// All heads and blocks of a tenant at one moment. Each profile occurs once.
-#[derive(Clone)]
-pub(crate) struct ReadSnapshot {
-    pub(crate) heads: Vec<Arc<TenantHeads>>,
-    pub(crate) blocks: TenantBlocks,
-}
-
 impl Store {
     pub(crate) fn snapshot(&self, tenant: &TenantId) -> ReadSnapshot {
         let state = self.state.read();
         let epochs = state.flushing.iter().chain([&state.current]);
-        ReadSnapshot {
-            heads: epochs.filter_map(|epoch| epoch.get(tenant)).collect(),
-            blocks: state.blocks.get(tenant).cloned().unwrap_or_default(),
-        }
+        let TenantBlocks { blocks, partial, .. } = state.blocks.get(tenant).cloned().unwrap_or_default();
+        ReadSnapshot { heads: epochs.filter_map(|epoch| Some(epoch.get(tenant)? as _)).collect(), blocks, partial }
     }
 
     /// Keeps the current epoch open for a push.
@@ -146,8 +135,9 @@ impl Store {
     /// and may have been compacted since.
     pub(crate) fn follow(&self, tenant: &TenantId, now: &flamestore_index::Snapshot) -> Result<(), Fault> {
         let hidden = hidden(now);
-        let open =
-            |meta: &Meta| Block::open(self.bucket.clone(), tenant.clone(), meta.clone().into(), self.cache.clone());
+        let open = |meta: &Meta| {
+            Block::open(self.bucket.clone(), tenant.clone(), meta.clone().into(), self.reads.cache.clone())
+        };
         let origins: HashSet<&Origin> = now.origins().collect();
         let counts = |meta: &Meta| {
             let flushed_since = meta.level == 0 && !now.is_dead(meta.ulid) && !origins.contains(&meta.origin);
@@ -269,9 +259,8 @@ impl Store {
             log_segments: self.wal.segments(),
             blocks: state.blocks.values().map(|b| b.blocks.len()).sum(),
             tenants: state.blocks.len(),
-            table_cache_bytes: self.cache.bytes(),
-            result_cache_bytes: self.reads.results.bytes(),
-            disk_cache_bytes: self.cache.disk_bytes(),
+            profiles: state.current.profiles.load(Ordering::Relaxed),
+            samples: state.current.samples.load(Ordering::Relaxed),
         }
     }
 }

@@ -9,12 +9,13 @@ use flamestore_api::{Answer, Query, QueryResult, Unlisted};
 use flamestore_block::{Block, Meta};
 use flamestore_index::Snapshot as Listed;
 use flamestore_model::{Fault, FaultId, TenantId};
+use flamestore_query::ReadSnapshot;
 
 use crate::catalog::part_of;
 use crate::cuts::REST;
 use crate::engine::Engine;
 use crate::epoch::Epoch;
-use crate::store::{ReadSnapshot, Store, TenantBlocks};
+use crate::store::{Store, TenantBlocks};
 
 /// Flushed blocks of an ingester that the index should list, and the range of epochs that they complete.
 #[derive(Debug)]
@@ -128,9 +129,9 @@ impl Store {
             return Err(Fault::of(FaultId::IndexMoved, "the index lists more blocks by now: read it again"));
         }
         let epochs = state.flushing.iter().chain([&state.current]).filter(|epoch| unlisted.has(epoch.number));
-        let heads = epochs.filter_map(|epoch| epoch.get(tenant)).collect();
+        let heads = epochs.filter_map(|epoch| Some(epoch.get(tenant)? as _)).collect();
         let blocks = of_tenant.blocks.iter().filter(|block| unlisted.has(block.meta().origin.epoch)).cloned();
-        Ok(ReadSnapshot { heads, blocks: TenantBlocks { blocks: Arc::new(blocks.collect()), ..of_tenant } })
+        Ok(ReadSnapshot { heads, blocks: Arc::new(blocks.collect()), partial: of_tenant.partial })
     }
 
     fn has_flushed(&self, block: &Block) -> bool {

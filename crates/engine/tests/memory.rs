@@ -13,6 +13,7 @@ use flamestore_model::{Labels, ProfileId, ProfileType, Select, StoredSeries, Ten
 use flamestore_objstore::Bucket;
 use flamestore_pprof::NormalizeOptions;
 use flamestore_pprof::encode::PprofWriter;
+use flamestore_query::{ReadConfig, ReadContext};
 use peak_alloc::PeakAlloc;
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
@@ -91,12 +92,23 @@ fn whole(budget: &Budget) -> Usage {
 async fn check(profiles: &[Profile]) -> Result<(), TestCaseError> {
     let dir = tempfile::tempdir().unwrap();
     let budget = Budget::new("process", 4 << 30);
+    let bucket = Bucket::filesystem(dir.path().join("bucket")).unwrap();
+    let cache = BlockCache::within(&budget.part("block_cache", 32 << 20), None, 32 << 20);
+    let clock = ManualClock::at_nanos(START_MS * 1_000_000);
     let engine = Arc::new(Engine::new(EngineParts {
         config: EngineConfig::in_dir(dir.path().join("data")),
-        bucket: Bucket::filesystem(dir.path().join("bucket")).unwrap(),
-        cache: BlockCache::within(&budget.part("block_cache", 32 << 20), None, 32 << 20),
+
+        reads: ReadContext::new(
+            &ReadConfig::in_dir(dir.path()),
+            bucket.clone(),
+            cache,
+            &budget,
+            clock.clone(),
+            Arc::new(()),
+        ),
+        bucket,
         memory: budget.clone(),
-        clock: ManualClock::at_nanos(START_MS * 1_000_000),
+        clock,
         rng: Arc::new(SeededRng::new(1)),
         observer: Arc::new(SilentEngineObserver),
         wal_observer: Arc::new(flamestore_wal::SilentWalObserver),

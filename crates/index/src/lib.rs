@@ -9,6 +9,7 @@
 
 pub mod cover;
 pub mod hidden;
+mod local;
 pub mod removed;
 pub mod request;
 pub mod snapshot;
@@ -17,8 +18,9 @@ pub mod view;
 pub mod writers;
 
 pub use hidden::hidden;
+pub use local::LocalStore;
 pub use request::Request;
 pub use snapshot::{Dead, Deletion, Lost, Quarantined, Snapshot, Why};
 pub use store::Index;
 pub use view::View;
-pub use writers::Writer;
+pub use writers::{Writer, remove_writer};

@@ -6,11 +6,22 @@
 //! remove it. A single-process server never adds an entry.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
 use flamestore_block::{Meta, Origin};
+use flamestore_clock::Clock;
+use flamestore_model::{Fault, TenantId};
+use flamestore_objstore::Bucket;
+use futures::{StreamExt, TryStreamExt};
 use serde::{Deserialize, Serialize};
 
 use crate::snapshot::Snapshot;
+use crate::store::Index;
+
+/// Number of `meta.json` files that are read concurrently to rebuild a missing index.
+pub const PARALLEL_METAS: usize = 64;
+/// Number of indexes that are updated concurrently.
+pub const PARALLEL_TENANTS: usize = 16;
 
 /// One ingester of a tenant.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,6 +69,36 @@ impl Snapshot {
     pub fn epochs_of(&self, ingester: &str) -> HashSet<u64> {
         self.origins().filter(|origin| origin.ingester == ingester).map(|origin| origin.epoch).collect()
     }
+}
+
+/// Removes the registrations of an ingester from all indexes. Stops if `check` fails for a tenant. Returns the number
+/// of removed registrations.
+///
+/// Queries and deletions then ignore this ingester. Profiles that exist only on its disk are missing from answers, and
+/// these answers are not marked as partial.
+pub async fn remove_writer(
+    bucket: &Bucket,
+    clock: &Arc<dyn Clock>,
+    name: &str,
+    check: impl Fn(&TenantId) -> Result<(), Fault>,
+) -> Result<usize, Fault> {
+    let tenants: Vec<TenantId> =
+        bucket.list_dirs("").await?.iter().filter_map(|name| TenantId::parse(name).ok()).collect();
+    let check = &check;
+    let removing = futures::stream::iter(tenants).map(|tenant| async move {
+        let index = Index::new(bucket.clone(), tenant.clone(), clock.clone());
+        if !index.latest().await?.snapshot.is_ok_and(|snapshot| snapshot.writer(name).is_some()) {
+            return Ok(0);
+        }
+        check(&tenant)?;
+        let remove = |snapshot: &mut Snapshot| {
+            snapshot.remove_writer(name);
+            Ok(())
+        };
+        Box::pin(index.amend(PARALLEL_METAS, remove)).await?;
+        Ok::<usize, Fault>(1)
+    });
+    removing.buffer_unordered(PARALLEL_TENANTS).try_fold(0, async |sum, one| Ok(sum + one)).await
 }
 
 #[cfg(test)]

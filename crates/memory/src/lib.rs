@@ -15,4 +15,4 @@ pub use budget::{Budget, Reservation, Usage};
 pub use cache::{CacheMemory, Release};
 pub use limit::{Limit, LimitSource};
 pub use scratch::{Scratch, ScratchFile};
-pub use split::MemorySplit;
+pub use split::{MemorySplit, MemoryUse};

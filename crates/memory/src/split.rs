@@ -23,25 +23,49 @@ pub struct MemorySplit {
 const UNMANAGED_BYTES: usize = 44 << 20;
 /// In addition, the limit divided by this number is not managed.
 const UNMANAGED_SHARE: usize = 4;
-/// The managed memory has this many shares. The components except caches get all of them together. Caches only use
-/// memory that is free.
-const SHARES: usize = 16;
-const HEAD_SHARES: usize = 6;
+
+/// The kinds of work among which the managed memory is divided.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MemoryUse {
+    Requests,
+    Heads,
+    Queries,
+    Compaction,
+}
+
+impl MemoryUse {
+    pub const ALL: [MemoryUse; 4] = [Self::Requests, Self::Heads, Self::Queries, Self::Compaction];
+
+    const fn weight(self) -> usize {
+        match self {
+            Self::Requests | Self::Queries => 4,
+            Self::Heads => 6,
+            Self::Compaction => 2,
+        }
+    }
+
+    /// Returns the memory for this work in a process that does the work in `used`. Other work is rare, and is limited as
+    /// in a process with all roles.
+    pub fn share(self, limit_bytes: usize, used: &[MemoryUse]) -> usize {
+        let sharing = Self::ALL.into_iter().filter(|other| used.contains(other) || !used.contains(&self));
+        managed_bytes(limit_bytes) / sharing.map(Self::weight).sum::<usize>() * self.weight()
+    }
+}
 
 impl MemorySplit {
-    /// Lowers the configured limits so that all components except caches fit into the managed memory together.
+    /// Lowers the configured limits so that the work in `used` fits into the managed memory. Caches only use memory that
+    /// is free.
     #[must_use]
-    pub fn within(self, limit_bytes: usize) -> Self {
-        let managed = managed_bytes(limit_bytes);
-        let share = |shares: usize, configured: usize| configured.min(managed / SHARES * shares);
+    pub fn within(self, limit_bytes: usize, used: &[MemoryUse]) -> Self {
+        let [requests, heads, queries, compaction] = MemoryUse::ALL.map(|work| work.share(limit_bytes, used));
         MemorySplit {
-            bodies: share(1, self.bodies),
-            decoding: share(3, self.decoding),
-            heads: share(HEAD_SHARES, self.heads),
-            queries: share(4, self.queries),
-            block_cache: share(2, self.block_cache),
-            result_cache: share(2, self.result_cache),
-            compaction: share(2, self.compaction),
+            bodies: self.bodies.min(requests / 4),
+            decoding: self.decoding.min(requests / 4 * 3),
+            heads: self.heads.min(heads),
+            queries: self.queries.min(queries),
+            block_cache: self.block_cache.min(queries / 2),
+            result_cache: self.result_cache.min(queries / 2),
+            compaction: self.compaction.min(compaction),
         }
     }
 
@@ -58,11 +82,6 @@ impl MemorySplit {
             ("compaction", compaction),
         ]
     }
-}
-
-/// Returns the maximum memory for heads, regardless of the configuration.
-pub fn largest_heads_bytes(managed_bytes: usize) -> usize {
-    managed_bytes / SHARES * HEAD_SHARES
 }
 
 /// Returns the memory that the components may use together. The rest of the limit is for memory that is not counted.
@@ -87,13 +106,19 @@ mod tests {
 
     #[test]
     fn a_large_machine_gives_what_is_configured() {
-        assert_eq!(CONFIGURED.within(64 << 30), CONFIGURED);
+        assert_eq!(CONFIGURED.within(64 << 30, &MemoryUse::ALL), CONFIGURED);
+    }
+
+    #[test]
+    fn a_role_that_runs_alone_gets_all_managed_memory() {
+        assert_eq!(MemoryUse::Compaction.share(1 << 30, &MemoryUse::ALL) >> 20, 90);
+        assert_eq!(MemoryUse::Compaction.share(1 << 30, &[MemoryUse::Compaction]) >> 20, 1024 - 256 - 44);
     }
 
     proptest! {
         #[test]
         fn all_parts_fit_and_none_is_larger_than_configured(limit in 0usize..4 << 30) {
-            let split = CONFIGURED.within(limit);
+            let split = CONFIGURED.within(limit, &MemoryUse::ALL);
             let all = split.parts().into_iter().map(|(_, bytes)| bytes).sum::<usize>();
             let fixed = all - split.block_cache - split.result_cache;
             prop_assert!(fixed <= managed_bytes(limit));

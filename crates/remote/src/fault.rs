@@ -43,6 +43,11 @@ pub fn from_wire(fault: wire::Fault) -> Fault {
     read
 }
 
+/// Converts the optional fault of a response to a result.
+pub(crate) fn check(fault: Option<wire::Fault>) -> Result<(), Fault> {
+    fault.map_or(Ok(()), |fault| Err(from_wire(fault)))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,21 +1,27 @@
-//! gRPC calls between the processes of a cluster.
+//! Calls between roles, within a process or over gRPC. [`Peers::of`] returns a [`Peer`], and the caller cannot tell which.
 //!
-//! [`server::StoreServer`] serves the traits of `flamestore-api` that its process implements, and [`client::Peers`]
-//! calls those of other processes. The messages are defined in `proto/flamestore/internal`. A fault is part of the
-//! response, so the caller gets the same fault as within one process. A gRPC status means that the call itself failed.
+//! The messages are defined in `proto/flamestore/internal`. A fault is part of the response, so the caller gets the same
+//! fault as within one process. A gRPC status means that the call itself failed.
 
 pub mod answer;
-pub mod client;
+mod client;
 pub mod fault;
+mod local;
 mod memory;
-pub mod push;
+mod network;
+mod peer;
+mod peers;
 mod push_queue;
 pub mod query;
 mod recipient;
-pub mod server;
+mod server;
 mod strings;
 mod unresponsive;
+mod upload;
 
-pub use client::{Outcome, Peer, Peers, ReceivedAnswer, Timeouts};
-pub use server::{Flusher, StoreServer, UploadHandler};
-pub use strings::{fixed, malformed};
+pub use client::Timeouts;
+pub use local::{CompactorHandler, HandlerSlot, IngesterHandler, LocalRoles, StoreGatewayHandler};
+pub use network::{Connection, Network, TcpNetwork, not_connected};
+pub use peer::{Outcome, Peer, can_try_another, is_unreachable, no_member};
+pub use peers::Peers;
+pub use server::StoreServer;

@@ -9,7 +9,7 @@ use flamestore_proto::flamestore::internal::v1 as wire;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-use crate::client::Outcome;
+use crate::peer::Outcome;
 
 /// Concurrent calls to one process. An ingester decodes the profiles of a call one after another, so this is also the
 /// number of its cores that one distributor can keep busy.
@@ -120,7 +120,6 @@ impl Batch {
                 Outcome::Answered(results) => Outcome::Answered(results.drain(..profiles.min(results.len())).collect()),
                 Outcome::NotSent(fault) => Outcome::NotSent(fault.again()),
                 Outcome::Unknown(fault) => Outcome::Unknown(fault.again()),
-                Outcome::Unsupported => Outcome::Unsupported,
             };
             // A receiver that is gone needs no outcome.
             let _ = receiver.send(own);

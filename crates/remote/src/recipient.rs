@@ -27,7 +27,7 @@ impl Interceptor for AddRecipient {
 
 /// Refuses calls for other members than the one with this id. Calls of version 0.1 name no member and are accepted.
 #[derive(Clone)]
-pub struct CheckRecipient(pub(crate) String);
+pub(crate) struct CheckRecipient(pub(crate) String);
 
 impl Interceptor for CheckRecipient {
     fn call(&mut self, request: Request<()>) -> Result<Request<()>, Status> {

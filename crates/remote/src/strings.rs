@@ -88,11 +88,11 @@ pub(crate) fn label_set(strings: &Strings, set: wire::LabelSet) -> Result<LabelS
 }
 
 /// Returns the error for a part of a message that cannot be decoded.
-pub fn malformed(what: &str) -> Fault {
+pub(crate) fn malformed(what: &str) -> Fault {
     Fault::corrupt(format!("{what} from another process cannot be decoded: its version may be incompatible"))
 }
 
 /// Decodes bytes of a fixed length, such as an id.
-pub fn fixed<const N: usize>(bytes: &[u8], what: &str) -> Result<[u8; N], Fault> {
+pub(crate) fn fixed<const N: usize>(bytes: &[u8], what: &str) -> Result<[u8; N], Fault> {
     bytes.try_into().map_err(|_| malformed(what))
 }

@@ -1,55 +1,41 @@
-//! Remembers processes that did not respond recently, so that calls go to others first.
+//! Remembers that a member did not respond, so that calls go to others first.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_clock::Clock;
 use parking_lot::Mutex;
 
-/// Time for which a process is avoided after a call without a response.
 const AVOIDED_FOR: Duration = Duration::from_secs(10);
-/// Maximum number of remembered members. Beyond it the list is cleared, because it may have processes
-/// that no longer exist.
-const MAX_MEMBERS: usize = 1024;
 
 pub(crate) struct Unresponsive {
     clock: Arc<dyn Clock>,
-    /// Monotonic time until which each member is avoided.
-    until_nanos: Mutex<HashMap<String, u64>>,
+    /// Monotonic time of the last failure, or of the last probe since then.
+    since_nanos: Mutex<Option<u64>>,
 }
 
 impl Unresponsive {
     pub(crate) fn new(clock: Arc<dyn Clock>) -> Arc<Self> {
-        Arc::new(Unresponsive { clock, until_nanos: Mutex::default() })
+        Arc::new(Unresponsive { clock, since_nanos: Mutex::default() })
     }
 
-    fn next_try_nanos(&self) -> u64 {
-        self.clock.monotonic_nanos().saturating_add(AVOIDED_FOR.as_nanos() as u64)
+    pub(crate) fn failed(&self) {
+        *self.since_nanos.lock() = Some(self.clock.monotonic_nanos());
     }
 
-    pub(crate) fn add(&self, member: &str) {
-        let mut until = self.until_nanos.lock();
-        if until.len() >= MAX_MEMBERS {
-            until.clear();
+    /// A call to a failed member is a probe. Other callers avoid the member until it responds.
+    pub(crate) fn calling(&self) {
+        if let Some(since) = &mut *self.since_nanos.lock() {
+            *since = self.clock.monotonic_nanos();
         }
-        until.insert(member.to_owned(), self.next_try_nanos());
     }
 
-    pub(crate) fn remove(&self, member: &str) {
-        self.until_nanos.lock().remove(member);
+    pub(crate) fn responded(&self) {
+        *self.since_nanos.lock() = None;
     }
 
-    /// Returns whether calls should go to other processes first. When the time is over, only the first caller gets
-    /// false. Its call tests whether the process responds again, while other callers still avoid it.
-    pub(crate) fn is_avoided(&self, member: &str) -> bool {
-        let mut until = self.until_nanos.lock();
-        let Some(until) = until.get_mut(member) else { return false };
-        let is_avoided = self.clock.monotonic_nanos() < *until;
-        if !is_avoided {
-            *until = self.next_try_nanos();
-        }
-        is_avoided
+    pub(crate) fn is_avoided(&self) -> bool {
+        self.since_nanos.lock().is_some_and(|since| self.clock.since(since) < AVOIDED_FOR)
     }
 }
 
@@ -60,16 +46,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_unresponsive_process_is_tried_once_per_period_until_it_responds() {
+    fn only_a_call_uses_up_the_probe_of_an_unresponsive_member() {
         let clock = ManualClock::at_nanos(1);
-        let unresponsive = Unresponsive::new(clock.clone());
-        assert!(!unresponsive.is_avoided("a"));
-        unresponsive.add("a");
-        assert!(unresponsive.is_avoided("a") && !unresponsive.is_avoided("b"));
+        let member = Unresponsive::new(clock.clone());
+        member.calling();
+        assert!(!member.is_avoided());
+        member.failed();
+        assert!(member.is_avoided());
         clock.advance(AVOIDED_FOR);
-        assert!(!unresponsive.is_avoided("a"), "the first caller tries the process");
-        assert!(unresponsive.is_avoided("a"), "the next one avoids it");
-        unresponsive.remove("a");
-        assert!(!unresponsive.is_avoided("a"));
+        assert_eq!([member.is_avoided(), member.is_avoided()], [false, false]);
+        member.calling();
+        assert!(member.is_avoided());
+        member.responded();
+        assert!(!member.is_avoided());
     }
 }

@@ -2,13 +2,17 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{Answer, Query, QueryResult, Scope, ScopedReader};
+use flamestore_api::{Answer, Query, QueryResult, Reader, Scope};
 use flamestore_clock::SystemClock;
 use flamestore_memory::Budget;
 use flamestore_model::{Fault, FaultId, LabelSet, TenantId};
-use flamestore_remote::{Outcome, Peers, StoreServer, Timeouts};
+use flamestore_query::QueryQueue;
+use flamestore_remote::{LocalRoles, Outcome, Peers, StoreServer, TcpNetwork, Timeouts};
+use flamestore_ring::Member;
+use flamestore_rpc::{DecodeBudget, RequestBudget};
 use flamestore_telemetry::traces::Traces;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot};
@@ -19,8 +23,8 @@ const QUERY: Query = Query::Bounds { from_nanos: 0 };
 struct Endless(mpsc::UnboundedSender<oneshot::Receiver<()>>);
 
 #[async_trait]
-impl ScopedReader for Endless {
-    async fn read_scope(&self, _: &TenantId, _: Scope, _: &Query) -> Result<Answer<QueryResult>, Fault> {
+impl Reader for Endless {
+    async fn read(&self, _: &TenantId, _: &Query) -> Result<Answer<QueryResult>, Fault> {
         let (_dropped_with_query, dropped) = oneshot::channel();
         self.0.send(dropped).expect("the test is still running");
         std::future::pending().await
@@ -30,30 +34,42 @@ impl ScopedReader for Endless {
 struct Labels(Vec<LabelSet>);
 
 #[async_trait]
-impl ScopedReader for Labels {
-    async fn read_scope(&self, _: &TenantId, _: Scope, _: &Query) -> Result<Answer<QueryResult>, Fault> {
+impl Reader for Labels {
+    async fn read(&self, _: &TenantId, _: &Query) -> Result<Answer<QueryResult>, Fault> {
         Ok(Answer::whole(QueryResult::Labels(self.0.clone())))
     }
 }
 
-async fn serve(reader: Arc<dyn ScopedReader>) -> SocketAddr {
-    let server = StoreServer { reader: Some(reader), ..StoreServer::new(Budget::unlimited()) };
-    let routes = tonic::service::Routes::new(server.service("querier")).into_axum_router();
+async fn serve(reader: Arc<dyn Reader>) -> SocketAddr {
+    let local = LocalRoles::new("querier", Budget::unlimited());
+    local.querier.set(reader.clone());
+    let queue = QueryQueue::new(4, 4, Arc::new(SystemClock::default()), Arc::new(()));
+    let decode_budget = DecodeBudget::within(&Budget::unlimited(), 1 << 20, 1, Duration::ZERO);
+    let routes = StoreServer { local, queue, decode_budget }.into_router();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
-    tokio::spawn(async move { axum::serve(listener, routes).await });
+    tokio::spawn(async move { (axum::serve(listener, routes).await, reader) });
     address
 }
 
 fn peers(memory: Budget) -> Arc<Peers> {
-    Peers::new(Timeouts::default(), Traces::off().client(), memory, Arc::new(SystemClock::default()))
+    Peers::new(
+        LocalRoles::new("caller", memory),
+        Timeouts::default(),
+        Arc::new(TcpNetwork(Traces::off())),
+        Arc::new(SystemClock::default()),
+    )
+}
+
+fn member(id: &str, address: SocketAddr) -> Member {
+    Member { id: id.into(), grpc_address: address.to_string(), ..Member::default() }
 }
 
 #[tokio::test]
 async fn dropping_a_call_cancels_the_query_in_the_other_process() {
     let (began, mut begins) = mpsc::unbounded_channel();
     let address = serve(Arc::new(Endless(began))).await;
-    let peer = peers(Budget::unlimited()).at(&address.to_string(), "querier").unwrap();
+    let peer = peers(Budget::unlimited()).of(&member("querier", address));
     let tenant = TenantId::anonymous();
     let dropped = tokio::select! {
         answer = peer.read(&tenant, &Scope::Everything, &QUERY) => panic!("{answer:?}"),
@@ -65,10 +81,10 @@ async fn dropping_a_call_cancels_the_query_in_the_other_process() {
 #[tokio::test]
 async fn a_response_without_free_memory_is_refused() {
     let labels = vec![vec![flamestore_model::Label { name: "a".into(), value: "b".repeat(1 << 20).into() }]];
-    let address = serve(Arc::new(Labels(labels))).await.to_string();
+    let address = serve(Arc::new(Labels(labels))).await;
     let tenant = TenantId::anonymous();
     let read = async |memory: &Budget| {
-        peers(memory.clone()).at(&address, "querier").unwrap().read(&tenant, &Scope::Everything, &QUERY).await
+        peers(memory.clone()).of(&member("querier", address)).read(&tenant, &Scope::Everything, &QUERY).await
     };
     let memory = Budget::new("answers", 3 << 20);
     let received = read(&memory).await.unwrap();
@@ -82,11 +98,22 @@ async fn a_response_without_free_memory_is_refused() {
 
 #[tokio::test]
 async fn a_member_whose_address_was_reused_is_unreachable() {
-    let address = serve(Arc::new(Labels(Vec::new()))).await.to_string();
+    let address = serve(Arc::new(Labels(Vec::new()))).await;
     let (peers, tenant) = (peers(Budget::unlimited()), TenantId::anonymous());
-    let replaced = peers.at(&address, "replaced").unwrap();
+    let replaced = peers.of(&member("replaced", address));
     assert_eq!(replaced.read(&tenant, &Scope::Everything, &QUERY).await.unwrap_err().id, FaultId::PartUnreachable);
     assert_eq!(replaced.flush(None).await.unwrap_err().id, FaultId::PartUnreachable);
-    assert!(matches!(replaced.push(&tenant, Vec::new()).await, Outcome::NotSent(_)));
-    assert!(!peers.at(&address, "querier").unwrap().is_unresponsive());
+    assert!(matches!(replaced.upload(&tenant, Vec::new(), &RequestBudget::default()).await, Outcome::NotSent(_)));
+    assert!(peers.is_avoided(&member("replaced", address)) && !peers.is_avoided(&member("querier", address)));
+}
+
+#[tokio::test]
+async fn an_upload_without_a_connection_counts_as_not_sent() {
+    let unused = tokio::net::TcpSocket::new_v4().unwrap();
+    unused.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    for grpc_address in [unused.local_addr().unwrap().to_string(), "not an address".into()] {
+        let peer = peers(Budget::unlimited()).of(&Member { grpc_address, ..Member::default() });
+        let outcome = peer.upload(&TenantId::anonymous(), Vec::new(), &RequestBudget::default()).await;
+        assert!(matches!(outcome, Outcome::NotSent(_)), "{outcome:?}");
+    }
 }

@@ -7,7 +7,6 @@ use flamestore_clock::Clock;
 use tokio::sync::watch;
 
 use crate::member::Member;
-use crate::table::{Entry, Table};
 
 /// Discovers the members of the cluster and announces this process to them.
 #[async_trait]
@@ -28,53 +27,40 @@ pub trait Gossip: Send + Sync {
 
     /// Removes this process from all member tables and stops its heartbeats.
     async fn leave(&self);
+
+    /// 0 if this process answers probes in time, and higher if it is slow.
+    fn health_score(&self) -> usize {
+        0
+    }
 }
 
 /// A fixed list of members, all of which are always healthy. Also used by a single process.
 pub struct StaticGossip {
-    table: Table,
+    members: Vec<Member>,
     clock: Arc<dyn Clock>,
-    me: parking_lot::Mutex<Option<String>>,
 }
 
 impl StaticGossip {
     pub fn new(members: impl IntoIterator<Item = Member>, clock: Arc<dyn Clock>) -> Self {
-        let table = Table::default();
-        for member in members {
-            table.merge(Entry::of(member));
-        }
-        StaticGossip { table, clock, me: parking_lot::Mutex::default() }
+        let mut members: Vec<Member> = members.into_iter().collect();
+        members.sort_by(|a, b| a.id.cmp(&b.id));
+        StaticGossip { members, clock }
     }
 }
 
 #[async_trait]
 impl Gossip for StaticGossip {
     fn members(&self) -> Vec<Member> {
-        let now = self.clock.now_millis();
-        let mut members = self.table.members();
-        for member in &mut members {
-            member.heartbeat_ms = now;
-        }
-        members
+        self.members.iter().map(|member| Member { heartbeat_ms: self.clock.now_millis(), ..member.clone() }).collect()
     }
 
-    async fn publish(&self, me: Member) {
-        *self.me.lock() = Some(me.id.clone());
-        self.table.record_heartbeat(me, String::new(), self.clock.now_millis());
-    }
+    async fn publish(&self, _: Member) {}
 
-    async fn forget(&self, id: &str) {
-        self.table.forget(id, self.clock.now_millis());
-    }
+    async fn forget(&self, _: &str) {}
 
     fn changed(&self) -> watch::Receiver<u64> {
-        self.table.changed()
+        watch::channel(0).1
     }
 
-    async fn leave(&self) {
-        let me = self.me.lock().take();
-        if let Some(id) = me {
-            self.table.forget(&id, self.clock.now_millis());
-        }
-    }
+    async fn leave(&self) {}
 }

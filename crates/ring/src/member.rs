@@ -6,10 +6,11 @@ use flamestore_config::Role;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// Whether a member takes new work.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
 pub enum MemberState {
     /// The member is starting. An ingester replays its log in this state.
+    #[default]
     Joining,
     Active,
     /// The member answers queries but accepts no new work.
@@ -35,7 +36,7 @@ impl fmt::Display for MemberState {
 }
 
 /// A process of the cluster.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
     /// Unique in the cluster, and the same after a restart: the tokens are computed from it.
     pub id: String,

@@ -108,11 +108,6 @@ impl SwimGossip {
         self.shared.nodes.num_online_members().await
     }
 
-    /// The health score of `memberlist`: 0 if this process answers probes in time, and higher if it is slow.
-    pub fn health_score(&self) -> usize {
-        self.shared.nodes.health_score()
-    }
-
     async fn stop(&self) {
         for task in self.tasks.lock().drain(..) {
             task.abort();
@@ -156,6 +151,10 @@ impl Gossip for SwimGossip {
 
     fn changed(&self) -> watch::Receiver<u64> {
         self.shared.table.changed()
+    }
+
+    fn health_score(&self) -> usize {
+        self.shared.nodes.health_score()
     }
 
     async fn leave(&self) {

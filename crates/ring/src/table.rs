@@ -39,10 +39,6 @@ pub(crate) enum Merged {
 }
 
 impl Entry {
-    pub(crate) fn of(member: Member) -> Self {
-        Entry { member, gossip_address: String::new(), gone_ms: None }
-    }
-
     /// Orders the records of a member. A removal is newer than a record with the same heartbeat.
     fn version(&self) -> (i64, bool) {
         (self.member.heartbeat_ms, self.is_gone())

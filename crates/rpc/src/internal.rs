@@ -11,7 +11,6 @@ use crate::body_budget::BodyBudget;
 
 /// Prefix of the paths of these calls.
 const PACKAGE: &str = "/flamestore.internal.";
-const STORE: &str = "/flamestore.internal.v1.Store/";
 
 pub(crate) fn is_internal(path: &str) -> bool {
     path.starts_with(PACKAGE)
@@ -19,7 +18,7 @@ pub(crate) fn is_internal(path: &str) -> bool {
 
 /// Returns the metric label of a call. The calls are defined in `proto/flamestore/internal`.
 pub(crate) fn route(path: &str) -> Arc<str> {
-    let is_known = ["Read", "Push", "Flush"].iter().any(|call| path.strip_prefix(STORE) == Some(call));
+    let is_known = flamestore_proto::INTERNAL_METHODS.lines().any(|method| method == path);
     if is_known { path.into() } else { "other".into() }
 }
 
@@ -30,11 +29,11 @@ pub(crate) async fn answer(
     request: Request<Body>,
 ) -> Response<Body> {
     let (parts, body) = request.into_parts();
-    let (body, _room) = match body_budget {
+    let (body, _reservation) = match body_budget {
         None => (body, None),
         Some(body_budget) => {
-            let (body, room) = body_budget.limit(body);
-            (body, Some(room))
+            let (body, reservation) = body_budget.limit(body);
+            (body, Some(reservation))
         }
     };
     match router.oneshot(Request::from_parts(parts, body)).await {

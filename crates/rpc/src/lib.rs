@@ -18,8 +18,7 @@ pub mod errors;
 mod internal;
 pub mod json;
 pub mod observe;
-pub mod partial;
-pub mod reads;
+mod report;
 pub mod router;
 pub mod tenant;
 
@@ -44,5 +43,6 @@ pub use encoding::accepts_encoding;
 pub use errors::{plain_response, to_status};
 pub use header_text::header_text;
 pub use observe::{ObservedRequest, RequestObserver, named};
+pub use report::QueryReport;
 pub use router::{ProcessService, Router};
 pub use tenant::{TENANT_HEADER, Tenancy, Tenants};

@@ -30,8 +30,9 @@ use crate::health::AlwaysServing;
 use crate::internal::{self, is_internal};
 use crate::methods::{Method, Methods};
 use crate::observe::{PathLabels, RequestObserver, SilentRequestObserver, Watch};
+use crate::report::QueryReport;
 use crate::tenant::Tenancy;
-use crate::{accept, connect, grpc, gzip, origin, partial, reads};
+use crate::{accept, connect, grpc, gzip, origin};
 
 /// Builds the [`ProcessService`] of a process from its endpoints.
 ///
@@ -234,17 +235,20 @@ impl ProcessService {
             let answered = AssertUnwindSafe(answering).catch_unwind().await;
             return watch.follow(answered.unwrap_or_else(|_| self.panicked(Protocol::Grpc)));
         }
-        let request = self.inner.without_prefix(with_single_slashes(request));
+        let mut request = self.inner.without_prefix(with_single_slashes(request));
         let protocol = Protocol::of(&request);
         let path = request.uri().clone();
         let method = self.inner.methods.get(path.path());
         let known = method.map(|m| if self.port == Port::Grpc { m.path.clone() } else { m.label.clone() });
         let watch = self.watch(&request, known);
-        let answering = reads::with_query_stats(partial::with_partial_mark(self.route(protocol, method, request)));
+        let report = QueryReport::default();
+        request.extensions_mut().insert(report.clone());
+        let answering = self.route(protocol, method, request);
         let mut response = match AssertUnwindSafe(answering).catch_unwind().await {
             Ok(response) => response,
             Err(_) => self.panicked(protocol),
         };
+        report.add_headers(response.headers_mut());
         let mut watch = watch;
         if method.is_none() {
             watch.route = match (self.port, protocol) {

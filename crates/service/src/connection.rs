@@ -2,17 +2,18 @@
 
 use std::convert::Infallible;
 use std::io;
+use std::net::SocketAddr;
 use std::pin::pin;
-use std::time::Duration;
 
 use axum::body::Body;
+use axum::extract::ConnectInfo;
 use http::header::{CONNECTION, EXPECT, HeaderValue};
 use http::{Request, Response};
 use hyper::body::{Body as _, Incoming};
 use hyper::server::conn::{http1, http2};
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
-use tokio::net::TcpStream;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio_util::sync::CancellationToken;
 use tower::Service;
 
@@ -22,9 +23,6 @@ use crate::write_timeout::WriteTimeoutStream;
 
 /// The HTTP/2 connection preface (RFC 9113 §3.4).
 const PREFACE: &[u8; 24] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
-
-/// Pause before an incomplete preface is read again. Most clients send it in one packet.
-const PREFACE_PAUSE: Duration = Duration::from_millis(10);
 
 /// Maximum number of concurrent requests on one HTTP/2 connection.
 const MAX_STREAMS: u32 = 250;
@@ -36,7 +34,8 @@ const MAX_HEADER_BYTES: u32 = 64 << 10;
 
 /// Serves a connection until it is closed. After `stop` it finishes the requests in progress and closes the connection.
 pub(crate) async fn serve<S>(
-    stream: TcpStream,
+    mut stream: impl AsyncRead + AsyncWrite + Unpin,
+    peer: SocketAddr,
     service: S,
     config: &ListenerConfig,
     stop: &CancellationToken,
@@ -46,14 +45,17 @@ where
     S::Future: Send + 'static,
 {
     let version = tokio::select! {
-        version = tokio::time::timeout(config.header_read, version(&stream)) => version,
+        version = tokio::time::timeout(config.header_read, read_start(&mut stream)) => version,
         () = stop.cancelled() => return Ok(()),
     };
     // The client closed the connection or sent nothing in time. There is no request that needs a response.
-    let Ok(Ok(version)) = version else { return Ok(()) };
+    let Ok(Ok((version, start))) = version else { return Ok(()) };
+    let (reader, writer) = tokio::io::split(stream);
+    let stream = tokio::io::join(io::Cursor::new(start).chain(reader), writer);
     let requests = ActiveRequests::default();
     let body_idle = config.body_idle;
-    let answer = service_fn(|request: Request<Incoming>| {
+    let answer = service_fn(|mut request: Request<Incoming>| {
+        request.extensions_mut().insert(ConnectInfo(peer));
         let active = requests.start();
         let must_close = MustClose::default();
         // An unread body has to be discarded only on HTTP/1.1, where it blocks the next request. A client that waits
@@ -127,20 +129,13 @@ enum Version {
     Two,
 }
 
-async fn version(stream: &TcpStream) -> io::Result<Version> {
-    let mut begin = [0; PREFACE.len()];
-    loop {
-        let size = stream.peek(&mut begin).await?;
-        let begin = begin.get(..size).unwrap_or_default();
-        if begin.is_empty() {
+/// Reads the first bytes of a connection, until they differ from the preface or complete it.
+async fn read_start(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<(Version, Vec<u8>)> {
+    let mut start = Vec::with_capacity(PREFACE.len());
+    while start.len() < PREFACE.len() && PREFACE.starts_with(&start) {
+        if stream.read_buf(&mut start).await? == 0 {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
-        if !PREFACE.starts_with(begin) {
-            return Ok(Version::One);
-        }
-        if begin.len() == PREFACE.len() {
-            return Ok(Version::Two);
-        }
-        tokio::time::sleep(PREFACE_PAUSE).await;
     }
+    Ok((if start.starts_with(PREFACE) { Version::Two } else { Version::One }, start))
 }

@@ -247,8 +247,8 @@ async fn accept<S>(
             next = next => next,
             () = stop.cancelled() => return,
         };
-        let stream = match accepted {
-            Ok((stream, _)) => stream,
+        let (stream, peer) = match accepted {
+            Ok(accepted) => accepted,
             Err(e) => {
                 tracing::warn!(err = %e, "cannot accept a connection");
                 tokio::time::sleep(ACCEPT_PAUSE).await;
@@ -261,9 +261,9 @@ async fn accept<S>(
         let counted = CountedConnection::new(&open);
         connections.spawn(async move {
             tokio::select! {
-                result = connection::serve(stream, service, &config, &stop) => {
+                result = connection::serve(stream, peer, service, &config, &stop) => {
                     if let Err(e) = result {
-                        tracing::debug!(err = %e, "connection ended");
+                        tracing::debug!(%peer, err = %e, "connection ended");
                     }
                 }
                 () = abort.cancelled() => {}

@@ -15,8 +15,6 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::Notify;
 use tokio::time::{Instant, Sleep, sleep, sleep_until, timeout};
 
-use crate::write_timeout::WriteTimeoutStream;
-
 /// Counts the requests in progress on one connection.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ActiveRequests(Arc<RequestCount>);
@@ -66,8 +64,8 @@ impl Drop for ActiveRequest {
 }
 
 /// An HTTP/1.1 connection that fails if the header of a request does not arrive in time.
-pub(crate) struct HeaderTimeoutStream {
-    stream: WriteTimeoutStream,
+pub(crate) struct HeaderTimeoutStream<T> {
+    stream: T,
     requests: ActiveRequests,
     max_wait: Duration,
     /// Deadline of the header that is being received.
@@ -75,13 +73,13 @@ pub(crate) struct HeaderTimeoutStream {
     timer: Option<Pin<Box<Sleep>>>,
 }
 
-impl HeaderTimeoutStream {
-    pub(crate) fn new(stream: WriteTimeoutStream, requests: ActiveRequests, max_wait: Duration) -> Self {
+impl<T> HeaderTimeoutStream<T> {
+    pub(crate) fn new(stream: T, requests: ActiveRequests, max_wait: Duration) -> Self {
         HeaderTimeoutStream { stream, requests, max_wait, deadline: None, timer: None }
     }
 }
 
-impl AsyncRead for HeaderTimeoutStream {
+impl<T: AsyncRead + Unpin> AsyncRead for HeaderTimeoutStream<T> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let before = buf.filled().len();
         let read = Pin::new(&mut self.stream).poll_read(cx, buf);
@@ -102,7 +100,7 @@ impl AsyncRead for HeaderTimeoutStream {
     }
 }
 
-impl AsyncWrite for HeaderTimeoutStream {
+impl<T: AsyncWrite + Unpin> AsyncWrite for HeaderTimeoutStream<T> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         Pin::new(&mut self.stream).poll_write(cx, buf)
     }

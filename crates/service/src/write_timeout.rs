@@ -6,25 +6,24 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::TcpStream;
 use tokio::time::{Sleep, sleep};
 
 /// A connection that fails if the client reads nothing for a while, because the pending response uses memory. A client
 /// that reads slowly gets the whole response.
-pub(crate) struct WriteTimeoutStream {
-    stream: TcpStream,
+pub(crate) struct WriteTimeoutStream<T> {
+    stream: T,
     max_wait: Duration,
     /// Set while a write is blocked.
     timer: Option<Pin<Box<Sleep>>>,
 }
 
-impl WriteTimeoutStream {
-    pub(crate) fn new(stream: TcpStream, max_wait: Duration) -> Self {
+impl<T> WriteTimeoutStream<T> {
+    pub(crate) fn new(stream: T, max_wait: Duration) -> Self {
         WriteTimeoutStream { stream, max_wait, timer: None }
     }
 
     /// Returns the result of a write, or an error if it has been blocked for too long.
-    fn limit_wait<T>(&mut self, cx: &mut Context<'_>, written: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
+    fn limit_wait<R>(&mut self, cx: &mut Context<'_>, written: Poll<io::Result<R>>) -> Poll<io::Result<R>> {
         if written.is_ready() {
             self.timer = None;
             return written;
@@ -36,13 +35,13 @@ impl WriteTimeoutStream {
     }
 }
 
-impl AsyncRead for WriteTimeoutStream {
+impl<T: AsyncRead + Unpin> AsyncRead for WriteTimeoutStream<T> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.stream).poll_read(cx, buf)
     }
 }
 
-impl AsyncWrite for WriteTimeoutStream {
+impl<T: AsyncWrite + Unpin> AsyncWrite for WriteTimeoutStream<T> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         let written = Pin::new(&mut self.stream).poll_write(cx, buf);
         self.limit_wait(cx, written)

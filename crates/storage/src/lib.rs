@@ -1,4 +1,6 @@
-//! Opens the bucket of the configuration, for the server and for `flamectl`.
+//! Opens the bucket of the configuration, for the server and for `flamectl`, and stores small documents in it.
+
+pub mod document;
 
 use flamestore_config::Config;
 use flamestore_config::config::{Backend, S3Section, StorageSection};

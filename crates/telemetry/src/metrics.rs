@@ -117,3 +117,8 @@ impl fmt::Debug for Metrics {
         f.debug_struct("Metrics").field("families", &self.described.len()).finish_non_exhaustive()
     }
 }
+
+/// Converts a number to the value of a gauge.
+pub fn gauge(n: impl TryInto<i64>) -> i64 {
+    n.try_into().unwrap_or(i64::MAX)
+}

@@ -8,6 +8,7 @@ mod client;
 mod http_client;
 mod propagation;
 mod server;
+mod step;
 
 use std::fmt;
 use std::future::Future;
@@ -127,11 +128,6 @@ pub fn in_current<F: Future>(future: F) -> impl Future<Output = F::Output> {
 /// Whether the current request belongs to a trace that is recorded.
 pub fn is_sampled() -> bool {
     opentelemetry::Context::map_current(|context| context.span().span_context().is_sampled())
-}
-
-/// Headers that continue the current trace in another process, for clients without a tower layer.
-pub fn add_headers(headers: &mut http::HeaderMap) {
-    opentelemetry::Context::map_current(|context| propagation::inject(context, headers));
 }
 
 /// By gRPC to the address of the settings, else as the standard variables say: by HTTP unless they name gRPC.

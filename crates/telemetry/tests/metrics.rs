@@ -3,6 +3,7 @@
 use flamestore_model::Discard;
 use flamestore_telemetry::metrics::distributor::ReceivedProfile;
 use flamestore_telemetry::metrics::objstore::Operation;
+use flamestore_telemetry::metrics::ring::RingMember;
 use flamestore_telemetry::metrics::tenant_blocks::{self, TenantBlocks};
 use flamestore_telemetry::metrics::{MAX_SERVICE_LABELS, MAX_TENANT_HISTOGRAMS, MAX_TENANT_LABELS, reference_markdown};
 use flamestore_telemetry::{BuildInfo, Metrics};
@@ -31,7 +32,7 @@ fn used() -> Metrics {
     m.query.duration_seconds.with(["SelectSeries"]).observe(0.3);
     m.compactor.compactor_compactions_total.inc();
     m.objstore.of("data").record(Operation::GetRange, 0.004, 10, false);
-    m.ring.alone();
+    m.ring.observe("ingester", &[RingMember { state: "ACTIVE", heartbeat_ms: 0 }], 1);
     m
 }
 

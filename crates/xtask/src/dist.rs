@@ -51,8 +51,14 @@ pub(crate) fn dist(flags: &[&str]) -> Result<(), Failure> {
             let settings = settings.into_iter().chain(page_size(std::env::consts::ARCH));
             let settings = settings.flat_map(|setting| ["--config", setting]);
             let packages = programs.packages.iter().flat_map(|name| ["--package", name]);
-            cargo(&["build", "--release", "--locked"].into_iter().chain(settings).chain(packages).collect::<Vec<_>>())?;
-            target_dir().join("release")
+            cargo(
+                &["build", "--profile=release-lto", "--locked"]
+                    .into_iter()
+                    .chain(settings)
+                    .chain(packages)
+                    .collect::<Vec<_>>(),
+            )?;
+            target_dir().join("release-lto")
         }
     };
     if out.exists() {

@@ -23,23 +23,12 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("block", &["flamegraph", "memory", "model", "objstore", "symbols"]),
     ("index", &["block", "clock", "model", "objstore"]),
     ("compaction", &["block", "index", "memory", "model", "symbols"]),
+    ("lease", &["block", "clock", "model", "objstore"]),
     ("api", &["flamegraph", "model", "pprof"]),
+    ("query", &["api", "block", "clock", "flamegraph", "head", "memory", "model", "objstore"]),
     (
         "engine",
-        &[
-            "api",
-            "block",
-            "clock",
-            "flamegraph",
-            "head",
-            "index",
-            "memory",
-            "model",
-            "objstore",
-            "pprof",
-            "symbols",
-            "wal",
-        ],
+        &["api", "block", "clock", "head", "index", "memory", "model", "objstore", "pprof", "query", "symbols", "wal"],
     ),
     // Protocols. These crates do not know blocks.
     ("proto", &[]),
@@ -51,57 +40,54 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("storage", &["config", "model", "objstore"]),
     ("rpc", &["clock", "memory", "model", "proto"]),
     ("service", &["clock", "config", "limits", "model", "rpc", "telemetry"]),
-    // Calls between processes transfer results of the storage crates.
-    ("remote", &["api", "clock", "flamegraph", "memory", "model", "pprof", "proto", "symbols", "telemetry"]),
-    // The web UI consists of static files.
-    ("ui", &["rpc"]),
-    // Services. Only `flamestore` uses the others, and the query-frontend uses the querier.
+    // These crates connect storage and protocols.
+    ("ingest", &["api", "clock", "formats", "limits", "model", "pprof", "rpc"]),
     (
-        "distributor",
-        &["api", "clock", "formats", "limits", "model", "pprof", "proto", "remote", "ring", "rpc", "telemetry"],
-    ),
-    (
-        "ingester",
-        &[
-            "api",
-            "block",
-            "clock",
-            "config",
-            "engine",
-            "index",
-            "limits",
-            "memory",
-            "model",
-            "objstore",
-            "telemetry",
-            "wal",
-        ],
-    ),
-    ("compactor", &["block", "clock", "compaction", "config", "index", "limits", "memory", "model", "objstore", "rpc"]),
-    (
-        "querier",
-        // Selects the blocks of a query from the index. Store-gateways read the blocks.
-        &["api", "block", "clock", "flamegraph", "index", "model", "objstore", "remote", "ring"],
-    ),
-    (
-        "query-frontend",
-        // Stores settings and ad hoc profiles in the bucket. Shows ad hoc profiles with pprof and symbols.
+        "remote",
         &[
             "api",
             "clock",
             "flamegraph",
             "formats",
-            "limits",
+            "ingest",
+            "memory",
             "model",
-            "objstore",
             "pprof",
             "proto",
-            "querier",
+            "query",
+            "ring",
             "rpc",
             "symbols",
             "telemetry",
         ],
     ),
+    (
+        "server",
+        &[
+            "block",
+            "clock",
+            "config",
+            "index",
+            "limits",
+            "memory",
+            "model",
+            "objstore",
+            "proto",
+            "query",
+            "remote",
+            "ring",
+            "rpc",
+            "service",
+            "storage",
+            "telemetry",
+        ],
+    ),
+    (
+        "admin",
+        &["block", "clock", "compaction", "config", "index", "limits", "model", "objstore", "remote", "rpc", "server"],
+    ),
+    // The web UI consists of static files.
+    ("ui", &["rpc"]),
     // The command line is a client and does not use the services. `flamectl blocks` reads buckets directly.
     (
         "flamectl",
@@ -121,6 +107,16 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ),
 ];
 
+/// A role may use the crates above, except those in its row. It may never use another role.
+const ROLES: &[(&str, &[&str])] = &[
+    ("distributor", &["block", "engine", "index", "objstore", "wal"]),
+    ("ingester", &["compaction"]),
+    ("querier", &["engine", "formats", "wal"]),
+    ("query-frontend", &["block", "engine", "wal"]),
+    ("store-gateway", &["engine", "index", "wal"]),
+    ("compactor", &["engine", "wal"]),
+];
+
 /// Crates that may use all others.
 const FREE: &[&str] = &["flamestore", "tests", "xtask"];
 
@@ -136,6 +132,12 @@ fn faults(found: &BTreeMap<String, BTreeSet<String>>) -> Vec<String> {
     let mut faults = Vec::new();
     for (from, used) in found {
         if FREE.contains(&from.as_str()) {
+            continue;
+        }
+        if let Some((_, refused)) = ROLES.iter().find(|(name, _)| name == from) {
+            let is_refused =
+                |to: &&String| refused.contains(&to.as_str()) || ALLOWED.iter().all(|(name, _)| name != to);
+            faults.extend(used.iter().filter(is_refused).map(|to| format!("{from} may not use {to}")));
             continue;
         }
         match ALLOWED.iter().find(|(name, _)| name == from) {
@@ -181,6 +183,11 @@ mod tests {
         assert!(faults(&uses(&[("pprof", &["model"]), ("flamestore", &["engine", "rpc"])])).is_empty());
         assert_eq!(faults(&uses(&[("pprof", &["engine"])])), ["pprof may not use engine"]);
         assert_eq!(faults(&uses(&[("engine", &["rpc"])])), ["engine may not use rpc"]);
+        assert_eq!(
+            faults(&uses(&[("query-frontend", &["querier", "server"])])),
+            ["query-frontend may not use querier"]
+        );
+        assert_eq!(faults(&uses(&[("server", &["ingester"])])), ["server may not use ingester"]);
         assert_eq!(faults(&uses(&[("newcomer", &[])])).len(), 1);
     }
 

@@ -73,11 +73,11 @@ fn main() -> ExitCode {
 fn run(flags: &[&str]) -> Result<(), Failure> {
     ui::build_if_possible()?;
     eprintln!("xtask: building flamestore (the first time takes some minutes)");
-    cargo(&["build", "--profile", "fast-build", "--package", "flamestore"])?;
+    cargo(&["build", "--release", "--package", "flamestore"])?;
     let data = root().join("data");
     let bucket = format!("-storage.filesystem.dir={}", data.join("bucket").display());
     let local = format!("-pyroscopedb.data-path={}", data.join("local").display());
-    let binary = shell::target_dir().join("fast-build/flamestore");
+    let binary = shell::target_dir().join("release/flamestore");
     eprintln!("xtask: http://localhost:4040, data in {}", data.display());
     let mut all: Vec<&str> = vec!["-target=all", "-storage.backend=filesystem", &bucket, &local];
     all.extend(flags);

@@ -1,25 +1,24 @@
 //! Compaction of one tenant: merges blocks, uploads the result and commits it in the index.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use flamestore_block::{Block, Meta, Ulid, Written, upload};
 use flamestore_compaction::{Job, MergeOutput, MergeResources, merge, plan};
 use flamestore_index::{Index, Snapshot, View, Why, hidden};
+use flamestore_lease::TenantLeases;
 use flamestore_model::{Fault, Kind, TenantId};
 use futures::StreamExt;
 
-use crate::lease::TenantLeases;
 use crate::run::Compactor;
 
 impl Compactor {
     /// Compacts until no job is due or `max_time_on_tenant` is over. Returns the number of finished jobs.
     pub(crate) async fn compact(&self, tenant: &TenantId) -> Result<usize, Fault> {
-        let index = self.index(tenant);
-        let started = self.parts.clock.monotonic_nanos();
+        let index = self.admin.index(tenant);
+        let started = self.clock.monotonic_nanos();
         let mut created = 0;
         loop {
-            let mut view = self.view(&index).await?;
+            let mut view = self.admin.view(&index).await?;
             let planned = self.jobs(&view);
             if planned.is_empty() {
                 self.parts.observer.planned(tenant, 0, 0);
@@ -29,9 +28,9 @@ impl Compactor {
                 // The commit checks that its sources are still listed, so they must be listed first.
                 view.snapshot = Box::pin(self.list(&index, &view)).await?;
             }
-            let leases = Box::pin(self.tenant_leases(tenant)).await;
+            let leases = Box::pin(self.leases.tenant_leases(tenant)).await;
             let (free, leased_by_others): (Vec<Job>, Vec<Job>) =
-                planned.into_iter().partition(|job| leases.is_free(job));
+                planned.into_iter().partition(|job| job.sources.iter().all(|source| leases.is_free(source.ulid)));
             self.parts.observer.planned(tenant, free.len() + leased_by_others.len(), leased_by_others.len());
             leased_by_others.iter().for_each(|job| self.report_conflict(tenant, job));
             let (mut failed, mut done) = (None, 0);
@@ -45,7 +44,7 @@ impl Compactor {
                     Ok(n) => done += n,
                     Err(fault) => failed = Some(fault),
                 }
-                let spent = Duration::from_nanos(self.parts.clock.monotonic_nanos().saturating_sub(started));
+                let spent = self.clock.since(started);
                 if self.config.max_time_on_tenant.is_some_and(|max| spent > max) {
                     return failed.map_or(Ok(created + done), Err);
                 }
@@ -65,17 +64,18 @@ impl Compactor {
     fn jobs(&self, view: &View) -> Vec<Job> {
         let readable: Vec<Meta> = view.live.iter().filter(|b| !view.snapshot.is_quarantined(b.ulid)).cloned().collect();
         let rewrite = view.snapshot.deletions.iter().flat_map(|d| d.blocks.iter().copied()).collect();
-        plan(&readable, &rewrite, self.parts.clock.now_millis(), &self.config.plan)
+        plan(&readable, &rewrite, self.clock.now_millis(), &self.config.plan)
     }
 
     /// Runs a job if its lease is available. Returns the number of finished jobs, 0 or 1.
     async fn leased(&self, index: &Index, view: &View, job: Job, leases: &TenantLeases) -> Result<usize, Fault> {
-        let Some(lease) = Box::pin(self.lease(index.tenant(), &job, leases)).await else {
+        let sources = job.sources.iter().map(|source| source.ulid).collect();
+        let Some(lease) = Box::pin(self.leases.lease(index.tenant(), job.id(), sources, leases)).await else {
             self.report_conflict(index.tenant(), &job);
             return Ok(0);
         };
         let renewing = async {
-            Box::pin(self.renew(&lease)).await;
+            Box::pin(self.leases.renew(&lease)).await;
             std::future::pending().await
         };
         let ended = tokio::select! {
@@ -84,7 +84,7 @@ impl Compactor {
             () = renewing => Ok(()),
         };
         if ended.is_err() {
-            self.release(&lease).await;
+            self.leases.release(&lease).await;
         }
         ended.map(|()| 1)
     }
@@ -96,11 +96,11 @@ impl Compactor {
 
     async fn attempt(&self, index: &Index, view: &View, job: Job) -> Result<(), Fault> {
         self.parts.observer.compaction_started();
-        let started = self.parts.clock.monotonic_nanos();
+        let started = self.clock.monotonic_nanos();
         match Box::pin(self.run_job(index, view, &job)).await {
             Ok(None) => Ok(()),
             Ok(Some(created)) => {
-                let took = Duration::from_nanos(self.parts.clock.monotonic_nanos().saturating_sub(started));
+                let took = self.clock.since(started);
                 let tenant = index.tenant();
                 tracing::info!(
                     target: "compactor", %tenant, block = %created.ulid, level = created.level, sources = job.sources.len(),
@@ -133,13 +133,13 @@ impl Compactor {
         let hidden = hidden(base);
         let mut sources = Vec::with_capacity(job.sources.len());
         for meta in &job.sources {
-            let block = self.open(tenant, meta)?;
+            let block = self.admin.open(tenant, meta)?;
             sources.push(hidden.get(&meta.ulid).map_or_else(|| block.clone(), |hidden| block.hiding(hidden.clone())));
         }
         let deletions: BTreeSet<Ulid> =
             job.sources.iter().flat_map(|s| base.deletions_of(s.ulid)).map(|d| d.id).collect();
         let created = match self.merge(&sources, tenant, job.level, &deletions).await? {
-            Some(written) => Some(upload(&self.parts.bucket, tenant, &written).await?.meta),
+            Some(written) => Some(upload(&self.bucket, tenant, &written).await?.meta),
             None => None,
         };
         self.commit(index, view, &job.sources, &deletions, created).await
@@ -161,10 +161,6 @@ impl Compactor {
         Ok(written)
     }
 
-    pub(crate) fn open(&self, tenant: &TenantId, meta: &Meta) -> Result<Block, Fault> {
-        Block::open(self.parts.bucket.clone(), tenant.clone(), meta.clone().into(), self.cache.clone())
-    }
-
     /// Writes a snapshot that lists the new block instead of its sources, which makes it live. Fails if a source is no
     /// longer listed, because another process has replaced or removed it, or if a new deletion request applies to a
     /// source.
@@ -177,31 +173,32 @@ impl Compactor {
         created: Option<Meta>,
     ) -> Result<Option<Meta>, Fault> {
         let why = if created.is_some() { Why::Compaction } else { Why::Deletion };
-        let now_ms = self.deletion_clock.now_millis();
-        self.edit(index, view, |snapshot| {
-            if created.as_ref().is_some_and(|created| snapshot.block(created.ulid).is_some()) {
-                return Ok(());
-            }
-            if let Some(missing) = sources.iter().find(|s| snapshot.block(s.ulid).is_none()) {
-                return Err(Fault::new(
-                    Kind::Conflict,
-                    format!("block {} was replaced or removed in the meantime", missing.ulid),
-                ));
-            }
-            let asked = sources.iter().flat_map(|s| snapshot.deletions_of(s.ulid));
-            if let Some(late) = asked.map(|d| d.id).find(|id| !deletions.contains(id)) {
-                return Err(Fault::new(
-                    Kind::Conflict,
-                    format!("deletion {late} was requested in the meantime: the compaction will be repeated"),
-                ));
-            }
-            for source in sources {
-                snapshot.kill(source.ulid, why, now_ms);
-            }
-            created.iter().for_each(|created| snapshot.add(created.clone()));
-            Ok(())
-        })
-        .await?;
+        let now_ms = self.admin.deletion_clock.now_millis();
+        self.admin
+            .edit(index, view, |snapshot| {
+                if created.as_ref().is_some_and(|created| snapshot.block(created.ulid).is_some()) {
+                    return Ok(());
+                }
+                if let Some(missing) = sources.iter().find(|s| snapshot.block(s.ulid).is_none()) {
+                    return Err(Fault::new(
+                        Kind::Conflict,
+                        format!("block {} was replaced or removed in the meantime", missing.ulid),
+                    ));
+                }
+                let asked = sources.iter().flat_map(|s| snapshot.deletions_of(s.ulid));
+                if let Some(late) = asked.map(|d| d.id).find(|id| !deletions.contains(id)) {
+                    return Err(Fault::new(
+                        Kind::Conflict,
+                        format!("deletion {late} was requested in the meantime: the compaction will be repeated"),
+                    ));
+                }
+                for source in sources {
+                    snapshot.kill(source.ulid, why, now_ms);
+                }
+                created.iter().for_each(|created| snapshot.add(created.clone()));
+                Ok(())
+            })
+            .await?;
         sources.iter().for_each(|_| self.parts.observer.marked(index.tenant(), why));
         Ok(created)
     }
@@ -220,24 +217,24 @@ impl Compactor {
         if bad.is_empty() {
             return Err(fault);
         }
-        let now_ms = self.parts.clock.now_millis();
+        let now_ms = self.clock.now_millis();
         for (block, fault, _) in &bad {
             tracing::error!(
                 target: "compactor", tenant = %index.tenant(), %block, %fault,
                 "compactor: a block cannot be read, so compaction skips it; restore its files from a copy, or delete its folder"
             );
-            self.parts.observer.corrupt(index.tenant(), fault);
+            self.admin.parts.observer.corrupt(index.tenant(), fault);
         }
         let edit = |snapshot: &mut Snapshot| {
             bad.iter().for_each(|(ulid, fault, written_ms)| snapshot.quarantine(*ulid, fault, now_ms, *written_ms));
             Ok(())
         };
-        self.edit(index, view, edit).await.map(drop)
+        self.admin.edit(index, view, edit).await.map(drop)
     }
 
     /// Returns the error if a block is damaged or missing, and `None` if it can be read.
     pub(crate) async fn damage(&self, tenant: &TenantId, meta: &Meta, level: u32) -> Result<Option<Fault>, Fault> {
-        let block = self.open(tenant, meta)?;
+        let block = self.admin.open(tenant, meta)?;
         match self.merge(&[block], tenant, level, &BTreeSet::new()).await {
             Err(found) if found.is_data_loss() => Ok(Some(found)),
             Err(other) => Err(other),

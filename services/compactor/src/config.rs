@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use flamestore_admin::AdminConfig;
 use flamestore_compaction::PlanConfig;
 use flamestore_config::Config;
 use flamestore_config::config::Backend;
@@ -19,8 +20,8 @@ const DISK_SETTLE: Duration = Duration::from_secs(45);
 
 #[derive(Debug, Clone)]
 pub struct CompactorConfig {
+    pub admin: AdminConfig,
     pub compaction_interval: Duration,
-    pub cleanup_interval: Duration,
     pub enforcement_interval: Duration,
     pub plan: PlanConfig,
     /// Folder for temporary files of merges. Other processes must not use it.
@@ -29,18 +30,11 @@ pub struct CompactorConfig {
     pub concurrency: usize,
     /// Maximum time spent on one tenant per run. `None` means no limit.
     pub max_time_on_tenant: Option<Duration>,
-    pub deletion_delay: Duration,
-    /// If false, no block is ever marked or deleted.
-    pub cleanup_enabled: bool,
-    /// Maximum total size of the blocks of a tenant. `None` means no limit.
-    pub max_tenant_bytes: Option<u64>,
     /// Rules for free disk space. `None` disables the check.
     pub disk: Option<DiskRules>,
     /// Tenants to compact. If empty, all.
     pub enabled_tenants: Vec<String>,
     pub disabled_tenants: Vec<String>,
-    /// Number of `meta.json` objects that are read concurrently.
-    pub max_parallel_metas: usize,
 }
 
 /// The free space to keep on a disk. Blocks are deleted only if both `min_free_bytes` and `min_free_share` are
@@ -62,8 +56,8 @@ impl CompactorConfig {
         let (compactor, db) = (&config.compactor, &config.pyroscopedb);
         let local = config.storage.backend == Backend::Filesystem && !db.disable_enforcement;
         CompactorConfig {
+            admin: AdminConfig::of(config),
             compaction_interval: compactor.compaction_interval,
-            cleanup_interval: compactor.cleanup_interval,
             enforcement_interval: db.enforcement_interval,
             plan: PlanConfig {
                 ranges: compactor.block_ranges.clone(),
@@ -74,9 +68,6 @@ impl CompactorConfig {
             data_dir: compactor.data_dir.clone(),
             concurrency: compactor.compaction_concurrency,
             max_time_on_tenant: compactor.max_compaction_time,
-            deletion_delay: compactor.deletion_delay,
-            cleanup_enabled: compactor.block_cleanup_enabled,
-            max_tenant_bytes: Some(compactor.max_tenant_bytes).filter(|n| *n > 0),
             disk: local.then(|| DiskRules {
                 dir: config.storage.filesystem_dir.clone(),
                 min_free_bytes: db.min_free_disk_gb.saturating_mul(1 << 30),
@@ -86,7 +77,6 @@ impl CompactorConfig {
             }),
             enabled_tenants: compactor.enabled_tenants.clone(),
             disabled_tenants: compactor.disabled_tenants.clone(),
-            max_parallel_metas: 16,
         }
     }
 
@@ -101,11 +91,11 @@ impl CompactorConfig {
                 ));
             }
         }
-        if self.cleanup_enabled && self.deletion_delay < self.cleanup_interval {
+        if self.admin.cleanup_enabled && self.admin.deletion_delay < self.admin.cleanup_interval {
             mistakes.push(format!(
                 "compactor.deletion_delay ({:?}) is shorter than compactor.cleanup_interval ({:?}): blocks may be deleted \
                  while other servers on the bucket still read them",
-                self.deletion_delay, self.cleanup_interval
+                self.admin.deletion_delay, self.admin.cleanup_interval
             ));
         }
         mistakes

@@ -45,7 +45,9 @@ impl Compactor {
     /// are left. The total size of those is a quarter of the required free space. An error of a tenant or a block does
     /// not stop the others; the last error is returned. The same applies to the number of free files.
     pub async fn make_room(&self) -> Result<(), Fault> {
-        let Some(rules) = self.config.disk.as_ref().filter(|_| self.config.cleanup_enabled) else { return Ok(()) };
+        let Some(rules) = self.config.disk.as_ref().filter(|_| self.config.admin.cleanup_enabled) else {
+            return Ok(());
+        };
         let mut states = self.disk.lock().await;
         let mut last = Ok(());
         for (resource, state) in Resource::ALL.into_iter().zip(states.iter_mut()) {
@@ -62,10 +64,7 @@ impl Compactor {
             report_stopped(state, None, space, limit);
             return Ok(());
         }
-        if state
-            .failed_attempt
-            .is_some_and(|failed_attempt| !failed_attempt.is_over(space, self.parts.clock.now_millis()))
-        {
+        if state.failed_attempt.is_some_and(|failed_attempt| !failed_attempt.is_over(space, self.clock.now_millis())) {
             return Ok(());
         }
         self.clear_unfinished().await;
@@ -74,8 +73,8 @@ impl Compactor {
         let mut last = Ok(());
         let mut tenants = Vec::new();
         for FoundTenant { tenant, .. } in self.tenants().await? {
-            let index = self.index(&tenant);
-            match self.view(&index).await {
+            let index = self.admin.index(&tenant);
+            match self.admin.view(&index).await {
                 Ok(view) => {
                     let (deleted, swept) = self.sweep(&index, &view, true).await;
                     let amount = match limit.resource {
@@ -105,7 +104,7 @@ impl Compactor {
                 FailedAttempt::new(
                     &freed_space,
                     state.failed_attempt,
-                    self.parts.clock.now_millis(),
+                    self.clock.now_millis(),
                     self.config.enforcement_interval,
                 )
             });
@@ -179,7 +178,7 @@ impl Compactor {
             let has_block = |t: &&mut Tenant| t.view.live.binary_search_by_key(&block.ulid, |b| b.ulid).is_ok();
             let Some(tenant) = tenants.iter_mut().find(has_block) else { continue };
             // Deleting a block does not free its bytes while a copy has hard links to them.
-            if self.parts.bucket.is_held_by_links(&block_folder(tenant.index.tenant(), block.ulid)).await {
+            if self.bucket.is_held_by_links(&block_folder(tenant.index.tenant(), block.ulid)).await {
                 return (Some(RetentionStopped::NothingFreed), last);
             }
             if deleted == 0 {
@@ -244,7 +243,7 @@ impl Compactor {
 
     /// Removes a block that is about to be deleted from the index and from new queries, which needs no free space.
     async fn remove_block(&self, tenant: &Tenant, block: Ulid) -> Result<(), Fault> {
-        let _publishing = self.publish_lock.lock().await;
+        let _publishing = self.admin.publish_lock.lock().await;
         if let Err(fault) = tenant.index.remove(block).await {
             // Some file systems need space for a new name. The block is deleted all the same, because the server cannot
             // store profiles otherwise.
@@ -260,14 +259,14 @@ impl Compactor {
         for block in &tenant.expired {
             now.kill(block.ulid, block.why, 0);
         }
-        self.parts.follower.follow(tenant.index.tenant(), &now);
+        self.admin.follow(tenant.index.tenant(), &now);
         Ok(())
     }
 
     /// Marks the blocks that were deleted to free space. They stay in the list of dead blocks for the deletion delay,
     /// with a size of 0, so that a process with outdated data does not list them again.
     async fn mark_deleted(&self, Tenant { index, view, expired, deleted }: &Tenant) -> Result<(), Fault> {
-        let now_ms = self.deletion_clock.now_millis();
+        let now_ms = self.admin.deletion_clock.now_millis();
         let edit = |snapshot: &mut Snapshot| {
             view.list_in(snapshot);
             for block in expired {
@@ -276,7 +275,7 @@ impl Compactor {
             snapshot.dead.iter_mut().filter(|d| deleted.contains(&d.ulid)).for_each(|d| d.bytes = 0);
             Ok(())
         };
-        self.edit(index, view, edit).await?;
+        self.admin.edit(index, view, edit).await?;
         for block in deleted {
             index.forget_removed(*block).await?;
         }

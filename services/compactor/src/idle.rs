@@ -9,15 +9,15 @@
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
+use flamestore_admin::delete;
 use flamestore_block::{Meta, Ulid};
 use flamestore_compaction::next_due;
 use flamestore_index::View;
 use flamestore_index::store::{KEEP_SNAPSHOTS, KEEP_SNAPSHOTS_FOR};
+use flamestore_lease::SWEEP_AFTER;
 use flamestore_model::TenantId;
 use parking_lot::Mutex;
 
-use crate::delete;
-use crate::lease::SWEEP_AFTER;
 use crate::observe::TenantTotals;
 use crate::run::Compactor;
 
@@ -30,8 +30,6 @@ pub(crate) struct Idle(Mutex<HashMap<TenantId, Tenant>>);
 
 #[derive(Default)]
 struct Tenant {
-    /// Number of times this process has changed the index.
-    changes: u64,
     /// Blocks in which queries found missing objects and that no cleanup has checked yet.
     missed: BTreeSet<Ulid>,
     /// Set if the tenant is idle.
@@ -43,8 +41,7 @@ struct Tenant {
 pub(crate) struct Rest {
     /// Number and write time of the latest index snapshot.
     snapshot: Option<(u64, i64)>,
-    /// The blocks that the store in the same process reads.
-    store: BTreeSet<Ulid>,
+    look: Look,
     /// The blocks that have objects in the bucket.
     folders: BTreeSet<Ulid>,
     /// Time of the last profile of the oldest block.
@@ -62,7 +59,8 @@ pub(crate) struct Rest {
     counted: TenantTotals,
 }
 
-/// The state at the start of a cleanup, to detect changes during it.
+/// The state at the start of a cleanup, to detect later changes.
+#[derive(Clone, PartialEq)]
 pub(crate) struct Look {
     changes: u64,
     store: BTreeSet<Ulid>,
@@ -74,14 +72,6 @@ impl Idle {
         self.0.lock().retain(|tenant, _| tenants.contains(tenant));
     }
 
-    /// Marks a tenant as not idle. Called after this process has changed its index.
-    pub(crate) fn wake(&self, tenant: &TenantId) {
-        let mut tenants = self.0.lock();
-        let tenant = tenants.entry(tenant.clone()).or_default();
-        tenant.changes += 1;
-        tenant.rest = None;
-    }
-
     fn rest(&self, tenant: &TenantId) -> Option<Rest> {
         self.0.lock().get(tenant).and_then(|tenant| tenant.rest.clone())
     }
@@ -90,23 +80,21 @@ impl Idle {
 impl Compactor {
     /// Must be called at the start of a cleanup.
     pub(crate) fn begin_look(&self, tenant: &TenantId) -> Look {
-        let changes = {
-            let mut tenants = self.idle.0.lock();
-            let known = tenants.entry(tenant.clone()).or_default();
-            known.rest = None;
-            known.changes
-        };
-        Look { changes, store: self.parts.flusher.blocks(tenant).into_iter().collect() }
+        self.idle.0.lock().entry(tenant.clone()).or_default().rest = None;
+        self.look(tenant)
     }
 
-    /// Marks a tenant as idle after a cleanup if `view` shows that there is nothing to do, and nothing has changed
-    /// since the start of the cleanup.
+    fn look(&self, tenant: &TenantId) -> Look {
+        Look { changes: self.admin.changes(tenant), store: self.admin.local_blocks(tenant).into_iter().collect() }
+    }
+
+    /// Marks a tenant as idle after a cleanup if `view` shows that there is nothing to do.
     pub(crate) fn end_look(&self, tenant: &TenantId, view: &View, look: Look, has_leases: bool) {
         let Some(clean_at_ms) = self.next_cleanup(view, has_leases) else { return };
         let oldest = |level: u32| view.live.iter().filter(|b| b.level <= level).map(|b| b.max_time_nanos).min();
         let rest = Rest {
             snapshot: view.modified_ms.map(|modified_ms| (view.snapshot.seq, modified_ms)),
-            store: look.store,
+            look,
             folders: view
                 .live
                 .iter()
@@ -116,21 +104,21 @@ impl Compactor {
             oldest_nanos: oldest(u32::MAX),
             oldest_uncompacted_nanos: oldest(0),
             is_shared: self.is_shared(view),
-            since_ms: self.parts.clock.now_millis(),
+            since_ms: self.clock.now_millis(),
             clean_at_ms,
-            compact_at_ms: next_due(&view.live, self.parts.clock.now_millis(), &self.config.plan),
+            compact_at_ms: next_due(&view.live, self.clock.now_millis(), &self.config.plan),
             counted: self.counted(view),
         };
         let mut tenants = self.idle.0.lock();
-        if let Some(tenant) = tenants.get_mut(tenant).filter(|tenant| tenant.changes == look.changes) {
+        if let Some(tenant) = tenants.get_mut(tenant) {
             tenant.rest = Some(rest);
         }
     }
 
     fn is_shared(&self, view: &View) -> bool {
-        let Some(own) = self.parts.flusher.name() else { return true };
+        let own = &self.parts.name;
         // The origins of a store have its name, sometimes followed by a dot and the number of a part of an epoch.
-        let is_own = |name: &str| name.strip_prefix(&own).is_some_and(|part| part.is_empty() || part.starts_with('.'));
+        let is_own = |name: &str| name.strip_prefix(own).is_some_and(|part| part.is_empty() || part.starts_with('.'));
         view.live.iter().flat_map(Meta::origins).any(|origin| !is_own(&origin.ingester))
     }
 
@@ -147,12 +135,12 @@ impl Compactor {
         if !is_sound || has_loose_ends || view.unlisted > 0 {
             return None;
         }
-        let now_ms = self.parts.clock.now_millis();
+        let now_ms = self.clock.now_millis();
         let after = |from_ms: i64, delay: Duration| {
             from_ms.saturating_add(i64::try_from(delay.as_millis()).unwrap_or(i64::MAX))
         };
         let receipts = delete::next_old(snapshot)?;
-        let dead = snapshot.dead.iter().map(|dead| after(dead.marked_ms, self.config.deletion_delay)).min();
+        let dead = snapshot.dead.iter().map(|dead| after(dead.marked_ms, self.config.admin.deletion_delay)).min();
         let leases = has_leases.then(|| after(now_ms, SWEEP_AFTER));
         let trim = Some(after(snapshot.written_ms, KEEP_SNAPSHOTS_FOR))
             .filter(|at| snapshot.seq > KEEP_SNAPSHOTS as u64 && *at >= now_ms);
@@ -163,9 +151,9 @@ impl Compactor {
     /// bucket.
     pub(crate) async fn is_idle(&self, tenant: &TenantId, checks: bool) -> bool {
         let Some(rest) = self.idle.rest(tenant) else { return false };
-        let rules = self.rules(&self.parts.overrides.of(tenant));
+        let rules = self.admin.rules(&self.admin.parts.overrides.of(tenant));
         let is_old = |nanos: i64| rules.older_than_nanos.is_some_and(|oldest| nanos < oldest);
-        let now_ms = self.parts.clock.now_millis();
+        let now_ms = self.clock.now_millis();
         // After the clock was set back, the times of the rest are wrong.
         if rest.clean_at_ms <= now_ms
             || rest.since_ms > now_ms
@@ -185,33 +173,29 @@ impl Compactor {
     /// Returns whether there is nothing to compact, without checking for changes of other processes.
     pub(crate) fn has_no_jobs(&self, tenant: &TenantId) -> bool {
         self.idle.rest(tenant).is_some_and(|rest| {
-            rest.compact_at_ms.is_none_or(|at| at > self.parts.clock.now_millis()) && self.is_unchanged(tenant, &rest)
+            rest.compact_at_ms.is_none_or(|at| at > self.clock.now_millis()) && self.is_unchanged(tenant, &rest)
         })
     }
 
     fn is_unchanged(&self, tenant: &TenantId, rest: &Rest) -> bool {
-        self.note_missed(tenant);
         let misses = self.idle.0.lock().get(tenant).is_some_and(|known| !known.missed.is_empty());
-        !misses && self.parts.flusher.blocks(tenant).into_iter().collect::<BTreeSet<_>>() == rest.store
+        !misses && self.look(tenant) == rest.look
     }
 
     /// Returns whether the bucket listings are the same as at the last cleanup. Returns false if a listing fails.
     async fn is_as_seen(&self, tenant: &TenantId, rest: &Rest) -> bool {
-        let index = self.index(tenant);
+        let index = self.admin.index(tenant);
         let (snapshot, folders) = futures::join!(index.newest(), index.block_folders());
         snapshot.is_ok_and(|now| now == rest.snapshot) && folders.is_ok_and(|now| now == rest.folders)
     }
 
-    fn note_missed(&self, tenant: &TenantId) {
-        let missed = self.parts.flusher.missed(tenant);
-        if !missed.is_empty() {
-            self.idle.0.lock().entry(tenant.clone()).or_default().missed.extend(missed);
-        }
+    /// Makes the next cleanup check a block in which a query found missing objects.
+    pub fn note_missed(&self, tenant: &TenantId, block: Ulid) {
+        self.idle.0.lock().entry(tenant.clone()).or_default().missed.insert(block);
     }
 
     /// Returns the blocks in which queries found missing objects since the last call.
     pub(crate) fn take_missed(&self, tenant: &TenantId) -> BTreeSet<Ulid> {
-        self.note_missed(tenant);
         self.idle.0.lock().get_mut(tenant).map(|known| std::mem::take(&mut known.missed)).unwrap_or_default()
     }
 }

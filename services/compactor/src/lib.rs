@@ -3,15 +3,12 @@
 //! [`Compactor::run`] is the main loop. All changes are committed in the bucket index (`flamestore-index`): a compacted
 //! block becomes live when the next snapshot lists it. A block to delete is first marked in the index, and its objects
 //! are deleted after `deletion_delay`. So a crash can only leave unused objects, and two compactors cannot both replace
-//! the same block. Leases ([`lease`]) only avoid duplicate work.
+//! the same block. Leases only avoid duplicate work.
 
 pub mod compact;
 pub mod config;
-pub mod delete;
 pub mod disk;
 pub mod free_space;
-pub mod http;
-pub mod lease;
 pub mod lost;
 pub mod observe;
 pub mod retain;
@@ -19,12 +16,14 @@ pub mod run;
 pub mod sweep;
 
 mod damaged;
-mod deletion_clock;
 mod idle;
+mod metrics;
+mod role;
 
 pub use config::CompactorConfig;
 pub use disk::{Disk, FileSystem, Resource, Space};
 pub use flamestore_compaction::MergeCost;
 pub use idle::CHECK_EVERY;
-pub use observe::{CompactorObserver, Flush, Follow, RetentionStopped, TenantTotals};
+pub use observe::{CompactorObserver, RetentionStopped, TenantTotals};
+pub use role::ROLE;
 pub use run::{Compactor, CompactorParts};

@@ -46,7 +46,7 @@ enum Verdict {
 impl Compactor {
     /// Checks the blocks that may have missing objects, the quarantined ones and the lost ones, and updates the index.
     pub(crate) async fn check_missing_blocks(&self, index: &Index, view: &View) -> Result<(), Fault> {
-        let now_ms = self.deletion_clock.now_millis();
+        let now_ms = self.admin.deletion_clock.now_millis();
         let verdicts = self.verdicts(index, view, now_ms).await?;
         let mut restored = Vec::new();
         for meta in &view.returned {
@@ -84,7 +84,7 @@ impl Compactor {
             snapshot.lost.retain(|lost| !forgotten.contains(&lost.ulid));
             Ok(())
         };
-        self.edit(index, view, edit).await?;
+        self.admin.edit(index, view, edit).await?;
         verdicts.iter().for_each(|(block, verdict)| log_verdict(index.tenant(), *block, verdict));
         for meta in &restored {
             tracing::info!(
@@ -106,14 +106,14 @@ impl Compactor {
                 let presence = self.presence(tenant, &meta).await?;
                 Ok::<_, Fault>((meta, presence))
             })
-            .buffered(self.config.max_parallel_metas.max(1))
+            .buffered(self.config.admin.max_parallel_metas.max(1))
             .try_collect()
             .await?;
         let mut verdicts = BTreeMap::new();
         for (meta, presence) in found {
             let known = known.get(&meta.ulid);
             let (times, since_ms) = known.filter(|q| q.gone > 0).map_or((1, now_ms), |q| (q.gone + 1, q.since_ms));
-            let interval_ms = i64::try_from(self.config.cleanup_interval.as_millis()).unwrap_or(i64::MAX);
+            let interval_ms = i64::try_from(self.config.admin.cleanup_interval.as_millis()).unwrap_or(i64::MAX);
             let elapsed_ms = now_ms.saturating_sub(since_ms);
             // If several processes clean the same bucket, the count grows faster, so the elapsed time must also be long
             // enough.
@@ -124,7 +124,7 @@ impl Compactor {
                 Presence::ObjectMissing(key) => Verdict::Missing { fault: missing_message(&key), since_ms, times },
                 Presence::MetaMissing if confirmed => {
                     let key = meta_key(tenant, meta.ulid);
-                    self.parts.bucket.put_create(&key, meta.to_json()?.into()).await?;
+                    self.bucket.put_create(&key, meta.to_json()?.into()).await?;
                     Verdict::Released
                 }
                 Presence::MetaMissing => {
@@ -158,7 +158,7 @@ impl Compactor {
         if missing.is_empty() {
             return Err(fault);
         }
-        let now_ms = self.parts.clock.now_millis();
+        let now_ms = self.clock.now_millis();
         let edit = |snapshot: &mut Snapshot| {
             for (meta, fault) in &missing {
                 // A block that is no longer listed was removed in the meantime.
@@ -168,7 +168,7 @@ impl Compactor {
             }
             Ok(())
         };
-        let edited = self.edit(index, view, edit).await?;
+        let edited = self.admin.edit(index, view, edit).await?;
         for (meta, fault) in missing.into_iter().filter(|(meta, _)| edited.is_quarantined(meta.ulid)) {
             log_verdict(index.tenant(), meta.ulid, &Verdict::Missing { fault, since_ms: now_ms, times: 1 });
         }
@@ -179,11 +179,11 @@ impl Compactor {
     /// error.
     async fn presence(&self, tenant: &TenantId, meta: &Meta) -> Result<Presence, Fault> {
         for key in meta.needed_keys() {
-            if self.parts.bucket.head(&key).await?.is_none() {
+            if self.bucket.head(&key).await?.is_none() {
                 return Ok(Presence::ObjectMissing(key));
             }
         }
-        let has_meta = self.parts.bucket.head(&meta_key(tenant, meta.ulid)).await?.is_some();
+        let has_meta = self.bucket.head(&meta_key(tenant, meta.ulid)).await?.is_some();
         Ok(if has_meta { Presence::Complete } else { Presence::MetaMissing })
     }
 

@@ -1,58 +1,12 @@
-//! Interfaces of the compactor to the store in the same process and to metrics.
+//! Events of the compactor, for metrics.
 
 use std::time::Duration;
 
-use async_trait::async_trait;
-use flamestore_block::{Meta, Ulid};
+use flamestore_block::Meta;
 use flamestore_compaction::MergeCost;
-use flamestore_index::{Snapshot, Why};
+use flamestore_index::Why;
+use flamestore_lease::LeaseObserver;
 use flamestore_model::{Fault, TenantId};
-
-/// Receives the new list of blocks after each change of an index.
-pub trait Follow: Send + Sync {
-    /// Switches new queries to the blocks in `now`, without their deleted profiles, and those flushed since. It is
-    /// called after the snapshot was written to the bucket, in the order of the snapshots. Objects of listed blocks may
-    /// be missing.
-    fn follow(&self, tenant: &TenantId, now: &Snapshot);
-}
-
-/// The store in the same process. It has profiles that are not in blocks yet, and knows the blocks that it has written.
-#[async_trait]
-pub trait Flush: Send + Sync {
-    /// Returns after all profiles of the tenant that were acknowledged before the call are in blocks.
-    async fn flush(&self, tenant: &TenantId) -> Result<(), Fault>;
-
-    /// The blocks of a tenant that the store reads. The compactor looks them up by name, because a listing may not show
-    /// them yet.
-    fn blocks(&self, _tenant: &TenantId) -> Vec<Ulid> {
-        Vec::new()
-    }
-
-    /// Returns whether [`Flush::blocks`] includes all flushed blocks, if no other server writes to the bucket.
-    fn has_all_blocks(&self) -> bool {
-        false
-    }
-
-    /// The ids of blocks that the store may be writing, now or in a retry.
-    fn blocks_to_come(&self, _tenant: &TenantId) -> Vec<Ulid> {
-        Vec::new()
-    }
-
-    /// The blocks of a tenant in which queries found missing objects since the last call.
-    fn missed(&self, _tenant: &TenantId) -> Vec<Ulid> {
-        Vec::new()
-    }
-
-    /// Waits for the next block that a query finds damaged. Each block is returned once.
-    async fn damaged(&self) -> (TenantId, Ulid) {
-        std::future::pending().await
-    }
-
-    /// The unique name of the store. It stays the same after a restart with the same disk.
-    fn name(&self) -> Option<String> {
-        None
-    }
-}
 
 /// Current counts of a tenant.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -96,10 +50,10 @@ impl RetentionStopped {
 }
 
 /// Receives events of the compactor, for metrics.
-pub trait CompactorObserver: Send + Sync {
+pub trait CompactorObserver: LeaseObserver {
     fn run_started(&self) {}
-    /// `failed` is the number of `tenants` with an error.
-    fn run_ended(&self, _tenants: usize, _failed: usize) {}
+    /// `failed` is the number of `tenants` with an error. The configuration excludes `skipped` further ones.
+    fn run_ended(&self, _tenants: usize, _failed: usize, _skipped: usize) {}
     fn compaction_started(&self) {}
     fn compacted(&self, _tenant: &TenantId, _made: &Meta, _took: Duration) {}
     /// Called after a merge, before the upload, which may still fail.
@@ -116,19 +70,4 @@ pub trait CompactorObserver: Send + Sync {
     fn counted(&self, _tenant: &TenantId, _counted: &TenantTotals) {}
     /// `due` is the number of due jobs, and `left` the number of those that another compactor is doing.
     fn planned(&self, _tenant: &TenantId, _due: usize, _left: usize) {}
-    /// Another compactor has the lease of a job.
-    fn lease_conflict(&self, _tenant: &TenantId) {}
-    /// A lease could not be read or written. The job is done without it.
-    fn lease_failed(&self, _tenant: &TenantId, _fault: &Fault) {}
-    /// An object is damaged.
-    fn corrupt(&self, _tenant: &TenantId, _fault: &Fault) {}
-}
-
-/// Ignores all events.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct SilentCompactorObserver;
-
-impl CompactorObserver for SilentCompactorObserver {}
-impl Follow for SilentCompactorObserver {
-    fn follow(&self, _: &TenantId, _: &Snapshot) {}
 }

@@ -2,27 +2,18 @@
 
 use std::slice;
 
+use flamestore_admin::deletion_clock::MAX_STEP;
 use flamestore_compaction::{ExpiredBlock, RetentionRules, expired};
 use flamestore_index::{Dead, Index, View, Why};
-use flamestore_limits::Limits;
 use flamestore_model::{Fault, TenantId};
 
-use crate::deletion_clock::MAX_STEP;
 use crate::run::Compactor;
 
 impl Compactor {
-    /// The limits on age and total size of the blocks of a tenant.
-    pub(crate) fn rules(&self, limits: &Limits) -> RetentionRules {
-        let now = self.deletion_clock.now_nanos();
-        let older_than =
-            limits.retention().map(|d| now.saturating_sub(i64::try_from(d.as_nanos()).unwrap_or(i64::MAX)));
-        RetentionRules { older_than_nanos: older_than, max_bytes: self.config.max_tenant_bytes }
-    }
-
     /// Marks the blocks of a tenant that exceed its limits on age or size. Queries skip them at once, and they are
     /// deleted after the delay. Returns whether there were any.
     pub(crate) async fn retain(&self, index: &Index, view: &View) -> Result<bool, Fault> {
-        let rules = self.rules(&self.parts.overrides.of(index.tenant()));
+        let rules = self.admin.rules(&self.admin.parts.overrides.of(index.tenant()));
         let expired = expired(&view.snapshot.blocks, &rules);
         if !expired.is_empty() {
             self.mark(index, view, &expired).await?;
@@ -33,13 +24,14 @@ impl Compactor {
     /// Corrects marks with a time in the future, which a process with a wrong clock has made. Blocks that are not expired
     /// count again, and the deletion delay of the others starts now. Returns whether there were any.
     pub(crate) async fn correct_marks(&self, index: &Index, view: &View) -> Result<bool, Fault> {
-        let now_ms = self.deletion_clock.now_millis();
+        let now_ms = self.admin.deletion_clock.now_millis();
         let is_wrong = |dead: &Dead| dead.marked_ms > now_ms.saturating_add(MAX_STEP.as_millis() as i64);
         let wrong: Vec<&Dead> = view.snapshot.dead.iter().filter(|dead| is_wrong(dead)).collect();
         if wrong.is_empty() {
             return Ok(false);
         }
-        let by_age = RetentionRules { max_bytes: None, ..self.rules(&self.parts.overrides.of(index.tenant())) };
+        let by_age =
+            RetentionRules { max_bytes: None, ..self.admin.rules(&self.admin.parts.overrides.of(index.tenant())) };
         let mut restored = Vec::new();
         for dead in wrong.iter().filter(|dead| dead.why == Why::Retention) {
             // The `meta.json` is deleted first, so the block is complete if it has one.
@@ -51,29 +43,31 @@ impl Compactor {
             "compactor: retention: blocks were marked by a process whose clock was ahead: those that are not expired count \
              again"
         );
-        self.edit(index, view, |snapshot| {
-            restored.iter().for_each(|meta| snapshot.restore(meta.clone()));
-            snapshot.dead.iter_mut().filter(|dead| is_wrong(dead)).for_each(|dead| dead.marked_ms = now_ms);
-            Ok(())
-        })
-        .await?;
+        self.admin
+            .edit(index, view, |snapshot| {
+                restored.iter().for_each(|meta| snapshot.restore(meta.clone()));
+                snapshot.dead.iter_mut().filter(|dead| is_wrong(dead)).for_each(|dead| dead.marked_ms = now_ms);
+                Ok(())
+            })
+            .await?;
         Ok(true)
     }
 
     async fn mark(&self, index: &Index, view: &View, expired: &[ExpiredBlock]) -> Result<(), Fault> {
-        let now_ms = self.deletion_clock.now_millis();
+        let now_ms = self.admin.deletion_clock.now_millis();
         let mut marked = Vec::new();
-        self.edit(index, view, |snapshot| {
-            marked.clear();
-            view.list_in(snapshot);
-            for block in expired {
-                if snapshot.kill(block.ulid, block.why, now_ms) {
-                    marked.push(*block);
+        self.admin
+            .edit(index, view, |snapshot| {
+                marked.clear();
+                view.list_in(snapshot);
+                for block in expired {
+                    if snapshot.kill(block.ulid, block.why, now_ms) {
+                        marked.push(*block);
+                    }
                 }
-            }
-            Ok(())
-        })
-        .await?;
+                Ok(())
+            })
+            .await?;
         self.report_marked(index.tenant(), &marked);
         Ok(())
     }

@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_block::{BlockCache, Spill};
-use flamestore_clock::{Clock, Rng};
+use flamestore_admin::{Admin, delete};
+use flamestore_block::Spill;
+use flamestore_clock::Clock;
 use flamestore_index::store::KEEP_SNAPSHOTS_FOR;
 use flamestore_index::{Index, Snapshot, View};
-use flamestore_limits::Overrides;
+use flamestore_lease::Leases;
 use flamestore_memory::Budget;
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
@@ -16,28 +17,18 @@ use tokio::sync::Mutex;
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::config::CompactorConfig;
-use crate::delete;
-use crate::deletion_clock::DeletionClock;
 use crate::disk::Disk;
 use crate::free_space;
 use crate::idle::{CHECK_EVERY, Idle};
-use crate::lease::Leases;
-use crate::observe::{CompactorObserver, Flush, Follow, TenantTotals};
-
-/// Cache size for footers and series of the blocks that are merged. Samples are not cached.
-const CACHE_BYTES: u64 = 8 << 20;
+use crate::observe::{CompactorObserver, TenantTotals};
 
 /// The dependencies of a [`Compactor`].
 pub struct CompactorParts {
-    pub bucket: Bucket,
-    pub overrides: Arc<Overrides>,
+    /// The name of the process. In a standalone process it is also the name of the store.
+    pub name: String,
     /// For merging.
     pub memory: Budget,
-    pub clock: Arc<dyn Clock>,
-    pub rng: Arc<dyn Rng>,
     pub disk: Arc<dyn Disk>,
-    pub flusher: Arc<dyn Flush>,
-    pub follower: Arc<dyn Follow>,
     pub observer: Arc<dyn CompactorObserver>,
 }
 
@@ -52,37 +43,35 @@ pub(crate) struct FoundTenant {
 pub struct Compactor {
     pub(crate) config: CompactorConfig,
     pub(crate) parts: CompactorParts,
-    pub(crate) cache: Arc<BlockCache>,
+    pub admin: Arc<Admin>,
+    pub(crate) bucket: Bucket,
+    pub(crate) clock: Arc<dyn Clock>,
     pub(crate) spill: Spill,
     pub(crate) leases: Leases,
-    /// Held during an index change and the notification of the follower, so that notifications have the order of the
-    /// changes.
-    pub(crate) publish_lock: Mutex<()>,
     /// For each [`crate::Resource`].
     pub(crate) disk: Mutex<[free_space::DiskState; 2]>,
     pub(crate) idle: Idle,
-    pub(crate) deletion_clock: DeletionClock,
     /// Start time of this process. Older unfinished files belong to other processes.
     pub(crate) started_ms: i64,
 }
 
 impl Compactor {
     /// Does no I/O.
-    pub fn new(config: CompactorConfig, parts: CompactorParts) -> Self {
+    pub fn new(config: CompactorConfig, admin: Arc<Admin>, parts: CompactorParts) -> Self {
         let spill = Spill::new(&config.data_dir);
-        let leases = Leases::new(parts.rng.next_u128());
-        let started_ms = parts.clock.now_millis();
-        let deletion_clock = DeletionClock::new(parts.clock.clone(), config.deletion_delay);
+        let (bucket, clock) = (admin.parts.bucket.clone(), admin.parts.clock.clone());
+        let leases = Leases::new(parts.name.clone(), bucket.clone(), clock.clone(), parts.observer.clone());
+        let started_ms = clock.now_millis();
         Compactor {
             config,
             parts,
-            cache: BlockCache::new(CACHE_BYTES),
+            admin,
+            bucket,
+            clock,
             spill,
             leases,
-            publish_lock: Mutex::default(),
             disk: Mutex::default(),
             idle: Idle::default(),
-            deletion_clock,
             started_ms,
         }
     }
@@ -99,7 +88,8 @@ impl Compactor {
             ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
             ticks
         };
-        let (mut compact, mut clean) = (every(self.config.compaction_interval), every(self.config.cleanup_interval));
+        let (mut compact, mut clean) =
+            (every(self.config.compaction_interval), every(self.config.admin.cleanup_interval));
         // Errors have been reported, and the next round retries.
         let rounds = async {
             let mut cleanups = 0u64;
@@ -116,7 +106,6 @@ impl Compactor {
         tokio::select! {
             () = stop => {}
             () = rounds => {}
-            () = self.mark_damaged() => {}
             // Runs concurrently, because the disk may fill up during a merge, also because of it.
             () = self.watch_disk_space() => {}
         }
@@ -133,7 +122,7 @@ impl Compactor {
 
     /// Deletes unfinished files of killed processes, if the bucket is a local directory.
     pub(crate) async fn clear_unfinished(&self) {
-        match self.parts.bucket.clear_unfinished(self.started_ms, self.parts.clock.now_millis()).await {
+        match self.bucket.clear_unfinished(self.started_ms, self.clock.now_millis()).await {
             Ok(0) => {}
             Ok(bytes) => tracing::info!(
                 target: "compactor", bytes, "compactor: cleanup: deleted unfinished files that a killed process has left"
@@ -156,7 +145,7 @@ impl Compactor {
         self.parts.observer.run_started();
         let tenants = self.tenant_names().await.inspect_err(|fault| {
             tracing::warn!(target: "compactor", %fault, "compactor: the tenants cannot be listed");
-            self.parts.observer.run_ended(0, 1);
+            self.parts.observer.run_ended(0, 1, 0);
         })?;
         let (mut processed, mut failed, mut last) = (0, 0, Ok(()));
         for tenant in tenants.iter().filter(|t| self.config.compacts(t)) {
@@ -170,7 +159,7 @@ impl Compactor {
                 last = Err(fault);
             }
         }
-        self.parts.observer.run_ended(processed, failed);
+        self.parts.observer.run_ended(processed, failed, tenants.iter().filter(|t| !self.config.compacts(t)).count());
         last
     }
 
@@ -190,14 +179,14 @@ impl Compactor {
     /// Like [`Compactor::clean_all`], but skips idle tenants. If `checks` is set, it also detects changes of other
     /// processes, which costs two requests per tenant.
     pub async fn clean_changed(&self, checks: bool) -> Result<(), Fault> {
-        let checks = checks || !self.parts.flusher.has_all_blocks();
+        let checks = checks || self.admin.parts.store.is_none();
         self.clean_round(Some(checks)).await
     }
 
     /// If `idle_checks` is `None`, no tenants are skipped. Otherwise it is the parameter `checks` of
     /// [`Compactor::is_idle`].
     async fn clean_round(&self, idle_checks: Option<bool>) -> Result<(), Fault> {
-        if !self.config.cleanup_enabled {
+        if !self.config.admin.cleanup_enabled {
             return Ok(());
         }
         self.parts.observer.cleanup_started();
@@ -234,36 +223,36 @@ impl Compactor {
     /// for objects that do not exist.
     async fn clean(&self, FoundTenant { tenant, folders }: &FoundTenant) -> Result<(), Fault> {
         let look = self.begin_look(tenant);
-        let index = self.index(tenant);
-        let mut view = self.view(&index).await?;
+        let index = self.admin.index(tenant);
+        let mut view = self.admin.view(&index).await?;
         let published = Box::pin(self.publish(&index, &view)).await?;
         if self.correct_marks(&index, &view).await? {
-            view = self.view(&index).await?;
+            view = self.admin.view(&index).await?;
         }
         let marked = self.retain(&index, &view).await?;
         let missing_checked = Box::pin(self.check_missing_blocks(&index, &view)).await;
         let all_readable =
             view.missing.is_empty() && view.snapshot.quarantined.is_empty() && view.snapshot.lost.is_empty();
         if published.seq != view.snapshot.seq || marked || !all_readable {
-            view = self.view(&index).await?;
+            view = self.admin.view(&index).await?;
         }
         // An error of one of these steps does not prevent the others.
         let requests = if folders.contains("deletions") || !view.snapshot.deletions.is_empty() {
-            Box::pin(self.keep_requests(&index, &view)).await
+            Box::pin(self.admin.keep_requests(&index, &view)).await
         } else {
             Ok(())
         };
         let (_, swept) = self.sweep(&index, &view, false).await;
-        let delay = self.parts.overrides.of(tenant).compactor_partial_block_deletion_delay;
+        let delay = self.admin.parts.overrides.of(tenant).compactor_partial_block_deletion_delay;
         let orphans = match delay.enabled() {
             Some(delay) => Box::pin(self.sweep_orphans(&index, &view, delay)).await,
             None => Ok(()),
         };
-        let leases = if folders.contains("leases") { Box::pin(self.sweep_leases(tenant)).await } else { Ok(0) };
+        let leases = if folders.contains("leases") { Box::pin(self.leases.sweep_leases(tenant)).await } else { Ok(0) };
         // Trimming is skipped if the index has not changed for a while, because it was trimmed before.
         let unchanged_for =
-            Duration::from_millis(u64::try_from(self.parts.clock.now_millis() - view.snapshot.written_ms).unwrap_or(0));
-        let trimmed = if unchanged_for < 2 * KEEP_SNAPSHOTS_FOR + 2 * self.config.cleanup_interval {
+            Duration::from_millis(u64::try_from(self.clock.now_millis() - view.snapshot.written_ms).unwrap_or(0));
+        let trimmed = if unchanged_for < 2 * KEEP_SNAPSHOTS_FOR + 2 * self.config.admin.cleanup_interval {
             index.trim().await
         } else {
             Ok(0)
@@ -279,10 +268,10 @@ impl Compactor {
     }
 
     /// Updates the index: adds blocks that were flushed since the last snapshot, so that a start finds them even with
-    /// an outdated listing, replaces a damaged snapshot, and removes old deletion requests. The follower also receives
+    /// an outdated listing, replaces a damaged snapshot, and removes old deletion requests. The local store also receives
     /// the changes of other processes.
     async fn publish(&self, index: &Index, view: &View) -> Result<Snapshot, Fault> {
-        let expired_requests = delete::expired_requests(&view.snapshot, self.deletion_clock.now_millis());
+        let expired_requests = delete::expired_requests(&view.snapshot, self.admin.deletion_clock.now_millis());
         for (_, listed_in) in &expired_requests {
             index.forget(*listed_in).await?;
         }
@@ -291,7 +280,7 @@ impl Compactor {
             snapshot.deletions.retain(|d| !expired_requests.iter().any(|(id, _)| *id == d.id));
             Ok(())
         };
-        let published = self.edit(index, view, edit).await?;
+        let published = self.admin.edit(index, view, edit).await?;
         for block in &view.removed {
             index.forget_removed(*block).await?;
         }
@@ -304,23 +293,7 @@ impl Compactor {
             view.list_in(snapshot);
             Ok(())
         };
-        self.edit(index, view, edit).await
-    }
-
-    /// Changes the index and passes the new snapshot to the follower.
-    pub(crate) async fn edit(
-        &self,
-        index: &Index,
-        view: &View,
-        change: impl FnMut(&mut Snapshot) -> Result<(), Fault>,
-    ) -> Result<Snapshot, Fault> {
-        let _publishing = self.publish_lock.lock().await;
-        let edited = Box::pin(index.edit(&view.snapshot, change)).await?;
-        if edited.seq != view.snapshot.seq {
-            self.idle.wake(index.tenant());
-        }
-        self.parts.follower.follow(index.tenant(), &edited);
-        Ok(edited)
+        self.admin.edit(index, view, edit).await
     }
 
     pub(crate) fn count(&self, tenant: &TenantId, view: &View) {
@@ -346,24 +319,8 @@ impl Compactor {
 
     /// Returns the time since a profile, or zero if there is none.
     pub(crate) fn age(&self, time_nanos: Option<i64>) -> Duration {
-        let age = time_nanos.map_or(0, |time| self.parts.clock.now_nanos().saturating_sub(time));
+        let age = time_nanos.map_or(0, |time| self.clock.now_nanos().saturating_sub(time));
         Duration::from_nanos(u64::try_from(age).unwrap_or(0))
-    }
-
-    pub(crate) fn index(&self, tenant: &TenantId) -> Index {
-        Index::new(self.parts.bucket.clone(), tenant.clone(), self.parts.clock.clone())
-    }
-
-    /// Reads the blocks of a tenant and reports damaged objects.
-    pub(crate) async fn view(&self, index: &Index) -> Result<View, Fault> {
-        let known = self.parts.flusher.blocks(index.tenant());
-        let view = Box::pin(index.view_knowing(known, self.config.max_parallel_metas)).await?;
-        let unreadable = view.unreadable.iter().map(|(_, fault)| fault);
-        for fault in view.damaged.iter().chain(unreadable) {
-            tracing::error!(target: "compactor", tenant = %index.tenant(), %fault, "compactor: an object is damaged");
-            self.parts.observer.corrupt(index.tenant(), fault);
-        }
-        Ok(view)
     }
 
     /// Returns all tenants with the names of their subfolders.
@@ -377,13 +334,13 @@ impl Compactor {
 
     /// Returns the folders in the bucket whose names are valid tenant ids. Some of them may have another purpose.
     async fn tenant_names(&self) -> Result<BTreeSet<TenantId>, Fault> {
-        let names = self.parts.bucket.list_dirs("").await?;
+        let names = self.bucket.list_dirs("").await?;
         Ok(names.iter().filter_map(|name| TenantId::parse(name).ok()).collect())
     }
 
     /// Lists the subfolders of a tenant. Returns `None` if the folder does not belong to a tenant.
     async fn found(&self, tenant: TenantId) -> Result<Option<FoundTenant>, Fault> {
-        let folders: BTreeSet<String> = self.parts.bucket.list_dirs(tenant.as_str()).await?.into_iter().collect();
+        let folders: BTreeSet<String> = self.bucket.list_dirs(tenant.as_str()).await?.into_iter().collect();
         // If all blocks were deleted by hand, there is only an index, which still has to be updated.
         let is_tenant = folders.contains("blocks") || folders.contains("index");
         Ok(is_tenant.then_some(FoundTenant { tenant, folders }))

@@ -26,8 +26,8 @@ impl Compactor {
     /// Deletes the objects of marked blocks whose delay is over. If `at_once` is set, it ignores the delay. Also returns
     /// the last error.
     pub(crate) async fn sweep(&self, index: &Index, view: &View, at_once: bool) -> (Swept, Result<(), Fault>) {
-        let now_ms = self.deletion_clock.now_millis();
-        let delay = i64::try_from(self.config.deletion_delay.as_millis()).unwrap_or(i64::MAX);
+        let now_ms = self.admin.deletion_clock.now_millis();
+        let delay = i64::try_from(self.config.admin.deletion_delay.as_millis()).unwrap_or(i64::MAX);
         let due = |dead: &&Dead| (at_once && dead.bytes > 0) || dead.marked_ms.saturating_add(delay) <= now_ms;
         let mut deleted_ids = BTreeSet::new();
         let mut swept = Swept::default();
@@ -53,7 +53,7 @@ impl Compactor {
                 snapshot.dead.retain(|d| !deleted_ids.contains(&d.ulid));
                 Ok(())
             };
-            last = last.and(self.edit(index, view, forget).await.map(drop));
+            last = last.and(self.admin.edit(index, view, forget).await.map(drop));
         }
         (swept, last)
     }
@@ -67,10 +67,10 @@ impl Compactor {
         let orphans = view.orphans.iter().filter(|meta| !is_needed(meta)).map(|meta| meta.ulid);
         for ulid in orphans.chain(view.partial.iter().copied()) {
             let Some(written_ms) = self.last_written(index.tenant(), ulid).await? else {
-                self.parts.bucket.remove_folder(&block_folder(index.tenant(), ulid)).await;
+                self.bucket.remove_folder(&block_folder(index.tenant(), ulid)).await;
                 continue;
             };
-            let age = self.deletion_clock.now_millis().saturating_sub(written_ms);
+            let age = self.admin.deletion_clock.now_millis().saturating_sub(written_ms);
             if u128::try_from(age).is_ok_and(|age| age > older_than.as_millis()) {
                 self.sweep_orphan(index, view, ulid).await?;
             }
@@ -82,13 +82,14 @@ impl Compactor {
         let tenant = index.tenant();
         // The order matters: if the store is no longer writing the block, its `meta.json` either exists now or will
         // never exist.
-        let may_be_written = self.parts.flusher.blocks_to_come(tenant).contains(&ulid);
+        let may_be_written =
+            self.admin.parts.store.as_ref().is_some_and(|store| store.pending_block_ids(tenant).contains(&ulid));
         let was_partial = view.partial.contains(&ulid);
-        if may_be_written || (was_partial && self.parts.bucket.head(&meta_key(tenant, ulid)).await?.is_some()) {
+        if may_be_written || (was_partial && self.bucket.head(&meta_key(tenant, ulid)).await?.is_some()) {
             return Ok(());
         }
         // A rebuilt index may list the block in the meantime.
-        let _publishing = self.publish_lock.lock().await;
+        let _publishing = self.admin.publish_lock.lock().await;
         if index.latest().await?.snapshot.is_ok_and(|latest| latest.block(ulid).is_none()) {
             tracing::info!(
                 target: "compactor", %tenant, block = %ulid,
@@ -101,7 +102,7 @@ impl Compactor {
 
     /// Returns the time of the last write to a block, or `None` if it has no objects.
     pub(crate) async fn last_written(&self, tenant: &TenantId, ulid: Ulid) -> Result<Option<i64>, Fault> {
-        let objects: Vec<_> = self.parts.bucket.list(&block_folder(tenant, ulid)).try_collect().await?;
+        let objects: Vec<_> = self.bucket.list(&block_folder(tenant, ulid)).try_collect().await?;
         Ok(objects.iter().map(|o| o.modified_ms).max())
     }
 
@@ -118,8 +119,8 @@ impl Compactor {
         mut measure: impl FnMut() + Send,
     ) -> Result<(), Fault> {
         let delete = async {
-            self.parts.bucket.delete(&meta_key(tenant, ulid)).await?;
-            let mut listed = self.parts.bucket.list(&block_folder(tenant, ulid));
+            self.bucket.delete(&meta_key(tenant, ulid)).await?;
+            let mut listed = self.bucket.list(&block_folder(tenant, ulid));
             let mut keys = Vec::new();
             while let Some(object) = listed.try_next().await? {
                 keys.push(object.key);
@@ -132,10 +133,10 @@ impl Compactor {
             }
             for key in keys {
                 measure();
-                self.parts.bucket.delete(&key).await?;
+                self.bucket.delete(&key).await?;
                 measure();
             }
-            self.parts.bucket.remove_folder(&block_folder(tenant, ulid)).await;
+            self.bucket.remove_folder(&block_folder(tenant, ulid)).await;
             Ok(())
         };
         let deleted = delete.await;

@@ -3,25 +3,27 @@
 use std::sync::Arc;
 
 use flamestore_clock::Clock;
+use flamestore_ingest::{annotations, check_total};
 use flamestore_limits::quota::{reached, refusal};
 use flamestore_limits::{Limits, QuotaGate, RateLimiter};
 use flamestore_model::{Annotation, Fault, TenantId};
-
-use crate::annotations;
-use crate::http::too_large;
-use crate::prepare::MAX_INFLATED_BYTES;
+use flamestore_ring::{Cluster, Role};
 
 /// The rate limits and quotas of all tenants.
 pub(crate) struct Gates {
     rate: RateLimiter,
     quota: QuotaGate,
-    /// Returns the number of distributors that share the rate limits.
-    distributors: Arc<dyn Fn() -> usize + Send + Sync>,
+    cluster: Arc<Cluster>,
 }
 
 impl Gates {
-    pub(crate) fn new(clock: &Arc<dyn Clock>, distributors: Arc<dyn Fn() -> usize + Send + Sync>) -> Self {
-        Gates { rate: RateLimiter::new(clock.clone()), quota: QuotaGate::new(clock.clone()), distributors }
+    pub(crate) fn new(clock: &Arc<dyn Clock>, cluster: Arc<Cluster>) -> Self {
+        Gates { rate: RateLimiter::new(clock.clone()), quota: QuotaGate::new(clock.clone()), cluster }
+    }
+
+    /// The number of distributors that share the rate limits.
+    fn distributors(&self) -> usize {
+        self.cluster.ring(Role::Distributor).len().max(1)
     }
 }
 
@@ -66,7 +68,7 @@ impl<'a> Admission<'a> {
     /// Charges the size by which a profile was larger than declared.
     pub(crate) fn charge_undeclared(&self, bytes: usize) {
         if bytes > 0 {
-            self.gates.rate.owe(self.tenant, bytes, self.limits, (self.gates.distributors)());
+            self.gates.rate.owe(self.tenant, bytes, self.limits, self.gates.distributors());
         }
     }
 
@@ -76,15 +78,12 @@ impl<'a> Admission<'a> {
         let (rate, charge) = (&self.gates.rate, profile_bytes.saturating_add(label_bytes));
         self.bytes = self.bytes.saturating_add(profile_bytes);
         if !self.admitted {
-            rate.admit(self.tenant, charge, self.limits, (self.gates.distributors)())?;
+            rate.admit(self.tenant, charge, self.limits, self.gates.distributors())?;
             self.admitted = true;
             return Ok(());
         }
-        let max = self.limits.body_limit_bytes().unwrap_or(MAX_INFLATED_BYTES);
-        if self.bytes > max {
-            return Err(too_large(max).at("the uncompressed profiles of the push"));
-        }
-        rate.owe(self.tenant, charge, self.limits, (self.gates.distributors)());
+        check_total(self.bytes, self.limits)?;
+        rate.owe(self.tenant, charge, self.limits, self.gates.distributors());
         Ok(())
     }
 

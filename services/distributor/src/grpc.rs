@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use flamestore_formats::{Arrival, RawProfile};
+use flamestore_ingest::too_large;
 use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_pprof::Spy;
 use flamestore_proto::push::v1::PushRequest;
@@ -11,7 +12,6 @@ use flamestore_rpc::{RequestBudget, Tenants, to_status};
 use futures::future::BoxFuture;
 use tonic::{Request, Response, Status};
 
-use crate::http::too_large;
 use crate::push::Distributor;
 use crate::push_message;
 use crate::raw::{RawMethod, RawService, response};

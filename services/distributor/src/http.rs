@@ -9,16 +9,17 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use flamestore_formats::DecodeLimits;
 use flamestore_formats::ingest::{self, IngestParams, IngestRequest};
+use flamestore_ingest::{MAX_INFLATED_BYTES, too_large};
 use flamestore_limits::Limits;
-use flamestore_model::{Fault, FaultId, Kind, TenantId};
+use flamestore_model::{Fault, Kind, TenantId};
 use flamestore_rpc::{RequestBudget, Tenants, fault_in, plain_response};
 use http::HeaderMap;
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 
-use crate::prepare::MAX_INFLATED_BYTES;
-use crate::push::{Distributor, PushReceipt};
+use crate::push::Distributor;
 use crate::reading;
+use crate::receipt::PushReceipt;
 
 /// Maximum inflated size of uploads in other formats than pprof, as a multiple of the maximum profile size. A recording
 /// can contain many profiles.
@@ -109,11 +110,6 @@ async fn read_body(body: Body, limits: &Limits, tenant: &TenantId, distributor: 
         Err(e) => Err(fault_in(&*e)
             .unwrap_or_else(|| Fault::new(Kind::TimedOut, "the request body could not be read").caused_by(e))),
     }
-}
-
-/// Returns the fault for a body over the tenant's limit.
-pub(crate) fn too_large(max: usize) -> Fault {
-    Fault::over(FaultId::BodyTooLarge, "the body is larger than allowed", format_args!("{max} bytes"))
 }
 
 /// Returns the decoder limits of a tenant.

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use flamestore_formats::otlp::{self, Declared, Export};
 use flamestore_formats::{DecodeLimits, caps::profile_too_large};
+use flamestore_ingest::{LeftOut, MAX_INFLATED_BYTES, too_large};
 use flamestore_model::{Fault, TenantId};
 use flamestore_proto::opentelemetry::proto::collector::profiles::v1development::{
     ExportProfilesPartialSuccess, ExportProfilesServiceResponse,
@@ -10,11 +11,10 @@ use flamestore_proto::opentelemetry::proto::collector::profiles::v1development::
 use flamestore_rpc::{DecodeReservation, RequestBudget};
 use http::HeaderMap;
 
-use crate::http::{caps, too_large};
-use crate::left_out::LeftOut;
-use crate::prepare::MAX_INFLATED_BYTES;
-use crate::push::{Distributor, PushReceipt};
+use crate::http::caps;
+use crate::push::Distributor;
 use crate::reading;
+use crate::receipt::PushReceipt;
 
 /// The gRPC service that exporters call. Connect requests use the same path.
 pub const SERVICE: &str = "opentelemetry.proto.collector.profiles.v1development.ProfilesService";

@@ -9,6 +9,7 @@ use axum::routing::post;
 use bytes::Bytes;
 use flamestore_formats::otlp::check_json;
 use flamestore_formats::to_utf8;
+use flamestore_ingest::{MAX_INFLATED_BYTES, too_large};
 use flamestore_model::{Fault, Kind};
 use flamestore_rpc::errors::{error_mapping, forward_metadata};
 use flamestore_rpc::json::{MessageIndex, Schema, Unknown};
@@ -17,10 +18,9 @@ use http::header::{CONTENT_TYPE, HeaderValue};
 use http::{HeaderMap, StatusCode};
 use prost::Message;
 
-use crate::http::too_large;
 use crate::otlp::{self, EXPORT_PATH};
-use crate::prepare::MAX_INFLATED_BYTES;
-use crate::push::{Distributor, PushReceipt};
+use crate::push::Distributor;
+use crate::receipt::PushReceipt;
 
 const REQUEST: &str = "opentelemetry.proto.collector.profiles.v1development.ExportProfilesServiceRequest";
 const PROFILES: &str = "opentelemetry.proto.profiles.v1development";

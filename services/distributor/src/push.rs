@@ -1,32 +1,26 @@
 //! Pushes uploaded profiles: applies the limits of the tenant and sends the profiles to an ingester.
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use flamestore_api::Ingester;
 use flamestore_clock::{Clock, Rng};
 use flamestore_formats::{Notes, RawProfile};
-use flamestore_limits::{HumanDuration, Limits, Overrides};
+use flamestore_ingest::{Reception, Upload, UploadLabels, UploadResult, plausible_bytes};
+use flamestore_limits::{HumanDuration, Overrides};
+use flamestore_model::labels::names;
 use flamestore_model::{Fault, Kind, TenantId};
+use flamestore_remote::Peers;
+use flamestore_ring::Cluster;
 use flamestore_rpc::RequestBudget;
 
 use crate::admission::{Admission, Gates};
-use crate::left_out::LeftOut;
-use crate::observe::{DistributorObserver, ProfileObserver, ProfileReport};
-use crate::prepare::{Preparer, Reception, StoreBatch, UploadLabels};
+use crate::observe::{DistributorObserver, ProfileObserver};
+use crate::receipt::PushReceipt;
 use crate::ring::IngesterRing;
-
-/// The ingesters to which a distributor sends profiles.
-pub enum Destination {
-    /// An ingester in this process, which gets decoded profiles.
-    Local(Arc<dyn Ingester>),
-    /// The ingesters of a cluster. They decode the profiles themselves, so that only one process does it.
-    Ring(IngesterRing),
-}
 
 /// The dependencies of a [`Distributor`].
 pub struct DistributorParts {
-    pub destination: Destination,
+    pub cluster: Arc<Cluster>,
+    pub peers: Arc<Peers>,
     pub overrides: Arc<Overrides>,
     pub clock: Arc<dyn Clock>,
     pub rng: Arc<dyn Rng>,
@@ -35,29 +29,15 @@ pub struct DistributorParts {
 
 /// Applies the limits of tenants to uploads and sends their profiles to ingesters. It stores nothing itself.
 pub struct Distributor {
-    pub(crate) parts: DistributorParts,
-    pub(crate) gates: Gates,
-}
-
-/// The result of an accepted push.
-#[derive(Debug, Default, Clone, PartialEq, Eq)]
-pub struct PushReceipt {
-    /// Number of stored profiles.
-    pub profiles: u64,
-    /// The parts of the push that were not stored.
-    pub left_out: LeftOut,
+    parts: DistributorParts,
+    gates: Gates,
+    ring: IngesterRing,
 }
 
 impl Distributor {
     pub fn new(parts: DistributorParts) -> Self {
-        let gates = Gates::new(&parts.clock, Arc::new(|| 1));
-        Distributor { parts, gates }
-    }
-
-    /// Divides the rate limits of each tenant by the number of distributors.
-    #[must_use]
-    pub fn with_distributors(self, distributors: Arc<dyn Fn() -> usize + Send + Sync>) -> Self {
-        Distributor { gates: Gates::new(&self.parts.clock, distributors), ..self }
+        let gates = Gates::new(&parts.clock, parts.cluster.clone());
+        Distributor { gates, ring: IngesterRing::new(parts.cluster.clone(), parts.peers.clone()), parts }
     }
 
     pub fn overrides(&self) -> &Arc<Overrides> {
@@ -100,7 +80,7 @@ impl Distributor {
         uploads: impl IntoIterator<Item = RawProfile, IntoIter: Send>,
         request_budget: &RequestBudget,
     ) -> Result<PushReceipt, Fault> {
-        let (receipt, faults) = self.push_each(tenant, uploads, request_budget).await?;
+        let (receipt, faults) = self.push_each(tenant, uploads, request_budget).await;
         faults.into_fault(receipt.profiles).map_or(Ok(receipt), Err)
     }
 
@@ -111,7 +91,7 @@ impl Distributor {
         uploads: impl IntoIterator<Item = RawProfile, IntoIter: Send>,
         request_budget: &RequestBudget,
     ) -> Result<PushReceipt, Fault> {
-        let (mut receipt, faults) = self.push_each(tenant, uploads, request_budget).await?;
+        let (mut receipt, faults) = self.push_each(tenant, uploads, request_budget).await;
         let refused = faults.count;
         match faults.into_fault(receipt.profiles) {
             Some(fault) if receipt.profiles == 0 => return Err(fault),
@@ -127,98 +107,65 @@ impl Distributor {
         tenant: &TenantId,
         uploads: impl IntoIterator<Item = RawProfile, IntoIter: Send>,
         request_budget: &RequestBudget,
-    ) -> Result<(PushReceipt, Faults), Fault> {
-        let started_nanos = self.parts.clock.monotonic_nanos();
-        let limits = self.parts.overrides.of(tenant);
-        let (receipt, faults) = match &self.parts.destination {
-            Destination::Local(ingester) => {
-                self.store(&**ingester, tenant, &limits, uploads.into_iter(), request_budget).await?
-            }
-            Destination::Ring(ring) => self.forward(ring, tenant, &limits, uploads.into_iter()).await,
+    ) -> (PushReceipt, Faults) {
+        let DistributorParts { clock, rng, observer, overrides, .. } = &self.parts;
+        let (started_nanos, limits) = (clock.monotonic_nanos(), overrides.of(tenant));
+        let mut admission = Admission::new(&self.gates, tenant, &limits);
+        let (mut receipt, mut faults) = (PushReceipt::default(), Faults::default());
+        let mut finish = |observer: &ProfileObserver<'_>, UploadResult { report, left_out, fault }| {
+            observer.report(&report);
+            receipt.left_out.add(&left_out);
+            receipt.profiles += u64::from(report.stored.is_some());
+            fault.into_iter().for_each(|fault| faults.add(fault));
         };
+        let (mut placed, mut observers) = (Vec::new(), Vec::new());
+        for (index, profile) in (0..).zip(uploads) {
+            let (bytes, declared) = (profile.pprof.len(), plausible_bytes(&profile.pprof, &limits));
+            let mut observer = ProfileObserver::new(&**observer, tenant, profile.arrival);
+            let admitted = admission.check().and_then(|()| UploadLabels::of(&profile, &limits)).and_then(|labels| {
+                observer.identify(&labels);
+                let (UploadLabels { labels, groups }, reception) = (labels, Reception::now(&**clock, &**rng));
+                let annotations = admission.admit(&groups, reception.nanos, declared, labels.text_bytes())?;
+                let service = labels.get(names::SERVICE_NAME).unwrap_or_default();
+                let upload = Upload { index, profile, reception, annotations };
+                Ok(self.ring.place(tenant, service, labels.fingerprint(), upload))
+            });
+            match admitted {
+                Ok(upload) => {
+                    placed.push(upload);
+                    observers.push((observer, declared));
+                }
+                Err(fault) => finish(
+                    &observer,
+                    UploadResult::refused(fault.at(format_args!("profile {index} of the push")), bytes),
+                ),
+            }
+            tokio::task::consume_budget().await;
+        }
+        let results = self.ring.send(tenant, placed, request_budget).await;
+        for (result, (observer, declared)) in results.into_iter().zip(observers) {
+            let inflated = result.report.received.map_or(0, |received| received.inflated_bytes as usize);
+            admission.charge_undeclared(inflated.saturating_sub(declared));
+            finish(&observer, result);
+        }
         if faults.count == 0 {
             self.delay_response(started_nanos, limits.ingestion_artificial_delay).await;
         }
-        Ok((receipt, faults))
-    }
-
-    /// Decodes profiles and stores them in the ingester of this process.
-    async fn store(
-        &self,
-        ingester: &dyn Ingester,
-        tenant: &TenantId,
-        limits: &Arc<Limits>,
-        uploads: impl Iterator<Item = RawProfile> + Send,
-        request_budget: &RequestBudget,
-    ) -> Result<(PushReceipt, Faults), Fault> {
-        let parts = &self.parts;
-        let preparer = Preparer { limits, clock: &parts.clock, rng: &*parts.rng, request_budget };
-        let mut admission = Admission::new(&self.gates, tenant, limits);
-        let (mut receipt, mut faults) = (PushReceipt::default(), Faults::default());
-        let (mut accepted, mut reports) = (StoreBatch::default(), Vec::new());
-        for (index, upload) in uploads.enumerate() {
-            if index > 0 {
-                // A push with many small profiles can take seconds. Other tasks of this thread must not wait that long.
-                tokio::task::yield_now().await;
-            }
-            let (bytes, mut report) = (upload.pprof.len(), ProfileReport::default());
-            let mut observer = ProfileObserver::new(&*parts.observer, tenant, upload.arrival);
-            let prepared = async {
-                admission.check()?;
-                let labels = UploadLabels::of(&upload, limits)?;
-                observer.identify(&labels);
-                let reception = Reception::now(&*parts.clock, &*parts.rng);
-                let (groups, label_bytes) = (labels.groups.clone(), labels.labels.text_bytes());
-                let admit = |inflated| admission.admit(&groups, reception.nanos, inflated, label_bytes);
-                preparer.prepare(upload, labels, reception, &mut report, admit).await
-            };
-            match prepared.await {
-                Ok(prepared) => {
-                    receipt.left_out.add(&prepared.left_out);
-                    if accepted.add(prepared.profile) {
-                        reports.push((observer, report, bytes));
-                    } else {
-                        observer.report(&report);
-                    }
-                }
-                Err(fault) => {
-                    report.refused(&fault, bytes);
-                    observer.report(&report);
-                    if fault.kind == Kind::Unavailable {
-                        // There is no memory for this profile. Nothing has been stored yet, so the client can repeat
-                        // the whole push.
-                        return Err(fault);
-                    }
-                    faults.add(fault.at(format_args!("profile {index} of the push")));
-                }
-            }
-        }
-        let results = accepted.store(ingester, tenant).await;
-        for (result, (observer, mut report, bytes)) in results.into_iter().zip(reports) {
-            match result {
-                Ok(()) => receipt.profiles += 1,
-                Err(fault) => {
-                    report.refused(&fault, bytes);
-                    faults.add(fault);
-                }
-            }
-            observer.report(&report);
-        }
-        Ok((receipt, faults))
+        (receipt, faults)
     }
 
     /// Waits until the push has taken as long as the tenant's artificial delay.
     async fn delay_response(&self, started_nanos: u64, delay: HumanDuration) {
         let Some(delay) = delay.enabled() else { return };
-        let elapsed = Duration::from_nanos(self.parts.clock.monotonic_nanos().saturating_sub(started_nanos));
+        let elapsed = self.parts.clock.since(started_nanos);
         tokio::time::sleep(delay.saturating_sub(elapsed)).await;
     }
 }
 
 /// The faults of the refused profiles of a push.
 #[derive(Default)]
-pub(crate) struct Faults {
-    pub(crate) count: u64,
+struct Faults {
+    count: u64,
     /// The first fault that a retry cannot solve.
     permanent: Option<Fault>,
     /// The first other fault.
@@ -226,7 +173,7 @@ pub(crate) struct Faults {
 }
 
 impl Faults {
-    pub(crate) fn add(&mut self, fault: Fault) {
+    fn add(&mut self, fault: Fault) {
         self.count += 1;
         // `TooLarge` counts as transient, because its gRPC code `resource_exhausted` makes clients retry.
         let is_transient = fault.kind.invites_retry() || fault.kind == Kind::TooLarge;

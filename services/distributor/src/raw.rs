@@ -14,7 +14,8 @@ use tonic::server::{Grpc, NamedService, UnaryService};
 use tonic::{Code, Request, Response, Status};
 use tower::Service;
 
-use crate::push::{Distributor, PushReceipt};
+use crate::push::Distributor;
+use crate::receipt::PushReceipt;
 
 /// A gRPC service with one method, which receives and returns encoded messages.
 pub trait RawMethod: Clone + Send + Sync + From<Arc<Distributor>> + 'static {

@@ -1,11 +1,9 @@
 //! Decodes uploads in other formats than pprof within the request's memory budget.
 
 use flamestore_formats::DecodeLimits;
+use flamestore_ingest::DECODED;
 use flamestore_model::{Fault, FaultId};
 use flamestore_rpc::{DecodeReservation, ReadAttempt, RequestBudget, UploadSize};
-
-/// Maximum memory for decoding an upload, as a multiple of its size. `flamestore-formats` guarantees this limit.
-pub(crate) const DECODED: usize = 16;
 
 /// Decodes an upload. `declared_bytes` is its declared size, which may be wrong. `read` returns the result and its memory.
 /// If the upload is larger than declared, `read` is called again with higher limits.

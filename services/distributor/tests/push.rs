@@ -6,16 +6,22 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use flamestore_api::{Ingester, PushedProfile};
+use flamestore_api::{Answer, Ingester, PushedProfile, Query, QueryResult, Unlisted};
 use flamestore_clock::{ManualClock, SeededRng};
-use flamestore_distributor::observe::{DistributorObserver, ReceivedSizes};
-use flamestore_distributor::{Destination, Distributor, DistributorParts};
+use flamestore_distributor::observe::DistributorObserver;
+use flamestore_distributor::{Distributor, DistributorParts};
 use flamestore_formats::{Arrival, Notes, RawProfile, TimeRepair};
+use flamestore_ingest::report::ReceivedSizes;
+use flamestore_ingest::{Upload, UploadResult, UploadStore};
 use flamestore_limits::{Limits, Overrides};
+use flamestore_memory::Budget;
 use flamestore_model::{Discard, Fault, FaultId, Kind, TenantId};
 use flamestore_pprof::Spy;
 use flamestore_pprof::encode::PprofWriter;
+use flamestore_remote::{IngesterHandler, LocalRoles, Peers, TcpNetwork, Timeouts};
+use flamestore_ring::{Cluster, Member, MemberState, Role, StaticGossip};
 use flamestore_rpc::{DecodeBudget, RequestBudget};
+use flamestore_telemetry::Traces;
 use parking_lot::Mutex;
 
 const NOW_NANOS: i64 = 1_795_000_000_000_000_000;
@@ -57,7 +63,23 @@ impl DistributorObserver for SeriesCounter {
     fn ignored(&self, _: &TenantId, _: &Notes) {}
 }
 
+struct IngesterRole(UploadStore);
+
+#[async_trait]
+impl IngesterHandler for IngesterRole {
+    async fn upload(&self, tenant: &TenantId, uploads: Vec<Upload>, budget: &RequestBudget) -> Vec<UploadResult> {
+        self.0.store(tenant, uploads, budget).await
+    }
+    async fn read(&self, _: &TenantId, _: &Unlisted, _: &Query) -> Result<Answer<QueryResult>, Fault> {
+        unreachable!("distributors only upload")
+    }
+    async fn flush(&self, _: Option<&TenantId>) -> Result<(), Fault> {
+        unreachable!("distributors only upload")
+    }
+}
+
 struct Fixture {
+    _role: Arc<IngesterRole>,
     counter: Arc<SeriesCounter>,
     distributor: Distributor,
     ingester: Arc<LimitedIngester>,
@@ -67,14 +89,27 @@ struct Fixture {
 fn fixture(max_profiles: usize, limits: Limits) -> Fixture {
     let ingester = Arc::new(LimitedIngester { max: max_profiles, services: Mutex::default() });
     let (clock, counter) = (ManualClock::at_nanos(NOW_NANOS), Arc::new(SeriesCounter::default()));
+    let overrides = Arc::new(Overrides::new(limits));
+    let rng = Arc::new(SeededRng::new(1));
+    let role = Arc::new(IngesterRole(UploadStore {
+        ingester: ingester.clone(),
+        overrides: overrides.clone(),
+        clock: clock.clone(),
+        rng,
+    }));
+    let local = LocalRoles::new("me", Budget::unlimited());
+    local.ingester.set(role.clone());
+    let me = Member { id: "me".into(), roles: Role::ALL.into(), state: MemberState::Active, ..Member::default() };
+    let gossip = Arc::new(StaticGossip::new([me], clock.clone()));
     let distributor = Distributor::new(DistributorParts {
-        destination: Destination::Local(ingester.clone()),
-        overrides: Arc::new(Overrides::new(limits)),
+        cluster: Arc::new(Cluster::new(gossip, clock.clone(), Duration::from_secs(60))),
+        peers: Peers::new(local, Timeouts::default(), Arc::new(TcpNetwork(Traces::off())), clock.clone()),
+        overrides,
         clock: clock.clone(),
         rng: Arc::new(SeededRng::new(1)),
         observer: counter.clone(),
     });
-    Fixture { counter, distributor, ingester, clock }
+    Fixture { _role: role, counter, distributor, ingester, clock }
 }
 
 /// Creates a profile of about `bytes` bytes.

@@ -1,108 +1,17 @@
-//! The server. `-target` selects its roles; `all` runs everything in one process.
+//! The server with all roles. `-target` selects some of them.
 
-mod cluster;
-mod common;
-mod forget;
-#[cfg(feature = "failpoints")]
-mod halt;
-mod membership;
-mod memory;
-mod observers;
-mod pages;
-mod ports;
-mod process;
-mod ring_metrics;
-mod ring_pages;
-mod roles;
-mod runtime;
-mod services;
-mod version;
+use flamestore_server::Allocator;
 
-use std::process::ExitCode;
-use std::sync::Arc;
-use std::time::Duration;
-
-use flamestore_clock::SystemClock;
-use flamestore_config::{Config, LoadContext, Loaded, load};
-use flamestore_memory::Limit;
-use flamestore_model::Fault;
-use flamestore_telemetry::logging::{self, LogFormat};
-
-#[cfg(feature = "jemalloc")]
 #[global_allocator]
-static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
+static ALLOCATOR: Allocator = Allocator;
 
-/// Stack size of threads. In unoptimised builds, the nested futures of a compaction need more than the default 2 MiB.
-/// Unused stack uses no memory.
-const THREAD_STACK_BYTES: usize = 8 << 20;
-
-/// Time limit for blocking tasks that are still running at the end of the process.
-const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
-
-fn main() -> ExitCode {
-    let args: Vec<String> = std::env::args().skip(1).collect();
-    if let [only] = args.as_slice()
-        && let Some(page) = only.strip_prefix("-reference=")
-    {
-        return print_reference(page);
-    }
-    let config = match load(&args, &LoadContext::of_process(version::line())) {
-        Ok(Loaded::Print(text)) => {
-            println!("{text}");
-            return ExitCode::SUCCESS;
-        }
-        Ok(Loaded::Run(config)) => *config,
-        Err(fault) => return failed(&fault),
-    };
-    match serve(config) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(fault) => failed(&fault),
-    }
-}
-
-fn serve(config: Config) -> Result<(), Fault> {
-    let clock = Arc::new(SystemClock::default());
-    let _log = logging::init(&config.server.log_level, LogFormat::parse(&config.server.log_format)?, clock.clone())?;
-    flamestore_telemetry::allocator::return_freed_memory(Limit::find(config.memory_limit).bytes);
-    #[cfg(feature = "failpoints")]
-    let _failpoints = fail::FailScenario::setup();
-    #[cfg(feature = "failpoints")]
-    halt::arm()?;
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .thread_stack_size(THREAD_STACK_BYTES)
-        .enable_all()
-        .thread_name("flamestore")
-        .build()
-        .map_err(|e| Fault::internal("the async runtime cannot be started").caused_by(e))?;
-    let ended = runtime.block_on(process::run(config, clock));
-    // Only an aborted log replay or merge can still be running. The next start repeats it.
-    runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
-    ended
-}
-
-/// Prints an error with all its causes.
-fn failed(fault: &Fault) -> ExitCode {
-    let mut text = format!("flamestore: {fault}\n");
-    let mut cause = std::error::Error::source(fault);
-    while let Some(e) = cause {
-        text += &format!("  because: {e}\n");
-        cause = e.source();
-    }
-    logging::write_last(text);
-    ExitCode::FAILURE
-}
-
-/// Prints a generated reference page, for `cargo xtask references`.
-fn print_reference(page: &str) -> ExitCode {
-    let text = match page {
-        "config" => flamestore_config::reference_markdown(),
-        "errors" => flamestore_rpc::errors::reference_markdown(),
-        "metrics" => flamestore_telemetry::metrics::reference_markdown(),
-        _ => {
-            eprintln!("flamestore: unknown reference page {page:?}: use config, errors or metrics");
-            return ExitCode::FAILURE;
-        }
-    };
-    print!("{text}");
-    ExitCode::SUCCESS
+fn main() -> std::process::ExitCode {
+    flamestore_server::main(&[
+        flamestore_distributor::ROLE,
+        flamestore_ingester::ROLE,
+        flamestore_querier::ROLE,
+        flamestore_query_frontend::ROLE,
+        flamestore_store_gateway::ROLE,
+        flamestore_compactor::ROLE,
+    ])
 }

@@ -20,6 +20,7 @@ use flamestore_model::{Fault, FaultId, Kind, TenantId};
 use flamestore_objstore::{Bucket, sealed};
 use flamestore_proto::adhocprofiles::v1 as wire;
 use flamestore_proto::adhocprofiles::v1::ad_hoc_profile_service_server::AdHocProfileService;
+use flamestore_query::blocking;
 use flamestore_rpc::{ReadAttempt, RequestBudget, UploadSize, to_status};
 use futures::TryStreamExt;
 use serde::{Deserialize, Serialize};
@@ -27,7 +28,6 @@ use tonic::{Request, Response, Status};
 
 use crate::adhoc::file::{DeclaredUnit, Opened};
 pub use crate::adhoc::http::routes;
-use crate::frontend::run_blocking;
 use crate::range;
 use crate::render::{Metadata, Rendered};
 use crate::settings::tenant_of;
@@ -121,7 +121,7 @@ impl AdHocRpc {
         let open = move |cap| file::open(&same.name, &file, None, cap).and_then(|opened| render(opened, max_nodes));
         let (profile_type, profile_types, flamebearer_profile) = read(request_budget, declared_bytes, open).await?;
         let same = stored.clone();
-        let object = run_blocking(move || serde_json::to_vec(&*same)).await?;
+        let object = blocking(move || serde_json::to_vec(&*same)).await?;
         let object = object.map_err(|e| Fault::internal("cannot encode the upload as JSON").caused_by(e))?;
         self.0.bucket.put_create(&key(tenant, &id)?, sealed::seal(object).into()).await?;
         Ok(wire::AdHocProfilesGetResponse {

@@ -1,5 +1,6 @@
 //! Estimates the cost of a query without running it.
 
+use flamestore_api::Query;
 use flamestore_model::{
     Fault, Kind, LabelQuery, LabelsWanted, ProfileType, QueryCost, QueryText, Select, Selector, TimeRange,
 };
@@ -42,13 +43,13 @@ impl Frontend {
             Err(Fault { kind: Kind::Invalid, .. }) => return Ok(None),
             read => read?,
         };
-        let readers = self.querier().readers() as u64;
+        let readers = self.context.cluster.ring(flamestore_ring::Role::Ingester).len() as u64;
         let Some(range) = range else { return Ok(Some(Analysis { cost: QueryCost::default(), readers, series: 0 })) };
         let select = Select { profile_type, selector, ..Select::everything(range) };
         let exact = limits.query_analysis_series_enabled;
-        let cost = self.querier().cost(&caller.tenants, &select, exact).await?.value;
+        let cost = self.read(caller, Query::Cost { select: select.clone(), exact }).await?.cost()?.value;
         let all = LabelQuery { select, wanted: LabelsWanted::All };
-        let series = if exact { self.querier().labels(&caller.tenants, &all).await?.value.len() as u64 } else { 0 };
+        let series = if exact { self.read(caller, Query::Labels(all)).await?.labels()?.value.len() as u64 } else { 0 };
         Ok(Some(Analysis { cost, readers, series }))
     }
 

@@ -2,8 +2,9 @@
 
 use flamestore_flamegraph::{Diff, FunctionTable, FunctionTableDiff, Sandwich, Tree};
 use flamestore_model::Fault;
+use flamestore_query::blocking;
 
-use crate::frontend::{Caller, Frontend, run_blocking};
+use crate::frontend::{Caller, Frontend};
 use crate::range;
 use crate::stacktraces::{MergeForm, MergeRequest};
 
@@ -33,7 +34,7 @@ impl Frontend {
         match form {
             MergeForm::Functions => {
                 let ([left, right], max_rows) = self.sides(caller, &left, &right, max_nodes).await?;
-                run_blocking(move || {
+                blocking(move || {
                     let (left, right) = (FunctionTable::of(&left), FunctionTable::of(&right));
                     DiffAnswer::Functions(FunctionTableDiff::of(left, right, max_rows))
                 })
@@ -41,7 +42,7 @@ impl Frontend {
             }
             MergeForm::Sandwich(function) => {
                 let (sides, max_nodes) = self.sides(caller, &left, &right, max_nodes).await?;
-                run_blocking(move || {
+                blocking(move || {
                     let sandwich = |side| Sandwich::of(&side, &function, max_nodes);
                     DiffAnswer::Sandwich(Box::new(sides.map(sandwich)))
                 })
@@ -62,7 +63,7 @@ impl Frontend {
         max_nodes: Option<i64>,
     ) -> Result<Diff, Fault> {
         let ([left, right], max_nodes) = self.sides(caller, left, right, max_nodes).await?;
-        run_blocking(move || Diff::new(&left, &right, max_nodes)).await
+        blocking(move || Diff::new(&left, &right, max_nodes)).await
     }
 
     /// Returns both sides without truncation, and the maximum number of nodes.

@@ -2,21 +2,17 @@
 
 use std::sync::Arc;
 
-use flamestore_clock::Clock;
-use flamestore_limits::{HumanDuration, Limits, Overrides};
+use flamestore_limits::{HumanDuration, Limits};
 use flamestore_model::{Fault, TenantId};
-use flamestore_querier::Querier;
+use flamestore_rpc::{Capabilities, QueryReport, Tenants};
+use flamestore_server::Context;
 
-/// Dependencies of a query-frontend.
-pub struct FrontendParts {
-    pub querier: Querier,
-    pub overrides: Arc<Overrides>,
-    pub clock: Arc<dyn Clock>,
-}
+use crate::pool::QuerierPool;
 
 /// Handles queries. It keeps no state between requests.
 pub struct Frontend {
-    pub(crate) parts: FrontendParts,
+    pub(crate) context: Arc<Context>,
+    pub(crate) queriers: QuerierPool,
 }
 
 /// The client of a request.
@@ -26,25 +22,26 @@ pub struct Caller {
     pub tenants: Vec<TenantId>,
     /// Whether the client accepts label names with characters other than ASCII letters, digits and underscores.
     pub utf8_names: bool,
+    /// Receives what the queries of the caller have read and missed.
+    pub report: QueryReport,
+}
+
+impl Caller {
+    pub(crate) fn of(request: &http::Extensions) -> Result<Self, Fault> {
+        let utf8_names = request.get::<Capabilities>().is_some_and(|c| c.allow_utf8_label_names);
+        Ok(Caller { tenants: Tenants::of(request)?.all().to_vec(), utf8_names, report: QueryReport::of(request) })
+    }
 }
 
 impl Frontend {
-    pub fn new(parts: FrontendParts) -> Arc<Self> {
-        Arc::new(Frontend { parts })
-    }
-
-    pub(crate) fn querier(&self) -> &Querier {
-        &self.parts.querier
-    }
-
     pub(crate) fn now_ms(&self) -> i64 {
-        self.parts.clock.now_millis()
+        self.context.clock.now_millis()
     }
 
     /// Returns the limits of a caller: for several tenants, the smallest value of each limit. The retention is the
-    /// longest one, because [`flamestore_querier::VisibleReader`] applies the retention of each tenant.
+    /// longest one, because each tenant is read with its own.
     pub(crate) fn limits(&self, caller: &Caller) -> Arc<Limits> {
-        let overrides = &self.parts.overrides;
+        let overrides = &self.context.overrides;
         let all = caller.tenants.iter().map(|t| overrides.of(t));
         all.reduce(|strict, other| Arc::new(strictest(&strict, &other))).unwrap_or_else(|| overrides.defaults().clone())
     }
@@ -68,9 +65,4 @@ fn strictest(a: &Limits, b: &Limits) -> Limits {
     out.query_analysis_enabled = a.query_analysis_enabled && b.query_analysis_enabled;
     out.query_analysis_series_enabled = a.query_analysis_series_enabled && b.query_analysis_series_enabled;
     out
-}
-
-/// Runs CPU-bound work on the blocking thread pool, so that it does not delay other requests.
-pub(crate) async fn run_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Fault> {
-    tokio::task::spawn_blocking(work).await.map_err(|e| Fault::internal("cannot build the response").caused_by(e))
 }

@@ -4,6 +4,7 @@ mod functions;
 
 use std::sync::Arc;
 
+use flamestore_api::Query;
 use flamestore_flamegraph::group::LabelList;
 use flamestore_flamegraph::heatmap::{CellExemplar, Heatmap, HeatmapOptions, Slot};
 use flamestore_flamegraph::series::{Aggregation, Exemplar, Series, SeriesOptions};
@@ -14,7 +15,7 @@ use flamestore_proto::google::v1::Profile;
 use flamestore_proto::querier::v1 as wire;
 use flamestore_proto::querier::v1::querier_service_server::QuerierService;
 use flamestore_proto::types::v1 as types;
-use flamestore_rpc::{Capabilities, Tenants, to_status};
+use flamestore_rpc::to_status;
 use prost::Message;
 use tonic::{Request, Response, Status};
 
@@ -34,9 +35,7 @@ pub struct QuerierRpc(pub Arc<Frontend>);
 type Answer<T> = Result<Response<T>, Status>;
 
 fn caller<T>(request: &Request<T>) -> Result<Caller, Fault> {
-    let tenants = Tenants::of(request.extensions())?.all().to_vec();
-    let utf8_names = request.extensions().get::<Capabilities>().is_some_and(|c| c.allow_utf8_label_names);
-    Ok(Caller { tenants, utf8_names })
+    Caller::of(request.extensions())
 }
 
 fn done<T>(result: Result<T, Fault>) -> Answer<T> {
@@ -291,10 +290,10 @@ impl QuerierService for QuerierRpc {
     ) -> Answer<types::GetProfileStatsResponse> {
         let answer = async {
             let caller = caller(&request)?;
-            let [tenant] = caller.tenants.as_slice() else {
+            let [_] = caller.tenants.as_slice() else {
                 return Err(Fault::invalid(format!("expected 1 tenant, got {}", caller.tenants.len())));
             };
-            Ok(match self.0.querier().bounds(tenant).await? {
+            Ok(match self.0.read(&caller, Query::Bounds { from_nanos: i64::MIN }).await?.bounds()?.value {
                 None => types::GetProfileStatsResponse::default(),
                 Some(range) => types::GetProfileStatsResponse {
                     data_ingested: true,

@@ -1,11 +1,13 @@
 //! Heatmaps of the values of profiles or spans.
 
+use flamestore_api::Query;
 use flamestore_flamegraph::heatmap::{Heatmap, HeatmapOptions, HeatmapSum, Observations, ValueRange, heatmap};
 use flamestore_flamegraph::series::Grid;
-use flamestore_model::{Fault, TenantId, TimeRange};
-use flamestore_querier::Querier;
+use flamestore_model::{Fault, TimeRange};
+use flamestore_query::blocking;
 
-use crate::frontend::{Caller, Frontend, run_blocking};
+use crate::fan_out::Admitted;
+use crate::frontend::{Caller, Frontend};
 use crate::range;
 use crate::select::CheckedSelect;
 use crate::series::step_ms;
@@ -43,16 +45,11 @@ impl Frontend {
         let grid = Grid { start_ms: range.from_nanos / 1_000_000, end_ms: range.to_nanos / 1_000_000, step_ms };
         let range = range::to_read(grid, &limits, self.now_ms());
         // Other queries wait until this one needs no more memory.
-        let reader = HeatmapReader {
-            querier: self.querier().admitted(&caller.tenants).await?,
-            tenants: &caller.tenants,
-            request: &request,
-            grid,
-        };
+        let reader = HeatmapReader { querier: self.admit(caller).await?, request: &request, grid };
         match reader.read(range).await {
             Ok(observed) => {
                 let options = request.options.clone();
-                run_blocking(move || heatmap(&observed, grid, &options)).await
+                blocking(move || heatmap(&observed, grid, &options)).await
             }
             Err(fault) => reader.heatmap_in_steps(Steps::halves_of(range, fault)?).await,
         }
@@ -61,8 +58,7 @@ impl Frontend {
 
 /// Reads the observations of one request.
 struct HeatmapReader<'a> {
-    querier: Querier,
-    tenants: &'a [TenantId],
+    querier: Admitted<'a>,
     request: &'a HeatmapRequest,
     grid: Grid,
 }
@@ -71,8 +67,12 @@ impl HeatmapReader<'_> {
     async fn read(&self, range: TimeRange) -> Result<Observations, Fault> {
         let query = self.request.wanted.over(range);
         Ok(match self.request.counted {
-            HeatmapValue::Profiles => Observations::Profiles(self.querier.points(self.tenants, &query).await?.value),
-            HeatmapValue::Spans => Observations::Spans(self.querier.spans(self.tenants, &query.select).await?.value),
+            HeatmapValue::Profiles => {
+                Observations::Profiles(self.querier.read(Query::Points(query)).await?.points()?.value)
+            }
+            HeatmapValue::Spans => {
+                Observations::Spans(self.querier.read(Query::Spans(query.select)).await?.spans()?.value)
+            }
         })
     }
 
@@ -91,7 +91,7 @@ impl HeatmapReader<'_> {
             sum
         };
         let (sum, _) = self.fold(steps, sum, add).await?;
-        run_blocking(move || sum.finish()).await
+        blocking(move || sum.finish()).await
     }
 
     /// Reads the steps one after the other and adds each to `sum`. Also returns the steps that were read, which may be
@@ -107,7 +107,7 @@ impl HeatmapReader<'_> {
             match self.read(range).await {
                 Ok(observed) => {
                     let add = add.clone();
-                    sum = run_blocking(move || add(sum, &observed)).await?;
+                    sum = blocking(move || add(sum, &observed)).await?;
                     read.push(range);
                 }
                 Err(fault) => steps.split(range, fault)?,

@@ -12,7 +12,7 @@ use axum::routing::get;
 use flamestore_flamegraph::series::Aggregation;
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, QueryText, Select, parameter, time_text};
-use flamestore_rpc::{Capabilities, Tenants, plain_response};
+use flamestore_rpc::plain_response;
 use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 
 use crate::frontend::{Caller, Frontend};
@@ -113,9 +113,7 @@ impl<S: Sync> axum::extract::FromRequestParts<S> for FromCaller {
     type Rejection = Response;
 
     async fn from_request_parts(parts: &mut http::request::Parts, _: &S) -> Result<Self, Response> {
-        let tenants = Tenants::of(&parts.extensions).map_err(|f| plain_response(f).into_response())?;
-        let utf8_names = parts.extensions.get::<Capabilities>().is_some_and(|c| c.allow_utf8_label_names);
-        Ok(FromCaller(Caller { tenants: tenants.all().to_vec(), utf8_names }))
+        Caller::of(&parts.extensions).map(FromCaller).map_err(|fault| plain_response(fault).into_response())
     }
 }
 

@@ -3,7 +3,11 @@
 //!
 //! To follow a query for a flame graph, start at [`stacktraces::Frontend::select_merge_stacktraces`].
 
+mod fan_out;
 pub mod frontend;
+mod pool;
+mod role;
+mod split;
 
 pub mod metadata;
 pub mod range;
@@ -16,18 +20,15 @@ pub mod heatmap;
 pub mod series;
 pub mod stacktraces;
 mod steps;
-mod stored;
 
 pub mod about;
 pub mod adhoc;
-pub mod debuginfo;
 pub mod grpc;
 pub mod http;
 pub mod render;
-pub mod rpc;
 pub mod rules;
 pub mod settings;
 pub mod text_query;
 pub mod vcs;
 
-pub use frontend::{Frontend, FrontendParts};
+pub use role::ROLE;

@@ -1,5 +1,6 @@
 //! Queries for label names, label values, label sets and profile types.
 
+use flamestore_api::Query;
 use flamestore_model::labels::{is_legacy_name, names};
 use flamestore_model::{Fault, Label, LabelQuery, LabelSet, LabelsWanted, ProfileType, Select};
 
@@ -36,7 +37,7 @@ impl Frontend {
     }
 
     async fn labels(&self, caller: &Caller, select: Select, wanted: LabelsWanted) -> Result<Vec<LabelSet>, Fault> {
-        Ok(self.querier().labels(&caller.tenants, &LabelQuery { select, wanted }).await?.value)
+        Ok(self.read(caller, Query::Labels(LabelQuery { select, wanted })).await?.labels()?.value)
     }
 }
 

@@ -17,10 +17,10 @@ use flamestore_proto::settings::v1 as wire;
 use flamestore_proto::settings::v1::recording_rules_service_server::RecordingRulesService;
 use flamestore_proto::types::v1::LabelPair;
 use flamestore_rpc::to_status;
+use flamestore_storage::document::{Document, EditLocks};
 use tonic::{Request, Response, Status};
 
 use crate::settings::tenant_of;
-use crate::stored::{Document, EditLocks};
 
 /// Maximum size of a rule, in bytes of JSON.
 pub const MAX_RULE_BYTES: usize = 64 << 10;

@@ -1,9 +1,11 @@
 //! Time series of profile totals.
 
+use flamestore_api::{Answer, Query};
 use flamestore_flamegraph::series::{Grid, Series, SeriesOptions, SeriesSum};
 use flamestore_model::{Fault, TimeRange};
+use flamestore_query::blocking;
 
-use crate::frontend::{Caller, Frontend, run_blocking};
+use crate::frontend::{Caller, Frontend};
 use crate::range;
 use crate::select::CheckedSelect;
 use crate::steps::Steps;
@@ -53,11 +55,11 @@ impl Frontend {
             return Ok(Vec::new());
         }
         // Other queries wait until this one needs no more memory.
-        let querier = self.querier().admitted(&caller.tenants).await?;
+        let querier = self.admit(caller).await?;
         let mut sum = SeriesSum::new(grid, options);
         let mut steps = Steps::new(range);
         while let Some(range) = steps.next() {
-            let points = match querier.points(&caller.tenants, &wanted.over(range)).await {
+            let points = match querier.read(Query::Points(wanted.over(range))).await.and_then(Answer::points) {
                 Ok(answer) => answer.value,
                 Err(fault) => {
                     steps.split(range, fault)?;
@@ -68,9 +70,9 @@ impl Frontend {
                 sum.add(&points);
                 sum
             };
-            sum = run_blocking(add).await?;
+            sum = blocking(add).await?;
         }
-        run_blocking(move || sum.finish()).await
+        blocking(move || sum.finish()).await
     }
 }
 

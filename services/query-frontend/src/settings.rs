@@ -10,10 +10,9 @@ use flamestore_objstore::Bucket;
 use flamestore_proto::settings::v1 as wire;
 use flamestore_proto::settings::v1::settings_service_server::SettingsService;
 use flamestore_rpc::{Tenants, to_status};
+use flamestore_storage::document::{Document, EditLocks};
 use serde::{Deserialize, Serialize};
 use tonic::{Request, Response, Status};
-
-use crate::stored::{Document, EditLocks};
 
 /// Maximum number of settings of a tenant.
 pub const MAX_SETTINGS: usize = 1_000;
@@ -92,11 +91,6 @@ impl Store {
         };
         self.document(tenant).edit(change).await
     }
-}
-
-/// The single tenant of a plain HTTP request.
-pub(crate) fn tenant_of_parts(parts: &http::request::Parts) -> Result<TenantId, Fault> {
-    Tenants::of(&parts.extensions)?.single_or(Kind::Invalid).cloned()
 }
 
 /// The single tenant of a request.

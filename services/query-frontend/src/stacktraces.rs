@@ -1,11 +1,13 @@
 //! Queries for merged stacks: as flame graphs, trees, function tables, sandwiches, DOT and pprof.
 
+use flamestore_api::Query;
 use flamestore_flamegraph::{Flamegraph, FunctionTable, GoPgo, PprofMeta, ProfileMerge, Sandwich, Tree};
 use flamestore_limits::Limits;
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, FaultId, MatchOp, Matcher, Select, TimeRange};
+use flamestore_query::blocking;
 
-use crate::frontend::{Caller, Frontend, run_blocking};
+use crate::frontend::{Caller, Frontend};
 use crate::range;
 use crate::select::CheckedSelect;
 
@@ -71,7 +73,7 @@ impl Frontend {
         match &request.form {
             MergeForm::Flamegraph => {
                 let mut tree = self.tree(caller, &request.wanted, range).await?;
-                run_blocking(move || {
+                blocking(move || {
                     tree.truncate(max_nodes);
                     MergeAnswer::Flamegraph(tree.flamegraph())
                 })
@@ -79,7 +81,7 @@ impl Frontend {
             }
             MergeForm::Tree => {
                 let mut tree = self.tree(caller, &request.wanted, range).await?;
-                run_blocking(move || {
+                blocking(move || {
                     tree.truncate(max_nodes);
                     MergeAnswer::Tree(tree.to_bytes())
                 })
@@ -87,7 +89,7 @@ impl Frontend {
             }
             MergeForm::Functions => {
                 let tree = self.tree(caller, &request.wanted, range).await?;
-                run_blocking(move || {
+                blocking(move || {
                     let mut table = FunctionTable::of(&tree);
                     table.truncate(max_nodes);
                     MergeAnswer::Functions(table)
@@ -97,18 +99,18 @@ impl Frontend {
             MergeForm::Sandwich(function) => {
                 let tree = self.tree(caller, &request.wanted, range).await?;
                 let function = function.clone();
-                run_blocking(move || MergeAnswer::Sandwich(Sandwich::of(&tree, &function, max_nodes))).await
+                blocking(move || MergeAnswer::Sandwich(Sandwich::of(&tree, &function, max_nodes))).await
             }
             MergeForm::Dot => {
                 let nodes = request.max_nodes.map_or(DEFAULT_DOT_NODES, |_| max_nodes);
                 let profile = self.profile(caller, &request.wanted, range).await?;
                 let meta = pprof_meta(&request, range);
-                run_blocking(move || MergeAnswer::Dot((!profile.is_empty()).then(|| profile.dot(&meta, nodes)))).await
+                blocking(move || MergeAnswer::Dot((!profile.is_empty()).then(|| profile.dot(&meta, nodes)))).await
             }
             MergeForm::Pprof => {
                 let mut profile = self.profile(caller, &request.wanted, range).await?;
                 let meta = pprof_meta(&request, range);
-                run_blocking(move || {
+                blocking(move || {
                     if request.max_nodes.is_some_and(|n| n != 0) {
                         profile.truncate(max_nodes);
                     }
@@ -127,7 +129,7 @@ impl Frontend {
             let has_other_types = self.has_other_types(caller, &request.wanted, range).await?;
             return Ok(if has_other_types { UNNAMED_TYPE_PPROF.to_vec() } else { Vec::new() });
         }
-        run_blocking(move || encode_for_message(profile, meta)).await?
+        blocking(move || encode_for_message(profile, meta)).await?
     }
 
     /// Returns a merged profile and the metadata of its pprof. Truncates the profile only if the request has a limit.
@@ -144,7 +146,7 @@ impl Frontend {
         };
         let mut profile = self.profile(caller, &request.wanted, range).await?;
         let meta = pprof_meta(request, range);
-        run_blocking(move || {
+        blocking(move || {
             profile.truncate(max_nodes);
             (profile, meta)
         })
@@ -159,7 +161,7 @@ impl Frontend {
         range: Option<TimeRange>,
     ) -> Result<Tree, Fault> {
         let Some(range) = range else { return Ok(Tree::default()) };
-        Ok(self.querier().tree(&caller.tenants, &wanted.over(range)).await?.value)
+        Ok(self.read(caller, Query::Tree(wanted.over(range))).await?.tree()?.value)
     }
 
     /// Whether a selected service has profiles of other types. Clients then get a pprof with a sample type. For an
@@ -183,7 +185,7 @@ impl Frontend {
         range: Option<TimeRange>,
     ) -> Result<ProfileMerge, Fault> {
         let Some(range) = range else { return Ok(ProfileMerge::default()) };
-        Ok(self.querier().profile(&caller.tenants, &wanted.over(range)).await?.value)
+        Ok(self.read(caller, Query::Profile(wanted.over(range))).await?.profile()?.value)
     }
 }
 

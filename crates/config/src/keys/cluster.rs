@@ -207,6 +207,6 @@ pub(super) const KEYS: &[Key] = &[
         "ingester.lifecycler.port",
         Port,
         "0",
-        "Port advertised in the ring; 0 = the gRPC port.",
+        "Port at which other members reach the gRPC port of an ingester. 0 or the HTTP port = server.grpc_listen_port.",
     ),
 ];

@@ -15,7 +15,7 @@ fn a_merge_over_its_budget_keeps_its_total_and_its_heaviest_nodes() {
     let _shared = shared_fail_points();
     runtime().block_on(async {
         let disk = Disk::in_memory();
-        let engine = disk.engine_with(|config| config.max_merge_bytes = 8000);
+        let engine = disk.reading_with(|config| config.max_merge_bytes = 8000);
         engine.start().await.unwrap();
         let mut model = Model::default();
         let (small, all) = (query(Some(0), 0, everything()), query(Some(1), 0, everything()));

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 use std::time::Duration;
 
 use flamestore_block::upload::MAX_PARALLEL_PUTS;
+use flamestore_index::LocalStore;
 use flamestore_model::ProfileId;
 use flamestore_objstore::{BucketOperation, Faulty, Verdict};
 use futures::FutureExt;

@@ -8,6 +8,7 @@ use flamestore_api::Reader;
 use flamestore_block::{Meta, Ulid};
 use flamestore_clock::{Rng, SeededRng};
 use flamestore_engine::Engine;
+use flamestore_index::LocalStore;
 use flamestore_index::{Dead, Deletion, Snapshot, Why};
 use flamestore_model::{ProfileId, Reads, TimeRange};
 
@@ -42,7 +43,7 @@ struct Stored {
 impl Stored {
     async fn new(result_cache_bytes: u64) -> Self {
         let disk = Disk::in_memory();
-        let engine = disk.engine_with(|config| config.result_cache_bytes = result_cache_bytes);
+        let engine = disk.reading_with(|config| config.result_cache_bytes = result_cache_bytes);
         engine.start().await.unwrap();
         let now = Snapshot::empty("tenant-0");
         Stored { disk, engine, model: Model::default(), steps: 0, now, blocks: Vec::new(), others: 0 }
@@ -162,13 +163,13 @@ fn past_windows_are_read_once_and_cached_as_a_few_entries() {
             }
         }
         // Queries for single blocks cache one result per block.
-        let in_groups = stored.engine.stats().result_cache_bytes;
+        let in_groups = stored.engine.reads().result_cache_bytes();
         let singly = Stored { engine: stored.disk.engine_with(|c| c.data_dir.set_file_name("late")), ..stored };
         singly.engine.start().await.unwrap();
         for step in 0..48 {
             singly.check(Some(0), 0, steps(step, step + 1)).await;
         }
-        let one_by_one = singly.engine.stats().result_cache_bytes;
+        let one_by_one = singly.engine.reads().result_cache_bytes();
         assert!(in_groups < one_by_one / 2, "{in_groups} of {one_by_one} bytes");
     });
 }
@@ -185,10 +186,10 @@ fn if_the_result_of_a_group_is_too_large_its_subgroups_are_cached() {
                 for (service, of_type) in [(None, 0), (Some(0), 0), (None, 1)] {
                     stored.check(service, of_type, everything()).await;
                     stored.check(service, of_type, steps(2, 11)).await;
-                    assert!(stored.engine.stats().result_cache_bytes <= bound);
+                    assert!(stored.engine.reads().result_cache_bytes() <= bound);
                 }
             }
-            assert!(stored.engine.stats().result_cache_bytes > 0);
+            assert!(stored.engine.reads().result_cache_bytes() > 0);
         }
     });
 }
@@ -222,7 +223,7 @@ fn cached_results_stay_correct_after_deletions_and_compactions() {
                         let range = if below(3) == 0 { everything() } else { steps(from, from + 1 + below(20)) };
                         let service = [None, Some(0), Some(1)][below(3) as usize];
                         stored.check(service, below(2) as usize, range).await;
-                        assert!(stored.engine.stats().result_cache_bytes <= bound, "seed {seed}");
+                        assert!(stored.engine.reads().result_cache_bytes() <= bound, "seed {seed}");
                     }
                 }
             }

@@ -4,6 +4,7 @@ use flamestore_api::{Answer, Reader};
 use flamestore_block::Ulid;
 use flamestore_engine::Engine;
 use flamestore_flamegraph::Tree;
+use flamestore_index::LocalStore;
 use flamestore_index::{Deletion, Snapshot};
 use flamestore_model::{Matcher, TimeRange, TreeQuery};
 
@@ -54,7 +55,7 @@ fn a_fully_covered_block_is_read_once_while_the_time_range_moves() {
         run_query(&engine, &same).await;
         same.select.selector.matchers.reverse();
         assert_eq!(run_query(&engine, &same).await.reads.cached_blocks, 5, "the order of conditions does not matter");
-        assert!(engine.stats().result_cache_bytes > 0);
+        assert!(engine.reads().result_cache_bytes() > 0);
     });
 }
 
@@ -108,14 +109,14 @@ fn the_cache_respects_its_size_and_can_be_disabled() {
     runtime().block_on(async {
         for bound in [0, 20_000] {
             let disk = Disk::in_memory();
-            let engine = disk.engine_with(|config| config.result_cache_bytes = bound);
+            let engine = disk.reading_with(|config| config.result_cache_bytes = bound);
             engine.start().await.unwrap();
             filled(&disk, &engine, 8).await;
             for _ in 0..2 {
                 for from in 0..16 {
                     let answer = run_query(&engine, &query(None, 0, seconds(from, 15))).await;
                     assert_eq!(answer.value.total(), (from + 1..=16).sum::<i64>());
-                    assert!(engine.stats().result_cache_bytes <= bound);
+                    assert!(engine.reads().result_cache_bytes() <= bound);
                     assert!(bound > 0 || answer.reads.cached_blocks == 0);
                 }
             }

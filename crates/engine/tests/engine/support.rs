@@ -19,6 +19,7 @@ use flamestore_model::{
 use flamestore_objstore::{Bucket, Faulty, Verdict};
 use flamestore_pprof::NormalizeOptions;
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
+use flamestore_query::{ReadConfig, ReadContext};
 use object_store::memory::InMemory;
 use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 
@@ -182,18 +183,39 @@ impl Disk {
     }
 
     pub(crate) fn engine_with(&self, change: impl FnOnce(&mut EngineConfig)) -> Arc<Engine> {
+        self.engine(change, |_| {})
+    }
+
+    pub(crate) fn reading_with(&self, change: impl FnOnce(&mut ReadConfig)) -> Arc<Engine> {
+        self.engine(|_| {}, change)
+    }
+
+    fn engine(
+        &self,
+        change: impl FnOnce(&mut EngineConfig),
+        change_reads: impl FnOnce(&mut ReadConfig),
+    ) -> Arc<Engine> {
+        let mut reads = ReadConfig::in_dir(&self.dir.path().join("data"));
         let mut config = EngineConfig::in_dir(self.dir.path().join("data"));
         config.wal.segment_bytes = 2000;
         config.flush_retry = Duration::from_millis(5);
         if !self.keeps_results {
-            config.result_cache_bytes = 0;
+            reads.result_cache_bytes = 0;
         }
         change(&mut config);
+        change_reads(&mut reads);
         Arc::new(Engine::new(EngineParts {
             memory: Budget::unlimited(),
             config,
             bucket: self.bucket.clone(),
-            cache: BlockCache::new(16 << 20),
+            reads: ReadContext::new(
+                &reads,
+                self.bucket.clone(),
+                BlockCache::new(16 << 20),
+                &Budget::unlimited(),
+                self.clock.clone(),
+                Arc::new(()),
+            ),
             clock: self.clock.clone(),
             rng: Arc::new(SeededRng::from_system()),
             observer: Arc::new(SilentEngineObserver),

@@ -56,16 +56,6 @@ impl RingMetrics {
         }
         self.tokens_total.with([name]).set(tokens);
     }
-
-    /// A cluster of one: this process is the only active member of its rings.
-    pub fn alone(&self) {
-        for name in ["ingester", "distributor"] {
-            for state in STATES {
-                self.members.with([name, state]).set(i64::from(state == "ACTIVE"));
-            }
-        }
-        self.cluster_members_count.set(1);
-    }
 }
 
 #[cfg(test)]

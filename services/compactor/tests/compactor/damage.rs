@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
+use flamestore_admin::delete::DeletionState;
 use flamestore_api::Reader;
 use flamestore_block::{Block, BlockCache, Meta, Spill};
 use flamestore_clock::Clock;
 use flamestore_compaction::{MergeResources, merge};
-use flamestore_compactor::delete::DeletionState;
 use flamestore_index::{Index, Snapshot, Why};
 use flamestore_model::{ProfileId, ProfileType, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::{BucketOperation, Faulty, Verdict};
@@ -75,7 +75,8 @@ fn queries_skip_a_damaged_block_and_are_partial() {
         let other = world.engine().tree(&tenant_of(1), &select()).await.unwrap();
         assert!(!other.partial, "another tenant\'s answer is whole");
         // The block is quarantined at once, before compaction reads it.
-        assert_eq!(world.engine().damaged_block().await, (tenant_of(0), bad.ulid));
+        let damaged = flamestore_api::UnreadableBlock { tenant: tenant_of(0), id: bad.ulid.0, is_missing: false };
+        assert_eq!(world.engine().reads().unreadable.unreported(), [damaged]);
         world.compactor().check_reported_block(&tenant_of(0), bad.ulid).await.unwrap();
         let sound = live(&world, 0).await.into_iter().find(|meta| meta.ulid != bad.ulid).unwrap();
         world.compactor().check_reported_block(&tenant_of(0), sound.ulid).await.unwrap();
@@ -189,7 +190,7 @@ fn a_damaged_index_does_not_change_answers() {
 async fn delete(world: &mut World, service: u64) -> String {
     let selector = format!("{{service_name=\"svc-{service}\"}}");
     let now_ms = world.clock.now_millis();
-    let receipt = world.compactor().delete(&tenant_of(0), &selector, 0, now_ms).await.unwrap();
+    let receipt = world.compactor().admin.delete(&tenant_of(0), &selector, 0, now_ms).await.unwrap();
     world.pushed.retain(|p| p.tenant != 0 || p.service != service);
     receipt.id
 }
@@ -218,7 +219,7 @@ fn deleted_profiles_stay_deleted_if_the_index_is_damaged() {
                 world.check(&format!("{when}, {hour} hours later")).await;
                 world.clock.advance(Duration::from_secs(3600));
             }
-            let receipts = world.compactor().deletions(&tenant_of(0)).await.unwrap();
+            let receipts = world.compactor().admin.deletions(&tenant_of(0)).await.unwrap();
             assert_eq!(
                 receipts.iter().map(|r| (r.id.clone(), r.state)).collect::<Vec<_>>(),
                 [(id, DeletionState::Done)]
@@ -483,7 +484,7 @@ fn a_full_disk_deletes_replaced_blocks_first() {
 #[test]
 fn the_oldest_blocks_over_the_size_limit_of_a_tenant_are_deleted() {
     runtime().block_on(async {
-        let world = filled(|config| config.max_tenant_bytes = Some(20_000)).await;
+        let world = filled(|config| config.admin.max_tenant_bytes = Some(20_000)).await;
         world.compactor().clean_all().await.unwrap();
         let index = Index::new(world.bucket.clone(), tenant_of(0), world.clock.clone());
         let view = index.view(4).await.unwrap();

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
+use flamestore_admin::delete::DeletionState;
 use flamestore_block::{Meta, Ulid};
-use flamestore_compactor::delete::DeletionState;
 use flamestore_compactor::lost::{CLEANUPS_UNTIL_LOST, KEEP_LOST_MS};
 use flamestore_index::{Index, Snapshot};
 use flamestore_objstore::{Bucket, BucketOperation, Faulty, Verdict};
@@ -126,7 +126,6 @@ fn a_missing_meta_is_restored_from_the_index() {
         clean(&world, 1).await;
         let block = live(&world, 0).await.swap_remove(2);
         let removed = delete_objects(&world.bucket, &block, Some("meta.json")).await;
-        world.process.as_ref().unwrap().0.missed_blocks(&tenant_of(0));
         // Queries do not read `meta.json`, so they do not report that it is missing. This marks the block as missing,
         // so that the next cleanup checks it.
         let index = Index::new(world.bucket.clone(), tenant_of(0), world.clock.clone());
@@ -183,19 +182,19 @@ fn deletions_apply_to_lost_blocks_after_they_are_restored() {
         let block = live(&world, 0).await.swap_remove(2);
         let removed = delete_objects(&world.bucket, &block, None).await;
         let until = i64::MAX / 1_000_000;
-        let before = world.compactor().delete(&tenant_of(0), "{service_name=\"svc-0\"}", 0, until).await.unwrap();
+        let before = world.compactor().admin.delete(&tenant_of(0), "{service_name=\"svc-0\"}", 0, until).await.unwrap();
         clean(&world, CLEANUPS_UNTIL_LOST).await;
-        let after = world.compactor().delete(&tenant_of(0), "{service_name=\"svc-2\"}", 0, until).await.unwrap();
+        let after = world.compactor().admin.delete(&tenant_of(0), "{service_name=\"svc-2\"}", 0, until).await.unwrap();
         world.pushed.retain(|p| p.tenant != 0 || p.service == 1);
         world.compactor().compact_all().await.unwrap();
         world.clock.advance(Duration::from_secs(3600));
         clean(&world, 1).await;
-        let states = world.compactor().deletions(&tenant_of(0)).await.unwrap();
+        let states = world.compactor().admin.deletions(&tenant_of(0)).await.unwrap();
         assert!(states.iter().all(|r| r.state == DeletionState::Done), "{states:?}");
         restore_objects(&world.bucket, &removed).await;
         clean(&world, 1).await;
         world.check("restored, without the deleted profiles").await;
-        let states = world.compactor().deletions(&tenant_of(0)).await.unwrap();
+        let states = world.compactor().admin.deletions(&tenant_of(0)).await.unwrap();
         let hidden = states.iter().filter(|r| r.state == DeletionState::Hidden);
         assert!(hidden.map(|r| &r.id).eq([&after.id, &before.id]), "{states:?}");
         world.compactor().compact_all().await.unwrap();

@@ -3,9 +3,9 @@
 mod clock_jumps;
 mod damage;
 mod disk;
+#[path = "../shared/flusher.rs"]
+mod flusher;
 mod folders;
-#[path = "../shared/follows.rs"]
-mod follows;
 mod full_disk;
 mod idle;
 mod leases;

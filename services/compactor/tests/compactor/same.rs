@@ -8,6 +8,7 @@ use std::time::Duration;
 use flamestore_block::{Block, BlockCache, Meta};
 use flamestore_clock::Clock;
 use flamestore_index::Index;
+use flamestore_index::LocalStore;
 use flamestore_model::ProfileId;
 use flamestore_objstore::{BucketOperation, Faulty, Verdict};
 use futures::TryStreamExt;

@@ -12,7 +12,7 @@ use flamestore_index::Index;
 use flamestore_model::TimeRange;
 use futures::TryStreamExt;
 
-use flamestore_compactor::delete::DeletionState;
+use flamestore_admin::delete::DeletionState;
 use flamestore_compactor::lost::CLEANUPS_UNTIL_LOST;
 
 use crate::same::live;
@@ -31,7 +31,7 @@ impl World {
         let with_faults = match self.below(4) {
             0 => {
                 self.calls_left.store(1 + self.below(20) as i64, SeqCst);
-                let _ = self.compactor().delete(&tenant_of(tenant), &selector, from_ms, now_ms).await;
+                let _ = self.compactor().admin.delete(&tenant_of(tenant), &selector, from_ms, now_ms).await;
                 self.crash().await;
                 false
             }
@@ -40,11 +40,11 @@ impl World {
         if with_faults {
             self.injector.begin();
         }
-        let asked = self.compactor().delete(&tenant_of(tenant), &selector, from_ms, now_ms).await;
+        let asked = self.compactor().admin.delete(&tenant_of(tenant), &selector, from_ms, now_ms).await;
         self.injector.end();
         let receipt = match asked {
             Err(_) if with_faults => {
-                self.compactor().delete(&tenant_of(tenant), &selector, from_ms, now_ms).await.unwrap()
+                self.compactor().admin.delete(&tenant_of(tenant), &selector, from_ms, now_ms).await.unwrap()
             }
             asked => asked.unwrap(),
         };
@@ -206,7 +206,7 @@ async fn simulate(seed: u64, events: Arc<EventCounts>) -> Vec<String> {
     world.check(&format!("seed {seed}, all compacted")).await;
     assert_eq!(world.answers().await, before, "seed {seed}: compaction changes an answer");
     for t in 0..2 {
-        let open = world.compactor().deletions(&tenant_of(t)).await.unwrap();
+        let open = world.compactor().admin.deletions(&tenant_of(t)).await.unwrap();
         assert!(open.iter().all(|r| r.state != DeletionState::Hidden), "seed {seed}: {open:?}");
     }
     world.compactor().clean_all().await.unwrap();

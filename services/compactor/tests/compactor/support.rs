@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering::SeqCst};
 use std::time::Duration;
 
+use flamestore_admin::{Admin, AdminConfig, AdminObserver, AdminParts};
 use flamestore_api::{Ingester, PushedProfile, Reader};
 use flamestore_block::{BlockCache, Meta};
 use flamestore_clock::{Clock, ManualClock, Rng, SeededRng};
@@ -12,6 +13,7 @@ use flamestore_compaction::PlanConfig;
 use flamestore_compactor::{Compactor, CompactorConfig, CompactorObserver, CompactorParts};
 use flamestore_engine::{Engine, EngineConfig};
 use flamestore_index::Why;
+use flamestore_lease::LeaseObserver;
 use flamestore_limits::{Limits, Overrides};
 use flamestore_model::{
     Annotation, Fault, LabelQuery, Labels, LabelsWanted, ProfileId, ProfileType, Select, StoredSeries, TenantId,
@@ -20,11 +22,12 @@ use flamestore_model::{
 use flamestore_objstore::{Bucket, BucketOperation, Faulty, Verdict};
 use flamestore_pprof::NormalizeOptions;
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
+use flamestore_query::{ReadConfig, ReadContext};
 use futures::{FutureExt, TryStreamExt};
 use parking_lot::Mutex;
 
 use crate::disk::FakeDisk;
-use crate::follows::StoreFollows;
+use crate::flusher::EngineFlusher;
 
 pub(crate) const TYPE: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
 /// Far ahead of the system clock, which sets the write times of objects. So all objects look old enough to be deleted.
@@ -76,12 +79,6 @@ impl CompactorObserver for EventCounts {
     fn compaction_started(&self) {
         self.compactions_started.fetch_add(1, SeqCst);
     }
-    fn lease_conflict(&self, _: &TenantId) {
-        self.lease_conflicts.fetch_add(1, SeqCst);
-    }
-    fn lease_failed(&self, _: &TenantId, _: &Fault) {
-        self.leases_failed.fetch_add(1, SeqCst);
-    }
     fn compacted(&self, _: &TenantId, made: &Meta, _: Duration) {
         self.compacted.fetch_add(1, SeqCst);
         let rolled_up = made.files.iter().any(|f| f.path.starts_with("rollup_1h"));
@@ -96,13 +93,28 @@ impl CompactorObserver for EventCounts {
     fn deleted(&self, _: &TenantId) {
         self.deleted.fetch_add(1, SeqCst);
     }
+}
+
+impl LeaseObserver for EventCounts {
+    fn lease_conflict(&self, _: &TenantId) {
+        self.lease_conflicts.fetch_add(1, SeqCst);
+    }
+    fn lease_failed(&self, _: &TenantId, _: &Fault) {
+        self.leases_failed.fetch_add(1, SeqCst);
+    }
+    fn lease_damaged(&self, tenant: &TenantId, fault: &Fault) {
+        self.corrupt(tenant, fault);
+    }
+}
+
+impl AdminObserver for EventCounts {
     fn corrupt(&self, _: &TenantId, fault: &Fault) {
         self.rebuilt.fetch_add(u64::from(fault.to_string().contains("/index/")), SeqCst);
         self.corrupt.lock().push(fault.to_string());
     }
 }
 
-impl flamestore_engine::EngineObserver for EventCounts {
+impl flamestore_query::ReadObserver for EventCounts {
     fn unreadable(&self, _: &TenantId, fault: &Fault) {
         self.corrupt.lock().push(fault.to_string());
     }
@@ -265,8 +277,14 @@ impl World {
         &self.process.as_ref().unwrap().0
     }
 
+    /// Also reports the blocks that queries have missed, as a store-gateway does.
     pub(crate) fn compactor(&self) -> &Compactor {
-        &self.process.as_ref().unwrap().1
+        let (engine, compactor) = self.process.as_ref().unwrap();
+        for block in engine.reads().unreadable.unreported().into_iter().filter(|block| block.is_missing) {
+            compactor.note_missed(&block.tenant, flamestore_block::Ulid(block.id));
+            engine.reads().unreadable.reported(block);
+        }
+        compactor
     }
 
     pub(crate) fn below(&self, n: u64) -> u64 {
@@ -510,10 +528,17 @@ async fn start_as(
         memory: flamestore_memory::Budget::unlimited(),
         config,
         bucket: bucket.clone(),
-        cache: BlockCache::new(16 << 20),
+        reads: ReadContext::new(
+            &ReadConfig::in_dir(dir.path()),
+            bucket.clone(),
+            BlockCache::new(16 << 20),
+            &flamestore_memory::Budget::unlimited(),
+            clock.clone(),
+            events.clone(),
+        ),
         clock: clock.clone(),
         rng: Arc::new(SeededRng::new(seed)),
-        observer: events.clone(),
+        observer: Arc::new(flamestore_engine::SilentEngineObserver),
         wal_observer: Arc::new(flamestore_wal::SilentWalObserver),
     }));
     engine.start().await?;
@@ -534,8 +559,14 @@ pub(crate) fn compactor(
     let mut limits = Limits::default();
     limits.set("retention_period", &serde_json::json!("24h")).unwrap();
     let mut config = CompactorConfig {
+        admin: AdminConfig {
+            cleanup_interval: Duration::from_secs(1),
+            deletion_delay: Duration::from_secs(1800),
+            cleanup_enabled: true,
+            max_tenant_bytes: None,
+            max_parallel_metas: 4,
+        },
         compaction_interval: Duration::from_secs(1),
-        cleanup_interval: Duration::from_secs(1),
         enforcement_interval: Duration::from_secs(1),
         plan: PlanConfig {
             ranges: [1, 2, 8].map(|h| Duration::from_secs(3600 * h)).to_vec(),
@@ -546,26 +577,31 @@ pub(crate) fn compactor(
         data_dir: dir.path().join("compactor"),
         concurrency: 2,
         max_time_on_tenant: None,
-        deletion_delay: Duration::from_secs(1800),
-        cleanup_enabled: true,
-        max_tenant_bytes: None,
         disk: None,
         enabled_tenants: vec![],
         disabled_tenants: vec![],
-        max_parallel_metas: 4,
     };
     (setup.tune)(&mut config);
-    Compactor::new(
-        config,
-        CompactorParts {
+    let admin = Admin::new(
+        config.admin.clone(),
+        AdminParts {
             bucket: bucket.clone(),
             overrides: Arc::new(Overrides::new(limits)),
-            memory: flamestore_memory::Budget::unlimited(),
             clock: clock.clone(),
-            disk: setup.disk.clone(),
             rng: Arc::new(SeededRng::new(11)),
-            flusher: Arc::new(StoreFollows { engine: engine.clone(), name: name.map(str::to_owned) }),
-            follower: Arc::new(StoreFollows { engine, name: None }),
+            flusher: Arc::new(EngineFlusher(engine.clone())),
+            store: Some(engine.clone()),
+            observer: events.clone(),
+        },
+    );
+    let name = name.or(engine.name()).unwrap().to_owned();
+    Compactor::new(
+        config,
+        admin,
+        CompactorParts {
+            name,
+            memory: flamestore_memory::Budget::unlimited(),
+            disk: setup.disk.clone(),
             observer: events.clone(),
         },
     )

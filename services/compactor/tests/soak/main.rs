@@ -1,8 +1,8 @@
 //! Simulates a day of pushes, flushes, compactions, retention and queries with a manual clock. After the first profiles
 //! have expired, memory, open files and objects must not grow. `FLAMESTORE_SOAK_HOURS=n` makes it longer.
 
-#[path = "../shared/follows.rs"]
-mod follows;
+#[path = "../shared/flusher.rs"]
+mod flusher;
 
 use std::fs;
 use std::ops::RangeInclusive;
@@ -10,21 +10,24 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use flamestore_admin::{Admin, AdminConfig, AdminObserver, AdminParts};
 use flamestore_api::{Ingester, PushedProfile, Reader};
 use flamestore_block::BlockCache;
 use flamestore_clock::{Clock, ManualClock, Rng, SeededRng};
 use flamestore_compaction::PlanConfig;
-use flamestore_compactor::observe::SilentCompactorObserver;
+use flamestore_compactor::CompactorObserver;
 use flamestore_compactor::{Compactor, CompactorConfig, CompactorParts, FileSystem};
 use flamestore_engine::{Engine, EngineConfig};
+use flamestore_lease::LeaseObserver;
 use flamestore_limits::{Limits, Overrides};
 use flamestore_model::{Labels, ProfileId, ProfileType, Select, StoredSeries, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::Bucket;
 use flamestore_pprof::NormalizeOptions;
 use flamestore_pprof::encode::PprofWriter;
+use flamestore_query::{ReadConfig, ReadContext};
 use futures::TryStreamExt;
 
-use follows::StoreFollows;
+use flusher::EngineFlusher;
 
 /// The allocator of the server. Others may keep more free memory per thread.
 #[global_allocator]
@@ -69,18 +72,31 @@ struct World {
     tenant: TenantId,
 }
 
+struct Silent;
+
+impl AdminObserver for Silent {}
+impl CompactorObserver for Silent {}
+impl LeaseObserver for Silent {}
+
 impl World {
     async fn start(dir: &Path) -> World {
         let clock = ManualClock::at_nanos(START_NANOS);
         let bucket = Bucket::filesystem(dir.join("bucket")).unwrap();
         let mut config = EngineConfig::in_dir(dir.join("local"));
         config.wal.segment_bytes = 1 << 20;
-        config.result_cache_bytes = CACHE_BYTES;
+        let reads = ReadConfig { result_cache_bytes: CACHE_BYTES, ..ReadConfig::in_dir(dir) };
         let engine = Arc::new(Engine::new(flamestore_engine::EngineParts {
             memory: flamestore_memory::Budget::unlimited(),
             config,
             bucket: bucket.clone(),
-            cache: BlockCache::new(CACHE_BYTES),
+            reads: ReadContext::new(
+                &reads,
+                bucket.clone(),
+                BlockCache::new(CACHE_BYTES),
+                &flamestore_memory::Budget::unlimited(),
+                clock.clone(),
+                Arc::new(()),
+            ),
             clock: clock.clone(),
             rng: Arc::new(SeededRng::new(1)),
             observer: Arc::new(flamestore_engine::SilentEngineObserver),
@@ -90,8 +106,14 @@ impl World {
         let mut limits = Limits::default();
         limits.set("retention_period", &serde_json::json!(format!("{RETENTION_HOURS}h"))).unwrap();
         let config = CompactorConfig {
+            admin: AdminConfig {
+                cleanup_interval: Duration::from_secs(1),
+                deletion_delay: Duration::from_secs(3600),
+                cleanup_enabled: true,
+                max_tenant_bytes: None,
+                max_parallel_metas: 4,
+            },
             compaction_interval: Duration::from_secs(1),
-            cleanup_interval: Duration::from_secs(1),
             enforcement_interval: Duration::from_secs(1),
             plan: PlanConfig {
                 ranges: [1, 2, 4].map(|h| Duration::from_secs(3600 * h)).to_vec(),
@@ -102,26 +124,30 @@ impl World {
             data_dir: dir.join("compactor"),
             concurrency: 1,
             max_time_on_tenant: None,
-            deletion_delay: Duration::from_secs(3600),
-            cleanup_enabled: true,
-            max_tenant_bytes: None,
             disk: None,
             enabled_tenants: vec![],
             disabled_tenants: vec![],
-            max_parallel_metas: 4,
         };
+        let admin = Admin::new(
+            config.admin.clone(),
+            AdminParts {
+                bucket: bucket.clone(),
+                overrides: Arc::new(Overrides::new(limits)),
+                clock: clock.clone(),
+                rng: Arc::new(SeededRng::new(2)),
+                flusher: Arc::new(EngineFlusher(engine.clone())),
+                store: Some(engine.clone()),
+                observer: Arc::new(Silent),
+            },
+        );
+        let name = engine.name().unwrap().to_owned();
         let parts = CompactorParts {
-            bucket: bucket.clone(),
-            overrides: Arc::new(Overrides::new(limits)),
+            name,
             memory: flamestore_memory::Budget::unlimited(),
-            clock: clock.clone(),
-            rng: Arc::new(SeededRng::new(2)),
             disk: Arc::new(FileSystem),
-            flusher: Arc::new(StoreFollows { engine: engine.clone(), name: None }),
-            follower: Arc::new(StoreFollows { engine: engine.clone(), name: None }),
-            observer: Arc::new(SilentCompactorObserver),
+            observer: Arc::new(Silent),
         };
-        let compactor = Compactor::new(config, parts);
+        let compactor = Compactor::new(config, admin, parts);
         let tenant = TenantId::parse("anonymous").unwrap();
         World { clock, rng: SeededRng::new(3), bucket, engine, compactor, tenant }
     }

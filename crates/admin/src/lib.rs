@@ -1,0 +1,10 @@
+//! Changes the index on request of operators, and serves their API: blocks, the retention plan and deletions.
+//! Query-frontends and compactors both use it. This crate does not merge blocks or delete their objects.
+
+mod admin;
+pub mod delete;
+pub mod deletion_clock;
+mod http;
+mod process;
+
+pub use admin::{Admin, AdminConfig, AdminObserver, AdminParts, Flush};

@@ -1,0 +1,67 @@
+//! Connects [`Admin`] to the configuration, the ingesters and the metrics of a process.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use flamestore_config::Config;
+use flamestore_index::Index;
+use flamestore_model::{Fault, FaultId, TenantId};
+use flamestore_remote::Peer;
+use flamestore_server::Context;
+
+use crate::admin::{Admin, AdminConfig, AdminObserver, AdminParts, Flush};
+
+impl AdminConfig {
+    pub fn of(Config { compactor, .. }: &Config) -> Self {
+        AdminConfig {
+            cleanup_interval: compactor.cleanup_interval,
+            deletion_delay: compactor.deletion_delay,
+            cleanup_enabled: compactor.block_cleanup_enabled,
+            max_tenant_bytes: Some(compactor.max_tenant_bytes).filter(|n| *n > 0),
+            max_parallel_metas: 16,
+        }
+    }
+}
+
+impl Admin {
+    /// In a standalone process, the ingester must be built first.
+    pub fn of(context: &Arc<Context>) -> Result<Arc<Self>, Fault> {
+        let parts = AdminParts {
+            bucket: context.bucket()?,
+            overrides: context.overrides.clone(),
+            clock: context.clock.clone(),
+            rng: context.rng.clone(),
+            flusher: context.clone(),
+            store: context.is_standalone.then(|| context.local_store.get()).transpose()?,
+            observer: context.clone(),
+        };
+        Ok(Admin::new(AdminConfig::of(&context.config), parts))
+    }
+}
+
+#[async_trait]
+impl Flush for Context {
+    async fn flush(&self, tenant: &TenantId) -> Result<(), Fault> {
+        if self.is_standalone {
+            return self.peers.local.flush(Some(tenant)).await;
+        }
+        let index = Index::new(self.bucket()?, tenant.clone(), self.clock.clone());
+        for writer in index.latest().await?.snapshot?.writers {
+            let Some(member) = self.cluster.member(&writer.ingester) else {
+                let message = format!(
+                    "ingester {} may have profiles of the tenant but is not a member of the cluster: start it again",
+                    writer.ingester
+                );
+                return Err(Fault::of(FaultId::PartUnreachable, message));
+            };
+            self.peers.of(&member).flush(Some(tenant)).await?;
+        }
+        Ok(())
+    }
+}
+
+impl AdminObserver for Context {
+    fn corrupt(&self, tenant: &TenantId, _: &Fault) {
+        self.metrics.compactor.corrupt_objects_total.with([tenant.as_str()]).inc();
+    }
+}

@@ -1,0 +1,63 @@
+//! Counts the parts of an accepted upload that were not stored.
+
+use std::fmt;
+
+use flamestore_formats::Notes;
+use flamestore_pprof::{Dropped, Mended};
+
+/// The parts of an accepted upload that were not stored.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct LeftOut {
+    pub notes: Notes,
+    pub dropped: Dropped,
+    pub mended: Mended,
+    /// Number of samples that the tenant's rules dropped.
+    pub by_rules: u64,
+    /// Number of refused profiles, if others were stored.
+    pub refused: u64,
+    /// The reason for the first refused profile.
+    pub refusal: String,
+}
+
+impl LeftOut {
+    pub fn add(&mut self, other: &LeftOut) {
+        self.notes.add(&other.notes);
+        self.dropped.add(&other.dropped);
+        self.mended.add(&other.mended);
+        self.by_rules += other.by_rules;
+        self.refuse(other.refused, &other.refusal);
+    }
+
+    /// Adds refused profiles. Only the first reason is kept.
+    pub fn refuse(&mut self, profiles: u64, why: impl fmt::Display) {
+        if profiles > 0 && self.refused == 0 {
+            self.refusal = why.to_string();
+        }
+        self.refused += profiles;
+    }
+
+    pub fn is_nothing(&self) -> bool {
+        self.to_string().is_empty()
+    }
+}
+
+impl fmt::Display for LeftOut {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let count = |count: u64, words: &str| if count == 0 { String::new() } else { format!("{count} {words}") };
+        let dropped =
+            if self.dropped.broken() == 0 { String::new() } else { format!("samples: {}", self.dropped.lossy()) };
+        let refused = match self.refused {
+            0 => String::new(),
+            refused => format!("{refused} profiles ({})", self.refusal),
+        };
+        let parts = [
+            self.notes.to_string(),
+            dropped,
+            self.mended.to_string(),
+            count(self.by_rules, "samples by the tenant's rules"),
+            refused,
+        ];
+        let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
+        f.write_str(&parts.join(", "))
+    }
+}

@@ -1,0 +1,21 @@
+//! Decodes, checks, normalises and splits uploaded profiles. Distributors create an [`Upload`], and ingesters pass it to
+//! [`UploadStore::store`]. This crate does not know rings, logs or blocks.
+
+pub mod annotations;
+pub mod labels;
+mod left_out;
+mod prepare;
+pub mod report;
+mod sampling;
+mod size;
+pub mod split;
+mod store;
+pub mod stripped;
+mod upload;
+mod usage;
+
+pub use left_out::LeftOut;
+pub use size::{DECODED, MAX_INFLATED_BYTES, check_total, plausible_bytes, too_large};
+pub use store::UploadStore;
+pub use upload::{Reception, Upload, UploadLabels, UploadResult};
+pub use usage::ServiceUsage;

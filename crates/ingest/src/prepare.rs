@@ -1,0 +1,282 @@
+//! Decodes, checks, normalises and splits one profile.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use flamestore_api::PushedProfile;
+use flamestore_clock::{Clock, Rng};
+use flamestore_limits::{HumanDuration, Limits};
+use flamestore_model::labels::names;
+use flamestore_model::{Discard, Fault, FaultId};
+use flamestore_pprof::{
+    Dropped, Mended, NormalizeOptions, Normalized, Profile, ProfileLimits, Spy, check, declared_bytes, decode, mend,
+    normalize,
+};
+use flamestore_rpc::{DecodeReservation, ReadAttempt, RequestBudget, UploadSize};
+
+use crate::labels::SeriesLabels;
+use crate::left_out::LeftOut;
+use crate::report::ProfileReport;
+use crate::sampling::{self, Verdict};
+use crate::size::{DECODED, max_inflated};
+use crate::split::SplitOutcome;
+use crate::upload::{Upload, UploadLabels};
+use crate::{annotations, split, stripped};
+
+/// Values of the label `pyroscope_spy` of profilers for other languages than Go.
+const OTHER_SPIES: [&str; 8] =
+    ["dotnetspy", "grafana-agent.java", "javaspy", "nodespy", "phpspy", "pyroscope-rs", "pyspy", "rbspy"];
+/// Memory for normalising a profile, as a multiple of the memory of the decoded profile.
+const NORMALIZED: usize = 2;
+/// Estimated memory of a series during a push.
+const SERIES_BYTES: usize = 256;
+
+/// The dependencies of [`Preparer::prepare`].
+pub(crate) struct Preparer<'a> {
+    pub(crate) limits: &'a Arc<Limits>,
+    pub(crate) clock: &'a Arc<dyn Clock>,
+    pub(crate) rng: &'a dyn Rng,
+    pub(crate) request_budget: &'a RequestBudget,
+}
+
+impl Preparer<'_> {
+    /// Prepares one profile for the store. The only I/O is waiting for memory.
+    pub(crate) async fn prepare(&self, upload: Upload, report: &mut ProfileReport) -> Result<PreparedProfile, Fault> {
+        let Upload { profile: mut upload, reception, mut annotations, .. } = upload;
+        let limits = self.limits;
+        let UploadLabels { labels, groups } = UploadLabels::of(&upload, limits)?;
+        let (profile, parse_nanos, decoding) = match upload.decoded.take() {
+            Some(decoded) => (*decoded, None, DecodeReservation::default()),
+            None => self.decode(upload.pprof.clone()).await?,
+        };
+        report.received(upload.pprof.len(), &profile, parse_nanos);
+        let (samples, bytes) = (profile.samples.len(), upload.pprof.len());
+        let verdict = sampling::verdict(limits, &groups, self.rng);
+        let keeps_stacks = verdict != Verdict::Dropped;
+        if !keeps_stacks && !limits.keep_stripped_profiles {
+            report.discarded(Discard::DroppedBySamplingRules, samples as u64, bytes);
+            let left_out = LeftOut { by_rules: samples as u64, ..LeftOut::default() };
+            return Ok(PreparedProfile { profile: None, left_out });
+        }
+        let (time_nanos, repair) = upload.arrival.time_nanos(profile.time_nanos, reception.nanos);
+        report.time_repair = repair;
+        check_window(time_nanos, reception.nanos, limits)?;
+        check(&profile, &caps(limits, upload.spy))?;
+
+        let input = NormalizeInput {
+            limits: limits.clone(),
+            profile,
+            labels,
+            raw: upload.pprof,
+            spy: upload.spy,
+            keeps_stacks,
+        };
+        let (output, reservation) = input.normalize_within(self.request_budget).await?;
+        drop(decoding);
+        let (dropped, mended) = (output.dropped, output.mended);
+        report.partly_discarded(Discard::MalformedProfile, dropped.broken());
+        let Some((stored, mut split)) = output.stored? else {
+            // If all values are zero, the program was idle. If all samples are invalid, the client is faulty.
+            return match dropped.broken() {
+                0 => Ok(PreparedProfile::empty()),
+                broken => Err(Fault::of(
+                    FaultId::NoUsableSamples,
+                    format!(
+                        "none of the {samples} samples of the profile can be stored: {broken} are invalid ({dropped}); \
+                         send samples with known locations and no negative values"
+                    ),
+                )),
+            };
+        };
+        let left_out = LeftOut { dropped, mended, by_rules: split.dropped_samples, ..LeftOut::default() };
+        if split.series.is_empty() {
+            report.discarded(Discard::DroppedByRelabelRules, split.dropped_samples, bytes);
+            return Ok(PreparedProfile { profile: None, left_out });
+        }
+        report.partly_discarded(Discard::DroppedByRelabelRules, split.dropped_samples);
+        if !keeps_stacks {
+            stripped::mark(&mut split.series);
+            report.discarded(Discard::DroppedBySamplingRules, samples as u64, bytes);
+        }
+        report.accepted(&stored.normalized, &split.series);
+        if let Verdict::Sampled { usage_group, probability } = verdict {
+            annotations.push(annotations::sampled(usage_group, probability));
+        }
+        let profile = PushedProfile {
+            profile_id: reception.profile_id,
+            time_nanos,
+            raw: stored.raw,
+            options: stored.options,
+            series: split.series,
+            annotations,
+            decoded: Some(Box::new(stored.normalized)),
+        };
+        Ok(PreparedProfile { profile: Some((profile, reservation)), left_out })
+    }
+
+    /// Decodes a pprof within the request's budget. Returns the profile, the decoding time and the reservation.
+    async fn decode(&self, raw: Bytes) -> Result<(Profile, Option<u64>, DecodeReservation), Fault> {
+        let max_bytes = max_inflated(self.limits);
+        let size = UploadSize { bytes: declared_bytes(&raw), max_bytes, memory_per_byte: DECODED };
+        let clock = self.clock.clone();
+        let read = move |cap| {
+            let started_nanos = clock.monotonic_nanos();
+            let decoded = decode(&raw, cap).map(|profile| {
+                let (nanos, held) = (clock.monotonic_nanos().saturating_sub(started_nanos), profile.held_bytes());
+                ((profile, Some(nanos)), held)
+            });
+            ReadAttempt::of(decoded, |fault| cap != max_bytes && fault.id == FaultId::ProfileTooLarge)
+        };
+        let ((profile, parse_nanos), reservation) = self.request_budget.read(size, read).await?;
+        Ok((profile, parse_nanos, reservation))
+    }
+}
+
+/// The input for normalising and splitting one profile.
+struct NormalizeInput {
+    limits: Arc<Limits>,
+    profile: Profile,
+    labels: SeriesLabels,
+    raw: Bytes,
+    spy: Spy,
+    /// If false, only the labels and totals are stored.
+    keeps_stacks: bool,
+}
+
+/// The result of normalising and splitting one profile.
+struct NormalizeOutput {
+    dropped: Dropped,
+    mended: Mended,
+    /// `None` if no samples are left.
+    stored: Result<Option<(ProfileToStore, SplitOutcome)>, Fault>,
+}
+
+impl NormalizeInput {
+    /// Normalises and splits the profile within the request's budget. Returns the reservation of the result, too.
+    async fn normalize_within(
+        self,
+        request_budget: &RequestBudget,
+    ) -> Result<(NormalizeOutput, DecodeReservation), Fault> {
+        let bytes = self.profile.held_bytes().saturating_mul(NORMALIZED);
+        request_budget
+            .work(bytes, || {
+                let output = self.normalize();
+                let held = match &output.stored {
+                    Ok(Some((stored, split))) => stored.normalized.held_bytes() + split.series.len() * SERIES_BYTES,
+                    _ => 0,
+                };
+                (output, held)
+            })
+            .await
+    }
+
+    fn normalize(self) -> NormalizeOutput {
+        let NormalizeInput { limits, mut profile, labels, mut raw, spy, keeps_stacks } = self;
+        let mut options = NormalizeOptions {
+            max_depth: clamp_to_u32(limits.max_profile_stacktrace_depth),
+            max_symbol_bytes: clamp_to_u32(limits.max_profile_symbol_value_length),
+            max_inflated_bytes: clamp_to_u32(max_inflated(&limits) as u64),
+            go: is_go(&profile, &labels),
+            spy,
+        };
+        let (mended, file) = mend(&mut profile, options.max_depth);
+        if let Some(file) = file {
+            // The log contains the repaired file, which may exceed the limit. A replay must still accept it.
+            options.max_inflated_bytes = options.max_inflated_bytes.max(clamp_to_u32(file.len() as u64));
+            raw = file.into();
+            profile = match decode(&raw, 0) {
+                Ok(profile) => profile,
+                Err(fault) => return NormalizeOutput { dropped: Dropped::default(), mended, stored: Err(fault) },
+            };
+        }
+        let normalized = normalize(profile, &options);
+        let dropped = normalized.dropped;
+        if normalized.groups.is_empty() {
+            return NormalizeOutput { dropped, mended, stored: Ok(None) };
+        }
+        let stored = match keeps_stacks {
+            true => Ok(ProfileToStore { raw, options, normalized }),
+            false => ProfileToStore::stripped(&normalized, options),
+        };
+        let stored = stored.and_then(|stored| {
+            let split = split::into_series(&stored.normalized, &labels, &limits)?;
+            Ok(Some((stored, split)))
+        });
+        NormalizeOutput { dropped, mended, stored }
+    }
+}
+
+/// A profile as it is stored: the file with the options for normalising it, and the result.
+struct ProfileToStore {
+    raw: Bytes,
+    options: NormalizeOptions,
+    normalized: Normalized,
+}
+
+impl ProfileToStore {
+    fn stripped(whole: &Normalized, options: NormalizeOptions) -> Result<Self, Fault> {
+        let (raw, options) = (Bytes::from(stripped::strip(whole)), stripped::options(options));
+        let normalized = normalize(decode(&raw, options.max_inflated_bytes as usize)?, &options);
+        Ok(ProfileToStore { raw, options, normalized })
+    }
+}
+
+/// The result of [`Preparer::prepare`].
+pub(crate) struct PreparedProfile {
+    /// `None` if no samples are left after applying the tenant's rules and removing zeros.
+    pub(crate) profile: Option<(PushedProfile, DecodeReservation)>,
+    pub(crate) left_out: LeftOut,
+}
+
+impl PreparedProfile {
+    fn empty() -> Self {
+        PreparedProfile { profile: None, left_out: LeftOut::default() }
+    }
+}
+
+/// Returns whether to apply the repairs for Go. They extend stacks that are as deep as a limit of the Go runtime, so
+/// they would damage profiles of other languages. If the client does not declare its type, names of files and functions
+/// decide.
+fn is_go(profile: &Profile, labels: &SeriesLabels) -> bool {
+    match labels.get(names::SPY) {
+        Some("gospy") => return true,
+        Some(spy) if OTHER_SPIES.contains(&spy) => return false,
+        _ => {}
+    }
+    profile
+        .functions
+        .iter()
+        .any(|f| profile.bytes_of(f.filename).ends_with(b".go") || profile.bytes_of(f.name).starts_with(b"runtime."))
+}
+
+fn caps(limits: &Limits, spy: Spy) -> ProfileLimits {
+    ProfileLimits {
+        max_samples: limits.max_profile_stacktrace_samples as usize,
+        max_sample_labels: limits.max_profile_stacktrace_sample_labels as usize,
+        spy,
+    }
+}
+
+fn clamp_to_u32(n: u64) -> u32 {
+    u32::try_from(n).unwrap_or(u32::MAX)
+}
+
+/// Refuses profiles outside of the tenant's ingestion window.
+fn check_window(time_nanos: i64, now: i64, limits: &Limits) -> Result<(), Fault> {
+    let age = i128::from(now) - i128::from(time_nanos);
+    let beyond =
+        |distance: i128, limit: HumanDuration| limit.enabled().is_some() && distance > i128::from(limit.nanos());
+    let (id, word, limit, distance) = if beyond(age, limits.reject_older_than) {
+        (FaultId::ProfileTooOld, "older", limits.reject_older_than, age)
+    } else if beyond(-age, limits.reject_newer_than) {
+        (FaultId::ProfileTooNew, "newer", limits.reject_newer_than, -age)
+    } else {
+        return Ok(());
+    };
+    let secs = distance / 1_000_000_000;
+    Err(Fault::over(
+        id,
+        format_args!("the profile is outside of the ingestion window: {secs} s {word} than now"),
+        limit,
+    ))
+}

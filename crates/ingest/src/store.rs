@@ -1,0 +1,74 @@
+//! Prepares the uploads of one call and stores them together.
+
+use std::sync::Arc;
+
+use flamestore_api::Ingester;
+use flamestore_clock::{Clock, Rng};
+use flamestore_limits::Overrides;
+use flamestore_model::{Kind, TenantId};
+use flamestore_rpc::RequestBudget;
+
+use crate::prepare::{PreparedProfile, Preparer};
+use crate::size::check_total;
+use crate::upload::{Upload, UploadResult};
+
+pub struct UploadStore {
+    pub ingester: Arc<dyn Ingester>,
+    pub overrides: Arc<Overrides>,
+    pub clock: Arc<dyn Clock>,
+    pub rng: Arc<dyn Rng>,
+}
+
+impl UploadStore {
+    /// Returns one result for each upload, in order.
+    pub async fn store(
+        &self,
+        tenant: &TenantId,
+        uploads: Vec<Upload>,
+        request_budget: &RequestBudget,
+    ) -> Vec<UploadResult> {
+        let limits = self.overrides.of(tenant);
+        let preparer = Preparer { limits: &limits, clock: &self.clock, rng: &*self.rng, request_budget };
+        let sizes: Vec<usize> = uploads.iter().map(|upload| upload.profile.pprof.len()).collect();
+        let mut results: Vec<UploadResult> = sizes.iter().map(|_| UploadResult::default()).collect();
+        let (mut profiles, mut accepted) = (Vec::new(), Vec::new());
+        // The distributor has only checked declared sizes. A call can have several pushes, each with ascending indexes.
+        let (mut push_bytes, mut last_index) = (0, 0);
+        for (at, (upload, result)) in uploads.into_iter().zip(&mut results).enumerate() {
+            if at > 0 {
+                // A push with many small profiles can take seconds. Other tasks of this thread must not wait that long.
+                tokio::task::yield_now().await;
+            }
+            let index = upload.index;
+            if index <= std::mem::replace(&mut last_index, index) {
+                push_bytes = 0;
+            }
+            let prepared = match check_total(push_bytes, &limits) {
+                Ok(()) => preparer.prepare(upload, &mut result.report).await,
+                Err(fault) => Err(fault),
+            };
+            push_bytes += result.report.received.map_or(0, |received| received.inflated_bytes as usize);
+            match prepared {
+                Ok(PreparedProfile { profile, left_out }) => {
+                    result.left_out = left_out;
+                    if let Some((profile, reservation)) = profile {
+                        profiles.push(profile);
+                        accepted.push((at, reservation));
+                    }
+                }
+                // There is no memory. Nothing has been stored yet, so all uploads can be sent again.
+                Err(fault) if fault.kind == Kind::Unavailable => {
+                    return sizes.iter().map(|bytes| UploadResult::refused(fault.again(), *bytes)).collect();
+                }
+                Err(fault) => result.refuse(fault.at(format_args!("profile {index} of the push")), sizes[at]),
+            }
+        }
+        let stored = if profiles.is_empty() { Vec::new() } else { self.ingester.push(tenant, profiles).await };
+        for ((at, _reservation), stored) in accepted.into_iter().zip(stored) {
+            if let Err(fault) = stored {
+                results[at].refuse(fault, sizes[at]);
+            }
+        }
+        results
+    }
+}

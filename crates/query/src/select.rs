@@ -1,0 +1,332 @@
+//! Query execution. Heads and blocks of one snapshot are read concurrently.
+
+mod bounds;
+mod cost;
+mod gather;
+mod groups;
+mod labels;
+pub(crate) mod memory;
+mod trees;
+
+use std::sync::Arc;
+
+use flamestore_api::Answer;
+use flamestore_block::Block;
+use flamestore_flamegraph::heatmap::{Observation, ObservedSeries};
+use flamestore_flamegraph::{ProfileMerge, Tree};
+use flamestore_head::DatasetHead;
+use flamestore_model::{Fault, FaultId, Labels, Note, Point, Select, SeriesPoints, TenantId, TreeQuery};
+use foldhash::fast::RandomState;
+use hashbrown::HashMap;
+
+use crate::blocking;
+use crate::read_context::ReadContext;
+use crate::results::canonical_query;
+use crate::select::memory::{Bounds, Costs};
+use crate::select::trees::TreeSum;
+use crate::snapshot::ReadSnapshot;
+
+/// A query result that is merged from heads and blocks.
+trait Gather: Send + Sized + 'static {
+    type Query: Clone + Send + Sync + 'static;
+    /// The cacheable result for some blocks.
+    type Part: Send + Sync + 'static;
+    /// Estimated memory for computing a result.
+    const COSTS: Costs = Costs::NONE;
+
+    fn select(query: &Self::Query) -> &Select;
+    /// The canonical text of the query without its time range. `None` if results of this kind are not cached.
+    fn canonical_query(_: &Self::Query) -> Option<String> {
+        None
+    }
+
+    fn empty() -> Self;
+    fn add_head(&mut self, query: &Self::Query, head: &DatasetHead);
+    fn of_block(query: &Self::Query, block: &Block) -> impl Future<Output = Result<Self, Fault>> + Send;
+    fn add(&mut self, part: Arc<Self::Part>);
+    fn into_part(self) -> Self::Part;
+
+    /// Heap size of a cacheable result. 0 for kinds that are not cached.
+    fn part_bytes(_: &Self::Part) -> usize {
+        0
+    }
+
+    /// Heap size of the result. 0 for kinds that are always small.
+    fn bytes(&self) -> usize {
+        0
+    }
+
+    /// Ensures that the result stays within the memory limits. Fails if it is too large, or moves it to a file.
+    fn keep_within(&mut self, bounds: &Bounds) -> Result<(), Fault> {
+        bounds.refuse_over(self.bytes())
+    }
+
+    /// Does the work that is deferred until all parts are added.
+    fn complete(&mut self, _: &Bounds) -> Result<(), Fault> {
+        Ok(())
+    }
+}
+
+impl ReadContext {
+    pub(crate) async fn points(
+        &self,
+        tenant: &TenantId,
+        snapshot: ReadSnapshot,
+        query: &TreeQuery,
+    ) -> Result<Answer<Vec<SeriesPoints>>, Fault> {
+        let found: Answer<PointTable> = self.gather(tenant, snapshot, query).await?;
+        Ok(found.map(PointTable::into_series))
+    }
+
+    pub(crate) async fn spans(
+        &self,
+        tenant: &TenantId,
+        snapshot: ReadSnapshot,
+        select: &Select,
+    ) -> Result<Answer<Vec<ObservedSeries>>, Fault> {
+        let found: Answer<SpanTable> = self.gather(tenant, snapshot, select).await?;
+        let series = |(labels, observed)| ObservedSeries { labels, observed };
+        Ok(found.map(|table| table.0.by_labels.into_iter().map(series).collect()))
+    }
+
+    pub(crate) async fn tree(
+        &self,
+        tenant: &TenantId,
+        snapshot: ReadSnapshot,
+        query: &TreeQuery,
+    ) -> Result<Answer<Tree>, Fault> {
+        let found: Answer<TreeSum> = self.gather(tenant, snapshot, query).await?;
+        let ((sum, rest), bounds) = (found.split(), self.bounds.clone());
+        let tree =
+            if sum.is_in_memory() { sum.finish(&bounds)? } else { blocking(move || sum.finish(&bounds)).await?? };
+        Ok(rest.map(|()| tree))
+    }
+
+    pub(crate) async fn profile(
+        &self,
+        tenant: &TenantId,
+        snapshot: ReadSnapshot,
+        query: &TreeQuery,
+    ) -> Result<Answer<ProfileMerge>, Fault> {
+        match self.gather(tenant, snapshot.clone(), query).await {
+            // A tree of functions can have any size, because it can be moved to files.
+            Err(fault) if fault.id == FaultId::MergeTooLarge => {
+                tracing::info!(%tenant, %fault, "a merged profile has functions only");
+                let (tree, rest) = Box::pin(self.tree(tenant, snapshot, query)).await?.split();
+                let profile = blocking(move || ProfileMerge::from(tree)).await?;
+                Ok(rest.map(|()| profile))
+            }
+            answer => answer,
+        }
+    }
+}
+
+/// The rows of each series.
+#[derive(Clone)]
+struct Rows<T> {
+    by_labels: HashMap<Labels, Vec<T>, RandomState>,
+    count: usize,
+}
+
+impl<T: Clone> Rows<T> {
+    fn none() -> Self {
+        Rows { by_labels: HashMap::default(), count: 0 }
+    }
+
+    fn add(&mut self, found: impl IntoIterator<Item = (Labels, Vec<T>)>) {
+        for (labels, mut rows) in found {
+            self.count += rows.len();
+            self.by_labels.entry(labels).or_default().append(&mut rows);
+        }
+    }
+
+    fn add_copy(&mut self, other: &Self) {
+        self.count += other.count;
+        for (labels, rows) in &other.by_labels {
+            match self.by_labels.get_mut(labels) {
+                Some(known) => known.extend_from_slice(rows),
+                None => drop(self.by_labels.insert(labels.clone(), rows.clone())),
+            }
+        }
+    }
+
+    /// Heap size without the labels, which are shared with heads and the block cache.
+    fn bytes(&self) -> usize {
+        self.count * size_of::<T>() + self.by_labels.len() * size_of::<(Labels, Vec<T>)>()
+    }
+}
+
+struct PointTable {
+    points: Rows<Point>,
+    notes: Rows<Note>,
+}
+
+impl PointTable {
+    fn insert(&mut self, found: Vec<SeriesPoints>) {
+        for SeriesPoints { labels, points, notes } in found {
+            if !notes.is_empty() {
+                self.notes.add([(labels.clone(), notes)]);
+            }
+            self.points.add([(labels, points)]);
+        }
+    }
+
+    fn into_series(self) -> Vec<SeriesPoints> {
+        let mut notes = self.notes.by_labels;
+        let series = |(labels, points)| {
+            let notes = notes.remove(&labels).unwrap_or_default();
+            SeriesPoints { labels, points, notes }
+        };
+        self.points.by_labels.into_iter().map(series).collect()
+    }
+}
+
+impl Gather for PointTable {
+    type Query = TreeQuery;
+    type Part = Self;
+    const COSTS: Costs = Costs::OF_PROFILES;
+
+    fn select(query: &TreeQuery) -> &Select {
+        &query.select
+    }
+
+    fn canonical_query(query: &TreeQuery) -> Option<String> {
+        Some(canonical_query("points", query))
+    }
+
+    fn empty() -> Self {
+        PointTable { points: Rows::none(), notes: Rows::none() }
+    }
+
+    fn add_head(&mut self, query: &TreeQuery, head: &DatasetHead) {
+        self.insert(head.points(query));
+    }
+
+    async fn of_block(query: &TreeQuery, block: &Block) -> Result<Self, Fault> {
+        let mut table = Self::empty();
+        table.insert(block.points(query).await?);
+        Ok(table)
+    }
+
+    fn add(&mut self, part: Arc<Self>) {
+        match Arc::try_unwrap(part) {
+            Ok(part) => {
+                self.points.add(part.points.by_labels);
+                self.notes.add(part.notes.by_labels);
+            }
+            Err(shared) => {
+                self.points.add_copy(&shared.points);
+                self.notes.add_copy(&shared.notes);
+            }
+        }
+    }
+
+    fn into_part(mut self) -> Self {
+        self.points.by_labels.values_mut().for_each(Vec::shrink_to_fit);
+        self.notes.by_labels.values_mut().for_each(Vec::shrink_to_fit);
+        self
+    }
+
+    fn part_bytes(part: &Self) -> usize {
+        let labels = part.points.by_labels.keys().map(Labels::text_bytes).sum::<usize>();
+        let texts = part.notes.by_labels.values().flatten().map(|note| note.annotation.text_bytes()).sum::<usize>();
+        part.bytes() + labels + texts
+    }
+
+    fn bytes(&self) -> usize {
+        self.points.bytes() + self.notes.bytes()
+    }
+}
+
+#[derive(Clone)]
+struct SpanTable(Rows<Observation>);
+
+impl SpanTable {
+    fn insert(&mut self, found: Vec<ObservedSeries>) {
+        self.0.add(found.into_iter().map(|s| (s.labels, s.observed)));
+    }
+}
+
+impl Gather for SpanTable {
+    type Query = Select;
+    type Part = Self;
+    const COSTS: Costs = Costs::OF_PROFILES;
+
+    fn select(query: &Select) -> &Select {
+        query
+    }
+
+    fn empty() -> Self {
+        SpanTable(Rows::none())
+    }
+
+    fn add_head(&mut self, query: &Select, head: &DatasetHead) {
+        self.insert(head.spans(query));
+    }
+
+    async fn of_block(query: &Select, block: &Block) -> Result<Self, Fault> {
+        let mut table = Self::empty();
+        table.insert(block.spans(query).await?);
+        Ok(table)
+    }
+
+    fn add(&mut self, part: Arc<Self>) {
+        self.0.add(Arc::unwrap_or_clone(part).0.by_labels);
+    }
+
+    fn into_part(self) -> Self {
+        self
+    }
+
+    fn bytes(&self) -> usize {
+        self.0.bytes()
+    }
+}
+
+impl Gather for ProfileMerge {
+    type Query = TreeQuery;
+    type Part = Self;
+    const COSTS: Costs = Costs::OF_EXPORTS;
+
+    fn select(query: &TreeQuery) -> &Select {
+        &query.select
+    }
+
+    fn canonical_query(query: &TreeQuery) -> Option<String> {
+        Some(canonical_query("profile", query))
+    }
+
+    fn empty() -> Self {
+        ProfileMerge::default()
+    }
+
+    fn add_head(&mut self, query: &TreeQuery, head: &DatasetHead) {
+        head.add_profile(query, self);
+    }
+
+    async fn of_block(query: &TreeQuery, block: &Block) -> Result<Self, Fault> {
+        let mut merge = Self::empty();
+        block.add_profile(query, &mut merge).await?;
+        Ok(merge)
+    }
+
+    fn add(&mut self, part: Arc<Self>) {
+        match Arc::try_unwrap(part) {
+            Ok(part) => self.merge(part),
+            Err(shared) => self.merge_copy(&shared),
+        }
+    }
+
+    fn into_part(mut self) -> Self {
+        self.shrink_to_fit();
+        self
+    }
+
+    fn part_bytes(part: &Self) -> usize {
+        ProfileMerge::bytes(part)
+    }
+
+    fn bytes(&self) -> usize {
+        ProfileMerge::bytes(self)
+    }
+}

@@ -1,0 +1,371 @@
+//! Merges the results of heads and blocks into one answer. Cached results of blocks are merged first, then the other
+//! blocks are read and their results cached.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use flamestore_api::{Answer, UnreadableBlock};
+use flamestore_block::Block;
+use flamestore_memory::{Budget, Reservation};
+use flamestore_model::{Fault, Kind, TenantId, TimeRange};
+use flamestore_objstore::Account;
+use futures::StreamExt;
+use futures::future::BoxFuture;
+use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
+
+use crate::blocking;
+use crate::observe::ReadObserver;
+use crate::read_context::ReadContext;
+use crate::results::{CachedOrCompute, CachedPart, Key, PartCache};
+use crate::select::Gather;
+use crate::select::groups::{BlockGroup, groups, singles};
+use crate::select::memory::{Bounds, reserve, steps};
+use crate::snapshot::Heads;
+use crate::snapshot::ReadSnapshot;
+use crate::unreadable::UnreadableBlocks;
+
+impl ReadContext {
+    pub(super) async fn gather<G: Gather>(
+        &self,
+        tenant: &TenantId,
+        snapshot: ReadSnapshot,
+        query: &G::Query,
+    ) -> Result<Answer<G>, Fault> {
+        let heads = gather_heads::<G>(snapshot.heads, query.clone(), self.bounds.clone(), self.memory.clone());
+        let account = self.bucket.open_account();
+        let block_query = Arc::new(BlockQuery::<G>::new(self, tenant, query, &snapshot.blocks, account.clone()));
+        let started = self.clock.monotonic_nanos();
+        let gathered = futures::try_join!(heads, block_query.run());
+        let reads = account.reads();
+        self.observer.read(tenant, &reads, self.clock.since(started));
+        let (of_heads, Sum { value, partial, mut reservation }) = gathered?;
+        let value = match value {
+            None => of_heads,
+            Some(sum) => {
+                let bounds = self.bounds.clone();
+                let complete = move || {
+                    let mut sum = merged(sum, Arc::new(of_heads.into_part()), &bounds)?;
+                    sum.complete(&bounds)?;
+                    reservation.set(sum.bytes());
+                    Ok::<_, Fault>(sum)
+                };
+                blocking(complete).await??
+            }
+        };
+        Ok(Answer { value, partial: partial || snapshot.partial, missing: Vec::new(), reads })
+    }
+}
+
+/// The execution of one query over blocks.
+struct BlockQuery<G: Gather> {
+    tenant: TenantId,
+    query: G::Query,
+    canonical_query: Option<Arc<str>>,
+    /// All blocks that may match the selector, regardless of the time range, sorted by time.
+    blocks: Vec<Arc<Block>>,
+    now_nanos: i64,
+    account: Arc<Account>,
+    results: Arc<PartCache>,
+    observer: Arc<dyn ReadObserver>,
+    unreadable: Arc<UnreadableBlocks>,
+    bounds: Arc<Bounds>,
+    memory: Budget,
+    parallel: usize,
+    /// Limits the number of blocks that are read concurrently.
+    permits: Semaphore,
+}
+
+/// The merged results of several groups. `value` is `None` if there were none.
+struct Sum<G> {
+    value: Option<G>,
+    /// A block could not be read.
+    partial: bool,
+    /// The memory of the value.
+    reservation: Reservation,
+}
+
+/// The result of one group of blocks.
+struct ComputedPart<P> {
+    /// `None` if no block of the group can be read.
+    part: Option<Arc<P>>,
+    partial: bool,
+    /// Reserved memory of the part. `None` if the part is in the cache, which counts its own memory.
+    _held: Option<Reservation>,
+}
+
+impl<G: Gather> BlockQuery<G> {
+    fn new(
+        context: &ReadContext,
+        tenant: &TenantId,
+        query: &G::Query,
+        blocks: &[Arc<Block>],
+        account: Arc<Account>,
+    ) -> Self {
+        let select = G::select(query);
+        let asked = blocks.iter().filter(|block| block.meta().may_have(select, None));
+        let mut blocks: Vec<Arc<Block>> = asked.map(|block| Arc::new(block.on(account.clone()))).collect();
+        blocks.sort_unstable_by_key(|block| (block.meta().min_time_nanos, block.meta().ulid));
+        let parallel = context.max_parallel_blocks.max(1);
+        BlockQuery {
+            tenant: tenant.clone(),
+            query: query.clone(),
+            canonical_query: G::canonical_query(query).filter(|_| context.results.is_enabled()).map(Into::into),
+            blocks,
+            now_nanos: context.clock.now_nanos(),
+            account,
+            results: context.results.clone(),
+            observer: context.observer.clone(),
+            unreadable: context.unreadable.clone(),
+            bounds: context.bounds.clone(),
+            memory: context.memory.clone(),
+            parallel,
+            permits: Semaphore::new(parallel),
+        }
+    }
+
+    fn range(&self) -> TimeRange {
+        G::select(&self.query).range
+    }
+
+    /// Merges the results of all blocks.
+    async fn run(self: Arc<Self>) -> Result<Sum<G>, Fault> {
+        let (mut cached, mut missing) = (Vec::new(), Vec::new());
+        for group in self.groups() {
+            self.account.blocks(group.blocks.len() as u64);
+            self.split_cached(group, &mut cached, &mut missing);
+        }
+        let mut value = None;
+        if !cached.is_empty() {
+            // The merge starts with a copy of the largest result and adds the smaller ones, which is cheapest.
+            cached.sort_by_key(|part| std::cmp::Reverse(G::part_bytes(part)));
+            let bounds = self.bounds.clone();
+            let add = move || cached.into_iter().try_fold(G::empty(), |sum, part| merged(sum, part, &bounds));
+            value = Some(blocking(add).await??);
+        }
+        self.merge_groups(missing, value).await
+    }
+
+    /// The groups of blocks that overlap the time range of the query.
+    fn groups(&self) -> Vec<BlockGroup> {
+        let select = G::select(&self.query);
+        let mut found = if self.canonical_query.is_some() {
+            let ranges: Vec<TimeRange> = self.blocks.iter().map(|block| block.meta().range()).collect();
+            groups(&ranges, select.range, self.now_nanos)
+        } else {
+            singles(0..self.blocks.len())
+        };
+        let is_selected = |block: &Arc<Block>| block.meta().may_have(select, Some(select.range));
+        found.retain(|group| self.of(group).iter().any(is_selected));
+        found
+    }
+
+    fn split_cached(&self, group: BlockGroup, cached: &mut Vec<Arc<G::Part>>, missing: &mut Vec<BlockGroup>) {
+        match self.key(&group).map(|key| self.results.get(&key)) {
+            Some(CachedPart::Cached(part)) => {
+                self.account.blocks_at_hand(group.blocks.len() as u64);
+                cached.push(part);
+            }
+            Some(CachedPart::TooLarge) if !group.parts.is_empty() => {
+                group.parts.into_iter().for_each(|part| self.split_cached(part, cached, missing));
+            }
+            _ => missing.push(group),
+        }
+    }
+
+    async fn merge_groups(self: Arc<Self>, groups: Vec<BlockGroup>, value: Option<G>) -> Result<Sum<G>, Fault> {
+        let mut sum = Sum { value, partial: false, reservation: self.bounds.memory.empty() };
+        sum.count();
+        // One task per group, to use several cores. Dropping the query aborts them.
+        let mut parts = futures::stream::iter(groups)
+            .map(|group| AbortOnDrop(tokio::spawn(self.clone().part(group))))
+            .map(AbortOnDrop::finished)
+            .buffer_unordered(self.parallel);
+        while let Some(computed) = parts.next().await {
+            let ComputedPart { part, partial, _held } = computed?;
+            sum.partial |= partial;
+            if let Some(part) = part {
+                let (value, bounds) = (sum.value.take().unwrap_or_else(G::empty), self.bounds.clone());
+                sum.value = Some(blocking(move || merged(value, part, &bounds)).await??);
+                sum.count();
+            }
+        }
+        Ok(sum)
+    }
+
+    /// Returns the result of a group from the cache, or computes it. A computation waits only for the subgroups of its
+    /// group, so there is no deadlock.
+    fn part(self: Arc<Self>, group: BlockGroup) -> BoxFuture<'static, Result<ComputedPart<G::Part>, Fault>> {
+        let part = async move {
+            let Some(key) = self.key(&group) else { return self.clone().compute(group).await };
+            match self.results.get_or_compute(&key).await {
+                CachedOrCompute::Cached(part) => {
+                    self.account.blocks_at_hand(group.blocks.len() as u64);
+                    Ok(ComputedPart { part: Some(part), partial: false, _held: None })
+                }
+                CachedOrCompute::TooLarge => self.clone().compute(group).await,
+                CachedOrCompute::Compute(permit) => {
+                    let parts: Vec<Key> = group.parts.iter().filter_map(|part| self.key(part)).collect();
+                    let computed = self.clone().compute(group).await?;
+                    if let Some(part) = computed.part.as_ref().filter(|_| !computed.partial)
+                        && permit.insert(part, G::part_bytes(part))
+                    {
+                        parts.iter().for_each(|part| self.results.forget(part));
+                    }
+                    Ok(computed)
+                }
+            }
+        };
+        Box::pin(part)
+    }
+
+    async fn compute(self: Arc<Self>, group: BlockGroup) -> Result<ComputedPart<G::Part>, Fault> {
+        let Sum { value, partial, mut reservation } = match self.of(&group) {
+            [block] if group.parts.is_empty() => self.read(block).await?,
+            _ => self.clone().merge_groups(group.parts, None).await?,
+        };
+        let part = match value {
+            None => None,
+            Some(value) => Some(Arc::new(blocking(move || value.into_part()).await?)),
+        };
+        reservation.shrink_to(part.as_deref().map_or(0, G::part_bytes));
+        Ok(ComputedPart { part, partial, _held: Some(reservation) })
+    }
+
+    async fn read(&self, block: &Block) -> Result<Sum<G>, Fault> {
+        let permit = self.permits.acquire().await;
+        let _permit = permit.map_err(|e| Fault::internal("a query has been closed while it runs").caused_by(e))?;
+        let mut sum = Sum { value: None, partial: false, reservation: self.bounds.memory.empty() };
+        for step in steps(block, G::select(&self.query), G::COSTS, &self.memory) {
+            let _memory = reserve(&self.memory, step.bytes).await?;
+            let Some(more) = self.read_some(&block.with_datasets(step.datasets)).await? else {
+                sum.partial = true;
+                continue;
+            };
+            let bounds = self.bounds.clone();
+            sum.value = Some(match sum.value.take() {
+                None if !bounds.is_large(more.bytes()) => more,
+                before => {
+                    let add = move || match before {
+                        None => within_budget(more, &bounds),
+                        Some(sum) => merged(sum, Arc::new(more.into_part()), &bounds),
+                    };
+                    blocking(add).await??
+                }
+            });
+            sum.count();
+        }
+        Ok(sum)
+    }
+
+    /// Reads a block. Returns `None` if it is damaged or missing.
+    async fn read_some(&self, block: &Block) -> Result<Option<G>, Fault> {
+        // Boxed because the future is large and tasks are moved before they run.
+        let read = match Box::pin(G::of_block(&self.query, block)).await {
+            // Rollups are only an optimisation. If they are damaged, the samples are read instead.
+            Err(fault) if fault.is_data_loss() && block.has_roll_ups() => {
+                let part = Box::pin(G::of_block(&self.query, &block.without_roll_ups())).await;
+                if part.is_ok() {
+                    let tenant = &self.tenant;
+                    tracing::error!(%tenant, %fault, "a roll-up cannot be read: its samples are read instead");
+                    self.observer.unreadable(tenant, &fault);
+                }
+                part
+            }
+            read => read,
+        };
+        match read {
+            Err(fault) if fault.is_data_loss() => {
+                let tenant = &self.tenant;
+                tracing::error!(%tenant, %fault, "a block cannot be read: the answer is partial");
+                self.observer.unreadable(tenant, &fault);
+                let is_missing = fault.kind == Kind::NotFound;
+                self.unreadable.add(UnreadableBlock { tenant: tenant.clone(), id: block.meta().ulid.0, is_missing });
+                Ok(None)
+            }
+            read => read.map(Some),
+        }
+    }
+
+    fn of(&self, group: &BlockGroup) -> &[Arc<Block>] {
+        self.blocks.get(group.blocks.clone()).unwrap_or_default()
+    }
+
+    /// The cache key of a group. `None` if the results of this query are not cached.
+    fn key(&self, group: &BlockGroup) -> Option<Key> {
+        let canonical_query = self.canonical_query.clone()?;
+        Some(Key::new(&self.tenant, canonical_query, self.range(), self.of(group)))
+    }
+}
+
+impl<G: Gather> Sum<G> {
+    fn count(&mut self) {
+        self.reservation.set(self.value.as_ref().map_or(0, G::bytes));
+    }
+}
+
+fn merged<G: Gather>(mut sum: G, part: Arc<G::Part>, bounds: &Bounds) -> Result<G, Fault> {
+    sum.add(part);
+    within_budget(sum, bounds)
+}
+
+fn within_budget<G: Gather>(mut sum: G, bounds: &Bounds) -> Result<G, Fault> {
+    sum.keep_within(bounds)?;
+    Ok(sum)
+}
+
+async fn gather_heads<G: Gather>(
+    heads: Vec<Arc<dyn Heads>>,
+    query: G::Query,
+    bounds: Arc<Bounds>,
+    memory: Budget,
+) -> Result<G, Fault> {
+    let cancelled = CancelOnDrop::default();
+    let flag = cancelled.0.clone();
+    let gathered = blocking(move || {
+        let mut sum = G::empty();
+        let mut reservation = bounds.memory.empty();
+        for dataset in heads.iter().flat_map(|heads| heads.matching(G::select(&query))) {
+            if flag.load(Ordering::Relaxed) {
+                break;
+            }
+            let needs = G::COSTS.of_head(&dataset.read());
+            let _memory = Handle::current().block_on(reserve(&memory, needs))?;
+            sum.add_head(&query, &dataset.read());
+            sum.keep_within(&bounds)?;
+            reservation.set(sum.bytes());
+        }
+        Ok(sum)
+    });
+    gathered.await?
+}
+
+/// Sets a flag when it is dropped. Blocking work cannot be aborted, so it checks the flag.
+#[derive(Default)]
+struct CancelOnDrop(Arc<AtomicBool>);
+
+impl Drop for CancelOnDrop {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+}
+
+/// A task that is aborted when this handle is dropped.
+struct AbortOnDrop<T>(tokio::task::JoinHandle<Result<T, Fault>>);
+
+impl<T> AbortOnDrop<T> {
+    async fn finished(mut self) -> Result<T, Fault> {
+        match (&mut self.0).await {
+            Ok(result) => result,
+            Err(e) => {
+                Err(Fault::internal("a task that reads a block panicked: this is a bug, see the log").caused_by(e))
+            }
+        }
+    }
+}
+
+impl<T> Drop for AbortOnDrop<T> {
+    fn drop(&mut self) {
+        self.0.abort();
+    }
+}

@@ -1,0 +1,103 @@
+//! Dispatches calls to the roles of this process.
+
+use std::sync::{Arc, OnceLock, Weak};
+
+use async_trait::async_trait;
+use flamestore_api::{Answer, BlockRef, Query, QueryResult, Reader, Scope, Unlisted, UnreadableBlock};
+use flamestore_ingest::{Upload, UploadResult};
+use flamestore_memory::Budget;
+use flamestore_model::{Fault, FaultId, TenantId};
+use flamestore_query::ReceivedAnswer;
+use flamestore_rpc::RequestBudget;
+
+use crate::peer::{Outcome, Peer};
+
+/// The calls of [`Peer`] that an ingester handles.
+#[async_trait]
+pub trait IngesterHandler: Send + Sync {
+    async fn upload(&self, tenant: &TenantId, uploads: Vec<Upload>, budget: &RequestBudget) -> Vec<UploadResult>;
+    /// Fails with `IndexMoved` if the snapshot is too old.
+    async fn read(&self, tenant: &TenantId, unlisted: &Unlisted, query: &Query) -> Result<Answer<QueryResult>, Fault>;
+    async fn flush(&self, tenant: Option<&TenantId>) -> Result<(), Fault>;
+}
+
+#[async_trait]
+pub trait StoreGatewayHandler: Send + Sync {
+    /// If a block is missing or damaged, the answer is partial.
+    async fn read(&self, tenant: &TenantId, blocks: &[BlockRef], query: &Query) -> Result<Answer<QueryResult>, Fault>;
+}
+
+#[async_trait]
+pub trait CompactorHandler: Send + Sync {
+    async fn report(&self, block: &UnreadableBlock) -> Result<(), Fault>;
+}
+
+/// The handler of a role, if this process has it. The reference is weak, because handlers make calls themselves.
+pub struct HandlerSlot<T: ?Sized>(OnceLock<Weak<T>>);
+
+impl<T: ?Sized> Default for HandlerSlot<T> {
+    fn default() -> Self {
+        HandlerSlot(OnceLock::new())
+    }
+}
+
+impl<T: ?Sized> HandlerSlot<T> {
+    pub fn set(&self, handler: Arc<T>) {
+        self.0.get_or_init(|| Arc::downgrade(&handler));
+    }
+
+    pub fn get(&self) -> Result<Arc<T>, Fault> {
+        let missing = || Fault::of(FaultId::PartUnreachable, "this process has another role (-target)");
+        self.0.get().and_then(Weak::upgrade).ok_or_else(missing)
+    }
+}
+
+/// This process as a [`Peer`].
+pub struct LocalRoles {
+    pub id: String,
+    /// The budget for responses that are being sent or received.
+    pub memory: Budget,
+    pub ingester: HandlerSlot<dyn IngesterHandler>,
+    pub store_gateway: HandlerSlot<dyn StoreGatewayHandler>,
+    pub querier: HandlerSlot<dyn Reader>,
+    pub compactor: HandlerSlot<dyn CompactorHandler>,
+}
+
+impl LocalRoles {
+    pub fn new(id: &str, memory: Budget) -> Arc<Self> {
+        let (ingester, store_gateway, querier, compactor) = Default::default();
+        Arc::new(LocalRoles { id: id.to_owned(), memory, ingester, store_gateway, querier, compactor })
+    }
+}
+
+#[async_trait]
+impl Peer for LocalRoles {
+    async fn upload(
+        &self,
+        tenant: &TenantId,
+        uploads: Vec<Upload>,
+        budget: &RequestBudget,
+    ) -> Outcome<Vec<UploadResult>> {
+        match self.ingester.get() {
+            Ok(ingester) => Outcome::Answered(ingester.upload(tenant, uploads, budget).await),
+            Err(fault) => Outcome::NotSent(fault),
+        }
+    }
+
+    async fn read(&self, tenant: &TenantId, scope: &Scope, query: &Query) -> Result<ReceivedAnswer, Fault> {
+        let answer = match scope {
+            Scope::Everything => self.querier.get()?.read(tenant, query).await,
+            Scope::Unlisted(unlisted) => self.ingester.get()?.read(tenant, unlisted, query).await,
+            Scope::Blocks(blocks) => self.store_gateway.get()?.read(tenant, blocks, query).await,
+        };
+        Ok(ReceivedAnswer { answer: answer?, memory: self.memory.empty() })
+    }
+
+    async fn flush(&self, tenant: Option<&TenantId>) -> Result<(), Fault> {
+        self.ingester.get()?.flush(tenant).await
+    }
+
+    async fn report(&self, block: &UnreadableBlock) -> Result<(), Fault> {
+        self.compactor.get()?.report(block).await
+    }
+}

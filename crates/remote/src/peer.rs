@@ -1,0 +1,56 @@
+//! The calls that a role can make to a member of the cluster, which may be its own process.
+
+use async_trait::async_trait;
+use flamestore_api::{Query, Scope, UnreadableBlock};
+use flamestore_ingest::{Upload, UploadResult};
+use flamestore_model::{Fault, FaultId, Kind, TenantId};
+use flamestore_query::ReceivedAnswer;
+use flamestore_ring::Role;
+use flamestore_rpc::RequestBudget;
+
+/// Calls fail with `PartUnreachable` if the member does not respond or lacks the role.
+#[async_trait]
+pub trait Peer: Send + Sync {
+    /// Stores profiles in an ingester. A response has one result for each upload, in order.
+    async fn upload(
+        &self,
+        tenant: &TenantId,
+        uploads: Vec<Upload>,
+        budget: &RequestBudget,
+    ) -> Outcome<Vec<UploadResult>>;
+
+    /// Runs a query in the role that `scope` belongs to. Dropping the future cancels it.
+    async fn read(&self, tenant: &TenantId, scope: &Scope, query: &Query) -> Result<ReceivedAnswer, Fault>;
+
+    /// Returns when all profiles of the tenant that an ingester acknowledged before the call are in live blocks. `None`
+    /// selects all tenants.
+    async fn flush(&self, tenant: Option<&TenantId>) -> Result<(), Fault>;
+
+    /// Makes a compactor check a block.
+    async fn report(&self, block: &UnreadableBlock) -> Result<(), Fault>;
+}
+
+/// The outcome of a call that stores data.
+#[derive(Debug)]
+pub enum Outcome<T> {
+    Answered(T),
+    /// The member has not received the request.
+    NotSent(Fault),
+    /// There was no valid response. The member may have stored the data.
+    Unknown(Fault),
+}
+
+pub fn no_member(role: Role) -> Fault {
+    Fault::of(FaultId::PartUnreachable, format!("no {} is running: start one", role.as_str()))
+}
+
+/// Returns whether a member did not respond or does not serve queries now. Other faults concern the query itself.
+pub fn is_unreachable(fault: &Fault) -> bool {
+    matches!(fault.id, FaultId::PartUnreachable | FaultId::Starting | FaultId::Stopping)
+        || fault.kind == Kind::Unimplemented
+}
+
+/// Returns whether a query failed because of the state of one member, so that another one may answer it.
+pub fn can_try_another(fault: &Fault) -> bool {
+    is_unreachable(fault) || matches!(fault.id, FaultId::TooManyQueries | FaultId::MemoryFull | FaultId::BucketFailing)
+}

@@ -1,0 +1,148 @@
+//! The dependencies that all roles of a process share.
+
+use std::net::SocketAddr;
+use std::num::NonZero;
+use std::sync::{Arc, OnceLock};
+
+use flamestore_block::BlockCache;
+use flamestore_clock::{Clock, Rng};
+use flamestore_config::Config;
+use flamestore_index::LocalStore;
+use flamestore_limits::Overrides;
+use flamestore_model::Fault;
+use flamestore_objstore::{Bucket, DiskCache};
+use flamestore_query::{QueryQueue, ReadConfig, ReadContext};
+use flamestore_remote::{HandlerSlot, LocalRoles, Network, Peers, Timeouts};
+use flamestore_ring::{Cluster, Gossip, Member, Role};
+use flamestore_rpc::DecodeBudget;
+use flamestore_telemetry::{Metrics, Traces};
+use tokio::sync::OnceCell;
+
+use crate::membership::Membership;
+use crate::memory::{self, Memory};
+use crate::metrics::Recorder;
+use crate::role::RoleSpec;
+use crate::version;
+
+type OpenBucket = Box<dyn Fn(&Config) -> Result<Bucket, Fault> + Send + Sync>;
+
+/// The environment of a process. A simulation replaces it.
+pub struct Host {
+    pub clock: Arc<dyn Clock>,
+    pub rng: Arc<dyn Rng>,
+    pub open_bucket: OpenBucket,
+    pub network: Arc<dyn Network>,
+    /// `None` for a standalone process.
+    pub gossip: Option<Arc<dyn Gossip>>,
+    pub traces: Traces,
+    /// The address at which other members reach the gRPC port.
+    pub grpc: SocketAddr,
+    pub http_port: u16,
+}
+
+pub struct Context {
+    /// The limits of memory are lowered to what the process has.
+    pub config: Config,
+    pub clock: Arc<dyn Clock>,
+    pub rng: Arc<dyn Rng>,
+    pub metrics: Arc<Metrics>,
+    pub traces: Traces,
+    pub overrides: Arc<Overrides>,
+    pub memory: Memory,
+    pub cluster: Arc<Cluster>,
+    pub peers: Arc<Peers>,
+    pub queue: Arc<QueryQueue>,
+    /// The process has all roles and joins no cluster.
+    pub is_standalone: bool,
+    /// Set by the ingester of a standalone process.
+    pub local_store: HandlerSlot<dyn LocalStore>,
+    pub(crate) membership: Membership,
+    pub(crate) recorder: Arc<Recorder>,
+    pub(crate) decode_budget: Arc<DecodeBudget>,
+    pub(crate) opened_bucket: OnceLock<Bucket>,
+    pub(crate) opened_reads: OnceCell<Arc<ReadContext>>,
+    open_bucket: OpenBucket,
+}
+
+impl Context {
+    pub(crate) fn new(mut config: Config, roles: &[RoleSpec], host: Host) -> Result<Arc<Self>, Fault> {
+        let memory = memory::fit(&mut config, &roles.iter().flat_map(|spec| spec.memory).copied().collect::<Vec<_>>());
+        let membership = Membership::new(&config, roles, &host)?;
+        let Host { clock, rng, open_bucket, network, gossip, traces, .. } = host;
+        let Config { distributor, querier, server, .. } = &config;
+        let metrics =
+            Arc::new(Metrics::new(&version::build()).with_max_tenant_histograms(server.max_tenant_histograms));
+        let recorder = Recorder::new(metrics.clone(), traces.clone(), clock.clone());
+        let answers = memory.budget.part("answers", querier.max_query_bytes.saturating_mul(querier.max_concurrent));
+        let timeouts = Timeouts { push: distributor.push_timeout, read: querier.timeout };
+        let decodes = match distributor.max_concurrent_decodes {
+            0 => std::thread::available_parallelism().map_or(1, NonZero::get),
+            n => n,
+        };
+        let decoding = memory.budget.part("decoding", memory.parts.decoding);
+        Ok(Arc::new(Context {
+            peers: Peers::new(LocalRoles::new(&membership.me().id, answers), timeouts, network, clock.clone()),
+            queue: QueryQueue::new(querier.max_concurrent, querier.max_queued, clock.clone(), recorder.clone()),
+            decode_budget: DecodeBudget::within(
+                &decoding,
+                distributor.max_decoding_bytes,
+                decodes,
+                distributor.push_timeout,
+            ),
+            overrides: Arc::new(Overrides::new(config.limits.clone())),
+            cluster: membership.cluster.clone(),
+            is_standalone: gossip.is_none(),
+            local_store: HandlerSlot::default(),
+            opened_bucket: OnceLock::new(),
+            opened_reads: OnceCell::new(),
+            config,
+            clock,
+            rng,
+            metrics,
+            traces,
+            memory,
+            membership,
+            recorder,
+            open_bucket,
+        }))
+    }
+
+    /// This process as a member of the cluster.
+    pub fn me(&self) -> Member {
+        self.membership.me()
+    }
+
+    /// Opens the bucket at the first call. The process tests it at the start if a role has opened it.
+    pub fn bucket(&self) -> Result<Bucket, Fault> {
+        if let Some(bucket) = self.opened_bucket.get() {
+            return Ok(bucket.clone());
+        }
+        let bucket = (self.open_bucket)(&self.config)?.observed(self.recorder.clone(), self.clock.clone());
+        Ok(self.opened_bucket.get_or_init(|| bucket).clone())
+    }
+
+    /// Creates the caches for reading heads and blocks at the first call.
+    pub async fn reads(&self) -> Result<Arc<ReadContext>, Fault> {
+        self.opened_reads.get_or_try_init(|| self.open_reads()).await.cloned()
+    }
+
+    async fn open_reads(&self) -> Result<Arc<ReadContext>, Fault> {
+        let (querier, bucket, memory) = (&self.config.querier, self.bucket()?, &self.memory.budget);
+        let mut disk = None;
+        if querier.disk_cache_bytes > 0 && self.config.target.runs(Role::StoreGateway) {
+            match bucket.is_remote() {
+                true => disk = Some(DiskCache::open(&querier.disk_cache_dir, querier.disk_cache_bytes).await?),
+                false => tracing::info!("querier.disk_cache_bytes has no effect: the bucket is a local directory"),
+            }
+        }
+        let max_bytes = querier.block_cache_bytes;
+        let cache = BlockCache::within(&memory.part("block_cache", max_bytes), disk, max_bytes as u64);
+        let config = ReadConfig {
+            max_query_memory_bytes: querier.max_query_bytes.saturating_mul(querier.max_concurrent),
+            max_merge_bytes: querier.max_query_bytes,
+            result_cache_bytes: querier.result_cache_bytes,
+            ..ReadConfig::in_dir(&self.config.pyroscopedb.data_path)
+        };
+        Ok(ReadContext::new(&config, bucket, cache, memory, self.clock.clone(), self.recorder.clone()))
+    }
+}

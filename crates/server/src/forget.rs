@@ -1,0 +1,67 @@
+//! Removes a member from the cluster on request.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use flamestore_clock::Clock;
+use flamestore_config::Role;
+use flamestore_index::remove_writer;
+use flamestore_model::Fault;
+use flamestore_objstore::Bucket;
+use flamestore_ring::Cluster;
+
+use crate::context::Context;
+
+/// Time within which a running member sends another heartbeat.
+const HEARTBEAT_WAIT: Duration = Duration::from_secs(30);
+
+#[derive(Clone)]
+pub(crate) struct Forgetting {
+    pub(crate) cluster: Arc<Cluster>,
+    /// A distributor opens the bucket only for this.
+    pub(crate) bucket: Arc<dyn Fn() -> Result<Bucket, Fault> + Send + Sync>,
+    pub(crate) clock: Arc<dyn Clock>,
+}
+
+impl Forgetting {
+    pub(crate) fn of(context: &Arc<Context>) -> Self {
+        let (cluster, clock, context) = (context.cluster.clone(), context.clock.clone(), context.clone());
+        Forgetting { cluster, clock, bucket: Arc::new(move || context.bucket()) }
+    }
+
+    /// Removes a member from the tables of all members. An ingester is also removed from the index of each tenant, so
+    /// that answers without its profiles are no longer partial. If it seems to be running, this happens later, and only
+    /// if it does not rejoin.
+    ///
+    /// Returns false if the member is unknown.
+    pub(crate) async fn forget(&self, id: &str) -> Result<bool, Fault> {
+        let member = self.cluster.member(id);
+        self.cluster.gossip().forget(id).await;
+        match &member {
+            Some(member) if !member.has(Role::Ingester) => return Ok(true),
+            Some(member) if self.cluster.is_healthy(member) => {
+                let (this, id) = (self.clone(), id.to_owned());
+                tokio::spawn(async move { this.remove_unless_rejoined(&id).await });
+                return Ok(true);
+            }
+            _ => {}
+        }
+        Ok(self.remove_writer(id).await? > 0 || member.is_some())
+    }
+
+    async fn remove_unless_rejoined(&self, id: &str) {
+        tokio::time::sleep(HEARTBEAT_WAIT).await;
+        if self.cluster.member(id).is_none()
+            && let Err(fault) = self.remove_writer(id).await
+        {
+            tracing::warn!(member = id, %fault, "indexes may still list a removed ingester as a writer: forget it again");
+        }
+    }
+
+    /// Removes an ingester from the index of each tenant. Returns the number of tenants.
+    async fn remove_writer(&self, id: &str) -> Result<usize, Fault> {
+        let tenants = remove_writer(&(self.bucket)()?, &self.clock, id, |_| Ok(())).await?;
+        tracing::info!(member = id, tenants, "ingester removed from the indexes");
+        Ok(tenants)
+    }
+}

@@ -1,0 +1,31 @@
+//! The life of a process: configuration, ports, membership, start and shutdown. This crate knows no role: a program
+//! passes the [`RoleSpec`] of each of its roles to [`main`].
+
+mod context;
+pub mod debuginfo;
+mod forget;
+#[cfg(feature = "failpoints")]
+mod halt;
+mod membership;
+mod memory;
+mod metrics;
+mod node;
+mod pages;
+mod ports;
+mod process;
+mod program;
+mod ring_metrics;
+mod ring_pages;
+mod role;
+mod runtime;
+mod version;
+
+pub use context::{Context, Host};
+pub use membership::process_name;
+pub use node::Node;
+pub use program::main;
+pub use role::{Component, Endpoints, RoleSpec};
+#[cfg(not(feature = "jemalloc"))]
+pub use std::alloc::System as Allocator;
+#[cfg(feature = "jemalloc")]
+pub use tikv_jemallocator::Jemalloc as Allocator;

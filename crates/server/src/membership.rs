@@ -1,0 +1,79 @@
+//! This process as a member of its cluster. A standalone process is the only member of its own.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use flamestore_config::{Config, Role};
+use flamestore_model::Fault;
+use flamestore_ring::{Cluster, Member, MemberState, StaticGossip, host_name};
+use parking_lot::Mutex;
+
+use crate::context::Host;
+use crate::role::RoleSpec;
+use crate::version;
+
+pub(crate) struct Membership {
+    pub(crate) cluster: Arc<Cluster>,
+    me: Mutex<Member>,
+}
+
+impl Membership {
+    /// Other members do not see this process before [`Membership::announce`].
+    pub(crate) fn new(config: &Config, specs: &[RoleSpec], host: &Host) -> Result<Self, Fault> {
+        let id = match specs.iter().find_map(|spec| spec.member_id) {
+            Some(member_id) => member_id(config, &*host.rng)?,
+            // The port distinguishes several processes on one machine.
+            None => format!("{}-{}-{}", roles(config), process_name(config), config.server.grpc_listen_port),
+        };
+        let at = |port: u16| match config.ingester.address.as_str() {
+            "" => SocketAddr::new(host.grpc.ip(), port).to_string(),
+            name if name.contains(':') => format!("[{name}]:{port}"),
+            name => format!("{name}:{port}"),
+        };
+        // Other roles often share the configuration file of ingesters, but not their port mapping. Files written for
+        // Pyroscope name the HTTP port, which does not serve internal calls.
+        let port = Some(config.ingester.port)
+            .filter(|port| ![0, host.http_port].contains(port) && config.target.runs(Role::Ingester));
+        let me = Member {
+            id,
+            roles: config.target.roles().collect(),
+            grpc_address: at(port.unwrap_or(host.grpc.port())),
+            http_address: at(host.http_port),
+            zone: config.ingester.availability_zone.clone(),
+            state: MemberState::Active,
+            started_ms: host.clock.now_millis(),
+            version: version::NUMBER.into(),
+            ..Member::default()
+        };
+        let (clock, ring) = (host.clock.clone(), &config.ring);
+        let cluster = match host.gossip.clone() {
+            Some(gossip) => {
+                Cluster::new(gossip, clock, ring.heartbeat_timeout).excluding_zones(ring.excluded_zones.clone())
+            }
+            None => {
+                Cluster::new(Arc::new(StaticGossip::new([me.clone()], clock.clone())), clock, ring.heartbeat_timeout)
+            }
+        };
+        Ok(Membership { cluster: Arc::new(cluster), me: Mutex::new(me) })
+    }
+
+    pub(crate) fn me(&self) -> Member {
+        self.me.lock().clone()
+    }
+
+    pub(crate) async fn announce(&self, state: MemberState) {
+        self.me.lock().state = state;
+        self.cluster.gossip().publish(self.me()).await;
+    }
+}
+
+/// The configured name of the process, or else the name of its host.
+pub fn process_name(config: &Config) -> String {
+    let named = [&config.ingester.id, &config.memberlist.node_name].into_iter().find(|name| !name.is_empty());
+    named.cloned().unwrap_or_else(host_name)
+}
+
+/// Returns the names of the roles of this process, joined by `-`.
+pub(crate) fn roles(config: &Config) -> String {
+    config.target.roles().map(Role::as_str).collect::<Vec<_>>().join("-")
+}

@@ -1,0 +1,182 @@
+//! Starts, runs and stops the roles of a process, without knowing its sockets and signals.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use flamestore_config::Config;
+use flamestore_model::{Fault, Kind};
+use flamestore_objstore::self_test;
+use flamestore_remote::{StoreServer, no_member};
+use flamestore_ring::{MemberState, Role};
+use flamestore_rpc::{BodyBudget, ProcessService, Router, Tenancy};
+use flamestore_service::{Condition, PortServices, Readiness};
+use tokio::task::JoinSet;
+use tokio_util::sync::CancellationToken;
+
+use crate::context::{Context, Host};
+use crate::forget::Forgetting;
+use crate::pages::Pages;
+use crate::role::{Component, Endpoints, RoleSpec};
+use crate::{ring_metrics, ring_pages};
+
+/// Interval between updates of `/ready` and of gauges.
+pub(crate) const TICK: Duration = Duration::from_millis(500);
+/// Delay after this process has announced that it is leaving. Other processes then stop sending profiles to it.
+const LEAVING_DELAY: Duration = Duration::from_secs(2);
+/// Number of attempts to reach the bucket at the start. An object store that starts at the same time may need a few
+/// seconds.
+const BUCKET_TRIES: u32 = 10;
+const BUCKET_PAUSE: Duration = Duration::from_secs(2);
+
+/// The roles of one process. Dropping it and its futures at any moment is like killing the process.
+pub struct Node {
+    pub context: Arc<Context>,
+    components: Vec<Arc<dyn Component>>,
+    needed_roles: Vec<Role>,
+    readiness: Readiness,
+    roles_ready: Condition,
+    not_stopping: Condition,
+}
+
+impl Node {
+    /// Builds the roles that `-target` selects, and tests the bucket if they use it.
+    pub async fn new(config: Config, roles: &[RoleSpec], host: Host) -> Result<Self, Fault> {
+        let roles: Vec<RoleSpec> = roles.iter().filter(|spec| config.target.runs(spec.role)).copied().collect();
+        let context = Context::new(config, &roles, host)?;
+        let mut components = Vec::new();
+        for spec in &roles {
+            let component = (spec.build)(context.clone()).await?;
+            component.prepare().await;
+            components.push(component);
+        }
+        test_bucket(&context).await?;
+        let readiness = Readiness::default();
+        let (roles_ready, not_stopping) = (readiness.condition("store"), readiness.condition("process"));
+        roles_ready.fails("replaying the log");
+        not_stopping.holds();
+        let needed_roles = roles.iter().filter_map(|spec| spec.needs).collect();
+        Ok(Node { context, components, needed_roles, readiness, roles_ready, not_stopping })
+    }
+
+    /// Creates the service of each port.
+    pub fn services(&self) -> Result<PortServices<ProcessService>, Fault> {
+        let Context { config, memory, clock, decode_budget, .. } = &*self.context;
+        let (mut public, mut otlp) = (Endpoints::default(), Endpoints::default());
+        public.add_http(self.readiness.router());
+        public.add_http(Pages::new(&self.context).routes());
+        public.add_http(ring_pages::routes(&Forgetting::of(&self.context)));
+        for component in &self.components {
+            component.routes(&mut public, &mut otlp)?;
+        }
+        let bodies = memory.budget.part("bodies", memory.parts.bodies);
+        let bodies =
+            BodyBudget::within(&bodies, config.distributor.max_inflight_bytes, config.distributor.push_timeout);
+        let router = |Endpoints { grpc, http, http_services }| {
+            http_services
+                .into_iter()
+                .fold(Router::new(grpc.routes()), Router::plain_service)
+                .plain(http)
+                .tenancy(Tenancy::new(config.multitenancy_enabled))
+                .observer(self.context.recorder.clone())
+                .clock(clock.clone())
+                .max_timeout(config.querier.timeout)
+                .body_budget(bodies.clone())
+                .decode_budget(decode_budget.clone())
+        };
+        let (local, queue) = (self.context.peers.local.clone(), self.context.queue.clone());
+        let internal = StoreServer { local, queue, decode_budget: decode_budget.clone() };
+        let internal = (!self.context.is_standalone).then(|| internal.into_router());
+        let http = router(public).path_prefix(&config.server.path_prefix).internal(internal).build()?;
+        Ok(PortServices { grpc: http.for_grpc_port(), http, extra: router(otlp).build()? })
+    }
+
+    /// Runs until `stop` or a failure. Returns when all acknowledged profiles are in the bucket or in the log. `drain`
+    /// closes the ports and waits for the requests in progress.
+    pub async fn run(&self, stop: &CancellationToken, drain: impl Future<Output = ()>) -> Result<(), Fault> {
+        let Context { config, membership, cluster, is_standalone, .. } = &*self.context;
+        membership.announce(MemberState::Joining).await;
+        for component in &self.components {
+            let Some(started) = stop.run_until_cancelled(component.start()).await else { return Ok(()) };
+            started?;
+        }
+        membership.announce(MemberState::Active).await;
+        let (stop_roles, mut running) = (CancellationToken::new(), JoinSet::new());
+        for component in self.components.clone() {
+            let stop = stop_roles.clone();
+            running.spawn(async move { component.run(stop).await });
+        }
+        tracing::info!("ready");
+        tokio::select! {
+            biased;
+            () = stop.cancelled() => {}
+            Err(fault) = join(&mut running) => return Err(fault),
+            () = self.watch() => {}
+            () = ring_metrics::run(cluster, &self.context.metrics) => {}
+        }
+        tracing::info!("stopping");
+        self.not_stopping.fails("stopping");
+        if *is_standalone {
+            // All requests finish before the last flush, so that it includes their profiles.
+            tokio::time::sleep(config.shutdown_delay).await;
+            drain.await;
+            stop_roles.cancel();
+            return join(&mut running).await;
+        }
+        // Other members query this process until the index lists its last blocks.
+        membership.announce(MemberState::Leaving).await;
+        tokio::time::sleep(LEAVING_DELAY + config.shutdown_delay).await;
+        stop_roles.cancel();
+        let stopped = join(&mut running).await;
+        drain.await;
+        if stopped.is_ok() && config.ring.unregister_on_shutdown {
+            cluster.gossip().leave().await;
+        }
+        stopped
+    }
+
+    /// Updates `/ready` and the gauges periodically.
+    async fn watch(&self) {
+        loop {
+            self.components.iter().for_each(|component| component.update_metrics());
+            self.context.recorder.update(&self.context);
+            match self.ready() {
+                Ok(()) => self.roles_ready.holds(),
+                Err(fault) => self.roles_ready.fails(fault.to_string()),
+            }
+            tokio::time::sleep(TICK).await;
+        }
+    }
+
+    fn ready(&self) -> Result<(), Fault> {
+        self.components.iter().try_for_each(|component| component.ready())?;
+        let missing = self.needed_roles.iter().find(|role| self.context.cluster.ring(**role).is_empty());
+        missing.map_or(Ok(()), |role| Err(no_member(*role)))
+    }
+}
+
+/// Waits until all roles have ended or one has failed.
+async fn join(running: &mut JoinSet<Result<(), Fault>>) -> Result<(), Fault> {
+    while let Some(ended) = running.join_next().await {
+        ended.map_err(|e| Fault::internal("a role panicked").caused_by(e))??;
+    }
+    Ok(())
+}
+
+async fn test_bucket(context: &Context) -> Result<(), Fault> {
+    let Some(bucket) = context.opened_bucket.get() else { return Ok(()) };
+    let mut tries = 1;
+    loop {
+        match self_test::run(bucket, context.rng.next_u128()).await {
+            Err(fault) if flamestore_objstore::is_disk_full(&fault) => {
+                tracing::error!(%fault, "the bucket is full: queries work, and new profiles stay in the log");
+                return Ok(());
+            }
+            Err(fault) if fault.kind == Kind::Unavailable && tries < BUCKET_TRIES => {
+                tracing::warn!(%fault, "the bucket does not answer: trying again");
+                tokio::time::sleep(BUCKET_PAUSE).await;
+                tries += 1;
+            }
+            tested => return tested,
+        }
+    }
+}

@@ -1,0 +1,136 @@
+//! Connects a [`Node`] to the operating system: ports, gossip, signals and runtime files.
+
+use std::sync::Arc;
+
+use flamestore_clock::{Clock, SeededRng};
+use flamestore_config::Config;
+use flamestore_model::Fault;
+use flamestore_remote::TcpNetwork;
+use flamestore_ring::{SwimGossip, host_name};
+use flamestore_service::{Listeners, PortServices};
+use flamestore_telemetry::{TraceSettings, Traces};
+use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio_util::sync::CancellationToken;
+use tower::Layer;
+
+use crate::context::Host;
+use crate::node::Node;
+use crate::role::RoleSpec;
+use crate::runtime::Runtime;
+use crate::{membership, ports, version};
+
+/// Runs until a signal or a failure. A second signal aborts the shutdown; the next start then replays the log.
+pub(crate) async fn run(config: Config, roles: &[RoleSpec], clock: Arc<dyn Clock>) -> Result<(), Fault> {
+    let (mut signals, stop) = (Signals::listen(), CancellationToken::new());
+    let aborted = async {
+        signals.next().await;
+        stop.cancel();
+        signals.next().await;
+        tracing::warn!("stopped at once: what is not in blocks yet is in the log");
+    };
+    tokio::select! {
+        served = serve(config, roles, clock, &stop) => served,
+        () = aborted => Ok(()),
+    }
+}
+
+async fn serve(
+    config: Config,
+    roles: &[RoleSpec],
+    clock: Arc<dyn Clock>,
+    stop: &CancellationToken,
+) -> Result<(), Fault> {
+    for note in &config.notes {
+        tracing::info!("{note}");
+    }
+    let listeners = Listeners::bind(ports::config(&config)?).await?;
+    let building = async {
+        let host = host(&config, &listeners, clock).await?;
+        Node::new(config, roles, host).await
+    };
+    let Some(node) = stop.run_until_cancelled(building).await.transpose()? else { return Ok(()) };
+    let context = &node.context;
+    tokio::spawn(
+        Runtime::start(context.config.runtime_config.clone(), context.overrides.clone(), context.metrics.clone())?
+            .run(),
+    );
+    tokio::spawn(context.recorder.clone().count_connections(listeners.open()));
+
+    let (PortServices { http, grpc, extra }, traced) = (node.services()?, context.traces.server());
+    let services = PortServices { http: traced.layer(http), grpc: traced.layer(grpc), extra: traced.layer(extra) };
+    let grpc = listeners.grpc_addr().map(|address| address.to_string()).unwrap_or_default();
+    tracing::info!(http = %listeners.http_addr(), %grpc, "listening");
+    for otlp in listeners.extra_addrs() {
+        tracing::info!(%otlp, "listening for OTLP alone");
+    }
+    let (stop_serving, mut cut_connections) = (CancellationToken::new(), 0);
+    let serving = tokio::spawn(listeners.run(services, stop_serving.clone()));
+    let drain = async {
+        stop_serving.cancel();
+        cut_connections = serving.await.map_or(0, |drained| drained.aborted);
+    };
+    let stopped = node.run(stop, drain).await;
+    let traces = context.traces.clone();
+    // Runs on the blocking pool, because it sends the remaining traces synchronously.
+    let _ = tokio::task::spawn_blocking(move || traces.stop()).await;
+    tracing::info!(cut_connections, "stopped");
+    stopped
+}
+
+async fn host(config: &Config, listeners: &Listeners, clock: Arc<dyn Clock>) -> Result<Host, Fault> {
+    let (rng, traces) = (Arc::new(SeededRng::from_system()), traces(config)?);
+    let (http, mut gossip) = (listeners.http_addr(), None);
+    let mut grpc = listeners.grpc_addr().unwrap_or(http);
+    if !config.target.is_all() || !config.memberlist.join_members.is_empty() {
+        let swim = SwimGossip::start(&config.memberlist, &config.ring, clock.clone(), &*rng).await?;
+        grpc.set_ip(swim.address().ip());
+        gossip = Some(swim as _);
+    }
+    let (open_bucket, network) = (Box::new(flamestore_storage::open), Arc::new(TcpNetwork(traces.clone())));
+    Ok(Host { clock, rng, open_bucket, network, gossip, traces, grpc, http_port: http.port() })
+}
+
+fn traces(config: &Config) -> Result<Traces, Fault> {
+    let service = match config.target.is_all() {
+        true => "flamestore".to_owned(),
+        false => format!("flamestore-{}", membership::roles(config)),
+    };
+    let settings = TraceSettings {
+        enabled: config.tracing.enabled,
+        otlp_endpoint: config.tracing.otlp_endpoint.clone(),
+        service,
+        instance: format!("{}:{}", host_name(), config.server.http_listen_port),
+        version: version::NUMBER.into(),
+    };
+    Traces::start(&settings, |name| std::env::var(name).ok())
+}
+
+/// The signals that stop the process. The handlers are registered at the start, so that no signal is lost.
+struct Signals {
+    terminate: Option<Signal>,
+    interrupt: Option<Signal>,
+}
+
+impl Signals {
+    fn listen() -> Self {
+        // If a handler cannot be registered, the signal kills the process.
+        Signals { terminate: signal(SignalKind::terminate()).ok(), interrupt: signal(SignalKind::interrupt()).ok() }
+    }
+
+    async fn next(&mut self) {
+        tokio::select! {
+            () = received(&mut self.terminate) => {}
+            () = received(&mut self.interrupt) => {}
+        }
+    }
+}
+
+async fn received(signal: &mut Option<Signal>) {
+    let received = match signal {
+        Some(signal) => signal.recv().await,
+        None => None,
+    };
+    if received.is_none() {
+        std::future::pending::<()>().await;
+    }
+}

@@ -1,0 +1,99 @@
+//! The command line of a server program.
+
+use std::process::ExitCode;
+use std::sync::Arc;
+use std::time::Duration;
+
+use flamestore_clock::SystemClock;
+use flamestore_config::{Config, LoadContext, Loaded, load};
+use flamestore_memory::Limit;
+use flamestore_model::Fault;
+use flamestore_telemetry::logging::{self, LogFormat};
+
+use crate::role::RoleSpec;
+use crate::{process, version};
+
+/// Stack size of threads. In unoptimised builds, the nested futures of a compaction need more than the default 2 MiB.
+/// Unused stack uses no memory.
+const THREAD_STACK_BYTES: usize = 8 << 20;
+
+/// Time limit for blocking tasks that are still running at the end of the process.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Runs the roles that `-target` selects. A program with one role needs no `-target`.
+pub fn main(roles: &[RoleSpec]) -> ExitCode {
+    let mut args: Vec<String> = std::env::args().skip(1).collect();
+    if let [only] = args.as_slice()
+        && let Some(page) = only.strip_prefix("-reference=")
+    {
+        return print_reference(page);
+    }
+    if let [only] = roles {
+        args.insert(0, format!("-target={}", only.role.as_str()));
+    }
+    let config = match load(&args, &LoadContext::of_process(version::line())) {
+        Ok(Loaded::Print(text)) => {
+            println!("{text}");
+            return ExitCode::SUCCESS;
+        }
+        Ok(Loaded::Run(config)) => *config,
+        Err(fault) => return failed(&fault),
+    };
+    match serve(config, roles) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(fault) => failed(&fault),
+    }
+}
+
+fn serve(config: Config, roles: &[RoleSpec]) -> Result<(), Fault> {
+    if let Some(other) = config.target.roles().find(|role| roles.iter().all(|spec| spec.role != *role)) {
+        return Err(Fault::invalid(format!(
+            "-target: this program has no {}: `flamestore` has all roles",
+            other.as_str()
+        )));
+    }
+    let clock = Arc::new(SystemClock::default());
+    let _log = logging::init(&config.server.log_level, LogFormat::parse(&config.server.log_format)?, clock.clone())?;
+    flamestore_telemetry::allocator::return_freed_memory(Limit::find(config.memory_limit).bytes);
+    #[cfg(feature = "failpoints")]
+    let _failpoints = fail::FailScenario::setup();
+    #[cfg(feature = "failpoints")]
+    crate::halt::arm()?;
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .thread_stack_size(THREAD_STACK_BYTES)
+        .enable_all()
+        .thread_name("flamestore")
+        .build()
+        .map_err(|e| Fault::internal("the async runtime cannot be started").caused_by(e))?;
+    let ended = runtime.block_on(process::run(config, roles, clock));
+    // Only an aborted log replay or merge can still be running. The next start repeats it.
+    runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
+    ended
+}
+
+/// Prints an error with all its causes.
+fn failed(fault: &Fault) -> ExitCode {
+    let mut text = format!("flamestore: {fault}\n");
+    let mut cause = std::error::Error::source(fault);
+    while let Some(e) = cause {
+        text += &format!("  because: {e}\n");
+        cause = e.source();
+    }
+    logging::write_last(text);
+    ExitCode::FAILURE
+}
+
+/// Prints a generated reference page, for `cargo xtask references`.
+fn print_reference(page: &str) -> ExitCode {
+    let text = match page {
+        "config" => flamestore_config::reference_markdown(),
+        "errors" => flamestore_rpc::errors::reference_markdown(),
+        "metrics" => flamestore_telemetry::metrics::reference_markdown(),
+        _ => {
+            eprintln!("flamestore: unknown reference page {page:?}: use config, errors or metrics");
+            return ExitCode::FAILURE;
+        }
+    };
+    print!("{text}");
+    ExitCode::SUCCESS
+}

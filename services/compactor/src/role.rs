@@ -1,0 +1,53 @@
+//! The compactor as a role of a process.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use flamestore_admin::Admin;
+use flamestore_config::Role;
+use flamestore_memory::MemoryUse;
+use flamestore_model::Fault;
+use flamestore_server::{Component, Context, Endpoints, RoleSpec};
+use tokio_util::sync::CancellationToken;
+
+use crate::metrics::Recorder;
+use crate::{Compactor, CompactorConfig, CompactorParts, FileSystem};
+
+pub const ROLE: RoleSpec = RoleSpec {
+    role: Role::Compactor,
+    memory: &[MemoryUse::Compaction],
+    needs: None,
+    member_id: None,
+    build: |context| Box::pin(async move { build(&context) }),
+};
+
+fn build(context: &Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
+    let parts = CompactorParts {
+        name: context.me().id,
+        memory: context.memory.budget.part("compaction", context.memory.parts.compaction),
+        disk: Arc::new(FileSystem),
+        observer: Recorder::new(context.clone()),
+    };
+    let compactor = Arc::new(Compactor::new(CompactorConfig::of(&context.config), Admin::of(context)?, parts));
+    context.peers.local.compactor.set(compactor.clone());
+    Ok(compactor)
+}
+
+#[async_trait]
+impl Component for Compactor {
+    fn routes(&self, public: &mut Endpoints, _: &mut Endpoints) -> Result<(), Fault> {
+        public.add_http(self.admin.clone().routes());
+        Ok(())
+    }
+
+    async fn prepare(&self) {
+        if let Err(fault) = self.make_room().await {
+            tracing::warn!(%fault, "the disk of the bucket is full, and not enough space could be freed");
+        }
+    }
+
+    async fn run(&self, stop: CancellationToken) -> Result<(), Fault> {
+        Compactor::run(self, stop.cancelled()).await;
+        Ok(())
+    }
+}

@@ -1,0 +1,63 @@
+//! The distributor as a role of a process.
+
+use std::sync::Arc;
+
+use flamestore_memory::MemoryUse;
+use flamestore_model::Fault;
+use flamestore_ring::Role;
+use flamestore_rpc::BodyCaps;
+use flamestore_server::{Component, Context, Endpoints, RoleSpec, debuginfo};
+use flamestore_telemetry::metrics::gauge;
+
+use crate::grpc::PusherRpc;
+use crate::metrics::Recorder;
+use crate::otlp_grpc::OtlpProfilesRpc;
+use crate::{Distributor, DistributorParts, http, otlp, otlp_http};
+
+pub const ROLE: RoleSpec = RoleSpec {
+    role: Role::Distributor,
+    memory: &[MemoryUse::Requests],
+    needs: Some(Role::Ingester),
+    member_id: None,
+    build: |context| Box::pin(async { Ok(Arc::new(DistributorRole::new(context)) as _) }),
+};
+
+struct DistributorRole {
+    context: Arc<Context>,
+    distributor: Arc<Distributor>,
+}
+
+impl DistributorRole {
+    fn new(context: Arc<Context>) -> Self {
+        context.metrics.distributor.replication_factor.set(1);
+        let distributor = Arc::new(Distributor::new(DistributorParts {
+            cluster: context.cluster.clone(),
+            peers: context.peers.clone(),
+            overrides: context.overrides.clone(),
+            clock: context.clock.clone(),
+            rng: context.rng.clone(),
+            observer: Arc::new(Recorder { metrics: context.metrics.clone() }),
+        }));
+        DistributorRole { context, distributor }
+    }
+}
+
+impl Component for DistributorRole {
+    fn routes(&self, public: &mut Endpoints, otlp_ports: &mut Endpoints) -> Result<(), Fault> {
+        let (distributor, max_bytes) = (&self.distributor, BodyCaps::default().push);
+        public.grpc.add_service(PusherRpc::new(distributor.clone(), max_bytes));
+        public.add_http(http::routes(distributor.clone()));
+        debuginfo::add_to(public);
+        for endpoints in [public, otlp_ports] {
+            endpoints.grpc.add_service(OtlpProfilesRpc::new(distributor.clone(), max_bytes));
+            endpoints.add_http(otlp_http::routes(distributor.clone())?);
+            endpoints.http_services.push(otlp::SERVICE);
+        }
+        Ok(())
+    }
+
+    fn update_metrics(&self) {
+        let ingesters = self.context.cluster.ring(Role::Ingester).len();
+        self.context.metrics.distributor.ingester_clients.set(gauge(ingesters));
+    }
+}

@@ -1,0 +1,10 @@
+//! The program `flamestore-querier`.
+
+use flamestore_server::Allocator;
+
+#[global_allocator]
+static ALLOCATOR: Allocator = Allocator;
+
+fn main() -> std::process::ExitCode {
+    flamestore_server::main(&[flamestore_querier::ROLE])
+}

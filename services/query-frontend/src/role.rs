@@ -1,0 +1,73 @@
+//! The query-frontend as a role of a process.
+
+use std::sync::Arc;
+
+use flamestore_admin::Admin;
+use flamestore_memory::MemoryUse;
+use flamestore_model::Fault;
+use flamestore_objstore::Bucket;
+use flamestore_proto::adhocprofiles::v1::ad_hoc_profile_service_server::AdHocProfileServiceServer;
+use flamestore_proto::capabilities::v1::feature_flags_service_server::FeatureFlagsServiceServer;
+use flamestore_proto::querier::v1::querier_service_server::QuerierServiceServer;
+use flamestore_proto::settings::v1::recording_rules_service_server::RecordingRulesServiceServer;
+use flamestore_proto::settings::v1::settings_service_server::SettingsServiceServer;
+use flamestore_proto::vcs::v1::vcs_service_server::VcsServiceServer;
+use flamestore_proto::version::v1::version_server::VersionServer;
+use flamestore_ring::Role;
+use flamestore_rpc::served;
+use flamestore_server::{Component, Context, Endpoints, RoleSpec, debuginfo};
+
+use crate::about::VersionRpc;
+use crate::adhoc::{self, AdHocRpc};
+use crate::frontend::Frontend;
+use crate::grpc::QuerierRpc;
+use crate::pool::QuerierPool;
+use crate::rules::{self, RulesRpc};
+use crate::settings::SettingsRpc;
+use crate::vcs::VcsRpc;
+
+pub const ROLE: RoleSpec = RoleSpec {
+    role: Role::QueryFrontend,
+    memory: &[MemoryUse::Queries],
+    needs: Some(Role::Querier),
+    member_id: None,
+    build: |context| Box::pin(async { Ok(Arc::new(FrontendRole { bucket: context.bucket()?, context }) as _) }),
+};
+
+struct FrontendRole {
+    context: Arc<Context>,
+    bucket: Bucket,
+}
+
+impl Component for FrontendRole {
+    fn routes(&self, public: &mut Endpoints, _: &mut Endpoints) -> Result<(), Fault> {
+        let (context, bucket, config) = (&self.context, self.bucket.clone(), &self.context.config);
+        let (overrides, clock, rng) = (context.overrides.clone(), context.clock.clone(), context.rng.clone());
+        let frontend = Arc::new(Frontend { context: context.clone(), queriers: QuerierPool::new(context.clone()) });
+        public.add_http(crate::http::routes(frontend.clone()));
+        public.add_http(adhoc::routes(bucket.clone()));
+        public.add_http(flamestore_ui::routes(&config.base_url));
+        // Other roles serve these endpoints too, and a path can have only one handler.
+        if !config.target.runs(Role::Distributor) {
+            debuginfo::add_to(public);
+        }
+        if !config.target.runs(Role::Compactor) {
+            public.add_http(Admin::of(context)?.routes());
+        }
+        let adhoc = adhoc::AdHocParts { bucket: bucket.clone(), overrides: overrides.clone(), clock, rng: rng.clone() };
+        let about = VersionRpc { recording_rules: config.recording_rules_enabled };
+        public
+            .grpc
+            .add_service(served!(QuerierServiceServer::new(QuerierRpc(frontend))))
+            .add_service(served!(SettingsServiceServer::new(SettingsRpc::new(bucket.clone()))))
+            .add_service(served!(AdHocProfileServiceServer::new(AdHocRpc::new(adhoc))))
+            .add_service(served!(VcsServiceServer::new(VcsRpc)))
+            .add_service(served!(VersionServer::new(about)))
+            .add_service(served!(FeatureFlagsServiceServer::new(about)));
+        if about.recording_rules {
+            let rules = RulesRpc::new(rules::RuleParts { bucket, overrides, rng });
+            public.grpc.add_service(served!(RecordingRulesServiceServer::new(rules)));
+        }
+        Ok(())
+    }
+}
