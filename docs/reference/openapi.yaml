@@ -1,0 +1,1798 @@
+openapi: 3.1.0
+info:
+  title: Flamestore HTTP API
+  version: "1"
+  license: { name: Apache 2.0, identifier: Apache-2.0 }
+  description: |
+    The API of Grafana Pyroscope, with the additions that api-extensions.md describes.
+
+    Paths of the form `/package.Service/Method` are RPC methods, shown here as Connect calls with JSON. They also accept
+    binary Connect, gRPC and gRPC-web; methods without side effects accept Connect's GET. The files in `proto/` describe
+    their fields. Times are Unix milliseconds. Responses omit default values and have 64-bit integers as strings.
+
+    `x-aliases` lists other paths with the same operations.
+servers:
+  - url: http://localhost:4040
+security: [{}, { tenant: [] }]
+tags:
+  - { name: push, description: Ingestion. Served by distributors. }
+  - { name: query, description: Queries. Served by query-frontends. }
+  - { name: settings, description: Settings and files of user interfaces. Served by query-frontends. }
+  - { name: blocks, description: "Blocks, retention and deletion." }
+  - { name: process, description: State of the process that receives the request. }
+  - { name: unsupported, description: Present so that clients can detect that the feature is disabled. }
+  - { name: ui, description: The web UI. }
+
+paths:
+  /ingest:
+    x-aliases: [/ingest/, /pyroscope/ingest, /pyroscope/ingest/]
+    post:
+      operationId: ingest
+      tags: [push]
+      summary: Push a profile in one of the formats of formats.md
+      parameters:
+        - { name: name, in: query, required: true, schema: { type: string }, example: checkout.cpu, description: "Service, type and labels, as in app.cpu{key=value}." }
+        - { name: format, in: query, schema: { type: string, examples: [pprof, folded, lines, jfr, speedscope, trie, tree, perf, cpuprofile, heapprofile, heap] }, example: folded, description: "Detected from the body by default." }
+        - { name: from, in: query, schema: { type: string }, example: now-1m, description: "Start of the profile; the default is until." }
+        - { $ref: "#/components/parameters/until" }
+        - { name: sampleRate, in: query, schema: { type: number, default: 100 }, description: "Samples per second." }
+        - { name: units, in: query, schema: { type: string }, description: "What is counted, if the name has no type." }
+        - { name: spyName, in: query, schema: { type: string }, description: "Name of the profiler." }
+      requestBody:
+        required: true
+        content:
+          text/plain: { example: "main;work 30" }
+          application/octet-stream: {}
+          multipart/form-data: { schema: { type: object, properties: { profile: {}, sample_type_config: {}, jfr: {}, labels: {} } } }
+      responses:
+        "200": { $ref: "#/components/responses/Stored" }
+        default: { $ref: "#/components/responses/Error" }
+  /v1development/profiles:
+    x-aliases: [/v1development/profiles/, /opentelemetry.proto.collector.profiles.v1development.ProfilesService/Export]
+    post:
+      operationId: exportOtlp
+      tags: [push]
+      summary: Push an OTLP ExportProfilesServiceRequest
+      requestBody:
+        required: true
+        content:
+          application/json: { example: { resourceProfiles: [] } }
+          application/x-protobuf: {}
+      responses:
+        "200":
+          description: An ExportProfilesServiceResponse; `partial_success` reports rejected profiles.
+          content: { application/json: {}, application/x-protobuf: {} }
+        default: { $ref: "#/components/responses/OtlpError" }
+  /api/v1/query:
+    get:
+      operationId: query
+      tags: [query]
+      summary: Query one selection, or compare two with `vs`
+      parameters:
+        - { $ref: "#/components/parameters/query" }
+        - { $ref: "#/components/parameters/from" }
+        - { $ref: "#/components/parameters/until" }
+        - { $ref: "#/components/parameters/maxNodes" }
+        - { $ref: "#/components/parameters/format" }
+      responses:
+        "200":
+          description: The flame graph as JSON, a call graph in DOT, or a gzipped pprof.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Rendered" } }, text/plain: {}, application/octet-stream: {} }
+        default: { $ref: "#/components/responses/Error" }
+  /pyroscope/render:
+    x-aliases: [/render]
+    get:
+      operationId: render
+      tags: [query]
+      summary: Get a flame graph and its timeline
+      parameters:
+        - { $ref: "#/components/parameters/query" }
+        - { $ref: "#/components/parameters/from" }
+        - { $ref: "#/components/parameters/until" }
+        - { $ref: "#/components/parameters/maxNodes" }
+        - { $ref: "#/components/parameters/format" }
+        - { name: groupBy, in: query, schema: { type: string }, example: service_name, description: "A label; adds a timeline for each of its values." }
+        - { name: aggregation, in: query, schema: { enum: [sum, avg], default: sum }, description: "Aggregation within a step." }
+      responses:
+        "200":
+          description: The flame graph as JSON, a call graph in DOT, or a gzipped pprof.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Rendered" } }, text/plain: {}, application/octet-stream: {} }
+        default: { $ref: "#/components/responses/Error" }
+  /pyroscope/render-diff:
+    x-aliases: [/render-diff]
+    get:
+      operationId: renderDiff
+      tags: [query]
+      summary: Compare two flame graphs
+      parameters:
+        - { name: leftQuery, in: query, schema: { type: string }, example: checkout, description: "Overrides query for the left side." }
+        - { name: leftFrom, in: query, schema: { type: string }, example: now-1h, description: "Overrides from for the left side." }
+        - { name: leftUntil, in: query, schema: { type: string }, example: now, description: "Overrides until for the left side." }
+        - { name: rightQuery, in: query, schema: { type: string }, example: checkout, description: "Overrides query for the right side." }
+        - { name: rightFrom, in: query, schema: { type: string }, example: now-1h, description: "Overrides from for the right side." }
+        - { name: rightUntil, in: query, schema: { type: string }, example: now, description: "Overrides until for the right side." }
+        - { name: query, in: query, schema: { type: string }, description: "Query of both sides." }
+        - { $ref: "#/components/parameters/from" }
+        - { $ref: "#/components/parameters/until" }
+        - { $ref: "#/components/parameters/maxNodes" }
+      responses:
+        "200":
+          description: The difference, with the baseline on the left.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Rendered" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /pyroscope/labels:
+    x-aliases: [/labels]
+    get:
+      operationId: labels
+      tags: [query]
+      summary: List label names
+      parameters:
+        - { $ref: "#/components/parameters/selector" }
+        - { $ref: "#/components/parameters/from" }
+        - { $ref: "#/components/parameters/until" }
+      responses:
+        "200":
+          description: The names.
+          content: { application/json: { schema: { type: array, items: { type: string } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /pyroscope/label-values:
+    x-aliases: [/label-values]
+    get:
+      operationId: labelValues
+      tags: [query]
+      summary: List the values of a label
+      parameters:
+        - { name: label, in: query, required: true, schema: { type: string }, example: service_name, description: "The label; __name__ lists profile types." }
+        - { $ref: "#/components/parameters/selector" }
+        - { $ref: "#/components/parameters/from" }
+        - { $ref: "#/components/parameters/until" }
+      responses:
+        "200":
+          description: The values.
+          content: { application/json: { schema: { type: array, items: { type: string } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/blocks:
+    get:
+      operationId: listBlocks
+      tags: [blocks]
+      summary: List live and lost blocks
+      responses:
+        "200":
+          description: The blocks of the tenant.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Blocks" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/blocks/{id}/release:
+    post:
+      operationId: releaseBlock
+      tags: [blocks]
+      summary: Release a repaired block from quarantine
+      parameters:
+        - { $ref: "#/components/parameters/id" }
+      responses:
+        "200":
+          description: Compaction reads the block again.
+          content: { application/json: { schema: { type: object, properties: { released: { type: string } } } } }
+        "404": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/retention/plan:
+    get:
+      operationId: retentionPlan
+      tags: [blocks]
+      summary: Show which blocks are deleted next
+      responses:
+        "200":
+          description: The plan.
+          content: { application/json: { schema: { $ref: "#/components/schemas/RetentionPlan" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/delete:
+    get:
+      operationId: listDeletions
+      tags: [blocks]
+      summary: List the deletion receipts of the last 30 days
+      responses:
+        "200":
+          description: The receipts.
+          content: { application/json: { schema: { type: object, properties: { deletions: { type: array, items: { $ref: "#/components/schemas/Receipt" } } } } } }
+        default: { $ref: "#/components/responses/Error" }
+    post:
+      operationId: deleteProfiles
+      tags: [blocks]
+      summary: Delete profiles
+      parameters:
+        - { name: query, in: query, required: true, schema: { type: string }, example: obsolete, description: "A service, or a selector with at least one matcher." }
+        - { name: from, in: query, required: true, schema: { type: string }, example: now-1h, description: "Start, inclusive." }
+        - { name: until, in: query, required: true, schema: { type: string }, example: now, description: "End, inclusive." }
+      responses:
+        "202":
+          description: Queries no longer return the profiles.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Receipt" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/delete/{id}:
+    get:
+      operationId: getDeletion
+      tags: [blocks]
+      summary: Show the progress of a deletion
+      parameters:
+        - { $ref: "#/components/parameters/id" }
+      responses:
+        "200":
+          description: The receipt.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Receipt" } } }
+        "404": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/adhoc/{id}:
+    delete:
+      operationId: deleteAdHocProfile
+      tags: [settings]
+      summary: Delete an ad hoc profile
+      parameters:
+        - { $ref: "#/components/parameters/id" }
+      responses:
+        "204": { description: "Deleted." }
+        "404": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
+  /ready:
+    get:
+      operationId: ready
+      tags: [process]
+      summary: Check readiness
+      responses:
+        "200":
+          description: Ready.
+          content: { text/plain: {} }
+        "503":
+          description: Not ready, with the reason.
+          content: { text/plain: {} }
+        default: { $ref: "#/components/responses/Error" }
+  /metrics:
+    get:
+      operationId: metrics
+      tags: [process]
+      summary: Scrape metrics
+      responses:
+        "200":
+          description: The metrics of metrics.md.
+          content: { text/plain: {}, application/openmetrics-text: {}, application/vnd.google.protobuf: {} }
+        default: { $ref: "#/components/responses/Error" }
+  /version:
+    get:
+      operationId: version
+      tags: [process]
+      summary: Get the version
+      responses:
+        "200":
+          description: One line.
+          content: { text/plain: {} }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/status/buildinfo:
+    get:
+      operationId: buildInfo
+      tags: [process]
+      summary: Get build information
+      responses:
+        "200":
+          description: The same fields as in Prometheus.
+          content: { application/json: { schema: { type: object } } }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/status/config:
+    x-aliases: [/config]
+    get:
+      operationId: config
+      tags: [process]
+      summary: Get the effective configuration
+      responses:
+        "200":
+          description: YAML, with secrets masked.
+          content: { text/plain: {} }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/status/config/diff:
+    get:
+      operationId: configDiff
+      tags: [process]
+      summary: Get the settings that differ from the defaults
+      responses:
+        "200":
+          description: YAML, with secrets masked.
+          content: { text/plain: {} }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/status/config/default:
+    get:
+      operationId: configDefault
+      tags: [process]
+      summary: Get the default configuration
+      responses:
+        "200":
+          description: YAML.
+          content: { text/plain: {} }
+        default: { $ref: "#/components/responses/Error" }
+  /runtime_config:
+    get:
+      operationId: runtimeConfig
+      tags: [process]
+      summary: Get the overrides of all tenants
+      parameters:
+        - { name: mode, in: query, schema: { enum: [diff] }, description: "Shows only differences from the defaults." }
+      responses:
+        "200":
+          description: YAML.
+          content: { text/plain: {} }
+        "404": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/tenant_limits:
+    get:
+      operationId: tenantLimits
+      tags: [process]
+      summary: Get the limits of the tenant
+      responses:
+        "200":
+          description: The limits by their names in config.md.
+          content: { application/json: { schema: { type: object } } }
+        default: { $ref: "#/components/responses/Error" }
+  /debug/pprof/profile:
+    get:
+      operationId: cpuProfile
+      tags: [process]
+      summary: Profile the server's CPU
+      parameters:
+        - { name: seconds, in: query, schema: { type: integer }, example: 1, description: "Duration of the profile." }
+      responses:
+        "200":
+          description: A pprof.
+          content: { application/octet-stream: {} }
+        default: { $ref: "#/components/responses/Error" }
+  /debug/pprof/heap:
+    x-aliases: [/debug/pprof/allocs]
+    get:
+      operationId: heapProfile
+      tags: [process]
+      summary: Profile the server's heap; needs `_RJEM_MALLOC_CONF=prof:true`
+      responses:
+        "200":
+          description: A pprof.
+          content: { application/octet-stream: {} }
+        default: { $ref: "#/components/responses/Error" }
+  /memberlist:
+    x-aliases: [/ring, /distributor/ring, /store-gateway/ring, /compactor/ring]
+    get:
+      operationId: listMembers
+      tags: [process]
+      summary: List the members; each alias lists one role, /ring the ingesters
+      parameters:
+        - { name: format, in: query, schema: { enum: [json] }, example: json, description: "JSON instead of HTML." }
+      responses:
+        "200":
+          description: The members.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Members" } }, text/html: {} }
+        default: { $ref: "#/components/responses/Error" }
+    post:
+      operationId: forgetMember
+      tags: [process]
+      summary: Forget a member that will not return
+      parameters:
+        - { name: format, in: query, schema: { enum: [json] }, example: json, description: "JSON instead of HTML." }
+      requestBody:
+        required: true
+        content:
+          application/x-www-form-urlencoded:
+            schema: { type: object, properties: { forget: { type: string } }, required: [forget] }
+            example: forget=ingester-2
+      responses:
+        "200":
+          description: The remaining members.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Members" } } }
+        "303": { description: "Redirect to the HTML page." }
+        "404": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
+  /:
+    x-aliases: [/explore, /compare, /diff, /label-explorer, /adhoc, /status, /bench, /comparison, /comparison-diff, /tag-explorer]
+    get:
+      operationId: ui
+      tags: [ui]
+      summary: Open the web UI
+      responses:
+        "200":
+          description: The page.
+          content: { text/html: {} }
+        default: { $ref: "#/components/responses/Error" }
+  /ui:
+    get:
+      operationId: uiRedirect
+      tags: [ui]
+      summary: Redirect to the web UI
+      responses:
+        "303": { description: "Redirect to /." }
+        default: { $ref: "#/components/responses/Error" }
+  /icon.svg:
+    get:
+      operationId: icon
+      tags: [ui]
+      summary: Get the icon
+      responses:
+        "200":
+          description: The icon.
+          content: { image/svg+xml: {} }
+        "404": { description: "The UI is not built in." }
+        default: { $ref: "#/components/responses/Error" }
+  /assets/{name}:
+    get:
+      operationId: asset
+      tags: [ui]
+      summary: Get a script or a style sheet
+      parameters:
+        - { name: name, in: path, required: true, schema: { type: string }, example: index.js, description: "File name." }
+      responses:
+        "200": { description: "The file." }
+        "404": { description: "There is no such file." }
+        default: { $ref: "#/components/responses/Error" }
+  /debuginfo.v1alpha1.DebuginfoService/Upload/{gnu_build_id}:
+    post:
+      operationId: uploadDebuginfo
+      tags: [unsupported]
+      summary: Upload debug information
+      parameters:
+        - { name: gnu_build_id, in: path, required: true, schema: { type: string }, example: ab12, description: "2 to 40 hexadecimal digits." }
+      responses:
+        "412":
+          description: Uploads are disabled.
+          content: { text/plain: {} }
+        default: { $ref: "#/components/responses/Error" }
+  /push.v1.PusherService/Push:
+    post:
+      operationId: PusherService_Push
+      tags: [push]
+      summary: Push pprof profiles with their labels
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/push.v1.PushRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/push.v1.PushResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /querier.v1.QuerierService/ProfileTypes:
+    post:
+      operationId: QuerierService_ProfileTypes
+      tags: [query]
+      summary: List profile types
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/querier.v1.ProfileTypesRequest" }
+            example: { start: 1700000000000, end: 1700003600000 }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/querier.v1.ProfileTypesResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /querier.v1.QuerierService/LabelValues:
+    post:
+      operationId: QuerierService_LabelValues
+      tags: [query]
+      summary: List the values of a label
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/types.v1.LabelValuesRequest" }
+            example: { name: service_name, start: 1700000000000, end: 1700003600000 }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/types.v1.LabelValuesResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /querier.v1.QuerierService/LabelNames:
+    post:
+      operationId: QuerierService_LabelNames
+      tags: [query]
+      summary: List label names
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/types.v1.LabelNamesRequest" }
+            example: { start: 1700000000000, end: 1700003600000 }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/types.v1.LabelNamesResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /querier.v1.QuerierService/Series:
+    post:
+      operationId: QuerierService_Series
+      tags: [query]
+      summary: List series
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/querier.v1.SeriesRequest" }
+            example: { start: 1700000000000, end: 1700003600000 }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/querier.v1.SeriesResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /querier.v1.QuerierService/SelectMergeStacktraces:
+    post:
+      operationId: QuerierService_SelectMergeStacktraces
+      tags: [query]
+      summary: Merge profiles into a flame graph, a tree or a function table
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/querier.v1.SelectMergeStacktracesRequest" }
+            example: { profileTypeID: "process_cpu:cpu:nanoseconds:cpu:nanoseconds", labelSelector: "{}", start: 1700000000000, end: 1700003600000 }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/querier.v1.SelectMergeStacktracesResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /querier.v1.QuerierService/SelectMergeSpanProfile:
+    post:
+      operationId: QuerierService_SelectMergeSpanProfile
+      tags: [query]
+      summary: Merge the samples of spans
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/querier.v1.SelectMergeSpanProfileRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/querier.v1.SelectMergeSpanProfileResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /querier.v1.QuerierService/SelectMergeProfile:
+    post:
+      operationId: QuerierService_SelectMergeProfile
+      tags: [query]
+      summary: Merge profiles into a pprof
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/querier.v1.SelectMergeProfileRequest" }
+            example: { profileTypeID: "process_cpu:cpu:nanoseconds:cpu:nanoseconds", labelSelector: "{}", start: 1700000000000, end: 1700003600000 }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/google.v1.Profile" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /querier.v1.QuerierService/SelectSeries:
+    post:
+      operationId: QuerierService_SelectSeries
+      tags: [query]
+      summary: Get totals as time series
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/querier.v1.SelectSeriesRequest" }
+            example: { profileTypeID: "process_cpu:cpu:nanoseconds:cpu:nanoseconds", labelSelector: "{}", start: 1700000000000, end: 1700003600000, step: 60 }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/querier.v1.SelectSeriesResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /querier.v1.QuerierService/SelectHeatmap:
+    post:
+      operationId: QuerierService_SelectHeatmap
+      tags: [query]
+      summary: Get a heatmap of profiles or spans
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/querier.v1.SelectHeatmapRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/querier.v1.SelectHeatmapResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /querier.v1.QuerierService/Diff:
+    post:
+      operationId: QuerierService_Diff
+      tags: [query]
+      summary: Compare two selections
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/querier.v1.DiffRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/querier.v1.DiffResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /querier.v1.QuerierService/GetProfileStats:
+    post:
+      operationId: QuerierService_GetProfileStats
+      tags: [query]
+      summary: Get the times of the oldest and newest profile
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/types.v1.GetProfileStatsRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/types.v1.GetProfileStatsResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /querier.v1.QuerierService/AnalyzeQuery:
+    post:
+      operationId: QuerierService_AnalyzeQuery
+      tags: [query]
+      summary: Estimate what a query reads
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/querier.v1.AnalyzeQueryRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/querier.v1.AnalyzeQueryResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /adhocprofiles.v1.AdHocProfileService/Upload:
+    post:
+      operationId: AdHocProfileService_Upload
+      tags: [settings]
+      summary: Upload an ad hoc profile
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/adhocprofiles.v1.AdHocProfilesUploadRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/adhocprofiles.v1.AdHocProfilesGetResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /adhocprofiles.v1.AdHocProfileService/Get:
+    post:
+      operationId: AdHocProfileService_Get
+      tags: [settings]
+      summary: Get an ad hoc profile
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/adhocprofiles.v1.AdHocProfilesGetRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/adhocprofiles.v1.AdHocProfilesGetResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /adhocprofiles.v1.AdHocProfileService/List:
+    post:
+      operationId: AdHocProfileService_List
+      tags: [settings]
+      summary: List ad hoc profiles
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/adhocprofiles.v1.AdHocProfilesListRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/adhocprofiles.v1.AdHocProfilesListResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /adhocprofiles.v1.AdHocProfileService/Diff:
+    post:
+      operationId: AdHocProfileService_Diff
+      tags: [settings]
+      summary: Compare two ad hoc profiles
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/adhocprofiles.v1.AdHocProfilesDiffRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/adhocprofiles.v1.AdHocProfilesDiffResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /settings.v1.SettingsService/Get:
+    post:
+      operationId: SettingsService_Get
+      tags: [settings]
+      summary: List the settings of the tenant
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/settings.v1.GetSettingsRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/settings.v1.GetSettingsResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /settings.v1.SettingsService/Set:
+    post:
+      operationId: SettingsService_Set
+      tags: [settings]
+      summary: Store a setting
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/settings.v1.SetSettingsRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/settings.v1.SetSettingsResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /settings.v1.SettingsService/Delete:
+    post:
+      operationId: SettingsService_Delete
+      tags: [settings]
+      summary: Delete a setting
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/settings.v1.DeleteSettingsRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/settings.v1.DeleteSettingsResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /settings.v1.RecordingRulesService/GetRecordingRule:
+    post:
+      operationId: RecordingRulesService_GetRecordingRule
+      tags: [settings]
+      summary: Get a recording rule
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/settings.v1.GetRecordingRuleRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/settings.v1.GetRecordingRuleResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /settings.v1.RecordingRulesService/ListRecordingRules:
+    post:
+      operationId: RecordingRulesService_ListRecordingRules
+      tags: [settings]
+      summary: List recording rules
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/settings.v1.ListRecordingRulesRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/settings.v1.ListRecordingRulesResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /settings.v1.RecordingRulesService/UpsertRecordingRule:
+    post:
+      operationId: RecordingRulesService_UpsertRecordingRule
+      tags: [settings]
+      summary: Create or update a recording rule; rules are not evaluated
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/settings.v1.UpsertRecordingRuleRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/settings.v1.UpsertRecordingRuleResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /settings.v1.RecordingRulesService/DeleteRecordingRule:
+    post:
+      operationId: RecordingRulesService_DeleteRecordingRule
+      tags: [settings]
+      summary: Delete a recording rule
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/settings.v1.DeleteRecordingRuleRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/settings.v1.DeleteRecordingRuleResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /capabilities.v1.FeatureFlagsService/GetFeatureFlags:
+    post:
+      operationId: FeatureFlagsService_GetFeatureFlags
+      tags: [settings]
+      summary: List feature flags
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/capabilities.v1.GetFeatureFlagsRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/capabilities.v1.GetFeatureFlagsResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /version.v1.Version/Version:
+    post:
+      operationId: Version_Version
+      tags: [query]
+      summary: Get the version of the query API
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/version.v1.VersionRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/version.v1.VersionResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /debuginfo.v1alpha1.DebuginfoService/ShouldInitiateUpload:
+    post:
+      operationId: DebuginfoService_ShouldInitiateUpload
+      tags: [unsupported]
+      summary: Reports that uploads are disabled
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/debuginfo.v1alpha1.ShouldInitiateUploadRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/debuginfo.v1alpha1.ShouldInitiateUploadResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /debuginfo.v1alpha1.DebuginfoService/UploadFinished:
+    post:
+      operationId: DebuginfoService_UploadFinished
+      tags: [unsupported]
+      summary: Fails, because no upload can start
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/debuginfo.v1alpha1.UploadFinishedRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/debuginfo.v1alpha1.UploadFinishedResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /debuginfo.v1alpha1.DebuginfoService/ListDebuginfo:
+    post:
+      operationId: DebuginfoService_ListDebuginfo
+      tags: [unsupported]
+      summary: Returns an empty list
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/debuginfo.v1alpha1.ListDebuginfoRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/debuginfo.v1alpha1.ListDebuginfoResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /debuginfo.v1alpha1.DebuginfoService/DeleteDebuginfo:
+    post:
+      operationId: DebuginfoService_DeleteDebuginfo
+      tags: [unsupported]
+      summary: Deletes nothing
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/debuginfo.v1alpha1.DeleteDebuginfoRequest" } }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/debuginfo.v1alpha1.DeleteDebuginfoResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /vcs.v1.VCSService/GithubApp:
+    post:
+      operationId: VCSService_GithubApp
+      tags: [unsupported]
+      summary: Source code is not available
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/vcs.v1.GithubAppRequest" } }
+      responses:
+        "501": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
+  /vcs.v1.VCSService/GithubLogin:
+    post:
+      operationId: VCSService_GithubLogin
+      tags: [unsupported]
+      summary: Source code is not available
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/vcs.v1.GithubLoginRequest" } }
+      responses:
+        "501": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
+  /vcs.v1.VCSService/GithubRefresh:
+    post:
+      operationId: VCSService_GithubRefresh
+      tags: [unsupported]
+      summary: Source code is not available
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/vcs.v1.GithubRefreshRequest" } }
+      responses:
+        "501": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
+  /vcs.v1.VCSService/GetFile:
+    post:
+      operationId: VCSService_GetFile
+      tags: [unsupported]
+      summary: Source code is not available
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/vcs.v1.GetFileRequest" } }
+      responses:
+        "501": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
+  /vcs.v1.VCSService/GetCommit:
+    post:
+      operationId: VCSService_GetCommit
+      tags: [unsupported]
+      summary: Source code is not available
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/vcs.v1.GetCommitRequest" } }
+      responses:
+        "501": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
+  /vcs.v1.VCSService/GetCommits:
+    post:
+      operationId: VCSService_GetCommits
+      tags: [unsupported]
+      summary: Source code is not available
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/vcs.v1.GetCommitsRequest" } }
+      responses:
+        "501": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
+
+components:
+  securitySchemes:
+    tenant:
+      type: apiKey
+      in: header
+      name: X-Scope-OrgID
+      description: The tenant, required with `multitenancy_enabled`. Queries accept `a|b`. It is not a credential.
+  parameters:
+    query: { name: query, in: query, required: true, schema: { type: string }, example: checkout, description: "Query text; see api-extensions.md." }
+    selector: { name: query, in: query, schema: { type: string }, example: checkout, description: "Restricts the series; the default is all." }
+    from: { name: from, in: query, schema: { type: string }, example: now-1h, description: "Unix time, RFC 3339 or a relative time. The default is an hour before until." }
+    until: { name: until, in: query, schema: { type: string, default: now }, example: now, description: "Unix time, RFC 3339 or a relative time." }
+    maxNodes: { name: max-nodes, in: query, schema: { type: integer }, example: 1024, description: "Smaller nodes are merged into other." }
+    format: { name: format, in: query, schema: { enum: [json, dot, pprof], default: json }, example: json, description: "Format of the response." }
+    id: { name: id, in: path, required: true, schema: { type: string }, example: 01KAJ939G0V1D0K20BV89T4VFT, description: "An id from the corresponding list." }
+  headers:
+    ErrorId: { description: An id of errors.md., schema: { type: string } }
+    RetryAfter: { description: Seconds; present if a retry can succeed., schema: { type: integer } }
+  responses:
+    Stored:
+      description: The profiles are synced to disk.
+      headers:
+        X-Flamestore-Profiles: { description: Number of stored profiles., schema: { type: integer } }
+        X-Flamestore-Left-Out: { description: Parts of the upload that were dropped., schema: { type: string } }
+    Error:
+      description: An error.
+      headers:
+        X-Flamestore-Error: { $ref: "#/components/headers/ErrorId" }
+        Retry-After: { $ref: "#/components/headers/RetryAfter" }
+      content: { application/json: { schema: { $ref: "#/components/schemas/Error" } } }
+    OtlpError:
+      description: A google.rpc.Status in the encoding of the request.
+      headers:
+        X-Flamestore-Error: { $ref: "#/components/headers/ErrorId" }
+        Retry-After: { $ref: "#/components/headers/RetryAfter" }
+      content: { application/json: {}, application/x-protobuf: {} }
+  schemas:
+    Error:
+      type: object
+      properties:
+        code: { type: string }
+        message: { type: string }
+        details: { type: array, items: { type: object } }
+    Rendered:
+      type: object
+      properties:
+        version: { type: integer, format: int64 }
+        flamebearer: { $ref: "#/components/schemas/Flamebearer" }
+        metadata: { $ref: "#/components/schemas/Metadata" }
+        timeline: { $ref: "#/components/schemas/Timeline" }
+        groups: { type: [object, "null"], additionalProperties: { $ref: "#/components/schemas/Timeline" } }
+        heatmap: { type: "null" }
+        leftTicks: { type: integer, format: int64 }
+        rightTicks: { type: integer, format: int64 }
+    Flamebearer:
+      type: object
+      description: >-
+        A level has four numbers per node: gap to the previous node, total, self, index in `names`. A comparison has
+        seven: the first three for each side, then the index.
+      properties:
+        names: { type: array, items: { type: string } }
+        levels: { type: array, items: { type: array, items: { type: integer, format: int64 } } }
+        numTicks: { type: integer, format: int64 }
+        maxSelf: { type: integer, format: int64 }
+    Metadata:
+      type: object
+      properties:
+        format: { enum: [single, double] }
+        spyName: { type: string }
+        sampleRate: { type: integer, format: int64 }
+        units: { type: string }
+        name: { type: string }
+    Timeline:
+      type: [object, "null"]
+      description: Totals per step. Times are in seconds.
+      properties:
+        startTime: { type: integer, format: int64 }
+        samples: { type: array, items: { type: integer, format: int64 } }
+        durationDelta: { type: integer, format: int64 }
+        watermarks: { type: "null" }
+    Blocks:
+      type: object
+      properties:
+        blocks: { type: array, items: { $ref: "#/components/schemas/Block" } }
+        lost: { type: array, items: { $ref: "#/components/schemas/LostBlock" } }
+    Block:
+      type: object
+      properties:
+        block: { type: string }
+        level: { type: integer, format: int64 }
+        minTimeMs: { type: integer, format: int64 }
+        maxTimeMs: { type: integer, format: int64 }
+        services: { type: array, items: { type: string } }
+        series: { type: integer, format: int64 }
+        profiles: { type: integer, format: int64 }
+        samples: { type: integer, format: int64 }
+        bytes: { type: integer, format: int64 }
+        sources: { type: array, items: { type: string } }
+        quarantined: { type: string }
+    LostBlock:
+      type: object
+      properties:
+        block: { type: string }
+        lostAtMs: { type: integer, format: int64 }
+        why: { type: string }
+        level: { type: integer, format: int64 }
+        minTimeMs: { type: integer, format: int64 }
+        maxTimeMs: { type: integer, format: int64 }
+        profiles: { type: integer, format: int64 }
+        bytes: { type: integer, format: int64 }
+    RetentionPlan:
+      type: object
+      properties:
+        nowMs: { type: integer, format: int64 }
+        enabled: { type: boolean }
+        retentionSeconds: { type: integer, format: int64 }
+        maxBytes: { type: integer, format: int64 }
+        deletionDelaySeconds: { type: integer, format: int64 }
+        cleanupIntervalSeconds: { type: integer, format: int64 }
+        totalBytes: { type: integer, format: int64 }
+        due: { type: array, items: { $ref: "#/components/schemas/ExpiringBlock" } }
+        marked: { type: array, items: { $ref: "#/components/schemas/ExpiringBlock" } }
+        next: { type: array, items: { $ref: "#/components/schemas/ExpiringBlock" } }
+    ExpiringBlock:
+      type: object
+      properties:
+        block: { type: string }
+        why: { enum: [compaction, retention, size, disk, deletion] }
+        bytes: { type: integer, format: int64 }
+        maxTimeMs: { type: integer, format: int64 }
+        hiddenAtMs: { type: integer, format: int64 }
+        deletedAtMs: { type: integer, format: int64 }
+    Receipt:
+      type: object
+      properties:
+        id: { type: string }
+        selector: { type: string }
+        fromMs: { type: integer, format: int64 }
+        untilMs: { type: integer, format: int64 }
+        askedAtMs: { type: integer, format: int64 }
+        profiles: { type: integer, format: int64 }
+        state: { enum: [hidden, rewritten, done] }
+        blocksToRewrite: { type: integer, format: int64 }
+        blocksToDelete: { type: integer, format: int64 }
+        bucketKeepsDeleted: { type: boolean }
+        promise: { type: string }
+    Members:
+      type: object
+      properties:
+        now_ms: { type: integer, format: int64 }
+        shards: { type: array, items: { $ref: "#/components/schemas/Member" } }
+    Member:
+      type: object
+      properties:
+        id: { type: string }
+        state: { type: string }
+        member_state: { type: string }
+        healthy: { type: boolean }
+        address: { type: string }
+        http_address: { type: string }
+        roles: { type: array, items: { type: string } }
+        zone: { type: string }
+        version: { type: string }
+        started_ms: { type: integer, format: int64 }
+        heartbeat_ms: { type: integer, format: int64 }
+        share: { type: [number, "null"] }
+    # The rest of this file is generated from proto/ by tests/docs/messages.rs.
+    adhocprofiles.v1.AdHocProfilesDiffRequest:
+      type: object
+      properties:
+        leftId: { type: string }
+        rightId: { type: string }
+        profileType: { type: string }
+        maxNodes: { type: [string, integer], format: int64 }
+    adhocprofiles.v1.AdHocProfilesDiffResponse:
+      type: object
+      properties:
+        profileTypes: { type: array, items: { type: string } }
+        flamebearerProfile: { type: string }
+    adhocprofiles.v1.AdHocProfilesGetRequest:
+      type: object
+      properties:
+        id: { type: string }
+        profileType: { type: string }
+        maxNodes: { type: [string, integer], format: int64 }
+    adhocprofiles.v1.AdHocProfilesGetResponse:
+      type: object
+      properties:
+        id: { type: string }
+        name: { type: string }
+        uploadedAt: { type: [string, integer], format: int64 }
+        profileType: { type: string }
+        profileTypes: { type: array, items: { type: string } }
+        flamebearerProfile: { type: string }
+    adhocprofiles.v1.AdHocProfilesListRequest:
+      type: object
+    adhocprofiles.v1.AdHocProfilesListResponse:
+      type: object
+      properties:
+        profiles: { type: array, items: { $ref: "#/components/schemas/adhocprofiles.v1.AdHocProfilesProfileMetadata" } }
+    adhocprofiles.v1.AdHocProfilesProfileMetadata:
+      type: object
+      properties:
+        id: { type: string }
+        name: { type: string }
+        uploadedAt: { type: [string, integer], format: int64 }
+    adhocprofiles.v1.AdHocProfilesUploadRequest:
+      type: object
+      properties:
+        name: { type: string }
+        profile: { type: string }
+        maxNodes: { type: [string, integer], format: int64 }
+    capabilities.v1.FeatureFlag:
+      type: object
+      properties:
+        name: { type: string }
+        enabled: { type: boolean }
+        description: { type: string }
+        documentationUrl: { type: string }
+    capabilities.v1.GetFeatureFlagsRequest:
+      type: object
+    capabilities.v1.GetFeatureFlagsResponse:
+      type: object
+      properties:
+        featureFlags: { type: array, items: { $ref: "#/components/schemas/capabilities.v1.FeatureFlag" } }
+    debuginfo.v1alpha1.DeleteDebuginfoRequest:
+      type: object
+      properties:
+        gnuBuildId: { type: string }
+    debuginfo.v1alpha1.DeleteDebuginfoResponse:
+      type: object
+    debuginfo.v1alpha1.FileMetadata:
+      type: object
+      properties:
+        gnuBuildId: { type: string }
+        goBuildId: { type: string }
+        otelFileId: { type: string }
+        name: { type: string }
+        type: { enum: [TYPE_UNSPECIFIED, TYPE_EXECUTABLE_FULL, TYPE_EXECUTABLE_NO_TEXT] }
+    debuginfo.v1alpha1.ListDebuginfoRequest:
+      type: object
+    debuginfo.v1alpha1.ListDebuginfoResponse:
+      type: object
+      properties:
+        object: { type: array, items: { $ref: "#/components/schemas/debuginfo.v1alpha1.ObjectMetadata" } }
+    debuginfo.v1alpha1.ObjectMetadata:
+      type: object
+      properties:
+        file: { $ref: "#/components/schemas/debuginfo.v1alpha1.FileMetadata" }
+        state: { enum: [STATE_UPLOADING, STATE_UPLOADED] }
+        startedAt: { type: string, format: date-time }
+        finishedAt: { type: string, format: date-time }
+        sizeBytes: { type: [string, integer], format: int64 }
+    debuginfo.v1alpha1.ShouldInitiateUploadRequest:
+      type: object
+      properties:
+        file: { $ref: "#/components/schemas/debuginfo.v1alpha1.FileMetadata" }
+    debuginfo.v1alpha1.ShouldInitiateUploadResponse:
+      type: object
+      properties:
+        shouldInitiateUpload: { type: boolean }
+        reason: { type: string }
+    debuginfo.v1alpha1.UploadFinishedRequest:
+      type: object
+      properties:
+        gnuBuildId: { type: string }
+    debuginfo.v1alpha1.UploadFinishedResponse:
+      type: object
+    google.v1.Function:
+      type: object
+      properties:
+        id: { type: [string, integer], format: uint64 }
+        name: { type: [string, integer], format: int64 }
+        systemName: { type: [string, integer], format: int64 }
+        filename: { type: [string, integer], format: int64 }
+        startLine: { type: [string, integer], format: int64 }
+    google.v1.Label:
+      type: object
+      properties:
+        key: { type: [string, integer], format: int64 }
+        str: { type: [string, integer], format: int64 }
+        num: { type: [string, integer], format: int64 }
+        numUnit: { type: [string, integer], format: int64 }
+    google.v1.Line:
+      type: object
+      properties:
+        functionId: { type: [string, integer], format: uint64 }
+        line: { type: [string, integer], format: int64 }
+    google.v1.Location:
+      type: object
+      properties:
+        id: { type: [string, integer], format: uint64 }
+        mappingId: { type: [string, integer], format: uint64 }
+        address: { type: [string, integer], format: uint64 }
+        line: { type: array, items: { $ref: "#/components/schemas/google.v1.Line" } }
+        isFolded: { type: boolean }
+    google.v1.Mapping:
+      type: object
+      properties:
+        id: { type: [string, integer], format: uint64 }
+        memoryStart: { type: [string, integer], format: uint64 }
+        memoryLimit: { type: [string, integer], format: uint64 }
+        fileOffset: { type: [string, integer], format: uint64 }
+        filename: { type: [string, integer], format: int64 }
+        buildId: { type: [string, integer], format: int64 }
+        hasFunctions: { type: boolean }
+        hasFilenames: { type: boolean }
+        hasLineNumbers: { type: boolean }
+        hasInlineFrames: { type: boolean }
+    google.v1.Profile:
+      type: object
+      properties:
+        sampleType: { type: array, items: { $ref: "#/components/schemas/google.v1.ValueType" } }
+        sample: { type: array, items: { $ref: "#/components/schemas/google.v1.Sample" } }
+        mapping: { type: array, items: { $ref: "#/components/schemas/google.v1.Mapping" } }
+        location: { type: array, items: { $ref: "#/components/schemas/google.v1.Location" } }
+        function: { type: array, items: { $ref: "#/components/schemas/google.v1.Function" } }
+        stringTable: { type: array, items: { type: string } }
+        dropFrames: { type: [string, integer], format: int64 }
+        keepFrames: { type: [string, integer], format: int64 }
+        timeNanos: { type: [string, integer], format: int64 }
+        durationNanos: { type: [string, integer], format: int64 }
+        periodType: { $ref: "#/components/schemas/google.v1.ValueType" }
+        period: { type: [string, integer], format: int64 }
+        comment: { type: array, items: { type: [string, integer], format: int64 } }
+        defaultSampleType: { type: [string, integer], format: int64 }
+    google.v1.Sample:
+      type: object
+      properties:
+        locationId: { type: array, items: { type: [string, integer], format: uint64 } }
+        value: { type: array, items: { type: [string, integer], format: int64 } }
+        label: { type: array, items: { $ref: "#/components/schemas/google.v1.Label" } }
+    google.v1.ValueType:
+      type: object
+      properties:
+        type: { type: [string, integer], format: int64 }
+        unit: { type: [string, integer], format: int64 }
+    push.v1.PushRequest:
+      type: object
+      properties:
+        series: { type: array, items: { $ref: "#/components/schemas/push.v1.RawProfileSeries" } }
+    push.v1.PushResponse:
+      type: object
+    push.v1.RawProfileSeries:
+      type: object
+      properties:
+        labels: { type: array, items: { $ref: "#/components/schemas/types.v1.LabelPair" } }
+        samples: { type: array, items: { $ref: "#/components/schemas/push.v1.RawSample" } }
+        annotations: { type: array, items: { $ref: "#/components/schemas/types.v1.ProfileAnnotation" } }
+    push.v1.RawSample:
+      type: object
+      properties:
+        rawProfile: { type: string, contentEncoding: base64 }
+        ID: { type: string }
+    querier.v1.AnalyzeQueryRequest:
+      type: object
+      properties:
+        start: { type: [string, integer], format: int64 }
+        end: { type: [string, integer], format: int64 }
+        query: { type: string }
+    querier.v1.AnalyzeQueryResponse:
+      type: object
+      properties:
+        queryScopes: { type: array, items: { $ref: "#/components/schemas/querier.v1.QueryScope" } }
+        queryImpact: { $ref: "#/components/schemas/querier.v1.QueryImpact" }
+    querier.v1.AsyncQueryRequest:
+      type: object
+      properties:
+        requestId: { type: string }
+        type: { enum: [ASYNC_QUERY_TYPE_DISABLED, ASYNC_QUERY_TYPE_FORCE] }
+    querier.v1.AsyncQueryResponse:
+      type: object
+      properties:
+        requestId: { type: string }
+        status: { enum: [ASYNC_QUERY_STATUS_UNKNOWN, ASYNC_QUERY_STATUS_IN_PROGRESS, ASYNC_QUERY_STATUS_SUCCESS, ASYNC_QUERY_STATUS_FAILURE] }
+        errorMessage: { type: string }
+    querier.v1.DiffRequest:
+      type: object
+      properties:
+        left: { $ref: "#/components/schemas/querier.v1.SelectMergeStacktracesRequest" }
+        right: { $ref: "#/components/schemas/querier.v1.SelectMergeStacktracesRequest" }
+        format: { enum: [PROFILE_FORMAT_UNSPECIFIED, PROFILE_FORMAT_FLAMEGRAPH, PROFILE_FORMAT_TREE, PROFILE_FORMAT_DOT, PROFILE_FORMAT_PPROF, PROFILE_FORMAT_FUNCTIONS, PROFILE_FORMAT_SANDWICH] }
+        maxNodes: { type: [string, integer], format: int64 }
+        sandwichFunction: { type: string }
+    querier.v1.DiffResponse:
+      type: object
+      properties:
+        flamegraph: { $ref: "#/components/schemas/querier.v1.FlameGraphDiff" }
+        functions: { $ref: "#/components/schemas/querier.v1.FunctionTableDiff" }
+        sandwich: { $ref: "#/components/schemas/querier.v1.SandwichDiff" }
+    querier.v1.FlameGraph:
+      type: object
+      properties:
+        names: { type: array, items: { type: string } }
+        levels: { type: array, items: { $ref: "#/components/schemas/querier.v1.Level" } }
+        total: { type: [string, integer], format: int64 }
+        maxSelf: { type: [string, integer], format: int64 }
+    querier.v1.FlameGraphDiff:
+      type: object
+      properties:
+        names: { type: array, items: { type: string } }
+        levels: { type: array, items: { $ref: "#/components/schemas/querier.v1.Level" } }
+        total: { type: [string, integer], format: int64 }
+        maxSelf: { type: [string, integer], format: int64 }
+        leftTicks: { type: [string, integer], format: int64 }
+        rightTicks: { type: [string, integer], format: int64 }
+    querier.v1.FunctionDiffRow:
+      type: object
+      properties:
+        name: { type: string }
+        leftSelf: { type: [string, integer], format: int64 }
+        leftTotal: { type: [string, integer], format: int64 }
+        rightSelf: { type: [string, integer], format: int64 }
+        rightTotal: { type: [string, integer], format: int64 }
+    querier.v1.FunctionRow:
+      type: object
+      properties:
+        name: { type: string }
+        self: { type: [string, integer], format: int64 }
+        total: { type: [string, integer], format: int64 }
+    querier.v1.FunctionTable:
+      type: object
+      properties:
+        total: { type: [string, integer], format: int64 }
+        functions: { type: array, items: { $ref: "#/components/schemas/querier.v1.FunctionRow" } }
+        totalFunctions: { type: [string, integer], format: int64 }
+    querier.v1.FunctionTableDiff:
+      type: object
+      properties:
+        leftTotal: { type: [string, integer], format: int64 }
+        rightTotal: { type: [string, integer], format: int64 }
+        functions: { type: array, items: { $ref: "#/components/schemas/querier.v1.FunctionDiffRow" } }
+        totalFunctions: { type: [string, integer], format: int64 }
+    querier.v1.Level:
+      type: object
+      properties:
+        values: { type: array, items: { type: [string, integer], format: int64 } }
+    querier.v1.PprofProfile:
+      type: object
+      properties:
+        profile: { $ref: "#/components/schemas/google.v1.Profile" }
+    querier.v1.ProfileTypesRequest:
+      type: object
+      properties:
+        start: { type: [string, integer], format: int64 }
+        end: { type: [string, integer], format: int64 }
+    querier.v1.ProfileTypesResponse:
+      type: object
+      properties:
+        profileTypes: { type: array, items: { $ref: "#/components/schemas/types.v1.ProfileType" } }
+    querier.v1.QueryImpact:
+      type: object
+      properties:
+        totalBytesInTimeRange: { type: [string, integer], format: uint64 }
+        totalQueriedSeries: { type: [string, integer], format: uint64 }
+        deduplicationNeeded: { type: boolean }
+    querier.v1.QueryScope:
+      type: object
+      properties:
+        componentType: { type: string }
+        componentCount: { type: [string, integer], format: uint64 }
+        blockCount: { type: [string, integer], format: uint64 }
+        seriesCount: { type: [string, integer], format: uint64 }
+        profileCount: { type: [string, integer], format: uint64 }
+        sampleCount: { type: [string, integer], format: uint64 }
+        indexBytes: { type: [string, integer], format: uint64 }
+        profileBytes: { type: [string, integer], format: uint64 }
+        symbolBytes: { type: [string, integer], format: uint64 }
+    querier.v1.Sandwich:
+      type: object
+      properties:
+        names: { type: array, items: { type: string } }
+        callers: { $ref: "#/components/schemas/querier.v1.SandwichNode" }
+        callees: { $ref: "#/components/schemas/querier.v1.SandwichNode" }
+        total: { type: [string, integer], format: int64 }
+        self: { type: [string, integer], format: int64 }
+    querier.v1.SandwichDiff:
+      type: object
+      properties:
+        left: { $ref: "#/components/schemas/querier.v1.Sandwich" }
+        right: { $ref: "#/components/schemas/querier.v1.Sandwich" }
+    querier.v1.SandwichNode:
+      type: object
+      properties:
+        nameIndex: { type: integer }
+        total: { type: [string, integer], format: int64 }
+        self: { type: [string, integer], format: int64 }
+        truncated: { type: boolean }
+        children: { type: array, items: { $ref: "#/components/schemas/querier.v1.SandwichNode" } }
+    querier.v1.SelectHeatmapRequest:
+      type: object
+      properties:
+        profileTypeID: { type: string }
+        labelSelector: { type: string }
+        start: { type: [string, integer], format: int64 }
+        end: { type: [string, integer], format: int64 }
+        step: { type: number }
+        groupBy: { type: array, items: { type: string } }
+        queryType: { enum: [HEATMAP_QUERY_TYPE_UNSPECIFIED, HEATMAP_QUERY_TYPE_INDIVIDUAL, HEATMAP_QUERY_TYPE_SPAN] }
+        exemplarType: { enum: [EXEMPLAR_TYPE_UNSPECIFIED, EXEMPLAR_TYPE_NONE, EXEMPLAR_TYPE_INDIVIDUAL, EXEMPLAR_TYPE_SPAN] }
+        limit: { type: [string, integer], format: int64 }
+    querier.v1.SelectHeatmapResponse:
+      type: object
+      properties:
+        series: { type: array, items: { $ref: "#/components/schemas/types.v1.HeatmapSeries" } }
+    querier.v1.SelectMergeProfileRequest:
+      type: object
+      properties:
+        profileTypeID: { type: string }
+        labelSelector: { type: string }
+        start: { type: [string, integer], format: int64 }
+        end: { type: [string, integer], format: int64 }
+        maxNodes: { type: [string, integer], format: int64 }
+        stackTraceSelector: { $ref: "#/components/schemas/types.v1.StackTraceSelector" }
+        profileIdSelector: { type: array, items: { type: string } }
+        traceIdSelector: { type: array, items: { type: string } }
+    querier.v1.SelectMergeSpanProfileRequest:
+      type: object
+      properties:
+        profileTypeID: { type: string }
+        labelSelector: { type: string }
+        spanSelector: { type: array, items: { type: string } }
+        start: { type: [string, integer], format: int64 }
+        end: { type: [string, integer], format: int64 }
+        maxNodes: { type: [string, integer], format: int64 }
+        format: { enum: [PROFILE_FORMAT_UNSPECIFIED, PROFILE_FORMAT_FLAMEGRAPH, PROFILE_FORMAT_TREE, PROFILE_FORMAT_DOT, PROFILE_FORMAT_PPROF, PROFILE_FORMAT_FUNCTIONS, PROFILE_FORMAT_SANDWICH] }
+    querier.v1.SelectMergeSpanProfileResponse:
+      type: object
+      properties:
+        flamegraph: { $ref: "#/components/schemas/querier.v1.FlameGraph" }
+        tree: { type: string, contentEncoding: base64 }
+    querier.v1.SelectMergeStacktracesRequest:
+      type: object
+      properties:
+        profileTypeID: { type: string }
+        labelSelector: { type: string }
+        start: { type: [string, integer], format: int64 }
+        end: { type: [string, integer], format: int64 }
+        maxNodes: { type: [string, integer], format: int64 }
+        format: { enum: [PROFILE_FORMAT_UNSPECIFIED, PROFILE_FORMAT_FLAMEGRAPH, PROFILE_FORMAT_TREE, PROFILE_FORMAT_DOT, PROFILE_FORMAT_PPROF, PROFILE_FORMAT_FUNCTIONS, PROFILE_FORMAT_SANDWICH] }
+        stackTraceSelector: { $ref: "#/components/schemas/types.v1.StackTraceSelector" }
+        profileIdSelector: { type: array, items: { type: string } }
+        async: { $ref: "#/components/schemas/querier.v1.AsyncQueryRequest" }
+        traceIdSelector: { type: array, items: { type: string } }
+        spanSelector: { type: array, items: { type: string } }
+        sandwichFunction: { type: string }
+    querier.v1.SelectMergeStacktracesResponse:
+      type: object
+      properties:
+        flamegraph: { $ref: "#/components/schemas/querier.v1.FlameGraph" }
+        tree: { type: string, contentEncoding: base64 }
+        dot: { type: string }
+        async: { $ref: "#/components/schemas/querier.v1.AsyncQueryResponse" }
+        pprof: { $ref: "#/components/schemas/querier.v1.PprofProfile" }
+        functions: { $ref: "#/components/schemas/querier.v1.FunctionTable" }
+        sandwich: { $ref: "#/components/schemas/querier.v1.Sandwich" }
+    querier.v1.SelectSeriesRequest:
+      type: object
+      properties:
+        profileTypeID: { type: string }
+        labelSelector: { type: string }
+        start: { type: [string, integer], format: int64 }
+        end: { type: [string, integer], format: int64 }
+        groupBy: { type: array, items: { type: string } }
+        step: { type: number }
+        aggregation: { enum: [TIME_SERIES_AGGREGATION_TYPE_SUM, TIME_SERIES_AGGREGATION_TYPE_AVERAGE] }
+        stackTraceSelector: { $ref: "#/components/schemas/types.v1.StackTraceSelector" }
+        limit: { type: [string, integer], format: int64 }
+        exemplarType: { enum: [EXEMPLAR_TYPE_UNSPECIFIED, EXEMPLAR_TYPE_NONE, EXEMPLAR_TYPE_INDIVIDUAL, EXEMPLAR_TYPE_SPAN] }
+    querier.v1.SelectSeriesResponse:
+      type: object
+      properties:
+        series: { type: array, items: { $ref: "#/components/schemas/types.v1.Series" } }
+    querier.v1.SeriesRequest:
+      type: object
+      properties:
+        matchers: { type: array, items: { type: string } }
+        labelNames: { type: array, items: { type: string } }
+        start: { type: [string, integer], format: int64 }
+        end: { type: [string, integer], format: int64 }
+    querier.v1.SeriesResponse:
+      type: object
+      properties:
+        labelsSet: { type: array, items: { $ref: "#/components/schemas/types.v1.Labels" } }
+    settings.v1.DeleteRecordingRuleRequest:
+      type: object
+      properties:
+        id: { type: string }
+    settings.v1.DeleteRecordingRuleResponse:
+      type: object
+    settings.v1.DeleteSettingsRequest:
+      type: object
+      properties:
+        name: { type: string }
+    settings.v1.DeleteSettingsResponse:
+      type: object
+    settings.v1.GetRecordingRuleRequest:
+      type: object
+      properties:
+        id: { type: string }
+    settings.v1.GetRecordingRuleResponse:
+      type: object
+      properties:
+        rule: { $ref: "#/components/schemas/settings.v1.RecordingRule" }
+    settings.v1.GetSettingsRequest:
+      type: object
+    settings.v1.GetSettingsResponse:
+      type: object
+      properties:
+        settings: { type: array, items: { $ref: "#/components/schemas/settings.v1.Setting" } }
+    settings.v1.ListRecordingRulesRequest:
+      type: object
+    settings.v1.ListRecordingRulesResponse:
+      type: object
+      properties:
+        rules: { type: array, items: { $ref: "#/components/schemas/settings.v1.RecordingRule" } }
+    settings.v1.RecordingRule:
+      type: object
+      properties:
+        id: { type: string }
+        metricName: { type: string }
+        profileType: { type: string }
+        matchers: { type: array, items: { type: string } }
+        groupBy: { type: array, items: { type: string } }
+        externalLabels: { type: array, items: { $ref: "#/components/schemas/types.v1.LabelPair" } }
+        generation: { type: [string, integer], format: int64 }
+        stacktraceFilter: { $ref: "#/components/schemas/settings.v1.StacktraceFilter" }
+        provisioned: { type: boolean }
+    settings.v1.SetSettingsRequest:
+      type: object
+      properties:
+        setting: { $ref: "#/components/schemas/settings.v1.Setting" }
+    settings.v1.SetSettingsResponse:
+      type: object
+      properties:
+        setting: { $ref: "#/components/schemas/settings.v1.Setting" }
+    settings.v1.Setting:
+      type: object
+      properties:
+        name: { type: string }
+        value: { type: string }
+        modifiedAt: { type: [string, integer], format: int64 }
+    settings.v1.StacktraceFilter:
+      type: object
+      properties:
+        functionName: { $ref: "#/components/schemas/settings.v1.StacktraceFilterFunctionName" }
+    settings.v1.StacktraceFilterFunctionName:
+      type: object
+      properties:
+        functionName: { type: string }
+        metricType: { enum: [TOTAL] }
+    settings.v1.UpsertRecordingRuleRequest:
+      type: object
+      properties:
+        id: { type: string }
+        metricName: { type: string }
+        matchers: { type: array, items: { type: string } }
+        groupBy: { type: array, items: { type: string } }
+        externalLabels: { type: array, items: { $ref: "#/components/schemas/types.v1.LabelPair" } }
+        generation: { type: [string, integer], format: int64 }
+        stacktraceFilter: { $ref: "#/components/schemas/settings.v1.StacktraceFilter" }
+    settings.v1.UpsertRecordingRuleResponse:
+      type: object
+      properties:
+        rule: { $ref: "#/components/schemas/settings.v1.RecordingRule" }
+    types.v1.Exemplar:
+      type: object
+      properties:
+        timestamp: { type: [string, integer], format: int64 }
+        profileId: { type: string }
+        spanId: { type: string }
+        value: { type: [string, integer], format: int64 }
+        labels: { type: array, items: { $ref: "#/components/schemas/types.v1.LabelPair" } }
+        traceId: { type: string }
+    types.v1.FrameFilter:
+      type: object
+      properties:
+        includeFunctionNames: { type: array, items: { type: string } }
+        excludeFunctionNames: { type: array, items: { type: string } }
+        includeFunctionNameRegexes: { type: array, items: { type: string } }
+        excludeFunctionNameRegexes: { type: array, items: { type: string } }
+    types.v1.GetProfileStatsRequest:
+      type: object
+    types.v1.GetProfileStatsResponse:
+      type: object
+      properties:
+        dataIngested: { type: boolean }
+        oldestProfileTime: { type: [string, integer], format: int64 }
+        newestProfileTime: { type: [string, integer], format: int64 }
+    types.v1.GoPGO:
+      type: object
+      properties:
+        keepLocations: { type: integer }
+        aggregateCallees: { type: boolean }
+    types.v1.HeatmapSeries:
+      type: object
+      properties:
+        labels: { type: array, items: { $ref: "#/components/schemas/types.v1.LabelPair" } }
+        slots: { type: array, items: { $ref: "#/components/schemas/types.v1.HeatmapSlot" } }
+    types.v1.HeatmapSlot:
+      type: object
+      properties:
+        timestamp: { type: [string, integer], format: int64 }
+        yMin: { type: array, items: { type: number } }
+        counts: { type: array, items: { type: integer } }
+        exemplars: { type: array, items: { $ref: "#/components/schemas/types.v1.Exemplar" } }
+    types.v1.LabelNamesRequest:
+      type: object
+      properties:
+        matchers: { type: array, items: { type: string } }
+        start: { type: [string, integer], format: int64 }
+        end: { type: [string, integer], format: int64 }
+    types.v1.LabelNamesResponse:
+      type: object
+      properties:
+        names: { type: array, items: { type: string } }
+    types.v1.LabelPair:
+      type: object
+      properties:
+        name: { type: string }
+        value: { type: string }
+    types.v1.LabelValuesRequest:
+      type: object
+      properties:
+        name: { type: string }
+        matchers: { type: array, items: { type: string } }
+        start: { type: [string, integer], format: int64 }
+        end: { type: [string, integer], format: int64 }
+    types.v1.LabelValuesResponse:
+      type: object
+      properties:
+        names: { type: array, items: { type: string } }
+    types.v1.Labels:
+      type: object
+      properties:
+        labels: { type: array, items: { $ref: "#/components/schemas/types.v1.LabelPair" } }
+    types.v1.Location:
+      type: object
+      properties:
+        name: { type: string }
+    types.v1.Point:
+      type: object
+      properties:
+        value: { type: number }
+        timestamp: { type: [string, integer], format: int64 }
+        annotations: { type: array, items: { $ref: "#/components/schemas/types.v1.ProfileAnnotation" } }
+        exemplars: { type: array, items: { $ref: "#/components/schemas/types.v1.Exemplar" } }
+    types.v1.ProfileAnnotation:
+      type: object
+      properties:
+        key: { type: string }
+        value: { type: string }
+    types.v1.ProfileType:
+      type: object
+      properties:
+        ID: { type: string }
+        name: { type: string }
+        sampleType: { type: string }
+        sampleUnit: { type: string }
+        periodType: { type: string }
+        periodUnit: { type: string }
+    types.v1.Series:
+      type: object
+      properties:
+        labels: { type: array, items: { $ref: "#/components/schemas/types.v1.LabelPair" } }
+        points: { type: array, items: { $ref: "#/components/schemas/types.v1.Point" } }
+    types.v1.StackTraceSelector:
+      type: object
+      properties:
+        callSite: { type: array, items: { $ref: "#/components/schemas/types.v1.Location" } }
+        goPgo: { $ref: "#/components/schemas/types.v1.GoPGO" }
+        frameFilter: { $ref: "#/components/schemas/types.v1.FrameFilter" }
+    vcs.v1.CommitAuthor:
+      type: object
+      properties:
+        login: { type: string }
+        avatarURL: { type: string }
+    vcs.v1.CommitInfo:
+      type: object
+      properties:
+        message: { type: string }
+        author: { $ref: "#/components/schemas/vcs.v1.CommitAuthor" }
+        date: { type: string }
+        sha: { type: string }
+        URL: { type: string }
+    vcs.v1.GetCommitRequest:
+      type: object
+      properties:
+        repositoryURL: { type: string }
+        ref: { type: string }
+    vcs.v1.GetCommitResponse:
+      type: object
+      properties:
+        message: { type: string }
+        author: { $ref: "#/components/schemas/vcs.v1.CommitAuthor" }
+        date: { type: string }
+        sha: { type: string }
+        URL: { type: string }
+    vcs.v1.GetCommitsRequest:
+      type: object
+      properties:
+        repositoryUrl: { type: string }
+        refs: { type: array, items: { type: string } }
+    vcs.v1.GetCommitsResponse:
+      type: object
+      properties:
+        commits: { type: array, items: { $ref: "#/components/schemas/vcs.v1.CommitInfo" } }
+    vcs.v1.GetFileRequest:
+      type: object
+      properties:
+        repositoryURL: { type: string }
+        ref: { type: string }
+        localPath: { type: string }
+        rootPath: { type: string }
+        functionName: { type: string }
+    vcs.v1.GetFileResponse:
+      type: object
+      properties:
+        content: { type: string }
+        URL: { type: string }
+    vcs.v1.GithubAppRequest:
+      type: object
+    vcs.v1.GithubAppResponse:
+      type: object
+      properties:
+        clientID: { type: string }
+        callbackURL: { type: string }
+    vcs.v1.GithubLoginRequest:
+      type: object
+      properties:
+        authorizationCode: { type: string }
+    vcs.v1.GithubLoginResponse:
+      type: object
+      properties:
+        cookie: { type: string }
+        token: { type: string }
+        tokenExpiresAt: { type: [string, integer], format: int64 }
+        refreshTokenExpiresAt: { type: [string, integer], format: int64 }
+    vcs.v1.GithubRefreshRequest:
+      type: object
+    vcs.v1.GithubRefreshResponse:
+      type: object
+      properties:
+        cookie: { type: string }
+        token: { type: string }
+        tokenExpiresAt: { type: [string, integer], format: int64 }
+        refreshTokenExpiresAt: { type: [string, integer], format: int64 }
+    version.v1.VersionRequest:
+      type: object
+    version.v1.VersionResponse:
+      type: object
+      properties:
+        QuerierAPI: { type: [string, integer], format: uint64 }
