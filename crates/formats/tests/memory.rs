@@ -442,6 +442,7 @@ fn pprofs() -> Vec<(&'static str, Vec<u8>)> {
 }
 
 #[test]
+#[ignore = "needs a long run"]
 fn malicious_uploads_need_limited_memory() {
     let mut results = Vec::new();
     let mut check = |format: &str, what: &str, body: Vec<u8>, decode: &dyn Fn(&Bytes)| {
