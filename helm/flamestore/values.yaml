@@ -8,7 +8,7 @@ nameOverride: ""
 fullnameOverride: ""
 
 pyroscope:
-  # Must be 1 for a single process. Roles have their own numbers below.
+  # Pods with all roles. More than one form a cluster, which requires S3, GCS or Azure. Separate roles have their own numbers below.
   replicaCount: 1
 
   # Built from this repository (docs/operations/install.md#images).
@@ -42,6 +42,8 @@ pyroscope:
 
   cluster_domain: .cluster.local.
   dnsPolicy: ClusterFirst
+  # Each pod then needs its own node, and the network policy does not protect it.
+  hostNetwork: false
 
   serviceAccount:
     create: true
@@ -73,6 +75,9 @@ pyroscope:
     port_name: http2
     annotations: {}
     headlessAnnotations: {}
+    # More ports of the Service, for OTLP or a sidecar: [{name: otlp, port: 4317}]. The network policy opens each one to its `from`, by
+    # default to networkPolicy.from.
+    extraPorts: []
   grpc:
     port: 9095
     port_name: grpc
@@ -81,12 +86,13 @@ pyroscope:
     port_name: memberlist
 
   # The process divides the memory limit among pushes, queries and compactions.
+  # `auto` is 100m of CPU, and 256Mi of memory with a limit of 1Gi. It is left out if you give a request or a limit for that resource.
   resources:
     requests:
-      cpu: 100m
-      memory: 256Mi
+      cpu: auto
+      memory: auto
     limits:
-      memory: 1Gi
+      memory: auto
 
   persistence:
     enabled: true
@@ -98,7 +104,9 @@ pyroscope:
     selector: {}
     # Name of an existing claim, for a single process.
     existingClaim: ""
+    extraVolumeClaimTemplates: []
 
+  # With a workload for each role, this scales distributors, queriers and query-frontends. Enable it for other roles in `components`.
   autoscaling:
     enabled: false
     minReplicas: 2
@@ -119,6 +127,7 @@ pyroscope:
     periodSeconds: 10
     failureThreshold: 6
 
+  # Also sets server.graceful_shutdown_timeout, the time for the last flush, unless you set that.
   terminationGracePeriodSeconds: 90
   nodeSelector: {}
   tolerations: []
@@ -145,6 +154,7 @@ architecture:
         persistence: { enabled: false }
       ingester:
         kind: StatefulSet
+        autoscaling: { enabled: false }
         replicaCount: 3
         terminationGracePeriodSeconds: 600
       querier:
@@ -157,12 +167,15 @@ architecture:
         persistence: { enabled: false }
       store-gateway:
         kind: StatefulSet
+        autoscaling: { enabled: false }
         replicaCount: 2
       compactor:
         kind: StatefulSet
+        autoscaling: { enabled: false }
         replicaCount: 1
         terminationGracePeriodSeconds: 120
 
+# README.md has the settings that ingress-nginx needs.
 ingress:
   enabled: false
   className: ""

@@ -24,4 +24,9 @@ networkPolicy:
 ingress:
   enabled: true
   className: nginx
+  # Some versions of ingress-nginx reject paths with dots if the type is Prefix.
+  pathType: ImplementationSpecific
+  annotations:
+    # The default of 1 MiB refuses large profiles with 413. Flamestore has its own limits.
+    nginx.ingress.kubernetes.io/proxy-body-size: 256m
   hosts: [profiles.example.com]

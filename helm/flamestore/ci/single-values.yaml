@@ -11,6 +11,8 @@ pyroscope:
 ingress:
   enabled: true
   className: nginx
+  annotations:
+    nginx.ingress.kubernetes.io/proxy-body-size: 256m
   hosts: [profiles.example.com]
 serviceMonitor:
   enabled: true

@@ -27,7 +27,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- range $name, $value := .Values.pyroscope.extraLabels }}
-{{ $name }}: {{ $value | quote }}
+{{ $name }}: {{ include "flamestore.text" $value | quote }}
 {{- end }}
 {{- end }}
 
@@ -43,10 +43,11 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- if $account.create }}{{ default (include "flamestore.fullname" .) $account.name }}{{ else }}{{ default "default" $account.name }}{{ end }}
 {{- end }}
 
+{{/* Call with (dict "root" $ "settings" $settings). */}}
 {{- define "flamestore.image" -}}
-{{- $image := .Values.pyroscope.image }}
-{{- $name := printf "%s:%s" $image.repository (default .Chart.AppVersion $image.tag) }}
-{{- with coalesce .Values.global.imageRegistry $image.registry }}{{ trimSuffix "/" . }}/{{ end }}{{ $name }}
+{{- $image := .settings.image }}
+{{- $name := printf "%s:%s" $image.repository (include "flamestore.text" (default .root.Chart.AppVersion $image.tag)) }}
+{{- with coalesce .root.Values.global.imageRegistry $image.registry }}{{ trimSuffix "/" . }}/{{ end }}{{ $name }}
 {{- end }}
 
 {{/* The configuration as one document: settings of the chart, pyroscope.config, pyroscope.structuredConfig, each over the one before. */}}
@@ -60,12 +61,12 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 
 {{/* The path that the configuration puts before every route. */}}
 {{- define "flamestore.prefix" -}}
-{{- $prefix := include "flamestore.config" . | fromYaml | dig "server" "http_path_prefix" "" | trimAll "/" }}
-{{- with $prefix }}/{{ . }}{{ end }}
+{{- $setting := dict "root" . "settings" .Values.pyroscope "flag" "server.path-prefix" "key" "server.http_path_prefix" }}
+{{- with include "flamestore.serverSetting" $setting | trimAll "/" }}/{{ . }}{{ end }}
 {{- end }}
 
 {{/* "true" when there is a workload for each role. */}}
-{{- define "flamestore.isCluster" -}}
+{{- define "flamestore.hasRoles" -}}
 {{- $roles := keys .Values.architecture.microservices.roles }}
 {{- $named := false }}
 {{- range $name, $_ := .Values.pyroscope.components }}{{ if has $name $roles }}{{ $named = true }}{{ end }}{{ end }}
@@ -85,7 +86,7 @@ each over the one before. Call with (dict "root" $ "role" "ingester").
 
 {{/* The components, each with a workload and Services: `all`, or the roles. */}}
 {{- define "flamestore.components" -}}
-{{- if include "flamestore.isCluster" . }}
+{{- if include "flamestore.hasRoles" . }}
 {{- keys .Values.architecture.microservices.roles | sortAlpha | toYaml }}
 {{- else }}
 {{- toYaml (list "all") }}
@@ -100,7 +101,7 @@ each over the one before. Call with (dict "root" $ "role" "ingester").
 
 {{/* The Service that takes pushes, queries or administration. Call with (dict "root" $ "role" "distributor"). */}}
 {{- define "flamestore.serviceOf" -}}
-{{- $component := ternary .role "all" (eq (include "flamestore.isCluster" .root) "true") }}
+{{- $component := ternary .role "all" (eq (include "flamestore.hasRoles" .root) "true") }}
 {{- include "flamestore.componentName" (dict "root" .root "component" $component) }}
 {{- end }}
 
@@ -113,26 +114,47 @@ of its own library, among them one that no supported Kubernetes has.
 {{- if or ($versions.Has "monitoring.coreos.com/v1") ($versions.Has "apps/v1beta1") }}true{{ end }}
 {{- end }}
 
-{{/* Stops what would start and then lose or split data. */}}
+{{/* "true" if there can be several pods, which then form a cluster. */}}
+{{- define "flamestore.isCluster" -}}
+{{- if or (include "flamestore.hasRoles" .) (gt (int .Values.pyroscope.replicaCount) 1) .Values.pyroscope.autoscaling.enabled }}true{{ end }}
+{{- end }}
+
+{{/* "true" if the bucket is a directory of the pod. Call with (dict "root" $ "settings" $settings). */}}
+{{- define "flamestore.hasLocalBucket" -}}
+{{- $backend := include "flamestore.serverSetting" (dict "root" .root "settings" .settings "flag" "storage.backend" "key" "storage.backend") }}
+{{- if has $backend (list "" "filesystem") }}true{{ end }}
+{{- end }}
+
+{{/*
+The time for the last flush: the grace period without shutdown_delay and without 10 seconds for leaving the ring. Empty if the values set
+the timeout. Call with (dict "root" $ "settings" $settings).
+*/}}
+{{- define "flamestore.shutdownTimeout" -}}
+{{- $timeout := dict "root" .root "settings" .settings "flag" "server.graceful-shutdown-timeout" "key" "server.graceful_shutdown_timeout" }}
+{{- if not (include "flamestore.serverSetting" $timeout) }}
+{{- $delay := include "flamestore.serverSetting" (dict "root" .root "settings" .settings "flag" "shutdown-delay" "key" "shutdown_delay") }}
+{{- /* dateModify is the only function that parses a duration. */}}
+{{- $start := toDate "2006" "2000" }}
+{{- $delaySeconds := sub (dateModify $delay $start | unixEpoch) (unixEpoch $start) }}
+{{- max 1 (sub .settings.terminationGracePeriodSeconds (add $delaySeconds 10)) }}s
+{{- end }}
+{{- end }}
+
+{{/* Rejects values with which a component would start and then lose or split data. Call with (dict "root" $ "settings" $settings). */}}
 {{- define "flamestore.check" -}}
-{{- $config := include "flamestore.config" . | fromYaml }}
-{{- $storage := default (dict) $config.storage }}
-{{- $local := eq (default "filesystem" $storage.backend) "filesystem" }}
-{{- $minio := default (dict) .Values.minio }}
-{{- if $minio.enabled }}
+{{- $values := .root.Values }}
+{{- if (default (dict) $values.minio).enabled }}
 {{- fail "minio.enabled: this chart brings no object store; install one and set pyroscope.structuredConfig.storage.s3" }}
 {{- end }}
-{{- if hasSuffix "grafana/pyroscope" .Values.pyroscope.image.repository }}
-{{- fail "pyroscope.image is the image of Grafana Pyroscope: leave it out, or name Flamestore's" }}
+{{- if hasSuffix "grafana/pyroscope" .settings.image.repository }}
+{{- fail "pyroscope.image, or the image of a component, is the image of Grafana Pyroscope: leave it out, or name Flamestore's" }}
 {{- end }}
-{{- if and .Values.pyroscope.persistence.existingClaim (include "flamestore.isCluster" .) }}
+{{- if include "flamestore.isCluster" .root }}
+{{- if $values.pyroscope.persistence.existingClaim }}
 {{- fail "pyroscope.persistence.existingClaim: a volume belongs to one pod, and there are several" }}
 {{- end }}
-{{- if and $local (include "flamestore.isCluster" .) }}
-{{- fail "a workload for each role needs a bucket that all of them reach: set pyroscope.structuredConfig.storage to s3, gcs or azure" }}
+{{- if include "flamestore.hasLocalBucket" . }}
+{{- fail "several pods need a bucket that all of them reach: set pyroscope.structuredConfig.storage.backend to s3, gcs or azure" }}
 {{- end }}
-{{- $several := or (gt (int .Values.pyroscope.replicaCount) 1) .Values.pyroscope.autoscaling.enabled }}
-{{- if and $several (not (include "flamestore.isCluster" .)) }}
-{{- fail "pyroscope.replicaCount, pyroscope.autoscaling: single processes do not share their newest profiles; for several pods set architecture.microservices.enabled" }}
 {{- end }}
 {{- end }}

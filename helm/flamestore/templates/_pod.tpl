@@ -5,18 +5,18 @@ The pod template of a component. Call with (dict "root" $ "component" "ingester"
 {{- $root := .root }}
 {{- $component := .component }}
 {{- $s := .settings }}
-{{- $single := eq $component "all" }}
+{{- $cluster := include "flamestore.isCluster" $root }}
 metadata:
   annotations:
     checksum/config: {{ include "flamestore.config" $root | sha256sum }}
     {{- with $s.podAnnotations }}
-    {{- toYaml . | nindent 4 }}
+    {{- include "flamestore.strings" . | nindent 4 }}
     {{- end }}
   labels:
     {{- include "flamestore.selectorLabels" $root | nindent 4 }}
     app.kubernetes.io/component: {{ $component }}
     {{- range $name, $value := $s.extraLabels }}
-    {{ $name }}: {{ $value | quote }}
+    {{ $name }}: {{ include "flamestore.text" $value | quote }}
     {{- end }}
 spec:
   serviceAccountName: {{ include "flamestore.serviceAccountName" $root }}
@@ -28,7 +28,11 @@ spec:
   securityContext:
     {{- toYaml $s.podSecurityContext | nindent 4 }}
   terminationGracePeriodSeconds: {{ int $s.terminationGracePeriodSeconds }}
-  dnsPolicy: {{ $s.dnsPolicy }}
+  {{- if $s.hostNetwork }}
+  hostNetwork: true
+  {{- end }}
+  {{- /* With ClusterFirst, a pod in the network of the host cannot resolve the names of Services. */}}
+  dnsPolicy: {{ ternary "ClusterFirstWithHostNet" $s.dnsPolicy (and $s.hostNetwork (eq $s.dnsPolicy "ClusterFirst")) }}
   {{- with $s.priorityClassName }}
   priorityClassName: {{ . }}
   {{- end }}
@@ -37,8 +41,8 @@ spec:
     {{- tpl (toYaml .) $root | nindent 4 }}
   {{- end }}
   containers:
-    - name: {{ ternary "flamestore" $component $single }}
-      image: {{ include "flamestore.image" $root }}
+    - name: {{ ternary "flamestore" $component (eq $component "all") }}
+      image: {{ include "flamestore.image" . }}
       imagePullPolicy: {{ $s.image.pullPolicy }}
       securityContext:
         {{- toYaml $s.securityContext | nindent 8 }}
@@ -48,19 +52,22 @@ spec:
         - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml
         - -server.http-listen-port={{ $s.service.port }}
         - -server.grpc-listen-port={{ $s.grpc.port }}
+        {{- with include "flamestore.shutdownTimeout" . }}
+        - -server.graceful-shutdown-timeout={{ . }}
+        {{- end }}
         - -memberlist.bind-port={{ $s.memberlist.port }}
-        {{- if not $single }}
+        {{- if $cluster }}
         - -memberlist.cluster-label={{ $root.Release.Namespace }}-{{ include "flamestore.fullname" $root }}
         - -memberlist.join=dns+{{ include "flamestore.fullname" $root }}-memberlist.{{ $root.Release.Namespace }}.svc{{ $s.cluster_domain }}:{{ $s.memberlist.port }}
         - -ingester.availability-zone=$(AVAILABILITY_ZONE)
         {{- end }}
         {{- range $flag, $value := $s.extraArgs }}
-        - {{ printf "-%s=%s" $flag (tpl (toString $value) $root) | quote }}
+        - {{ printf "-%s=%s" $flag (tpl (include "flamestore.text" $value) $root) | quote }}
         {{- end }}
       env:
         - name: FLAMESTORE_URL
           value: http://127.0.0.1:{{ $s.service.port }}{{ include "flamestore.prefix" $root }}
-        {{- if not $single }}
+        {{- if $cluster }}
         # Kubernetes copies this label from the node since 1.35; before, the value is empty.
         - name: AVAILABILITY_ZONE
           valueFrom:
@@ -72,7 +79,7 @@ spec:
           {{- if kindIs "map" $value }}
           {{- tpl (toYaml $value) $root | nindent 10 }}
           {{- else }}
-          value: {{ tpl (toString $value) $root | quote }}
+          value: {{ tpl (include "flamestore.text" $value) $root | quote }}
           {{- end }}
         {{- end }}
         {{- with $s.extraCustomEnvVars }}
@@ -106,7 +113,7 @@ spec:
         {{- toYaml $s.livenessProbe | nindent 8 }}
       {{- with coalesce $root.Values.architecture.overwriteResources $s.resources }}
       resources:
-        {{- toYaml . | nindent 8 }}
+        {{- include "flamestore.resources" . | nindent 8 }}
       {{- end }}
       volumeMounts:
         - name: config
@@ -143,7 +150,7 @@ spec:
     {{- end }}
   {{- with $s.nodeSelector }}
   nodeSelector:
-    {{- toYaml . | nindent 4 }}
+    {{- include "flamestore.strings" . | nindent 4 }}
   {{- end }}
   {{- with $s.tolerations }}
   tolerations:
@@ -154,7 +161,7 @@ spec:
     {{- toYaml . | nindent 4 }}
   {{- end }}
   {{- $spread := $s.topologySpreadConstraints }}
-  {{- if not (or $spread $single) }}
+  {{- if and $cluster (not $spread) }}
   {{- range $key := list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
   {{- $spread = append $spread (dict "maxSkew" 1 "topologyKey" $key "whenUnsatisfiable" "ScheduleAnyway") }}
   {{- end }}

@@ -7,7 +7,7 @@ query-frontend.
 {{- $query := include "flamestore.serviceOf" (dict "root" . "role" "query-frontend") }}
 {{- $compactor := include "flamestore.serviceOf" (dict "root" . "role" "compactor") }}
 {{- $prefix := include "flamestore.prefix" . }}
-{{- if include "flamestore.isCluster" . }}
+{{- if include "flamestore.hasRoles" . }}
 - { path: {{ $prefix }}/ingest, service: {{ $push }} }
 - { path: {{ $prefix }}/pyroscope/ingest, service: {{ $push }} }
 - { path: {{ $prefix }}/push.v1.PusherService, service: {{ $push }} }

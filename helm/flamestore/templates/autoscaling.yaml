@@ -1,3 +1,4 @@
+{{- include "flamestore.defaults" . }}
 {{- range $component := include "flamestore.components" . | fromYamlArray }}
 {{- $settings := include "flamestore.settings" (dict "root" $ "role" $component) | fromYaml }}
 {{- $scaling := $settings.autoscaling }}
@@ -33,7 +34,13 @@ spec:
     {{- toYaml . | nindent 4 }}
     {{- end }}
   {{- /* Grafana Pyroscope's chart has a switch between the rules. */}}
-  {{- with ternary (omit $scaling.behavior "enabled") (dict) (dig "enabled" true $scaling.behavior) }}
+  {{- $behavior := ternary (omit $scaling.behavior "enabled") (dict) (dig "enabled" true $scaling.behavior) }}
+  {{- /* Pods with a log leave one at a time. Kubernetes limits the period to 30 minutes. */}}
+  {{- if has $component (list "all" "ingester") }}
+  {{- $policy := dict "type" "Pods" "value" 1 "periodSeconds" (max 1 (min 1800 $settings.terminationGracePeriodSeconds)) }}
+  {{- $behavior = merge $behavior (dict "scaleDown" (dict "policies" (list $policy))) }}
+  {{- end }}
+  {{- with $behavior }}
   behavior:
     {{- toYaml . | nindent 4 }}
   {{- end }}

@@ -1,3 +1,4 @@
+{{- include "flamestore.defaults" . }}
 apiVersion: v1
 kind: ConfigMap
 metadata:

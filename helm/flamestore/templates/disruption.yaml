@@ -1,3 +1,4 @@
+{{- include "flamestore.defaults" . }}
 {{- range $component := include "flamestore.components" . | fromYamlArray }}
 {{- $settings := include "flamestore.settings" (dict "root" $ "role" $component) | fromYaml }}
 {{- if $settings.podDisruptionBudget.enabled }}

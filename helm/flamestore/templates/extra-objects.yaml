@@ -1,3 +1,4 @@
+{{- include "flamestore.defaults" . }}
 {{- range .Values.extraObjects }}
 ---
 {{ tpl (ternary . (toYaml .) (kindIs "string" .)) $ }}

@@ -1,3 +1,4 @@
+{{- include "flamestore.defaults" . }}
 {{- if .Values.httpRoute.enabled }}
 apiVersion: gateway.networking.k8s.io/v1
 kind: HTTPRoute
@@ -7,11 +8,11 @@ metadata:
   labels:
     {{- include "flamestore.labels" . | nindent 4 }}
     {{- with .Values.httpRoute.labels }}
-    {{- toYaml . | nindent 4 }}
+    {{- include "flamestore.strings" . | nindent 4 }}
     {{- end }}
   {{- with .Values.httpRoute.annotations }}
   annotations:
-    {{- toYaml . | nindent 4 }}
+    {{- include "flamestore.strings" . | nindent 4 }}
   {{- end }}
 spec:
   parentRefs:

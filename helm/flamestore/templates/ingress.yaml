@@ -1,3 +1,4 @@
+{{- include "flamestore.defaults" . }}
 {{- if .Values.ingress.enabled }}
 {{- $routes := include "flamestore.routes" . | fromYamlArray }}
 apiVersion: networking.k8s.io/v1
@@ -8,11 +9,11 @@ metadata:
   labels:
     {{- include "flamestore.labels" . | nindent 4 }}
     {{- with .Values.ingress.labels }}
-    {{- toYaml . | nindent 4 }}
+    {{- include "flamestore.strings" . | nindent 4 }}
     {{- end }}
   {{- with .Values.ingress.annotations }}
   annotations:
-    {{- toYaml . | nindent 4 }}
+    {{- include "flamestore.strings" . | nindent 4 }}
   {{- end }}
 spec:
   {{- with .Values.ingress.className }}

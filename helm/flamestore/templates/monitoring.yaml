@@ -1,3 +1,4 @@
+{{- include "flamestore.defaults" . }}
 {{- $known := include "flamestore.hasMonitoring" . }}
 {{- $monitor := .Values.serviceMonitor }}
 {{- if and $monitor.enabled $known }}
@@ -10,11 +11,11 @@ metadata:
   labels:
     {{- include "flamestore.labels" . | nindent 4 }}
     {{- with $monitor.labels }}
-    {{- toYaml . | nindent 4 }}
+    {{- include "flamestore.strings" . | nindent 4 }}
     {{- end }}
   {{- with $monitor.annotations }}
   annotations:
-    {{- toYaml . | nindent 4 }}
+    {{- include "flamestore.strings" . | nindent 4 }}
   {{- end }}
 spec:
   {{- with $monitor.namespaceSelector }}
@@ -69,7 +70,7 @@ metadata:
   labels:
     {{- include "flamestore.labels" $ | nindent 4 }}
     {{- with $.Values.prometheusRule.labels }}
-    {{- toYaml . | nindent 4 }}
+    {{- include "flamestore.strings" . | nindent 4 }}
     {{- end }}
 spec:
   {{- $.Files.Get $path | replace "http://localhost:4040" $.Values.prometheusRule.url | nindent 2 }}
@@ -86,11 +87,11 @@ metadata:
   labels:
     {{- include "flamestore.labels" $ | nindent 4 }}
     {{- with $.Values.dashboards.labels }}
-    {{- toYaml . | nindent 4 }}
+    {{- include "flamestore.strings" . | nindent 4 }}
     {{- end }}
   {{- with $.Values.dashboards.annotations }}
   annotations:
-    {{- toYaml . | nindent 4 }}
+    {{- include "flamestore.strings" . | nindent 4 }}
   {{- end }}
 data:
   {{ base $path }}: |

@@ -1,3 +1,4 @@
+{{- include "flamestore.defaults" . }}
 {{- if .Values.networkPolicy.enabled }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -34,4 +35,15 @@ spec:
         - port: {{ .Values.pyroscope.memberlist.port }}
         - port: {{ .Values.pyroscope.memberlist.port }}
           protocol: UDP
+    {{- $extra := list }}
+    {{- range $component := include "flamestore.components" . | fromYamlArray }}
+    {{- range (include "flamestore.settings" (dict "root" $ "role" $component) | fromYaml).service.extraPorts }}
+    {{- $rule := dict "ports" (list (dict "port" (default .port .targetPort) "protocol" (default "TCP" .protocol))) }}
+    {{- with dig "from" $.Values.networkPolicy.from . }}{{ $_ := set $rule "from" . }}{{ end }}
+    {{- $extra = append $extra $rule }}
+    {{- end }}
+    {{- end }}
+    {{- with uniq $extra }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
 {{- end }}

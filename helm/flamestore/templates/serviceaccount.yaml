@@ -1,3 +1,4 @@
+{{- include "flamestore.defaults" . }}
 {{- if .Values.pyroscope.serviceAccount.create }}
 apiVersion: v1
 kind: ServiceAccount
@@ -8,7 +9,7 @@ metadata:
     {{- include "flamestore.labels" . | nindent 4 }}
   {{- with .Values.pyroscope.serviceAccount.annotations }}
   annotations:
-    {{- toYaml . | nindent 4 }}
+    {{- include "flamestore.strings" . | nindent 4 }}
   {{- end }}
 automountServiceAccountToken: false
 {{- end }}

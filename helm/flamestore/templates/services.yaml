@@ -1,3 +1,4 @@
+{{- include "flamestore.defaults" . }}
 {{- range $component := include "flamestore.components" . | fromYamlArray }}
 {{- $settings := include "flamestore.settings" (dict "root" $ "role" $component) | fromYaml }}
 {{- $name := include "flamestore.componentName" (dict "root" $ "component" $component) }}
@@ -12,7 +13,7 @@ metadata:
     app.kubernetes.io/component: {{ $component }}
   {{- with $settings.service.annotations }}
   annotations:
-    {{- toYaml . | nindent 4 }}
+    {{- include "flamestore.strings" . | nindent 4 }}
   {{- end }}
 spec:
   type: {{ $settings.service.type }}
@@ -23,6 +24,9 @@ spec:
     - name: {{ $settings.service.port_name }}
       port: {{ $settings.service.port }}
       targetPort: {{ $settings.service.port_name }}
+    {{- range $settings.service.extraPorts }}
+    {{- list (omit . "from") | toYaml | nindent 4 }}
+    {{- end }}
 ---
 apiVersion: v1
 kind: Service
@@ -36,7 +40,7 @@ metadata:
     prometheus.io/service-monitor: "false"
   {{- with $settings.service.headlessAnnotations }}
   annotations:
-    {{- toYaml . | nindent 4 }}
+    {{- include "flamestore.strings" . | nindent 4 }}
   {{- end }}
 spec:
   type: ClusterIP
@@ -88,7 +92,7 @@ spec:
   type: ClusterIP
   selector:
     {{- include "flamestore.selectorLabels" $ | nindent 4 }}
-    app.kubernetes.io/component: {{ ternary $role "all" (eq (include "flamestore.isCluster" $) "true") }}
+    app.kubernetes.io/component: {{ ternary $role "all" (eq (include "flamestore.hasRoles" $) "true") }}
   ports:
     - name: {{ $.Values.pyroscope.service.port_name }}
       port: 80

@@ -1,3 +1,4 @@
+{{- include "flamestore.defaults" . }}
 {{- $s := .Values.pyroscope }}
 {{- $url := printf "http://%%s.%s.svc:%d%s" .Release.Namespace (int $s.service.port) (include "flamestore.prefix" .) }}
 # Pushes a profile of the service helm-test as an SDK would, and queries it as Grafana would.
@@ -29,7 +30,7 @@ spec:
     {{- toYaml $s.podSecurityContext | nindent 4 }}
   {{- with $s.nodeSelector }}
   nodeSelector:
-    {{- toYaml . | nindent 4 }}
+    {{- include "flamestore.strings" . | nindent 4 }}
   {{- end }}
   {{- with $s.tolerations }}
   tolerations:
@@ -37,7 +38,7 @@ spec:
   {{- end }}
   initContainers:
     - name: push
-      image: {{ include "flamestore.image" . }}
+      image: {{ include "flamestore.image" (dict "root" . "settings" $s) }}
       imagePullPolicy: {{ $s.image.pullPolicy }}
       securityContext:
         {{- toYaml $s.securityContext | nindent 8 }}
@@ -52,7 +53,7 @@ spec:
           mountPath: /profile
   containers:
     - name: query
-      image: {{ include "flamestore.image" . }}
+      image: {{ include "flamestore.image" (dict "root" . "settings" $s) }}
       imagePullPolicy: {{ $s.image.pullPolicy }}
       securityContext:
         {{- toYaml $s.securityContext | nindent 8 }}

@@ -1,6 +1,7 @@
-{{- include "flamestore.check" . }}
+{{- include "flamestore.defaults" . }}
 {{- range $component := include "flamestore.components" . | fromYamlArray }}
 {{- $settings := include "flamestore.settings" (dict "root" $ "role" $component) | fromYaml }}
+{{- include "flamestore.check" (dict "root" $ "settings" $settings) }}
 {{- $_ := set $settings "kind" (default "StatefulSet" $settings.kind) }}
 {{- $stateful := eq $settings.kind "StatefulSet" }}
 ---
@@ -43,7 +44,7 @@ spec:
         name: data
         {{- with $settings.persistence.annotations }}
         annotations:
-          {{- toYaml . | nindent 10 }}
+          {{- include "flamestore.strings" . | nindent 10 }}
         {{- end }}
       spec:
         accessModes:
@@ -57,6 +58,9 @@ spec:
         {{- end }}
         resources:
           requests:
-            storage: {{ $settings.persistence.size }}
+            storage: {{ include "flamestore.text" $settings.persistence.size }}
+    {{- with $settings.persistence.extraVolumeClaimTemplates }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
   {{- end }}
 {{- end }}

@@ -331,6 +331,7 @@ spec:
             - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml
             - -server.http-listen-port=4040
             - -server.grpc-listen-port=9095
+            - -server.graceful-shutdown-timeout=75s
             - -memberlist.bind-port=7946
             - "-log.level=debug"
           env:

@@ -641,6 +641,7 @@ spec:
             - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml
             - -server.http-listen-port=4040
             - -server.grpc-listen-port=9095
+            - -server.graceful-shutdown-timeout=75s
             - -memberlist.bind-port=7946
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
@@ -786,6 +787,7 @@ spec:
             - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml
             - -server.http-listen-port=4040
             - -server.grpc-listen-port=9095
+            - -server.graceful-shutdown-timeout=75s
             - -memberlist.bind-port=7946
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
@@ -931,6 +933,7 @@ spec:
             - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml
             - -server.http-listen-port=4040
             - -server.grpc-listen-port=9095
+            - -server.graceful-shutdown-timeout=75s
             - -memberlist.bind-port=7946
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
@@ -1075,6 +1078,7 @@ spec:
             - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml
             - -server.http-listen-port=4040
             - -server.grpc-listen-port=9095
+            - -server.graceful-shutdown-timeout=105s
             - -memberlist.bind-port=7946
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
@@ -1228,6 +1232,7 @@ spec:
             - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml
             - -server.http-listen-port=4040
             - -server.grpc-listen-port=9095
+            - -server.graceful-shutdown-timeout=585s
             - -memberlist.bind-port=7946
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
@@ -1381,6 +1386,7 @@ spec:
             - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml
             - -server.http-listen-port=4040
             - -server.grpc-listen-port=9095
+            - -server.graceful-shutdown-timeout=75s
             - -memberlist.bind-port=7946
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
@@ -1486,6 +1492,8 @@ metadata:
     app.kubernetes.io/instance: profiles
     app.kubernetes.io/version: "0.1.0"
     app.kubernetes.io/managed-by: Helm
+  annotations:
+    nginx.ingress.kubernetes.io/proxy-body-size: 256m
 spec:
   ingressClassName: nginx
   rules:
@@ -1493,63 +1501,63 @@ spec:
       http:
         paths:
           - path: /ingest
-            pathType: Prefix
+            pathType: ImplementationSpecific
             backend:
               service:
                 name: profiles-flamestore-distributor
                 port:
                   name: http2
           - path: /pyroscope/ingest
-            pathType: Prefix
+            pathType: ImplementationSpecific
             backend:
               service:
                 name: profiles-flamestore-distributor
                 port:
                   name: http2
           - path: /push.v1.PusherService
-            pathType: Prefix
+            pathType: ImplementationSpecific
             backend:
               service:
                 name: profiles-flamestore-distributor
                 port:
                   name: http2
           - path: /v1development/profiles
-            pathType: Prefix
+            pathType: ImplementationSpecific
             backend:
               service:
                 name: profiles-flamestore-distributor
                 port:
                   name: http2
           - path: /opentelemetry.proto.collector.profiles.v1development.ProfilesService
-            pathType: Prefix
+            pathType: ImplementationSpecific
             backend:
               service:
                 name: profiles-flamestore-distributor
                 port:
                   name: http2
           - path: /api/v1/blocks
-            pathType: Prefix
+            pathType: ImplementationSpecific
             backend:
               service:
                 name: profiles-flamestore-compactor
                 port:
                   name: http2
           - path: /api/v1/delete
-            pathType: Prefix
+            pathType: ImplementationSpecific
             backend:
               service:
                 name: profiles-flamestore-compactor
                 port:
                   name: http2
           - path: /api/v1/retention
-            pathType: Prefix
+            pathType: ImplementationSpecific
             backend:
               service:
                 name: profiles-flamestore-compactor
                 port:
                   name: http2
           - path: /
-            pathType: Prefix
+            pathType: ImplementationSpecific
             backend:
               service:
                 name: profiles-flamestore-query-frontend

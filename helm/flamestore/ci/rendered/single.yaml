@@ -291,6 +291,7 @@ spec:
             - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml
             - -server.http-listen-port=4040
             - -server.grpc-listen-port=9095
+            - -server.graceful-shutdown-timeout=75s
             - -memberlist.bind-port=7946
           env:
             - name: FLAMESTORE_URL
@@ -367,6 +368,8 @@ metadata:
     app.kubernetes.io/instance: profiles
     app.kubernetes.io/version: "0.1.0"
     app.kubernetes.io/managed-by: Helm
+  annotations:
+    nginx.ingress.kubernetes.io/proxy-body-size: 256m
 spec:
   ingressClassName: nginx
   rules:

@@ -632,6 +632,7 @@ spec:
             - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml
             - -server.http-listen-port=4040
             - -server.grpc-listen-port=9095
+            - -server.graceful-shutdown-timeout=75s
             - -memberlist.bind-port=7946
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
@@ -772,6 +773,7 @@ spec:
             - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml
             - -server.http-listen-port=4040
             - -server.grpc-listen-port=9095
+            - -server.graceful-shutdown-timeout=75s
             - -memberlist.bind-port=7946
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
@@ -912,6 +914,7 @@ spec:
             - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml
             - -server.http-listen-port=4040
             - -server.grpc-listen-port=9095
+            - -server.graceful-shutdown-timeout=75s
             - -memberlist.bind-port=7946
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
@@ -1137,6 +1140,7 @@ spec:
             - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml
             - -server.http-listen-port=4040
             - -server.grpc-listen-port=9095
+            - -server.graceful-shutdown-timeout=105s
             - -memberlist.bind-port=7946
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
@@ -1286,6 +1290,7 @@ spec:
             - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml
             - -server.http-listen-port=4040
             - -server.grpc-listen-port=9095
+            - -server.graceful-shutdown-timeout=585s
             - -memberlist.bind-port=7946
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
@@ -1427,6 +1432,7 @@ spec:
             - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml
             - -server.http-listen-port=4040
             - -server.grpc-listen-port=9095
+            - -server.graceful-shutdown-timeout=75s
             - -memberlist.bind-port=7946
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946

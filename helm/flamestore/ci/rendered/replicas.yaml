@@ -1,0 +1,432 @@
+---
+# Source: flamestore/templates/networkpolicy.yaml
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: profiles-flamestore
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.1.0
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: flamestore
+      app.kubernetes.io/instance: profiles
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - port: http2
+    # The processes among themselves: calls, and gossip over TCP and UDP.
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: flamestore
+              app.kubernetes.io/instance: profiles
+      ports:
+        - port: 4040
+        - port: 9095
+        - port: 7946
+        - port: 7946
+          protocol: UDP
+    - ports:
+      - port: 4317
+        protocol: TCP
+
+---
+# Source: flamestore/templates/disruption.yaml
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: profiles-flamestore
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.1.0
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/component: all
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: flamestore
+      app.kubernetes.io/instance: profiles
+      app.kubernetes.io/component: all
+
+---
+# Source: flamestore/templates/serviceaccount.yaml
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: profiles-flamestore
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.1.0
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+automountServiceAccountToken: false
+
+---
+# Source: flamestore/templates/config.yaml
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: profiles-flamestore-config
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.1.0
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+data:
+  config.yaml: |
+    pyroscopedb:
+      data_path: /data/local
+    shutdown_delay: 5s
+    storage:
+      backend: s3
+      filesystem:
+        dir: /data/bucket
+      s3:
+        access_key_id: ${ACCESS_KEY_ID}
+        bucket_name: profiles
+        endpoint: s3.storage.svc:9000
+        insecure: true
+        secret_access_key: ${SECRET_ACCESS_KEY}
+---
+# Source: flamestore/templates/config.yaml
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: profiles-flamestore-overrides
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.1.0
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+data:
+  overrides.yaml: |
+    overrides: {}
+
+---
+# Source: flamestore/templates/services.yaml
+apiVersion: v1
+kind: Service
+metadata:
+  name: profiles-flamestore
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.1.0
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/component: all
+spec:
+  type: ClusterIP
+  selector:
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/component: all
+  ports:
+    - name: http2
+      port: 4040
+      targetPort: http2
+    - name: otlp
+      port: 4317
+---
+# Source: flamestore/templates/services.yaml
+apiVersion: v1
+kind: Service
+metadata:
+  name: profiles-flamestore-headless
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.1.0
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/component: all
+    # Prometheus finds each pod by the other Service.
+    prometheus.io/service-monitor: "false"
+spec:
+  type: ClusterIP
+  clusterIP: None
+  selector:
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/component: all
+  ports:
+    - name: http2
+      port: 4040
+      targetPort: http2
+    - name: grpc
+      port: 9095
+      targetPort: grpc
+---
+# Source: flamestore/templates/services.yaml
+apiVersion: v1
+kind: Service
+metadata:
+  name: profiles-flamestore-memberlist
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.1.0
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    prometheus.io/service-monitor: "false"
+spec:
+  type: ClusterIP
+  clusterIP: None
+  # Members find each other before any of them is ready.
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+  ports:
+    - name: memberlist
+      port: 7946
+      targetPort: memberlist
+
+---
+# Source: flamestore/templates/workloads.yaml
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: profiles-flamestore
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.1.0
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/component: all
+spec:
+  replicas: 3
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: flamestore
+      app.kubernetes.io/instance: profiles
+      app.kubernetes.io/component: all
+  serviceName: profiles-flamestore-headless
+  podManagementPolicy: Parallel
+  updateStrategy:
+    type: RollingUpdate
+  template:
+    metadata:
+      annotations:
+        checksum/config: 98a9665234203df92b8119a70d6017a7b3e93ca6c111a6b037be296c7d66a06a
+      labels:
+        app.kubernetes.io/name: flamestore
+        app.kubernetes.io/instance: profiles
+        app.kubernetes.io/component: all
+    spec:
+      serviceAccountName: profiles-flamestore
+      automountServiceAccountToken: false
+      securityContext:
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 10001
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
+      terminationGracePeriodSeconds: 90
+      dnsPolicy: ClusterFirst
+      containers:
+        - name: flamestore
+          image: flamestore:0.1.0
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          args:
+            - -target=all
+            - -config.file=/etc/flamestore/config.yaml
+            - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml
+            - -server.http-listen-port=4040
+            - -server.grpc-listen-port=9095
+            - -server.graceful-shutdown-timeout=75s
+            - -memberlist.bind-port=7946
+            - -memberlist.cluster-label=observability-profiles-flamestore
+            - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
+            - -ingester.availability-zone=$(AVAILABILITY_ZONE)
+            - "-config.expand-env=true"
+            - "-distributor.otlp-grpc-endpoint=0.0.0.0:4317"
+          env:
+            - name: FLAMESTORE_URL
+              value: http://127.0.0.1:4040
+            # Kubernetes copies this label from the node since 1.35; before, the value is empty.
+            - name: AVAILABILITY_ZONE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['topology.kubernetes.io/zone']
+          envFrom:
+            - secretRef:
+                name: profiles-bucket
+          ports:
+            - name: http2
+              containerPort: 4040
+            - name: grpc
+              containerPort: 9095
+            - name: memberlist
+              containerPort: 7946
+          startupProbe:
+            httpGet:
+              path: /ready
+              port: http2
+            failureThreshold: 900
+            periodSeconds: 1
+          readinessProbe:
+            httpGet:
+              path: /ready
+              port: http2
+            failureThreshold: 3
+            periodSeconds: 5
+          # A process that is not ready, for example while the bucket refuses writes, is not helped by a restart.
+          livenessProbe:
+            tcpSocket:
+              port: http2
+            failureThreshold: 6
+            periodSeconds: 10
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 100m
+              memory: 256Mi
+          volumeMounts:
+            - name: config
+              mountPath: /etc/flamestore
+              readOnly: true
+            - name: overrides
+              mountPath: /etc/pyroscope/overrides
+              readOnly: true
+            - name: data
+              mountPath: /data
+      volumes:
+        - name: config
+          configMap:
+            name: profiles-flamestore-config
+        - name: overrides
+          configMap:
+            name: profiles-flamestore-overrides
+      topologySpreadConstraints:
+        - labelSelector:
+            matchLabels:
+              app.kubernetes.io/component: all
+              app.kubernetes.io/instance: profiles
+              app.kubernetes.io/name: flamestore
+          maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+        - labelSelector:
+            matchLabels:
+              app.kubernetes.io/component: all
+              app.kubernetes.io/instance: profiles
+              app.kubernetes.io/name: flamestore
+          maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes:
+          - ReadWriteOnce
+        resources:
+          requests:
+            storage: 10Gi
+---
+# Source: flamestore/templates/test.yaml
+# Pushes a profile of the service helm-test as an SDK would, and queries it as Grafana would.
+apiVersion: v1
+kind: Pod
+metadata:
+  name: profiles-flamestore-test
+  namespace: observability
+  labels:
+    # Not those of the release, whose Services would lead here.
+    app.kubernetes.io/name: flamestore-test
+    app.kubernetes.io/instance: profiles
+  annotations:
+    helm.sh/hook: test
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    flamestore/stacks: |
+      main;work 30
+      main;idle 5
+spec:
+  # A network plugin may take some seconds to admit a new pod.
+  restartPolicy: OnFailure
+  activeDeadlineSeconds: 90
+  automountServiceAccountToken: false
+  securityContext:
+    fsGroup: 10001
+    fsGroupChangePolicy: OnRootMismatch
+    runAsGroup: 10001
+    runAsNonRoot: true
+    runAsUser: 10001
+    seccompProfile:
+      type: RuntimeDefault
+  initContainers:
+    - name: push
+      image: flamestore:0.1.0
+      imagePullPolicy: IfNotPresent
+      securityContext:
+        allowPrivilegeEscalation: false
+        capabilities:
+          drop:
+          - ALL
+        readOnlyRootFilesystem: true
+      command: [/usr/bin/flamectl, push, /profile/stacks, --service=helm-test, --format=folded]
+      env:
+        - name: FLAMESTORE_URL
+          value: http://profiles-flamestore.observability.svc:4040
+        - name: FLAMESTORE_TENANT
+          value: helm-test
+      volumeMounts:
+        - name: profile
+          mountPath: /profile
+  containers:
+    - name: query
+      image: flamestore:0.1.0
+      imagePullPolicy: IfNotPresent
+      securityContext:
+        allowPrivilegeEscalation: false
+        capabilities:
+          drop:
+          - ALL
+        readOnlyRootFilesystem: true
+      command: [/usr/bin/flamectl, query, helm-test]
+      env:
+        - name: FLAMESTORE_URL
+          value: http://profiles-flamestore.observability.svc:4040
+        - name: FLAMESTORE_TENANT
+          value: helm-test
+  volumes:
+    - name: profile
+      downwardAPI:
+        items:
+          - path: stacks
+            fieldRef:
+              fieldPath: metadata.annotations['flamestore/stacks']
+
