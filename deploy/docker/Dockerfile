@@ -20,6 +20,8 @@ COPY --from=build --chown=10001:10001 /src/target/dist/image/data/ /data/
 USER 10001:10001
 WORKDIR /data
 VOLUME /data
+# Arguments replace CMD. With this variable, the data has the same paths without the configuration file.
+ENV FLAMESTORE_VOLUME=/data
 EXPOSE 4040 9095 7946
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 CMD ["/usr/bin/flamectl", "ready", "--timeout=4s"]

@@ -12,6 +12,7 @@ mod kind;
 mod load;
 mod userinfo;
 mod values;
+mod volume;
 mod yaml;
 
 pub mod config;

@@ -12,7 +12,7 @@ use crate::key::{Key, KeyStatus, Subtree};
 use crate::keys::registry;
 use crate::values::ConfigValues;
 use crate::yaml::{self, Content};
-use crate::{expand, help, target};
+use crate::{expand, help, target, volume};
 
 /// Looks up a variable of the environment.
 pub type Env = Box<dyn Fn(&str) -> Option<String>>;
@@ -81,6 +81,10 @@ pub fn load(args: &[String], world: &LoadContext) -> Result<Loaded, Fault> {
     }
     for (subtree, flag) in &line.dropped {
         gathered.note_subtree(subtree, &format!("flag -{flag}"));
+    }
+
+    if let Some(dir) = (world.env)(volume::VARIABLE) {
+        problems.extend(volume::choose_folders(dir.as_ref(), &mut gathered.values, &mut gathered.notes).err());
     }
 
     let config = match Config::from_values(gathered.values, gathered.notes) {
