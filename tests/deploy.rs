@@ -1,17 +1,25 @@
 //! Tests the release archive, the Helm chart, the compose files, the dashboards and the Prometheus rules.
 
+mod alerts;
 mod archive;
+mod backup;
 mod chart;
 mod compose;
 mod dashboards;
 mod installed;
+mod metrics;
+mod monitored;
+mod panels;
 mod rules;
 mod source;
+mod values;
+mod volume;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::run::fetch;
 use flamestore_tests::tools;
 
@@ -20,6 +28,20 @@ const BUILD_LIMIT: Duration = Duration::from_secs(1200);
 /// Returns the path of a file or folder in the repository.
 fn checkout(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path)
+}
+
+/// Returns the text of a file in the repository.
+fn read(path: &str) -> String {
+    std::fs::read_to_string(checkout(path)).unwrap_or_else(|e| panic!("{path}: {e}"))
+}
+
+/// Whether a program is installed. If not, the test counts as skipped.
+fn has(program: &str) -> bool {
+    tools::have(program, program, &["--help"])
+}
+
+fn now_seconds() -> i64 {
+    SystemClock::default().now_millis() / 1000
 }
 
 /// Returns the files of a folder, sorted.

@@ -8,7 +8,7 @@ use std::time::Duration;
 use flamestore_tests::run::run;
 use flamestore_tests::tools;
 
-use super::{check, checkout, files};
+use super::{check, checkout, files, has};
 
 const LIMIT: Duration = Duration::from_secs(600);
 const CHART: &str = "helm/flamestore";
@@ -37,7 +37,7 @@ fn text_lines(text: &str) -> impl Iterator<Item = &str> {
 #[test]
 #[ignore = "needs Helm"]
 fn the_rendered_chart_has_not_changed() {
-    if !tools::have("helm", "helm", &["version"]) {
+    if !has("helm") {
         return;
     }
     for (values, rendered) in cases() {
@@ -83,12 +83,13 @@ fn controllers_accept_the_custom_resources() {
 #[test]
 #[ignore = "needs Helm"]
 fn unsafe_and_unknown_values_are_rejected() {
-    if !tools::have("helm", "helm", &["version"]) {
+    if !has("helm") {
         return;
     }
     for (set, words) in [
-        ("pyroscope.replicaCount=2", "single processes do not share their newest profiles"),
-        ("architecture.microservices.enabled=true", "needs a bucket that all of them reach"),
+        ("pyroscope.replicaCount=2", "need a bucket that all of them reach"),
+        ("pyroscope.autoscaling.enabled=true", "need a bucket that all of them reach"),
+        ("architecture.microservices.enabled=true", "need a bucket that all of them reach"),
         ("minio.enabled=true", "this chart brings no object store"),
         ("pyroscope.image.repository=grafana/pyroscope", "is the image of Grafana Pyroscope"),
         ("pyroscope.persistence.existingClaim=a,architecture.microservices.enabled=true", "belongs to one pod"),
@@ -104,7 +105,7 @@ fn unsafe_and_unknown_values_are_rejected() {
 #[test]
 #[ignore = "needs Helm"]
 fn values_without_effect_are_listed_after_the_installation() {
-    if !tools::have("helm", "helm", &["version"]) {
+    if !has("helm") {
         return;
     }
     let values = ["--values", "ci/moved-values.yaml"];

@@ -1,80 +1,36 @@
-//! Tests that the queries of all dashboard panels return data.
+//! Tests the format of the dashboards, and the queries of the profiling dashboard.
 
 use std::collections::BTreeSet;
 use std::fs;
 
 use flamestore_clock::{Clock, SystemClock};
-use flamestore_tests::prometheus::Prometheus;
-use flamestore_tests::{Server, until};
+use flamestore_tests::Server;
 use serde_json::{Value, json};
 
 use super::{check, checkout, files};
 
 const HOUR: i64 = 3600;
-/// This panel has no data if no request fails.
-const PANEL_WITHOUT_DATA: &str = "Failed requests";
 
-fn dashboard(name: &str) -> Value {
+pub(super) fn dashboard(name: &str) -> Value {
     let text = fs::read_to_string(checkout(&format!("deploy/grafana/dashboards/{name}.json"))).unwrap();
     serde_json::from_str(&text).unwrap()
 }
 
 /// Returns the panels with queries and their titles.
-fn panels(dashboard: &Value) -> Vec<(&str, &Value)> {
+pub(super) fn panels(dashboard: &Value) -> Vec<(&str, &Value)> {
     let panels = dashboard["panels"].as_array().unwrap().iter().filter(|panel| panel["type"] != "row");
     panels.map(|panel| (panel["title"].as_str().unwrap(), panel)).collect()
 }
 
-fn targets(panel: &Value) -> &Vec<Value> {
+pub(super) fn targets(panel: &Value) -> &Vec<Value> {
     let targets = panel["targets"].as_array().unwrap();
     assert!(!targets.is_empty(), "{panel}");
     targets
 }
 
 #[test]
-#[ignore = "needs Prometheus"]
-fn all_panels_of_the_operations_dashboard_have_data() {
-    let quick = ["-compactor.compaction-interval=1s", "-compactor.cleanup-interval=1s"];
-    let server = Server::start(&[&quick[..], &["-validation.reject-older-than=0"]].concat());
-    let Some(prometheus) = Prometheus::start(server.http()) else { return };
-    let clock = SystemClock::default();
-    let dashboard = dashboard("operations");
-    let mut open: Vec<(String, String)> = Vec::new();
-    for (title, panel) in panels(&dashboard) {
-        for target in targets(panel) {
-            let expr = target["expr"].as_str().unwrap();
-            let expr = expr.replace("$job", ".*").replace("$instance", ".*").replace("$__rate_interval", "1m");
-            assert!(!expr.contains('$'), "{title}: {expr}");
-            open.push((title.to_owned(), expr));
-        }
-    }
-    until("data in all panels", || {
-        // Rates need counters that grow, so push and query continuously.
-        let now = clock.now_millis() / 1000;
-        for at in [now, now - 10 * HOUR] {
-            server.client().push_folded("svc", at, "main;work 5\nmain;idle 2\n")?;
-        }
-        // This push is rejected because its time is in the future.
-        server.client().push_folded("svc", now + HOUR, "main;work 5\n")?;
-        server.client().cpu("{service_name=\"svc\"}", now - 600, now + 60);
-        let flush = format!("/api/v1/delete?query=%7Bpod%3D%22none%22%7D&from=1&until={}", now * 1000);
-        server.client().post(&flush, "text/plain", &[], b"")?;
-        let mut failed = None;
-        open.retain(|(title, expr)| match prometheus.query(expr) {
-            Ok(found) => found.is_empty() && title != PANEL_WITHOUT_DATA,
-            Err(why) => {
-                failed = Some(format!("{title}: {expr}: {why}"));
-                true
-            }
-        });
-        assert!(failed.is_none(), "{failed:?}");
-        if open.is_empty() { Ok(()) } else { Err(format!("{open:?}")) }
-    });
-}
-
-#[test]
 fn the_operations_dashboard_uses_only_existing_metrics() {
-    let reference = fs::read_to_string(checkout("docs/reference/metrics.md")).unwrap();
+    let reference = super::metrics::reference();
     let known: BTreeSet<&str> =
         reference.lines().filter_map(|l| l.strip_prefix("| `")?.split_once('`')).map(|p| p.0).collect();
     let rules = |name: &str| fs::read_to_string(checkout(&format!("deploy/prometheus/rules/{name}.yaml"))).unwrap();
@@ -131,8 +87,9 @@ fn all_panels_of_the_profiling_dashboard_have_data() {
         (now - 30, "us.east", "main;work 5\n"),
         (now - 60 - DAY, "eu", "main;work 7\n"),
     ] {
-        let name =
-            format!("/ingest?name=shop.cpu%7Bregion%3D{region}%7D&format=folded&from={at}&until={at}&sampleRate=100");
+        let name = format!(
+            "/ingest?name=shop.cpu%7Bregion%3D{region},pod%3Dshop-{region}%7D&format=folded&from={at}&until={at}&sampleRate=100"
+        );
         let (status, text) = server.client().post(&name, "text/plain", &[], stack.as_bytes()).expect("an answer");
         assert_eq!(status, 200, "{text}");
     }
@@ -171,8 +128,8 @@ fn all_panels_of_the_profiling_dashboard_have_data() {
                 totals.push((title, answer["flamegraph"]["total"].as_str().unwrap_or_default().to_owned()));
                 continue;
             }
-            request["groupBy"] =
-                target["groupBy"].as_array().unwrap().iter().map(|label| variables.fill(label)).collect();
+            // Grafana does not expand variables in this field.
+            request["groupBy"] = target["groupBy"].clone();
             request["step"] = json!(15);
             if target["includeExemplars"] == true {
                 request["exemplarType"] = "EXEMPLAR_TYPE_INDIVIDUAL".into();
@@ -190,7 +147,7 @@ fn all_panels_of_the_profiling_dashboard_have_data() {
     }
     let expected = [("Flame graph", "100000000"), ("Then", "70000000"), ("Now", "100000000")];
     assert_eq!(totals, expected.map(|(title, total)| (title, total.to_owned())));
-    assert_eq!(series, [("$profile_type of $service", 1), ("By $label", 2), ("$profile_type by service", 1)]);
+    assert_eq!(series, [("$profile_type of $service", 1), ("By instance", 2), ("$profile_type by service", 1)]);
 }
 
 #[test]

@@ -12,7 +12,7 @@ use flamestore_tests::until;
 const LIMIT: Duration = Duration::from_secs(600);
 
 /// An installed server. It is killed on drop.
-struct Installed(Child);
+pub(super) struct Installed(Child);
 
 impl Drop for Installed {
     fn drop(&mut self) {
@@ -23,13 +23,17 @@ impl Drop for Installed {
 
 impl Installed {
     fn start(home: &Path, config: &Path, log: &Path) -> (Installed, String) {
+        let mut command = Command::new(home.join("bin/flamestore"));
+        command.arg("server").arg(format!("-config.file={}", config.display())).env_clear().current_dir(home);
+        Installed::spawn(&mut command, log)
+    }
+
+    /// Starts a server on free ports. Returns its URL when it listens.
+    pub(super) fn spawn(command: &mut Command, log: &Path) -> (Installed, String) {
         let log_file = fs::File::create(log).unwrap();
-        let child = Command::new(home.join("bin/flamestore"))
-            .args(["server", "-server.http-listen-address=127.0.0.1", "-server.http-listen-port=0"])
+        let child = command
+            .args(["-server.http-listen-address=127.0.0.1", "-server.http-listen-port=0"])
             .args(["-server.grpc-listen-address=127.0.0.1", "-server.grpc-listen-port=0"])
-            .arg(format!("-config.file={}", config.display()))
-            .env_clear()
-            .current_dir(home)
             .stdin(Stdio::null())
             .stdout(log_file.try_clone().unwrap())
             .stderr(log_file)
@@ -44,7 +48,7 @@ impl Installed {
         (installed, url)
     }
 
-    fn stop(mut self) {
+    pub(super) fn stop(mut self) {
         run(Command::new("kill").arg(self.0.id().to_string()), LIMIT);
         let status = self.0.wait().unwrap();
         assert!(status.success(), "{status}");

@@ -1,5 +1,6 @@
-//! Runs Prometheus, which scrapes a server once a second.
+//! Runs Prometheus.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::net::SocketAddr;
 use std::process::Command;
@@ -8,7 +9,6 @@ use serde_json::Value;
 
 use crate::client::Client;
 use crate::stores::process::Process;
-use crate::tools;
 
 /// A running Prometheus.
 pub struct Prometheus {
@@ -16,30 +16,33 @@ pub struct Prometheus {
 }
 
 impl Prometheus {
-    /// Starts Prometheus. Returns `None` if it is not installed.
-    pub fn start(target: SocketAddr) -> Option<Prometheus> {
-        if !tools::have("prometheus", "prometheus", &["--version"]) {
-            return None;
-        }
+    /// Starts Prometheus. `config` gets its address and returns its configuration.
+    pub fn start(config: impl Fn(SocketAddr) -> Value) -> Prometheus {
         let process = Process::start(|addr, dir| {
-            let config = dir.path().join("prometheus.yaml");
-            let text = format!(
-                "global: {{scrape_interval: 1s}}\n\
-                 scrape_configs: [{{job_name: flamestore, static_configs: [{{targets: ['{target}']}}]}}]\n"
-            );
-            fs::write(&config, text).expect("its configuration");
+            let path = dir.path().join("prometheus.yaml");
+            fs::write(&path, config(addr).to_string()).expect("its configuration");
             let mut command = Command::new("prometheus");
             command
-                .arg(format!("--config.file={}", config.display()))
+                .arg(format!("--config.file={}", path.display()))
                 .arg(format!("--storage.tsdb.path={}", dir.path().join("data").display()))
                 .arg(format!("--web.listen-address={addr}"));
             command
         });
-        Some(Prometheus { process })
+        Prometheus { process }
     }
 
-    /// Returns the current result of a query, or the error message.
-    pub fn query(&self, expr: &str) -> Result<Vec<Value>, String> {
+    /// Returns the current value of each series of a query, or the error message.
+    pub fn values(&self, expr: &str) -> Result<Vec<f64>, String> {
+        let value = |series: &Value| series["value"][1].as_str().and_then(|text| text.parse().ok()).expect("a number");
+        Ok(self.query(expr)?.iter().map(value).collect())
+    }
+
+    /// Returns the values of a label in the current result of a query.
+    pub fn label_values(&self, expr: &str, label: &str) -> Result<BTreeSet<String>, String> {
+        Ok(self.query(expr)?.iter().filter_map(|series| series["metric"][label].as_str().map(str::to_owned)).collect())
+    }
+
+    fn query(&self, expr: &str) -> Result<Vec<Value>, String> {
         let query: String = form_urlencoded::byte_serialize(expr.as_bytes()).collect();
         let client = Client::new(&format!("http://{}", self.process.addr()));
         let answer: Value =

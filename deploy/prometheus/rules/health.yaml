@@ -1,4 +1,5 @@
-# Alerts for Flamestore itself.
+# Alerts for Flamestore itself. The name of its job must contain `flamestore`, because Pyroscope, Mimir and Thanos have metrics of the
+# same names.
 groups:
   - name: flamestore-health
     interval: 30s
@@ -12,6 +13,15 @@ groups:
           summary: "{{ $labels.instance }} cannot be scraped"
           description: "The process is down, or Prometheus cannot reach it. Agents keep sending; most SDKs lose what is refused."
           runbook: docs/operations/runbook.md#flamestoredown
+      - alert: FlamestoreAbsent
+        expr: absent(up{job=~".*flamestore.*"})
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Prometheus has no target for Flamestore"
+          description: "No process is running, or the name of the job does not contain flamestore."
+          runbook: docs/operations/runbook.md#flamestoreabsent
       - alert: FlamestoreLogFailing
         expr: increase(flamestore_wal_failures_total[5m]) > 0
         for: 1m
@@ -22,7 +32,7 @@ groups:
           description: "Pushes are answered with 503 until the disk takes writes again."
           runbook: docs/operations/runbook.md#flamestorelogfailing
       - alert: FlamestoreFlushFailing
-        expr: increase(pyroscope_head_flushed_blocks_total{status="failed"}[10m]) > 0
+        expr: increase(pyroscope_head_flushed_blocks_total{job=~".*flamestore.*", status="failed"}[10m]) > 0
         for: 10m
         labels:
           severity: critical
@@ -32,8 +42,8 @@ groups:
           runbook: docs/operations/runbook.md#flamestoreflushfailing
       - alert: FlamestoreBucketFailing
         expr: |
-          sum by (instance, operation) (rate(objstore_bucket_operation_failures_total[5m]))
-          / sum by (instance, operation) (rate(objstore_bucket_operations_total[5m])) > 0.05
+          sum by (instance, operation) (rate(objstore_bucket_operation_failures_total{job=~".*flamestore.*"}[5m]))
+          / sum by (instance, operation) (rate(objstore_bucket_operations_total{job=~".*flamestore.*"}[5m])) > 0.05
         for: 10m
         labels:
           severity: warning
@@ -42,9 +52,12 @@ groups:
           description: "Requests are repeated, so that queries and flushes take longer before they fail."
           runbook: docs/operations/runbook.md#flamestorebucketfailing
       - alert: FlamestoreCompactionStopped
+        # Before the first success, the time counts from the start of the process.
         expr: |
-          time() - pyroscope_compactor_last_successful_run_timestamp_seconds > 6 * 3600
-          and pyroscope_compactor_last_successful_run_timestamp_seconds > 0
+          time() - (
+            pyroscope_compactor_last_successful_run_timestamp_seconds{job=~".*flamestore.*"} > 0
+            or (process_start_time_seconds and pyroscope_compactor_runs_started_total{job=~".*flamestore.*"} > 0)
+          ) > 6 * 3600
         for: 15m
         labels:
           severity: warning
@@ -53,9 +66,12 @@ groups:
           description: "Queries over long ranges read more and more small blocks, and nothing that is past retention is marked."
           runbook: docs/operations/runbook.md#flamestorecompactionstopped
       - alert: FlamestoreCleanupStopped
+        # Before the first success, the time counts from the start of the process.
         expr: |
-          time() - pyroscope_compactor_block_cleanup_last_successful_run_timestamp_seconds > 2 * 3600
-          and pyroscope_compactor_block_cleanup_last_successful_run_timestamp_seconds > 0
+          time() - (
+            pyroscope_compactor_block_cleanup_last_successful_run_timestamp_seconds{job=~".*flamestore.*"} > 0
+            or (process_start_time_seconds and pyroscope_compactor_block_cleanup_started_total{job=~".*flamestore.*"} > 0)
+          ) > 2 * 3600
         for: 15m
         labels:
           severity: warning
@@ -73,18 +89,23 @@ groups:
           description: "Answers over their time go on without them."
           runbook: docs/operations/runbook.md#flamestoredatalost
       - alert: FlamestorePushesRefused
-        expr: sum by (tenant, reason) (rate(pyroscope_discarded_samples_total[5m])) > 0
+        # A refused profile counts as one sample. Invalid samples of an accepted profile count without bytes.
+        expr: |
+          sum by (tenant, reason) (rate(pyroscope_discarded_samples_total{job=~".*flamestore.*", reason!~"dropped_by_.*"}[5m])) > 0
+          unless sum by (tenant, reason) (rate(pyroscope_discarded_bytes_total{job=~".*flamestore.*", reason=~"malformed_profile|unknown"}[5m])) == 0
+          unless sum by (tenant, reason) (rate(pyroscope_discarded_samples_total{job=~".*flamestore.*"}[5m]))
+            / on (tenant) group_left sum by (tenant) (rate(pyroscope_distributor_profiles_received_total{job=~".*flamestore.*"}[5m])) < 0.01
         for: 15m
         labels:
           severity: warning
         annotations:
           summary: "Profiles of tenant {{ $labels.tenant }} are refused: {{ $labels.reason }}"
-          description: "Some of what is pushed has not been stored for 15 minutes."
+          description: "At least 1 % of its profiles have been refused for 15 minutes."
           runbook: docs/operations/runbook.md#flamestorepushesrefused
       - alert: FlamestorePushesSlow
         expr: |
           histogram_quantile(0.99, sum by (instance, le) (
-            rate(pyroscope_request_duration_seconds_bucket{route=~".*push.*|.*ingest.*"}[5m])
+            rate(pyroscope_request_duration_seconds_bucket{job=~".*flamestore.*", route=~"(?i)(.*_)?ingest|.*pusherservice.*|.*v1development.*"}[5m])
           )) > 5
         for: 10m
         labels:
@@ -95,8 +116,8 @@ groups:
           runbook: docs/operations/runbook.md#flamestorepushesslow
       - alert: FlamestoreQueriesFailing
         expr: |
-          sum by (instance) (rate(pyroscope_request_duration_seconds_count{route=~".*querier.*|.*render.*", status_code=~"5.."}[5m]))
-          / sum by (instance) (rate(pyroscope_request_duration_seconds_count{route=~".*querier.*|.*render.*"}[5m])) > 0.05
+          sum by (instance) (rate(pyroscope_request_duration_seconds_count{job=~".*flamestore.*", route=~"(?i).*querierservice.*|.*render.*|api_v1_query", status_code=~"5.."}[5m]))
+          / sum by (instance) (rate(pyroscope_request_duration_seconds_count{job=~".*flamestore.*", route=~"(?i).*querierservice.*|.*render.*|api_v1_query"}[5m])) > 0.05
         for: 10m
         labels:
           severity: warning
@@ -104,10 +125,19 @@ groups:
           summary: "{{ $value | humanizePercentage }} of the queries to {{ $labels.instance }} fail"
           description: "The log of the process has the reasons."
           runbook: docs/operations/runbook.md#flamestorequeriesfailing
+      - alert: FlamestorePartialResponses
+        expr: sum(increase(flamestore_partial_responses_total[10m])) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Queries return partial results"
+          description: "The profiles of an ingester or a block are missing from them."
+          runbook: docs/operations/runbook.md#flamestorepartialresponses
       - alert: FlamestoreNoProfiles
         expr: |
-          sum(increase(pyroscope_distributor_profiles_received_total[10m])) == 0
-          and sum(increase(pyroscope_distributor_profiles_received_total[1d])) > 0
+          sum(increase(pyroscope_distributor_profiles_received_total{job=~".*flamestore.*"}[1d])) > 0
+          unless sum(increase(pyroscope_distributor_profiles_received_total{job=~".*flamestore.*"}[10m])) > 0
         for: 5m
         labels:
           severity: critical
@@ -116,7 +146,7 @@ groups:
           description: "Before there were some: look at the agents and at what is between them and Flamestore."
           runbook: docs/operations/runbook.md#flamestorenoprofiles
       - alert: FlamestoreConfigurationRefused
-        expr: runtime_config_last_reload_successful == 0
+        expr: runtime_config_last_reload_successful{job=~".*flamestore.*"} == 0
         for: 5m
         labels:
           severity: warning
@@ -125,7 +155,7 @@ groups:
           description: "The last good one stays in force."
           runbook: docs/operations/runbook.md#flamestoreconfigurationrefused
       - alert: FlamestorePanicked
-        expr: increase(pyroscope_panic_total[15m]) > 0
+        expr: increase(pyroscope_panic_total{job=~".*flamestore.*"}[15m]) > 0
         for: 0m
         labels:
           severity: warning
@@ -134,7 +164,7 @@ groups:
           description: "One request failed because of a bug. Please report the lines around it in the log."
           runbook: docs/operations/runbook.md#flamestorepanicked
       - alert: FlamestoreMembersUnhealthy
-        expr: max by (name) (pyroscope_ring_members{state="Unhealthy"}) > 0
+        expr: max by (name) (pyroscope_ring_members{job=~".*flamestore.*", state="Unhealthy"}) > 0
         for: 10m
         labels:
           severity: warning

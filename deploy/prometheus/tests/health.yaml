@@ -166,7 +166,7 @@ tests:
               reason: rate_limited
             exp_annotations:
               summary: 'Profiles of tenant team-a are refused: rate_limited'
-              description: Some of what is pushed has not been stored for 15 minutes.
+              description: At least 1 % of its profiles have been refused for 15 minutes.
               runbook: docs/operations/runbook.md#flamestorepushesrefused
 
   - name: FlamestorePushesSlow
@@ -311,3 +311,136 @@ tests:
               summary: flamestore:4040 uses 90% of the files it may open
               description: At the limit new connections wait.
               runbook: docs/operations/runbook.md#flamestorefilesshort
+
+  - name: the only target vanishes
+    interval: 1m
+    input_series:
+      - series: 'up{instance="flamestore:4040", job="flamestore"}'
+        values: '1x60 stale'
+      - series: 'up{job="node"}'
+        values: '1x120'
+    alert_rule_test:
+      - alertname: FlamestoreAbsent
+        eval_time: 55m
+      - alertname: FlamestoreAbsent
+        eval_time: 1h30m
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+            exp_annotations:
+              summary: Prometheus has no target for Flamestore
+              description: 'No process is running, or the name of the job does not contain flamestore.'
+              runbook: docs/operations/runbook.md#flamestoreabsent
+
+  - name: compaction has never succeeded, and other roles never start one
+    interval: 1m
+    input_series:
+      - series: 'pyroscope_compactor_last_successful_run_timestamp_seconds{instance="flamestore:4040", job="flamestore"}'
+        values: '0x480'
+      - series: 'pyroscope_compactor_runs_started_total{instance="flamestore:4040", job="flamestore"}'
+        values: '1+1x480'
+      - series: 'process_start_time_seconds{instance="flamestore:4040", job="flamestore"}'
+        values: '1x480'
+      - series: 'pyroscope_compactor_last_successful_run_timestamp_seconds{instance="querier:4040", job="flamestore"}'
+        values: '0x480'
+      - series: 'pyroscope_compactor_runs_started_total{instance="querier:4040", job="flamestore"}'
+        values: '0x480'
+      - series: 'process_start_time_seconds{instance="querier:4040", job="flamestore"}'
+        values: '1x480'
+    alert_rule_test:
+      - alertname: FlamestoreCompactionStopped
+        eval_time: 55m
+      - alertname: FlamestoreCompactionStopped
+        eval_time: 7h
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: flamestore:4040
+              job: flamestore
+            exp_annotations:
+              summary: flamestore:4040 has completed no compaction run for 6 hours
+              description: 'Queries over long ranges read more and more small blocks, and nothing that is past retention is marked.'
+              runbook: docs/operations/runbook.md#flamestorecompactionstopped
+
+  - name: cleanup has never succeeded, and other roles never start one
+    interval: 1m
+    input_series:
+      - series: 'pyroscope_compactor_block_cleanup_last_successful_run_timestamp_seconds{instance="flamestore:4040", job="flamestore"}'
+        values: '0x480'
+      - series: 'pyroscope_compactor_block_cleanup_started_total{instance="flamestore:4040", job="flamestore"}'
+        values: '1+1x480'
+      - series: 'process_start_time_seconds{instance="flamestore:4040", job="flamestore"}'
+        values: '1x480'
+      - series: 'pyroscope_compactor_block_cleanup_last_successful_run_timestamp_seconds{instance="querier:4040", job="flamestore"}'
+        values: '0x480'
+      - series: 'pyroscope_compactor_block_cleanup_started_total{instance="querier:4040", job="flamestore"}'
+        values: '0x480'
+      - series: 'process_start_time_seconds{instance="querier:4040", job="flamestore"}'
+        values: '1x480'
+    alert_rule_test:
+      - alertname: FlamestoreCleanupStopped
+        eval_time: 55m
+      - alertname: FlamestoreCleanupStopped
+        eval_time: 7h
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: flamestore:4040
+              job: flamestore
+            exp_annotations:
+              summary: flamestore:4040 has completed no cleanup for 2 hours
+              description: 'Blocks that are past retention keep their space.'
+              runbook: docs/operations/runbook.md#flamestorecleanupstopped
+
+  - name: invalid samples, sampling and rare refusals cause no alert
+    interval: 1m
+    input_series:
+      - series: 'pyroscope_distributor_profiles_received_total{instance="flamestore:4040", job="flamestore", tenant="team-a"}'
+        values: '0+1000x60'
+      - series: 'pyroscope_discarded_samples_total{instance="flamestore:4040", job="flamestore", tenant="team-a", reason="malformed_profile"}'
+        values: '0+1000x60'
+      - series: 'pyroscope_discarded_bytes_total{instance="flamestore:4040", job="flamestore", tenant="team-a", reason="malformed_profile"}'
+        values: '0x60'
+      - series: 'pyroscope_discarded_samples_total{instance="flamestore:4040", job="flamestore", tenant="team-a", reason="dropped_by_sampling_rules"}'
+        values: '0+500x60'
+      - series: 'pyroscope_discarded_samples_total{instance="flamestore:4040", job="flamestore", tenant="team-a", reason="rate_limited"}'
+        values: '0+5x60'
+    alert_rule_test:
+      - alertname: FlamestorePushesRefused
+        eval_time: 55m
+
+  - name: no profile arrives after a restart, so the counter is absent
+    interval: 1m
+    input_series:
+      - series: 'pyroscope_distributor_profiles_received_total{instance="flamestore:4040", job="flamestore", tenant="team-a"}'
+        values: '0+4x60 stale'
+    alert_rule_test:
+      - alertname: FlamestoreNoProfiles
+        eval_time: 55m
+      - alertname: FlamestoreNoProfiles
+        eval_time: 1h30m
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+            exp_annotations:
+              summary: No profile has come in for 10 minutes
+              description: 'Before there were some: look at the agents and at what is between them and Flamestore.'
+              runbook: docs/operations/runbook.md#flamestorenoprofiles
+
+  - name: partial responses continue, unlike those of a restart
+    interval: 1m
+    input_series:
+      - series: 'flamestore_partial_responses_total{instance="flamestore:4040", job="flamestore"}'
+        values: '0x20 5x40 6+1x60'
+    alert_rule_test:
+      - alertname: FlamestorePartialResponses
+        eval_time: 29m
+      - alertname: FlamestorePartialResponses
+        eval_time: 1h30m
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+            exp_annotations:
+              summary: "Queries return partial results"
+              description: "The profiles of an ingester or a block are missing from them."
+              runbook: docs/operations/runbook.md#flamestorepartialresponses

@@ -1,0 +1,196 @@
+//! Causes the condition of each alert in a cluster, and waits until Prometheus fires it. The rules run with seconds in
+//! place of minutes and hours; `deploy/prometheus/tests` checks their real durations.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::process::Command;
+use std::time::Duration;
+
+use flamestore_tests::run::run;
+use flamestore_tests::{Server, until};
+use serde_json::{Value, json};
+
+use super::monitored::{CPU, HOUR, Monitored, pprof};
+use super::{has, now_seconds, read};
+
+const MEMORY: [&str; 2] = ["inuse_space", "bytes"];
+const EVER_FIRED: &str = "max_over_time(ALERTS[1h])";
+
+/// Returns the groups of a file of rules, with short durations.
+fn quick_rules(name: &str) -> Vec<Value> {
+    let mut text = read(&format!("deploy/prometheus/rules/{name}.yaml"));
+    for (real, quick) in
+        [("[5m]", "[15s]"), ("[10m]", "[15s]"), ("* 3600", "* 3"), ("> 360", "> 10"), ("> 180", "> 10")]
+    {
+        text = text.replace(real, quick);
+    }
+    let file: Value = serde_saphyr::from_str(&text).unwrap();
+    let mut groups = file["groups"].as_array().unwrap().clone();
+    for group in &mut groups {
+        group["interval"] = "1s".into();
+        for rule in group["rules"].as_array_mut().unwrap() {
+            rule.as_object_mut().unwrap().remove("for");
+        }
+    }
+    groups
+}
+
+fn alert_names(groups: &[Value]) -> Vec<&str> {
+    groups
+        .iter()
+        .flat_map(|group| group["rules"].as_array().unwrap())
+        .filter_map(|rule| rule["alert"].as_str())
+        .collect()
+}
+
+/// Repeats `action` until each alert has fired.
+#[track_caller]
+fn until_fired(cluster: &Monitored, alerts: &[&str], action: impl Fn()) {
+    let (start, mut silent) = (now_seconds(), alerts.to_vec());
+    until("alerts", || {
+        action();
+        let since_start = format!("max_over_time(ALERTS[{}s])", now_seconds() - start + 1);
+        let fired = cluster.prometheus.label_values(&since_start, "alertname")?;
+        silent.retain(|alert| !fired.contains(*alert));
+        assert!(now_seconds() - start < 300, "{silent:?} do not fire");
+        if silent.is_empty() { Ok(()) } else { Err(format!("{silent:?} do not fire")) }
+    });
+}
+
+/// Repeats `action` until a query has a result.
+#[track_caller]
+fn until_true(cluster: &Monitored, expr: &str, action: impl Fn()) {
+    until(expr, || {
+        action();
+        match cluster.prometheus.values(expr)?.is_empty() {
+            true => Err(format!("no result; alerts: {:?}", cluster.prometheus.label_values("ALERTS", "alertname")?)),
+            false => Ok(()),
+        }
+    });
+}
+
+fn query(cluster: &Monitored) {
+    // Failed and partial queries are part of the tests.
+    let _ = cluster.client("query-frontend").found_cpu("{}", now_seconds() - HOUR, now_seconds() + 1);
+}
+
+fn push(cluster: &Monitored) {
+    cluster.push("shop", &pprof(CPU, 1000, 0));
+}
+
+#[test]
+#[ignore = "needs Prometheus"]
+fn service_alerts_name_the_services_whose_profiles_grew() {
+    if !has("prometheus") {
+        return;
+    }
+    let rules = quick_rules("services");
+    let cluster = Monitored::start(&[], &rules);
+    let push_all = |growth: u64| {
+        cluster.push("steady", &pprof(CPU, 1000, 0));
+        cluster.push("cart", &pprof(CPU, 1000 * growth, 0));
+        cluster.push("shop", &pprof(CPU, 1000 * growth, 0));
+        cluster.push("cache", &pprof(MEMORY, 4096 * growth, 0));
+    };
+    until_true(&cluster, "round(service:flamestore_memory_bytes:avg10m) == 4096", || push_all(1));
+    until_true(&cluster, "service:flamestore_memory_bytes:avg6h and on () service:flamestore_cpu_cores:avg24h", || {
+        push_all(1)
+    });
+    until_true(&cluster, "absent(ALERTS)", || push_all(1));
+    until_fired(&cluster, &alert_names(&rules), || push_all(10_000_000));
+    for (kind, services) in [("Cpu", &["cart", "shop"][..]), ("Memory", &["cache"])] {
+        let fired = format!("max_over_time(ALERTS{{alertname=~\".*{kind}.*\"}}[1h])");
+        assert_eq!(Vec::from_iter(cluster.prometheus.label_values(&fired, "service_name").unwrap()), services);
+    }
+}
+
+#[test]
+#[ignore = "needs Prometheus and prlimit"]
+fn health_alerts_fire_after_their_faults() {
+    if !has("prometheus") {
+        return;
+    }
+    let rules = quick_rules("health");
+    let mut cluster = Monitored::start(&["-ingester.max-head-age=3s", "-ring.heartbeat-timeout=20s"], &rules);
+    let healthy =
+        "absent(ALERTS) and on () pyroscope_bucket_blocks_count > 1 and on () pyroscope_discarded_samples_total > 0";
+    until_true(&cluster, healthy, || {
+        push(&cluster);
+        query(&cluster);
+    });
+    assert!(!cluster.prometheus.label_values(EVER_FIRED, "alertname").unwrap().contains("FlamestorePushesRefused"));
+
+    break_pushes(&cluster);
+    break_bucket(&cluster);
+    kill_processes(&mut cluster);
+    replace_targets(&cluster);
+
+    let fired = cluster.prometheus.label_values(EVER_FIRED, "alertname").unwrap();
+    let silent: Vec<&str> = alert_names(&rules).into_iter().filter(|alert| !fired.contains(*alert)).collect();
+    assert_eq!(silent, ["FlamestorePanicked"], "only a bug causes a panic");
+    assert_eq!(cluster.prometheus.label_values(EVER_FIRED, "job").unwrap(), BTreeSet::from(["flamestore".to_owned()]));
+}
+
+fn break_pushes(cluster: &Monitored) {
+    let set_overrides = |text: &str| fs::write(cluster.path("overrides.yaml"), text).unwrap();
+    set_overrides("overrides: {anonymous: {no_such_limit: 1}}");
+    until_fired(cluster, &["FlamestoreConfigurationRefused", "FlamestorePushesRefused"], || {
+        cluster.push("shop", &pprof(CPU, 1000, -HOUR));
+    });
+    set_overrides("overrides: {anonymous: {ingestion_artificial_delay: 7s}}");
+    until_fired(cluster, &["FlamestorePushesSlow"], || push(cluster));
+    set_overrides("overrides: {}");
+}
+
+fn break_bucket(cluster: &Monitored) {
+    for (folder, _) in cluster.blocks() {
+        fs::remove_dir_all(folder).unwrap();
+    }
+    until_fired(cluster, &["FlamestoreDataLost"], || query(cluster));
+
+    // All requests for the tenant fail while its folder is a link to itself.
+    let (tenant, saved) = (cluster.path("bucket/anonymous"), cluster.path("saved"));
+    fs::rename(&tenant, &saved).unwrap();
+    until("a broken bucket", || {
+        let _ = fs::remove_dir_all(&tenant);
+        std::os::unix::fs::symlink(&tenant, &tenant).map_err(|e| e.to_string())
+    });
+    let alerts = [
+        "FlamestoreBucketFailing",
+        "FlamestoreFlushFailing",
+        "FlamestoreCompactionStopped",
+        "FlamestoreCleanupStopped",
+    ];
+    until_fired(cluster, &alerts, || push(cluster));
+    until("a repaired bucket", || {
+        let _ = fs::remove_dir_all(&tenant);
+        fs::rename(&saved, &tenant).map_err(|e| e.to_string())
+    });
+}
+
+fn kill_processes(cluster: &mut Monitored) {
+    push(cluster);
+    cluster.member("ingester").server.kill();
+    until_fired(cluster, &["FlamestoreDown", "FlamestorePartialResponses"], || query(cluster));
+    cluster.member("querier").server.kill();
+    until_fired(cluster, &["FlamestoreQueriesFailing", "FlamestoreMembersUnhealthy", "FlamestoreNoProfiles"], || {
+        query(cluster)
+    });
+}
+
+/// Lets Prometheus scrape a server that lacks a working disk and file descriptors, and then nothing.
+fn replace_targets(cluster: &Monitored) {
+    let server = Server::start_with(&[], &[("FAILPOINTS", "wal-before-write=return")]);
+    fs::write(cluster.path("targets.json"), json!([{"targets": [server.http()]}]).to_string()).unwrap();
+    until_fired(cluster, &["FlamestoreLogFailing"], || {
+        assert_eq!(server.client().push_folded("shop", now_seconds(), "main 1\n").unwrap().0, 503);
+    });
+    let _connections: Vec<_> = (0..50).map(|_| std::net::TcpStream::connect(server.http()).unwrap()).collect();
+    until_fired(cluster, &["FlamestoreFilesShort"], || {
+        let limit = fs::read_dir(format!("/proc/{}/fd", server.pid())).unwrap().count() * 9 / 8;
+        let args = [format!("--pid={}", server.pid()), format!("--nofile={limit}:")];
+        run(Command::new("prlimit").args(args), Duration::from_secs(600));
+    });
+    fs::write(cluster.path("targets.json"), "[]").unwrap();
+    until_fired(cluster, &["FlamestoreAbsent"], || ());
+}
