@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # Sourced by `kubernetes` in this folder. Starts a Kubernetes cluster with three nodes in new mount, process and network namespaces, which end
 # with the script. Only the installation of missing programs connects to other machines: from Debian, and from conda-forge to
 # target/kubernetes. Requires root. Sets $work to a temporary folder.
@@ -23,6 +24,7 @@ if [ -z "${FLAMESTORE_NAMESPACE:-}" ]; then
     export TMPDIR FLAMESTORE_NAMESPACE=1
     # When the first process of the namespace ends, the kernel kills all others, including containers.
     unshare --mount --net --pid --fork --kill-child --mount-proc "$0" "$@" &
+    # shellcheck disable=SC2329 # the trap below calls it
     clean() {
         kill -KILL %1 2>/dev/null || true
         for _ in $(seq 50); do

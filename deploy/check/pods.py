@@ -7,32 +7,37 @@ pod, with tabs between: its name, the port and path that Kubernetes would ask fo
 import copy
 import pathlib
 import sys
+from collections.abc import Iterator
+from typing import Any
 
 import yaml
 
+Manifest = dict[str, Any]
 
-def service_names(service):
+
+def service_names(service: Manifest) -> list[str]:
     name, namespace = service["metadata"]["name"], service["metadata"]["namespace"]
     domains = ("", f".{namespace}", f".{namespace}.svc", f".{namespace}.svc.cluster.local")
     return [name + domain for domain in domains]
 
 
-def selects(service, labels):
-    return service["spec"]["selector"].items() <= labels.items()
+def selects(service: Manifest, labels: dict[str, str]) -> bool:
+    selector: dict[str, str] = service["spec"]["selector"]
+    return selector.items() <= labels.items()
 
 
-def container_port(container, port):
+def container_port(container: Manifest, port: int | str) -> int | None:
     """The number of a port that may be given by its name."""
     return next((p["containerPort"] for p in container.get("ports", []) if port in (p["name"], p["containerPort"])), None)
 
 
-def has_same_ports(service, containers):
+def has_same_ports(service: Manifest, containers: list[Manifest]) -> bool:
     """The name of a Service leads directly to the pods, so a Service with other ports does not work."""
     ports = service["spec"]["ports"]
     return all(any(port["port"] == container_port(container, port["targetPort"]) for container in containers) for port in ports)
 
 
-def pods(workload):
+def pods(workload: Manifest) -> Iterator[Manifest]:
     """The pods of a workload. podman makes the volumes that their claims name."""
     name, spec = workload["metadata"]["name"], workload["spec"]
     for replica in range(spec.get("replicas", 1)):
@@ -51,7 +56,7 @@ def pods(workload):
         yield pod
 
 
-def main(folder):
+def main(folder: pathlib.Path) -> None:
     objects = [item for item in yaml.safe_load_all(sys.stdin) if item]
     services = [item for item in objects if item["kind"] == "Service"]
     config = [item for item in objects if item["kind"] == "ConfigMap"]

@@ -1,11 +1,13 @@
 """Prints the Service that an Ingress or HTTPRoute sends each path to, one a line: routes.py PATH... < manifests"""
 
 import sys
+from collections.abc import Iterator
+from typing import Any
 
 import yaml
 
 
-def routes(item):
+def routes(item: dict[str, Any]) -> Iterator[tuple[str, str]]:
     """Prefixes of paths with their Services."""
     for rule in item["spec"]["rules"]:
         if item["kind"] == "HTTPRoute":
@@ -15,7 +17,7 @@ def routes(item):
                 yield path["path"], path["backend"]["service"]["name"]
 
 
-def leads_to(prefix, path):
+def leads_to(prefix: str, path: str) -> bool:
     return path == prefix or path.startswith(prefix.rstrip("/") + "/")
 
 

@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # Sourced by the checks in this folder. Restarts them in new mount and network namespaces, so that Podman cannot change the network of the
 # host or connect to other machines. Images, networks and volumes are removed at the end. Requires root. Sets $work to a temporary folder.
 set -euo pipefail
