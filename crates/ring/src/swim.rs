@@ -7,7 +7,7 @@
 mod delegate;
 mod join;
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,6 +21,7 @@ use memberlist::proto::Label;
 use memberlist::tokio::{TokioSocketAddrResolver, TokioTcp, TokioTcpMemberlist};
 use parking_lot::Mutex;
 use smol_str::SmolStr;
+use socket2::SockRef;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
@@ -31,8 +32,9 @@ use crate::table::Table;
 use delegate::{Messages, TableDelegate};
 use join::Joining;
 
-/// Maximum packet size. `memberlist` never sends larger messages, and reports no error.
-const MAX_PACKET_BYTES: usize = 60_000;
+/// Maximum size of a datagram. With the headers of UDP and IPv6 it fits the MTU of VXLAN networks, 1,450 bytes. Many
+/// networks drop the fragments of larger datagrams.
+const MAX_PACKET_BYTES: usize = 1_400;
 /// Attempts to bind a port that the system chooses. It may be free for TCP but in use for UDP.
 const BIND_TRIES: usize = 20;
 
@@ -203,6 +205,8 @@ async fn start_nodes(
 ) -> Result<Nodes, Fault> {
     let label = Label::try_from(settings.cluster_label.as_str())
         .map_err(|e| Fault::invalid(format!("memberlist.cluster_label: {e}")))?;
+    // `memberlist` adds the label to a packet after it has filled it.
+    let packet_bytes = MAX_PACKET_BYTES - label.encoded_overhead();
     let options = options(settings).with_label(label);
     let bind = bind_addresses(settings)?;
     let advertise_ip = advertise_ip(settings, ring, &bind).await?;
@@ -213,7 +217,7 @@ async fn start_nodes(
         tries -= 1;
         let id = SmolStr::from(format!("{name}-{:08x}", rng.next_u64() as u32));
         let mut transport = NetTransportOptions::<SmolStr, TokioSocketAddrResolver, TokioTcp>::new(id)
-            .with_max_packet_size(MAX_PACKET_BYTES);
+            .with_max_packet_size(packet_bytes);
         for address in &bind {
             transport.add_bind_address(*address);
         }
@@ -248,7 +252,7 @@ fn options(settings: &Settings) -> memberlist::Options {
 
 fn bind_addresses(settings: &Settings) -> Result<Vec<SocketAddr>, Fault> {
     if settings.bind_addr.is_empty() {
-        return Ok(vec![SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), settings.bind_port)]);
+        return Ok(all_interfaces().into_iter().map(|ip| SocketAddr::new(ip, settings.bind_port)).collect());
     }
     let parse = |text: &String| {
         let ip: IpAddr =
@@ -256,6 +260,16 @@ fn bind_addresses(settings: &Settings) -> Result<Vec<SocketAddr>, Fault> {
         Ok(SocketAddr::new(ip, settings.bind_port))
     };
     settings.bind_addr.iter().map(parse).collect()
+}
+
+/// Returns the addresses that cover both families. `::` includes IPv4, unless `net.ipv6.bindv6only` is set.
+fn all_interfaces() -> Vec<IpAddr> {
+    let (v4, v6) = (IpAddr::from(Ipv4Addr::UNSPECIFIED), IpAddr::from(Ipv6Addr::UNSPECIFIED));
+    match UdpSocket::bind((v6, 0)).and_then(|socket| SockRef::from(&socket).only_v6()) {
+        Ok(false) => vec![v6],
+        Ok(true) => vec![v4, v6],
+        Err(_) => vec![v4],
+    }
 }
 
 /// Returns the configured address. If there is none, returns a bound address or the address of this machine.

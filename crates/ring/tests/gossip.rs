@@ -1,5 +1,6 @@
 //! Tests gossip with real nodes on the loopback address.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -52,6 +53,22 @@ async fn join(id: &str, join: &[String]) -> Arc<SwimGossip> {
     let gossip = start(&config("one", join, &[])).await.unwrap();
     gossip.publish(member(id, 1)).await;
     gossip
+}
+
+/// Starts a node on all interfaces and a fixed port, which is the only way to advertise another address.
+async fn start_advertising(ip: &str, port: u16, join: &[String]) -> Arc<SwimGossip> {
+    let mut config = config("one", join, &[]);
+    config.memberlist.bind_addr.clear();
+    (config.memberlist.advertise_addr, config.memberlist.advertise_port) = (ip.to_owned(), port);
+    // The system does not assign these ports to other tests.
+    for free in 17_946..18_046 {
+        config.memberlist.bind_port = free;
+        match start(&config).await {
+            Ok(node) => return node,
+            Err(fault) => assert!(fault.message.contains("in use"), "{fault}"),
+        }
+    }
+    panic!("no free port");
 }
 
 async fn until<T: PartialEq + std::fmt::Debug>(what: &str, expected: T, mut seen: impl AsyncFnMut() -> T) {
@@ -177,5 +194,45 @@ async fn errors_name_the_invalid_setting() {
     ] {
         let fault = start(&config("one", &[], &[arg])).await.err().unwrap();
         assert!(fault.message.contains(named), "{fault}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cluster_forms_on_either_address_family_without_a_bind_address() {
+    for ip in ["127.0.0.1", "::1"] {
+        if std::net::UdpSocket::bind((ip, 0)).is_err() {
+            return println!("skipped: this machine has no address {ip}");
+        }
+        let a = start_advertising(ip, 0, &[]).await;
+        let b = start_advertising(ip, 0, &[a.address().to_string()]).await;
+        assert_eq!(a.address().ip().to_string(), ip);
+        a.publish(member("a", 1)).await;
+        b.publish(member("b", 1)).await;
+        for node in [&a, &b] {
+            until("both members are known", "a b".to_owned(), async || ids(node.members())).await;
+        }
+        b.leave().await;
+        until("b has left", "a".to_owned(), async || ids(a.members())).await;
+        a.leave().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_records_of_a_hundred_members_arrive_in_datagrams_that_fit_the_mtu() {
+    let a = join("a", &[]).await;
+    // The second node advertises this socket, which therefore gets its datagrams.
+    let socket = tokio::net::UdpSocket::bind("127.0.0.1:0").await.unwrap();
+    let _b = start_advertising("127.0.0.1", socket.local_addr().unwrap().port(), &[a.address().to_string()]).await;
+    let mut missing: BTreeSet<String> = (100..200).map(|n| format!("ingester-{n}")).collect();
+    for id in &missing {
+        a.publish(member(id, 1)).await;
+    }
+    let mut datagram = vec![0; 1 << 16];
+    while !missing.is_empty() {
+        let received = tokio::time::timeout(MAX_WAIT, socket.recv(&mut datagram)).await;
+        let len = received.unwrap_or_else(|_| panic!("not received: {missing:?}")).unwrap();
+        assert!(len <= 1400, "{len} bytes");
+        let text = String::from_utf8_lossy(&datagram[..len]);
+        missing.retain(|id| !text.contains(id));
     }
 }

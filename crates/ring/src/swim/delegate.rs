@@ -15,6 +15,10 @@ use crate::table::{Entry, Merged, Table};
 /// Maximum size of a member table from another node.
 const MAX_STATE_BYTES: usize = 16 << 20;
 
+/// Maximum size of the records for one node in one round. A packet holds only four records, too few for the heartbeats
+/// of a large cluster. `memberlist` splits the records of a round into packets.
+const MAX_ROUND_BYTES: usize = 60_000;
+
 /// Queue of records to broadcast. It has at most one record for each member: a newer record replaces an older one.
 pub(super) struct Messages {
     /// Number of times that each node sends a new record, for each decimal digit of the number of members.
@@ -53,13 +57,14 @@ impl Messages {
         }
     }
 
-    fn take(&self, limit: usize, members: usize, encoded_len: impl Fn(Bytes) -> (usize, Bytes)) -> Vec<Bytes> {
+    /// Takes the records for one round. Those above `packet_bytes` stay in the queue.
+    fn take(&self, packet_bytes: usize, members: usize, encoded_len: impl Fn(Bytes) -> (usize, Bytes)) -> Vec<Bytes> {
         let sends = self.sends_per_digit * (members.max(1).ilog10() + 1);
-        let (mut taken, mut remaining_bytes) = (Vec::new(), limit);
+        let (mut taken, mut remaining_bytes) = (Vec::new(), MAX_ROUND_BYTES);
         let mut queue = self.queue.lock();
         queue.retain(|_, message| {
             let (len, bytes) = encoded_len(message.bytes.clone());
-            if len > remaining_bytes {
+            if len > packet_bytes.min(remaining_bytes) {
                 return true;
             }
             remaining_bytes -= len;
@@ -139,13 +144,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_hundred_members_fit_in_one_packet() {
+    async fn a_hundred_members_fit_in_one_round() {
         let (table, messages) = (Arc::<Table>::default(), Arc::new(Messages::new(1)));
         for n in 0..100 {
             let me = Member { id: format!("flamestore-ingester-{n}.flamestore-headless"), ..ingester("i") };
             messages.broadcast(&table.record_heartbeat(me, "10.0.0.1:7946".into(), 1_800_000_000_000));
         }
-        let packet = messages.take(super::super::MAX_PACKET_BYTES - 1000, 100, of_size);
+        let packet = messages.take(super::super::MAX_PACKET_BYTES, 100, of_size);
         assert_eq!(packet.len(), 100);
 
         let from_packet = TableDelegate::new(Arc::default(), Arc::new(Messages::new(1)));
