@@ -73,6 +73,8 @@ fn cgroup(root: &Path) -> Option<u64> {
             limits.extend(limits_of(&mounted.join("memory"), path, "memory.limit_in_bytes"));
         } else if hierarchy == "0" && controllers.is_empty() {
             limits.extend(limits_of(&mounted, path, "memory.max"));
+            // Above this limit, the kernel throttles the process until it is of no use.
+            limits.extend(limits_of(&mounted, path, "memory.high"));
         }
     }
     limits.into_iter().min()
@@ -131,6 +133,20 @@ mod tests {
             (Some(256 << 20), LimitSource::Cgroup),
             "the kernel enforces the cgroup limit"
         );
+    }
+
+    #[test]
+    fn the_lower_of_memory_high_and_memory_max_counts() {
+        for (high, max, expected) in [("1000", "2000", 1000), ("2000", "1000", 1000), ("1000", "max", 1000)] {
+            let files = [
+                ("proc/self/cgroup", "0::/system.slice/flamestore.service\n"),
+                ("sys/fs/cgroup/system.slice/flamestore.service/memory.high", high),
+                ("sys/fs/cgroup/system.slice/flamestore.service/memory.max", max),
+                ("sys/fs/cgroup/system.slice/memory.high", "max\n"),
+                MEMINFO,
+            ];
+            assert_eq!(find(&files, 0), (Some(expected), LimitSource::Cgroup), "{high} {max}");
+        }
     }
 
     #[test]
