@@ -13,6 +13,7 @@ mod large;
 mod limits;
 mod malformed;
 mod metrics;
+mod otel_variables;
 mod otlp;
 mod protocols;
 mod queue;

@@ -27,12 +27,11 @@ pub const CPU_HZ: i32 = 100;
 pub struct SelfProfiler {
     clock: Arc<dyn Clock>,
     busy: Arc<AtomicBool>,
-    #[cfg_attr(not(feature = "jemalloc"), allow(dead_code))]
     scratch: PathBuf,
 }
 
 impl SelfProfiler {
-    /// `scratch` is a directory for a file that lives as long as a heap profile is taken.
+    /// `scratch` is a directory for the files that exist while a profile is taken.
     pub fn new(clock: Arc<dyn Clock>, scratch: PathBuf) -> Self {
         SelfProfiler { clock, busy: Arc::default(), scratch }
     }
@@ -42,6 +41,7 @@ impl SelfProfiler {
     /// `Conflict` while another profile is taken.
     pub fn start_cpu(&self) -> Result<RunningCpuProfile, Fault> {
         let permit = self.permit()?;
+        self.provide_temp_dir()?;
         RunningCpuProfile::start(Arc::clone(&self.clock), permit)
     }
 
@@ -54,6 +54,20 @@ impl SelfProfiler {
         return heap::take(&self.scratch, self.clock.now_nanos());
         #[cfg(not(feature = "jemalloc"))]
         Err(Fault::new(Kind::Unimplemented, "heap profiles need a build with the feature jemalloc"))
+    }
+
+    /// The `pprof` crate needs a file in the temporary directory of the process. The image has no such directory and
+    /// its root can be read-only, so the scratch directory replaces it there.
+    fn provide_temp_dir(&self) -> Result<(), Fault> {
+        if tempfile::tempfile().is_ok() {
+            return Ok(());
+        }
+        std::fs::create_dir_all(&self.scratch).map_err(|e| {
+            Fault::internal(format!("cannot create {} for a CPU profile", self.scratch.display())).caused_by(e)
+        })?;
+        // This fails only if an earlier profile has set the directory.
+        drop(tempfile::env::override_temp_dir(&self.scratch));
+        Ok(())
     }
 
     fn permit(&self) -> Result<ProfilePermit, Fault> {

@@ -63,13 +63,27 @@ impl Traces {
     /// `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` say where to. The other variables of the standard hold too. Needs a tokio runtime.
     ///
     /// # Errors
-    /// If the address cannot be used.
+    /// If the endpoint of the settings cannot be used. Variables that cannot be used cause only a warning, because
+    /// platforms set them for all programs alike.
     pub fn start(settings: &TraceSettings, env: impl Fn(&str) -> Option<String>) -> Result<Self, Fault> {
         if !wanted(settings, &env) {
             return Ok(Traces::off());
         }
-        let exporter =
-            exporter(settings, &env).map_err(|why| Fault::invalid(format!("traces cannot be sent: {why}")))?;
+        if settings.otlp_endpoint.starts_with("https:") {
+            return Err(Fault::invalid(
+                "tracing.otlp_endpoint is for gRPC without TLS; for HTTPS set OTEL_EXPORTER_OTLP_ENDPOINT",
+            ));
+        }
+        if !settings.otlp_endpoint.is_empty() && settings.otlp_endpoint.parse::<http::Uri>().is_err() {
+            return Err(Fault::invalid("tracing.otlp_endpoint is not a URL such as http://tempo:4317"));
+        }
+        let exporter = match exporter(settings, &env) {
+            Ok(exporter) => exporter,
+            Err(error) => {
+                tracing::warn!(%error, "tracing is off: the OTEL_EXPORTER_OTLP_* variables are not supported");
+                return Ok(Traces::off());
+            }
+        };
         let mut resource = Resource::builder().with_attributes([
             KeyValue::new("service.instance.id", settings.instance.clone()),
             KeyValue::new("service.version", settings.version.clone()),
@@ -134,18 +148,14 @@ pub fn is_sampled() -> bool {
 fn exporter(settings: &TraceSettings, env: &impl Fn(&str) -> Option<String>) -> Result<SpanExporter, String> {
     let builder = SpanExporter::builder();
     if !settings.otlp_endpoint.is_empty() {
-        if settings.otlp_endpoint.starts_with("https:") {
-            return Err(
-                "tracing.otlp_endpoint is for gRPC without TLS; for HTTPS set OTEL_EXPORTER_OTLP_ENDPOINT".into()
-            );
-        }
         return builder.with_tonic().with_endpoint(&settings.otlp_endpoint).build().map_err(|e| e.to_string());
     }
     let set = |name: &str| env(name).filter(|value| !value.is_empty());
     let protocol = set("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL").or_else(|| set("OTEL_EXPORTER_OTLP_PROTOCOL"));
     match protocol.as_deref() {
         Some("grpc") => builder.with_tonic().build().map_err(|e| e.to_string()),
-        None | Some("http/protobuf") => {
+        // HTTP receivers accept protobuf on the same port as JSON.
+        None | Some("http/protobuf" | "http/json") => {
             let timeout = set("OTEL_EXPORTER_OTLP_TRACES_TIMEOUT").or_else(|| set("OTEL_EXPORTER_OTLP_TIMEOUT"));
             let timeout = timeout.and_then(|ms| ms.parse().ok()).map_or(DEFAULT_TIMEOUT, Duration::from_millis);
             let client = OtlpHttpClient::new(timeout)?;
