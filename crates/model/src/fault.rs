@@ -16,7 +16,7 @@ pub enum Kind {
     Invalid,
     /// The body of an `/ingest` upload cannot be read as the format it claims. HTTP 422 there, 400 elsewhere.
     Unprocessable,
-    /// The body is over a size limit. HTTP 413, `resource_exhausted`.
+    /// The body is over a size limit. HTTP 413, gRPC `resource_exhausted`, Connect `invalid_argument`.
     TooLarge,
     /// No usable tenant or credential. HTTP 401.
     Unauthenticated,

@@ -30,6 +30,7 @@ const MAX_MESSAGE_BYTES: usize = 2048;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ErrorMapping {
     pub grpc: Code,
+    pub connect: Code,
     /// Status of plain HTTP endpoints. Connect uses [`connect_http`] instead.
     pub http: StatusCode,
     /// Code in the JSON body of plain HTTP endpoints.
@@ -62,7 +63,12 @@ pub const fn error_mapping(kind: Kind) -> ErrorMapping {
         Kind::Unprocessable => "unknown",
         _ => connect_word(grpc),
     };
-    ErrorMapping { grpc, http, word, is_retryable: kind.invites_retry() }
+    let connect = match kind {
+        // Alloy retries `resource_exhausted`, although the same request can never succeed.
+        Kind::TooLarge => Code::InvalidArgument,
+        _ => grpc,
+    };
+    ErrorMapping { grpc, connect, http, word, is_retryable: kind.invites_retry() }
 }
 
 /// The Connect name of a gRPC code.
@@ -190,11 +196,21 @@ pub(crate) fn name(code: Code, headers: &mut HeaderMap) {
 
 /// Converts a gRPC status to a Connect error.
 pub(crate) fn connect_response(status: &Status) -> Response<Body> {
-    let code = status.code();
+    let code = connect_code(status);
     let mut response = json_response(connect_http(code), error_json(connect_word(code), status.message()));
     forward_metadata(status.metadata().as_ref(), response.headers_mut());
-    name(code, response.headers_mut());
+    name(status.code(), response.headers_mut());
     response
+}
+
+/// gRPC has one code for rate limits and size limits. The error id tells them apart; tonic's own errors have none.
+fn connect_code(status: &Status) -> Code {
+    if status.code() != Code::ResourceExhausted {
+        return status.code();
+    }
+    let id = status.metadata().get(ERROR_NAME);
+    let id = id.and_then(|id| FaultId::ALL.iter().find(|known| id == known.as_str()));
+    error_mapping(id.map_or(Kind::TooLarge, |id| id.entry().kind)).connect
 }
 
 /// Copies the metadata of a handler, without the headers of the gRPC protocol.
@@ -285,7 +301,7 @@ mod tests {
     fn connect_and_plain_http_have_the_same_status_except_for_two_kinds() {
         for kind in KINDS {
             let row = error_mapping(kind);
-            let agree = connect_http(row.grpc) == row.http;
+            let agree = connect_http(row.connect) == row.http;
             assert_eq!(agree, !matches!(kind, Kind::Unprocessable | Kind::TooLarge), "{kind:?}");
         }
     }

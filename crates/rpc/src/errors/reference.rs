@@ -18,7 +18,7 @@ Every error has an id that does not change between versions:
 - in brackets after the message, for readers of a log.
 
 The message names the value, the limit and its key. Errors that a retry can resolve have `Retry-After` in seconds, over gRPC also
-`google.rpc.RetryInfo`. Where Connect has no code of its own, its HTTP status is given in brackets. Discarded data is counted in
+`google.rpc.RetryInfo`. Where the status or the code differs over Connect, it is given in brackets. Discarded data is counted in
 `pyroscope_discarded_samples_total` and `pyroscope_discarded_bytes_total` by the reason in the table.
 
 | id | HTTP (Connect) | code | retry | reason | keys | meaning, and what to do |
@@ -31,8 +31,12 @@ pub fn reference_markdown() -> String {
     for id in FaultId::ALL {
         let entry = id.entry();
         let row = error_mapping(entry.kind);
-        let connect = connect_http(row.grpc);
+        let connect = connect_http(row.connect);
         let other = if connect == row.http { String::new() } else { format!(" ({})", connect.as_u16()) };
+        let mut code = connect_word(row.grpc).to_owned();
+        if row.connect != row.grpc {
+            code = format!("{code} ({})", connect_word(row.connect));
+        }
         let keys: Vec<String> = entry.keys.iter().map(|key| format!("`{key}`")).collect();
         let mut advice = entry.advice.to_owned();
         if let Some(first) = advice.get_mut(..1) {
@@ -42,10 +46,9 @@ pub fn reference_markdown() -> String {
         // Writing to a string cannot fail.
         let _ = writeln!(
             page,
-            "| `{}` | {}{other} | {} | {} | {} | {} | {} {advice}. |",
+            "| `{}` | {}{other} | {code} | {} | {} | {} | {} {advice}. |",
             entry.id,
             row.http.as_u16(),
-            connect_word(row.grpc),
             if row.is_retryable { "yes" } else { "" },
             entry.discard.map_or("", |d| d.as_str()),
             keys.join(", "),

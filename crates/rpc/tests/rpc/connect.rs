@@ -285,22 +285,24 @@ async fn decompression_bombs_and_invalid_bodies_are_client_errors() {
     let bomb = gz(&vec![0; 20 * CAP]);
     let large = vec![0; CAP + 1];
     let huge = (CAP * 300).to_string();
-    let limited = (429, "resource_exhausted".to_owned());
-    let invalid = (400, "invalid_argument".to_owned());
-    let ask =
-        async |headers: &[(&str, &str)], body: Vec<u8>| ask(&front, Method::POST, PUSH, headers, body).await.code();
-    assert_eq!(ask(&[PROTO, GZIP], bomb.clone()).await, limited);
-    assert_eq!(ask(&[JSON, GZIP], bomb).await, limited);
-    assert_eq!(ask(&[PROTO, ZSTD], zstd(&vec![0; 20 * CAP])).await, limited);
-    assert_eq!(ask(&[JSON, ZSTD], zstd(&vec![0; 20 * CAP])).await, limited);
+    let too_large = ((400, "invalid_argument".to_owned()), "too-large".to_owned());
+    let invalid = ((400, "invalid_argument".to_owned()), "invalid-request".to_owned());
+    let ask = async |headers: &[(&str, &str)], body: Vec<u8>| {
+        let answer = ask(&front, Method::POST, PUSH, headers, body).await;
+        (answer.code(), answer.header("x-flamestore-error").to_owned())
+    };
+    assert_eq!(ask(&[PROTO, GZIP], bomb.clone()).await, too_large);
+    assert_eq!(ask(&[JSON, GZIP], bomb).await, too_large);
+    assert_eq!(ask(&[PROTO, ZSTD], zstd(&vec![0; 20 * CAP])).await, too_large);
+    assert_eq!(ask(&[JSON, ZSTD], zstd(&vec![0; 20 * CAP])).await, too_large);
     assert_eq!(ask(&[PROTO, ZSTD], b"{}".to_vec()).await, invalid);
-    assert_eq!(ask(&[PROTO], large.clone()).await, limited);
-    assert_eq!(ask(&[PROTO, ("content-length", &huge)], vec![]).await, limited);
-    assert_eq!(ask(&[JSON], large).await, limited);
+    assert_eq!(ask(&[PROTO], large.clone()).await, too_large);
+    assert_eq!(ask(&[PROTO, ("content-length", &huge)], vec![]).await, too_large);
+    assert_eq!(ask(&[JSON], large).await, too_large);
     assert_eq!(ask(&[PROTO, GZIP], b"{}".to_vec()).await, invalid);
     assert_eq!(ask(&[JSON], vec![b'['; 100_000]).await, invalid);
     assert_eq!(ask(&[JSON], [br#"{"x":"#.repeat(100_000)].concat()).await, invalid);
-    assert_eq!(ask(&[PROTO], vec![0xff; 100]).await.0, 400);
+    assert_eq!(ask(&[PROTO], vec![0xff; 100]).await.0.0, 400);
 }
 
 #[tokio::test]

@@ -18,7 +18,7 @@ async fn every_kind_of_fault_is_converted_in_every_protocol() {
     for (kind, word, connect, grpc, plain) in [
         ("Invalid", "invalid_argument", 400, 3, 400),
         ("Unprocessable", "invalid_argument", 400, 3, 422),
-        ("TooLarge", "resource_exhausted", 429, 8, 413),
+        ("TooLarge", "invalid_argument", 400, 8, 413),
         ("Unauthenticated", "unauthenticated", 401, 16, 401),
         ("Forbidden", "permission_denied", 403, 7, 403),
         ("NotFound", "not_found", 404, 5, 404),
@@ -52,7 +52,11 @@ async fn every_kind_of_fault_is_converted_in_every_protocol() {
         assert!(told && answer.status == 200, "{kind}: {:?} {:?}", answer.headers, answer.body);
 
         let answer = ask(&front, Method::GET, &format!("/fail/{kind}"), &[], "").await;
-        let word = if kind == "Unprocessable" { "unknown" } else { word };
+        let word = match kind {
+            "Unprocessable" => "unknown",
+            "TooLarge" => "resource_exhausted",
+            _ => word,
+        };
         assert_eq!(answer.code(), (plain, word.to_owned()), "{kind}");
         assert_eq!((answer.header("x-content-type-options"), answer.text().ends_with("}\n")), ("nosniff", true));
         assert_eq!(answer.headers.contains_key("retry-after"), again, "{kind}");
