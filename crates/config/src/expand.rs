@@ -16,11 +16,17 @@ pub(crate) fn expand(text: &str, env: &dyn Fn(&str) -> Option<String>) -> Result
         }
         // As in a shell, `:-` also stands in for a variable that is set and empty.
         let value = env(name).filter(|v| !v.is_empty()).or_else(|| default.map(str::to_owned));
-        out.push_str(&value.unwrap_or_default());
+        out.push_str(&on_one_line(value.unwrap_or_default()));
         rest = after;
     }
     out.push_str(rest);
     Ok(out)
+}
+
+/// Removes the line breaks of a JSON object, such as a GCS key as it is downloaded. They would end the value in YAML.
+fn on_one_line(value: String) -> String {
+    let is_object = value.starts_with('{') && serde_json::from_str::<serde_json::Value>(&value).is_ok();
+    if is_object { value.lines().collect() } else { value }
 }
 
 #[cfg(test)]

@@ -32,6 +32,7 @@ impl KeyKind {
     /// The value in normal form; the error says what was expected, without the key's name.
     pub(crate) fn read(self, value: &Value) -> Result<Value, String> {
         let shown = || match value {
+            _ if matches!(self, KeyKind::Secret) => "the value".to_owned(),
             Value::String(s) => format!("{s:?}"),
             other => other.to_string(),
         };

@@ -50,6 +50,8 @@ pub enum Loaded {
 
 /// Most problems in one error.
 const MAX_PROBLEMS: usize = 20;
+/// The only key whose text is a JSON document.
+const GCS_KEY: &str = "storage.gcs.service_account";
 
 /// Loads the configuration from the arguments after the program's name. The fault lists every problem with its place.
 pub fn load(args: &[String], world: &LoadContext) -> Result<Loaded, Fault> {
@@ -152,7 +154,12 @@ impl Gathered {
             let path = if prefix.is_empty() { name.clone() } else { format!("{prefix}.{name}") };
             let place = format!("{path} ({file}:{})", node.line);
             if let Some(key) = registry().by_path(&path) {
-                match self.values.set(key, &node.content.to_value()) {
+                let value = match node.content.to_value() {
+                    // Helm removes the quotes of '${KEY}', so YAML parses the JSON of the variable.
+                    map @ Value::Object(_) if path == GCS_KEY => map.to_string().into(),
+                    value => value,
+                };
+                match self.values.set(key, &value) {
                     Ok(()) if matches!(node.content, Content::Scalar(Value::Null)) => {}
                     Ok(()) => {
                         self.note_key(key, &place);

@@ -413,3 +413,22 @@ fn a_runtime_file_comes_from_a_server_and_a_bad_answer_changes_nothing() {
     assert!(matches!(files.reload(), Ok(runtime::Reload::Replaced { .. })));
     assert_eq!(overrides.of(&tenant).ingestion_rate_mb, 11.0);
 }
+
+#[test]
+fn a_gcs_key_in_a_variable_is_read_with_and_without_quotes() {
+    let key = serde_json::json!({"type": "service_account", "private_key": "-----BEGIN\nabc: #\n-----END\n"});
+    for written in ["${KEY}", "'${KEY}'", "|\n      ${KEY}"] {
+        for text in [format!("{key}"), format!("{key:#}\n")] {
+            let file = format!("storage:\n  gcs:\n    service_account: {written}\n    bucket_name: b\n");
+            let config = run("-config.file=c -config.expand-env", &world(&[("c", &file)], &[("KEY", &text)]));
+            let read: serde_json::Value = serde_json::from_str(config.storage.gcs.service_account.expose()).unwrap();
+            assert_eq!(read, key, "{written} {text}");
+        }
+    }
+}
+
+#[test]
+fn a_secret_of_the_wrong_type_is_not_quoted() {
+    let said = refused("-config.file=c", &world(&[("c", "storage: {s3: {secret_access_key: [hunter2]}}")], &[]));
+    assert!(said.contains("storage.s3.secret_access_key") && !said.contains("hunter2"), "{said}");
+}

@@ -69,7 +69,11 @@ fn builder(settings: &AzureSettings, env: Environment<'_>) -> Result<MicrosoftAz
         (None, Some(suffix), _) => Endpoint { plain: connection.plain, host: format!("{account}.blob.{suffix}") },
         (None, None, "") => Endpoint { plain: connection.plain, host: format!("{account}.{PUBLIC_CLOUD}") },
         (None, None, suffix) => {
-            Endpoint::parse("storage.azure.endpoint_suffix", &format!("{account}.{}", suffix.trim_start_matches('.')))?
+            const KEY: &str = "storage.azure.endpoint_suffix";
+            // The portal shows the URL of the account or of the container, not the suffix.
+            let at = Endpoint::parse(KEY, suffix.trim_start_matches('.'))?.without_bucket(KEY, &settings.container)?;
+            let suffix = at.host.strip_prefix(&format!("{account}.")).filter(|rest| rest.contains("blob."));
+            Endpoint { plain: at.plain, host: format!("{account}.{}", suffix.unwrap_or(&at.host)) }
         }
     };
     let builder = MicrosoftAzureBuilder::new()
@@ -216,6 +220,11 @@ mod tests {
         assert_eq!(host(settings()), "https://acc.blob.core.windows.net");
         let china = AzureSettings { endpoint_suffix: "blob.core.chinacloudapi.cn".into(), ..settings() };
         assert_eq!(host(china), "https://acc.blob.core.chinacloudapi.cn");
+        let container = format!("https://acc.blob.core.windows.net/{}", settings().container);
+        for copied in ["https://acc.blob.core.windows.net/", "acc.blob.core.windows.net", &container] {
+            let settings = AzureSettings { endpoint_suffix: copied.into(), ..settings() };
+            assert_eq!(host(settings), "https://acc.blob.core.windows.net", "{copied}");
+        }
         let text =
             |text: &str| AzureSettings { connection_string: text.into(), account_name: String::new(), ..settings() };
         assert_eq!(

@@ -13,12 +13,14 @@ pub(crate) struct Endpoint {
 impl Endpoint {
     /// Parses the value of the configuration key `key`. Without a scheme, HTTPS is used.
     pub(crate) fn parse(key: &str, text: &str) -> Result<Self, Fault> {
-        let (plain, host) = match text.split_once("://") {
-            None => (false, text),
-            Some(("https", host)) => (false, host),
-            Some(("http", host)) => (true, host),
+        let (plain, host) = match text.trim().split_once("://") {
+            None => (false, text.trim()),
+            Some((scheme, host)) if scheme.eq_ignore_ascii_case("https") => (false, host),
+            Some((scheme, host)) if scheme.eq_ignore_ascii_case("http") => (true, host),
             Some((scheme, _)) => {
-                return Err(Fault::invalid(format!("{key} is {scheme}://...: use http or https")));
+                return Err(Fault::invalid(format!(
+                    "{key} is {scheme}://...: write the http or https address of the store, without the bucket"
+                )));
             }
         };
         let host = host.trim_end_matches('/');
@@ -27,6 +29,21 @@ impl Endpoint {
             return Err(Fault::invalid(format!("{key} is {text:?}, which is not a host such as s3.example.com:9000")));
         }
         Ok(Endpoint { plain, host: host.to_owned() })
+    }
+
+    /// Removes the bucket from the end of the path, where consoles show it. The client adds it to each request.
+    pub(crate) fn without_bucket(mut self, key: &str, bucket: &str) -> Result<Self, Fault> {
+        let Some((_, path)) = self.host.split_once('/') else { return Ok(self) };
+        if path.rsplit('/').next() == Some(bucket) {
+            self.host.truncate(self.host.len() - bucket.len() - 1);
+        } else if let Some((first, folder)) = path.split_once('/')
+            && first == bucket
+        {
+            return Err(Fault::invalid(format!(
+                "{key} has the bucket and a folder in its path: remove /{path}, and set storage.prefix to {folder}"
+            )));
+        }
+        Ok(self)
     }
 
     pub(crate) fn url(&self) -> String {
@@ -44,8 +61,29 @@ mod tests {
         assert_eq!(parse("minio:9000"), Ok("https://minio:9000".into()));
         assert_eq!(parse("http://minio:9000/"), Ok("http://minio:9000".into()));
         assert_eq!(parse("https://h/path/"), Ok("https://h/path".into()));
-        for bad in ["", "http://", "ftp://h", "://", ":9000", "a b", "key:secret@h", "h?x=1"] {
+        assert_eq!(parse(" HTTP://minio:9000\n"), Ok("http://minio:9000".into()));
+        for bad in ["", "http://", "s3://b", "ftp://h", "://", ":9000", "a b", "key:secret@h", "h?x=1"] {
             assert!(parse(bad).is_err(), "{bad:?}");
         }
+    }
+
+    #[test]
+    fn the_bucket_is_removed_from_the_path() {
+        let url = |text| Endpoint::parse("k", text).unwrap().without_bucket("k", "b").map(|e| e.url());
+        for (text, expected) in [
+            ("https://id.r2.cloudflarestorage.com/b", "https://id.r2.cloudflarestorage.com"),
+            ("h:9000/b/", "https://h:9000"),
+            ("h/storage/v1/s3/b", "https://h/storage/v1/s3"),
+            ("h/storage/v1/s3", "https://h/storage/v1/s3"),
+            ("h/b/b", "https://h/b"),
+            ("h/web", "https://h/web"),
+            ("b", "https://b"),
+        ] {
+            assert_eq!(url(text).unwrap(), expected);
+        }
+        assert_eq!(
+            url("h/b/x/y").unwrap_err().to_string(),
+            "k has the bucket and a folder in its path: remove /b/x/y, and set storage.prefix to x/y"
+        );
     }
 }

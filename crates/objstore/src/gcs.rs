@@ -29,8 +29,9 @@ pub struct GcsSettings {
 
 /// Opens a bucket without sending a request.
 pub fn open(settings: &GcsSettings, prefix: &str, env: Environment<'_>) -> Result<Bucket, Fault> {
+    const KEY: &str = "storage.gcs.endpoint";
     let at = (!settings.endpoint.is_empty())
-        .then(|| Endpoint::parse("storage.gcs.endpoint", &settings.endpoint))
+        .then(|| Endpoint::parse(KEY, &settings.endpoint)?.without_bucket(KEY, &settings.bucket))
         .transpose()?;
     let plain = at.as_ref().is_some_and(|at| at.plain);
     let mut builder = GoogleCloudStorageBuilder::new()

@@ -71,7 +71,7 @@ pub fn open(settings: &S3Settings, prefix: &str, env: Environment<'_>) -> Result
 }
 
 fn builder(settings: &S3Settings, env: Environment<'_>) -> Result<AmazonS3Builder, Fault> {
-    let given = (!settings.endpoint.is_empty()).then(|| endpoint(&settings.endpoint, settings.insecure)).transpose()?;
+    let given = (!settings.endpoint.is_empty()).then(|| endpoint(settings)).transpose()?;
     let region = [settings.region.clone(), given.as_ref().map_or_else(String::new, |e| region_of(&e.host))]
         .into_iter()
         .find(|r| !r.is_empty())
@@ -154,8 +154,13 @@ fn set(builder: AmazonS3Builder, name: &str, value: &str) -> Result<AmazonS3Buil
     Ok(builder.with_config(key, value))
 }
 
-fn endpoint(text: &str, insecure: bool) -> Result<Endpoint, Fault> {
-    let mut at = Endpoint::parse("storage.s3.endpoint", text)?;
+fn endpoint(settings: &S3Settings) -> Result<Endpoint, Fault> {
+    const KEY: &str = "storage.s3.endpoint";
+    let (text, insecure) = (&settings.endpoint, settings.insecure);
+    let mut at = Endpoint::parse(KEY, text)?.without_bucket(KEY, &settings.bucket)?;
+    if let Some(host) = host_without_bucket(&at.host, &settings.bucket) {
+        at.host = host.to_owned();
+    }
     let scheme = text.contains("://");
     if at.plain && !insecure {
         return Err(Fault::invalid(
@@ -170,6 +175,14 @@ fn endpoint(text: &str, insecure: bool) -> Result<Endpoint, Fault> {
     }
     at.plain = insecure;
     Ok(at)
+}
+
+/// Returns the host of the store if `host` is that of the bucket, as the consoles of Amazon and DigitalOcean show it.
+/// For other stores, the first label can equal the bucket by chance.
+fn host_without_bucket<'a>(host: &'a str, bucket: &str) -> Option<&'a str> {
+    let rest = host.strip_prefix(bucket)?.strip_prefix('.')?;
+    let is_amazon = (rest.starts_with("s3.") || rest.starts_with("s3-")) && AMAZON.iter().any(|a| rest.ends_with(a));
+    (is_amazon || rest.ends_with(".digitaloceanspaces.com")).then_some(rest)
 }
 
 /// Extracts the region from an Amazon host name, such as `eu-west-1` from `s3.eu-west-1.amazonaws.com`. Returns an
@@ -219,6 +232,12 @@ mod tests {
         assert_eq!(at("", "b", Style::Path), path("https://s3.us-east-1.amazonaws.com"));
         assert_eq!(at("minio:9000", "b", Style::Auto), path("https://minio:9000"));
         assert_eq!(at("https://minio:9000/", "b", Style::Host), host("https://b.minio:9000"));
+        assert_eq!(at("https://minio:9000/b", "b", Style::Auto), path("https://minio:9000"));
+        assert_eq!(at("b.example.com", "b", Style::Auto), path("https://b.example.com"));
+        let amazon = "https://b.s3.eu-west-1.amazonaws.com";
+        assert_eq!(at(amazon, "b", Style::Auto), host(amazon));
+        assert_eq!(at("https://s3.eu-west-1.amazonaws.com/b", "b", Style::Auto), host(amazon));
+        assert_eq!(at("b.fra1.digitaloceanspaces.com", "b", Style::Auto), path("https://fra1.digitaloceanspaces.com"));
     }
 
     #[test]

@@ -28,7 +28,7 @@ pub(super) const KEYS: &[Key] = &[
         "storage.s3.endpoint",
         Text,
         "",
-        "S3 endpoint, as host or host:port; empty = Amazon S3.",
+        "S3 endpoint, as host, host:port or URL; empty = Amazon S3.",
     ),
     Key::active("storage.s3.region", "storage.s3.region", Text, "", "Region of the bucket."),
     Key::active("storage.s3.bucket_name", "storage.s3.bucket-name", Text, "", "Name of the bucket."),
@@ -83,7 +83,7 @@ pub(super) const KEYS: &[Key] = &[
         "storage.gcs.service-account",
         Secret,
         "",
-        "Service account key as JSON; empty = credentials from the environment.",
+        "Service account key, as JSON text or as a mapping; empty = credentials from the environment.",
     ),
     Key::ours(
         "storage.gcs.endpoint",
