@@ -2,6 +2,8 @@
 
 mod commands;
 mod links;
+mod messages;
+mod openapi;
 mod snippets;
 
 use std::path::{Path, PathBuf};
@@ -17,7 +19,7 @@ fn read(path: impl AsRef<Path>) -> String {
 }
 
 /// Returns the first code block below a second-level heading.
-fn snippet(page: &str, heading: &str) -> String {
+pub(crate) fn snippet(page: &str, heading: &str) -> String {
     let text = read(page);
     let section = text.split("\n## ").find(|section| section.lines().next() == Some(heading));
     let block = section.and_then(|section| section.split("```").nth(1)?.split_once('\n'));
@@ -25,7 +27,7 @@ fn snippet(page: &str, heading: &str) -> String {
 }
 
 /// Replaces texts, each of which must occur.
-fn replaced(text: &str, replacements: &[(&str, &str)]) -> String {
+pub(crate) fn replaced(text: &str, replacements: &[(&str, &str)]) -> String {
     replacements.iter().fold(text.to_owned(), |text, (from, to)| {
         assert!(text.contains(from), "{from:?} is missing in:\n{text}");
         text.replace(from, to)

@@ -5,12 +5,14 @@ use std::process::Command;
 
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::client::{CPU, Flame};
-use flamestore_tests::{Server, tools};
+use flamestore_tests::stores::process::Process;
+use flamestore_tests::{Server, tools, until};
 
 use serde_json::json;
 
 use super::arrived::flame;
 use super::{go_build, number, work};
+use crate::docs::{replaced, snippet};
 
 /// Releases of the generated types with different wire formats, and the build arguments for each. v0.3 has the same
 /// format as v0.4.
@@ -72,5 +74,35 @@ fn exports_of_the_collector_keep_their_spans() {
             );
             assert_eq!(Flame::read(&answer["flamegraph"]).total, busy, "{service} {ids}");
         }
+    }
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_collector_with_the_configuration_of_the_manual_forwards_profiles() {
+    if !tools::have("go", "go", &["version"]) {
+        return;
+    }
+    let (program, client) = (go_build("otelcol", &[], "otelcol"), go_build("collector", &[], "collector-client"));
+    let server = Server::start(&[]);
+    let collector = Process::start(|address, dir| {
+        let manual = snippet("docs/operations/send-profiles.md", "OpenTelemetry Collector");
+        let (receiver, exporter) = (address.to_string(), server.http().to_string());
+        let config = replaced(&manual, &[("localhost:4318", &receiver), ("localhost:4040", &exporter)]);
+        // The Collector would serve its own metrics on a fixed port.
+        std::fs::write(dir.path().join("config.yaml"), config + "  telemetry: { metrics: { level: none } }\n").unwrap();
+        let mut command = Command::new(&program);
+        command.args(["--config=config.yaml", "--feature-gates=service.profilesSupport"]).current_dir(dir.path());
+        command
+    });
+    let did = work(Command::new(client).arg(collector.addr().to_string()));
+    let now = SystemClock::default().now_millis() / 1000;
+    for service in did["services"].as_array().expect("services") {
+        let selector = format!(r#"{{service_name={service}, region="eu"}}"#);
+        let all = until("a forwarded profile", || {
+            let all = server.client().whole_cpu(&selector, now - 3600, now + 60)?;
+            if all.total > 0 { Ok(all) } else { Err(format!("nothing for {selector}")) }
+        });
+        assert_eq!(all.self_values["workForFlamestore"], number(&did, "work_ns"), "{service}");
     }
 }

@@ -3,7 +3,7 @@
 mod azurite;
 pub mod emulator;
 pub mod faulty_proxy;
-pub(crate) mod process;
+pub mod process;
 mod s3;
 
 pub use azurite::Azurite;

@@ -15,7 +15,7 @@ const START_TRIES: u32 = 1200;
 const START_PAUSE: Duration = Duration::from_millis(100);
 
 /// A running server with a separate directory.
-pub(crate) struct Process {
+pub struct Process {
     child: Child,
     port: ReservedPort,
     dir: TempDir,
@@ -23,7 +23,7 @@ pub(crate) struct Process {
 
 impl Process {
     /// Starts a server. `command` gets its address and directory. Returns when the server accepts connections.
-    pub(crate) fn start(command: impl Fn(SocketAddr, &TempDir) -> Command) -> Process {
+    pub fn start(command: impl Fn(SocketAddr, &TempDir) -> Command) -> Process {
         let dir = tempfile::tempdir().expect("a directory for the store");
         let port = ReservedPort::reserve();
         let addr = port.addr();
@@ -46,7 +46,7 @@ impl Process {
         panic!("the store does not listen after {:?}:\n{}", START_PAUSE * START_TRIES, process.log());
     }
 
-    pub(crate) fn addr(&self) -> SocketAddr {
+    pub fn addr(&self) -> SocketAddr {
         self.port.addr()
     }
 
