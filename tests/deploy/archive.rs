@@ -29,6 +29,10 @@ fn the_archive_works_outside_of_the_repository() {
     {
         assert!(fs::metadata(home.join(file)).is_ok_and(|f| f.len() > 100), "{file}");
     }
+    let notices = fs::read_to_string(home.join("share/doc/flamestore/THIRD-PARTY-NOTICES")).unwrap();
+    for text in ["tokio", "memberlist", "preact", "Permission is hereby granted"] {
+        assert!(notices.contains(text), "the notices lack {text}");
+    }
     for role in ["distributor", "ingester", "querier", "query-frontend", "store-gateway", "compactor"] {
         let said = run(Command::new(home.join(format!("bin/flamestore-{role}"))).arg("-version").env_clear(), LIMIT);
         assert!(said.contains(env!("CARGO_PKG_VERSION")), "{role}: {said}");

@@ -263,6 +263,12 @@ mod tests {
     }
 
     #[test]
+    fn builds_for_arm64_run_with_pages_of_up_to_64_kib() {
+        assert_eq!(page_size("aarch64"), Some("env.JEMALLOC_SYS_WITH_LG_PAGE = \"16\""));
+        assert_eq!(page_size("x86_64"), None);
+    }
+
+    #[test]
     fn help_lines_stay_text_in_the_man_page() {
         let page = man_page(".TH x\n-target=all \\ 'y'");
         assert!(page.contains("\n\\&.TH x\n\\&\\-target=all \\e 'y'\n"), "{page}");
