@@ -110,7 +110,6 @@ impl Cluster {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::gossip::StaticGossip;
     use crate::simulated::SimulatedNetwork;
     use crate::testing::ingester;
     use flamestore_clock::ManualClock;
@@ -171,14 +170,18 @@ mod tests {
     #[tokio::test]
     async fn a_ring_is_cached_until_its_members_change() {
         let clock = ManualClock::at_nanos(0);
-        let gossip = Arc::new(StaticGossip::new(["a", "b"].map(ingester), clock.clone()));
-        let cluster = Cluster::new(gossip.clone(), clock.clone(), TIMEOUT);
+        let network = SimulatedNetwork::new(clock.clone());
+        let (a, b) = (network.node(), network.node());
+        a.publish(ingester("a")).await;
+        b.publish(ingester("b")).await;
+        let cluster = Cluster::new(a, clock.clone(), TIMEOUT);
         let ring = cluster.ring(Role::Ingester);
         clock.advance(Duration::from_secs(3600));
+        network.heartbeat();
         assert!(Arc::ptr_eq(&ring, &cluster.ring(Role::Ingester)));
-        gossip.publish(Member { roles: vec![Role::Querier], ..ingester("q") }).await;
+        network.node().publish(Member { roles: vec![Role::Querier], ..ingester("q") }).await;
         assert!(Arc::ptr_eq(&ring, &cluster.ring(Role::Ingester)));
-        gossip.publish(Member { state: MemberState::Leaving, ..ingester("b") }).await;
+        b.publish(Member { state: MemberState::Leaving, ..ingester("b") }).await;
         assert_eq!(on_ring(&cluster), ["a"]);
         assert_eq!(ids(&cluster.healthy(Role::Ingester)), ["a", "b"]);
     }
