@@ -10,6 +10,8 @@ info:
     binary Connect, gRPC and gRPC-web; methods without side effects accept Connect's GET. The files in `proto/` describe
     their fields. Times are Unix milliseconds. Responses omit default values and have 64-bit integers as strings.
 
+    `RecordingRulesService` exists only with `tenant_settings.recording_rules.enabled`.
+
     `x-aliases` lists other paths with the same operations.
 servers:
   - url: http://localhost:4040

@@ -14,21 +14,18 @@ fn unsupported_variables_cause_a_warning_and_the_server_starts() {
     let receiver = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = receiver.local_addr().unwrap();
     let (http, https) = (format!("http://{address}"), format!("https://{address}"));
-    for variables in [
-        [(ENDPOINT, https.as_str()), (PROTOCOL, "grpc")],
-        [(ENDPOINT, &http), (PROTOCOL, "thrift")],
-        [(ENDPOINT, &http), ("OTEL_EXPORTER_OTLP_COMPRESSION", "gzip")],
-    ] {
+    for variables in [[(ENDPOINT, https.as_str()), (PROTOCOL, "grpc")], [(ENDPOINT, &http), (PROTOCOL, "thrift")]] {
         let log = Server::start_with(&[], &variables).log();
         assert!(log.contains("tracing is off"), "{variables:?}: {log}");
     }
 }
 
 #[test]
-fn spans_are_sent_as_protobuf_if_the_variables_ask_for_json() {
+fn spans_are_sent_as_plain_protobuf_if_the_variables_ask_for_json_and_gzip() {
     let receiver = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", receiver.local_addr().unwrap());
-    let mut server = Server::start_with(&[], &[(ENDPOINT, &url), (PROTOCOL, "http/json")]);
+    let variables = [(ENDPOINT, url.as_str()), (PROTOCOL, "http/json"), ("OTEL_EXPORTER_OTLP_COMPRESSION", "gzip")];
+    let mut server = Server::start_with(&[], &variables);
     let head = thread::spawn(move || {
         let (mut stream, _) = receiver.accept().unwrap();
         let lines = BufReader::new(&stream).lines().map(Result::unwrap);
@@ -42,4 +39,5 @@ fn spans_are_sent_as_protobuf_if_the_variables_ask_for_json() {
     let head = head.join().unwrap();
     assert_eq!(head[0], "POST /v1/traces HTTP/1.1");
     assert!(head.iter().any(|line| line == "content-type: application/x-protobuf"), "{head:?}");
+    assert!(!head.iter().any(|line| line.starts_with("content-encoding")), "{head:?}");
 }

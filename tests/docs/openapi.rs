@@ -11,6 +11,7 @@ use super::messages::public_methods;
 use super::{read, root};
 
 pub(super) const FILE: &str = "docs/reference/openapi.yaml";
+const RULES: &str = "-tenant-settings.recording-rules.enabled=true";
 const METHODS: [&str; 3] = ["get", "post", "delete"];
 
 struct Description(Value);
@@ -103,7 +104,8 @@ fn paths_in_the_code() -> BTreeSet<String> {
         let text = read(source);
         let lines = text.split("#[cfg(test)]\nmod tests {").next().unwrap().lines();
         let code: String = lines.filter(|line| !line.trim_start().starts_with("//")).collect();
-        if !code.contains(".route(") {
+        // The RPC layer has a method of the same name, which handles a request.
+        if !code.replace("self.route(", "").contains(".route(") {
             continue;
         }
         for found in literal.captures_iter(&code) {
@@ -129,7 +131,7 @@ fn the_description_has_exactly_the_routes_of_the_code() {
 #[test]
 fn the_examples_get_the_described_responses() {
     let description = Description::read();
-    let server = Server::start_with(&[], &[("_RJEM_MALLOC_CONF", "prof:true")]);
+    let server = Server::start_with(&[RULES], &[("_RJEM_MALLOC_CONF", "prof:true")]);
     let mut paths = description.paths();
     // Queries then have a profile to return.
     paths.sort_by_key(|(path, _)| *path != "/ingest");
@@ -160,7 +162,7 @@ fn the_examples_get_the_described_responses() {
 
 #[test]
 fn methods_that_are_not_described_are_refused() {
-    let (description, server) = (Description::read(), Server::start(&[]));
+    let (description, server) = (Description::read(), Server::start(&[RULES]));
     for (path, item) in description.paths() {
         let operation = METHODS.iter().find_map(|method| item.get(method)).unwrap();
         // The introduction describes Connect's GET for all RPCs.
