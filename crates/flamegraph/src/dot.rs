@@ -151,18 +151,7 @@ fn put(out: &mut String, text: std::fmt::Arguments<'_>) {
 
 /// Formats a time as `YYYY-MM-DD hh:mm:ss UTC`.
 fn utc(seconds: i64) -> String {
-    let (days, of_day) = (seconds.div_euclid(86_400), seconds.rem_euclid(86_400));
-    // Years start in March here, so that the leap day is the last day of a year. An era has 400 years.
-    let since_0000_03_01 = days + 719_468;
-    let (era, day_of_era) = (since_0000_03_01.div_euclid(146_097), since_0000_03_01.rem_euclid(146_097));
-    let year_of_era = (day_of_era - day_of_era / 1_460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let march_month = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * march_month + 2) / 5 + 1;
-    let month = if march_month < 10 { march_month + 3 } else { march_month - 9 };
-    let year = year_of_era + era * 400 + i64::from(month <= 2);
-    let (hour, minute, second) = (of_day / 3600, of_day / 60 % 60, of_day % 60);
-    format!("{year:04}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02} UTC")
+    chrono::DateTime::from_timestamp(seconds, 0).unwrap_or_default().to_string()
 }
 
 #[cfg(test)]

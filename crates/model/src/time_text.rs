@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use chrono::{DateTime, NaiveDate};
+
 use crate::{Fault, Kind};
 
 const SECOND: i64 = 1_000_000_000;
@@ -271,25 +273,8 @@ fn skip(rest: &mut &[u8], signs: &[u8]) -> bool {
 
 /// Days since 1970-01-01 of a date in the Gregorian calendar, or `None` if the date does not exist.
 fn days_of((year, month, day): (i64, i64, i64)) -> Option<i64> {
-    let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-    let last = match month {
-        2 if is_leap => 29,
-        2 => 28,
-        4 | 6 | 9 | 11 => 30,
-        1..=12 => 31,
-        _ => return None,
-    };
-    (1..=last).contains(&day).then(|| days_from_civil(year, month, day))
-}
-
-/// Hinnant, "chrono-Compatible Low-Level Date Algorithms".
-fn days_from_civil(year: i64, month: i64, day: i64) -> i64 {
-    let year = if month <= 2 { year - 1 } else { year };
-    let era = year.div_euclid(400);
-    let year_of_era = year.rem_euclid(400);
-    let day_of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
-    let day_of_era = year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year;
-    era * 146_097 + day_of_era - 719_468
+    let date = NaiveDate::from_ymd_opt(year.try_into().ok()?, month.try_into().ok()?, day.try_into().ok()?)?;
+    Some((date - DateTime::UNIX_EPOCH.date_naive()).num_days())
 }
 
 #[cfg(test)]
@@ -437,14 +422,7 @@ mod tests {
 
         #[test]
         fn a_date_comes_back(seconds in -60_000_000_000i64..250_000_000_000) {
-            let (days, second) = (seconds.div_euclid(86_400), seconds.rem_euclid(86_400));
-            // From days to a date, by search: the reverse of what is tested.
-            let year = (0..9999).rev().find(|y| days_from_civil(*y, 1, 1) <= days).unwrap();
-            let month = (1..=12).rev().find(|m| days_from_civil(year, *m, 1) <= days).unwrap();
-            let day = days - days_from_civil(year, month, 1) + 1;
-            let text = format!(
-                "{year:04}-{month:02}-{day:02}T{:02}:{:02}:{:02}Z", second / 3600, second / 60 % 60, second % 60
-            );
+            let text = DateTime::from_timestamp(seconds, 0).unwrap().format("%Y-%m-%dT%H:%M:%SZ").to_string();
             prop_assert_eq!(parse(&text, 0), seconds.checked_mul(SECOND), "{}", text);
         }
     }
