@@ -9,31 +9,21 @@ use xxhash_rust::xxh3::Xxh3;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Ulid(pub u128);
 
-/// Crockford's base 32.
-const DIGITS: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
-
 impl Ulid {
     /// Creates an id from Unix milliseconds (48 bits) and 80 other bits. Higher bits are ignored.
     pub const fn new(unix_ms: u64, rest: u128) -> Self {
-        Ulid(((unix_ms as u128) << 80) | (rest & ((1 << 80) - 1)))
+        Ulid(ulid::Ulid::from_parts(unix_ms, rest).0)
     }
 
     pub const fn unix_ms(self) -> u64 {
-        (self.0 >> 80) as u64
+        ulid::Ulid(self.0).timestamp_ms()
     }
 
     /// Parses 26 characters, in upper or lower case.
     pub fn parse(text: &str) -> Option<Self> {
-        // The first character has only three bits; a larger one would overflow.
-        if text.len() != 26 || text.as_bytes()[0] > b'7' {
-            return None;
-        }
-        let mut bits = 0u128;
-        for c in text.bytes() {
-            let digit = DIGITS.iter().position(|d| *d == c.to_ascii_uppercase())?;
-            bits = (bits << 5) | digit as u128;
-        }
-        Some(Ulid(bits))
+        let id = ulid::Ulid::from_string(text).ok()?;
+        // The first character has only three bits. The library ignores the overflow of a larger one.
+        text.starts_with(|first| first <= '7').then_some(Ulid(id.0))
     }
 }
 
@@ -51,11 +41,7 @@ pub fn block_id(start_ms: u64, parts: &[&[u8]]) -> Ulid {
 
 impl fmt::Display for Ulid {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for i in (0..26).rev() {
-            let digit = (self.0 >> (i * 5)) & 31;
-            write!(f, "{}", DIGITS[digit as usize] as char)?;
-        }
-        Ok(())
+        fmt::Display::fmt(&ulid::Ulid(self.0), f)
     }
 }
 

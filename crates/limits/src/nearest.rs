@@ -11,21 +11,8 @@ pub fn nearest<'a>(name: &str, candidates: impl IntoIterator<Item = &'a str>) ->
 
 /// Levenshtein's distance in letters.
 fn edit_distance(a: &str, b: &str) -> usize {
-    let mut row: Vec<usize> = (0..=b.chars().take(MAX_LETTERS).count()).collect();
-    for (i, ca) in a.chars().take(MAX_LETTERS).enumerate() {
-        let mut diagonal = i;
-        let mut left = i + 1;
-        if let Some(first) = row.first_mut() {
-            *first = left;
-        }
-        for (cell, cb) in row.iter_mut().skip(1).zip(b.chars()) {
-            let change = diagonal + usize::from(ca != cb);
-            diagonal = *cell;
-            left = change.min(diagonal + 1).min(left + 1);
-            *cell = left;
-        }
-    }
-    row.last().copied().unwrap_or(0)
+    let letters = |text: &str| text.chars().take(MAX_LETTERS).collect::<String>();
+    strsim::levenshtein(&letters(a), &letters(b))
 }
 
 #[cfg(test)]

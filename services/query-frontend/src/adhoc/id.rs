@@ -1,33 +1,22 @@
 //! Ids of uploaded files. They sort by time and contain the file name.
 
-/// Crockford's Base32 alphabet, which ULIDs use.
-const ALPHABET: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
-const TIME_CHARS: usize = 10;
-const ULID_CHARS: usize = 26;
+use ulid::{ULID_LEN, Ulid};
+
 /// Maximum length of an id, in bytes.
 pub(crate) const MAX_ID_BYTES: usize = 255;
 
 /// Creates an id from a ULID and the file name, which is truncated if necessary.
 pub(crate) fn make(time_ms: i64, random: u128, name: &str) -> String {
-    let number = u128::from(time_ms.max(0) as u64) << 80 | (random & ((1 << 80) - 1));
-    let digit = |at: usize| ALPHABET[(number >> (5 * (ULID_CHARS - 1 - at)) & 31) as usize] as char;
-    let mut id: String = (0..ULID_CHARS).map(digit).collect();
-    id.push('-');
+    let mut id = format!("{}-", Ulid::from_parts(time_ms.max(0) as u64, random));
     let safe = |c: char| if is_plain(c) { c } else { '_' };
-    id.extend(name.chars().map(safe).take(MAX_ID_BYTES - ULID_CHARS - 1));
+    id.extend(name.chars().map(safe).take(MAX_ID_BYTES - ULID_LEN - 1));
     id
 }
 
 /// Returns the upload time and the file name in an id. Returns `None` if the id has another format.
 pub(crate) fn read(id: &str) -> Option<(i64, &str)> {
-    let (ulid, name) = id.split_at_checked(ULID_CHARS)?;
-    let name = name.strip_prefix('-')?;
-    let mut time_ms = 0i64;
-    for digit in ulid.bytes().take(TIME_CHARS) {
-        let value = ALPHABET.iter().position(|c| *c == digit)?;
-        time_ms = time_ms << 5 | value as i64;
-    }
-    Some((time_ms, name))
+    let (ulid, name) = id.split_at_checked(ULID_LEN)?;
+    Some((Ulid::from_string(ulid).ok()?.timestamp_ms() as i64, name.strip_prefix('-')?))
 }
 
 /// Whether an id is safe to use in an object key. No file has any other id.
