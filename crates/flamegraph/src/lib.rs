@@ -29,8 +29,6 @@ pub mod heatmap;
 pub mod series;
 pub mod timeline;
 
-mod wire;
-
 pub use diff::Diff;
 pub use function_diff::{FunctionDiffRow, FunctionTableDiff};
 pub use functions::{FunctionTable, FunctionTableRow};

@@ -11,12 +11,12 @@ use std::cmp::{Ordering, Reverse};
 use std::collections::BinaryHeap;
 use std::io::{self, BufRead, ErrorKind, Read, Write};
 
+use flamestore_codec::wire::put_varint;
 use flamestore_symbols::tables::ROOT;
 
 use crate::children::Children;
 use crate::merge::TreeMerger;
 use crate::tree::Tree;
-use crate::wire::varint;
 
 /// Estimated memory for each node of the merged tree, including its name, the node for truncated children, and the
 /// index.
@@ -43,10 +43,10 @@ impl Tree {
 
 fn write_node(out: &mut Vec<u8>, depth: u32, is_cut: bool, own: i64, total: i64, name: &[u8]) {
     out.clear();
-    varint(out, u64::from(depth) * 2 + u64::from(is_cut));
-    varint(out, own as u64);
-    varint(out, total as u64);
-    varint(out, name.len() as u64);
+    put_varint(out, u64::from(depth) * 2 + u64::from(is_cut));
+    put_varint(out, own as u64);
+    put_varint(out, total as u64);
+    put_varint(out, name.len() as u64);
     out.extend_from_slice(name);
 }
 

@@ -9,12 +9,12 @@
 //! Nodes are in the order of a depth-first traversal that visits the last child first. The first node is the root,
 //! without a name and with self value 0. An empty tree has no bytes.
 
+use flamestore_codec::wire::{put_varint, read_varint};
 use flamestore_model::Fault;
 
 use crate::children::Children;
 use crate::merge::TreeMerger;
 use crate::tree::Tree;
-use crate::wire::{read_varint, varint};
 
 /// Maximum number of nodes that [`Tree::from_bytes`] reads: four times the query limit.
 pub const MAX_NODES: usize = 4 << 20;
@@ -32,10 +32,10 @@ impl Tree {
         let mut todo = vec![0u32];
         while let Some(node) = todo.pop() {
             let name = self.name_of(node);
-            varint(&mut out, name.len() as u64);
+            put_varint(&mut out, name.len() as u64);
             out.extend_from_slice(name.as_bytes());
-            varint(&mut out, self.self_values[node as usize] as u64);
-            varint(&mut out, children.get(node).len() as u64);
+            put_varint(&mut out, self.self_values[node as usize] as u64);
+            put_varint(&mut out, children.get(node).len() as u64);
             todo.extend_from_slice(children.get(node));
         }
         out

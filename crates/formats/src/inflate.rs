@@ -3,12 +3,9 @@
 use std::io::Read;
 
 use bytes::Bytes;
+pub(crate) use flamestore_codec::gzip::is_gzip;
+use flamestore_codec::gzip::{self, InflateError, InflateOptions, read_bounded};
 use flamestore_model::{Fault, FaultId};
-
-/// Returns whether the bytes start like a gzip file.
-pub(crate) fn is_gzip(bytes: &[u8]) -> bool {
-    bytes.starts_with(&[0x1f, 0x8b])
-}
 
 /// Returns the bytes, inflated if they are gzip. Error messages contain `what`.
 ///
@@ -17,7 +14,7 @@ pub(crate) fn inflated(bytes: &Bytes, cap: usize, what: &str) -> Result<Bytes, F
     if !is_gzip(bytes) {
         return Ok(bytes.clone());
     }
-    bounded(flate2::bufread::MultiGzDecoder::new(&bytes[..]), bytes.len(), cap, what, "gzip")
+    gzip::inflate(bytes, cap, InflateOptions::default()).map(Bytes::from).map_err(|e| fault(e, cap, what, "gzip"))
 }
 
 /// Maximum window size of a zstd frame as a power of two. Level 19 uses this size.
@@ -38,22 +35,21 @@ pub(crate) fn unzstd(bytes: &Bytes, cap: usize, what: &str) -> Result<Bytes, Fau
         Ok(reader)
     });
     let reader = opened.map_err(|e| Fault::internal("the zstd decoder cannot be made").caused_by(e))?;
-    bounded(reader, bytes.len(), cap, what, "zstd")
+    read_bounded(reader, bytes.len(), 0, cap).map(Bytes::from).map_err(|e| fault(e, cap, what, "zstd"))
 }
 
-fn bounded(reader: impl Read, packed_bytes: usize, cap: usize, what: &str, format: &str) -> Result<Bytes, Fault> {
-    let mut out = Vec::with_capacity(packed_bytes.saturating_mul(4).min(cap));
-    reader.take(cap as u64 + 1).read_to_end(&mut out).map_err(|e| {
-        Fault::unprocessable(format!("{what} is not a whole {format} file: it is cut short or damaged")).caused_by(e)
-    })?;
-    if out.len() > cap {
-        return Err(Fault::over(
+fn fault(error: InflateError, cap: usize, what: &str, format: &str) -> Fault {
+    match error {
+        InflateError::TooLarge => Fault::over(
             FaultId::UnfoldsTooLarge,
             format_args!("{what} inflates to more than allowed"),
             format_args!("{cap} bytes"),
-        ));
+        ),
+        InflateError::Damaged(e) => {
+            Fault::unprocessable(format!("{what} is not a whole {format} file: it is cut short or damaged"))
+                .caused_by(e)
+        }
     }
-    Ok(out.into())
 }
 
 /// Returns whether the bytes are compressed with gzip twice: as a file and for the transfer.

@@ -104,15 +104,7 @@ pub(crate) fn numbers_of_field_1(message: &[u8], out: &mut Vec<u64>) -> Result<(
 }
 
 fn varint(rest: &mut &[u8]) -> Result<u64, Broken> {
-    let mut value = 0u64;
-    for (at, byte) in rest.iter().enumerate().take(10) {
-        value |= u64::from(byte & 0x7f) << (7 * at);
-        if byte & 0x80 == 0 {
-            *rest = rest.get(at + 1..).unwrap_or_default();
-            return Ok(value);
-        }
-    }
-    Err(Broken)
+    flamestore_codec::wire::read_varint(rest).ok_or(Broken)
 }
 
 fn chunk<'a, const N: usize>(rest: &mut &'a [u8]) -> Result<&'a [u8; N], Broken> {
@@ -124,13 +116,9 @@ fn chunk<'a, const N: usize>(rest: &mut &'a [u8]) -> Result<&'a [u8; N], Broken>
 /// Encodes messages, for tests.
 #[cfg(test)]
 pub(crate) mod write {
-    pub(crate) fn varint(mut value: u64) -> Vec<u8> {
+    pub(crate) fn varint(value: u64) -> Vec<u8> {
         let mut out = Vec::new();
-        while value >= 0x80 {
-            out.push(value as u8 | 0x80);
-            value >>= 7;
-        }
-        out.push(value as u8);
+        flamestore_codec::wire::put_varint(&mut out, value);
         out
     }
 

@@ -1,5 +1,6 @@
 //! Reads unsigned LEB128 numbers, and texts with their length.
 
+use flamestore_codec::wire::{MAX_VARINT_BYTES, read_varint};
 use flamestore_model::Fault;
 
 /// Reads values in order. Error messages contain `what`.
@@ -18,16 +19,10 @@ impl<'a> Cursor<'a> {
     }
 
     pub(crate) fn number(&mut self) -> Result<u64, Fault> {
-        let mut value = 0u64;
-        for shift in (0..64).step_by(7) {
-            let (byte, rest) = self.rest.split_first().ok_or_else(|| self.broken("ends in the middle of a node"))?;
-            self.rest = rest;
-            value |= u64::from(byte & 0x7f) << shift;
-            if byte & 0x80 == 0 {
-                return Ok(value);
-            }
-        }
-        Err(self.broken("has a number of more than 64 bits"))
+        read_varint(&mut self.rest).ok_or_else(|| match self.rest.len() {
+            ..MAX_VARINT_BYTES => self.broken("ends in the middle of a node"),
+            _ => self.broken("has a number of more than 64 bits"),
+        })
     }
 
     /// Reads a length, and a text with this many bytes.

@@ -45,13 +45,9 @@ fn ingest(format: &str, content_type: &str, body: &Bytes) {
     drop(ingest::read(&request));
 }
 
-fn varint(mut v: u64) -> Vec<u8> {
+fn varint(v: u64) -> Vec<u8> {
     let mut out = Vec::new();
-    while v >= 0x80 {
-        out.push(v as u8 | 0x80);
-        v >>= 7;
-    }
-    out.push(v as u8);
+    flamestore_codec::wire::put_varint(&mut out, v);
     out
 }
 

@@ -2,12 +2,12 @@
 
 mod table;
 
+use flamestore_codec::wire::{put_bytes, put_number, put_varint};
 use foldhash::fast::RandomState;
 use hashbrown::HashTable;
 use std::hash::BuildHasher;
 
 use crate::profile::{Location, MISSING, Mapping, NO_MAPPING, Profile};
-use crate::wire::{put_bytes, put_number, put_varint};
 use table::Table;
 
 /// Writes one uncompressed pprof file.

@@ -1,99 +1,33 @@
 //! Inflates uploads, which may be gzip or uncompressed, up to a size limit.
-//!
-//! This code is performance-critical: it takes half of the time for reading a small profile. `benches/decode.rs`
-//! measures it.
 
-use std::cell::RefCell;
-use std::io::Read;
-
+use flamestore_codec::gzip::{self, InflateError, InflateOptions, is_gzip};
 use flamestore_model::{Fault, FaultId};
-use libdeflater::{DecompressionError, Decompressor};
-
-use crate::triple;
 
 /// Maximum message size if the tenant has no limit. Offsets have 32 bits, and normalising may add strings.
 pub(crate) const MAX_MESSAGE_BYTES: usize = 1 << 31;
 
-/// Maximum compression ratio of deflate.
-const MAX_RATIO: usize = 1032;
-/// Size of the header and trailer of a gzip member.
-const MIN_MEMBER_BYTES: usize = 18;
 /// One byte in so many is reserved for the strings that normalising appends. Without it, the whole text is copied.
 const SPARE: usize = 16;
-const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
-const MEMBER_START: [u8; 3] = [0x1f, 0x8b, 8];
-
-thread_local! {
-    /// Reused, because its tables take 12 KB. Creating them for each profile would cost more than inflating a small
-    /// profile.
-    static DECOMPRESSOR: RefCell<Decompressor> = RefCell::new(Decompressor::new());
-}
 
 /// Returns the message in `raw`, which is gzip if it starts with `1f 8b`. If `max_bytes` is 0, the limit is
 /// [`MAX_MESSAGE_BYTES`].
 pub(crate) fn inflate(raw: &[u8], max_bytes: usize) -> Result<Vec<u8>, Fault> {
     let cap = if max_bytes == 0 { MAX_MESSAGE_BYTES } else { max_bytes.min(MAX_MESSAGE_BYTES) };
-    if !raw.starts_with(&GZIP_MAGIC) {
+    if !is_gzip(raw) {
         return if raw.len() > cap { Err(too_large(cap)) } else { Ok(raw.to_vec()) };
     }
-    if may_have_more_members(raw) { inflate_members(raw, cap) } else { inflate_single_member(raw, cap) }
+    let options = InflateOptions { prefix_len: 0, spare_share: SPARE, allows_trailing_bytes: true };
+    gzip::inflate(raw, cap, options).map_err(|e| match e {
+        InflateError::TooLarge => too_large(cap),
+        InflateError::Damaged(e) => corrupt().caused_by(e),
+    })
 }
 
 /// Returns the declared size of the uncompressed message, without inflating it. For gzip, this is the value of the last
 /// four bytes, limited by the maximum compression ratio. It may be wrong. For uncompressed messages, it is their
 /// length.
 pub fn declared_bytes(raw: &[u8]) -> usize {
-    if !raw.starts_with(&GZIP_MAGIC) {
-        return raw.len();
-    }
-    size_in_trailer(raw).min(raw.len().saturating_mul(MAX_RATIO))
-}
-
-fn size_in_trailer(raw: &[u8]) -> usize {
-    raw.last_chunk().map_or(0, |last| u32::from_le_bytes(*last) as usize)
-}
-
-/// Fast path for a single gzip member, whose size is in the last four bytes.
-fn inflate_single_member(raw: &[u8], cap: usize) -> Result<Vec<u8>, Fault> {
-    let reachable = raw.len().saturating_mul(MAX_RATIO).min(cap);
-    let mut size = size_in_trailer(raw).min(reachable);
-    DECOMPRESSOR.with_borrow_mut(|decompressor| {
-        loop {
-            let mut out = Vec::with_capacity(size + size / SPARE);
-            out.resize(size, 0);
-            match decompressor.gzip_decompress(raw, &mut out) {
-                Ok(len) => {
-                    out.truncate(len);
-                    return Ok(out);
-                }
-                Err(DecompressionError::BadData) => return Err(corrupt()),
-                Err(DecompressionError::InsufficientSpace) if size >= reachable => {
-                    return Err(if reachable == cap { too_large(cap) } else { corrupt() });
-                }
-                // The declared size was wrong. The file is corrupt or has more than 4 GiB.
-                Err(DecompressionError::InsufficientSpace) => {
-                    size = size.saturating_mul(2).clamp(4096.min(reachable), reachable);
-                }
-            }
-        }
-    })
-}
-
-/// General case: inflates any number of gzip members.
-fn inflate_members(raw: &[u8], cap: usize) -> Result<Vec<u8>, Fault> {
-    let mut out = Vec::new();
-    let limit = cap as u64 + 1;
-    match flate2::bufread::MultiGzDecoder::new(raw).take(limit).read_to_end(&mut out) {
-        Ok(_) if out.len() > cap => Err(too_large(cap)),
-        Ok(_) => Ok(out),
-        Err(e) => Err(corrupt().caused_by(e)),
-    }
-}
-
-/// Returns whether `raw` may contain a second gzip member. One in a thousand files of 16 KB gives a false positive,
-/// which only costs time.
-fn may_have_more_members(raw: &[u8]) -> bool {
-    triple::contains(raw.get(MIN_MEMBER_BYTES..).unwrap_or_default(), MEMBER_START)
+    if is_gzip(raw) { gzip::declared_bytes(raw).unwrap_or(0) } else { raw.len() }
 }
 
 fn too_large(cap: usize) -> Fault {
@@ -112,6 +46,7 @@ fn corrupt() -> Fault {
 mod tests {
     use std::io::Write;
 
+    use flamestore_codec::gzip::{MAX_RATIO, may_have_more_members};
     use flamestore_model::{Discard, Kind};
 
     use super::*;

@@ -1,4 +1,4 @@
-//! Reads and writes the protobuf wire format without a schema.
+//! Reads the protobuf wire format without a schema.
 //!
 //! This code is performance-critical, because it processes every upload. `benches/decode.rs` measures it.
 
@@ -163,35 +163,10 @@ fn join_sevens(word: u64) -> u64 {
     (word & 0x0fff_ffff) | (word & 0x0fff_ffff_0000_0000) >> 4
 }
 
-/// Appends a varint.
-#[inline]
-pub(crate) fn put_varint(out: &mut Vec<u8>, mut value: u64) {
-    while value >= 0x80 {
-        out.push(value as u8 | 0x80);
-        value >>= 7;
-    }
-    out.push(value as u8);
-}
-
-/// Appends a number field. Zeros are omitted, as in proto3.
-#[inline]
-pub(crate) fn put_number(out: &mut Vec<u8>, field: u32, value: u64) {
-    if value != 0 {
-        put_varint(out, u64::from(field) << 3);
-        put_varint(out, value);
-    }
-}
-
-/// Appends a length-delimited field, even if it is empty.
-#[inline]
-pub(crate) fn put_bytes(out: &mut Vec<u8>, field: u32, bytes: &[u8]) {
-    put_varint(out, u64::from(field) << 3 | 2);
-    put_varint(out, bytes.len() as u64);
-    out.extend_from_slice(bytes);
-}
-
 #[cfg(test)]
 mod tests {
+    use flamestore_codec::wire::*;
+
     use super::*;
 
     #[test]

@@ -1,89 +1,31 @@
-//! Compresses and inflates whole bodies with gzip, with a limit on the inflated size.
-//!
-//! This is a hot path, because pushes are compressed. libdeflate is about twice as fast as the alternatives for whole
-//! buffers.
+//! Bodies with the encoding gzip.
 
-use std::cell::RefCell;
-use std::io::Read;
-
+use flamestore_codec::gzip::{self, InflateError, InflateOptions};
+pub(crate) use flamestore_codec::gzip::{declared_bytes, deflate};
 use flamestore_model::{Fault, Kind};
-use libdeflater::{CompressionLvl, Compressor, Decompressor};
-
-/// Maximum compression ratio of Deflate. A trailer that declares a larger size is wrong.
-const MAX_RATIO: usize = 1032;
-
-/// Start of each gzip member: two magic bytes and the compression method.
-const MAGIC: &[u8] = &[0x1f, 0x8b, 8];
-
-/// Compression level of responses. Level 0 of libdeflate does not compress at all.
-const LEVEL: i32 = 1;
-
-thread_local! {
-    static INFLATE: RefCell<Decompressor> = RefCell::new(Decompressor::new());
-    static DEFLATE: RefCell<Compressor> = RefCell::new(Compressor::new(CompressionLvl::new(LEVEL).unwrap_or_default()));
-}
 
 /// Inflates a gzip file with any number of members after `prefix_len` zero bytes, which the caller overwrites.
 ///
 /// # Errors
-/// `Invalid` if it is not gzip, `TooLarge` if it inflates to more than `cap` bytes. Never holds more than `cap` bytes.
+/// `Invalid` if it is not gzip, `TooLarge` if it inflates to more than `cap` bytes.
 pub(crate) fn inflate(file: &[u8], prefix_len: usize, cap: usize) -> Result<Vec<u8>, Fault> {
-    match inflate_single(file, prefix_len, cap) {
-        Some(bytes) => Ok(bytes),
-        None => inflate_slowly(file, prefix_len, cap),
-    }
+    gzip::inflate(file, cap, InflateOptions { prefix_len, ..InflateOptions::default() })
+        .map_err(|e| fault(e, "gzip", cap))
 }
 
-/// Returns the inflated size of the last member, from its trailer.
-pub(crate) fn declared_bytes(file: &[u8]) -> Option<usize> {
-    let told = usize::try_from(u32::from_le_bytes(*file.last_chunk::<4>()?)).ok()?;
-    Some(told.min(file.len().saturating_mul(MAX_RATIO)))
-}
-
-/// Inflates a file with one member. Returns `None` if the file has several members or a wrong size in its trailer.
-fn inflate_single(file: &[u8], prefix_len: usize, cap: usize) -> Option<Vec<u8>> {
-    let size = file.last_chunk::<4>()?;
-    let size = usize::try_from(u32::from_le_bytes(*size)).ok()?;
-    if size > cap || size > file.len().saturating_mul(MAX_RATIO) {
-        return None;
+/// The fault for a body that cannot be inflated.
+pub(crate) fn fault(error: InflateError, encoding: &str, cap: usize) -> Fault {
+    match error {
+        InflateError::TooLarge => too_large(cap),
+        InflateError::Damaged(e) => {
+            Fault::invalid(format!("the body is not {encoding} although Content-Encoding says so")).caused_by(e)
+        }
     }
-    // libdeflate inflates only one member and does not report where it ends.
-    if memchr::memmem::find(file.get(1..)?, MAGIC).is_some() {
-        return None;
-    }
-    let mut bytes = vec![0; prefix_len + size];
-    let inflated =
-        INFLATE.with_borrow_mut(|inflate| inflate.gzip_decompress(file, bytes.get_mut(prefix_len..)?).ok())?;
-    (inflated == size).then_some(bytes)
-}
-
-fn inflate_slowly(file: &[u8], prefix_len: usize, cap: usize) -> Result<Vec<u8>, Fault> {
-    let mut bytes = vec![0; prefix_len];
-    let most = u64::try_from(cap).unwrap_or(u64::MAX).saturating_add(1);
-    flate2::bufread::MultiGzDecoder::new(file)
-        .take(most)
-        .read_to_end(&mut bytes)
-        .map_err(|e| Fault::invalid("the body is not gzip although Content-Encoding says so").caused_by(e))?;
-    if bytes.len() - prefix_len > cap {
-        return Err(too_large(cap));
-    }
-    Ok(bytes)
 }
 
 /// The fault for a body that exceeds its limit.
 pub(crate) fn too_large(cap: usize) -> Fault {
     Fault::new(Kind::TooLarge, format!("the request body is larger than the limit of {cap} bytes"))
-}
-
-/// Compresses at the fastest level.
-pub(crate) fn deflate(bytes: &[u8]) -> Vec<u8> {
-    DEFLATE.with_borrow_mut(|deflate| {
-        let mut file = vec![0; deflate.gzip_compress_bound(bytes.len())];
-        // The buffer has the maximum compressed size, so compression cannot fail.
-        let size = deflate.gzip_compress(bytes, &mut file).unwrap_or(0);
-        file.truncate(size);
-        file
-    })
 }
 
 #[cfg(test)]

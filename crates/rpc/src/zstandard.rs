@@ -1,12 +1,12 @@
 //! Compresses and inflates whole bodies with zstd, with limits on the inflated size and on the window size.
 
 use std::cell::RefCell;
-use std::io::Read;
 
+use flamestore_codec::gzip::read_bounded;
 use flamestore_model::Fault;
 use zstd::bulk::Compressor;
 
-use crate::gzip::too_large;
+use crate::gzip::fault;
 
 /// Maximum window size, as a power of two. It is the window size of level 19.
 const MAX_WINDOW_LOG: u32 = 23;
@@ -28,19 +28,10 @@ pub(crate) fn declared_bytes(file: &[u8]) -> Option<usize> {
 /// # Errors
 /// `Invalid` if it is not zstd, `TooLarge` if it inflates to more than `cap` bytes.
 pub(crate) fn inflate(file: &[u8], prefix_len: usize, cap: usize) -> Result<Vec<u8>, Fault> {
-    let mut reader = zstd::stream::read::Decoder::with_buffer(file)
+    let reader = zstd::stream::read::Decoder::with_buffer(file)
         .and_then(|mut reader| reader.window_log_max(MAX_WINDOW_LOG).map(|()| reader))
         .map_err(|e| Fault::internal("cannot create a zstd decoder").caused_by(e))?;
-    let mut bytes = vec![0; prefix_len];
-    let most = u64::try_from(cap).unwrap_or(u64::MAX).saturating_add(1);
-    (&mut reader)
-        .take(most)
-        .read_to_end(&mut bytes)
-        .map_err(|e| Fault::invalid("the body is not zstd although Content-Encoding says so").caused_by(e))?;
-    if bytes.len() - prefix_len > cap {
-        return Err(too_large(cap));
-    }
-    Ok(bytes)
+    read_bounded(reader, file.len(), prefix_len, cap).map_err(|e| fault(e, "zstd", cap))
 }
 
 /// Compresses a body at the fastest level. Returns `None` if the compressor cannot be created.

@@ -11,12 +11,13 @@ use crate::shell::{Failure, output};
 const ALLOWED: &[(&str, &[&str])] = &[
     ("model", &[]),
     ("clock", &[]),
+    ("codec", &[]),
     ("memory", &[]),
     // Storage. These crates do not know network protocols.
-    ("pprof", &["model"]),
+    ("pprof", &["codec", "model"]),
     ("symbols", &["model", "pprof"]),
-    ("flamegraph", &["model", "pprof", "symbols"]),
-    ("formats", &["model", "pprof"]),
+    ("flamegraph", &["codec", "model", "pprof", "symbols"]),
+    ("formats", &["codec", "model", "pprof"]),
     ("objstore", &["clock", "model"]),
     ("wal", &["clock", "model"]),
     ("head", &["flamegraph", "model", "pprof", "symbols"]),
@@ -34,11 +35,11 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("proto", &[]),
     ("limits", &["clock", "model"]),
     ("config", &["limits", "model"]),
-    ("telemetry", &["clock", "model"]),
+    ("telemetry", &["clock", "codec", "model"]),
     ("ring", &["clock", "config", "model"]),
     // Opens the bucket of the configuration.
     ("storage", &["config", "model", "objstore"]),
-    ("rpc", &["clock", "memory", "model", "proto"]),
+    ("rpc", &["clock", "codec", "memory", "model", "proto"]),
     ("service", &["clock", "config", "limits", "model", "rpc", "telemetry"]),
     // These crates connect storage and protocols.
     ("ingest", &["api", "clock", "formats", "limits", "model", "pprof", "rpc"]),

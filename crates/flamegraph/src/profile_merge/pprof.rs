@@ -3,11 +3,11 @@
 
 use std::borrow::Borrow;
 
+use flamestore_codec::wire::{put_bytes, put_number, put_varint};
 use flamestore_model::ProfileType;
 use flamestore_symbols::tables::{NO_MAPPING, ROOT};
 
 use crate::profile_merge::{GoPgo, NONE, ProfileMerge, Tables};
-use crate::wire::{bytes, number, varint};
 
 /// Metadata of the pprof, and options for writing it.
 #[derive(Debug, Clone, Default)]
@@ -193,7 +193,7 @@ impl<M: Borrow<ProfileMerge>> PprofChunks<M> {
                         Text::OfTables(id) => self.merge.borrow().tables.strings.get(*id),
                         Text::OfMeta(text) => text,
                     };
-                    bytes(&mut self.out, profile::STRING_TABLE, text.as_bytes());
+                    put_bytes(&mut self.out, profile::STRING_TABLE, text.as_bytes());
                     Stage::Strings(from + 1)
                 }
                 None => Stage::Done,
@@ -209,9 +209,9 @@ impl<M: Borrow<ProfileMerge>> PprofChunks<M> {
             self.value_type(profile::PERIOD_TYPE, &t.period_type, &t.period_unit);
         }
         let default_sample_type = self.text(&t.sample_type);
-        number(&mut self.out, profile::DEFAULT_SAMPLE_TYPE, default_sample_type);
-        number(&mut self.out, profile::PERIOD, self.meta.period());
-        number(&mut self.out, profile::TIME_NANOS, self.meta.end_nanos as u64);
+        put_number(&mut self.out, profile::DEFAULT_SAMPLE_TYPE, default_sample_type);
+        put_number(&mut self.out, profile::PERIOD, self.meta.period());
+        put_number(&mut self.out, profile::TIME_NANOS, self.meta.end_nanos as u64);
     }
 
     /// Returns the number of a text that is not in the tables. Only used for the few strings of the profile type,
@@ -240,8 +240,8 @@ impl<M: Borrow<ProfileMerge>> PprofChunks<M> {
 
     fn value_type(&mut self, field: u32, kind: &str, unit: &str) {
         let (kind, unit) = (self.text(kind), self.text(unit));
-        number(&mut self.message, 1, kind);
-        number(&mut self.message, 2, unit);
+        put_number(&mut self.message, 1, kind);
+        put_number(&mut self.message, 2, unit);
         self.end(field);
     }
 
@@ -251,13 +251,13 @@ impl<M: Borrow<ProfileMerge>> PprofChunks<M> {
         while node != ROOT {
             let location = tables.location[node as usize];
             self.locations[location as usize] = true;
-            varint(&mut self.inner, u64::from(location) + 1);
+            put_varint(&mut self.inner, u64::from(location) + 1);
             node = tables.parent[node as usize];
         }
-        bytes(&mut self.message, 1, &self.inner);
+        put_bytes(&mut self.message, 1, &self.inner);
         self.inner.clear();
-        varint(&mut self.inner, value as u64);
-        bytes(&mut self.message, 2, &self.inner);
+        put_varint(&mut self.inner, value as u64);
+        put_bytes(&mut self.message, 2, &self.inner);
         self.inner.clear();
         self.end(profile::SAMPLE);
     }
@@ -265,52 +265,52 @@ impl<M: Borrow<ProfileMerge>> PprofChunks<M> {
     fn location(&mut self, id: u32) {
         let tables = &self.merge.borrow().tables;
         let row = tables.locations[id as usize];
-        number(&mut self.message, 1, u64::from(id) + 1);
+        put_number(&mut self.message, 1, u64::from(id) + 1);
         if row.mapping != NO_MAPPING {
             self.mappings[row.mapping as usize] = true;
-            number(&mut self.message, 2, u64::from(row.mapping) + 1);
+            put_number(&mut self.message, 2, u64::from(row.mapping) + 1);
         }
-        number(&mut self.message, 3, row.address);
+        put_number(&mut self.message, 3, row.address);
         for line in tables.lines_of(id) {
             self.functions[line.function as usize] = true;
-            number(&mut self.inner, 1, u64::from(line.function) + 1);
-            number(&mut self.inner, 2, line.line as u64);
-            bytes(&mut self.message, 4, &self.inner);
+            put_number(&mut self.inner, 1, u64::from(line.function) + 1);
+            put_number(&mut self.inner, 2, line.line as u64);
+            put_bytes(&mut self.message, 4, &self.inner);
             self.inner.clear();
         }
-        number(&mut self.message, 5, row.is_folded.into());
+        put_number(&mut self.message, 5, row.is_folded.into());
         self.end(profile::LOCATION);
     }
 
     fn function(&mut self, id: usize) {
         let row = self.tables().functions[id];
-        number(&mut self.message, 1, id as u64 + 1);
+        put_number(&mut self.message, 1, id as u64 + 1);
         for (field, text) in [(2, row.name), (3, row.system_name), (4, row.filename)] {
             let text = self.string(text);
-            number(&mut self.message, field, text);
+            put_number(&mut self.message, field, text);
         }
-        number(&mut self.message, 5, row.start_line as u64);
+        put_number(&mut self.message, 5, row.start_line as u64);
         self.end(profile::FUNCTION);
     }
 
     fn mapping(&mut self, id: usize) {
         let row = self.tables().mappings[id];
-        number(&mut self.message, 1, id as u64 + 1);
-        number(&mut self.message, 2, row.memory_start);
-        number(&mut self.message, 3, row.memory_limit);
-        number(&mut self.message, 4, row.file_offset);
+        put_number(&mut self.message, 1, id as u64 + 1);
+        put_number(&mut self.message, 2, row.memory_start);
+        put_number(&mut self.message, 3, row.memory_limit);
+        put_number(&mut self.message, 4, row.file_offset);
         for (field, text) in [(5, row.filename), (6, row.build_id)] {
             let text = self.string(text);
-            number(&mut self.message, field, text);
+            put_number(&mut self.message, field, text);
         }
         for bit in 0..4 {
-            number(&mut self.message, 7 + bit, u64::from(row.flags >> bit & 1));
+            put_number(&mut self.message, 7 + bit, u64::from(row.flags >> bit & 1));
         }
         self.end(profile::MAPPING);
     }
 
     fn end(&mut self, field: u32) {
-        bytes(&mut self.out, field, &self.message);
+        put_bytes(&mut self.out, field, &self.message);
         self.message.clear();
     }
 }

@@ -2,10 +2,9 @@
 
 use std::hash::BuildHasher;
 
+use flamestore_codec::wire::{put_number, put_varint};
 use foldhash::fast::RandomState;
 use hashbrown::HashTable;
-
-use crate::wire::{put_number, put_varint};
 
 /// The objects of one kind. Ids are consecutive and start at 1.
 #[derive(Default)]

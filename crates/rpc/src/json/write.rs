@@ -256,16 +256,10 @@ impl Writer<'_> {
 
 #[inline]
 pub(super) fn varint(wire: &[u8], at: &mut usize, end: usize) -> Option<u64> {
-    let bytes = wire.get(*at..end)?;
-    let mut value = 0u64;
-    for (i, byte) in bytes.iter().take(10).enumerate() {
-        value |= u64::from(byte & 0x7f) << (7 * i);
-        if byte & 0x80 == 0 {
-            *at += i + 1;
-            return Some(value);
-        }
-    }
-    None
+    let mut rest = wire.get(*at..end)?;
+    let value = flamestore_codec::wire::read_varint(&mut rest)?;
+    *at = end - rest.len();
+    Some(value)
 }
 
 fn fixed<const N: usize>(wire: &[u8], at: &mut usize, end: usize) -> Option<[u8; N]> {

@@ -1,0 +1,4 @@
+//! Byte encodings that both the storage crates and the protocol crates use. Callers turn failures into their own faults.
+
+pub mod gzip;
+pub mod wire;
