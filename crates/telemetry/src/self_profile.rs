@@ -3,7 +3,7 @@
 mod cpu;
 #[cfg(feature = "jemalloc")]
 mod heap;
-mod pprof_bytes;
+mod writer;
 
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -35,7 +35,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("proto", &[]),
     ("limits", &["clock", "model"]),
     ("config", &["limits", "model"]),
-    ("telemetry", &["clock", "codec", "model"]),
+    ("telemetry", &["clock", "codec", "model", "pprof"]),
     ("ring", &["clock", "config", "model"]),
     // Opens the bucket of the configuration.
     ("storage", &["config", "model", "objstore"]),

@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use flamestore_clock::Clock;
 use flamestore_model::Fault;
+use flamestore_pprof::encode::PprofWriter;
 use pprof::{ProfilerGuard, ProfilerGuardBuilder};
 
-use super::pprof_bytes::{Frame, PprofBytes};
+use super::writer::{Frame, add_sample, finish};
 use super::{CPU_HZ, ProfilePermit};
 
 /// Libraries inside which the stack is not walked: a signal may have come while they held a lock.
@@ -48,8 +49,10 @@ impl RunningCpuProfile {
             .build()
             .map_err(|e| Fault::internal("the CPU profile of this process cannot be read").caused_by(e))?;
         let period = 1_000_000_000 / i64::from(CPU_HZ);
-        let types = [("samples", "count"), ("cpu", "nanoseconds")];
-        let mut out = PprofBytes::new(&types, (("cpu", "nanoseconds"), period));
+        let mut out = PprofWriter::new();
+        out.sample_type("samples", "count");
+        out.sample_type("cpu", "nanoseconds");
+        out.period("cpu", "nanoseconds", period);
         for (stack, count) in &report.data {
             // Frames inlined into one another stand as frames of their own, innermost first.
             let frames: Vec<Frame> = stack
@@ -64,9 +67,9 @@ impl RunningCpuProfile {
                 })
                 .collect();
             let count = *count as i64;
-            out.sample(&frames, &[count, count.saturating_mul(period)]);
+            add_sample(&mut out, &frames, &[count, count.saturating_mul(period)]);
         }
         let lasted = self.clock.monotonic_nanos().saturating_sub(self.began_nanos);
-        out.finish(self.began_unix_nanos, i64::try_from(lasted).unwrap_or(i64::MAX))
+        Ok(finish(out, self.began_unix_nanos, i64::try_from(lasted).unwrap_or(i64::MAX)))
     }
 }

@@ -8,9 +8,10 @@ use std::path::Path;
 use std::sync::OnceLock;
 
 use flamestore_model::{Fault, Kind};
+use flamestore_pprof::encode::PprofWriter;
 use tikv_jemalloc_ctl::{profiling, raw};
 
-use super::pprof_bytes::{Frame, PprofBytes};
+use super::writer::{Frame, add_sample, finish};
 
 /// Name of the file the dump goes to, in the scratch directory.
 const DUMP_NAME: &str = "heap-profile.dump";
@@ -39,12 +40,14 @@ pub(super) fn take(scratch: &Path, now_unix_nanos: i64) -> Result<Vec<u8>, Fault
     let mut names = Names::default();
     let types =
         [("alloc_objects", "count"), ("alloc_space", "bytes"), ("inuse_objects", "count"), ("inuse_space", "bytes")];
-    let mut out = PprofBytes::new(&types, (("space", "bytes"), i64::try_from(dump.sample_bytes).unwrap_or(i64::MAX)));
+    let mut out = PprofWriter::new();
+    types.iter().for_each(|(kind, unit)| out.sample_type(kind, unit));
+    out.period("space", "bytes", i64::try_from(dump.sample_bytes).unwrap_or(i64::MAX));
     for stack in &dump.stacks {
         let frames: Vec<Frame> = stack.addresses.iter().flat_map(|address| names.of(*address).to_vec()).collect();
-        out.sample(without_the_allocator(&frames), &stack.values);
+        add_sample(&mut out, without_the_allocator(&frames), &stack.values);
     }
-    out.finish(now_unix_nanos, 0)
+    Ok(finish(out, now_unix_nanos, 0))
 }
 
 /// The allocator's own frames stand at the leaf of every stack and say nothing.
