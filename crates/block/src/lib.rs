@@ -10,7 +10,6 @@ mod refusal;
 
 pub mod meta;
 pub mod read;
-pub mod spill;
 pub mod ulid;
 pub mod upload;
 pub mod write;
@@ -18,7 +17,6 @@ pub mod write;
 pub use layout::{REVISION, VERSION};
 pub use meta::{Meta, Origin};
 pub use read::{Block, BlockCache, Hidden};
-pub use spill::Spill;
 pub use ulid::Ulid;
 pub use upload::{CommittedBlock, upload};
 pub use write::{BlockMeta, DatasetInput, FileContent, ProfileInput, SeriesInput, Written, write_block, write_streams};

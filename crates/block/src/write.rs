@@ -16,6 +16,7 @@ pub mod stream;
 mod symbols;
 mod table;
 
+use flamestore_memory::Scratch;
 use flamestore_model::{Fault, Labels, TenantId};
 use parquet::data_type::ByteArray;
 
@@ -25,7 +26,6 @@ pub use sink::{FileContent, MAX_HELD_BYTES};
 
 use crate::layout::{Packing, Table, VERSION};
 use crate::meta::{BlockStats, DatasetMeta, DatasetRows, Meta, Origin, Rows};
-use crate::spill::Spill;
 use crate::ulid::Ulid;
 use in_memory::InMemoryDataset;
 use rollup::RollUps;
@@ -83,7 +83,7 @@ pub fn write_block(datasets: &[&dyn DatasetInput], block: &BlockMeta) -> Result<
 pub fn write_streams(
     datasets: &mut [&mut dyn DatasetStream],
     block: &BlockMeta,
-    spill: Option<&Spill>,
+    spill: Option<&Scratch>,
     on_progress: &mut dyn FnMut(usize) -> Result<(), Fault>,
 ) -> Result<Option<Written>, Fault> {
     if let Some(pair) = datasets.windows(2).find(|pair| pair[0].service_name() >= pair[1].service_name()) {

@@ -9,8 +9,9 @@ mod many;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use flamestore_block::{Block, BlockCache, BlockMeta, Origin, Spill, upload, write_streams};
+use flamestore_block::{Block, BlockCache, BlockMeta, Origin, upload, write_streams};
 use flamestore_compaction::{MergeResources, merge};
+use flamestore_memory::Scratch;
 use flamestore_model::TenantId;
 use flamestore_objstore::Bucket;
 use many::Many;
@@ -28,7 +29,7 @@ fn main() {
     let wide = (f64::from(millions) * 10_000.0).sqrt().ceil() as u32;
     let many = Many { wide: [100, wide, wide], parts, part: 0, samples: 16_000 };
 
-    let spill = Spill::new(dir.path().join("spill"));
+    let spill = Scratch::new(dir.path().join("spill"), "compactor.data_dir");
     let bucket = Bucket::filesystem(dir.path().join("bucket")).expect("a bucket");
     let tenant = TenantId::anonymous();
     let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");

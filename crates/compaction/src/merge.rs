@@ -27,8 +27,8 @@ use flamestore_block::ulid::block_id;
 use flamestore_block::write::stream::{
     DatasetStream, FnNodeRow, FunctionRow, LocationRow, Pass, ProfileSink, StackRow,
 };
-use flamestore_block::{Block, BlockMeta, Origin, REVISION, Spill, Ulid, VERSION, Written, write_streams};
-use flamestore_memory::Budget;
+use flamestore_block::{Block, BlockMeta, Origin, REVISION, Ulid, VERSION, Written, write_streams};
+use flamestore_memory::{Budget, Scratch};
 use flamestore_model::{Fault, TenantId};
 
 use crate::plan;
@@ -48,7 +48,7 @@ pub struct MergeResources {
     /// Tables that do not fit are written to `spill`.
     pub max_bytes: u64,
     /// Folder for sources, tables and the files of the new block during the merge.
-    pub spill: Spill,
+    pub spill: Scratch,
     /// The memory budget of the process. A merge starts when it has reserved the memory for reading its sources.
     pub memory: Budget,
 }
@@ -134,7 +134,7 @@ pub async fn merge(
 fn write(
     sources: &[Arc<BlockSource>],
     meta: &BlockMeta,
-    spill: &Spill,
+    spill: &Scratch,
     memory: &Memory,
 ) -> Result<Option<Written>, Fault> {
     let services: BTreeSet<&str> =
@@ -199,12 +199,12 @@ struct Joined {
     locations: Vec<Ids>,
     fn_nodes: Vec<Ids>,
     stacks: Vec<Ids>,
-    spill: Spill,
+    spill: Scratch,
     memory: Memory,
 }
 
 impl Joined {
-    fn of(service: &str, sources: Vec<DatasetSource>, spill: &Spill, memory: &Memory) -> Self {
+    fn of(service: &str, sources: Vec<DatasetSource>, spill: &Scratch, memory: &Memory) -> Self {
         Joined {
             service: service.to_owned(),
             sources,

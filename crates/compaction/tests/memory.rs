@@ -8,8 +8,9 @@ mod many;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use flamestore_block::{Block, BlockCache, BlockMeta, Origin, Spill, upload, write_streams};
+use flamestore_block::{Block, BlockCache, BlockMeta, Origin, upload, write_streams};
 use flamestore_compaction::{MergeResources, merge};
+use flamestore_memory::Scratch;
 use flamestore_model::TenantId;
 use flamestore_objstore::Bucket;
 use many::Many;
@@ -25,7 +26,7 @@ const BUDGET: usize = 40 << 20;
 #[test]
 fn a_merge_of_very_many_stacks_stays_within_its_budget() {
     let dir = tempfile::tempdir().unwrap();
-    let spill = Spill::new(dir.path().join("spill"));
+    let spill = Scratch::new(dir.path().join("spill"), "compactor.data_dir");
     let tenant = TenantId::anonymous();
     let bucket = Bucket::filesystem(dir.path().join("bucket")).unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();

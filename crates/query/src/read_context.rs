@@ -52,7 +52,7 @@ impl ReadContext {
             bounds: Arc::new(Bounds {
                 max_bytes: config.max_merge_bytes,
                 memory: memory.part("queries", config.max_query_memory_bytes),
-                scratch: Scratch::new(config.scratch_dir.clone()),
+                scratch: Scratch::new(config.scratch_dir.clone(), "pyroscopedb.data_path"),
             }),
             max_parallel_blocks: config.max_parallel_blocks,
         })

@@ -12,7 +12,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("model", &[]),
     ("clock", &[]),
     ("codec", &[]),
-    ("memory", &[]),
+    ("memory", &["model"]),
     // Storage. These crates do not know network protocols.
     ("pprof", &["codec", "model"]),
     ("symbols", &["model", "pprof"]),

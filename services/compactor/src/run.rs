@@ -5,12 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_admin::{Admin, delete};
-use flamestore_block::Spill;
 use flamestore_clock::Clock;
 use flamestore_index::store::KEEP_SNAPSHOTS_FOR;
 use flamestore_index::{Index, Snapshot, View};
 use flamestore_lease::Leases;
-use flamestore_memory::Budget;
+use flamestore_memory::{Budget, Scratch};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
 use tokio::sync::Mutex;
@@ -46,7 +45,7 @@ pub struct Compactor {
     pub admin: Arc<Admin>,
     pub(crate) bucket: Bucket,
     pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) spill: Spill,
+    pub(crate) spill: Scratch,
     pub(crate) leases: Leases,
     /// For each [`crate::Resource`].
     pub(crate) disk: Mutex<[free_space::DiskState; 2]>,
@@ -58,7 +57,7 @@ pub struct Compactor {
 impl Compactor {
     /// Does no I/O.
     pub fn new(config: CompactorConfig, admin: Arc<Admin>, parts: CompactorParts) -> Self {
-        let spill = Spill::new(&config.data_dir);
+        let spill = Scratch::new(&config.data_dir, "compactor.data_dir");
         let (bucket, clock) = (admin.parts.bucket.clone(), admin.parts.clock.clone());
         let leases = Leases::new(parts.name.clone(), bucket.clone(), clock.clone(), parts.observer.clone());
         let started_ms = clock.now_millis();

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
+use flamestore_memory::Scratch;
 use flamestore_model::Fault;
 use flamestore_objstore::PART_BYTES;
 
@@ -23,7 +24,6 @@ use crate::meta::{DatasetRows, Meta};
 use crate::read::columns::Checked;
 use crate::read::{Block, Hidden, blocking};
 use crate::refusal::corrupt;
-use crate::spill::Spill;
 use crate::write::FileContent;
 pub(crate) use local::Local;
 
@@ -42,7 +42,7 @@ impl Block {
     /// Fetches all files of the block, one after another.
     ///
     /// Fails with `Corrupt` if a file is damaged, and with `Unavailable` if the folder is full.
-    pub async fn source(&self, spill: &Spill) -> Result<BlockSource, Fault> {
+    pub async fn source(&self, spill: &Scratch) -> Result<BlockSource, Fault> {
         let (mut tables, mut held) = (BTreeMap::new(), 0);
         for table in Table::ALL {
             let content = self.local(table, spill).await?;
@@ -55,7 +55,7 @@ impl Block {
         Ok(BlockSource { meta: self.meta.clone(), hidden: self.hidden.clone(), tables, held })
     }
 
-    async fn local(&self, table: Table, spill: &Spill) -> Result<FileContent, Fault> {
+    async fn local(&self, table: Table, spill: &Scratch) -> Result<FileContent, Fault> {
         let file = self.meta.file(table)?.clone();
         let (key, piece) = (self.meta.key(&file.path), file.piece_bytes.max(1));
         let portion = if file.size <= MAX_HELD_FILE_BYTES { file.size } else { PART_BYTES as u64 };

@@ -4,9 +4,9 @@ use std::io::{self, Write};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use flamestore_memory::{Scratch, ScratchFile};
 use flamestore_model::Fault;
 
-use crate::spill::{Spill, SpillFile};
 use crate::write::pieces::{Checksums, Pieces};
 
 /// Maximum size of a file in memory if there is a folder for temporary files. Without such a folder, files of any size
@@ -17,7 +17,7 @@ pub const MAX_HELD_BYTES: usize = 1 << 20;
 #[derive(Debug, Clone)]
 pub enum FileContent {
     Held(Bytes),
-    Spilled(Arc<SpillFile>),
+    Spilled(Arc<ScratchFile>),
 }
 
 impl FileContent {
@@ -63,14 +63,14 @@ impl FileContent {
 /// Collects the bytes of one file and computes its checksums.
 pub(crate) struct Sink {
     /// Creates the temporary file. If `None`, the file stays in memory, whatever its size.
-    spill: Option<Spill>,
+    spill: Option<Scratch>,
     held: Vec<u8>,
-    file: Option<SpillFile>,
+    file: Option<ScratchFile>,
     pieces: Pieces,
 }
 
 impl Sink {
-    pub(crate) fn new(spill: Option<Spill>) -> Self {
+    pub(crate) fn new(spill: Option<Scratch>) -> Self {
         Sink { spill, held: Vec::new(), file: None, pieces: Pieces::default() }
     }
 

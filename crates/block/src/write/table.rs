@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use flamestore_memory::Scratch;
 use flamestore_model::Fault;
 use parking_lot::Mutex;
 use parquet::basic::{Compression, Encoding, ZstdLevel};
@@ -18,7 +19,6 @@ use parquet::schema::types::{ColumnDescPtr, ColumnPath, TypePtr};
 use crate::layout::{Column, Encode, Optional, Packing, REVISION, Table, VERSION};
 use crate::meta::FileMeta;
 use crate::refusal::unwritable;
-use crate::spill::Spill;
 use crate::write::pieces::Checksums;
 use crate::write::runs::{MAX_DISTINCT, MAX_GROUP_ROWS, MIN_GROUP_ROWS};
 use crate::write::sink::{FileContent, Sink};
@@ -36,7 +36,7 @@ const DICTIONARY_BYTES: usize = MAX_DISTINCT * size_of::<i64>();
 pub(crate) struct EncodeOptions {
     pub(crate) packing: Packing,
     /// The folder for large files. If `None`, they stay in memory.
-    pub(crate) spill: Option<Spill>,
+    pub(crate) spill: Option<Scratch>,
 }
 
 /// An encoded file.

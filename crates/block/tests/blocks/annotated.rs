@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use flamestore_block::Spill;
+use flamestore_memory::Scratch;
 use flamestore_model::{Annotation, Labels, Note, Point, TimeRange};
 
 use crate::held::Dataset;
@@ -75,7 +75,7 @@ fn sequential_reads_include_annotations() {
     runtime().block_on(async {
         let (_bucket, block) = stored(&datasets).await;
         let dir = tempfile::tempdir().unwrap();
-        let source = Arc::new(block.source(&Spill::new(dir.path())).await.unwrap());
+        let source = Arc::new(block.source(&Scratch::new(dir.path(), "compactor.data_dir")).await.unwrap());
         for dataset in &datasets {
             let mut profiles = source.dataset(&dataset.service).unwrap().unwrap().profiles().unwrap();
             let mut read = Vec::new();

@@ -1,7 +1,7 @@
 //! Maps old ids to new ones. Both increase, so entries are packed to about one byte each. The table is written to disk
 //! if memory is short.
 
-use flamestore_block::spill::{Spill, SpillFile};
+use flamestore_memory::{Scratch, ScratchFile};
 use flamestore_model::Fault;
 
 use crate::merge::memory::{CountedMemory, Memory};
@@ -34,7 +34,7 @@ pub(crate) struct Ids {
 enum Words {
     InMemory(Vec<u64>),
     /// The file, the index of the last group that was read, and its words.
-    Spilled(SpillFile, usize, Vec<u64>),
+    Spilled(ScratchFile, usize, Vec<u64>),
 }
 
 /// Builds a table.
@@ -43,18 +43,18 @@ pub(crate) struct IdsBuilder {
     groups: Vec<Group>,
     /// The words that are not written to the file yet.
     words: Vec<u64>,
-    file: Option<SpillFile>,
+    file: Option<ScratchFile>,
     written: u64,
     open: Vec<u32>,
     last: u32,
     len: usize,
-    spill: Spill,
+    spill: Scratch,
     memory: Memory,
     held: CountedMemory,
 }
 
 impl IdsBuilder {
-    pub(crate) fn new(spill: &Spill, memory: &Memory) -> Self {
+    pub(crate) fn new(spill: &Scratch, memory: &Memory) -> Self {
         IdsBuilder {
             groups: Vec::new(),
             words: Vec::new(),
@@ -195,9 +195,9 @@ mod tests {
 
     use super::*;
 
-    fn table(ids: &[u32], budget: u64) -> (Ids, tempfile::TempDir, Spill) {
+    fn table(ids: &[u32], budget: u64) -> (Ids, tempfile::TempDir, Scratch) {
         let dir = tempfile::tempdir().unwrap();
-        let spill = Spill::new(dir.path());
+        let spill = Scratch::new(dir.path(), "compactor.data_dir");
         let memory = Memory::of(budget, Budget::unlimited().empty());
         let _other = memory.hold(1000);
         let mut new_ids = IdsBuilder::new(&spill, &memory);

@@ -14,8 +14,9 @@ mod shuffled;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use flamestore_block::{Block, BlockCache, BlockMeta, Hidden, Meta, Origin, Spill, Ulid, Written, upload};
+use flamestore_block::{Block, BlockCache, BlockMeta, Hidden, Meta, Origin, Ulid, Written, upload};
 use flamestore_compaction::{MergeOutput, MergeResources, merge};
+use flamestore_memory::Scratch;
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
 
@@ -43,7 +44,7 @@ fn open(bucket: &Bucket, meta: Meta, hidden: Vec<Hidden>) -> Block {
     block.hiding(hidden.into())
 }
 
-async fn merged(sources: &[Block], spill: &Spill, max_bytes: u64) -> Result<MergeOutput, Fault> {
+async fn merged(sources: &[Block], spill: &Scratch, max_bytes: u64) -> Result<MergeOutput, Fault> {
     let resources = MergeResources { max_bytes, spill: spill.clone(), memory: flamestore_memory::Budget::unlimited() };
     Box::pin(merge(sources, &TenantId::anonymous(), 1, &BTreeSet::<Ulid>::new(), &resources)).await
 }

@@ -5,7 +5,8 @@ use std::io::Write;
 use flamestore_block::write::stream::{
     DatasetStream, FnNodeRow, FunctionRow, LocationRow, Pass, ProfileSink, StackRow,
 };
-use flamestore_block::{Spill, write_streams};
+use flamestore_block::write_streams;
+use flamestore_memory::Scratch;
 use flamestore_model::{Fault, Kind};
 use flamestore_objstore::Bucket;
 
@@ -55,7 +56,7 @@ impl DatasetStream for Reversed {
 #[test]
 fn an_unsorted_source_is_reported_as_corrupt_with_its_file() {
     let dir = tempfile::tempdir().unwrap();
-    let spill = Spill::new(dir.path());
+    let spill = Scratch::new(dir.path(), "compactor.data_dir");
     runtime().block_on(async {
         let bucket = Bucket::in_memory();
         let good = write_streams(&mut [&mut FEW.clone()], &block_meta(0), None, &mut |_| Ok(())).unwrap().unwrap();
@@ -77,7 +78,7 @@ fn an_unsorted_source_is_reported_as_corrupt_with_its_file() {
 fn an_unusable_folder_fails_the_merge_naming_the_setting() {
     let mut file = tempfile::NamedTempFile::new().unwrap();
     file.write_all(b"not a folder").unwrap();
-    let spill = Spill::new(file.path());
+    let spill = Scratch::new(file.path(), "compactor.data_dir");
     runtime().block_on(async {
         let bucket = Bucket::in_memory();
         let mut many = Many { wide: [30, 40, 50], ..FEW };

@@ -1,6 +1,7 @@
 //! Merges random blocks with duplicates and hidden profiles.
 
-use flamestore_block::{BlockMeta, DatasetInput, Hidden, Spill, Written, write_block};
+use flamestore_block::{BlockMeta, DatasetInput, Hidden, Written, write_block};
+use flamestore_memory::Scratch;
 use flamestore_model::{Selector, TimeRange};
 use flamestore_objstore::Bucket;
 use proptest::prelude::*;
@@ -61,7 +62,7 @@ fn check(seed: u64, parts: u64, twice: bool, hide: bool, max_bytes: u64) {
         series.profiles.retain(|p| !gone(p.time_nanos));
     }
     let dir = tempfile::tempdir().unwrap();
-    let spill = Spill::new(dir.path());
+    let spill = Scratch::new(dir.path(), "compactor.data_dir");
     runtime().block_on(async {
         let bucket = Bucket::in_memory();
         let mut blocks = Vec::new();

@@ -26,14 +26,14 @@ pub(super) struct TreeSum {
     shared: SharedSums,
     /// The filter for `shared`.
     stacks: StackFilter,
-    runs: Vec<ScratchFile>,
+    runs: Vec<Arc<ScratchFile>>,
 }
 
 pub(super) struct TreePart {
     tree: Tree,
     shared: SharedSums,
     stacks: StackFilter,
-    runs: Vec<ScratchFile>,
+    runs: Vec<Arc<ScratchFile>>,
 }
 
 impl TreeSum {
@@ -76,7 +76,7 @@ impl TreeSum {
     }
 }
 
-fn write(scratch: &Scratch, tree: &Tree) -> Result<ScratchFile, Fault> {
+fn write(scratch: &Scratch, tree: &Tree) -> Result<Arc<ScratchFile>, Fault> {
     scratch.write(|to| tree.write_run(to)).map_err(unusable)
 }
 

@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use flamestore_admin::delete::DeletionState;
 use flamestore_api::Reader;
-use flamestore_block::{Block, BlockCache, Meta, Spill};
+use flamestore_block::{Block, BlockCache, Meta};
 use flamestore_clock::Clock;
 use flamestore_compaction::{MergeResources, merge};
 use flamestore_index::{Index, Snapshot, Why};
+use flamestore_memory::Scratch;
 use flamestore_model::{ProfileId, ProfileType, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::{BucketOperation, Faulty, Verdict};
 use futures::{FutureExt, TryStreamExt};
@@ -129,7 +130,7 @@ async fn sums(world: &World) -> [(i64, bool); 3] {
 async fn found_in(world: &World, meta: &Meta) -> Option<String> {
     let (bucket, cache) = (world.bucket.clone(), BlockCache::new(1 << 20));
     let block = Block::open(bucket, tenant_of(0), meta.clone().into(), cache).unwrap();
-    let spill = Spill::new(world.dir.path().join("spill"));
+    let spill = Scratch::new(world.dir.path().join("spill"), "compactor.data_dir");
     let resources = MergeResources { max_bytes: 64 << 20, spill, memory: flamestore_memory::Budget::unlimited() };
     let merged = Box::pin(merge(&[block], &tenant_of(0), 1, &BTreeSet::new(), &resources)).await;
     merged.err().map(|fault| fault.to_string())
