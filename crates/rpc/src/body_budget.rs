@@ -15,6 +15,8 @@ use http_body::{Frame, SizeHint};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use crate::overdraft::{Grant, Overdraft};
+
 /// Number of bytes at the start of each body that are not counted. Most bodies are smaller, and the number of
 /// connections is limited.
 pub const FREE_BYTES: usize = 64 << 10;
@@ -23,9 +25,7 @@ pub const FREE_BYTES: usize = 64 << 10;
 #[derive(Debug)]
 pub struct BodyBudget {
     memory: Arc<Semaphore>,
-    /// The body that has this single permit may exceed the budget. This prevents a deadlock of bodies that have memory
-    /// and wait for more.
-    overdraft: Arc<Semaphore>,
+    overdraft: Overdraft,
     max_bytes: usize,
     max_wait: Duration,
     /// The budget of the process, which counts the received bytes.
@@ -42,7 +42,7 @@ impl BodyBudget {
     /// Like [`BodyBudget::new`], and also counts the memory in a budget of the process.
     pub fn within(counted: &Budget, max_bytes: usize, max_wait: Duration) -> Arc<Self> {
         let max_bytes = max_bytes.clamp(1, Semaphore::MAX_PERMITS);
-        let (memory, overdraft) = (Arc::new(Semaphore::new(max_bytes)), Arc::new(Semaphore::new(1)));
+        let (memory, overdraft) = (Arc::new(Semaphore::new(max_bytes)), Overdraft::new());
         Arc::new(BodyBudget { memory, overdraft, max_bytes, max_wait, counted: counted.clone() })
     }
 
@@ -56,17 +56,8 @@ impl BodyBudget {
 
     /// Waits for memory. A body that already has memory (`holds`) can get the overdraft instead.
     async fn grant(self: Arc<Self>, permits: u32, holds: bool) -> Result<Grant, Fault> {
-        let grant = async {
-            tokio::select! {
-                biased;
-                permit = self.memory.clone().acquire_many_owned(permits) => permit.map(Grant::Memory),
-                permit = self.overdraft.clone().acquire_owned(), if holds => permit.map(Grant::Overdraft),
-            }
-        };
-        match tokio::time::timeout(self.max_wait, grant).await {
-            Ok(Ok(grant)) => Ok(grant),
-            _ => Err(self.full()),
-        }
+        let grant = self.overdraft.acquire(&self.memory, permits, holds);
+        tokio::time::timeout(self.max_wait, grant).await.ok().flatten().ok_or_else(|| self.full())
     }
 
     fn full(&self) -> Fault {
@@ -91,12 +82,6 @@ struct Held {
     /// Permit to exceed the budget.
     overdraft: Option<OwnedSemaphorePermit>,
     counted: Option<Reservation>,
-}
-
-/// Permission to receive one frame of a body.
-enum Grant {
-    Memory(OwnedSemaphorePermit),
-    Overdraft(OwnedSemaphorePermit),
 }
 
 impl BodyReservation {
@@ -264,7 +249,7 @@ mod tests {
                 };
                 let first = futures::stream::iter([Ok(Bytes::from(vec![0; FREE_BYTES + 25]))]);
                 let body = Body::from_stream(first.chain(futures::stream::once(rest)));
-                let (body, _room) = budget.limit(body);
+                let (body, _reservation) = budget.limit(body);
                 read(body).await.unwrap()
             }
         };

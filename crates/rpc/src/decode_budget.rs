@@ -13,6 +13,8 @@ use http::Extensions;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use crate::overdraft::{Grant, Overdraft};
+
 /// Maximum memory of work that runs on the calling thread. For small work, moving it to another thread costs as much as
 /// the work itself.
 pub const MAX_INLINE_BYTES: usize = 2 << 20;
@@ -32,9 +34,7 @@ pub struct DecodeBudget {
     small: Pool,
     large: Pool,
     large_permits: Arc<Semaphore>,
-    /// The request that has this single permit may exceed the budget. This prevents a deadlock of requests that have
-    /// memory and wait for more.
-    overdraft: Arc<Semaphore>,
+    overdraft: Overdraft,
     max_bytes: usize,
     max_wait: Duration,
     /// The budget of the process, which counts the reserved memory.
@@ -75,7 +75,7 @@ impl DecodeBudget {
             small: Pool::new(small),
             large: Pool::new(max_bytes - small),
             large_permits: Arc::new(Semaphore::new(max_large.clamp(1, Semaphore::MAX_PERMITS))),
-            overdraft: Arc::new(Semaphore::new(1)),
+            overdraft: Overdraft::new(),
             max_bytes,
             max_wait,
             counted: counted.clone(),
@@ -292,11 +292,10 @@ impl RequestState {
             return Some(None);
         }
         let growing = self.reservations.load(Ordering::Relaxed) > 0;
-        tokio::select! {
-            biased;
-            permit = pool.budget.clone().acquire_many_owned(permits) => Some(Some(permit.ok()?)),
-            permit = self.budget.overdraft.clone().acquire_owned(), if growing => {
-                *self.overdraft.lock() = Some(permit.ok()?);
+        match self.budget.overdraft.acquire(&pool.budget, permits, growing).await? {
+            Grant::Memory(permit) => Some(Some(permit)),
+            Grant::Overdraft(permit) => {
+                *self.overdraft.lock() = Some(permit);
                 Some(None)
             }
         }

@@ -32,6 +32,7 @@ mod header_text;
 mod health;
 mod methods;
 mod origin;
+mod overdraft;
 mod zstandard;
 
 pub use accept::Capabilities;
