@@ -4,13 +4,13 @@
 //! series and symbols are cached in a [`BlockCache`]. Decoding runs on tokio's blocking threads.
 
 mod annotations;
+mod batches;
 mod cache;
 mod columns;
 mod cost;
 mod file;
 mod hidden;
 mod inside;
-mod lots;
 mod object;
 mod pick;
 mod rollup;
@@ -46,7 +46,7 @@ pub use verify::{BlockDamage, CHUNK_BYTES, MAX_PARALLEL_CHUNKS};
 use crate::layout::Table;
 use crate::meta::{DatasetMeta, Meta};
 use crate::refusal::corrupt;
-use lots::Names;
+use batches::Names;
 use pick::PickedProfile;
 use rollup::{Rolled, joined};
 use samples::{Ids, SampleBatch};
@@ -54,7 +54,7 @@ use samples::{Ids, SampleBatch};
 /// Number of datasets of one block that are read concurrently.
 pub const MAX_PARALLEL_DATASETS: usize = 4;
 
-/// Loads something for each dataset of a lot.
+/// Loads something for each dataset of a batch.
 type Loading<'a, T> = BoxFuture<'a, Result<Vec<T>, Fault>>;
 
 /// A committed block that can be queried. It is cheap to clone, and opening it reads nothing.
@@ -238,10 +238,10 @@ impl Block {
         shared: &mut SharedSums,
     ) -> Result<(), Fault> {
         let filter = &Filter::new(&query.select);
-        for lot in self.each_lot(filter, |block, lot| Box::pin(block.names_of(lot))).await? {
+        for batch in self.each_batch(filter, |block, batch| Box::pin(block.names_of(batch))).await? {
             let (mut merger, mut sums, stacks) = (std::mem::take(into), std::mem::take(shared), query.stacks.clone());
             (*into, *shared) = blocking(move || {
-                for (values, names) in lot {
+                for (values, names) in batch {
                     match names {
                         Names::Own(symbols) => merger.add_stacks(&symbols, values, &stacks),
                         Names::Shared(names) => sums.add(&names, &values),
@@ -257,10 +257,10 @@ impl Block {
     /// Adds the matching samples to `into`, merged by location.
     pub async fn add_profile(&self, query: &TreeQuery, into: &mut ProfileMerge) -> Result<(), Fault> {
         let filter = &Filter::new(&query.select);
-        for lot in self.each_lot(filter, |block, lot| Box::pin(block.symbols_of(lot))).await? {
+        for batch in self.each_batch(filter, |block, batch| Box::pin(block.symbols_of(batch))).await? {
             let (mut merge, stacks) = (std::mem::take(into), query.stacks.clone());
             *into = blocking(move || {
-                for (values, symbols) in lot {
+                for (values, symbols) in batch {
                     merge.add(&symbols, values, &stacks);
                 }
                 Ok(merge)
@@ -270,9 +270,9 @@ impl Block {
         Ok(())
     }
 
-    /// Returns the sums of matching samples by stack, with what `load` returns for the datasets. Reads several lots
+    /// Returns the sums of matching samples by stack, with what `load` returns for the datasets. Reads several batches
     /// concurrently. Datasets without matching samples are omitted.
-    async fn each_lot<T>(
+    async fn each_batch<T>(
         &self,
         filter: &Filter<'_>,
         load: for<'a> fn(&'a Block, &'a [usize]) -> Loading<'a, T>,
@@ -280,10 +280,10 @@ impl Block {
         // The futures are created before the first await, so that the compiler can prove that the combined future is
         // `Send`.
         let asked: Vec<_> = self
-            .lots(filter)
+            .batches(filter)
             .into_iter()
-            .map(|lot| async move {
-                let (sums, loaded) = futures::try_join!(Box::pin(self.sums_of(&lot, filter)), load(self, &lot))?;
+            .map(|batch| async move {
+                let (sums, loaded) = futures::try_join!(Box::pin(self.sums_of(&batch, filter)), load(self, &batch))?;
                 Ok::<_, Fault>(sums.into_iter().zip(loaded).filter_map(|(sums, item)| Some((sums?, item))).collect())
             })
             .collect();

@@ -634,7 +634,7 @@ mod tests {
     }
 
     #[test]
-    fn secrets_do_not_show_themselves() {
+    fn secrets_are_redacted() {
         assert_eq!(format!("{:?}", Secret("hush".into())), "Secret(********)");
     }
 }

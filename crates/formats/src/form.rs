@@ -114,15 +114,15 @@ fn profile_name(profile: &Profile, configs: Option<&TypeConfigs>, spy: Spy) -> S
         .iter()
         .map(|t| {
             let stored = profile.str(t.kind);
-            let mended = if spy == Spy::Dotnet { stored.replace('-', "_") } else { stored.to_owned() };
+            let repaired = if spy == Spy::Dotnet { stored.replace('-', "_") } else { stored.to_owned() };
             match configs {
                 Some(configs) => configs
                     .get(stored)
-                    .or_else(|| configs.get(&mended))
+                    .or_else(|| configs.get(&repaired))
                     .and_then(|c| c.display_name.clone())
                     .filter(|name| !name.is_empty())
-                    .unwrap_or(mended),
-                None => usual_display_name(&mended).to_owned(),
+                    .unwrap_or(repaired),
+                None => usual_display_name(&repaired).to_owned(),
             }
         })
         .collect();

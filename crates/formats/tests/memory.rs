@@ -203,9 +203,9 @@ mod jfr {
             ("one long name for many classes", "", chunk(&metadata(&strings, &vec![long_class; 30_000]), &[], &[])),
             ("one long name for many fields", "", chunk(&metadata(&field, &vec![long_field; 30_000]), &[], &[])),
             ("metadata nested deep", "", chunk(&event(0, &[vec![0, 0, 0, 1, 0], nested].concat()), &[], &[])),
-            ("a count without end", "", chunk(&plain, &[huge], &[])),
-            ("a stack without end", "", chunk(&plain, &[frames], &[])),
-            ("stacks without end", "", chunk(&plain, &[stacks], &[])),
+            ("oversized count", "", chunk(&plain, &[huge], &[])),
+            ("oversized stack", "", chunk(&plain, &[frames], &[])),
+            ("too many stacks", "", chunk(&plain, &[stacks], &[])),
             ("one long name for many methods", "", with_methods(&[vec![b'a'; UPLOAD_BYTES / 8]], 100_000)),
             (
                 "two long names in many pairs",
@@ -222,11 +222,7 @@ mod jfr {
                 "",
                 chunk(&plain, &[], &numbered(UPLOAD_BYTES / 10, |n| event(1000 + n as u64, &[0]))),
             ),
-            (
-                "labels without end",
-                "multipart/form-data; boundary=B",
-                form(&labels(1), &chunk(&plain, &[], &samples(1))),
-            ),
+            ("too many labels", "multipart/form-data; boundary=B", form(&labels(1), &chunk(&plain, &[], &samples(1)))),
             (
                 "labels on every sample",
                 "multipart/form-data; boundary=B",
@@ -274,24 +270,21 @@ fn otlp_requests() -> Vec<(&'static str, Vec<u8>)> {
     let text_attribute = |n: usize| [message(1, format!("k{n}").as_bytes()), message(2, &message(1, b"v"))].concat();
     let of_resource = numbered(UPLOAD_BYTES / 16, |n| message(1, &text_attribute(n)));
     vec![
-        ("resources without end", [fill(&[10, 0]), tables(&[b""], &[])].concat()),
-        ("scopes without end", [message(1, &fill(&[18, 0])), tables(&[b""], &[])].concat()),
-        ("profiles without end", [message(1, &message(2, &fill(&[18, 0]))), tables(&[b""], &[])].concat()),
+        ("too many resources", [fill(&[10, 0]), tables(&[b""], &[])].concat()),
+        ("too many scopes", [message(1, &fill(&[18, 0])), tables(&[b""], &[])].concat()),
+        ("too many profiles", [message(1, &message(2, &fill(&[18, 0]))), tables(&[b""], &[])].concat()),
         (
-            "samples without end",
+            "too many samples",
             [in_profile(&[types.clone(), fill(&[18, 0])].concat()), tables(&[b"", b"cpu", b"ns"], &[])].concat(),
         ),
-        ("sample types without end", [in_profile(&fill(&[10, 0])), tables(&[b""], &[])].concat()),
-        ("dictionaries without end", fill(&[18, 0])),
-        ("mappings without end", table(1)),
-        ("locations without end", table(2)),
-        ("strings without end", table(5)),
-        ("attributes without end", table(6)),
-        ("stacks without end", table(7)),
-        (
-            "a resource with attributes without end",
-            [message(1, &message(1, &of_resource)), tables(&[b""], &[])].concat(),
-        ),
+        ("too many sample types", [in_profile(&fill(&[10, 0])), tables(&[b""], &[])].concat()),
+        ("too many dictionaries", fill(&[18, 0])),
+        ("too many mappings", table(1)),
+        ("too many locations", table(2)),
+        ("too many strings", table(5)),
+        ("too many attributes", table(6)),
+        ("too many stacks", table(7)),
+        ("a resource with too many attributes", [message(1, &message(1, &of_resource)), tables(&[b""], &[])].concat()),
         (
             "scopes that all repeat a resource",
             [
@@ -308,7 +301,7 @@ fn otlp_requests() -> Vec<(&'static str, Vec<u8>)> {
             .concat(),
         ),
         (
-            "one stack without end",
+            "oversized stack",
             [
                 in_profile(&[types.clone(), message(2, &[number(1, 1), message(4, &[1])].concat())].concat()),
                 tables(&[b"", b"cpu", b"ns"], &message(7, &message(1, &vec![0; UPLOAD_BYTES]))),
@@ -316,7 +309,7 @@ fn otlp_requests() -> Vec<(&'static str, Vec<u8>)> {
             .concat(),
         ),
         (
-            "a sample with values without end",
+            "a sample with too many values",
             [
                 in_profile(&[types, message(2, &message(4, &vec![0; UPLOAD_BYTES]))].concat()),
                 tables(&[b"", b"cpu", b"ns"], &[]),
@@ -346,13 +339,13 @@ fn speedscope_files() -> Vec<(&'static str, Vec<u8>)> {
     let long = format!("{{\"name\":\"{}\"}}", "n".repeat(200_000));
     let events = list("{\"type\":\"O\",\"frame\":0,\"at\":0}");
     vec![
-        ("weights without end", file("", &profile("", &list("0")))),
-        ("samples without end", file("", &profile(&list("[]"), ""))),
-        ("a sample without end", file("{\"name\":\"a\"}", &profile(&format!("[{}]", list("0")), "1"))),
-        ("frames without end", file(&list("{\"name\":\"\"}"), "")),
-        ("profiles without end", file("", &list("{\"type\":\"\"}"))),
+        ("too many weights", file("", &profile("", &list("0")))),
+        ("too many samples", file("", &profile(&list("[]"), ""))),
+        ("oversized sample", file("{\"name\":\"a\"}", &profile(&format!("[{}]", list("0")), "1"))),
+        ("too many frames", file(&list("{\"name\":\"\"}"), "")),
+        ("too many profiles", file("", &list("{\"type\":\"\"}"))),
         (
-            "events without end",
+            "too many events",
             file("{\"name\":\"a\"}", &format!("{{\"type\":\"evented\",\"unit\":\"none\",\"events\":[{events}]}}")),
         ),
         ("a long name in each of many profiles", file(&long, &(0..9000).map(named).collect::<Vec<_>>().join(","))),
@@ -366,7 +359,7 @@ fn folded_texts() -> Vec<(&'static str, Vec<u8>)> {
     vec![
         ("lines of one letter", fill(b"a 1\n")),
         ("names that are all different", numbered(UPLOAD_BYTES / 9, |n| format!("{n:x} 1\n").into_bytes())),
-        ("a stack without end", [fill(b"a;"), b" 1\n".to_vec()].concat()),
+        ("oversized stack", [fill(b"a;"), b" 1\n".to_vec()].concat()),
         (
             "stacks that all differ",
             numbered(UPLOAD_BYTES / 40, |n| format!("{n};{};{};a;b;c;d;e;f;g;h;i 1\n", n % 7, n % 3).into_bytes()),
@@ -379,23 +372,23 @@ fn folded_texts() -> Vec<(&'static str, Vec<u8>)> {
 
 fn tries() -> Vec<(&'static str, Vec<u8>)> {
     vec![
-        ("a chain without end", fill(&[1, b'a', 1, 1])),
-        ("a chain of frames without end", fill(&[2, b'a', b';', 1, 1])),
-        ("empty nodes without end", fill(&[0, 0, 1])),
+        ("oversized chain", fill(&[1, b'a', 1, 1])),
+        ("oversized chain of frames", fill(&[2, b'a', b';', 1, 1])),
+        ("too many empty nodes", fill(&[0, 0, 1])),
         (
-            "roots without end",
+            "too many roots",
             numbered(UPLOAD_BYTES / 8, |n| {
                 [vec![4], format!("{n:04}").into_bytes()[..4].to_vec(), vec![1, 0]].concat()
             }),
         ),
-        ("counts without end", [vec![1, b'a', 1], varint(u64::MAX)].concat()),
-        ("a name without end", [varint(u64::MAX), vec![b'a'; 100]].concat()),
+        ("too many counts", [vec![1, b'a', 1], varint(u64::MAX)].concat()),
+        ("oversized name", [varint(u64::MAX), vec![b'a'; 100]].concat()),
     ]
 }
 
 fn trees() -> Vec<(&'static str, Vec<u8>)> {
     vec![
-        ("a chain without end", fill(&[1, b'a', 1, 1])),
+        ("oversized chain", fill(&[1, b'a', 1, 1])),
         (
             "a broad tree",
             [
@@ -414,7 +407,7 @@ fn trees() -> Vec<(&'static str, Vec<u8>)> {
             ]
             .concat(),
         ),
-        ("a count without end", [vec![1, b'a', 1], varint(u64::MAX)].concat()),
+        ("oversized count", [vec![1, b'a', 1], varint(u64::MAX)].concat()),
     ]
 }
 
@@ -422,16 +415,16 @@ fn pprofs() -> Vec<(&'static str, Vec<u8>)> {
     let tables = |number: u64| fill(&[varint(number << 3 | 2), vec![0]].concat());
     let sample = message(2, &[message(1, &vec![1; UPLOAD_BYTES - 64]), number(2, 1)].concat());
     vec![
-        ("sample types without end", tables(1)),
-        ("samples without end", tables(2)),
-        ("mappings without end", tables(3)),
-        ("locations without end", tables(4)),
-        ("functions without end", tables(5)),
-        ("strings without end", tables(6)),
-        ("a stack without end", sample),
-        ("a sample with values without end", message(2, &message(2, &vec![1; UPLOAD_BYTES - 64]))),
-        ("a sample with labels without end", message(2, &fill(&[26, 0])[64..])),
-        ("a location with lines without end", message(4, &fill(&[34, 0])[64..])),
+        ("too many sample types", tables(1)),
+        ("too many samples", tables(2)),
+        ("too many mappings", tables(3)),
+        ("too many locations", tables(4)),
+        ("too many functions", tables(5)),
+        ("too many strings", tables(6)),
+        ("oversized stack", sample),
+        ("a sample with too many values", message(2, &message(2, &vec![1; UPLOAD_BYTES - 64]))),
+        ("a sample with too many labels", message(2, &fill(&[26, 0])[64..])),
+        ("a location with too many lines", message(4, &fill(&[34, 0])[64..])),
         ("a bomb", gzip(&vec![0; 64 << 20])),
         ("a bomb of samples", gzip(&fill(&[18, 0]))),
     ]

@@ -3,14 +3,14 @@
 use std::fmt;
 
 use flamestore_formats::Notes;
-use flamestore_pprof::{Dropped, Mended};
+use flamestore_pprof::{Dropped, Repairs};
 
 /// The parts of an accepted upload that were not stored.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LeftOut {
     pub notes: Notes,
     pub dropped: Dropped,
-    pub mended: Mended,
+    pub mended: Repairs,
     /// Number of samples that the tenant's rules dropped.
     pub by_rules: u64,
     /// Number of refused profiles, if others were stored.

@@ -9,8 +9,8 @@ use flamestore_limits::{HumanDuration, Limits};
 use flamestore_model::labels::names;
 use flamestore_model::{Discard, Fault, FaultId};
 use flamestore_pprof::{
-    Dropped, Mended, NormalizeOptions, Normalized, Profile, ProfileLimits, Spy, check, declared_bytes, decode, mend,
-    normalize,
+    Dropped, NormalizeOptions, Normalized, Profile, ProfileLimits, Repairs, Spy, check, declared_bytes, decode,
+    normalize, repair,
 };
 use flamestore_rpc::{DecodeReservation, ReadAttempt, RequestBudget, UploadSize};
 
@@ -146,7 +146,7 @@ struct NormalizeInput {
 /// The result of normalising and splitting one profile.
 struct NormalizeOutput {
     dropped: Dropped,
-    mended: Mended,
+    mended: Repairs,
     /// `None` if no samples are left.
     stored: Result<Option<(ProfileToStore, SplitOutcome)>, Fault>,
 }
@@ -179,7 +179,7 @@ impl NormalizeInput {
             go: is_go(&profile, &labels),
             spy,
         };
-        let (mended, file) = mend(&mut profile, options.max_depth);
+        let (mended, file) = repair(&mut profile, options.max_depth);
         if let Some(file) = file {
             // The log contains the repaired file, which may exceed the limit. A replay must still accept it.
             options.max_inflated_bytes = options.max_inflated_bytes.max(clamp_to_u32(file.len() as u64));

@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn durations_show_themselves_so_that_they_read_back() {
+    fn durations_round_trip() {
         for (text, shown) in
             [("720h", "30d"), ("168h", "1w"), ("25h", "25h"), ("90m", "1h30m"), ("0", "0s"), ("1500ms", "1s500ms")]
         {

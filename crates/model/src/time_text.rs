@@ -345,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn dates_may_leave_out_what_goes_without_saying() {
+    fn time_and_zone_are_optional() {
         for (text, nanos) in [
             ("2026-11-18T11:10:05Z", NOW),
             ("2026-11-18t11:10:05z", NOW),

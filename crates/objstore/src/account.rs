@@ -62,7 +62,7 @@ impl Account {
     }
 
     /// Counts blocks whose results were cached, so that they are not read.
-    pub fn blocks_at_hand(&self, blocks: u64) {
+    pub fn record_cached_blocks(&self, blocks: u64) {
         self.cached_blocks.fetch_add(blocks, Relaxed);
     }
 

@@ -360,13 +360,13 @@ impl Scan {
             if str::from_utf8(bytes).is_ok() {
                 continue;
             }
-            let mended = String::from_utf8_lossy(bytes).into_owned();
-            let (offset, end) = (text.len(), text.len() + mended.len());
+            let repaired = String::from_utf8_lossy(bytes).into_owned();
+            let (offset, end) = (text.len(), text.len() + repaired.len());
             let (Ok(offset), Ok(_)) = (u32::try_from(offset), u32::try_from(end)) else {
                 return Err(malformed(format!("string {number} of the string table is not UTF-8")));
             };
-            *s = StrRef { offset, len: mended.len() as u32 };
-            text.extend_from_slice(mended.as_bytes());
+            *s = StrRef { offset, len: repaired.len() as u32 };
+            text.extend_from_slice(repaired.as_bytes());
         }
         Ok(())
     }

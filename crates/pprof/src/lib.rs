@@ -4,7 +4,7 @@
 //!
 //! 1. [`decode`] inflates the bytes and decodes them in one pass into the columns of a [`Profile`].
 //! 2. [`check`] rejects a profile that exceeds a tenant's limits or has a type name that queries cannot express.
-//! 3. [`mend`] repairs problems in the file that would otherwise make normalising drop or merge samples.
+//! 3. [`repair`] repairs problems in the file that would otherwise make normalising drop or merge samples.
 //! 4. [`normalize`] repairs known defects of certain clients, drops samples without information and groups the others by
 //!    labels. It never fails, and the result depends only on the bytes and the options.
 //! 5. [`encode::PprofWriter`] encodes profiles, for converters and query responses.
@@ -24,14 +24,14 @@ pub mod normalize;
 
 pub mod encode;
 
-mod mend;
+mod repair;
 
 pub use check::{ProfileLimits, check};
 pub use decode::decode;
 pub use inflate::declared_bytes;
-pub use mend::{CUT_FRAME, Mended, mend};
 pub use normalize::{GROUP_ORDER, normalize};
 pub use profile::{
     Dropped, Function, Group, Line, Location, MISSING, Mapping, NO_MAPPING, NormalizeOptions, Normalized, Profile,
     Sample, SampleLabel, Spy, StrRef, ValueType,
 };
+pub use repair::{CUT_FRAME, Repairs, repair};

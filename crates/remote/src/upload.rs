@@ -6,7 +6,7 @@ use flamestore_ingest::report::{DiscardedSamples, ProfileReport, ReceivedSizes, 
 use flamestore_ingest::{LeftOut, Reception, ServiceUsage, Upload, UploadResult};
 use flamestore_model::annotation::MAX_ANNOTATIONS;
 use flamestore_model::{Annotation, Discard, Fault, ProfileId};
-use flamestore_pprof::{Dropped, Mended, Spy};
+use flamestore_pprof::{Dropped, Repairs, Spy};
 use flamestore_proto::flamestore::internal::v1 as wire;
 
 use crate::fault;
@@ -135,7 +135,7 @@ pub(crate) fn result_from_wire(result: wire::UploadResult) -> UploadResult {
     };
     let left_out = |one: wire::LeftOut| LeftOut {
         dropped: Dropped { zero: one.zero, negative: one.negative, dangling: one.dangling, stackless: one.stackless },
-        mended: Mended { negative_values: one.negative_values, cut_stacks: one.cut_stacks, objects: one.objects },
+        mended: Repairs { negative_values: one.negative_values, cut_stacks: one.cut_stacks, objects: one.objects },
         by_rules: one.by_rules,
         ..LeftOut::default()
     };
@@ -189,7 +189,7 @@ mod tests {
         };
         let left_out = LeftOut {
             dropped: Dropped { zero: 1, negative: 2, dangling: 3, stackless: 4 },
-            mended: Mended { negative_values: 5, cut_stacks: 6, objects: 7 },
+            mended: Repairs { negative_values: 5, cut_stacks: 6, objects: 7 },
             by_rules: 8,
             ..LeftOut::default()
         };

@@ -35,7 +35,7 @@ impl Columns {
         Columns { footer, source: BlockSource::Fetched(fetched) }
     }
 
-    pub(crate) fn at_hand(footer: Arc<Footer>, whole: Arc<Sparse>) -> Self {
+    pub(crate) fn cached(footer: Arc<Footer>, whole: Arc<Sparse>) -> Self {
         Columns { footer, source: BlockSource::Checked(whole) }
     }
 

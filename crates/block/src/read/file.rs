@@ -150,7 +150,7 @@ impl Block {
             return Err(corrupt(&key, format_args!("it has {all} rows, but others refer to rows beyond")));
         }
         if let Some(whole) = &footer.whole {
-            return Ok(Columns::at_hand(footer.clone(), whole.clone()));
+            return Ok(Columns::cached(footer.clone(), whole.clone()));
         }
         let columns: Vec<usize> = paths.iter().filter_map(|p| footer.column(p)).collect();
         let pages = footer.pages(&columns, rows).ok_or_else(|| corrupt(&key, "its page index is incomplete"))?;

@@ -197,20 +197,20 @@ impl Block {
         let totals = blocking(move || series_totals(&columns.check()?, &series_rows)).await?;
         let tallies = Box::pin(self.tallies(dataset)).await?;
         let mut checker = Checker::new(series, totals, rows, stacks, tallies);
-        for lot in lots(rows.profiles.range(), PROFILE_ROWS) {
-            let columns = self.columns(Table::Profiles, &PROFILE_PATHS, std::slice::from_ref(&lot)).await?;
-            checker = blocking(move || checker.profiles(&columns.check()?, &lot)).await?;
-            for lot in lots(checker.open_samples(), SAMPLE_ROWS) {
-                let columns = self.columns(Table::Samples, &SAMPLE_PATHS, std::slice::from_ref(&lot)).await?;
+        for batch in batches(rows.profiles.range(), PROFILE_ROWS) {
+            let columns = self.columns(Table::Profiles, &PROFILE_PATHS, std::slice::from_ref(&batch)).await?;
+            checker = blocking(move || checker.profiles(&columns.check()?, &batch)).await?;
+            for batch in batches(checker.open_samples(), SAMPLE_ROWS) {
+                let columns = self.columns(Table::Samples, &SAMPLE_PATHS, std::slice::from_ref(&batch)).await?;
                 let mut sums = Vec::new();
-                for wanted in checker.wanted(&lot) {
+                for wanted in checker.wanted(&batch) {
                     sums.push((self.columns(wanted.table, &SUM_PATHS, &wanted.rows).await?, wanted));
                 }
                 checker = blocking(move || {
                     for (sums, wanted) in sums {
                         checker.hold(&sums.check()?, &wanted)?;
                     }
-                    checker.samples(&columns.check()?, &lot)
+                    checker.samples(&columns.check()?, &batch)
                 })
                 .await?;
             }
@@ -249,7 +249,7 @@ fn describe(fault: &Fault) -> String {
     text
 }
 
-fn lots(rows: Range<u64>, most: u64) -> impl Iterator<Item = Range<u64>> {
+fn batches(rows: Range<u64>, most: u64) -> impl Iterator<Item = Range<u64>> {
     let end = rows.end;
     (0..(end.saturating_sub(rows.start)).div_ceil(most)).map(move |i| {
         let start = rows.start + i * most;

@@ -3,6 +3,6 @@
 mod decoding;
 mod fixture;
 mod hostile;
-mod mending;
 mod normalizing;
+mod repairing;
 mod round_trip;

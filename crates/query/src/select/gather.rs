@@ -163,7 +163,7 @@ impl<G: Gather> BlockQuery<G> {
     fn split_cached(&self, group: BlockGroup, cached: &mut Vec<Arc<G::Part>>, missing: &mut Vec<BlockGroup>) {
         match self.key(&group).map(|key| self.results.get(&key)) {
             Some(CachedPart::Cached(part)) => {
-                self.account.blocks_at_hand(group.blocks.len() as u64);
+                self.account.record_cached_blocks(group.blocks.len() as u64);
                 cached.push(part);
             }
             Some(CachedPart::TooLarge) if !group.parts.is_empty() => {
@@ -200,7 +200,7 @@ impl<G: Gather> BlockQuery<G> {
             let Some(key) = self.key(&group) else { return self.clone().compute(group).await };
             match self.results.get_or_compute(&key).await {
                 CachedOrCompute::Cached(part) => {
-                    self.account.blocks_at_hand(group.blocks.len() as u64);
+                    self.account.record_cached_blocks(group.blocks.len() as u64);
                     Ok(ComputedPart { part: Some(part), partial: false, _held: None })
                 }
                 CachedOrCompute::TooLarge => self.clone().compute(group).await,

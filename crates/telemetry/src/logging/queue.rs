@@ -127,7 +127,7 @@ impl Write for Queue {
     }
 }
 
-/// Returns how many bytes were written before an error that waiting does not mend.
+/// Returns how many bytes were written before an error that waiting does not repair.
 fn write_all(out: &mut impl Write, bytes: &[u8]) -> usize {
     let mut written = 0;
     while written < bytes.len() {

@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn there_is_an_end_to_it() {
+    fn retries_are_limited() {
         let asked = later(429, Some("7")).unwrap();
         assert_eq!(asked.wait(MAX_TRIES, LONG, 0), None);
         assert_eq!(asked.wait(1, Duration::from_secs(6), 0), None);

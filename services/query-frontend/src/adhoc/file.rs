@@ -91,7 +91,7 @@ fn of_rendered(name: &str, text: &str) -> Result<Opened, Fault> {
 /// Adds the stacks of a profile. Their value is the sum of the selected columns.
 fn add(mut profile: Profile, columns: &[usize], merger: &mut TreeMerger) -> Result<(), Fault> {
     // The repaired file is not needed, because it is not written to the log.
-    flamestore_pprof::mend(&mut profile, 0);
+    flamestore_pprof::repair(&mut profile, 0);
     let normalized = normalize(profile, &NormalizeOptions::default());
     let (mut interner, mut stacks) = (Interner::new(), Vec::new());
     interner.intern(&normalized, &mut stacks)?;

@@ -1,20 +1,20 @@
 //! Tests of repairs that are written into the file.
 
 use flamestore_pprof::encode::PprofWriter;
-use flamestore_pprof::{CUT_FRAME, Mapping, Mended, Profile, decode, mend, normalize};
+use flamestore_pprof::{CUT_FRAME, Mapping, Profile, Repairs, decode, normalize, repair};
 use proptest::prelude::*;
 
 use crate::fixture::{folded, options, stack};
 
 /// Repairs a profile and checks that the new file has the same content.
-fn mended(mut profile: Profile, max_depth: u32) -> (Mended, Profile) {
-    let (mended, file) = mend(&mut profile, max_depth);
+fn repaired(mut profile: Profile, max_depth: u32) -> (Repairs, Profile) {
+    let (repairs, file) = repair(&mut profile, max_depth);
     let again = file.map_or_else(|| profile.clone(), |file| decode(&file, 0).unwrap());
     let rows = |profile: &Profile| -> Vec<(String, Vec<i64>)> {
         (0..profile.samples.len()).map(|row| (stack(profile, row as u32), profile.values_of(row).to_vec())).collect()
     };
     assert_eq!(rows(&profile), rows(&again));
-    (mended, again)
+    (repairs, again)
 }
 
 fn of_values(values: &[[i64; 2]]) -> Profile {
@@ -29,13 +29,13 @@ fn of_values(values: &[[i64; 2]]) -> Profile {
 #[test]
 fn a_valid_profile_is_unchanged() {
     let mut profile = folded("cpu", &["a;b 1", "a 2"]);
-    assert_eq!(mend(&mut profile, 2), (Mended::default(), None));
+    assert_eq!(repair(&mut profile, 2), (Repairs::default(), None));
 }
 
 #[test]
 fn negative_values_become_zero_if_others_are_positive() {
-    let (mended, profile) = mended(of_values(&[[10, -3], [-1, -2], [-5, 0], [4, 4]]), 0);
-    assert_eq!(mended.negative_values, 1);
+    let (repairs, profile) = repaired(of_values(&[[10, -3], [-1, -2], [-5, 0], [4, 4]]), 0);
+    assert_eq!(repairs.negative_values, 1);
     assert_eq!(profile.values, [10, 0, -1, -2, -5, 0, 4, 4]);
     let normalized = normalize(profile, &options());
     assert_eq!((normalized.profile.values, normalized.dropped.negative), (vec![14, 4], 2));
@@ -50,9 +50,9 @@ fn a_deep_stack_keeps_its_leaf_and_its_root_side() {
         (1, "e".to_owned()),
         (0, "a;b;c;d;e".to_owned()),
     ] {
-        let (mended, profile) = mended(folded("cpu", &["a;b;c;d;e 3", "a 1"]), max);
+        let (repairs, profile) = repaired(folded("cpu", &["a;b;c;d;e 3", "a 1"]), max);
         assert_eq!((stack(&profile, 0), stack(&profile, 1)), (kept, "a".to_owned()), "{max}");
-        assert_eq!(mended.cut_stacks, u64::from((1..5).contains(&max)), "{max}");
+        assert_eq!(repairs.cut_stacks, u64::from((1..5).contains(&max)), "{max}");
     }
 }
 
@@ -69,8 +69,8 @@ fn locations_without_symbols_keep_their_addresses() {
     let locations = [w.location(mapping, 20, &[], false), w.location(mapping, 30, &[], false)];
     let named = w.location(mapping, 40, &[(main, 1)], false);
     locations.iter().for_each(|location| w.sample(&[*location, named], &[1], &[]));
-    let (mended, profile) = mended(decode(&w.finish(), 0).unwrap(), 0);
-    assert_eq!(mended.objects, 2);
+    let (repairs, profile) = repaired(decode(&w.finish(), 0).unwrap(), 0);
+    assert_eq!(repairs.objects, 2);
     let normalized = normalize(profile, &options()).profile;
     let stacks: Vec<String> = (0..2).map(|row| stack(&normalized, row)).collect();
     assert_eq!(stacks, ["main;server+0x14", "main;server+0x1e"]);
@@ -80,7 +80,7 @@ proptest! {
     #[test]
     fn positive_values_are_kept(values in proptest::collection::vec((-9..9i64, -9..9i64), 0..20)) {
         let values: Vec<[i64; 2]> = values.into_iter().map(|(a, b)| [a, b]).collect();
-        let (_, profile) = mended(of_values(&values), 0);
+        let (_, profile) = repaired(of_values(&values), 0);
         let normalized = normalize(profile, &options());
         let sum = |column: usize| values.iter().map(|v| v[column].max(0)).sum::<i64>();
         let kept = normalized.profile.values.chunks(2).fold([0, 0], |sum, v| [sum[0] + v[0], sum[1] + v[1]]);

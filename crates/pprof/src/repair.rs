@@ -14,7 +14,7 @@ const HAS_FUNCTIONS: u8 = 1;
 
 /// Number of repairs of each kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Mended {
+pub struct Repairs {
     /// Samples with both negative and positive values. The negative ones were set to zero.
     pub negative_values: u64,
     /// Samples whose stacks exceeded the depth limit.
@@ -24,8 +24,8 @@ pub struct Mended {
     pub objects: u64,
 }
 
-impl Mended {
-    pub fn add(&mut self, other: &Mended) {
+impl Repairs {
+    pub fn add(&mut self, other: &Repairs) {
         self.negative_values += other.negative_values;
         self.cut_stacks += other.cut_stacks;
         self.objects += other.objects;
@@ -33,7 +33,7 @@ impl Mended {
 }
 
 /// Lists the repairs that lost information. Empty if there were none.
-impl fmt::Display for Mended {
+impl fmt::Display for Repairs {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.negative_values > 0 {
             write!(f, "the negative values of {} samples", self.negative_values)?;
@@ -48,14 +48,14 @@ impl fmt::Display for Mended {
 
 /// Repairs an uploaded profile and truncates stacks to `max_depth` frames (0: no limit). Returns the new file if the
 /// profile was changed.
-pub fn mend(profile: &mut Profile, max_depth: u32) -> (Mended, Option<Vec<u8>>) {
-    let mended = Mended {
+pub fn repair(profile: &mut Profile, max_depth: u32) -> (Repairs, Option<Vec<u8>>) {
+    let repairs = Repairs {
         negative_values: clear_negative(profile),
         cut_stacks: cut_stacks(profile, max_depth as usize),
         objects: drop_missing_mappings(profile) + name_functions(profile) + keep_addresses(profile),
     };
-    let file = (mended != Mended::default()).then(|| encode_profile(profile));
-    (mended, file)
+    let file = (repairs != Repairs::default()).then(|| encode_profile(profile));
+    (repairs, file)
 }
 
 /// Sets negative values to zero if the sample also has positive ones. Otherwise normalising would drop the whole

@@ -1,4 +1,4 @@
-//! Reads small datasets of a block in groups (*lots*). Pages contain rows of many small datasets. If these are read
+//! Reads small datasets of a block in batches. Pages contain rows of many small datasets. If these are read
 //! together, each page is fetched and decoded only once.
 
 use std::ops::Range;
@@ -19,8 +19,8 @@ use crate::read::symbols::entries;
 use crate::read::{Block, MAX_PARALLEL_DATASETS, blocking};
 use crate::refusal::corrupt;
 
-/// Maximum total number of samples, stacks and function nodes of a lot. Larger datasets are read alone.
-const LOT_ROWS: u64 = 256 << 10;
+/// Maximum total number of samples, stacks and function nodes of a batch. Larger datasets are read alone.
+const BATCH_ROWS: u64 = 256 << 10;
 
 /// Maximum number of function nodes of a dataset that shares its functions with others. For larger ones, reading samples
 /// dominates the cost of a query.
@@ -38,50 +38,50 @@ pub(crate) enum Names {
 }
 
 impl Block {
-    /// Returns the datasets that may have matching profiles, grouped into lots.
-    pub(crate) fn lots(&self, filter: &Filter<'_>) -> Vec<Vec<usize>> {
+    /// Returns the datasets that may have matching profiles, grouped into batches.
+    pub(crate) fn batches(&self, filter: &Filter<'_>) -> Vec<Vec<usize>> {
         let rows = |dataset: &DatasetMeta| {
             let rows = &dataset.rows;
             if has_own_names(dataset) {
-                // It does not fit into a lot with others.
-                return LOT_ROWS + 1;
+                // It does not fit into a batch with others.
+                return BATCH_ROWS + 1;
             }
             rows.samples.1.saturating_add(rows.stacktraces.1).saturating_add(rows.fn_tree.1)
         };
-        let (mut lots, mut room) = (Vec::<Vec<usize>>::new(), 0);
+        let (mut batches, mut remaining_rows) = (Vec::<Vec<usize>>::new(), 0);
         for (i, dataset) in self.candidates(filter) {
             let needs = rows(dataset);
-            match lots.last_mut().filter(|_| needs <= room) {
-                Some(lot) => {
-                    lot.push(i);
-                    room -= needs;
+            match batches.last_mut().filter(|_| needs <= remaining_rows) {
+                Some(batch) => {
+                    batch.push(i);
+                    remaining_rows -= needs;
                 }
                 None => {
-                    lots.push(vec![i]);
-                    room = LOT_ROWS.saturating_sub(needs);
+                    batches.push(vec![i]);
+                    remaining_rows = BATCH_ROWS.saturating_sub(needs);
                 }
             }
         }
-        lots
+        batches
     }
 
-    /// Returns the totals of matching samples of each dataset of a lot by stack id, limited to `i64::MAX`. `None` if a
+    /// Returns the totals of matching samples of each dataset of a batch by stack id, limited to `i64::MAX`. `None` if a
     /// dataset has none.
-    pub(crate) async fn sums_of(&self, lot: &[usize], filter: &Filter<'_>) -> Result<Vec<Option<Vec<i64>>>, Fault> {
-        match *lot {
+    pub(crate) async fn sums_of(&self, batch: &[usize], filter: &Filter<'_>) -> Result<Vec<Option<Vec<i64>>>, Fault> {
+        match *batch {
             [dataset] => Ok(vec![self.sums(dataset, filter).await?]),
-            _ => self.sums_together(lot, filter).await,
+            _ => self.sums_together(batch, filter).await,
         }
     }
 
-    /// Returns the names of each dataset of a lot.
-    pub(crate) async fn names_of(&self, lot: &[usize]) -> Result<Vec<Names>, Fault> {
-        if let [dataset] = *lot
+    /// Returns the names of each dataset of a batch.
+    pub(crate) async fn names_of(&self, batch: &[usize]) -> Result<Vec<Names>, Fault> {
+        if let [dataset] = *batch
             && has_own_names(self.dataset(dataset)?)
         {
             return Ok(vec![Names::Own(self.own_names(dataset).await?)]);
         }
-        let mut cached = Cached::look(self, lot, |i| CachedItem::SharedNames(i as u32));
+        let mut cached = Cached::look(self, batch, |i| CachedItem::SharedNames(i as u32));
         if !cached.missing.is_empty() {
             let services = cached.missing.iter().map(|i| Ok::<_, Fault>(self.dataset(*i)?.service_name.clone()));
             let services = services.collect::<Result<Vec<_>, Fault>>()?;
@@ -102,20 +102,20 @@ impl Block {
         names.collect()
     }
 
-    async fn sums_together(&self, lot: &[usize], filter: &Filter<'_>) -> Result<Vec<Option<Vec<i64>>>, Fault> {
+    async fn sums_together(&self, batch: &[usize], filter: &Filter<'_>) -> Result<Vec<Option<Vec<i64>>>, Fault> {
         let ahead = async {
-            if let Some(first) = lot.first() {
+            if let Some(first) = batch.first() {
                 self.footers_ahead(*first, filter).await;
             }
         };
-        let (rows, ()) = futures::join!(self.series_together(lot), ahead);
+        let (rows, ()) = futures::join!(self.series_together(batch), ahead);
         let rows = rows?;
-        let mut sums: Vec<Option<Vec<i64>>> = vec![None; lot.len()];
-        // For each table, the row ranges in ascending order, and for each range the index of its dataset in the lot.
+        let mut sums: Vec<Option<Vec<i64>>> = vec![None; batch.len()];
+        // For each table, the row ranges in ascending order, and for each range the index of its dataset in the batch.
         let mut reads: Vec<(Table, Vec<Range<u64>>, Vec<usize>)> = Vec::new();
         // The futures are created before the first await, so that the compiler can prove that the combined future is
         // `Send`.
-        let rolling: Vec<_> = lot
+        let rolling: Vec<_> = batch
             .iter()
             .zip(&rows)
             .map(|(&dataset, rows)| async move {
@@ -127,7 +127,7 @@ impl Block {
         let (taken, left): (Vec<_>, Vec<_>) = rolled.into_iter().map(|rolled| (rolled.taken, rolled.left)).unzip();
         let left = rows.iter().map(|rows| &**rows).zip(left).collect();
         let picked = self.pick_from_each(left, filter, false).await?;
-        for (place, ((&dataset, taken), picked)) in lot.iter().zip(taken).zip(picked).enumerate() {
+        for (place, ((&dataset, taken), picked)) in batch.iter().zip(taken).zip(picked).enumerate() {
             if picked.samples.is_empty() && taken.is_empty() {
                 continue;
             }
@@ -160,9 +160,9 @@ impl Block {
         Ok(sums)
     }
 
-    /// Returns the series of each dataset of a lot. The missing ones are decoded together and added to the cache.
-    async fn series_together(&self, lot: &[usize]) -> Result<Vec<Arc<SeriesRows>>, Fault> {
-        let mut cached = Cached::look(self, lot, |i| CachedItem::Series(i as u32));
+    /// Returns the series of each dataset of a batch. The missing ones are decoded together and added to the cache.
+    async fn series_together(&self, batch: &[usize]) -> Result<Vec<Arc<SeriesRows>>, Fault> {
+        let mut cached = Cached::look(self, batch, |i| CachedItem::Series(i as u32));
         if !cached.missing.is_empty() {
             let rows = cached.missing.iter().map(|i| Ok::<_, Fault>(self.dataset(*i)?.rows.series.range()));
             let rows = rows.collect::<Result<Vec<_>, Fault>>()?;
@@ -181,12 +181,12 @@ impl Block {
         series.collect()
     }
 
-    /// Returns all symbols of each dataset of a lot. The missing ones are decoded together and added to the cache.
-    pub(crate) async fn symbols_of(&self, lot: &[usize]) -> Result<Vec<Arc<Symbols>>, Fault> {
-        if let [dataset] = *lot {
+    /// Returns all symbols of each dataset of a batch. The missing ones are decoded together and added to the cache.
+    pub(crate) async fn symbols_of(&self, batch: &[usize]) -> Result<Vec<Arc<Symbols>>, Fault> {
+        if let [dataset] = *batch {
             return Ok(vec![self.all_symbols(dataset).await?]);
         }
-        let mut cached = Cached::look(self, lot, |i| CachedItem::Symbols(i as u32));
+        let mut cached = Cached::look(self, batch, |i| CachedItem::Symbols(i as u32));
         if !cached.missing.is_empty() {
             let loaded = self.load_symbols(&cached.missing, true, entries).await?;
             cached.fill(self, loaded);
@@ -199,7 +199,7 @@ impl Block {
     }
 }
 
-/// The cache entries of a lot, one per dataset. If two queries need the same missing entries at the same time, both
+/// The cache entries of a batch, one per dataset. If two queries need the same missing entries at the same time, both
 /// load them.
 struct Cached {
     keys: Vec<Key>,
@@ -209,11 +209,11 @@ struct Cached {
 }
 
 impl Cached {
-    fn look(block: &Block, lot: &[usize], item: impl Fn(usize) -> CachedItem) -> Self {
+    fn look(block: &Block, batch: &[usize], item: impl Fn(usize) -> CachedItem) -> Self {
         let key = |i: &usize| Key { tenant: block.tenant.clone(), block: block.meta.ulid, item: item(*i) };
-        let keys: Vec<Key> = lot.iter().map(key).collect();
+        let keys: Vec<Key> = batch.iter().map(key).collect();
         let entries: Vec<_> = keys.iter().map(|key| block.cache.look(block.account(), key)).collect();
-        let missing = lot.iter().zip(&entries).filter(|(_, entry)| entry.is_none()).map(|(i, _)| *i).collect();
+        let missing = batch.iter().zip(&entries).filter(|(_, entry)| entry.is_none()).map(|(i, _)| *i).collect();
         Cached { keys, entries, missing }
     }
 
