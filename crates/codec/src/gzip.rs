@@ -84,7 +84,8 @@ fn inflate_declared(file: &[u8], cap: usize, options: InflateOptions) -> Option<
     (inflated == size).then_some(bytes)
 }
 
-/// Returns `prefix_len` zero bytes and at most `cap` bytes from a decoder of any format, whose input has `packed_bytes`.
+/// Returns `prefix_len` zero bytes and at most `cap` bytes from a decoder of any format, whose input has
+/// `packed_bytes`.
 pub fn read_bounded(
     decoder: impl Read,
     packed_bytes: usize,

@@ -1,4 +1,5 @@
-//! Byte encodings that both the storage crates and the protocol crates use. Callers turn failures into their own faults.
+//! Byte encodings that both the storage crates and the protocol crates use. Callers turn failures into their own
+//! faults.
 
 pub mod gzip;
 pub mod wire;

@@ -22,8 +22,8 @@ use crate::refusal::corrupt;
 /// Maximum total number of samples, stacks and function nodes of a batch. Larger datasets are read alone.
 const BATCH_ROWS: u64 = 256 << 10;
 
-/// Maximum number of function nodes of a dataset that shares its functions with others. For larger ones, reading samples
-/// dominates the cost of a query.
+/// Maximum number of function nodes of a dataset that shares its functions with others. For larger ones, reading
+/// samples dominates the cost of a query.
 const MAX_SHARED_NODES: u64 = 32 << 10;
 
 /// Returns whether a dataset does not share its functions with others. Such a dataset is read alone.
@@ -65,8 +65,8 @@ impl Block {
         batches
     }
 
-    /// Returns the totals of matching samples of each dataset of a batch by stack id, limited to `i64::MAX`. `None` if a
-    /// dataset has none.
+    /// Returns the totals of matching samples of each dataset of a batch by stack id, limited to `i64::MAX`. `None` if
+    /// a dataset has none.
     pub(crate) async fn sums_of(&self, batch: &[usize], filter: &Filter<'_>) -> Result<Vec<Option<Vec<i64>>>, Fault> {
         match *batch {
             [dataset] => Ok(vec![self.sums(dataset, filter).await?]),
