@@ -64,6 +64,7 @@ impl Node {
         let (mut public, mut otlp) = (Endpoints::default(), Endpoints::default());
         public.add_http(self.readiness.router());
         public.add_http(Pages::new(&self.context).routes());
+        public.add_http(flamestore_ui::routes(&config.base_url));
         public.add_http(ring_pages::routes(&Forgetting::of(&self.context)));
         for component in &self.components {
             component.routes(&mut public, &mut otlp)?;

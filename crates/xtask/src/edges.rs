@@ -62,6 +62,8 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "telemetry",
         ],
     ),
+    // The web UI consists of static files.
+    ("ui", &["rpc"]),
     (
         "server",
         &[
@@ -81,14 +83,13 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "service",
             "storage",
             "telemetry",
+            "ui",
         ],
     ),
     (
         "admin",
         &["block", "clock", "compaction", "config", "index", "limits", "model", "objstore", "remote", "rpc", "server"],
     ),
-    // The web UI consists of static files.
-    ("ui", &["rpc"]),
     // The command line is a client and does not use the services. `flamectl blocks` reads buckets directly.
     (
         "flamectl",

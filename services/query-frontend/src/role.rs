@@ -46,7 +46,6 @@ impl Component for FrontendRole {
         let frontend = Arc::new(Frontend { context: context.clone(), queriers: QuerierPool::new(context.clone()) });
         public.add_http(crate::http::routes(frontend.clone()));
         public.add_http(adhoc::routes(bucket.clone()));
-        public.add_http(flamestore_ui::routes(&config.base_url));
         // Other roles serve these endpoints too, and a path can have only one handler.
         if !config.target.runs(Role::Distributor) {
             debuginfo::add_to(public);

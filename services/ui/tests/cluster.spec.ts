@@ -14,8 +14,7 @@ function member(name: string, role: string, ...others: Server[]): Promise<Server
 }
 
 test('members of a cluster are shown, and one that is gone is forgotten after a second click', async ({ browser }) => {
-  // The query-frontend serves the UI, and is ready only with the other two roles.
-  const one = await member('one', 'query-frontend,querier,store-gateway');
+  const one = await member('one', 'compactor');
   const two = await member('two', 'ingester', one);
   const context = await browser.newContext({ baseURL: one.url });
   const problems = watch(context, one.url);
