@@ -1,6 +1,10 @@
 //! Tests clusters of real processes.
 
 mod faults;
+mod identity;
+mod partial;
 mod programs;
+mod retries;
 mod roles;
 mod support;
+mod takeover;

@@ -37,8 +37,10 @@ fn goldens() -> Vec<Golden> {
 }
 
 /// Limits that do not change a response, with the reason or the test for them.
-const WITHOUT_ANSWER: [(&str, &str); 3] = [
+const WITHOUT_ANSWER: [(&str, &str); 5] = [
     ("compactor_partial_block_deletion_delay", "retention.rs: incomplete uploads are deleted at this age"),
+    ("deduplicate_pushes", "cluster/retries.rs: retries count again"),
+    ("fail_partial_queries", "cluster/partial.rs: needs an absent ingester"),
     ("max_query_parallelism", "has no effect yet, see the configuration reference"),
     ("split_queries_by_interval", "cluster/roles.rs: results do not change"),
 ];

@@ -110,10 +110,10 @@ fn otlp_ports_accept_only_otlp() {
     let ports = otlp_ports(&server);
     let [grpc, http] = &ports[..] else { panic!("two ports in:\n{log}") };
     let now = SystemClock::default().now_nanos();
-    for port in [grpc, http] {
-        export_over_grpc(port, request("over-grpc", now));
+    for (port, at) in [(grpc, now - 1), (http, now)] {
+        export_over_grpc(port, request("over-grpc", at));
         let client = Client::new(&format!("http://{port}"));
-        let body = request("over-http", now).encode_to_vec();
+        let body = request("over-http", at).encode_to_vec();
         let (status, text) = client.post(HTTP_PATH, "application/x-protobuf", &[], &body).unwrap();
         assert_eq!(status, 200, "{text}");
         assert_eq!(client.try_get("/pyroscope/render?query=over-http&from=now-1h").unwrap().0, 404);

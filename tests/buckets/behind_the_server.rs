@@ -79,5 +79,6 @@ fn another_server_finds_profiles_in_azure() {
 fn another_server_finds_profiles_in_gcs() {
     let store = Emulator::start(StoreFaults::default());
     check_profiles_in_bucket(&store.flags(), None);
-    assert!(store.keys().iter().all(|key| key.starts_with("a/b/anonymous/")), "{:?}", store.keys());
+    let is_expected = |key: &String| key.starts_with("a/b/anonymous/") || key.starts_with("a/b/recovery@flamestore/");
+    assert!(store.keys().iter().all(is_expected), "{:?}", store.keys());
 }

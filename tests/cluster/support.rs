@@ -2,7 +2,7 @@
 
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::member::Member;
-use flamestore_tests::{Client, folded};
+use flamestore_tests::{Client, folded, until};
 
 pub(super) fn now() -> i64 {
     SystemClock::default().now_nanos() / 1_000_000_000
@@ -14,6 +14,19 @@ pub(super) fn start_all_roles(flags: &[String]) -> Vec<Member> {
     for role in ["store-gateway", "ingester", "querier", "query-frontend", "distributor", "compactor"] {
         members.push(Member::start(&format!("{role}-0"), role, flags, &members));
     }
+    members
+}
+
+/// Starts `count` ingesters, and last a process with the other roles. That one has no compactor.
+pub(super) fn start_with_ingesters(count: usize, flags: &[String]) -> Vec<Member> {
+    let mut members = Vec::new();
+    for n in 0..count {
+        let zone = format!("-ingester.availability-zone=zone-{n}");
+        members.push(Member::start(&format!("ingester-{n}"), "ingester", &[flags, &[zone]].concat(), &members));
+    }
+    members.push(Member::start("front-0", "distributor,query-frontend,querier,store-gateway", flags, &members));
+    let front = members[count].server.client();
+    until("all ingesters", || is(count as i64, metric(&front, "pyroscope_distributor_ingester_clients")));
     members
 }
 

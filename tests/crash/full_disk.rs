@@ -175,7 +175,7 @@ fn the_oldest_blocks_are_deleted_if_no_inodes_are_free() {
     let dir = tempfile::tempdir().expect("a directory");
     let Some(disk) = SmallDisk::mount(dir.path(), "size=256m,nr_inodes=400") else { return };
     let server = start_on(&disk, "0.1");
-    fill(&server, &disk, 8);
+    fill(&server, &disk, 16);
     let before = blocks(&disk);
     // Other files use all remaining inodes.
     let others = disk.0.join("others");

@@ -3,6 +3,7 @@
 //! `tests/golden/logs` has a folder for each generation of the log format. It contains the data folder of a server that
 //! was killed before it wrote a block, and the recorded query results. `FLAMESTORE_GENERATION=<name> cargo test -p
 //! flamestore-tests write_a_log -- --ignored` writes a new generation after `cargo xtask test` has built the programs.
+//! `tests/golden/recovery` has the bucket of such a server with a copy of its log, which `write_a_copy` writes.
 //! Existing generations are never changed.
 
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
@@ -12,11 +13,12 @@ use flamestore_tests::golden::{self, START, TIMELESS};
 use serde_json::{Value, json};
 
 const LOGS: &str = "logs";
+const COPIES: &str = "recovery";
+const SYNC: &str = "-ingester.log-copy=sync";
 
 /// Starts a server without self-profiling.
-fn start(more: &str) -> Server {
-    let flags = ["-self-profiling.disable-push=true", more];
-    Server::start(&TIMELESS.into_iter().chain(flags).collect::<Vec<_>>())
+fn start(more: &[&str]) -> Server {
+    Server::start(&[&TIMELESS[..], &["-self-profiling.disable-push=true"], more].concat())
 }
 
 /// Returns a profile with two sample types and different labels, which results in several groups of samples.
@@ -83,7 +85,7 @@ fn logs_of_every_generation_return_the_recorded_results() {
     for (generation, recorded) in golden::generations(LOGS) {
         let dir = tempfile::tempdir().expect("a directory");
         golden::copy(&generation.join("data"), dir.path(), |_| true);
-        let mut server = start(&format!("-pyroscopedb.data-path={}", dir.path().display()));
+        let mut server = start(&[&format!("-pyroscopedb.data-path={}", dir.path().display())]);
         assert_eq!(answers(&server.client()), recorded, "{}, replayed", generation.display());
         server.stop();
         server.start_again();
@@ -92,12 +94,37 @@ fn logs_of_every_generation_return_the_recorded_results() {
 }
 
 #[test]
+fn copies_of_logs_of_every_generation_return_the_recorded_results() {
+    for (generation, recorded) in golden::generations(COPIES) {
+        let dir = tempfile::tempdir().expect("a directory");
+        golden::copy(&generation.join("bucket"), dir.path(), |_| true);
+        let server = start(&[SYNC, &format!("-storage.filesystem.dir={}", dir.path().display())]);
+        assert_eq!(answers(&server.client()), recorded, "{}", generation.display());
+    }
+}
+
+#[test]
+#[ignore = "writes a generation: run it only if the recovery format has changed"]
+fn write_a_copy() {
+    let to = golden::next_generation(COPIES);
+    let mut server = start(&[SYNC, "-memberlist.nodename=golden"]);
+    push(&server.client());
+    server.stop();
+    server.start_again();
+    server.client().push_folded("folded", START + 300, "main;c 4\n").expect("an answer");
+    let answers = answers(&server.client());
+    server.kill();
+    golden::copy(&server.bucket(), &to.join("bucket"), |_| true);
+    golden::write_answers(&to, &answers);
+}
+
+#[test]
 #[ignore = "writes a generation: run it only if the log format has changed"]
 fn write_a_log() {
     let to = golden::next_generation(LOGS);
     let dir = tempfile::tempdir().expect("a directory");
     // Records with annotations have a different version.
-    let mut server = start(&golden::sampling(dir.path(), "sampled"));
+    let mut server = start(&[&golden::sampling(dir.path(), "sampled")]);
     push(&server.client());
     let answers = answers(&server.client());
     server.kill();

@@ -3,6 +3,7 @@
 use std::fs;
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use flamestore_tests::member::{Member, shared_directory};
 use flamestore_tests::prometheus::Prometheus;
@@ -22,6 +23,7 @@ pub(super) struct Monitored {
     pub prometheus: Prometheus,
     pub members: Vec<Member>,
     dir: TempDir,
+    pushes: AtomicU64,
 }
 
 impl Monitored {
@@ -68,7 +70,7 @@ impl Monitored {
             up if up == 2 * ROLES.len() + 1 => Ok(()),
             up => Err(format!("{up} are up")),
         });
-        Monitored { prometheus, members, dir }
+        Monitored { prometheus, members, dir, pushes: AtomicU64::new(0) }
     }
 
     pub(super) fn path(&self, name: &str) -> PathBuf {
@@ -83,10 +85,14 @@ impl Monitored {
         self.members.iter().find(|member| member.name == role).expect(role).server.client()
     }
 
-    /// Pushes a profile to `/ingest`, and returns the status.
+    /// Pushes a profile to `/ingest`, and returns the status. No push is a retry of another.
     pub(super) fn push(&self, service: &str, pprof: &[u8]) -> u16 {
         let path = format!("/ingest?name={service}&format=pprof");
-        self.client("distributor").post(&path, "application/octet-stream", &[], pprof).expect("a response").0
+        let key = self.pushes.fetch_add(1, Ordering::Relaxed).to_string();
+        self.client("distributor")
+            .post(&path, "application/octet-stream", &[("Idempotency-Key", &key)], pprof)
+            .expect("a response")
+            .0
     }
 
     /// Returns the folder and the `meta.json` of each block in the bucket, including replaced ones.

@@ -22,7 +22,7 @@ fn folder(kind: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("golden").join(kind)
 }
 
-/// Returns all generations of `buckets` or `logs`, with the recorded query results.
+/// Returns all generations of `buckets`, `logs` or `recovery`, with the recorded query results.
 pub fn generations(kind: &str) -> Vec<(PathBuf, Value)> {
     let read = |generation: std::io::Result<std::fs::DirEntry>| {
         let generation = generation.expect("a folder").path();

@@ -63,6 +63,11 @@ impl Load {
         self.sent().acknowledged.len()
     }
 
+    /// Returns the number of pushes without a response or with status 503.
+    pub fn refused(&self) -> usize {
+        self.sent().unacknowledged.len()
+    }
+
     /// Waits until more than `pushes` pushes are acknowledged.
     pub fn exceeds(&self, pushes: usize) {
         until("an acknowledged push", || (self.acknowledged() > pushes).then_some(()).ok_or_else(String::new));

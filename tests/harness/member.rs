@@ -50,6 +50,12 @@ impl Member {
         self.server.start_again();
     }
 
+    /// Restarts the process with more flags. It must refuse to start. Returns its log.
+    pub fn fail_to_start(&mut self, more: &[String], others: &[Member]) -> String {
+        self.server.set_flags(with_join(&[&self.flags, more].concat(), others));
+        self.server.fail_to_start()
+    }
+
     /// Returns the gossip address of the process.
     pub fn gossip(&self) -> String {
         let log = self.server.log();

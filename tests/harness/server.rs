@@ -104,6 +104,12 @@ impl Server {
         self.child.wait().expect("the server's end can be waited for")
     }
 
+    /// Kills the process and deletes its data folder.
+    pub fn lose_disk(&mut self) {
+        self.kill();
+        fs::remove_dir_all(self.local()).expect("the data folder");
+    }
+
     /// Stops the process with SIGTERM and waits for its end.
     pub fn stop(&mut self) {
         signal(self.pid(), "TERM");
@@ -127,6 +133,16 @@ impl Server {
         self.child = spawn(command, self.dir.path(), &self.flags, &self.environment, self.starts);
         self.starts += 1;
         self.wait_until_ready();
+    }
+
+    /// Restarts the process, which must refuse to start. Returns its log.
+    pub fn fail_to_start(&mut self) -> String {
+        let command = command(&self.program, self.group.as_ref());
+        self.child = spawn(command, self.dir.path(), &self.flags, &self.environment, self.starts);
+        self.starts += 1;
+        until("the end of the process", || self.has_ended().then_some(()).ok_or_else(|| self.log()));
+        assert!(!self.child.wait().expect("a status").success(), "{}", self.log());
+        self.log()
     }
 
     /// Sets the program for the next start.

@@ -82,7 +82,7 @@ fn packed_and_unpacked_values_are_summed() {
         ("several", vec![several, sample(2, 300)]),
     ] {
         let body = request(service, &[profile(&sender, 1, 2, &samples, true)]);
-        for headers in [&[][..], &[("OTLP-Profiles-Development-Version", "1")]] {
+        for headers in [&[][..], &[("OTLP-Profiles-Development-Version", "1"), ("Idempotency-Key", "second")]] {
             let answer = sender.post(PATH, PROTOBUF, headers, &body);
             assert_eq!((answer.status, answer.profiles.as_str()), (200, "1"), "{service}: {}", answer.text);
         }
@@ -189,7 +189,8 @@ fn json_can_have_unknown_fields_and_several_lines() {
     let answer = sender.post(PATH, "Application/JSON; charset=utf-8", &[], one.as_bytes());
     assert_eq!(answer.status, 200, "{}", answer.text);
     let lines = format!("{one}\n{one}\r\n{one}\n");
-    let answer = sender.post(PATH, JSON, &[], &[b"\xef\xbb\xbf", lines.as_bytes()].concat());
+    let answer =
+        sender.post(PATH, JSON, &[("Idempotency-Key", "lines")], &[b"\xef\xbb\xbf", lines.as_bytes()].concat());
     assert_eq!((answer.status, answer.profiles.as_str()), (200, "3"), "{}", answer.text);
     assert_eq!(sender.totals("json").values().sum::<i64>(), 80);
 }

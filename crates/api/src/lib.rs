@@ -5,6 +5,6 @@ pub mod read;
 pub mod scope;
 pub mod write;
 
-pub use read::{Answer, Query, QueryResult, Reader};
+pub use read::{Answer, MISSING_BUCKET, Query, QueryResult, Reader};
 pub use scope::{BlockRef, DeletedProfiles, Scope, Unlisted, UnreadableBlock};
-pub use write::{Ingester, PushedProfile};
+pub use write::{Health, Ingester, Lookup, Presence, Pushed, PushedProfile};

@@ -7,13 +7,16 @@ use flamestore_model::{
     Fault, LabelQuery, LabelSet, QueryCost, Reads, Select, SeriesPoints, TenantId, TimeRange, TreeQuery,
 };
 
+/// The entry of [`Answer::missing`] if the bucket could not be read.
+pub const MISSING_BUCKET: &str = "bucket";
+
 /// The result of a query, with information about missing data.
 #[derive(Debug, Clone)]
 pub struct Answer<T> {
     pub value: T,
     /// Whether data may be missing from `value`.
     pub partial: bool,
-    /// Names of the processes that did not respond. Empty if the answer is partial only because of damaged blocks.
+    /// The processes that did not respond, and [`MISSING_BUCKET`]. Damaged blocks have no entry.
     pub missing: Vec<String>,
     /// Statistics of what was read for the answer.
     pub reads: Reads,
@@ -23,6 +26,11 @@ impl<T> Answer<T> {
     /// Creates a complete answer without reads.
     pub fn whole(value: T) -> Self {
         Answer { value, partial: false, missing: Vec::new(), reads: Reads::default() }
+    }
+
+    /// Whether the process that answered could not read the bucket, so that another one may have a better answer.
+    pub fn lacks_bucket(&self) -> bool {
+        self.missing.iter().any(|name| name == MISSING_BUCKET)
     }
 
     /// Separates the value from the rest of the answer.

@@ -26,9 +26,49 @@ pub struct PushedProfile {
     pub decoded: Option<Box<Normalized>>,
 }
 
+/// The result of a push that was accepted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Pushed {
+    Stored,
+    /// A profile with this id was stored before.
+    Duplicate,
+}
+
 /// Stores profiles.
 #[async_trait]
 pub trait Ingester: Send + Sync {
-    /// Returns one result for each profile, in order. `Ok` means that the profile is on disk and visible to queries.
-    async fn push(&self, tenant: &TenantId, profiles: Vec<PushedProfile>) -> Vec<Result<(), Fault>>;
+    /// Returns one result for each profile, in order. `Ok` means that the profile is durable and visible to queries.
+    /// After `PushPending` it may be stored. After any other fault, this call has not stored it.
+    async fn push(&self, tenant: &TenantId, profiles: Vec<PushedProfile>) -> Vec<Result<Pushed, Fault>>;
+}
+
+/// Asks an ingester whether it has profiles.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Lookup {
+    pub ids: Vec<ProfileId>,
+    /// The ingester that is about to store the profiles, or that may have stored them.
+    pub writer: String,
+    /// `writer` may have stored the profiles. The recipient does not store them until `writer` has denied that.
+    pub in_doubt: bool,
+}
+
+/// The state of a profile id in an ingester.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Presence {
+    Absent,
+    /// The ingester has other recent profiles of the same series.
+    SeriesOnly,
+    /// A push with this id is in progress.
+    Pending,
+    Stored,
+}
+
+/// The response of a process to a probe.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Health {
+    Ready,
+    /// The ingester works, but its disk is slow or full, or it cannot reach the bucket.
+    Degraded,
+    /// The ingester is replaying its log.
+    Starting,
 }

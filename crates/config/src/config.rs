@@ -226,6 +226,11 @@ pub struct DistributorSection {
 pub struct IngesterSection {
     pub max_head_bytes: usize,
     pub max_head_age: Duration,
+    /// `auto`, `none`, `async` or `sync`.
+    pub log_copy: String,
+    /// 0 = the default of the mode.
+    pub log_copy_interval: Duration,
+    pub replication_factor: u64,
     pub wal_dir: PathBuf,
     pub wal_segment_bytes: u64,
     pub wal_commit_delay: Duration,
@@ -503,6 +508,9 @@ impl Config {
             ingester: IngesterSection {
                 max_head_bytes: read.size("ingester.max_head_bytes"),
                 max_head_age: read.duration("ingester.max_head_age"),
+                log_copy: read.text("ingester.log_copy"),
+                log_copy_interval: read.duration("ingester.log_copy_interval"),
+                replication_factor: read.int("ingester.lifecycler.ring.replication_factor"),
                 wal_dir,
                 wal_segment_bytes: read.int("ingester.wal_segment_bytes"),
                 wal_commit_delay: read.duration("ingester.wal_commit_delay"),

@@ -38,7 +38,7 @@ async fn queries(dir: &std::path::Path, profiles: u64, services: u64, pods: u64,
     let body = body();
     for first in (0..profiles).step_by(BATCH as usize) {
         let batch = (first..first + BATCH).map(|n| profile(n, services, pods, body.clone())).collect();
-        engine.push(&tenant, batch).await.into_iter().for_each(|pushed| pushed.expect("a push"));
+        engine.push(&tenant, batch).await.into_iter().for_each(|pushed| _ = pushed.expect("a push"));
         if first == 0 {
             let stats = engine.stats();
             println!(

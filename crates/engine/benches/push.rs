@@ -48,7 +48,7 @@ async fn pushes(dir: &std::path::Path, pushers: u64, seconds: u64) {
                     let at = Instant::now();
                     let results = engine.push(&TenantId::anonymous(), vec![profile]).await;
                     nanos.push(at.elapsed().as_nanos() as u64);
-                    results.into_iter().for_each(|r| r.expect("a push"));
+                    results.into_iter().for_each(|r| _ = r.expect("a push"));
                 }
                 nanos
             })

@@ -46,7 +46,7 @@ async fn trees(dir: &std::path::Path, rounds: u64, blocks: u64, calls: usize) {
     for round in 0..rounds {
         for service in &services {
             let batch = (0..PODS).map(|pod| service.profile(round, pod)).collect();
-            engine.push(&tenant, batch).await.into_iter().for_each(|pushed| pushed.expect("a push"));
+            engine.push(&tenant, batch).await.into_iter().for_each(|pushed| _ = pushed.expect("a push"));
         }
         if (round + 1).is_multiple_of(rounds / blocks) {
             engine.flush().await.expect("a flush");

@@ -5,13 +5,12 @@ use std::sync::Arc;
 
 use flamestore_block::{Block, BlockCache, Meta, Ulid};
 use flamestore_clock::Clock;
-use flamestore_index::{Index, hidden};
+use flamestore_index::{Index, hidden, part_of};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
 use flamestore_query::ReadObserver;
 use futures::{StreamExt, TryStreamExt};
 
-use crate::cuts::REST;
 use crate::recent_blocks::{Blocks, RecentBlocks};
 use crate::store::TenantBlocks;
 
@@ -27,6 +26,8 @@ pub(crate) struct Catalog {
     /// Blocks that this store wrote recently but that are not in the bucket. This happens if the bucket was restored
     /// from an older copy or replaced.
     pub(crate) absent: HashSet<Ulid>,
+    /// Tenants whose index lists this store as retired.
+    pub(crate) retired_in: Vec<TenantId>,
     /// Whether the bucket has no tenants.
     pub(crate) is_empty: bool,
 }
@@ -61,6 +62,7 @@ struct Tenant {
     recent_blocks: BTreeSet<Ulid>,
     /// Recently written blocks that are not in the bucket.
     absent: Vec<Ulid>,
+    is_retired: bool,
 }
 
 /// Loads the live blocks of every tenant. Blocks in `recent_blocks` are also looked up if no listing shows them.
@@ -75,8 +77,11 @@ pub(crate) async fn load(source: Source<'_>, mut recent_blocks: Blocks) -> Resul
         load_tenant(&source, tenant, known)
     });
     let mut loaded = futures::stream::iter(loads.collect::<Vec<_>>()).buffer_unordered(PARALLEL_TENANTS);
-    while let Some(Tenant { name, blocks, committed, recent_blocks: live, absent }) = loaded.try_next().await? {
+    while let Some(Tenant { name, blocks, committed, recent_blocks: live, absent, is_retired }) =
+        loaded.try_next().await?
+    {
         catalog.absent.extend(absent);
+        catalog.retired_in.extend(is_retired.then(|| name.clone()));
         if let Some(known) = recent_blocks.get_mut(&name) {
             *known = live;
         }
@@ -112,11 +117,8 @@ async fn load_tenant(
         tracing::error!(%tenant, %fault, "the bucket index cannot be read: it is made again from the blocks");
         observer.unreadable(&tenant, fault);
     }
-    let committed = view
-        .snapshot
-        .origins()
-        .filter_map(|origin| Some((origin.epoch, part_of(&origin.ingester, ingester)?)))
-        .collect();
+    let committed =
+        view.snapshot.origins().filter_map(|origin| Some((origin.epoch, part_of(origin, ingester)?))).collect();
     let mut blocks = TenantBlocks { oldest_snapshot: view.snapshot.seq, ..TenantBlocks::default() };
     for (block, fault) in &view.unreadable {
         tracing::error!(%tenant, %block, %fault, "a block cannot be read: answers are partial");
@@ -131,15 +133,14 @@ async fn load_tenant(
     };
     // Missing blocks stay in the list, so that answers over their time range are partial.
     blocks.blocks = Arc::new(view.live.into_iter().chain(view.missing).map(open).collect::<Result<_, _>>()?);
-    Ok(Tenant { name: tenant, blocks, committed, recent_blocks, absent })
-}
-
-/// Parses the part of an epoch from the origin of a block. `None` if another store wrote the block.
-pub(crate) fn part_of(origin: &str, ingester: &str) -> Option<u32> {
-    match origin.strip_prefix(ingester)? {
-        "" => Some(REST),
-        part => part.strip_prefix('.')?.parse().ok(),
-    }
+    Ok(Tenant {
+        name: tenant,
+        blocks,
+        committed,
+        recent_blocks,
+        absent,
+        is_retired: view.snapshot.is_retired(ingester),
+    })
 }
 
 #[cfg(test)]

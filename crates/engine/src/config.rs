@@ -33,6 +33,8 @@ pub struct EngineConfig {
     pub shutdown_flush_timeout: Duration,
     /// Number of `meta.json` objects that are read concurrently at the start.
     pub max_parallel_metas: usize,
+    /// Maximum number of profile ids that are kept to recognise retries.
+    pub max_recent_ids: usize,
 }
 
 impl EngineConfig {
@@ -51,6 +53,7 @@ impl EngineConfig {
             flush_retry: Duration::from_secs(1),
             shutdown_flush_timeout: Duration::from_secs(60),
             max_parallel_metas: 64,
+            max_recent_ids: 1 << 22,
         }
     }
 }

@@ -61,7 +61,7 @@ impl Cuts {
     }
 
     /// Writes a line for each epoch: its number, and the first and last LSN of each part.
-    fn to_text(&self) -> String {
+    pub(crate) fn to_text(&self) -> String {
         let line = |(epoch, parts): (&u64, &Vec<(u64, u64)>)| {
             let parts: String = parts.iter().map(|(first, last)| format!(" {first}-{last}")).collect();
             format!("{epoch}{parts}\n")
@@ -69,7 +69,7 @@ impl Cuts {
         self.0.iter().map(line).collect()
     }
 
-    fn parse(text: &str) -> Option<Self> {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
         let part = |word: &str| {
             let (first, last) = word.split_once('-')?;
             Some((first.parse().ok()?, last.parse().ok()?))

@@ -10,9 +10,9 @@ use std::sync::atomic::{AtomicU32, AtomicU64, AtomicUsize, Ordering};
 
 use flamestore_api::PushedProfile;
 use flamestore_memory::Budget;
-use flamestore_model::{Fault, StoredSeries, TenantId};
+use flamestore_model::{Fault, ProfileId, StoredSeries, TenantId};
 use flamestore_pprof::Normalized;
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use tokio::sync::Notify;
 
 use crate::cuts::REST;
@@ -36,6 +36,8 @@ pub(crate) struct Epoch {
     log_bytes: AtomicU64,
     pub(crate) profiles: AtomicU64,
     pub(crate) samples: AtomicU64,
+    /// The ids of its profiles, until they are saved after the flush.
+    pub(crate) ids: Mutex<Vec<ProfileId>>,
     pushes: AtomicUsize,
     idle: Notify,
 }
@@ -53,6 +55,7 @@ impl Epoch {
             log_bytes: AtomicU64::new(0),
             profiles: AtomicU64::new(0),
             samples: AtomicU64::new(0),
+            ids: Mutex::default(),
             pushes: AtomicUsize::new(0),
             idle: Notify::new(),
         })
@@ -150,7 +153,7 @@ impl Epoch {
         let groups = profile.series.iter().filter_map(|series| normalized.groups.get(series.group as usize));
         self.samples.fetch_add(groups.map(|group| group.rows.len() as u64).sum(), Ordering::Relaxed);
         self.profiles.fetch_add(profile.series.len() as u64, Ordering::Relaxed);
-        result
+        result.inspect(|()| self.ids.lock().push(profile.profile_id))
     }
 
     pub(crate) fn count_log_bytes(&self, bytes: u64) {

@@ -72,8 +72,14 @@ impl Store {
         let mut result = self.trim_if_needed();
         for epoch in epochs {
             epoch.until_idle().await;
+            if let Some(copier) = &self.copier {
+                let report =
+                    |fault: &Fault| epoch.tenants().iter().for_each(|tenant| self.observer.flush_failed(tenant, fault));
+                copier.before_flush().await.inspect_err(report)?;
+            }
             result = self.flush_epoch(&epoch).await.and(result);
             if epoch.is_empty() {
+                self.save_ids(&epoch).await;
                 self.forget(&epoch);
                 self.needs_trim.store(true, Ordering::Release);
                 // Trim after each epoch, not after all of them, because the disk may be full.
@@ -92,8 +98,8 @@ impl Store {
         })
     }
 
-    /// Writes the profiles that a replay has read so far, up to `last_lsn`, to blocks. Retries until that succeeds.
-    pub(crate) async fn flush_part(&self, epochs: &[Arc<Epoch>], cuts: &mut Cuts, last_lsn: u64) {
+    /// Writes the profiles that a replay has read so far, up to `last_lsn`, to blocks. Retries failed writes.
+    pub(crate) async fn flush_part(&self, epochs: &[Arc<Epoch>], cuts: &mut Cuts, last_lsn: u64) -> Result<(), Fault> {
         for epoch in epochs {
             epoch.set_part(cuts.cut(epoch.number, epoch.first_lsn, last_lsn));
         }
@@ -104,11 +110,17 @@ impl Store {
             );
             tokio::time::sleep(self.config.flush_retry).await;
         }
+        if let Some(copier) = &self.copier {
+            copier.before_flush().await?;
+            copier.save_cuts(cuts).await?;
+        }
         for epoch in epochs {
             while self.flush_epoch(epoch).await.is_err() {
                 tokio::time::sleep(self.config.flush_retry).await;
             }
+            self.save_ids(epoch).await;
         }
+        Ok(())
     }
 
     /// Flushes the tenants of an epoch that are still in memory. A tenant that cannot be flushed does not stop the
@@ -217,7 +229,7 @@ impl WrittenBlocks {
 }
 
 /// Returns `None` if the heads have no profiles.
-fn write(heads: &TenantHeads, block: &BlockMeta) -> Result<Option<Written>, Fault> {
+pub(crate) fn write(heads: &TenantHeads, block: &BlockMeta) -> Result<Option<Written>, Fault> {
     let datasets = heads.all();
     let inputs: Vec<Input<'_>> =
         datasets.iter().map(|dataset| Input(dataset.read())).filter(|input| input.0.profiles() > 0).collect();

@@ -5,7 +5,6 @@
 //! a block or the index lists it. But if all profiles of a block were deleted on request, neither lists the epoch once
 //! the block is deleted.
 
-use std::io::ErrorKind;
 use std::path::Path;
 
 use flamestore_model::Fault;
@@ -16,15 +15,7 @@ const FILE: &str = "flushed-below";
 
 /// Returns the first epoch that may have unflushed profiles, or 0 if unknown.
 pub(crate) fn load(dir: &Path) -> Result<u64, Fault> {
-    let path = dir.join(FILE);
-    match std::fs::read_to_string(&path) {
-        Ok(text) => Ok(text.trim().parse().unwrap_or_else(|_| {
-            tracing::error!(path = %path.display(), "this file does not hold a number: it is ignored and written again");
-            0
-        })),
-        Err(e) if e.kind() == ErrorKind::NotFound => Ok(0),
-        Err(e) => Err(small_file::failed(&path, e)),
-    }
+    Ok(small_file::read_number(dir, FILE)?.unwrap_or(0))
 }
 
 pub(crate) fn store(dir: &Path, epoch: u64) -> Result<(), Fault> {

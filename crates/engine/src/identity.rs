@@ -46,6 +46,11 @@ pub fn load_or_make(dir: &Path, rng: &dyn Rng, process: &str) -> Result<String, 
     )))
 }
 
+/// Makes the next start create a new id.
+pub(crate) fn forget(dir: &Path) -> Result<(), Fault> {
+    small_file::remove(dir, FILE)
+}
+
 /// Removes all characters of a process name except ASCII letters, digits, dots and dashes, and truncates it.
 fn sanitized(process: &str) -> String {
     let allowed = |c: &char| c.is_ascii_alphanumeric() || matches!(c, '-' | '.');

@@ -94,6 +94,8 @@ pub struct EngineStats {
     pub epochs_flushing: usize,
     pub log_bytes: u64,
     pub log_segments: usize,
+    /// The age of the oldest record that is not in the copy of the log yet.
+    pub copy_lag: Duration,
     pub blocks: usize,
     /// Number of tenants with blocks.
     pub tenants: usize,

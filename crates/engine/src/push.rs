@@ -12,6 +12,7 @@ use flamestore_query::blocking;
 
 use crate::budget::admit;
 use crate::epoch::{Epoch, Guard};
+use crate::log_copy::LogCopier;
 use crate::observe::CutReason;
 use crate::record;
 use crate::source_version;
@@ -33,24 +34,34 @@ type Results = Vec<Result<(), Fault>>;
 type Decoded = Result<(PushedProfile, Box<Normalized>), Fault>;
 
 impl Store {
-    /// Must run to completion even if the caller disconnects: a profile that is in the log must also get into a head.
-    /// Also returns the time spent waiting for the log.
-    pub(crate) async fn push(self: Arc<Self>, tenant: TenantId, profiles: Vec<PushedProfile>) -> (Results, Duration) {
+    /// Must run to completion: a profile that is in the log must also get into a head. Also returns the time spent
+    /// waiting for the log.
+    pub(crate) async fn push(
+        self: &Arc<Self>,
+        tenant: &TenantId,
+        profiles: Vec<PushedProfile>,
+        max_series: Option<u64>,
+    ) -> (Results, Duration) {
         let (mut results, mut syncing) = (Vec::with_capacity(profiles.len()), Duration::ZERO);
         for batch in batches(profiles, self.config.max_push_memory_bytes) {
-            results.append(&mut self.push_batch(&tenant, batch, &mut syncing).await);
+            results.append(&mut self.push_batch(tenant, batch, max_series, &mut syncing).await);
         }
         (results, syncing)
     }
 
-    async fn push_batch(self: &Arc<Self>, tenant: &TenantId, batch: PushBatch, syncing: &mut Duration) -> Results {
+    async fn push_batch(
+        self: &Arc<Self>,
+        tenant: &TenantId,
+        batch: PushBatch,
+        max_series: Option<u64>,
+        syncing: &mut Duration,
+    ) -> Results {
         let count = batch.profiles.len();
         let (mut decoded, needs, _reservation) = match self.admit_batch(batch).await {
             Ok(admitted) => admitted,
             Err(fault) => return refuse_all(count, &fault),
         };
         let guard = self.enter();
-        let max_series = (self.max_series)(tenant);
         for one in &mut decoded {
             let Ok((profile, _)) = one else { continue };
             if let Err(fault) = guard.0.admit(tenant, &profile.series, max_series) {
@@ -70,6 +81,7 @@ impl Store {
             decoded.iter_mut().filter(|d| d.is_ok()).for_each(|d| *d = Err(fault.again()));
         }
         *syncing += self.clock.since(started);
+        self.copier.iter().for_each(LogCopier::logged);
 
         let inline = needs <= MAX_INLINE_APPLY_BYTES
             && decoded.iter().flatten().all(|(profile, _)| guard.0.is_unlocked(tenant, profile));
@@ -113,7 +125,7 @@ impl Store {
                 let (profile, normalized) = d?;
                 let appended = guard.0.append(tenant, &profile, &normalized);
                 full |= appended.as_ref().is_err_and(|f| f.kind == Kind::Unavailable);
-                appended
+                appended.inspect(|()| self.ids.lock().stored.insert(profile.profile_id))
             })
             .collect();
         guard.0.count_log_bytes(log_bytes);
@@ -148,6 +160,7 @@ impl Store {
                 "this ingester is shutting down: push to another one, or again in a moment",
             ));
         }
+        self.copier.iter().try_for_each(LogCopier::accepts)?;
         let max = self.config.max_log_bytes;
         if self.wal.bytes() > max {
             self.cut_current(CutReason::Size);
@@ -204,7 +217,7 @@ fn batches(profiles: Vec<PushedProfile>, max_bytes: usize) -> Vec<PushBatch> {
         batch.profiles.push(profile);
         batch.needs = batch.needs.saturating_add(needs);
     }
-    batches.push(batch);
+    batches.extend(Some(batch).filter(|last| !last.profiles.is_empty()));
     batches
 }
 
@@ -216,6 +229,6 @@ fn needed_bytes(profile: &PushedProfile, growth: fn(&Normalized, &[StoredSeries]
     }
 }
 
-pub(crate) fn refuse_all(count: usize, fault: &Fault) -> Results {
+pub(crate) fn refuse_all<T>(count: usize, fault: &Fault) -> Vec<Result<T, Fault>> {
     (0..count).map(|_| Err(fault.again())).collect()
 }

@@ -25,6 +25,7 @@
 
 use bytes::Bytes;
 use flamestore_api::PushedProfile;
+use flamestore_codec::wire::{put_varint, read_varint};
 use flamestore_model::annotation::MAX_ANNOTATIONS;
 use flamestore_model::{Annotation, Fault, Labels, ProfileId, StoredSeries, TenantId};
 use flamestore_pprof::{GROUP_ORDER, NormalizeOptions, Spy};
@@ -105,14 +106,6 @@ fn encode_ordered(epoch: u64, tenant: &TenantId, profile: &PushedProfile, group_
     vec![out.into(), profile.raw.clone()]
 }
 
-fn put_varint(out: &mut Vec<u8>, mut v: u64) {
-    while v >= 0x80 {
-        out.push(v as u8 | 0x80);
-        v >>= 7;
-    }
-    out.push(v as u8);
-}
-
 fn put_text(out: &mut Vec<u8>, text: &str) {
     put_varint(out, text.len() as u64);
     out.extend_from_slice(text.as_bytes());
@@ -123,7 +116,7 @@ fn put_text(out: &mut Vec<u8>, text: &str) {
 pub(crate) struct Logged {
     pub(crate) epoch: u64,
     pub(crate) tenant: TenantId,
-    profile_id: ProfileId,
+    pub(crate) profile_id: ProfileId,
     time_nanos: i64,
     options: NormalizeOptions,
     annotations: Vec<Annotation>,
@@ -248,15 +241,7 @@ impl<'a> Reader<'a> {
     }
 
     fn varint(&mut self) -> Option<u64> {
-        let mut value = 0u64;
-        for shift in (0..64).step_by(7) {
-            let [byte] = self.take()?;
-            value |= u64::from(byte & 0x7f) << shift;
-            if byte < 0x80 {
-                return Some(value);
-            }
-        }
-        None
+        read_varint(&mut self.bytes)
     }
 
     fn text(&mut self) -> Option<&'a str> {

@@ -7,14 +7,15 @@
 //! The log may be larger than the memory, so it is read in rounds. A round ends when the heads are full. They are
 //! written to blocks before the next round starts.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
+use flamestore_api::PushedProfile;
 use flamestore_block::Ulid;
 use flamestore_memory::{Budget, Reservation};
-use flamestore_model::{Fault, Kind, TenantId};
+use flamestore_model::{Fault, Kind, ProfileId, TenantId};
 use flamestore_pprof::declared_bytes;
 use flamestore_wal::{Records, Recovered, Segment};
 use parking_lot::{Condvar, Mutex};
@@ -28,6 +29,8 @@ use crate::store::block_of;
 
 /// Capacity of the queue between the reader and the other threads, in records.
 const QUEUE_RECORDS: usize = 16;
+/// Number of the last records of a log that are compared with the profiles of other ingesters.
+const NEWEST_IDS: usize = 20_000;
 
 /// The epochs that one round has read from the log.
 pub(crate) struct Round {
@@ -38,7 +41,7 @@ pub(crate) struct Round {
 }
 
 /// Determines which records are in blocks, or were in blocks that have been deleted since.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Flushed {
     /// (epoch, part, tenant) that a block or the index lists.
     pub(crate) committed: HashSet<(u64, u32, TenantId)>,
@@ -49,6 +52,36 @@ pub(crate) struct Flushed {
     pub(crate) absent: HashSet<Ulid>,
     /// The name of this store.
     pub(crate) ingester: String,
+    /// An epoch and an LSN. A successor has written the records that exceed neither.
+    pub(crate) copied: (u64, u64),
+    /// Profiles whose retry another ingester has stored.
+    pub(crate) elsewhere: HashSet<ProfileId>,
+    /// If set, records of other epochs are skipped.
+    pub(crate) only_epoch: Option<u64>,
+}
+
+/// The unflushed records of a log.
+pub(crate) struct LogSummary {
+    pub(crate) epochs: BTreeSet<u64>,
+    pub(crate) newest_ids: Vec<ProfileId>,
+}
+
+impl LogSummary {
+    /// Ignores errors, which the replay reports. Blocks the thread.
+    pub(crate) fn of(segments: &[Segment], flushed_below: u64) -> Self {
+        let records = segments.iter().flat_map(Segment::records).flatten().flatten();
+        let (mut epochs, mut ids) = (BTreeSet::new(), VecDeque::new());
+        for logged in
+            records.flat_map(|record| Logged::decode(record.payload)).filter(|logged| logged.epoch >= flushed_below)
+        {
+            epochs.insert(logged.epoch);
+            if ids.len() == NEWEST_IDS {
+                ids.pop_front();
+            }
+            ids.push_back(logged.profile_id);
+        }
+        LogSummary { epochs, newest_ids: ids.into() }
+    }
 }
 
 impl Flushed {
@@ -78,6 +111,10 @@ pub(crate) struct Replay {
     found: Arc<Progress>,
     /// The highest epoch in the log so far, including epochs whose blocks are committed. 0 if there was none.
     pub(crate) last_epoch: u64,
+    /// The ids of the records that were returned.
+    pub(crate) restored_ids: Vec<ProfileId>,
+    /// The ids of records in blocks whose flush may have ended before it saved them.
+    pub(crate) committed_ids: Vec<ProfileId>,
 }
 
 impl Replay {
@@ -103,6 +140,8 @@ impl Replay {
             torn_bytes: log.torn_bytes,
             found: Arc::default(),
             last_epoch: 0,
+            restored_ids: Vec::new(),
+            committed_ids: Vec::new(),
         }
     }
 
@@ -169,6 +208,24 @@ impl Replay {
         Ok(None)
     }
 
+    /// Returns the next profiles that are not in blocks, with about `max_bytes` of pprofs. Blocks the thread.
+    pub(crate) fn profiles(&mut self, max_bytes: usize) -> Result<Vec<(TenantId, PushedProfile)>, Fault> {
+        let (mut profiles, mut bytes) = (Vec::new(), 0);
+        while bytes < max_bytes
+            && let Some((lsn, logged)) = self.next_record()?
+        {
+            let tenant = logged.tenant.clone();
+            match logged.into_profile() {
+                Ok(profile) => {
+                    bytes += profile.raw.len();
+                    profiles.push((tenant, profile));
+                }
+                Err(why) => self.found.damage(Some(lsn), &why.into()),
+            }
+        }
+        Ok(profiles)
+    }
+
     /// Returns the next record that is not in a block.
     fn next_record(&mut self) -> Result<Option<(u64, Logged)>, Fault> {
         if let Some(left) = self.next.take() {
@@ -203,10 +260,18 @@ impl Replay {
                 }
             };
             self.last_epoch = self.last_epoch.max(logged.epoch);
-            if self.flushed.has(&logged, self.cuts.parts_with(logged.epoch, record.lsn)) {
+            let Flushed { below, copied: (copied_epoch, copied_lsn), elsewhere, only_epoch, .. } = &self.flushed;
+            if only_epoch.is_some_and(|epoch| epoch != logged.epoch) {
+                continue;
+            }
+            let is_committed = self.flushed.has(&logged, self.cuts.parts_with(logged.epoch, record.lsn));
+            let is_copied = logged.epoch <= *copied_epoch && record.lsn <= *copied_lsn;
+            if is_committed || is_copied || elsewhere.contains(&logged.profile_id) {
+                self.committed_ids.extend((is_committed && logged.epoch >= *below).then_some(logged.profile_id));
                 self.found.skipped.fetch_add(1, Ordering::Relaxed);
                 continue;
             }
+            self.restored_ids.push(logged.profile_id);
             return Ok(Some((record.lsn, logged)));
         }
     }

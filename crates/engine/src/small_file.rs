@@ -26,6 +26,31 @@ pub(crate) fn replace(dir: &Path, name: &str, bytes: &[u8]) -> Result<(), Fault>
     Ok(())
 }
 
+/// Deletes `dir/name` if it exists.
+pub(crate) fn remove(dir: &Path, name: &str) -> Result<(), Fault> {
+    let path = dir.join(name);
+    existing(&path, fs::remove_file(&path).and_then(|()| sync_dir(dir))).map(drop)
+}
+
+/// Reads a file with one number. Returns `None` if it does not exist or has another content.
+pub(crate) fn read_number(dir: &Path, name: &str) -> Result<Option<u64>, Fault> {
+    let path = dir.join(name);
+    let Some(text) = existing(&path, fs::read_to_string(&path))? else { return Ok(None) };
+    let number = text.trim().parse().ok();
+    if number.is_none() {
+        tracing::error!(path = %path.display(), "this file does not hold a number: it is ignored and written again");
+    }
+    Ok(number)
+}
+
+/// Converts the result of an operation on a file to `None` if the file does not exist.
+pub(crate) fn existing<T>(path: &Path, result: io::Result<T>) -> Result<Option<T>, Fault> {
+    match result {
+        Err(e) if e.kind() == ErrorKind::NotFound => Ok(None),
+        result => result.map(Some).map_err(|e| failed(path, e)),
+    }
+}
+
 fn write(dir: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
     let draft = dir.join(format!("{name}.draft"));
     let write = || {

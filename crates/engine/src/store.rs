@@ -13,15 +13,18 @@ use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
 use flamestore_query::{ReadContext, ReadSnapshot};
 use flamestore_wal::Wal;
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use tokio::sync::Notify;
 
 use crate::config::EngineConfig;
 use crate::cuts::REST;
+use crate::duplicates::ProfileIds;
 use crate::epoch::{Epoch, Guard};
 use crate::flushed;
+use crate::log_copy::LogCopier;
 use crate::observe::{CutReason, EngineObserver, EngineStats};
 use crate::recent_blocks::RecentBlocks;
+use crate::recovery::OtherIngesters;
 
 /// The maximum number of series of a tenant between two cuts. It is called at every push; `None` means no limit.
 pub type MaxSeries = Arc<dyn Fn(&TenantId) -> Option<u64> + Send + Sync>;
@@ -35,6 +38,12 @@ pub(crate) struct Store {
     /// The name of this store.
     pub(crate) ingester: String,
     pub(crate) wal: Wal,
+    /// `None` in a standalone process without a copy of its log.
+    pub(crate) copier: Option<LogCopier>,
+    pub(crate) ids: Mutex<ProfileIds>,
+    pub(crate) others: Arc<dyn OtherIngesters>,
+    /// Tenants whose index listed this store as retired at its start.
+    pub(crate) retired_in: Vec<TenantId>,
     pub(crate) recent_blocks: RecentBlocks,
     pub(crate) reads: Arc<ReadContext>,
     /// Memory for profiles that are not in blocks yet.
@@ -107,6 +116,7 @@ impl Store {
 
     pub(crate) fn next_epoch(&self, last: u64) -> Arc<Epoch> {
         let number = next_number(last, self.clock.now_millis());
+        self.copier.iter().for_each(|copier| copier.opened(number));
         Epoch::new(number, self.wal.next_lsn(), self.budget.clone())
     }
 
@@ -224,6 +234,7 @@ impl Store {
             let epochs = || state.flushing.iter().chain([&state.current]);
             (epochs().map(|e| e.first_lsn).min().unwrap_or(0), epochs().map(|e| e.number).min().unwrap_or(0))
         };
+        self.copier.iter().for_each(|copier| copier.flushed(flushed_below, needed));
         fail::fail_point!("engine-before-trim", |_| Err(Fault::unavailable("injected")));
         let marked = self.mark(flushed_below);
         fail::fail_point!("engine-after-mark", |_| Err(Fault::unavailable("injected")));
@@ -257,6 +268,7 @@ impl Store {
             epochs_flushing: state.flushing.len(),
             log_bytes: self.wal.bytes(),
             log_segments: self.wal.segments(),
+            copy_lag: self.copier.as_ref().map(LogCopier::lag).unwrap_or_default(),
             blocks: state.blocks.values().map(|b| b.blocks.len()).sum(),
             tenants: state.blocks.len(),
             profiles: state.current.profiles.load(Ordering::Relaxed),

@@ -7,11 +7,10 @@ use std::sync::Arc;
 
 use flamestore_api::{Answer, Query, QueryResult, Unlisted};
 use flamestore_block::{Block, Meta};
-use flamestore_index::Snapshot as Listed;
+use flamestore_index::{Snapshot as Listed, part_of};
 use flamestore_model::{Fault, FaultId, TenantId};
-use flamestore_query::ReadSnapshot;
+use flamestore_query::{Heads, ReadSnapshot, blocking};
 
-use crate::catalog::part_of;
 use crate::cuts::REST;
 use crate::engine::Engine;
 use crate::epoch::Epoch;
@@ -55,7 +54,7 @@ impl Engine {
         for (tenant, of_tenant) in &mut state.blocks {
             let is_part = |block: &&Arc<Block>| {
                 let meta = block.meta();
-                meta.level == 0 && part_of(&meta.origin.ingester, &store.ingester).is_some_and(|part| part != REST)
+                meta.level == 0 && part_of(&meta.origin, &store.ingester).is_some_and(|part| part != REST)
             };
             let of_parts: Vec<Meta> =
                 of_tenant.blocks.iter().filter(is_part).map(|block| Meta::clone(block.meta())).collect();
@@ -66,6 +65,18 @@ impl Engine {
             *of_tenant = TenantBlocks { blocks: Arc::new(own), partial: false, ..of_tenant.clone() };
         }
         Ok(parts)
+    }
+
+    /// Tenants whose index listed this store as retired at its start.
+    pub fn retired_in(&self) -> Vec<TenantId> {
+        self.store().map(|store| store.retired_in.clone()).unwrap_or_default()
+    }
+
+    /// The time of the oldest profile of a tenant in memory.
+    pub async fn oldest_in_memory(&self, tenant: &TenantId) -> Result<Option<i64>, Fault> {
+        let heads = self.started()?.snapshot(tenant).heads;
+        let oldest = |heads: &Arc<dyn Heads>| heads.range_since(i64::MIN).map(|range| range.from_nanos);
+        blocking(move || heads.iter().filter_map(oldest).min()).await
     }
 
     /// Tenants with flushed blocks that the index does not list yet.

@@ -73,6 +73,7 @@ pub(crate) fn read(
     upload: &Upload<'_>,
     pprof: &Bytes,
     configs: Option<TypeConfigs>,
+    identity: crate::Identity,
     out: &mut Ingested,
 ) -> Result<(), Fault> {
     if pprof.is_empty() {
@@ -92,6 +93,7 @@ pub(crate) fn read(
         spy,
         arrival: Arrival::Ingest { from_nanos: upload.from_nanos },
         decoded: Some(Box::new(profile)),
+        identity,
     });
     Ok(())
 }

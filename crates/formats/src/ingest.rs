@@ -274,8 +274,14 @@ impl Upload<'_> {
         let max_bytes = self.caps.max_inflated_bytes;
         if format == Format::Pprof {
             return match inflate::is_gzip_twice(body) {
-                true => form::read(self, &inflate::inflated(body, max_bytes, "the body")?, configs, out),
-                false => form::read(self, body, configs, out),
+                true => form::read(
+                    self,
+                    &inflate::inflated(body, max_bytes, "the body")?,
+                    configs,
+                    crate::Identity::Clock,
+                    out,
+                ),
+                false => form::read(self, body, configs, crate::Identity::Clock, out),
             };
         }
         let body = inflate::inflated(body, max_bytes, "the body")?;
@@ -307,7 +313,8 @@ impl Upload<'_> {
                 self.push_tree(&v8::read_heap(&body, &self.caps)?, in_use, labels, out)
             }
             Format::HeapText => match heap_text::read(&body, self.from_nanos, &self.caps)? {
-                Some(pprof) => form::read(self, &pprof.into(), None, out),
+                // The text has no clock: the pprof gets its time from the request.
+                Some(pprof) => form::read(self, &pprof.into(), None, crate::Identity::None, out),
                 None => Ok(()),
             },
             Format::Otlp | Format::OtlpJson => Err(Fault::unprocessable(
@@ -407,6 +414,7 @@ impl Upload<'_> {
                 spy: flamestore_pprof::Spy::Other,
                 arrival: Arrival::Ingest { from_nanos: self.from_nanos },
                 decoded: None,
+                identity: crate::Identity::None,
             });
         }
         Ok(())

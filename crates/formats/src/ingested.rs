@@ -24,6 +24,29 @@ pub struct RawProfile {
     pub arrival: Arrival,
     /// The decoded `pprof`, if it was already needed to determine the labels.
     pub decoded: Option<Box<Profile>>,
+    pub identity: Identity,
+}
+
+/// The evidence that two equal profiles are one profile and its retry.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum Identity {
+    /// Equal profiles are different ones.
+    #[default]
+    None,
+    /// The profiler has written its own time into the file, unless that time is missing.
+    Clock,
+    /// The client has given the profile an id.
+    ClientId(Bytes),
+    /// The client has given the request an id. This is a hash of the whole request, which stands for the content: the
+    /// converted profile may have the time of its arrival.
+    Request(u128),
+}
+
+impl Identity {
+    /// The identity of a file with a clock. An id that is empty or all zeros means that there is none.
+    pub fn of_client_id(id: &[u8]) -> Self {
+        if id.iter().all(|byte| *byte == 0) { Identity::Clock } else { Identity::ClientId(Bytes::copy_from_slice(id)) }
+    }
 }
 
 impl RawProfile {

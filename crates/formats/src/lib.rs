@@ -39,5 +39,5 @@ pub use arrival::{Arrival, TimeRepair};
 pub use caps::DecodeLimits;
 pub use detect::Format;
 pub use ingest::{IngestParams, IngestRequest};
-pub use ingested::{Ingested, Notes, RawProfile};
+pub use ingested::{Identity, Ingested, Notes, RawProfile};
 pub use text::to_utf8;

@@ -8,6 +8,7 @@ use flamestore_block::{Meta, Origin, Ulid};
 use flamestore_model::{Fault, TimeRange};
 use serde::{Deserialize, Serialize};
 
+use crate::retired::Retired;
 use crate::writers::Writer;
 
 /// The newest version. Readers accept every version up to it.
@@ -41,6 +42,9 @@ pub struct Snapshot {
     /// Ingesters of a cluster that may have profiles outside of `blocks`. Sorted by name.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub writers: Vec<Writer>,
+    /// Former writers that may return with profiles.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub retired: Vec<Retired>,
 }
 
 /// A deletion request and its progress.
@@ -161,6 +165,7 @@ impl Snapshot {
             lost: Vec::new(),
             deletions: Vec::new(),
             writers: Vec::new(),
+            retired: Vec::new(),
         }
     }
 

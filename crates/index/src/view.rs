@@ -51,7 +51,7 @@ impl View {
 
     /// Adds the blocks that were flushed since the last snapshot to `snapshot`.
     pub fn list_in(&self, snapshot: &mut Snapshot) {
-        self.live.iter().for_each(|meta| snapshot.add(meta.clone()));
+        snapshot.list_new(self.live.iter().filter(|meta| meta.level == 0));
     }
 }
 
@@ -82,6 +82,7 @@ impl Index {
                     rebuilt.quarantined = older.quarantined;
                     rebuilt.lost = older.lost;
                     rebuilt.writers = older.writers;
+                    rebuilt.retired = older.retired;
                 }
                 // Requests since the last readable snapshot are read by name, because a listing may be outdated.
                 let first = last_readable.unwrap_or_else(|| seq.saturating_sub(KEEP_SNAPSHOTS as u64));
@@ -168,9 +169,9 @@ impl Index {
             view.snapshot.lost.retain(|lost| lost.origins.iter().all(|origin| !counted.contains(origin)));
         } else {
             // A compacted block is live once it is listed. A flushed block is live at once, unless a listed block
-            // already has its profiles.
-            let known: HashSet<&Origin> = view.snapshot.origins().collect();
-            let is_new = |m: &Meta| m.level == 0 && !known.contains(&m.origin);
+            // already has its profiles. Competing takeovers write several blocks with the same profiles.
+            let (known, mut new): (HashSet<&Origin>, _) = (view.snapshot.origins().collect(), HashSet::new());
+            let is_new = |m: &Meta| m.level == 0 && !known.contains(&m.origin) && new.insert(m.origin.clone());
             let (flushed, orphans) = unlisted.into_iter().partition(is_new);
             view.live = flushed;
             view.unlisted = view.live.len();

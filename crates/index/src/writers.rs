@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use flamestore_block::{Meta, Origin};
 use flamestore_clock::Clock;
-use flamestore_model::{Fault, TenantId};
+use flamestore_model::{Fault, TenantId, TimeRange};
 use flamestore_objstore::Bucket;
 use futures::{StreamExt, TryStreamExt};
 use serde::{Deserialize, Serialize};
@@ -30,6 +30,16 @@ pub struct Writer {
     pub ingester: String,
     /// The profiles of all earlier epochs are in listed blocks.
     pub from_epoch: u64,
+    /// Its other profiles are not older than this. Absent if unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub from_nanos: Option<i64>,
+}
+
+impl Writer {
+    /// Returns whether the profiles outside of listed blocks may be in a time range.
+    pub fn may_have(&self, range: TimeRange) -> bool {
+        self.from_nanos.is_none_or(|from_nanos| from_nanos <= range.to_nanos)
+    }
 }
 
 impl Snapshot {
@@ -37,32 +47,31 @@ impl Snapshot {
         self.writers.iter().find(|writer| writer.ingester == ingester)
     }
 
-    /// Adds an ingester. An existing entry does not change.
-    pub fn enter_writer(&mut self, ingester: &str, from_epoch: u64) {
-        if self.writer(ingester).is_none() {
-            self.writers.push(Writer { ingester: ingester.to_owned(), from_epoch });
-            self.writers.sort_by(|a, b| a.ingester.cmp(&b.ingester));
-        }
+    /// Adds an ingester or updates its entry.
+    pub fn enter_writer(&mut self, ingester: &str, from_epoch: u64, from_nanos: Option<i64>) {
+        let from_epoch = self.writer(ingester).map_or(from_epoch, |known| known.from_epoch.max(from_epoch));
+        self.remove_writer(ingester);
+        self.writers.push(Writer { ingester: ingester.to_owned(), from_epoch, from_nanos });
+        self.writers.sort_by(|a, b| a.ingester.cmp(&b.ingester));
     }
 
     pub fn remove_writer(&mut self, ingester: &str) {
         self.writers.retain(|writer| writer.ingester != ingester);
     }
 
-    /// Adds the flushed blocks of an ingester, and records that all epochs before `from_epoch` are listed. Blocks are
-    /// skipped if their profiles are in a listed block, or were in one that has been deleted.
-    pub fn list_flushed(&mut self, ingester: &str, from_epoch: u64, flushed: &[Meta]) {
-        self.list_new(flushed);
-        if let Some(writer) = self.writers.iter_mut().find(|writer| writer.ingester == ingester) {
-            writer.from_epoch = writer.from_epoch.max(from_epoch);
+    /// Adds flushed blocks whose profiles are in no listed block and were in none that has been deleted. Deletions that
+    /// their ingester has missed apply to them.
+    pub fn list_new<'a>(&mut self, flushed: impl IntoIterator<Item = &'a Meta>) {
+        let unlisted: Vec<&Meta> = flushed.into_iter().filter(|meta| self.block(meta.ulid).is_none()).collect();
+        if unlisted.is_empty() {
+            return;
         }
-    }
-
-    /// Adds blocks whose profiles are in no listed block and were in none that has been deleted.
-    pub fn list_new(&mut self, flushed: &[Meta]) {
-        let known: HashSet<&Origin> = self.origins().collect();
-        let new: Vec<Meta> = flushed.iter().filter(|meta| !known.contains(&meta.origin)).cloned().collect();
-        new.into_iter().for_each(|meta| self.add(meta));
+        let mut known: HashSet<&Origin> = self.origins().collect();
+        let new: Vec<Meta> = unlisted.into_iter().filter(|meta| known.insert(&meta.origin)).cloned().collect();
+        for meta in new {
+            self.apply_missed_deletions(&meta);
+            self.add(meta);
+        }
     }
 
     /// The epochs of an ingester whose profiles are in listed blocks, or in blocks that were deleted or lost.
@@ -71,34 +80,16 @@ impl Snapshot {
     }
 }
 
-/// Removes the registrations of an ingester from all indexes. Stops if `check` fails for a tenant. Returns the number
-/// of removed registrations.
-///
-/// Queries and deletions then ignore this ingester. Profiles that exist only on its disk are missing from answers, and
-/// these answers are not marked as partial.
-pub async fn remove_writer(
-    bucket: &Bucket,
-    clock: &Arc<dyn Clock>,
-    name: &str,
-    check: impl Fn(&TenantId) -> Result<(), Fault>,
-) -> Result<usize, Fault> {
+/// Returns the indexes that list an ingester as a writer, each with its entry.
+pub async fn registrations(bucket: &Bucket, clock: &Arc<dyn Clock>, name: &str) -> Result<Vec<(Index, Writer)>, Fault> {
     let tenants: Vec<TenantId> =
         bucket.list_dirs("").await?.iter().filter_map(|name| TenantId::parse(name).ok()).collect();
-    let check = &check;
-    let removing = futures::stream::iter(tenants).map(|tenant| async move {
-        let index = Index::new(bucket.clone(), tenant.clone(), clock.clone());
-        if !index.latest().await?.snapshot.is_ok_and(|snapshot| snapshot.writer(name).is_some()) {
-            return Ok(0);
-        }
-        check(&tenant)?;
-        let remove = |snapshot: &mut Snapshot| {
-            snapshot.remove_writer(name);
-            Ok(())
-        };
-        Box::pin(index.amend(PARALLEL_METAS, remove)).await?;
-        Ok::<usize, Fault>(1)
+    let reads = futures::stream::iter(tenants).map(|tenant| async move {
+        let index = Index::new(bucket.clone(), tenant, clock.clone());
+        let writer = index.latest().await?.snapshot.ok().and_then(|snapshot| snapshot.writer(name).cloned());
+        Ok(writer.map(|writer| (index, writer)))
     });
-    removing.buffer_unordered(PARALLEL_TENANTS).try_fold(0, async |sum, one| Ok(sum + one)).await
+    reads.buffer_unordered(PARALLEL_TENANTS).try_filter_map(async |found| Ok(found)).try_collect().await
 }
 
 #[cfg(test)]
@@ -112,16 +103,17 @@ mod tests {
     #[test]
     fn flushed_blocks_are_listed_only_once() {
         let mut listed = Snapshot::empty("t");
-        listed.enter_writer("i", 1);
-        listed.enter_writer("i", 9);
+        listed.enter_writer("i", 1, None);
         let (a, b, c) = (meta(1, 0), meta(2, 0), meta(3, 0));
         // A compactor has already merged two of the blocks.
         listed.add(compacted(10, 1, &[&a, &b]));
-        listed.list_flushed("i", 4, &[a, b, c]);
+        listed.list_new(&[a, b, c.clone(), Meta { ulid: Ulid(4), ..c }]);
+        listed.enter_writer("i", 4, None);
         assert_eq!(listed.blocks.iter().map(|b| b.ulid.0).collect::<Vec<_>>(), [3, 10]);
         assert_eq!(listed.writer("i").unwrap().from_epoch, 4);
         listed.kill(Ulid(3), Why::Retention, 1);
-        listed.list_flushed("i", 2, &[meta(3, 0)]);
+        listed.list_new(&[meta(3, 0)]);
+        listed.enter_writer("i", 2, None);
         assert!(listed.block(Ulid(3)).is_none(), "deleted blocks are not listed again");
         assert_eq!(listed.writer("i").unwrap().from_epoch, 4, "it never decreases");
         assert_eq!(listed.epochs_of("i"), HashSet::from([1, 2, 3]));
@@ -134,7 +126,7 @@ mod tests {
         let stored = include_bytes!("../../../tests/golden/index/2.json.zst");
         let read = Snapshot::from_bytes(stored).unwrap();
         assert_eq!((read.version, read.seq, read.blocks.len()), (2, 2, 1));
-        let writer = Writer { ingester: "vm-295855c6d8d2".into(), from_epoch: 1_797_946_920_112 };
+        let writer = Writer { ingester: "vm-295855c6d8d2".into(), from_epoch: 1_797_946_920_112, from_nanos: None };
         assert_eq!(read.writers, [writer]);
     }
 
@@ -143,7 +135,7 @@ mod tests {
         let mut listed = Snapshot::empty("t");
         let version = |snapshot: &Snapshot| Snapshot::from_bytes(&snapshot.to_bytes().unwrap()).unwrap().version;
         assert_eq!(version(&listed), 1);
-        listed.enter_writer("i", 1);
+        listed.enter_writer("i", 1, None);
         assert_eq!(version(&listed), 2);
     }
 }

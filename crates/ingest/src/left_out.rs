@@ -10,7 +10,7 @@ use flamestore_pprof::{Dropped, Repairs};
 pub struct LeftOut {
     pub notes: Notes,
     pub dropped: Dropped,
-    pub mended: Repairs,
+    pub repairs: Repairs,
     /// Number of samples that the tenant's rules dropped.
     pub by_rules: u64,
     /// Number of refused profiles, if others were stored.
@@ -23,7 +23,7 @@ impl LeftOut {
     pub fn add(&mut self, other: &LeftOut) {
         self.notes.add(&other.notes);
         self.dropped.add(&other.dropped);
-        self.mended.add(&other.mended);
+        self.repairs.add(&other.repairs);
         self.by_rules += other.by_rules;
         self.refuse(other.refused, &other.refusal);
     }
@@ -53,7 +53,7 @@ impl fmt::Display for LeftOut {
         let parts = [
             self.notes.to_string(),
             dropped,
-            self.mended.to_string(),
+            self.repairs.to_string(),
             count(self.by_rules, "samples by the tenant's rules"),
             refused,
         ];

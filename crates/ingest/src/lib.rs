@@ -17,5 +17,5 @@ mod usage;
 pub use left_out::LeftOut;
 pub use size::{DECODED, MAX_INFLATED_BYTES, check_total, plausible_bytes, too_large};
 pub use store::UploadStore;
-pub use upload::{Reception, Upload, UploadLabels, UploadResult};
+pub use upload::{ContentId, Reception, Upload, UploadLabels, UploadResult};
 pub use usage::ServiceUsage;

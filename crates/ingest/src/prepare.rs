@@ -42,7 +42,7 @@ pub(crate) struct Preparer<'a> {
 impl Preparer<'_> {
     /// Prepares one profile for the store. The only I/O is waiting for memory.
     pub(crate) async fn prepare(&self, upload: Upload, report: &mut ProfileReport) -> Result<PreparedProfile, Fault> {
-        let Upload { profile: mut upload, reception, mut annotations, .. } = upload;
+        let Upload { profile: mut upload, reception, mut annotations, content_id, .. } = upload;
         let limits = self.limits;
         let UploadLabels { labels, groups } = UploadLabels::of(&upload, limits)?;
         let (profile, parse_nanos, decoding) = match upload.decoded.take() {
@@ -60,6 +60,8 @@ impl Preparer<'_> {
         }
         let (time_nanos, repair) = upload.arrival.time_nanos(profile.time_nanos, reception.nanos);
         report.time_repair = repair;
+        let content_id = content_id.filter(|content| !content.needs_clock || repair.is_none());
+        report.is_idempotent = content_id.is_some();
         check_window(time_nanos, reception.nanos, limits)?;
         check(&profile, &caps(limits, upload.spy))?;
 
@@ -73,7 +75,7 @@ impl Preparer<'_> {
         };
         let (output, reservation) = input.normalize_within(self.request_budget).await?;
         drop(decoding);
-        let (dropped, mended) = (output.dropped, output.mended);
+        let (dropped, repairs) = (output.dropped, output.repairs);
         report.partly_discarded(Discard::MalformedProfile, dropped.broken());
         let Some((stored, mut split)) = output.stored? else {
             // If all values are zero, the program was idle. If all samples are invalid, the client is faulty.
@@ -88,7 +90,7 @@ impl Preparer<'_> {
                 )),
             };
         };
-        let left_out = LeftOut { dropped, mended, by_rules: split.dropped_samples, ..LeftOut::default() };
+        let left_out = LeftOut { dropped, repairs, by_rules: split.dropped_samples, ..LeftOut::default() };
         if split.series.is_empty() {
             report.discarded(Discard::DroppedByRelabelRules, split.dropped_samples, bytes);
             return Ok(PreparedProfile { profile: None, left_out });
@@ -103,7 +105,7 @@ impl Preparer<'_> {
             annotations.push(annotations::sampled(usage_group, probability));
         }
         let profile = PushedProfile {
-            profile_id: reception.profile_id,
+            profile_id: content_id.map_or(reception.profile_id, |content| content.id),
             time_nanos,
             raw: stored.raw,
             options: stored.options,
@@ -146,7 +148,7 @@ struct NormalizeInput {
 /// The result of normalising and splitting one profile.
 struct NormalizeOutput {
     dropped: Dropped,
-    mended: Repairs,
+    repairs: Repairs,
     /// `None` if no samples are left.
     stored: Result<Option<(ProfileToStore, SplitOutcome)>, Fault>,
 }
@@ -179,20 +181,20 @@ impl NormalizeInput {
             go: is_go(&profile, &labels),
             spy,
         };
-        let (mended, file) = repair(&mut profile, options.max_depth);
+        let (repairs, file) = repair(&mut profile, options.max_depth);
         if let Some(file) = file {
             // The log contains the repaired file, which may exceed the limit. A replay must still accept it.
             options.max_inflated_bytes = options.max_inflated_bytes.max(clamp_to_u32(file.len() as u64));
             raw = file.into();
             profile = match decode(&raw, 0) {
                 Ok(profile) => profile,
-                Err(fault) => return NormalizeOutput { dropped: Dropped::default(), mended, stored: Err(fault) },
+                Err(fault) => return NormalizeOutput { dropped: Dropped::default(), repairs, stored: Err(fault) },
             };
         }
         let normalized = normalize(profile, &options);
         let dropped = normalized.dropped;
         if normalized.groups.is_empty() {
-            return NormalizeOutput { dropped, mended, stored: Ok(None) };
+            return NormalizeOutput { dropped, repairs, stored: Ok(None) };
         }
         let stored = match keeps_stacks {
             true => Ok(ProfileToStore { raw, options, normalized }),
@@ -202,7 +204,7 @@ impl NormalizeInput {
             let split = split::into_series(&stored.normalized, &labels, &limits)?;
             Ok(Some((stored, split)))
         });
-        NormalizeOutput { dropped, mended, stored }
+        NormalizeOutput { dropped, repairs, stored }
     }
 }
 

@@ -27,6 +27,10 @@ pub struct ProfileReport {
     pub discarded: Vec<DiscardedSamples>,
     /// `None` if nothing of the profile is stored.
     pub stored: Option<StoredSamples>,
+    /// A retry of the client would not store the profile again.
+    pub is_idempotent: bool,
+    /// An earlier push has stored the profile.
+    pub is_duplicate: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use flamestore_api::Ingester;
+use flamestore_api::{Ingester, Pushed};
 use flamestore_clock::{Clock, Rng};
 use flamestore_limits::Overrides;
 use flamestore_model::{Kind, TenantId};
@@ -65,8 +65,9 @@ impl UploadStore {
         }
         let stored = if profiles.is_empty() { Vec::new() } else { self.ingester.push(tenant, profiles).await };
         for ((at, _reservation), stored) in accepted.into_iter().zip(stored) {
-            if let Err(fault) = stored {
-                results[at].refuse(fault, sizes[at]);
+            match stored {
+                Ok(pushed) => results[at].report.is_duplicate = pushed == Pushed::Duplicate,
+                Err(fault) => results[at].refuse(fault, sizes[at]),
             }
         }
         results

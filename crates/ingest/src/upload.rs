@@ -17,6 +17,16 @@ pub struct Upload {
     pub profile: RawProfile,
     pub reception: Reception,
     pub annotations: Vec<Annotation>,
+    /// `None` if a retry of the client cannot be recognised.
+    pub content_id: Option<ContentId>,
+}
+
+/// An id that a retry of the client gets again. The profile is stored with it instead of the random one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ContentId {
+    pub id: ProfileId,
+    /// The id applies only if the file has its own time.
+    pub needs_clock: bool,
 }
 
 #[derive(Debug, Default)]
@@ -25,6 +35,8 @@ pub struct UploadResult {
     pub left_out: LeftOut,
     /// Set if the profile was refused.
     pub fault: Option<Fault>,
+    /// The ingester is `Health::Degraded`.
+    pub is_degraded: bool,
 }
 
 impl UploadResult {

@@ -134,6 +134,10 @@ limits! {
     keep_stripped_profiles: bool = false, Some("distributor.sampling.keep-stripped-profiles"), ENFORCED;
     /// Includes profiles that were stored without stacks in query results.
     include_stripped_profiles: bool = false, Some("query-backend.include-stripped-profiles"), ENFORCED;
+    /// Stores the retry of a push once. If false, every request that a client sends is stored.
+    deduplicate_pushes: bool = true, Some("distributor.deduplicate-pushes"), ENFORCED;
+    /// Fails queries with 503 instead of returning partial results, which Grafana does not mark.
+    fail_partial_queries: bool = false, Some("querier.fail-partial-queries"), ENFORCED;
     /// Maximum series of one push processed concurrently.
     push_max_concurrency: u64 = 256, Some("distributor.push.max-concurrency"),
         Effect::None("the series of a push are decoded one after another and written in one batch");

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// 128 bits that name one stored profile (all sample types of one pprof share it): a UUID, time-ordered when we make it.
+/// 128 bits that name one stored profile (all sample types of one pprof share it): a UUID.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
 pub struct ProfileId(pub [u8; 16]);
 
@@ -32,6 +32,21 @@ impl ProfileId {
         b[6] = (b[6] & 0x0f) | 0x70;
         b[8] = (b[8] & 0x3f) | 0x80;
         ProfileId(b)
+    }
+
+    /// A version 8 UUID that a retry gets again: a hash of tenant and labels, then 90 bits of a hash of the profile.
+    pub fn of_content(series: u32, content: u128) -> Self {
+        let mut b = content.to_be_bytes();
+        b[..4].copy_from_slice(&series.to_be_bytes());
+        b[6] = (b[6] & 0x0f) | 0x80;
+        b[8] = (b[8] & 0x3f) | 0x80;
+        ProfileId(b)
+    }
+
+    /// The hash of tenant and labels. `None` for a random id.
+    pub fn series(self) -> Option<u32> {
+        let [a, b, c, d, _, _, version, ..] = self.0;
+        (version >> 4 == 8).then(|| u32::from_be_bytes([a, b, c, d]))
     }
 }
 

@@ -40,6 +40,9 @@ pub(crate) fn of(error: Error, doing: &str, key: &str) -> Fault {
     let said = format!("bucket: cannot {doing} {key:?}: {hint}");
     let fault = match kind {
         Kind::Unavailable => Fault::of(FaultId::BucketFailing, said),
+        _ if matches!(error, Error::PermissionDenied { .. } | Error::Unauthenticated { .. }) => {
+            Fault::of(FaultId::BucketDenied, said)
+        }
         _ => Fault::new(kind, said),
     };
     fault.caused_by(error)

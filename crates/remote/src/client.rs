@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{Query, Scope, UnreadableBlock};
+use flamestore_api::{Health, Lookup, Presence, Query, Scope, UnreadableBlock};
 use flamestore_flamegraph::budget;
 use flamestore_ingest::{Upload, UploadResult};
 use flamestore_memory::{Budget, Reservation};
@@ -26,10 +26,15 @@ use crate::push_queue::{Caller, PushOutcome, PushQueue};
 use crate::recipient::{self, AddRecipient};
 use crate::server::MAX_MESSAGE_BYTES;
 use crate::unresponsive::Unresponsive;
-use crate::{answer, fault, memory, query, upload};
+use crate::{answer, fault, lookup, memory, query, upload};
 
 /// A compactor reads the whole block before it responds to a report.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(3600);
+/// Pushes wait for lookups, so an ingester that does not respond must not delay them much.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
+/// Maximum wait of a push for a call that it can share with others.
+const MAX_QUEUE_WAIT: Duration = Duration::from_millis(10);
 
 #[derive(Debug, Clone, Copy)]
 pub struct Timeouts {
@@ -91,6 +96,25 @@ impl Peer for GrpcPeer {
         };
         fault::check(self.call(REPORT_TIMEOUT, self.client().report(request)).await?.into_inner().fault)
     }
+
+    async fn probe(&self, was_unreachable: bool) -> Result<Health, Fault> {
+        if self.member.protocol == 0 {
+            // Such members have no probes, but respond to an empty upload.
+            let empty = wire::UploadRequest { tenant: TenantId::anonymous().as_str().into(), uploads: Vec::new() };
+            return self.call(PROBE_TIMEOUT, self.client().upload(empty)).await.map(|_| Health::Ready);
+        }
+        let response = self.call(PROBE_TIMEOUT, self.client().probe(wire::ProbeRequest { was_unreachable })).await?;
+        Ok(match response.into_inner() {
+            wire::ProbeResponse { starting: true, .. } => Health::Starting,
+            wire::ProbeResponse { degraded: true, .. } => Health::Degraded,
+            _ => Health::Ready,
+        })
+    }
+
+    async fn lookup(&self, request: &Lookup) -> Result<Vec<Presence>, Fault> {
+        let response = self.call(LOOKUP_TIMEOUT, self.client().lookup(lookup::to_wire(request))).await?;
+        lookup::result_from_wire(response.into_inner(), request.ids.len())
+    }
 }
 
 impl GrpcPeer {
@@ -136,11 +160,18 @@ impl GrpcPeer {
             // A joined call would belong to the trace of another push.
             return self.push_now(tenant, profiles).await;
         }
-        let (outcome, caller) = self.pushes.add(tenant, profiles);
+        let (mut outcome, mut caller) = self.pushes.add(tenant, profiles);
+        let ended_early = |_| Outcome::Unknown(Fault::internal("a call to another process has ended early"));
+        if caller.is_none() {
+            match tokio::time::timeout(MAX_QUEUE_WAIT, &mut outcome).await {
+                Ok(outcome) => return outcome.unwrap_or_else(ended_early),
+                Err(_) => caller = self.pushes.extra_caller(),
+            }
+        }
         if let Some(caller) = caller {
             tokio::spawn(self.clone().push_waiting(caller));
         }
-        outcome.await.unwrap_or_else(|_| Outcome::Unknown(Fault::internal("a call to another process has ended early")))
+        outcome.await.unwrap_or_else(ended_early)
     }
 
     /// Sends batches until no push waits.

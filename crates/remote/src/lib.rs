@@ -7,6 +7,7 @@ pub mod answer;
 mod client;
 pub mod fault;
 mod local;
+mod lookup;
 mod memory;
 mod network;
 mod peer;

@@ -3,7 +3,9 @@
 use std::sync::{Arc, OnceLock, Weak};
 
 use async_trait::async_trait;
-use flamestore_api::{Answer, BlockRef, Query, QueryResult, Reader, Scope, Unlisted, UnreadableBlock};
+use flamestore_api::{
+    Answer, BlockRef, Health, Lookup, Presence, Query, QueryResult, Reader, Scope, Unlisted, UnreadableBlock,
+};
 use flamestore_ingest::{Upload, UploadResult};
 use flamestore_memory::Budget;
 use flamestore_model::{Fault, FaultId, TenantId};
@@ -19,6 +21,8 @@ pub trait IngesterHandler: Send + Sync {
     /// Fails with `IndexMoved` if the snapshot is too old.
     async fn read(&self, tenant: &TenantId, unlisted: &Unlisted, query: &Query) -> Result<Answer<QueryResult>, Fault>;
     async fn flush(&self, tenant: Option<&TenantId>) -> Result<(), Fault>;
+    fn probe(&self, was_unreachable: bool) -> Health;
+    async fn lookup(&self, lookup: &Lookup) -> Result<Vec<Presence>, Fault>;
 }
 
 #[async_trait]
@@ -99,5 +103,13 @@ impl Peer for LocalRoles {
 
     async fn report(&self, block: &UnreadableBlock) -> Result<(), Fault> {
         self.compactor.get()?.report(block).await
+    }
+
+    async fn probe(&self, was_unreachable: bool) -> Result<Health, Fault> {
+        Ok(self.ingester.get().map_or(Health::Ready, |ingester| ingester.probe(was_unreachable)))
+    }
+
+    async fn lookup(&self, lookup: &Lookup) -> Result<Vec<Presence>, Fault> {
+        self.ingester.get()?.lookup(lookup).await
     }
 }

@@ -1,7 +1,7 @@
 //! The calls that a role can make to a member of the cluster, which may be its own process.
 
 use async_trait::async_trait;
-use flamestore_api::{Query, Scope, UnreadableBlock};
+use flamestore_api::{Health, Lookup, Presence, Query, Scope, UnreadableBlock};
 use flamestore_ingest::{Upload, UploadResult};
 use flamestore_model::{Fault, FaultId, Kind, TenantId};
 use flamestore_query::ReceivedAnswer;
@@ -28,6 +28,13 @@ pub trait Peer: Send + Sync {
 
     /// Makes a compactor check a block.
     async fn report(&self, block: &UnreadableBlock) -> Result<(), Fault>;
+
+    /// Returns the health of a member of any role. `was_unreachable` tells an ingester that others may have stored
+    /// profiles without asking it.
+    async fn probe(&self, was_unreachable: bool) -> Result<Health, Fault>;
+
+    /// Returns the state of each id in an ingester.
+    async fn lookup(&self, lookup: &Lookup) -> Result<Vec<Presence>, Fault>;
 }
 
 /// The outcome of a call that stores data.
@@ -52,5 +59,9 @@ pub fn is_unreachable(fault: &Fault) -> bool {
 
 /// Returns whether a query failed because of the state of one member, so that another one may answer it.
 pub fn can_try_another(fault: &Fault) -> bool {
-    is_unreachable(fault) || matches!(fault.id, FaultId::TooManyQueries | FaultId::MemoryFull | FaultId::BucketFailing)
+    is_unreachable(fault)
+        || matches!(
+            fault.id,
+            FaultId::TooManyQueries | FaultId::MemoryFull | FaultId::BucketFailing | FaultId::BucketDenied
+        )
 }

@@ -20,7 +20,7 @@ const MAX_CONNECTIONS: usize = 1024;
 pub struct Peers {
     pub local: Arc<LocalRoles>,
     remote: Mutex<HashMap<String, Arc<GrpcPeer>>>,
-    timeouts: Timeouts,
+    pub timeouts: Timeouts,
     network: Arc<dyn Network>,
     clock: Arc<dyn Clock>,
 }
@@ -38,6 +38,11 @@ impl Peers {
     /// Calls to this process are function calls, and others use gRPC.
     pub fn of(&self, member: &Member) -> Arc<dyn Peer> {
         if member.id == self.local.id { self.local.clone() } else { self.remote(member) }
+    }
+
+    /// Calls a member over gRPC even if it has the id of this process.
+    pub fn at_address(&self, member: &Member) -> Arc<dyn Peer> {
+        self.remote(member)
     }
 
     /// Returns whether a member failed recently, so that others should be tried first.

@@ -14,6 +14,8 @@ use crate::peer::Outcome;
 /// Concurrent calls to one process. An ingester decodes the profiles of a call one after another, so this is also the
 /// number of its cores that one distributor can keep busy.
 const MAX_CALLS: usize = 8;
+/// The same limit if calls are slow, as when each waits for the bucket.
+const MAX_SLOW_CALLS: usize = 64;
 /// Size of a joined call, so that no push waits long for the others. A larger push is sent alone.
 const MAX_BYTES: usize = 1 << 20;
 const MAX_PROFILES: usize = 32;
@@ -65,6 +67,14 @@ impl PushQueue {
         let may_call = state.calls < MAX_CALLS;
         state.calls += usize::from(may_call);
         (receiver, may_call.then(|| Caller { queue: self.clone(), is_done: false }))
+    }
+
+    /// Returns another caller for pushes that have waited too long, if any still wait.
+    pub(crate) fn extra_caller(self: &Arc<Self>) -> Option<Caller> {
+        let mut state = self.state.lock();
+        let may_call = !state.waiting.is_empty() && state.calls < MAX_SLOW_CALLS;
+        state.calls += usize::from(may_call);
+        may_call.then(|| Caller { queue: self.clone(), is_done: false })
     }
 
     /// Tells the waiting pushes that they were not sent, so that their senders try another process at once.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use flamestore_api::{Answer, QueryResult, Scope, UnreadableBlock};
+use flamestore_api::{Answer, Health, QueryResult, Scope, UnreadableBlock};
 use flamestore_memory::Reservation;
 use flamestore_model::{Fault, TenantId};
 use flamestore_proto::flamestore::internal::v1 as wire;
@@ -22,7 +22,7 @@ use crate::local::LocalRoles;
 use crate::peer::Peer;
 use crate::recipient::CheckRecipient;
 use crate::strings::fixed;
-use crate::{answer, fault, memory, query, upload};
+use crate::{answer, fault, lookup, memory, query, upload};
 
 /// Size of the messages into which a response is split.
 const CHUNK_BYTES: usize = 1 << 20;
@@ -94,6 +94,19 @@ impl Store for StoreServer {
             self.local.report(&UnreadableBlock { tenant, id, is_missing: missing }).await
         };
         Ok(Response::new(wire::ReportResponse { fault: checked.await.err().as_ref().map(fault::to_wire) }))
+    }
+
+    async fn probe(&self, request: Request<wire::ProbeRequest>) -> Result<Response<wire::ProbeResponse>, Status> {
+        let health = self.local.probe(request.into_inner().was_unreachable).await.unwrap_or(Health::Starting);
+        Ok(Response::new(wire::ProbeResponse {
+            starting: health == Health::Starting,
+            degraded: health == Health::Degraded,
+        }))
+    }
+
+    async fn lookup(&self, request: Request<wire::LookupRequest>) -> Result<Response<wire::LookupResponse>, Status> {
+        let found = self.local.lookup(&lookup::from_wire(request.into_inner())).await;
+        Ok(Response::new(lookup::result_to_wire(found)))
     }
 
     async fn flush(&self, request: Request<wire::FlushRequest>) -> Result<Response<wire::FlushResponse>, Status> {

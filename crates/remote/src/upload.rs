@@ -1,9 +1,9 @@
 //! Encodes and decodes uploads and their results for calls between a distributor and an ingester.
 
-use flamestore_formats::{Arrival, RawProfile, TimeRepair};
+use flamestore_formats::{Arrival, Identity, RawProfile, TimeRepair};
 use flamestore_ingest::labels::MAX_CLIENT_LABELS;
 use flamestore_ingest::report::{DiscardedSamples, ProfileReport, ReceivedSizes, StoredSamples};
-use flamestore_ingest::{LeftOut, Reception, ServiceUsage, Upload, UploadResult};
+use flamestore_ingest::{ContentId, LeftOut, Reception, ServiceUsage, Upload, UploadResult};
 use flamestore_model::annotation::MAX_ANNOTATIONS;
 use flamestore_model::{Annotation, Discard, Fault, ProfileId};
 use flamestore_pprof::{Dropped, Repairs, Spy};
@@ -14,7 +14,7 @@ use crate::strings::{fixed, malformed};
 
 const REPAIRS: [TimeRepair; 3] = [TimeRepair::Zero, TimeRepair::TooEarly, TimeRepair::TooLate];
 
-pub(crate) fn to_wire(Upload { index, profile: upload, reception, annotations }: Upload) -> wire::Upload {
+pub(crate) fn to_wire(Upload { index, profile: upload, reception, annotations, content_id }: Upload) -> wire::Upload {
     let (arrival, from_nanos) = match upload.arrival {
         Arrival::Push => (wire::Arrival::Push, 0),
         Arrival::Ingest { from_nanos } => (wire::Arrival::Ingest, from_nanos),
@@ -31,6 +31,8 @@ pub(crate) fn to_wire(Upload { index, profile: upload, reception, annotations }:
         from_nanos,
         labels: upload.labels.iter().flat_map(|(name, value)| [name.clone(), value.clone()]).collect(),
         annotations: annotations.collect(),
+        content_id: content_id.map(|content| content.id.0.to_vec().into()).unwrap_or_default(),
+        needs_clock: content_id.is_some_and(|content| content.needs_clock),
     }
 }
 
@@ -45,7 +47,9 @@ pub(crate) fn from_wire(upload: wire::Upload) -> Result<Upload, Fault> {
         return Err(malformed("an upload"));
     }
     let annotation = |texts: (String, String)| Annotation::new(&*texts.0, &*texts.1);
+    let content_id = (!upload.content_id.is_empty()).then(|| fixed(&upload.content_id, "a profile id")).transpose()?;
     Ok(Upload {
+        content_id: content_id.map(|id| ContentId { id: ProfileId(id), needs_clock: upload.needs_clock }),
         index: upload.index,
         reception: Reception {
             nanos: upload.received_nanos,
@@ -58,6 +62,7 @@ pub(crate) fn from_wire(upload: wire::Upload) -> Result<Upload, Fault> {
             spy: Spy::from_number(upload.spy).ok_or_else(|| malformed("a profiler's name"))?,
             arrival,
             decoded: None,
+            identity: Identity::None,
         },
     })
 }
@@ -67,8 +72,10 @@ fn pairs(texts: Vec<String>) -> impl Iterator<Item = (String, String)> {
     std::iter::from_fn(move || Some((texts.next()?, texts.next()?)))
 }
 
-pub(crate) fn result_to_wire(UploadResult { report, left_out, fault }: UploadResult) -> wire::UploadResult {
-    let LeftOut { dropped, mended, by_rules, .. } = &left_out;
+pub(crate) fn result_to_wire(
+    UploadResult { report, left_out, fault, is_degraded }: UploadResult,
+) -> wire::UploadResult {
+    let LeftOut { dropped, repairs, by_rules, .. } = &left_out;
     let received = |sizes: ReceivedSizes| wire::ReceivedSizes {
         compressed_bytes: sizes.compressed_bytes,
         inflated_bytes: sizes.inflated_bytes,
@@ -93,6 +100,9 @@ pub(crate) fn result_to_wire(UploadResult { report, left_out, fault }: UploadRes
     };
     wire::UploadResult {
         fault: fault.as_ref().map(fault::to_wire),
+        idempotent: report.is_idempotent,
+        duplicate: report.is_duplicate,
+        degraded: is_degraded,
         received: report.received.map(received),
         time_repair: report.time_repair.map(TimeRepair::as_str).unwrap_or_default().into(),
         discarded: report.discarded.into_iter().map(discarded).collect(),
@@ -102,9 +112,9 @@ pub(crate) fn result_to_wire(UploadResult { report, left_out, fault }: UploadRes
             negative: dropped.negative,
             dangling: dropped.dangling,
             stackless: dropped.stackless,
-            negative_values: mended.negative_values,
-            cut_stacks: mended.cut_stacks,
-            objects: mended.objects,
+            negative_values: repairs.negative_values,
+            cut_stacks: repairs.cut_stacks,
+            objects: repairs.objects,
             by_rules: *by_rules,
         }),
     }
@@ -135,7 +145,7 @@ pub(crate) fn result_from_wire(result: wire::UploadResult) -> UploadResult {
     };
     let left_out = |one: wire::LeftOut| LeftOut {
         dropped: Dropped { zero: one.zero, negative: one.negative, dangling: one.dangling, stackless: one.stackless },
-        mended: Repairs { negative_values: one.negative_values, cut_stacks: one.cut_stacks, objects: one.objects },
+        repairs: Repairs { negative_values: one.negative_values, cut_stacks: one.cut_stacks, objects: one.objects },
         by_rules: one.by_rules,
         ..LeftOut::default()
     };
@@ -144,11 +154,14 @@ pub(crate) fn result_from_wire(result: wire::UploadResult) -> UploadResult {
         time_repair: REPAIRS.into_iter().find(|repair| repair.as_str() == result.time_repair),
         discarded: result.discarded.into_iter().map(discarded).collect(),
         stored: result.stored.map(stored),
+        is_idempotent: result.idempotent,
+        is_duplicate: result.duplicate,
     };
     UploadResult {
         report,
         left_out: result.left_out.map(left_out).unwrap_or_default(),
         fault: result.fault.map(fault::from_wire),
+        is_degraded: result.degraded,
     }
 }
 
@@ -164,8 +177,17 @@ mod tests {
             [(Arrival::Push, Spy::Dotnet), (Arrival::Ingest { from_nanos: 5 }, Spy::Other), (Arrival::Otlp, Spy::Rbspy)]
         {
             let labels = [("a".to_owned(), "b".to_owned()), ("a".to_owned(), String::new())];
-            let upload = RawProfile { labels: labels.into(), pprof: vec![1, 2].into(), spy, arrival, decoded: None };
-            let upload = Upload { index: 4, profile: upload, reception, annotations: annotations.to_vec() };
+            let upload = RawProfile {
+                labels: labels.into(),
+                pprof: vec![1, 2].into(),
+                spy,
+                arrival,
+                decoded: None,
+                identity: Identity::None,
+            };
+            let content_id =
+                (spy != Spy::Other).then_some(ContentId { id: ProfileId([4; 16]), needs_clock: spy == Spy::Rbspy });
+            let upload = Upload { index: 4, profile: upload, reception, annotations: annotations.to_vec(), content_id };
             assert_eq!(format!("{:?}", from_wire(to_wire(upload.clone())).unwrap()), format!("{upload:?}"));
         }
         assert!(from_wire(wire::Upload::default()).is_err());
@@ -186,14 +208,16 @@ mod tests {
             time_repair: Some(TimeRepair::TooEarly),
             discarded: vec![DiscardedSamples { reason: Discard::SeriesLimit, samples: 6, bytes: 7 }],
             stored: Some(StoredSamples { samples: 1, series: 2, usage: vec![usage.clone()] }),
+            is_idempotent: true,
+            is_duplicate: true,
         };
         let left_out = LeftOut {
             dropped: Dropped { zero: 1, negative: 2, dangling: 3, stackless: 4 },
-            mended: Repairs { negative_values: 5, cut_stacks: 6, objects: 7 },
+            repairs: Repairs { negative_values: 5, cut_stacks: 6, objects: 7 },
             by_rules: 8,
             ..LeftOut::default()
         };
-        for result in [UploadResult { report, left_out, fault: None }, UploadResult::default()] {
+        for result in [UploadResult { report, left_out, fault: None, is_degraded: true }, UploadResult::default()] {
             let expected = format!("{result:?}");
             assert_eq!(format!("{:?}", result_from_wire(result_to_wire(result))), expected);
         }

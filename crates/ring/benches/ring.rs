@@ -22,6 +22,7 @@ fn members() -> Vec<Member> {
         started_ms: 0,
         heartbeat_ms: 0,
         version: "0.1.0".into(),
+        ..Member::default()
     };
     (0..100).map(member).collect()
 }

@@ -1,5 +1,7 @@
 //! Provides the healthy members and the hash ring of each role.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -67,8 +69,29 @@ impl Cluster {
     }
 
     pub fn is_healthy(&self, member: &Member) -> bool {
-        let timeout = i64::try_from(self.heartbeat_timeout.as_millis()).unwrap_or(i64::MAX);
-        self.clock.now_millis().saturating_sub(member.heartbeat_ms) < timeout
+        self.silence(member) < self.heartbeat_timeout
+    }
+
+    /// The time since the last heartbeat of a member.
+    pub fn silence(&self, member: &Member) -> Duration {
+        Duration::from_millis(self.clock.now_millis().saturating_sub(member.heartbeat_ms).try_into().unwrap_or(0))
+    }
+
+    /// Returns whether most members have been silent for half the heartbeat timeout, so that they will soon consider
+    /// this process gone.
+    pub fn is_in_minority(&self) -> bool {
+        let members = self.members();
+        2 * members.iter().filter(|member| self.silence(member) < self.heartbeat_timeout / 2).count() < members.len()
+    }
+
+    /// The id of the bucket that most healthy members use. The oldest member decides a tie.
+    pub fn bucket(&self) -> Option<String> {
+        let mut votes: BTreeMap<String, (usize, Reverse<i64>)> = BTreeMap::new();
+        for member in self.members().into_iter().filter(|m| !m.bucket.is_empty() && self.is_healthy(m)) {
+            let (count, oldest) = votes.entry(member.bucket).or_insert((0, Reverse(i64::MAX)));
+            (*count, *oldest) = (*count + 1, Reverse(member.started_ms).max(*oldest));
+        }
+        votes.into_iter().max_by_key(|(_, votes)| *votes).map(|(bucket, _)| bucket)
     }
 
     /// The healthy members of a role, in any state. All of them can answer queries, but only active ones get new work.
@@ -76,7 +99,7 @@ impl Cluster {
         self.gossip.members().into_iter().filter(|m| m.has(role) && self.is_healthy(m)).collect()
     }
 
-    /// Returns the ring of the members that get new work: the active and healthy ones. If no active member is healthy,
+    /// Returns the ring of the members that get new work: the active and healthy ones with the right bucket. If none is healthy,
     /// the ring contains all active members, because it is more likely that this process is partitioned than that all
     /// others failed.
     ///
@@ -100,6 +123,9 @@ impl Cluster {
         let mut active = self.gossip.members();
         let excluded = |m: &Member| role == Role::Ingester && self.excluded_zones.contains(&m.zone);
         active.retain(|m| m.has(role) && m.state == MemberState::Active && !excluded(m));
+        if let Some(bucket) = self.bucket() {
+            active.retain(|m| m.bucket.is_empty() || m.bucket == bucket);
+        }
         if active.iter().any(|m| self.is_healthy(m)) {
             active.retain(|m| self.is_healthy(m));
         }

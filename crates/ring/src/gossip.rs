@@ -22,6 +22,9 @@ pub trait Gossip: Send + Sync {
     /// Removes a member from all member tables. A member that is still running returns with its next heartbeat.
     async fn forget(&self, id: &str);
 
+    /// Adds an ingester that has never sent a heartbeat to this process, unless it is known or was removed.
+    fn recall(&self, _silent: Member) {}
+
     /// Version of the member table. Heartbeats do not change it.
     fn changed(&self) -> watch::Receiver<u64>;
 

@@ -35,6 +35,9 @@ impl fmt::Display for MemberState {
     }
 }
 
+/// The calls that members of this version serve. 0: those of version 0.1. 1: also probes, lookups and repeated uploads.
+pub const PROTOCOL: u32 = 1;
+
 /// A process of the cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
@@ -55,6 +58,11 @@ pub struct Member {
     pub heartbeat_ms: i64,
     #[serde(default)]
     pub version: String,
+    #[serde(default)]
+    pub protocol: u32,
+    /// The id of its bucket. Empty if it is unknown, or if the member uses none.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub bucket: String,
 }
 
 impl Member {
@@ -64,15 +72,7 @@ impl Member {
 
     /// Whether two records of a member are equal except for the heartbeat.
     pub(crate) fn equals_except_heartbeat(&self, other: &Member) -> bool {
-        let Member { id, roles, grpc_address, http_address, zone, state, started_ms, heartbeat_ms: _, version } = self;
-        *id == other.id
-            && *roles == other.roles
-            && *grpc_address == other.grpc_address
-            && *http_address == other.http_address
-            && *zone == other.zone
-            && *state == other.state
-            && *started_ms == other.started_ms
-            && *version == other.version
+        *self == Member { heartbeat_ms: self.heartbeat_ms, ..other.clone() }
     }
 }
 

@@ -75,6 +75,19 @@ impl SimulatedNetwork {
     }
 }
 
+impl SimulatedGossip {
+    /// Partitions this node from the others, or reconnects it.
+    pub fn set_partitioned(&self, is_partitioned: bool) {
+        *self.node.is_partitioned.lock() = is_partitioned;
+        self.network.exchange();
+    }
+
+    /// Ends the node without a message to the others.
+    pub fn kill(&self) {
+        self.network.nodes.lock().retain(|node| !Arc::ptr_eq(node, &self.node));
+    }
+}
+
 #[async_trait]
 impl Gossip for SimulatedGossip {
     fn members(&self) -> Vec<Member> {
@@ -90,6 +103,10 @@ impl Gossip for SimulatedGossip {
     async fn forget(&self, id: &str) {
         self.node.table.forget(id, self.network.clock.now_millis());
         self.network.exchange();
+    }
+
+    fn recall(&self, silent: Member) {
+        self.node.table.recall(silent);
     }
 
     fn changed(&self) -> watch::Receiver<u64> {

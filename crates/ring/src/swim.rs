@@ -151,6 +151,10 @@ impl Gossip for SwimGossip {
         }
     }
 
+    fn recall(&self, silent: Member) {
+        self.shared.table.recall(silent).inspect(|entry| self.shared.messages.broadcast(entry));
+    }
+
     fn changed(&self) -> watch::Receiver<u64> {
         self.shared.table.changed()
     }

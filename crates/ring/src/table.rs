@@ -65,7 +65,7 @@ impl Table {
             tracing::error!(
                 member = member.id,
                 other = member.grpc_address,
-                "two processes have the same id: set ingester.lifecycler.id"
+                "two processes have the same id: give each its own name and data folder"
             );
         }
         self.merge_into(&mut self.entries.lock(), entry)
@@ -102,6 +102,13 @@ impl Table {
         let entry = Entry { member: me, gossip_address, gone_ms: None };
         self.merge_into(&mut entries, entry.clone());
         entry
+    }
+
+    /// Adds a member with a record that is older than any other one. Returns the record to broadcast if it is new.
+    pub(crate) fn recall(&self, silent: Member) -> Option<Entry> {
+        let entry =
+            Entry { member: Member { heartbeat_ms: 0, ..silent }, gossip_address: String::new(), gone_ms: None };
+        (self.merge_into(&mut self.entries.lock(), entry.clone()) != Merged::Old).then_some(entry)
     }
 
     /// Marks a member as removed, and returns the record to broadcast.

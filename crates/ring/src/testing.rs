@@ -15,6 +15,7 @@ pub(crate) fn ingester(id: &str) -> Member {
         started_ms: 1,
         heartbeat_ms: 0,
         version: "0.1.0".into(),
+        ..Member::default()
     }
 }
 

@@ -41,6 +41,7 @@ fn member(id: &str, started_ms: i64) -> Member {
         started_ms,
         heartbeat_ms: 0,
         version: "test".into(),
+        ..Member::default()
     }
 }
 

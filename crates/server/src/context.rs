@@ -16,6 +16,7 @@ use flamestore_remote::{HandlerSlot, LocalRoles, Network, Peers, Timeouts};
 use flamestore_ring::{Cluster, Gossip, Member, Role};
 use flamestore_rpc::DecodeBudget;
 use flamestore_telemetry::{Metrics, Traces};
+use flamestore_wal::LogDisk;
 use tokio::sync::OnceCell;
 
 use crate::membership::Membership;
@@ -32,6 +33,7 @@ pub struct Host {
     pub rng: Arc<dyn Rng>,
     pub open_bucket: OpenBucket,
     pub network: Arc<dyn Network>,
+    pub disk: Arc<dyn LogDisk>,
     /// `None` for a standalone process.
     pub gossip: Option<Arc<dyn Gossip>>,
     pub traces: Traces,
@@ -45,6 +47,7 @@ pub struct Context {
     pub config: Config,
     pub clock: Arc<dyn Clock>,
     pub rng: Arc<dyn Rng>,
+    pub disk: Arc<dyn LogDisk>,
     pub metrics: Arc<Metrics>,
     pub traces: Traces,
     pub overrides: Arc<Overrides>,
@@ -68,7 +71,7 @@ impl Context {
     pub(crate) fn new(mut config: Config, roles: &[RoleSpec], host: Host) -> Result<Arc<Self>, Fault> {
         let memory = memory::fit(&mut config, &roles.iter().flat_map(|spec| spec.memory).copied().collect::<Vec<_>>());
         let membership = Membership::new(&config, roles, &host)?;
-        let Host { clock, rng, open_bucket, network, gossip, traces, .. } = host;
+        let Host { clock, rng, open_bucket, network, disk, gossip, traces, .. } = host;
         let Config { distributor, querier, server, .. } = &config;
         let metrics =
             Arc::new(Metrics::new(&version::build()).with_max_tenant_histograms(server.max_tenant_histograms));
@@ -98,6 +101,7 @@ impl Context {
             config,
             clock,
             rng,
+            disk,
             metrics,
             traces,
             memory,

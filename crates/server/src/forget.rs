@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use flamestore_clock::Clock;
 use flamestore_config::Role;
-use flamestore_index::remove_writer;
+use flamestore_index::{registrations, retire};
 use flamestore_model::Fault;
 use flamestore_objstore::Bucket;
+use flamestore_recovery::{LogFolder, WriterRecord};
 use flamestore_ring::Cluster;
 
 use crate::context::Context;
@@ -46,7 +47,7 @@ impl Forgetting {
             }
             _ => {}
         }
-        Ok(self.remove_writer(id).await? > 0 || member.is_some())
+        Ok(self.remove_writer(id).await? || member.is_some())
     }
 
     async fn remove_unless_rejoined(&self, id: &str) {
@@ -58,10 +59,29 @@ impl Forgetting {
         }
     }
 
-    /// Removes an ingester from the index of each tenant. Returns the number of tenants.
-    async fn remove_writer(&self, id: &str) -> Result<usize, Fault> {
-        let tenants = remove_writer(&(self.bucket)()?, &self.clock, id, |_| Ok(())).await?;
+    /// Fences the log of an ingester. Without a copy of the log, removes the ingester from the index of each tenant;
+    /// with one, another ingester does that after its takeover. Returns whether the bucket knows the ingester.
+    async fn remove_writer(&self, id: &str) -> Result<bool, Fault> {
+        let bucket = (self.bucket)()?;
+        // Ids come from requests, and must not name other objects.
+        let is_listed = WriterRecord::names(&bucket).await?.iter().any(|name| name == id);
+        let record = if is_listed { WriterRecord::read(&bucket, id).await? } else { None };
+        if let Some(record) = &record
+            && !LogFolder::new(bucket.clone(), id, record.generation).fence().await?.1.is_flushed()
+        {
+            return Ok(true);
+        }
+        let registrations = registrations(&bucket, &self.clock, id).await?;
+        let tenants = registrations.len();
+        match &record {
+            Some(record) if !record.is_current(&bucket).await? => return Ok(true),
+            _ => retire(registrations).await?,
+        }
+        // A successor deletes the objects of a copy.
+        if let Some(record) = record.as_ref().filter(|record| !record.has_copy) {
+            record.delete(&bucket).await?;
+        }
         tracing::info!(member = id, tenants, "ingester removed from the indexes");
-        Ok(tenants)
+        Ok(tenants > 0 || record.is_some())
     }
 }

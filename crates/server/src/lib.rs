@@ -1,6 +1,7 @@
 //! The life of a process: configuration, ports, membership, start and shutdown. This crate knows no role: a program
 //! passes the [`RoleSpec`] of each of its roles to [`main`].
 
+mod absent_writers;
 mod context;
 pub mod debuginfo;
 mod forget;
@@ -18,8 +19,10 @@ mod ring_metrics;
 mod ring_pages;
 mod role;
 mod runtime;
+mod same_bucket;
 mod version;
 
+pub use absent_writers::silent_member;
 pub use context::{Context, Host};
 pub use membership::process_name;
 pub use node::Node;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use flamestore_config::{Config, Role};
 use flamestore_model::Fault;
-use flamestore_ring::{Cluster, Member, MemberState, StaticGossip, host_name};
+use flamestore_ring::{Cluster, Member, MemberState, PROTOCOL, StaticGossip, host_name};
 use parking_lot::Mutex;
 
 use crate::context::Host;
@@ -43,6 +43,7 @@ impl Membership {
             state: MemberState::Active,
             started_ms: host.clock.now_millis(),
             version: version::NUMBER.into(),
+            protocol: PROTOCOL,
             ..Member::default()
         };
         let (clock, ring) = (host.clock.clone(), &config.ring);
@@ -59,6 +60,11 @@ impl Membership {
 
     pub(crate) fn me(&self) -> Member {
         self.me.lock().clone()
+    }
+
+    /// Other members learn the id with the next announcement.
+    pub(crate) fn set_bucket(&self, id: String) {
+        self.me.lock().bucket = id;
     }
 
     pub(crate) async fn announce(&self, state: MemberState) {

@@ -17,7 +17,7 @@ use crate::context::{Context, Host};
 use crate::forget::Forgetting;
 use crate::pages::Pages;
 use crate::role::{Component, Endpoints, RoleSpec};
-use crate::{ring_metrics, ring_pages};
+use crate::{absent_writers, ring_metrics, ring_pages, same_bucket};
 
 /// Interval between updates of `/ready` and of gauges.
 pub(crate) const TICK: Duration = Duration::from_millis(500);
@@ -50,6 +50,10 @@ impl Node {
             components.push(component);
         }
         test_bucket(&context).await?;
+        same_bucket::identify(&context).await?;
+        for component in &components {
+            component.may_join().await?;
+        }
         let readiness = Readiness::default();
         let (roles_ready, not_stopping) = (readiness.condition("store"), readiness.condition("process"));
         roles_ready.fails("replaying the log");
@@ -96,6 +100,7 @@ impl Node {
     pub async fn run(&self, stop: &CancellationToken, drain: impl Future<Output = ()>) -> Result<(), Fault> {
         let Context { config, membership, cluster, is_standalone, .. } = &*self.context;
         membership.announce(MemberState::Joining).await;
+        stop.run_until_cancelled(same_bucket::check_at_start(&self.context)).await.transpose()?;
         for component in &self.components {
             let Some(started) = stop.run_until_cancelled(component.start()).await else { return Ok(()) };
             started?;
@@ -111,7 +116,8 @@ impl Node {
             biased;
             () = stop.cancelled() => {}
             Err(fault) = join(&mut running) => return Err(fault),
-            () = self.watch() => {}
+            fault = self.watch() => return Err(fault),
+            () = absent_writers::run(&self.context) => {}
             () = ring_metrics::run(cluster, &self.context.metrics) => {}
         }
         tracing::info!("stopping");
@@ -135,9 +141,12 @@ impl Node {
         stopped
     }
 
-    /// Updates `/ready` and the gauges periodically.
-    async fn watch(&self) {
+    /// Updates `/ready` and the gauges periodically. Returns if the process must stop.
+    async fn watch(&self) -> Fault {
         loop {
+            if let Err(fault) = same_bucket::check(&self.context).await {
+                return fault;
+            }
             self.components.iter().for_each(|component| component.update_metrics());
             self.context.recorder.update(&self.context);
             match self.ready() {

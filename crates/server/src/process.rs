@@ -9,6 +9,7 @@ use flamestore_remote::TcpNetwork;
 use flamestore_ring::{SwimGossip, host_name};
 use flamestore_service::{Listeners, PortServices};
 use flamestore_telemetry::{TraceSettings, Traces};
+use flamestore_wal::SystemDisk;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tower::Layer;
@@ -87,7 +88,17 @@ async fn host(config: &Config, listeners: &Listeners, clock: Arc<dyn Clock>) -> 
         gossip = Some(swim as _);
     }
     let (open_bucket, network) = (Box::new(flamestore_storage::open), Arc::new(TcpNetwork(traces.clone())));
-    Ok(Host { clock, rng, open_bucket, network, gossip, traces, grpc, http_port: http.port() })
+    Ok(Host {
+        clock,
+        rng,
+        open_bucket,
+        network,
+        disk: Arc::new(SystemDisk),
+        gossip,
+        traces,
+        grpc,
+        http_port: http.port(),
+    })
 }
 
 fn traces(config: &Config) -> Result<Traces, Fault> {

@@ -157,9 +157,11 @@ impl Page {
         );
         for Row { member, healthy, share } in &rows {
             let roles: Vec<_> = member.roles.iter().map(|role| role.as_str()).collect();
+            // An ingester that only the bucket knows has no version and no times.
+            let is_known = !member.version.is_empty();
             let _ = write!(
                 html,
-                "<tr{}><td>{}<td>{}{}<td>{}<td>{}<td>{}<td>{}<td>{}<td>{} ago",
+                "<tr{}><td>{}<td>{}{}<td>{}<td>{}<td>{}<td>{}<td>{}<td>{}",
                 if *healthy { "" } else { " class=bad" },
                 escape(&member.id),
                 member.state,
@@ -168,8 +170,8 @@ impl Page {
                 escape(&member.zone),
                 escape(&member.grpc_address),
                 escape(&member.version),
-                span(now - member.started_ms),
-                span(now - member.heartbeat_ms),
+                if is_known { span(now - member.started_ms) } else { String::new() },
+                if is_known { format!("{} ago", span(now - member.heartbeat_ms)) } else { "unknown".into() },
             );
             if let Some(share) = share {
                 let _ = write!(html, "<td>{:.1} %", share * 100.0);
@@ -243,6 +245,7 @@ mod tests {
             started_ms: 0,
             heartbeat_ms: 0,
             version: "1".into(),
+            ..Member::default()
         }
     }
 

@@ -38,6 +38,11 @@ pub trait Component: Send + Sync {
     /// Runs before the process writes to the bucket for the first time.
     async fn prepare(&self) {}
 
+    /// Runs before other members learn of the process. An error stops it.
+    async fn may_join(&self) -> Result<(), Fault> {
+        Ok(())
+    }
+
     /// Runs while the process serves requests and is not ready.
     async fn start(&self) -> Result<(), Fault> {
         Ok(())

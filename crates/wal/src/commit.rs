@@ -16,7 +16,7 @@ use crate::layout::{HEADER_BYTES, Header, RECORD_HEADER_BYTES, RecordHeader};
 use crate::log::{CommittedRecords, Entry, SegmentFile, Shared};
 use crate::observe::Batch;
 use crate::open::Resume;
-use crate::segment::{file_name, sync_dir};
+use crate::segment::{Segment, file_name, sync_dir};
 
 pub(crate) struct Writer {
     shared: Arc<Shared>,
@@ -116,15 +116,16 @@ impl Writer {
         write_all(&mut segment.file, &mut slices)?;
         fail_point!("wal-after-write", |_| Err(io::Error::other("injected")));
         let written = self.shared.clock.monotonic_nanos();
-        segment.file.sync_data()?;
+        self.shared.disk.sync(&segment.file)?;
         fail_point!("wal-after-sync", |_| Err(io::Error::other("injected")));
         let synced = self.shared.clock.monotonic_nanos();
 
         segment.bytes += bytes;
         self.synced_lsn = self.next_lsn - 1;
         if let Some(kept) = self.shared.segments.lock().back_mut() {
-            kept.bytes = segment.bytes;
+            kept.segment.bytes = segment.bytes;
         }
+        self.shared.synced_lsn.store(self.synced_lsn, Ordering::Release);
         self.shared.observer.committed(Batch {
             records: headers.len(),
             bytes,
@@ -156,8 +157,9 @@ impl Writer {
         let mut segments = self.shared.segments.lock();
         let bytes = HEADER_BYTES as u64;
         // A repeated attempt uses the same name and replaces the first entry.
-        segments.retain(|s| s.path != path);
-        segments.push_back(SegmentFile { path, bytes, end_lsn: None });
+        segments.retain(|s| s.segment.path != path);
+        let segment = Segment { path, first_lsn: header.first_lsn, bytes, end: None };
+        segments.push_back(SegmentFile { segment, end_lsn: None });
         Ok(OpenSegment { file, salt: header.salt, bytes })
     }
 

@@ -8,6 +8,7 @@
 //! The log does not interpret records: each is a byte string with a sequence number.
 
 mod commit;
+mod disk;
 pub mod layout;
 mod log;
 mod observe;
@@ -16,10 +17,13 @@ mod options;
 mod records;
 mod resync;
 mod segment;
+mod tail;
 
+pub use disk::{LogDisk, SystemDisk};
 pub use log::{CommittedRecords, Wal};
 pub use observe::{Batch, SilentWalObserver, WalObserver};
 pub use open::Recovered;
 pub use options::WalOptions;
 pub use records::{LogDamage, Record, Records};
 pub use segment::{Segment, sync_dir};
+pub use tail::{Excerpt, Tail};

@@ -15,10 +15,13 @@ use parking_lot::{Condvar, Mutex};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 use crate::commit::Writer;
+use crate::disk::{LogDisk, SystemDisk};
 use crate::layout::RECORD_HEADER_BYTES;
 use crate::observe::WalObserver;
 use crate::open::{Recovered, recover};
 use crate::options::WalOptions;
+use crate::segment::Segment;
+use crate::tail::Tail;
 
 /// The result of an append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,6 +43,7 @@ pub struct Wal {
 pub(crate) struct Shared {
     pub(crate) dir: PathBuf,
     pub(crate) options: WalOptions,
+    pub(crate) disk: Arc<dyn LogDisk>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) rng: Arc<dyn Rng>,
     pub(crate) observer: Arc<dyn WalObserver>,
@@ -48,6 +52,8 @@ pub(crate) struct Shared {
     queue_permits: Arc<Semaphore>,
     /// LSN of the next record that will be written.
     pub(crate) next_lsn: AtomicU64,
+    /// LSN of the last record that was synced.
+    pub(crate) synced_lsn: AtomicU64,
     pub(crate) segments: Mutex<VecDeque<SegmentFile>>,
     /// The current error. Appends are rejected while it is set.
     pub(crate) failure: Mutex<Option<String>>,
@@ -62,8 +68,8 @@ impl std::fmt::Debug for Shared {
 /// A segment on disk.
 #[derive(Debug)]
 pub(crate) struct SegmentFile {
-    pub(crate) path: PathBuf,
-    pub(crate) bytes: u64,
+    /// Its length includes only synced records.
+    pub(crate) segment: Segment,
     /// Last LSN plus one. `None` for the segment that is being written.
     pub(crate) end_lsn: Option<u64>,
 }
@@ -81,6 +87,8 @@ pub(crate) struct Entry {
     pub(crate) done: oneshot::Sender<Result<CommittedRecords, Fault>>,
     /// Reserved queue space, released when the entry is dropped.
     pub(crate) _queue_permit: OwnedSemaphorePermit,
+    /// See [`LogDisk::begin_append`].
+    _running: Option<Box<dyn Send>>,
 }
 
 pub(crate) struct PendingRecord {
@@ -99,6 +107,18 @@ impl Wal {
         rng: Arc<dyn Rng>,
         observer: Arc<dyn WalObserver>,
     ) -> Result<(Wal, Recovered), Fault> {
+        Self::open_on(Arc::new(SystemDisk), dir, options, clock, rng, observer)
+    }
+
+    /// Like [`Wal::open`], with another disk than that of the machine.
+    pub fn open_on(
+        disk: Arc<dyn LogDisk>,
+        dir: &Path,
+        options: WalOptions,
+        clock: Arc<dyn Clock>,
+        rng: Arc<dyn Rng>,
+        observer: Arc<dyn WalObserver>,
+    ) -> Result<(Wal, Recovered), Fault> {
         std::fs::create_dir_all(dir).map_err(|e| {
             Fault::unavailable(format!("cannot create the log folder {}: check its owner and the disk", dir.display()))
                 .caused_by(e)
@@ -108,11 +128,12 @@ impl Wal {
         let mut segments = VecDeque::new();
         for (i, s) in recovered.segments.iter().enumerate() {
             let end_lsn = recovered.segments.get(i + 1).map_or(resume.next_lsn, |next| next.first_lsn);
-            segments.push_back(SegmentFile { path: s.path.clone(), bytes: s.bytes, end_lsn: Some(end_lsn) });
+            segments.push_back(SegmentFile { segment: s.clone(), end_lsn: Some(end_lsn) });
         }
         let shared = Arc::new(Shared {
             dir: dir.to_path_buf(),
             options,
+            disk,
             clock,
             rng,
             observer,
@@ -120,6 +141,7 @@ impl Wal {
             wake: Condvar::new(),
             queue_permits: Arc::new(Semaphore::new(options.max_queue_bytes.min(Semaphore::MAX_PERMITS))),
             next_lsn: AtomicU64::new(resume.next_lsn),
+            synced_lsn: AtomicU64::new(resume.synced_lsn),
             segments: Mutex::new(segments),
             failure: Mutex::new(None),
         });
@@ -159,7 +181,8 @@ impl Wal {
             if queue.closed {
                 return Err(closed());
             }
-            queue.entries.push_back(Entry { records: pending, bytes, done, _queue_permit: queue_permits });
+            let _running = shared.disk.begin_append();
+            queue.entries.push_back(Entry { records: pending, bytes, done, _queue_permit: queue_permits, _running });
         }
         shared.wake.notify_one();
         answer.await.unwrap_or_else(|_| Err(closed()))
@@ -186,10 +209,12 @@ impl Wal {
     /// Returns an error with the reason while appends are rejected.
     pub fn ready(&self) -> Result<(), Fault> {
         match &*self.shared.failure.lock() {
-            Some(why) => Err(Fault::of(
-                FaultId::LogFailing,
-                format!("cannot write to the log ({why}): check the disk and try again"),
-            )),
+            Some(why) => {
+                // The commit thread checks whether its pause is over, also if the clock is simulated.
+                self.shared.wake.notify_one();
+                let message = format!("cannot write to the log ({why}): check the disk and try again");
+                Err(Fault::of(FaultId::LogFailing, message))
+            }
             None => Ok(()),
         }
     }
@@ -200,9 +225,14 @@ impl Wal {
         self.shared.next_lsn.load(Ordering::Acquire)
     }
 
+    /// Returns a reader that starts with the oldest record.
+    pub fn tail(&self) -> Tail {
+        Tail::new(self.shared.clone())
+    }
+
     /// Total size of the segments on disk.
     pub fn bytes(&self) -> u64 {
-        self.shared.segments.lock().iter().map(|s| s.bytes).sum()
+        self.shared.segments.lock().iter().map(|file| file.segment.bytes).sum()
     }
 
     /// Number of segments on disk.
@@ -225,7 +255,7 @@ impl Wal {
     }
 
     /// Refuses further appends and waits for the commit thread to finish what is queued.
-    fn stop(&self) {
+    pub fn stop(&self) {
         self.shared.queue.lock().closed = true;
         self.shared.wake.notify_one();
         if let Some(thread) = self.thread.lock().take() {
@@ -237,7 +267,7 @@ impl Wal {
     fn delete_while(&self, unneeded: impl Fn(&SegmentFile) -> bool) -> Result<usize, Fault> {
         let mut segments = self.shared.segments.lock();
         let mut deleted = 0;
-        while let Some(oldest) = segments.front().filter(|s| unneeded(s)) {
+        while let Some(oldest) = segments.front().filter(|file| unneeded(file)).map(|file| &file.segment) {
             match std::fs::remove_file(&oldest.path) {
                 Err(e) if e.kind() != std::io::ErrorKind::NotFound => {
                     let message =

@@ -18,6 +18,13 @@ pub struct Recovered {
     pub torn_bytes: u64,
 }
 
+impl Recovered {
+    /// Finds the segments of a log that no process is writing.
+    pub fn read(dir: &Path) -> Result<Self, Fault> {
+        Ok(recover(dir)?.0)
+    }
+}
+
 /// The position at which writing continues.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Resume {

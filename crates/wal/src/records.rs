@@ -56,9 +56,11 @@ impl From<LogDamage> for Fault {
 pub struct Records {
     path: PathBuf,
     file: BufReader<File>,
-    salt: u64,
+    pub(crate) salt: u64,
     /// Offset of the next record.
-    at: u64,
+    pub(crate) at: u64,
+    /// The header of the record that was returned last.
+    pub(crate) last_header: [u8; RECORD_HEADER_BYTES],
     len: u64,
     next_lsn: u64,
     end: Option<End>,
@@ -96,11 +98,25 @@ impl Records {
             file,
             salt: header.salt,
             at: HEADER_BYTES as u64,
+            last_header: [0; RECORD_HEADER_BYTES],
             len,
             next_lsn: header.first_lsn,
             end: segment.end,
             done: false,
         })
+    }
+
+    /// Reads only the first `len` bytes, and continues at a record with a known offset and LSN if one is given.
+    pub(crate) fn restrict(&mut self, resume: Option<(u64, u64)>, len: u64) -> Result<(), Fault> {
+        (self.at, self.next_lsn) = resume.unwrap_or((self.at, self.next_lsn));
+        self.len = self.len.min(len).max(self.at);
+        let sought = self.file.seek(SeekFrom::Start(self.at));
+        sought.map(drop).map_err(|e| self.unreadable(e))
+    }
+
+    fn unreadable(&self, e: io::Error) -> Fault {
+        let message = format!("cannot read log segment {} at byte {}: check the disk", self.path.display(), self.at);
+        Fault::unavailable(message).caused_by(e)
     }
 
     /// Reads to the end. Returns the end offset of the last valid record and the next LSN.
@@ -131,6 +147,7 @@ impl Records {
         }
         self.at += (RECORD_HEADER_BYTES + payload.len()) as u64;
         self.next_lsn += 1;
+        self.last_header = bytes;
         Ok(Some(Record { lsn: header.lsn, payload: payload.into() }))
     }
 
@@ -173,9 +190,7 @@ impl Iterator for Records {
             Ok(damage) => damage.map(|d| Err(d.into())),
             Err(e) => {
                 self.done = true;
-                let what =
-                    format!("cannot read log segment {} at byte {}: check the disk", self.path.display(), self.at);
-                Some(Err(Fault::unavailable(what).caused_by(e)))
+                Some(Err(self.unreadable(e)))
             }
         }
     }

@@ -11,6 +11,9 @@ const WINDOW_BYTES: usize = 1 << 20;
 
 /// Returns the offset of the first valid record in `from..len` with an LSN of at least `min_lsn`.
 pub(crate) fn next_valid(file: &File, from: u64, len: u64, min_lsn: u64, salt: u64) -> io::Result<Option<u64>> {
+    if from + RECORD_HEADER_BYTES as u64 > len {
+        return Ok(None);
+    }
     let mut window = vec![0; WINDOW_BYTES + RECORD_HEADER_BYTES];
     let mut payload = Vec::new();
     let mut at = from;

@@ -35,6 +35,15 @@ impl Segment {
     pub fn records(&self) -> Result<Records, Fault> {
         Records::open(self)
     }
+
+    /// Saves an excerpt as a segment in a folder, without a sync.
+    pub fn save(dir: &Path, excerpt: &[u8]) -> Result<(), Fault> {
+        let header = excerpt.first_chunk().and_then(|bytes| Header::decode(bytes).ok());
+        let header = header.ok_or_else(|| Fault::corrupt("an excerpt of a log has no valid header"))?;
+        let path = dir.join(file_name(header.first_lsn));
+        std::fs::write(&path, excerpt)
+            .map_err(|e| Fault::unavailable(format!("cannot write {}: check the disk", path.display())).caused_by(e))
+    }
 }
 
 pub(crate) fn file_name(first_lsn: u64) -> String {

@@ -25,11 +25,15 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("index", &["block", "clock", "model", "objstore"]),
     ("compaction", &["block", "index", "memory", "model", "symbols"]),
     ("lease", &["block", "clock", "model", "objstore"]),
+    ("recovery", &["clock", "model", "objstore"]),
     ("api", &["flamegraph", "model", "pprof"]),
     ("query", &["api", "block", "clock", "flamegraph", "head", "memory", "model", "objstore"]),
     (
         "engine",
-        &["api", "block", "clock", "head", "index", "memory", "model", "objstore", "pprof", "query", "symbols", "wal"],
+        &[
+            "api", "block", "clock", "codec", "head", "index", "memory", "model", "objstore", "pprof", "query",
+            "recovery", "symbols", "wal",
+        ],
     ),
     // Protocols. These crates do not know blocks.
     ("proto", &[]),
@@ -77,6 +81,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "objstore",
             "proto",
             "query",
+            "recovery",
             "remote",
             "ring",
             "rpc",
@@ -84,6 +89,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "storage",
             "telemetry",
             "ui",
+            "wal",
         ],
     ),
     (

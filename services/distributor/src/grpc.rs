@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use flamestore_formats::{Arrival, RawProfile};
+use flamestore_formats::{Arrival, Identity, RawProfile};
 use flamestore_ingest::too_large;
 use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_pprof::Spy;
@@ -12,6 +12,7 @@ use flamestore_rpc::{RequestBudget, Tenants, to_status};
 use futures::future::BoxFuture;
 use tonic::{Request, Response, Status};
 
+use crate::content_id::IdempotencyKey;
 use crate::push::Distributor;
 use crate::push_message;
 use crate::raw::{RawMethod, RawService, response};
@@ -41,9 +42,10 @@ impl PusherMethod {
     async fn push(&self, request: Request<Bytes>) -> Result<Response<Bytes>, Status> {
         let tenant = Tenants::of_request(&request)?.single().cloned().map_err(to_status)?;
         let request_budget = RequestBudget::of_request(&request);
+        let key = IdempotencyKey::of(request.metadata().as_ref());
         let request = push_message::read(request.into_inner(), &request_budget).await?;
         self.check_size(&tenant, &request).map_err(to_status)?;
-        let uploads = uploads(request).map_err(to_status)?;
+        let uploads = uploads(request, key).map_err(to_status)?;
         let receipt = self.0.push(&tenant, uploads, &request_budget).await.map_err(to_status)?;
         Ok(response(Bytes::new(), &receipt))
     }
@@ -63,20 +65,28 @@ impl PusherMethod {
     }
 }
 
-/// Returns one upload for each sample. The ids and annotations that clients send are ignored, because the server
-/// creates its own.
-fn uploads(request: PushRequest) -> Result<impl Iterator<Item = RawProfile> + Send, Fault> {
+/// Returns one upload for each sample. The annotations that clients send are ignored, because the server creates its
+/// own.
+fn uploads(
+    request: PushRequest,
+    key: Option<IdempotencyKey>,
+) -> Result<impl Iterator<Item = RawProfile> + Send, Fault> {
     if request.series.iter().all(|series| series.samples.is_empty()) {
         return Err(Fault::of(FaultId::NoProfiles, "no profiles received: send at least one series with one sample"));
     }
-    Ok(request.series.into_iter().flat_map(|series| {
+    Ok(request.series.into_iter().flat_map(move |series| {
         let labels: Arc<[_]> = series.labels.into_iter().map(|l| (l.name, l.value)).collect();
-        series.samples.into_iter().map(move |sample| RawProfile {
-            labels: labels.clone(),
-            pprof: sample.raw_profile,
-            spy: Spy::Other,
-            arrival: Arrival::Push,
-            decoded: None,
+        series.samples.into_iter().map(move |sample| {
+            let mut profile = RawProfile {
+                labels: labels.clone(),
+                pprof: sample.raw_profile,
+                spy: Spy::Other,
+                arrival: Arrival::Push,
+                decoded: None,
+                identity: Identity::of_client_id(sample.id.as_bytes()),
+            };
+            key.inspect(|key| key.add_to(&mut profile));
+            profile
         })
     }))
 }

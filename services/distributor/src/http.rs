@@ -17,6 +17,7 @@ use http::HeaderMap;
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 
+use crate::content_id::IdempotencyKey;
 use crate::push::Distributor;
 use crate::reading;
 use crate::receipt::PushReceipt;
@@ -52,6 +53,10 @@ async fn push(distributor: &Distributor, request: Request) -> Result<PushReceipt
     let (parts, body) = request.into_parts();
     let body = read_body(body, &limits, &tenant, distributor).await?;
     let (caps, bytes) = (caps(&limits), body.len());
+    let key = IdempotencyKey::of(&parts.headers).map(|key| key.with(parts.uri.query().unwrap_or("").as_bytes()));
+    // Clients choose a new boundary when they send a form again.
+    let is_form = text(&parts.headers, CONTENT_TYPE).to_ascii_lowercase().starts_with("multipart/");
+    let of_request = key.filter(|_| !is_form).map(|key| key.of_request(&body));
     let upload = Upload {
         params,
         content_type: text(&parts.headers, CONTENT_TYPE).to_owned(),
@@ -67,8 +72,14 @@ async fn push(distributor: &Distributor, request: Request) -> Result<PushReceipt
     };
     let request_budget = RequestBudget::of(&parts.extensions);
     let read = reading::within(&request_budget, caps, declared_bytes, read).await;
-    let (ingested, _reservation) = read.inspect_err(|fault| distributor.count_refused(&tenant, fault, bytes))?;
+    let (mut ingested, _reservation) = read.inspect_err(|fault| distributor.count_refused(&tenant, fault, bytes))?;
     distributor.count_notes(&tenant, &ingested.notes);
+    for profile in &mut ingested.profiles {
+        match &of_request {
+            Some(identity) => profile.identity = identity.clone(),
+            None => key.iter().for_each(|key| key.add_to(profile)),
+        }
+    }
     let notes = ingested.notes;
     let mut receipt = distributor.push(&tenant, ingested.profiles, &request_budget).await?;
     receipt.left_out.notes.add(&notes);

@@ -2,6 +2,7 @@
 //! profiles to ingesters ([`Distributor::push`]). It stores nothing, so any number can run.
 
 mod admission;
+mod content_id;
 pub mod grpc;
 pub mod http;
 mod metrics;
@@ -16,6 +17,7 @@ mod reading;
 mod receipt;
 mod ring;
 mod role;
+mod sick;
 
 pub use push::{Distributor, DistributorParts};
 pub use receipt::PushReceipt;

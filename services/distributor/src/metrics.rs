@@ -40,6 +40,10 @@ impl DistributorObserver for Recorder {
         self.metrics.distributor.push_batch_series.with([tenant.as_str()]).observe(series as f64);
     }
 
+    fn duplicate(&self, tenant: &TenantId) {
+        self.metrics.distributor.duplicate_profiles_total.with([tenant.as_str()]).inc();
+    }
+
     fn used(&self, tenant: &TenantId, usage: &[ServiceUsage]) {
         for ServiceUsage { service, profile_type, value } in usage {
             self.metrics.distributor.used(tenant.as_str(), service, profile_type, *value);

@@ -12,6 +12,8 @@ pub trait DistributorObserver: Send + Sync {
     fn received(&self, tenant: &TenantId, profile_name: &str, received: ReceivedSizes);
     /// A profile was stored. It has been split into `series` series.
     fn stored(&self, tenant: &TenantId, profile_name: &str, samples: u64, series: u64);
+    /// A profile was accepted that an earlier push has stored.
+    fn duplicate(&self, _tenant: &TenantId) {}
     /// The resource usage that a stored profile reports.
     fn used(&self, _tenant: &TenantId, _usage: &[ServiceUsage]) {}
     /// Samples were discarded. `bytes` is 0 if other samples of the same profile are stored.
@@ -63,7 +65,9 @@ impl<'a> ProfileObserver<'a> {
                 observer.discarded_of_group(tenant, *reason, group, *bytes);
             }
         }
-        if let Some(StoredSamples { samples, series, usage }) = &report.stored {
+        if report.is_duplicate {
+            observer.duplicate(tenant);
+        } else if let Some(StoredSamples { samples, series, usage }) = &report.stored {
             observer.stored(tenant, profile_name, *samples, *series);
             observer.used(tenant, usage);
         }

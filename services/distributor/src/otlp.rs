@@ -11,6 +11,7 @@ use flamestore_proto::opentelemetry::proto::collector::profiles::v1development::
 use flamestore_rpc::{DecodeReservation, RequestBudget};
 use http::HeaderMap;
 
+use crate::content_id::IdempotencyKey;
 use crate::http::caps;
 use crate::push::Distributor;
 use crate::reading;
@@ -34,6 +35,7 @@ pub(crate) async fn export(
     tenant: &TenantId,
     messages: Vec<Bytes>,
     declared: Option<Declared>,
+    key: Option<IdempotencyKey>,
     request_budget: &RequestBudget,
 ) -> Result<PushReceipt, Fault> {
     let (mut profiles, mut reservations, mut left_out) = (Vec::new(), Vec::new(), LeftOut::default());
@@ -52,6 +54,7 @@ pub(crate) async fn export(
         }
         profiles.extend(export.ingested.profiles);
     }
+    key.inspect(|key| profiles.iter_mut().for_each(|profile| key.add_to(profile)));
     let pushed = match profiles.is_empty() {
         true => Ok(PushReceipt::default()),
         false => distributor.push_partly(tenant, profiles, request_budget).await,
@@ -87,7 +90,7 @@ async fn read(
 }
 
 /// Combines the result of the push with the first fault of decoding. A retryable fault of the push has precedence,
-/// because nothing was stored then, and exporters repeat a request only after a retryable fault.
+/// because exporters repeat a request only after a retryable fault.
 fn merged_result(
     pushed: Result<PushReceipt, Fault>,
     refused: Option<Fault>,

@@ -9,6 +9,7 @@ use futures::future::BoxFuture;
 use prost::Message;
 use tonic::{Request, Response, Status};
 
+use crate::content_id::IdempotencyKey;
 use crate::otlp::{self, EXPORT_PATH};
 use crate::push::Distributor;
 use crate::raw::{RawMethod, RawService, response};
@@ -34,9 +35,10 @@ impl RawMethod for OtlpProfilesMethod {
             let tenant = Tenants::of_request(&request)?.single().cloned().map_err(to_status)?;
             let request_budget = RequestBudget::of_request(&request);
             let declared = otlp::declared(request.metadata().as_ref()).map_err(to_status)?;
+            let key = IdempotencyKey::of(request.metadata().as_ref());
             let messages = vec![request.into_inner()];
             let receipt =
-                otlp::export(&self.0, &tenant, messages, declared, &request_budget).await.map_err(to_status)?;
+                otlp::export(&self.0, &tenant, messages, declared, key, &request_budget).await.map_err(to_status)?;
             Ok(response(otlp::response(&receipt).encode_to_vec().into(), &receipt))
         })
     }

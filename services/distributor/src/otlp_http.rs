@@ -18,6 +18,7 @@ use http::header::{CONTENT_TYPE, HeaderValue};
 use http::{HeaderMap, StatusCode};
 use prost::Message;
 
+use crate::content_id::IdempotencyKey;
 use crate::otlp::{self, EXPORT_PATH};
 use crate::push::Distributor;
 use crate::receipt::PushReceipt;
@@ -135,7 +136,15 @@ impl Handler {
         };
         let messages = read.await.inspect_err(|fault| self.distributor.count_refused(&tenant, fault, 0))?;
         let declared = otlp::declared(&parts.headers)?;
-        otlp::export(&self.distributor, &tenant, messages, declared, &request_budget).await
+        otlp::export(
+            &self.distributor,
+            &tenant,
+            messages,
+            declared,
+            IdempotencyKey::of(&parts.headers),
+            &request_budget,
+        )
+        .await
     }
 
     /// Converts a JSON body to protobuf messages. It has one request, or one per line.

@@ -13,6 +13,7 @@ use flamestore_ring::Cluster;
 use flamestore_rpc::RequestBudget;
 
 use crate::admission::{Admission, Gates};
+use crate::content_id::ContentIds;
 use crate::observe::{DistributorObserver, ProfileObserver};
 use crate::receipt::PushReceipt;
 use crate::ring::IngesterRing;
@@ -31,7 +32,7 @@ pub struct DistributorParts {
 pub struct Distributor {
     parts: DistributorParts,
     gates: Gates,
-    ring: IngesterRing,
+    pub(crate) ring: IngesterRing,
 }
 
 impl Distributor {
@@ -72,8 +73,8 @@ impl Distributor {
     /// Pushes profiles. Returns when all accepted profiles are durable and visible to queries. If some profiles are
     /// invalid, the others are stored, but the result is the fault of an invalid one.
     ///
-    /// A retryable fault means that nothing was stored. Clients then repeat the whole push, which would store profiles
-    /// twice otherwise.
+    /// After a retryable fault clients repeat the whole push. So a fault is retryable only if that stores no profile
+    /// twice.
     pub async fn push(
         &self,
         tenant: &TenantId,
@@ -84,7 +85,8 @@ impl Distributor {
         faults.into_fault(receipt.profiles).map_or(Ok(receipt), Err)
     }
 
-    /// Like [`Distributor::push`], but succeeds if any profile was stored. The receipt then lists the refused ones.
+    /// Like [`Distributor::push`], but succeeds if any profile was stored and a retry is of no use. The receipt then
+    /// lists the refused ones.
     pub(crate) async fn push_partly(
         &self,
         tenant: &TenantId,
@@ -94,7 +96,7 @@ impl Distributor {
         let (mut receipt, faults) = self.push_each(tenant, uploads, request_budget).await;
         let refused = faults.count;
         match faults.into_fault(receipt.profiles) {
-            Some(fault) if receipt.profiles == 0 => return Err(fault),
+            Some(fault) if receipt.profiles == 0 || fault.kind == Kind::Unavailable => return Err(fault),
             Some(fault) => receipt.left_out.refuse(refused, fault),
             None => {}
         }
@@ -112,13 +114,14 @@ impl Distributor {
         let (started_nanos, limits) = (clock.monotonic_nanos(), overrides.of(tenant));
         let mut admission = Admission::new(&self.gates, tenant, &limits);
         let (mut receipt, mut faults) = (PushReceipt::default(), Faults::default());
-        let mut finish = |observer: &ProfileObserver<'_>, UploadResult { report, left_out, fault }| {
+        let mut finish = |observer: &ProfileObserver<'_>, UploadResult { report, left_out, fault, .. }| {
             observer.report(&report);
             receipt.left_out.add(&left_out);
             receipt.profiles += u64::from(report.stored.is_some());
+            faults.forbids_retry |= report.stored.is_some() && !report.is_idempotent;
             fault.into_iter().for_each(|fault| faults.add(fault));
         };
-        let (mut placed, mut observers) = (Vec::new(), Vec::new());
+        let (mut placed, mut observers, mut ids) = (Vec::new(), Vec::new(), ContentIds::default());
         for (index, profile) in (0..).zip(uploads) {
             let (bytes, declared) = (profile.pprof.len(), plausible_bytes(&profile.pprof, &limits));
             let mut observer = ProfileObserver::new(&**observer, tenant, profile.arrival);
@@ -127,8 +130,10 @@ impl Distributor {
                 let (UploadLabels { labels, groups }, reception) = (labels, Reception::now(&**clock, &**rng));
                 let annotations = admission.admit(&groups, reception.nanos, declared, labels.text_bytes())?;
                 let service = labels.get(names::SERVICE_NAME).unwrap_or_default();
-                let upload = Upload { index, profile, reception, annotations };
-                Ok(self.ring.place(tenant, service, labels.fingerprint(), upload))
+                let series = labels.fingerprint();
+                let content_id = limits.deduplicate_pushes.then(|| ids.next(tenant, series, &profile)).flatten();
+                let upload = Upload { index, profile, reception, annotations, content_id };
+                Ok(self.ring.place(tenant, service, series, upload))
             });
             match admitted {
                 Ok(upload) => {
@@ -170,6 +175,8 @@ struct Faults {
     permanent: Option<Fault>,
     /// The first other fault.
     transient: Option<Fault>,
+    /// A retry would store one of the accepted profiles again.
+    forbids_retry: bool,
 }
 
 impl Faults {
@@ -181,10 +188,11 @@ impl Faults {
         first.get_or_insert(fault);
     }
 
-    /// Returns the fault of the push, if any. If profiles were stored, it must not be retryable, because a retry would
-    /// store them twice.
+    /// Returns the fault of the push, if any. If profiles were stored, it is retryable only if the server is
+    /// unavailable and would recognise them.
     fn into_fault(self, stored: u64) -> Option<Fault> {
-        if stored == 0 {
+        let is_unavailable = self.transient.as_ref().is_some_and(|fault| fault.kind == Kind::Unavailable);
+        if stored == 0 || (is_unavailable && !self.forbids_retry) {
             return self.transient.or(self.permanent);
         }
         let hint = format_args!("{stored} other profiles of the push were stored, do not send them again");

@@ -40,11 +40,11 @@ mod tests {
     fn only_lost_data_is_reported() {
         let mut left_out = LeftOut::default();
         left_out.dropped.zero = 3;
-        left_out.mended.objects = 2;
+        left_out.repairs.objects = 2;
         assert!(left_out.is_nothing());
         left_out.notes.lines_without_count = 1;
         left_out.dropped.negative = 2;
-        left_out.mended.negative_values = 5;
+        left_out.repairs.negative_values = 5;
         left_out.refuse(1, "too größe");
         left_out.refuse(1, "later");
         let receipt = PushReceipt { profiles: 4, left_out };

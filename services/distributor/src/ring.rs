@@ -1,57 +1,96 @@
 //! Sends uploads to ingesters, in this process or in others.
 //!
 //! If an ingester has certainly not stored a profile, because it is unreachable, starting, stopping or full, the
-//! profile is sent to the next ingester in the ring, with the same profile id.
+//! profile is sent to the next ingester in the ring. If it may have stored it, the profile is sent to the same ingester
+//! again. All attempts have the same profile id, which an ingester stores once.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
+use flamestore_api::Lookup;
 use flamestore_ingest::{Upload, UploadResult};
-use flamestore_model::{Fingerprint, Kind, TenantId};
+use flamestore_model::{FaultId, Fingerprint, Kind, ProfileId, TenantId};
 use flamestore_remote::{Outcome, Peers, no_member};
 use flamestore_ring::{Cluster, Member, Placement, Role};
 use flamestore_rpc::RequestBudget;
 use futures::future::join_all;
 
+use crate::sick::SickIngesters;
+
 /// Maximum number of ingesters that are tried for one profile.
 const MAX_TRIES: usize = 4;
+/// Time for which an upload with an unknown outcome is repeated, as a multiple of the timeout of a call.
+const REPEAT_TIMEOUTS: u32 = 6;
+/// The delay before a repetition is half the time since the first attempt, within these bounds.
+const MIN_DELAY: Duration = Duration::from_millis(50);
+const MAX_DELAY: Duration = Duration::from_secs(2);
+/// An ingester is slow if it needs this long for a call of at most this size.
+const SLOW_CALL: Duration = Duration::from_secs(1);
+const SMALL_CALL_BYTES: usize = 256 << 10;
 
 pub(crate) struct IngesterRing {
     placement: Placement,
+    cluster: Arc<Cluster>,
     peers: Arc<Peers>,
+    sick: SickIngesters,
 }
 
 pub(crate) struct PlacedUpload {
     upload: Upload,
     /// The ingesters that are left to try, in reverse order.
     owners: Vec<Arc<Member>>,
+    /// An ingester may have stored the profile. It is then the only owner.
+    in_doubt: bool,
+    /// An ingester that may have the profile, until the others are told.
+    unannounced: Option<Arc<Member>>,
     /// The result of the last attempt.
     result: Option<UploadResult>,
 }
 
 impl IngesterRing {
     pub(crate) fn new(cluster: Arc<Cluster>, peers: Arc<Peers>) -> Self {
-        IngesterRing { placement: Placement::new(cluster), peers }
+        IngesterRing { placement: Placement::new(cluster.clone()), cluster, peers, sick: SickIngesters::default() }
+    }
+
+    /// Probes sick ingesters until the future is dropped.
+    pub(crate) async fn run(&self) {
+        self.sick.run(&self.cluster, &self.peers).await;
     }
 
     pub(crate) fn place(&self, tenant: &TenantId, service: &str, series: Fingerprint, upload: Upload) -> PlacedUpload {
         let placed = self.placement.place(tenant.as_str(), service, series.0, upload.profile.pprof.len());
         let mut owners: Vec<Arc<Member>> = placed.members().take(MAX_TRIES).cloned().collect();
-        owners.sort_by_cached_key(|member| self.peers.is_avoided(member));
+        if owners.iter().any(|member| self.sick.rank(member).is_some()) {
+            owners = placed.members().cloned().collect();
+            owners.sort_by_cached_key(|member| self.sick.rank(member));
+            owners.truncate(MAX_TRIES);
+        }
         owners.reverse();
-        PlacedUpload { upload, owners, result: None }
+        PlacedUpload { upload, owners, in_doubt: false, unannounced: None, result: None }
     }
 
     /// Returns one result for each upload, in order.
     pub(crate) async fn send(
         &self,
         tenant: &TenantId,
-        mut uploads: Vec<PlacedUpload>,
+        uploads: Vec<PlacedUpload>,
         budget: &RequestBudget,
     ) -> Vec<UploadResult> {
-        while uploads.iter().any(|upload| !upload.owners.is_empty()) {
+        let (started, mut sending) = (self.cluster.clock().monotonic_nanos(), Sending { ring: self, uploads });
+        while sending.uploads.iter().any(|upload| !upload.owners.is_empty()) {
+            if sending.uploads.iter().any(|upload| upload.in_doubt) {
+                sending.announce();
+            }
+            if sending.uploads.iter().all(|upload| upload.in_doubt || upload.owners.is_empty()) {
+                let elapsed = self.cluster.clock().since(started);
+                if elapsed >= REPEAT_TIMEOUTS * self.peers.timeouts.push {
+                    break;
+                }
+                tokio::time::sleep((elapsed / 2).clamp(MIN_DELAY, MAX_DELAY)).await;
+            }
             let mut by_owner = BTreeMap::new();
-            for upload in &mut uploads {
+            for upload in &mut sending.uploads {
                 if let Some(owner) = upload.owners.pop() {
                     by_owner.entry(owner.id.clone()).or_insert_with(|| (owner, Vec::new())).1.push(upload);
                 }
@@ -62,12 +101,15 @@ impl IngesterRing {
             }
             join_all(calls).await;
         }
+        if sending.uploads.iter().any(|placed| placed.result.as_ref().is_some_and(is_unavailable)) {
+            sending.announce();
+        }
         let result = |placed: PlacedUpload| {
             placed
                 .result
                 .unwrap_or_else(|| UploadResult::refused(no_member(Role::Ingester), placed.upload.profile.pprof.len()))
         };
-        uploads.into_iter().map(result).collect()
+        std::mem::take(&mut sending.uploads).into_iter().map(result).collect()
     }
 
     async fn send_to(
@@ -77,28 +119,89 @@ impl IngesterRing {
         mut uploads: Vec<&mut PlacedUpload>,
         budget: &RequestBudget,
     ) {
-        let copies = uploads.iter_mut().map(|placed| placed.copy()).collect();
-        let (fault, may_be_stored) = match self.peers.of(&owner).upload(tenant, copies, budget).await {
+        let copies: Vec<Upload> = uploads.iter_mut().map(|placed| placed.copy()).collect();
+        let is_small = copies.iter().map(|upload| upload.profile.pprof.len()).sum::<usize>() <= SMALL_CALL_BYTES;
+        for placed in uploads.iter_mut().filter(|placed| !placed.in_doubt) {
+            placed.unannounced = Some(owner.clone());
+        }
+        let started = self.cluster.clock().monotonic_nanos();
+        let outcome = self.peers.of(&owner).upload(tenant, copies, budget).await;
+        let (fault, may_be_stored) = match outcome {
             Outcome::Answered(results) => {
+                let is_slow = is_small && self.cluster.clock().since(started) > SLOW_CALL;
+                if is_slow || results.iter().any(|result| result.is_degraded) {
+                    self.sick.add(&owner, false);
+                }
                 for (placed, result) in uploads.into_iter().zip(results) {
-                    // Another ingester may accept a profile that this one refused because of its own state.
-                    if result.fault.as_ref().is_none_or(|fault| fault.kind != Kind::Unavailable) {
-                        placed.owners.clear();
-                    }
-                    placed.result = Some(result);
+                    let is_pending = result.fault.as_ref().is_some_and(|fault| fault.id == FaultId::PushPending);
+                    self.record(placed, &owner, result, is_pending);
                 }
                 return;
             }
             Outcome::NotSent(fault) => (fault, false),
             Outcome::Unknown(fault) => (fault, true),
         };
+        self.sick.add(&owner, true);
         tracing::warn!(%tenant, %fault, may_be_stored, "an ingester did not confirm profiles");
         for placed in uploads {
-            if may_be_stored {
-                placed.owners.clear();
-            }
-            placed.result = Some(UploadResult::refused(fault.again(), placed.upload.profile.pprof.len()));
+            let result = UploadResult::refused(fault.again(), placed.upload.profile.pprof.len());
+            self.record(placed, &owner, result, may_be_stored);
         }
+    }
+
+    /// Records the result of an attempt, and decides about the next one.
+    fn record(&self, placed: &mut PlacedUpload, owner: &Member, result: UploadResult, may_be_stored: bool) {
+        placed.in_doubt |= may_be_stored;
+        let is_stored_here = result.report.stored.is_some() && !result.report.is_duplicate;
+        placed.unannounced.take_if(|_| !is_stored_here && !may_be_stored);
+        if !is_unavailable(&result) && !may_be_stored {
+            placed.owners.clear();
+        } else if placed.in_doubt {
+            // The ingester may have restarted at another address. One of version 0.1 would store the profile again.
+            let again = self.cluster.member(&owner.id).filter(|member| member.protocol > 0);
+            placed.owners = again.map(Arc::new).into_iter().collect();
+        }
+        placed.result = Some(result);
+    }
+}
+
+/// Returns whether an ingester has refused a profile because of its own state, so that another attempt is useful.
+fn is_unavailable(result: &UploadResult) -> bool {
+    result.fault.as_ref().is_some_and(|fault| fault.kind == Kind::Unavailable)
+}
+
+/// The uploads of one push.
+struct Sending<'a> {
+    ring: &'a IngesterRing,
+    uploads: Vec<PlacedUpload>,
+}
+
+impl Sending<'_> {
+    /// Tells all other ingesters where the profiles may be stored. They then do not store a retry of the client as
+    /// well, even if they cannot reach that ingester.
+    fn announce(&mut self) {
+        let mut by_holder: BTreeMap<String, Vec<ProfileId>> = BTreeMap::new();
+        for placed in &mut self.uploads {
+            if let Some((content, holder)) = placed.upload.content_id.zip(placed.unannounced.take()) {
+                by_holder.entry(holder.id.clone()).or_default().push(content.id);
+            }
+        }
+        let Ok(runtime) = tokio::runtime::Handle::try_current() else { return };
+        for (writer, ids) in by_holder {
+            let lookup = Arc::new(Lookup { ids, writer, in_doubt: true });
+            let others = self.ring.cluster.healthy(Role::Ingester).into_iter();
+            for member in others.filter(|member| member.id != lookup.writer && member.protocol > 0) {
+                let (peer, lookup) = (self.ring.peers.of(&member), lookup.clone());
+                runtime.spawn(async move { peer.lookup(&lookup).await });
+            }
+        }
+    }
+}
+
+/// A client that gives up before the response will retry, too.
+impl Drop for Sending<'_> {
+    fn drop(&mut self) {
+        self.announce();
     }
 }
 

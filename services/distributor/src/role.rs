@@ -2,12 +2,14 @@
 
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use flamestore_memory::MemoryUse;
 use flamestore_model::Fault;
 use flamestore_ring::Role;
 use flamestore_rpc::BodyCaps;
 use flamestore_server::{Component, Context, Endpoints, RoleSpec, debuginfo};
 use flamestore_telemetry::metrics::gauge;
+use tokio_util::sync::CancellationToken;
 
 use crate::grpc::PusherRpc;
 use crate::metrics::Recorder;
@@ -42,6 +44,7 @@ impl DistributorRole {
     }
 }
 
+#[async_trait]
 impl Component for DistributorRole {
     fn routes(&self, public: &mut Endpoints, otlp_ports: &mut Endpoints) -> Result<(), Fault> {
         let (distributor, max_bytes) = (&self.distributor, BodyCaps::default().push);
@@ -53,6 +56,11 @@ impl Component for DistributorRole {
             endpoints.add_http(otlp_http::routes(distributor.clone())?);
             endpoints.http_services.push(otlp::SERVICE);
         }
+        Ok(())
+    }
+
+    async fn run(&self, stop: CancellationToken) -> Result<(), Fault> {
+        stop.run_until_cancelled(self.distributor.ring.run()).await;
         Ok(())
     }
 

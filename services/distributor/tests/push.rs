@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use flamestore_api::{Answer, Ingester, PushedProfile, Query, QueryResult, Unlisted};
+use flamestore_api::{Answer, Health, Ingester, Lookup, Presence, Pushed, PushedProfile, Query, QueryResult, Unlisted};
 use flamestore_clock::{ManualClock, SeededRng};
 use flamestore_distributor::observe::DistributorObserver;
 use flamestore_distributor::{Distributor, DistributorParts};
@@ -34,14 +34,14 @@ struct LimitedIngester {
 
 #[async_trait]
 impl Ingester for LimitedIngester {
-    async fn push(&self, _: &TenantId, profiles: Vec<PushedProfile>) -> Vec<Result<(), Fault>> {
+    async fn push(&self, _: &TenantId, profiles: Vec<PushedProfile>) -> Vec<Result<Pushed, Fault>> {
         let mut services = self.services.lock();
         let store = |profile: PushedProfile| {
             if services.len() == self.max {
                 return Err(Fault::over(FaultId::TooManySeries, "too many series", self.max));
             }
             services.push(profile.series[0].labels.get("service_name").unwrap_or_default().to_owned());
-            Ok(())
+            Ok(Pushed::Stored)
         };
         profiles.into_iter().map(store).collect()
     }
@@ -75,6 +75,12 @@ impl IngesterHandler for IngesterRole {
     }
     async fn flush(&self, _: Option<&TenantId>) -> Result<(), Fault> {
         unreachable!("distributors only upload")
+    }
+    fn probe(&self, _: bool) -> Health {
+        Health::Ready
+    }
+    async fn lookup(&self, _: &Lookup) -> Result<Vec<Presence>, Fault> {
+        unreachable!("there is only one ingester")
     }
 }
 
@@ -127,6 +133,7 @@ fn profile(service: &str, bytes: usize) -> RawProfile {
         spy: Spy::Other,
         arrival: Arrival::Push,
         decoded: None,
+        identity: flamestore_formats::Identity::Clock,
     }
 }
 

@@ -167,8 +167,9 @@ impl Client {
         mut waits: impl FnMut(&Failure, Duration),
     ) -> Result<Kept, Failure> {
         let (mut tries, mut left) = (0, max_wait);
+        let key = format!("{:032x}", self.rng.next_u128());
         loop {
-            let refused = match self.post(upload, body()) {
+            let refused = match self.post(upload, &key, body()) {
                 Ok(kept) => return Ok(kept),
                 Err(refused) => refused,
             };
@@ -181,9 +182,10 @@ impl Client {
         }
     }
 
-    fn post(&self, upload: &Upload<'_>, mut body: impl Read) -> Result<Kept, Refused> {
+    fn post(&self, upload: &Upload<'_>, key: &str, mut body: impl Read) -> Result<Kept, Refused> {
         let mut post = self
             .with_headers(self.agent.post(format!("{}{}", self.url, upload.path)))
+            .header("Idempotency-Key", key)
             .header(CONTENT_TYPE, upload.content_type)
             .header(CONTENT_LENGTH, upload.length);
         if upload.gzip {

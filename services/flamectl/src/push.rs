@@ -78,8 +78,8 @@ pub(crate) struct Push {
 
     /// Total time for retries if the server is busy or a limit is exceeded. 0 disables retries.
     ///
-    /// Each file is sent at most five times, with the delay that the server requests. In a cluster, a retry after
-    /// status 503 can store a profile twice.
+    /// Each file is sent at most five times, with the delay that the server requests. All attempts have the same
+    /// `Idempotency-Key`, so the server counts the file once.
     #[arg(long, value_name = "DURATION", default_value = "1m", value_parser = times::parse_duration)]
     retry_for: Duration,
 

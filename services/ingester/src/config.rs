@@ -1,15 +1,21 @@
 //! Derives the settings of the storage engine from the configuration.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_engine::EngineConfig;
-use flamestore_server::Context;
+use flamestore_engine::{CopyMode, EngineConfig, OtherIngesters, Recovery};
+use flamestore_objstore::Bucket;
+use flamestore_recovery::WriterRecord;
+use flamestore_server::{Context, process_name};
 use flamestore_wal::WalOptions;
 
 /// Memory of all heads as a multiple of `ingester.max_head_bytes`: new heads grow while older ones are flushed.
 const MEMORY_PER_HEAD_BYTES: usize = 2;
+/// Bytes of the memory budget for which one recent profile id is kept. An id takes 20 to 40 bytes beside the budget.
+const BUDGET_BYTES_PER_ID: usize = 384;
 
-pub(crate) fn engine(Context { config, memory, .. }: &Context) -> EngineConfig {
+pub(crate) fn engine(context: &Context) -> EngineConfig {
+    let Context { config, memory, .. } = context;
     let ingester = &config.ingester;
     let defaults = EngineConfig::in_dir(&config.pyroscopedb.data_path);
     EngineConfig {
@@ -30,6 +36,39 @@ pub(crate) fn engine(Context { config, memory, .. }: &Context) -> EngineConfig {
         max_push_wait: config.distributor.push_timeout.max(Duration::from_secs(1)),
         shutdown_flush_timeout: config.server.graceful_shutdown_timeout,
         max_push_memory_bytes: memory.largest_heads_bytes,
+        max_recent_ids: max_recent_ids(context),
         ..defaults
     }
+}
+
+pub(crate) fn max_recent_ids(context: &Context) -> usize {
+    context.memory.budget.max_bytes() / BUDGET_BYTES_PER_ID
+}
+
+pub(crate) fn recovery(context: &Context, bucket: &Bucket, others: Arc<dyn OtherIngesters>) -> Recovery {
+    let (ingester, data_path, me) = (&context.config.ingester, &context.config.pyroscopedb.data_path, context.me());
+    let mode = match ingester.log_copy.as_str() {
+        "none" => CopyMode::None,
+        "async" => CopyMode::Async,
+        "sync" => CopyMode::Sync,
+        _ if ingester.replication_factor > 1 => CopyMode::Sync,
+        _ if bucket.is_remote() => CopyMode::Async,
+        _ => CopyMode::None,
+    };
+    let copy_interval = match ingester.log_copy_interval {
+        Duration::ZERO if mode == CopyMode::Sync => Duration::from_millis(100),
+        Duration::ZERO => Duration::from_secs(1),
+        interval => interval,
+    };
+    let process = WriterRecord {
+        name: me.id,
+        has_copy: mode != CopyMode::None,
+        is_standalone: context.is_standalone,
+        process: process_name(&context.config),
+        data_dir: std::path::absolute(data_path).as_deref().unwrap_or(data_path).display().to_string(),
+        grpc_address: me.grpc_address,
+        zone: me.zone,
+        ..WriterRecord::default()
+    };
+    Recovery { mode, copy_interval, process, others, disk: context.disk.clone() }
 }

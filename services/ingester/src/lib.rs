@@ -1,8 +1,10 @@
 //! The ingester: decodes uploads, logs them, keeps them in memory and flushes them as blocks.
 
 mod config;
+mod lookups;
 mod metrics;
 mod role;
+mod successor;
 mod writer;
 
 pub use role::ROLE;

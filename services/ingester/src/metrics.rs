@@ -10,12 +10,19 @@ use flamestore_server::Context;
 use flamestore_telemetry::metrics::gauge;
 use flamestore_telemetry::{Metrics, Traces};
 use flamestore_wal::{Batch, WalObserver};
+use parking_lot::Mutex;
+
+/// The disk counts as slow for some time after a sync has taken this long.
+const SLOW_SYNC: Duration = Duration::from_secs(1);
+const SLOW_FOR: Duration = Duration::from_secs(30);
 
 #[derive(Debug)]
 pub(crate) struct Recorder {
     metrics: Arc<Metrics>,
     traces: Traces,
     clock: Arc<dyn Clock>,
+    /// Monotonic time at which the last slow sync ended.
+    slow_sync_nanos: Mutex<Option<u64>>,
 }
 
 impl Recorder {
@@ -24,7 +31,16 @@ impl Recorder {
         for status in ["success", "failed"] {
             metrics.head.flushed_blocks_total.with([status]);
         }
-        Arc::new(Recorder { metrics: metrics.clone(), traces: traces.clone(), clock: clock.clone() })
+        Arc::new(Recorder {
+            metrics: metrics.clone(),
+            traces: traces.clone(),
+            clock: clock.clone(),
+            slow_sync_nanos: Mutex::default(),
+        })
+    }
+
+    pub(crate) fn is_disk_slow(&self) -> bool {
+        self.slow_sync_nanos.lock().is_some_and(|ended| self.clock.since(ended) < SLOW_FOR)
     }
 }
 
@@ -35,6 +51,7 @@ pub(crate) fn update(Context { metrics, is_standalone, .. }: &Context, stats: &E
     metrics.head.samples.set(gauge(stats.samples));
     metrics.wal.size_bytes.set(gauge(stats.log_bytes));
     metrics.wal.segments.set(gauge(stats.log_segments));
+    metrics.wal.copy_lag_seconds.set(stats.copy_lag.as_secs_f64());
     if *is_standalone {
         metrics.query.blocks_loaded.set(gauge(stats.blocks));
     }
@@ -83,6 +100,9 @@ impl EngineObserver for Recorder {
 
 impl WalObserver for Recorder {
     fn committed(&self, batch: Batch) {
+        if Duration::from_nanos(batch.sync_nanos) > SLOW_SYNC {
+            *self.slow_sync_nanos.lock() = Some(self.clock.monotonic_nanos());
+        }
         let wal = &self.metrics.wal;
         wal.fsync_duration_seconds.observe(Duration::from_nanos(batch.sync_nanos).as_secs_f64());
         wal.commit_records.observe(batch.records as f64);

@@ -1,24 +1,30 @@
 //! The ingester as a role of a process.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{Answer, Ingester, Query, QueryResult, Unlisted};
-use flamestore_engine::{Engine, EngineParts, Replayed, identity};
+use flamestore_api::{Answer, Health, Ingester, Lookup, Presence, Query, QueryResult, Unlisted};
+use flamestore_engine::{Engine, EngineParts, Evicted, Replayed, identity};
 use flamestore_ingest::{Upload, UploadResult, UploadStore};
 use flamestore_memory::MemoryUse;
-use flamestore_model::{Fault, TenantId};
+use flamestore_model::{Fault, FaultId, Kind, TenantId};
+use flamestore_recovery::WriterRecord;
 use flamestore_remote::IngesterHandler;
 use flamestore_ring::Role;
 use flamestore_rpc::RequestBudget;
-use flamestore_server::{Component, Context, RoleSpec, process_name};
+use flamestore_server::{Component, Context, RoleSpec, process_name, silent_member};
 use tokio_util::sync::CancellationToken;
 
 use crate::config;
+use crate::lookups::Lookups;
 use crate::metrics::{self, Recorder};
+use crate::successor::Successor;
 use crate::writer::IndexWriter;
 
+/// Delay before a start that needs the bucket is tried again.
+const RETRY_DELAY: Duration = Duration::from_secs(2);
 /// After the last block is listed, queries that use an older index snapshot still need this process.
 const LAST_QUERIES: Duration = Duration::from_secs(2);
 
@@ -34,8 +40,13 @@ struct IngesterRole {
     context: Arc<Context>,
     engine: Arc<Engine>,
     /// `None` in a standalone process, whose engine reads all blocks itself.
-    writer: Option<Arc<IndexWriter>>,
+    writer: Option<IndexWriter>,
     uploads: UploadStore,
+    lookups: Arc<Lookups>,
+    successor: Successor,
+    recorder: Arc<Recorder>,
+    /// False while the engine starts, also after it was taken over.
+    is_serving: AtomicBool,
 }
 
 async fn build(context: Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
@@ -49,12 +60,17 @@ async fn build(context: Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
         clock: clock.clone(),
         rng: rng.clone(),
         observer: recorder.clone(),
-        wal_observer: recorder,
+        wal_observer: recorder.clone(),
     });
-    let engine = Arc::new(engine.with_max_series(Arc::new(move |tenant| overrides.of(tenant).max_series(1))));
-    let writer = (!context.is_standalone).then(|| IndexWriter::new(engine.clone(), bucket, clock.clone()));
+    let lookups = Lookups::new(context.clone(), bucket.clone());
+    let recovery = config::recovery(&context, &bucket, lookups.clone());
+    let me = recovery.process.clone();
+    let engine =
+        engine.with_recovery(recovery).with_max_series(Arc::new(move |tenant| overrides.of(tenant).max_series(1)));
+    let engine = Arc::new(engine);
+    let writer = (!context.is_standalone).then(|| IndexWriter::new(context.clone(), engine.clone(), bucket.clone()));
     let ingester: Arc<dyn Ingester> = match &writer {
-        Some(writer) => writer.clone(),
+        Some(writer) => Arc::new(writer.clone()),
         None => {
             context.local_store.set(engine.clone());
             context.peers.local.querier.set(engine.clone());
@@ -62,35 +78,68 @@ async fn build(context: Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
         }
     };
     let uploads = UploadStore { ingester, overrides: context.overrides.clone(), clock, rng };
-    let role = Arc::new(IngesterRole { context, engine, writer, uploads });
+    let successor =
+        Successor { context: context.clone(), engine: engine.clone(), lookups: lookups.clone(), bucket, me };
+    let role = Arc::new(IngesterRole {
+        context,
+        engine,
+        writer,
+        uploads,
+        lookups,
+        successor,
+        recorder,
+        is_serving: false.into(),
+    });
     role.context.peers.local.ingester.set(role.clone());
     Ok(role)
 }
 
 #[async_trait]
 impl Component for IngesterRole {
+    async fn may_join(&self) -> Result<(), Fault> {
+        let Some(address) = self.twin().await? else { return Ok(()) };
+        let Successor { me: WriterRecord { name, data_dir, .. }, .. } = &self.successor;
+        Err(Fault::invalid(format!(
+            "{data_dir} is a copy of the data folder of ingester {name}, which is running at {address}: start this process \
+             with an empty folder"
+        )))
+    }
+
     async fn start(&self) -> Result<(), Fault> {
-        let Replayed { profiles, skipped, torn_bytes, damaged, took } = self.engine.start().await?;
-        let (blocks, seconds) = (self.engine.stats().blocks, took.as_secs_f64());
-        tracing::info!(blocks, profiles, skipped, torn_bytes, damaged, seconds, "log replayed");
-        let Some(writer) = &self.writer else { return Ok(()) };
-        writer.start().await
+        if self.writer.is_none() && self.successor.me.has_copy {
+            self.successor.take_over_standalone().await?;
+        }
+        self.start_engine().await?;
+        self.start_serving().await;
+        Ok(())
     }
 
     async fn run(&self, stop: CancellationToken) -> Result<(), Fault> {
-        let storing = self.engine.run(stop.cancelled());
-        let Some(writer) = &self.writer else { return storing.await };
-        tokio::select! {
-            biased;
-            stored = storing => stored?,
-            () = writer.run() => {}
+        let timeout = self.context.config.server.graceful_shutdown_timeout;
+        while let Some(evicted) = self.serve(&stop).await? {
+            self.is_serving.store(false, Ordering::Release);
+            let stopped =
+                || Fault::unavailable("the ingester was stopped while it recovered from a takeover: start it again");
+            stop.run_until_cancelled(self.start_again(evicted)).await.ok_or_else(stopped)??;
         }
-        writer.leave().await?;
-        tokio::time::sleep(LAST_QUERIES).await;
+        if let Some(writer) = &self.writer {
+            tokio::time::timeout(timeout, writer.leave()).await.map_err(|_| {
+                Fault::unavailable(format!(
+                    "the indexes could not be updated in {timeout:?}: start this ingester again"
+                ))
+            })?;
+        }
+        if let Err(fault) = self.engine.release().await {
+            tracing::warn!(%fault, "cannot delete the copy of the log; the next start or another ingester will");
+        }
+        if self.writer.is_some() {
+            tokio::time::sleep(LAST_QUERIES).await;
+        }
         Ok(())
     }
 
     fn ready(&self) -> Result<(), Fault> {
+        self.serving()?;
         self.engine.ready()
     }
 
@@ -99,20 +148,132 @@ impl Component for IngesterRole {
     }
 }
 
+impl IngesterRole {
+    /// Returns the address of another running process with the name of this ingester.
+    async fn twin(&self) -> Result<Option<String>, Fault> {
+        let Successor { bucket, me, .. } = &self.successor;
+        if self.writer.is_none() {
+            return Ok(None);
+        }
+        let found = WriterRecord::read(bucket, &me.name).await?;
+        let Some(other) = found.filter(|found| found.grpc_address != me.grpc_address) else { return Ok(None) };
+        let probed = self.context.peers.at_address(&silent_member(&other)).probe(false).await;
+        Ok(probed.is_ok().then_some(other.grpc_address))
+    }
+
+    async fn start_engine(&self) -> Result<(), Fault> {
+        let Replayed { profiles, skipped, torn_bytes, damaged, took } = self.engine.start().await?;
+        let (blocks, seconds) = (self.engine.stats().blocks, took.as_secs_f64());
+        tracing::info!(blocks, profiles, skipped, torn_bytes, damaged, seconds, "log replayed");
+        Ok(())
+    }
+
+    /// Updates the indexes, until that succeeds or the engine is evicted.
+    async fn start_serving(&self) {
+        if let Some(writer) = &self.writer {
+            while let Err(fault) = writer.start().await {
+                if fault.id == FaultId::Starting {
+                    return;
+                }
+                tokio::time::sleep(RETRY_DELAY).await;
+            }
+        }
+        self.lookups.forget_series();
+        self.is_serving.store(true, Ordering::Release);
+    }
+
+    /// Runs until the last flush or an eviction.
+    async fn serve(&self, stop: &CancellationToken) -> Result<Option<Evicted>, Fault> {
+        let storing = self.engine.run(stop.cancelled());
+        let Some(writer) = &self.writer else { return storing.await };
+        let succeeding = async {
+            stop.run_until_cancelled(self.successor.run()).await;
+            std::future::pending::<()>().await;
+        };
+        tokio::select! {
+            biased;
+            stored = storing => stored,
+            _ = async { tokio::join!(writer.run(), self.lookups.run(), succeeding) } => Ok(None),
+        }
+    }
+
+    /// Starts the engine with a new log, and stores the profiles that only the old one has.
+    async fn start_again(&self, evicted: Evicted) -> Result<(), Fault> {
+        tracing::warn!("this ingester was taken over or forgotten: it joins again");
+        loop {
+            let started = async {
+                if evicted == Evicted::Superseded || self.twin().await?.is_some() {
+                    self.engine.give_up_name()?;
+                    return Err(Fault::invalid(
+                        "another process has started from a copy of this data folder: start this one again, and it continues \
+                         with a new name",
+                    ));
+                }
+                self.start_engine().await
+            };
+            match started.await {
+                Err(fault) if fault.kind == Kind::Unavailable => {
+                    tracing::warn!(%fault, "cannot join again; will retry")
+                }
+                started => break started?,
+            }
+            tokio::time::sleep(RETRY_DELAY).await;
+        }
+        self.start_serving().await;
+        Ok(())
+    }
+
+    fn serving(&self) -> Result<(), Fault> {
+        let starting =
+            || Fault::of(FaultId::Starting, "the store is starting: it replays its log; try again in a moment");
+        self.is_serving.load(Ordering::Acquire).then_some(()).ok_or_else(starting)
+    }
+
+    fn is_degraded(&self) -> bool {
+        self.engine.ready().is_err() || self.engine.is_bucket_failing() || self.recorder.is_disk_slow()
+    }
+}
+
 #[async_trait]
 impl IngesterHandler for IngesterRole {
     async fn upload(&self, tenant: &TenantId, uploads: Vec<Upload>, budget: &RequestBudget) -> Vec<UploadResult> {
-        self.uploads.store(tenant, uploads, budget).await
+        let mut results = match self.serving() {
+            Ok(()) => self.uploads.store(tenant, uploads, budget).await,
+            Err(fault) => {
+                uploads.iter().map(|upload| UploadResult::refused(fault.again(), upload.profile.pprof.len())).collect()
+            }
+        };
+        let is_degraded = self.is_degraded();
+        results.iter_mut().for_each(|result| result.is_degraded = is_degraded);
+        results
     }
 
     async fn read(&self, tenant: &TenantId, unlisted: &Unlisted, query: &Query) -> Result<Answer<QueryResult>, Fault> {
+        self.serving()?;
         self.engine.read_unlisted(tenant, unlisted, query).await
     }
 
     async fn flush(&self, tenant: Option<&TenantId>) -> Result<(), Fault> {
+        self.serving()?;
         match &self.writer {
             Some(writer) => writer.flush(tenant).await,
             None => self.engine.flush().await,
         }
+    }
+
+    fn probe(&self, was_unreachable: bool) -> Health {
+        if was_unreachable {
+            self.lookups.forget_series();
+        }
+        match self.serving() {
+            Err(_) => Health::Starting,
+            Ok(()) if self.is_degraded() => Health::Degraded,
+            Ok(()) => Health::Ready,
+        }
+    }
+
+    async fn lookup(&self, lookup: &Lookup) -> Result<Vec<Presence>, Fault> {
+        self.lookups.asked(lookup);
+        self.engine.lookup(&lookup.ids).await
     }
 }

@@ -1,206 +1,259 @@
 //! The ingester of a cluster. It registers as a writer in the bucket index of each tenant.
 //!
-//! It registers before it acknowledges the first profile of a tenant. It adds flushed blocks to the index within
-//! seconds; until then, it answers queries for them. It removes its registration when it shuts down and has no profiles
-//! in memory. See `flamestore_index::writers`.
+//! It registers before it acknowledges the first profile of a tenant, with a time that its unlisted profiles do not
+//! precede. It adds flushed blocks to the index within seconds; until then, it answers queries for them. It removes its
+//! registration when it shuts down and has no profiles in memory. See `flamestore_index::writers`.
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{Ingester, PushedProfile};
-use flamestore_clock::Clock;
+use flamestore_api::{Ingester, Pushed, PushedProfile};
 use flamestore_engine::{Engine, ToList};
 use flamestore_index::writers::{PARALLEL_METAS, PARALLEL_TENANTS};
-use flamestore_index::{Index, Snapshot, remove_writer};
+use flamestore_index::{Index, Snapshot, registrations};
 use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_objstore::Bucket;
+use flamestore_server::Context;
 use flamestore_telemetry::traces::in_current;
 use futures::StreamExt;
 use parking_lot::Mutex;
-use tokio::sync::{OwnedRwLockReadGuard, RwLock};
+use tokio::sync::{RwLock, RwLockReadGuard};
 
 /// Interval at which flushed blocks are added to the indexes.
 const LIST_INTERVAL: Duration = Duration::from_secs(1);
 /// Delay before a failed update of an index is retried.
-const RETRY_DELAY: Duration = Duration::from_secs(5);
-/// Interval at which the registrations are checked. An operator may have removed them while this process was
-/// partitioned.
+const RETRY_DELAY: Duration = Duration::from_secs(2);
+/// Interval at which the registrations are written again if they are missing. Processes of version 0.1 remove them
+/// without a fence.
 const REGISTRATION_CHECK_INTERVAL: Duration = Duration::from_secs(300);
-/// Whether this ingester is registered in the index of a tenant. Pushes hold the read lock, so that it stays
-/// registered.
-type Registration = Arc<RwLock<bool>>;
+/// The age of profiles that are accepted without a change of the index.
+const USUAL_AGE_NANOS: i64 = 600_000_000_000;
+const UNREGISTERED: i64 = i64::MAX;
 
+/// The entry of this ingester in the index of a tenant.
+struct Registration {
+    /// Older profiles need a change of the index first.
+    from_nanos: AtomicI64,
+    /// Pushes hold the read lock from their check of `from_nanos` until they are in heads.
+    pushes: RwLock<()>,
+    /// Held while the index is changed.
+    edit: tokio::sync::Mutex<()>,
+}
+
+#[derive(Clone)]
 pub(crate) struct IndexWriter {
+    context: Arc<Context>,
+    name: Arc<str>,
     engine: Arc<Engine>,
     bucket: Bucket,
-    clock: Arc<dyn Clock>,
-    registrations: Mutex<HashMap<TenantId, Registration>>,
+    registrations: Arc<Mutex<HashMap<TenantId, Arc<Registration>>>>,
 }
 
 impl IndexWriter {
-    pub(crate) fn new(engine: Arc<Engine>, bucket: Bucket, clock: Arc<dyn Clock>) -> Arc<Self> {
-        Arc::new(IndexWriter { engine, bucket, clock, registrations: Mutex::default() })
-    }
-
-    fn name(&self) -> Result<&str, Fault> {
-        self.engine.name().ok_or_else(|| {
-            Fault::of(FaultId::Starting, "the ingester is starting and replays its log: try again in a moment")
-        })
-    }
-
-    fn index(&self, tenant: &TenantId) -> Index {
-        Index::new(self.bucket.clone(), tenant.clone(), self.clock.clone())
+    pub(crate) fn new(context: Arc<Context>, engine: Arc<Engine>, bucket: Bucket) -> Self {
+        IndexWriter { name: context.me().id.into(), context, engine, bucket, registrations: Arc::default() }
     }
 
     async fn update_index(
         &self,
         tenant: &TenantId,
-        change: impl FnMut(&mut Snapshot) -> Result<(), Fault> + Send,
+        mut change: impl FnMut(&mut Snapshot) + Send,
     ) -> Result<Snapshot, Fault> {
-        Box::pin(self.index(tenant).amend(PARALLEL_METAS, change)).await
+        let index = Index::new(self.bucket.clone(), tenant.clone(), self.context.clock.clone());
+        let change = |snapshot: &mut Snapshot| {
+            change(snapshot);
+            Ok(())
+        };
+        Box::pin(index.amend(PARALLEL_METAS, change)).await
     }
 
-    /// Registers this ingester in the index of a tenant, if necessary. It stays registered while the guard exists.
-    async fn register(&self, tenant: &TenantId) -> Result<OwnedRwLockReadGuard<bool>, Fault> {
-        let name = self.name()?;
-        let registration = self.registrations.lock().entry(tenant.clone()).or_default().clone();
+    fn registration(&self, tenant: &TenantId) -> Arc<Registration> {
+        let new =
+            || Arc::new(Registration { from_nanos: UNREGISTERED.into(), pushes: RwLock::new(()), edit: ().into() });
+        self.registrations.lock().entry(tenant.clone()).or_insert_with(new).clone()
+    }
+
+    /// Registers this ingester for profiles from `oldest_nanos` on, if necessary.
+    async fn register<'a>(
+        &self,
+        tenant: &TenantId,
+        registration: &'a Registration,
+        oldest_nanos: i64,
+    ) -> Result<RwLockReadGuard<'a, ()>, Fault> {
+        let is_covered = || registration.from_nanos.load(Ordering::Acquire) <= oldest_nanos.min(UNREGISTERED - 1);
         loop {
-            let guard = registration.clone().read_owned().await;
-            if *guard {
+            let guard = registration.pushes.read().await;
+            if is_covered() {
                 return Ok(guard);
             }
             drop(guard);
-            let mut is_registered = registration.write().await;
-            if !*is_registered {
-                let ToList { blocks, from_epoch, .. } = self.engine.to_list(tenant)?;
-                let from_epoch = blocks.iter().map(|meta| meta.origin.epoch).fold(from_epoch, u64::min);
-                let register = |snapshot: &mut Snapshot| {
-                    snapshot.enter_writer(name, from_epoch);
-                    Ok(())
-                };
-                self.update_index(tenant, register).await?;
-                *is_registered = true;
+            let _editing = registration.edit.lock().await;
+            if is_covered() {
+                continue;
             }
+            if self.engine.is_bucket_failing() {
+                let message = "the bucket is failing, and this ingester needs it for a new tenant or for old profiles";
+                return Err(Fault::of(FaultId::BucketFailing, message));
+            }
+            // Twice the age, so that an import of old profiles needs few changes.
+            let age = self.context.clock.now_nanos().saturating_sub(oldest_nanos).max(0);
+            self.publish(tenant, registration, oldest_nanos.saturating_sub(age)).await?;
         }
     }
 
-    /// Adds the blocks of the log replay to the indexes and checks the registrations. Retries until the indexes can be
-    /// written. Call this after the engine has started and before the process serves requests.
+    /// Lists the flushed blocks of a tenant and writes the entry of this ingester, which then covers its profiles in
+    /// memory and new ones from `wanted_nanos` on. The caller holds `registration.edit`.
+    async fn publish(&self, tenant: &TenantId, registration: &Registration, wanted_nanos: i64) -> Result<(), Fault> {
+        let from_nanos = {
+            let _no_push_runs = registration.pushes.write().await;
+            let usual = self.context.clock.now_nanos().saturating_sub(USUAL_AGE_NANOS);
+            let from_nanos = self.engine.oldest_in_memory(tenant).await?.unwrap_or(usual).min(usual).min(wanted_nanos);
+            registration.from_nanos.fetch_max(from_nanos, Ordering::AcqRel);
+            from_nanos
+        };
+        let ToList { blocks, from_epoch, .. } = self.engine.to_list(tenant)?;
+        let list = |snapshot: &mut Snapshot| {
+            snapshot.list_new(&blocks);
+            snapshot.enter_writer(&self.name, from_epoch, Some(from_nanos));
+        };
+        let listed = self.update_index(tenant, list).await?;
+        registration.from_nanos.store(from_nanos, Ordering::Release);
+        self.engine.hand_over(tenant, &listed)
+    }
+
+    /// Lists the blocks of the log replay, and registers this ingester for its profiles in memory. Call this after the
+    /// engine has started and before the process serves requests. It can be repeated after a failure.
     pub(crate) async fn start(&self) -> Result<(), Fault> {
+        self.registrations.lock().clear();
         for (tenant, blocks) in self.engine.answer_unlisted_only()? {
-            let list = |snapshot: &mut Snapshot| {
-                snapshot.list_new(&blocks);
-                Ok(())
-            };
-            while let Err(fault) = self.update_index(&tenant, list).await {
+            while let Err(fault) = self.update_index(&tenant, |snapshot| snapshot.list_new(&blocks)).await {
                 tracing::warn!(%tenant, %fault, "cannot add flushed blocks to the index; will retry");
                 tokio::time::sleep(RETRY_DELAY).await;
             }
         }
-        while self.register_again().await.is_err() {
-            tokio::time::sleep(RETRY_DELAY).await;
+        let retired_in = self.engine.retired_in();
+        if !retired_in.is_empty() {
+            // Deletions that this ingester has missed apply to the blocks that are listed while it is retired.
+            self.flush(None).await?;
+            let end = async |tenant: TenantId| {
+                self.update_index(&tenant, |snapshot| snapshot.end_retirement(&self.name)).await.map(drop)
+            };
+            for_each(retired_in, end).await?;
         }
-        Ok(())
+        for_each(self.engine.tenants_with_unlisted(), async |tenant| self.list(&tenant).await).await
     }
 
     /// Adds flushed blocks to the indexes until the future is dropped.
     pub(crate) async fn run(&self) {
-        let mut checked_at = self.clock.monotonic_nanos();
+        let clock = &self.context.clock;
+        let mut checked_at = clock.monotonic_nanos();
         loop {
             let mut done = self.list_all().await;
-            let now = self.clock.monotonic_nanos();
-            if u128::from(now.saturating_sub(checked_at)) >= REGISTRATION_CHECK_INTERVAL.as_nanos() {
-                checked_at = now;
-                done = done.and(self.register_again().await);
+            if clock.since(checked_at) >= REGISTRATION_CHECK_INTERVAL {
+                checked_at = clock.monotonic_nanos();
+                let tenants: Vec<TenantId> = self.registrations.lock().keys().cloned().collect();
+                done = done.and(for_each(tenants, async |tenant| self.check(&tenant).await).await);
             }
             tokio::time::sleep(if done.is_ok() { LIST_INTERVAL } else { RETRY_DELAY }).await;
         }
     }
 
-    /// Registers this ingester again for every tenant with profiles that are in no listed block, in case a registration
-    /// was removed. For other tenants, it registers with their next push.
-    async fn register_again(&self) -> Result<(), Fault> {
-        self.registrations.lock().clear();
-        let registering = futures::stream::iter(self.engine.tenants_with_unlisted())
-            .map(|tenant| async move {
-                let registered = self.register(&tenant).await.map(drop);
-                if let Err(fault) = &registered {
-                    tracing::warn!(%tenant, %fault, "cannot register this ingester in the index; will retry");
-                }
-                registered
-            })
-            .buffer_unordered(PARALLEL_TENANTS);
-        registering.fold(Ok(()), async |all, one| one.or(all)).await
+    /// Registers this ingester again if its entry was removed.
+    async fn check(&self, tenant: &TenantId) -> Result<(), Fault> {
+        let index = Index::new(self.bucket.clone(), tenant.clone(), self.context.clock.clone());
+        match index.latest().await?.snapshot.is_ok_and(|snapshot| snapshot.writer(&self.name).is_some()) {
+            true => Ok(()),
+            false => self.list(tenant).await,
+        }
     }
 
-    /// Adds all flushed blocks to the indexes. Returns the last error if any tenant failed.
-    pub(crate) async fn list_all(&self) -> Result<(), Fault> {
-        let listing = futures::stream::iter(self.engine.tenants_to_list())
-            .map(|tenant| async move {
-                let listed = self.list(&tenant).await;
-                if let Err(fault) = &listed {
-                    tracing::warn!(%tenant, %fault, "cannot add flushed blocks to the index; will retry");
-                }
-                listed
-            })
-            .buffer_unordered(PARALLEL_TENANTS);
-        listing.fold(Ok(()), async |all, one| one.or(all)).await
+    /// Adds all flushed blocks to the indexes.
+    async fn list_all(&self) -> Result<(), Fault> {
+        for_each(self.engine.tenants_to_list(), async |tenant| self.list(&tenant).await).await
     }
 
     /// Adds the flushed blocks of a tenant to its index.
-    pub(crate) async fn list(&self, tenant: &TenantId) -> Result<(), Fault> {
-        let name = self.name()?;
-        let ToList { blocks, from_epoch, .. } = self.engine.to_list(tenant)?;
-        if blocks.is_empty() {
-            return Ok(());
-        }
-        let list = |snapshot: &mut Snapshot| {
-            snapshot.list_flushed(name, from_epoch, &blocks);
-            Ok(())
-        };
-        let listed = self.update_index(tenant, list).await?;
-        self.engine.hand_over(tenant, &listed)
+    async fn list(&self, tenant: &TenantId) -> Result<(), Fault> {
+        let registration = self.registration(tenant);
+        let _editing = registration.edit.lock().await;
+        self.publish(tenant, &registration, i64::MAX).await
     }
 
     /// Adds the remaining blocks to the indexes and removes all registrations, so that queries do not wait for this
-    /// ingester. Call this after the last flush.
-    pub(crate) async fn leave(&self) -> Result<(), Fault> {
-        self.list_all().await?;
-        let is_idle = |tenant: &TenantId| match self.engine.to_list(tenant)?.is_idle {
-            true => Ok(()),
-            false => Err(Fault::unavailable("some profiles are only in the log and in no block yet")),
+    /// ingester. Call this after the last flush. Retries until it succeeds.
+    pub(crate) async fn leave(&self) {
+        let remove = async |tenant: TenantId| {
+            if !self.engine.to_list(&tenant)?.is_idle {
+                return Err(Fault::unavailable("some profiles are only in the log and in no block yet"));
+            }
+            self.update_index(&tenant, |snapshot| snapshot.remove_writer(&self.name)).await.map(drop)
         };
-        remove_writer(&self.bucket, &self.clock, self.name()?, is_idle).await.map(drop)
+        let leave = async || {
+            self.list_all().await?;
+            let entries = registrations(&self.bucket, &self.context.clock, &self.name).await?;
+            let tenants: Vec<TenantId> = entries.into_iter().map(|(index, _)| index.tenant().clone()).collect();
+            for_each(tenants, remove).await
+        };
+        while leave().await.is_err() {
+            tokio::time::sleep(RETRY_DELAY).await;
+        }
     }
 
     /// Flushes all profiles and adds their blocks to the index of `tenant`, or to all indexes if it is `None`.
     pub(crate) async fn flush(&self, tenant: Option<&TenantId>) -> Result<(), Fault> {
         self.engine.flush().await?;
         match tenant {
+            Some(tenant) if self.engine.to_list(tenant)?.blocks.is_empty() => Ok(()),
             Some(tenant) => self.list(tenant).await,
             None => self.list_all().await,
         }
     }
+
+    async fn store(
+        &self,
+        tenant: &TenantId,
+        profiles: Vec<PushedProfile>,
+    ) -> Result<Vec<Result<Pushed, Fault>>, Fault> {
+        // The others would take this ingester over without the profiles that it acknowledges from now on.
+        if self.engine.is_bucket_failing() && self.context.cluster.is_in_minority() {
+            return Err(Fault::of(
+                FaultId::PartUnreachable,
+                "this ingester reaches neither the bucket nor its cluster",
+            ));
+        }
+        let oldest_nanos = profiles.iter().map(|profile| profile.time_nanos).min().unwrap_or(i64::MAX);
+        let registration = self.registration(tenant);
+        let _registered = self.register(tenant, &registration, oldest_nanos).await?;
+        Ok(self.engine.push(tenant, profiles).await)
+    }
+}
+
+/// Changes the indexes of several tenants concurrently. Returns the last error if any tenant failed.
+async fn for_each<F: Future<Output = Result<(), Fault>>>(
+    tenants: impl IntoIterator<Item = TenantId>,
+    change: impl Fn(TenantId) -> F,
+) -> Result<(), Fault> {
+    let logged = |tenant: TenantId| {
+        let changing = change(tenant.clone());
+        async move {
+            changing.await.inspect_err(|fault| tracing::warn!(%tenant, %fault, "cannot update the index; will retry"))
+        }
+    };
+    let changes: Vec<_> = tenants.into_iter().map(logged).collect();
+    futures::stream::iter(changes).buffer_unordered(PARALLEL_TENANTS).fold(Ok(()), async |all, one| all.and(one)).await
 }
 
 #[async_trait]
 impl Ingester for IndexWriter {
-    async fn push(&self, tenant: &TenantId, profiles: Vec<PushedProfile>) -> Vec<Result<(), Fault>> {
-        let count = profiles.len();
-        let refuse = |fault: Fault| (0..count).map(|_| Err(fault.again())).collect();
-        let registration = match self.register(tenant).await {
-            Ok(registration) => registration,
-            Err(fault) => return refuse(fault),
-        };
-        let (engine, tenant) = (self.engine.clone(), tenant.clone());
+    async fn push(&self, tenant: &TenantId, profiles: Vec<PushedProfile>) -> Vec<Result<Pushed, Fault>> {
+        let (count, this, tenant) = (profiles.len(), self.clone(), tenant.clone());
         // A separate task holds the registration until the profiles are stored, even if the caller drops this future.
-        let pushing = tokio::spawn(in_current(async move {
-            let results = engine.push(&tenant, profiles).await;
-            drop(registration);
-            results
-        }));
-        pushing.await.unwrap_or_else(|_| refuse(Fault::internal("a push panicked: this is a bug, see the log")))
+        let pushing = tokio::spawn(in_current(async move { this.store(&tenant, profiles).await }));
+        let stored =
+            pushing.await.unwrap_or_else(|_| Err(Fault::internal("a push panicked: this is a bug, see the log")));
+        stored.unwrap_or_else(|fault| (0..count).map(|_| Err(fault.again())).collect())
     }
 }

@@ -4,6 +4,8 @@
 //! lists. The ingesters that it lists as writers read their profiles that are in none of these blocks. If an ingester
 //! no longer has some of those profiles, because newer snapshots list their blocks, it refuses the query. The query is
 //! then repeated with a newer snapshot.
+//!
+//! If the index cannot be read, the query uses the last known snapshot and all ingesters, and its answer is partial.
 
 mod gateways;
 
@@ -11,14 +13,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{Answer, Query, QueryResult, Reader, Scope, Unlisted};
+use flamestore_api::{Answer, MISSING_BUCKET, Query, QueryResult, Reader, Scope, Unlisted};
 use flamestore_clock::Clock;
-use flamestore_index::{Snapshot, Writer};
+use flamestore_index::{Retired, Snapshot, Writer};
 use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_objstore::Bucket;
 use flamestore_query::{ReceivedAnswer, merge};
 use flamestore_remote::{Peers, is_unreachable};
-use flamestore_ring::Cluster;
+use flamestore_ring::{Cluster, Role};
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 
@@ -28,6 +30,8 @@ use crate::snapshots::Snapshots;
 const MAX_TRIES: usize = 8;
 /// Timeout for an ingester that sent no recent heartbeat or did not respond to the last call.
 const UNRESPONSIVE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Maximum wait for the newest snapshot if an older one is known.
+const INDEX_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Reads from the store-gateways and ingesters of the cluster.
 pub(crate) struct ClusterReader {
@@ -58,11 +62,44 @@ impl ClusterReader {
             answers.push(Box::pin(self.read_ingester(tenant, listed, writer, query)));
         }
         answers.extend(self.read_gateways(tenant, listed, query)?);
-        merge(query, self.max_merge_bytes, answers).await
+        let mut answer = merge(query, self.max_merge_bytes, answers).await?;
+        // An ingester that runs again after its removal has profiles that it is about to store again.
+        let has_returned = |retired: &&Retired| {
+            let member = self.cluster.member(&retired.ingester);
+            listed.writer(&retired.ingester).is_none() && member.is_some_and(|member| self.cluster.is_healthy(&member))
+        };
+        for retired in listed.retired.iter().filter(has_returned) {
+            answer.partial = true;
+            answer.missing.push(format!("ingester {}", retired.ingester));
+        }
+        Ok(answer)
     }
 
-    /// Reads the profiles of an ingester that are not in listed blocks. If it does not respond, the answer is partial,
-    /// because no other process has these profiles.
+    /// Reads the blocks of the last known snapshot, and everything else that the ingesters still have.
+    async fn read_without_index(&self, tenant: &TenantId, query: &Query) -> Result<Answer<QueryResult>, Fault> {
+        let mut listed =
+            self.snapshots.cached(tenant).map_or_else(|| Snapshot::empty(tenant.as_str()), Arc::unwrap_or_clone);
+        // No ingester refuses this number as too old.
+        listed.seq = u64::MAX;
+        self.cluster.healthy(Role::Ingester).iter().for_each(|member| listed.enter_writer(&member.id, 0, None));
+        let mut answer = self.read_at(tenant, &listed, query).await?;
+        answer.partial = true;
+        answer.missing.extend((!answer.lacks_bucket()).then(|| MISSING_BUCKET.to_owned()));
+        Ok(answer)
+    }
+
+    async fn newest(&self, tenant: &TenantId) -> Result<Arc<Snapshot>, Fault> {
+        let newest = self.snapshots.newest(tenant);
+        if self.snapshots.cached(tenant).is_none() {
+            return newest.await;
+        }
+        let late =
+            |_| Err(Fault::of(FaultId::BucketFailing, format!("the bucket has not responded for {INDEX_TIMEOUT:?}")));
+        tokio::time::timeout(INDEX_TIMEOUT, newest).await.unwrap_or_else(late)
+    }
+
+    /// Reads the profiles of an ingester that are not in listed blocks. If it does not respond and may have profiles
+    /// in the time range, the answer is partial.
     async fn read_ingester(
         &self,
         tenant: &TenantId,
@@ -71,9 +108,11 @@ impl ClusterReader {
         query: &Query,
     ) -> Result<ReceivedAnswer, Fault> {
         let missing = |why: &str| {
-            tracing::warn!(%tenant, ingester = writer.ingester, why, "an ingester is missing: the answer is partial");
-            let missing = vec![format!("ingester {}", writer.ingester)];
-            let answer = Answer { partial: true, missing, ..Answer::whole(query.empty_result()) };
+            let mut answer = Answer::whole(query.empty_result());
+            if query.select().is_none_or(|select| writer.may_have(select.range)) {
+                tracing::warn!(%tenant, ingester = writer.ingester, why, "an ingester is missing: the answer is partial");
+                (answer.partial, answer.missing) = (true, vec![format!("ingester {}", writer.ingester)]);
+            }
             Ok(ReceivedAnswer { answer, memory: self.peers.local.memory.empty() })
         };
         let Some(member) = self.cluster.member(&writer.ingester) else {
@@ -105,7 +144,13 @@ impl Reader for ClusterReader {
     async fn read(&self, tenant: &TenantId, query: &Query) -> Result<Answer<QueryResult>, Fault> {
         let mut tries = 1;
         loop {
-            let listed = self.snapshots.newest(tenant).await?;
+            let listed = match self.newest(tenant).await {
+                Err(fault) if fault.id == FaultId::BucketFailing => {
+                    tracing::warn!(%tenant, %fault, "the index cannot be read: the answer is partial");
+                    return self.read_without_index(tenant, query).await;
+                }
+                listed => listed?,
+            };
             match self.read_at(tenant, &listed, query).await {
                 Err(fault) if fault.id == FaultId::IndexMoved && tries < MAX_TRIES => tries += 1,
                 answer => return answer,

@@ -52,6 +52,11 @@ impl Snapshots {
         Ok(snapshot)
     }
 
+    /// Returns the snapshot that was the newest at the last check.
+    pub(crate) fn cached(&self, tenant: &TenantId) -> Option<Arc<Snapshot>> {
+        self.cached.lock().get(tenant).map(|cached| cached.snapshot.clone())
+    }
+
     /// Reads the index. If it does not exist or is damaged, builds a snapshot from the blocks.
     async fn read(&self, index: &Index) -> Result<Arc<Snapshot>, Fault> {
         match index.latest().await? {
@@ -95,7 +100,7 @@ mod tests {
         let index = Index::new(bucket, tenant.clone(), clock.clone());
         let enter = async |name: &str| {
             let entered = index.amend(1, |s| {
-                s.enter_writer(name, 1);
+                s.enter_writer(name, 1, None);
                 Ok(())
             });
             entered.await.unwrap()

@@ -2,7 +2,7 @@
 
 use flamestore_api::{Answer, Query, QueryResult};
 use flamestore_model::labels::names;
-use flamestore_model::{Fault, Matcher, TenantId};
+use flamestore_model::{Fault, FaultId, Matcher, TenantId};
 use flamestore_query::{Merger, QueryPermit};
 use futures::stream::{self, StreamExt, TryStreamExt};
 
@@ -49,6 +49,12 @@ impl Frontend {
         let answer = self.queriers.read(tenant, &query).await?;
         if answer.partial {
             self.context.metrics.query.partial_responses_total.inc();
+        }
+        if answer.partial && limits.fail_partial_queries {
+            let missing = if answer.missing.is_empty() { "a block".to_owned() } else { answer.missing.join(", ") };
+            let message =
+                format!("the result would be incomplete (limits.fail_partial_queries): cannot read {missing}");
+            return Err(Fault::of(FaultId::PartialResult, message));
         }
         Ok(answer)
     }

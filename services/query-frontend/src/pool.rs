@@ -18,8 +18,8 @@ const MAX_TRIES: usize = 3;
 /// Maximum number of concurrent parts of one query.
 const PARALLEL_PARTS: usize = 4;
 
-/// Sends queries to the querier of this process, or else their parts to the others round-robin. If a querier fails, the
-/// next one is tried.
+/// Sends queries to the querier of this process, or else their parts to the others round-robin. If a querier fails or
+/// cannot read the bucket, the next one is tried.
 pub(crate) struct QuerierPool {
     context: Arc<Context>,
     /// Number of queries so far, which determines the first querier of the next one.
@@ -55,16 +55,20 @@ impl QuerierPool {
         if me.has(Role::Querier) {
             queriers.insert(0, &me);
         }
-        let mut last = None;
+        let mut best = Err(no_member(Role::Querier));
         for querier in queriers.into_iter().take(MAX_TRIES) {
             match peers.of(querier).read(tenant, &Scope::Everything, query).await {
                 Err(fault) if can_try_another(&fault) => {
                     tracing::warn!(%tenant, %fault, querier = querier.id, "a querier cannot answer");
-                    last = Some(fault);
+                    best = best.or(Err(fault));
+                }
+                Ok(received) if received.answer.lacks_bucket() => {
+                    peers.avoid(querier);
+                    best = best.or(Ok(received));
                 }
                 answer => return answer,
             }
         }
-        Err(last.unwrap_or_else(|| no_member(Role::Querier)))
+        best
     }
 }

@@ -25,6 +25,7 @@ struct Inside {
     store: SocketAddr,
     rng: SeededRng,
     injects_faults: AtomicBool,
+    denies_all: AtomicBool,
     fault_counts: FaultCounts,
 }
 
@@ -53,8 +54,13 @@ impl FaultyProxy {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let addr = listener.local_addr().expect("its address");
         let rng = SeededRng::new(seed);
-        let inside =
-            Arc::new(Inside { store, rng, injects_faults: false.into(), fault_counts: FaultCounts::default() });
+        let inside = Arc::new(Inside {
+            store,
+            rng,
+            injects_faults: false.into(),
+            denies_all: false.into(),
+            fault_counts: FaultCounts::default(),
+        });
         let shared = inside.clone();
         thread::spawn(move || {
             for client in listener.incoming().flatten() {
@@ -69,6 +75,11 @@ impl FaultyProxy {
     /// Starts or stops injecting faults.
     pub fn inject_faults(&self, enabled: bool) {
         self.inside.injects_faults.store(enabled, SeqCst);
+    }
+
+    /// Refuses all further requests, as after a revocation of the credentials.
+    pub fn deny_all(&self) {
+        self.inside.denies_all.store(true, SeqCst);
     }
 
     /// Changes the server flags for the store so that they use the proxy.
@@ -97,6 +108,10 @@ impl Inside {
         let mut answers = client.try_clone()?;
         let mut requests = BufReader::new(client);
         while let Some(request) = Message::read(&mut requests)? {
+            if self.denies_all.load(SeqCst) {
+                write!(answers, "HTTP/1.1 403 Forbidden\r\ncontent-length: 0\r\n\r\n")?;
+                continue;
+            }
             let dice = if self.injects_faults.load(SeqCst) { self.rng.next_u64() % 100 } else { 100 };
             let count = |counter: &AtomicU64| counter.fetch_add(1, SeqCst);
             match dice {

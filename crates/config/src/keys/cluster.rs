@@ -172,7 +172,7 @@ pub(super) const KEYS: &[Key] = &[
         "distributor.replication-factor",
         Int,
         "1",
-        "Number of ingesters that store each profile.",
+        "Above 1, selects `sync` for `ingester.log_copy`. The bucket does the replication.",
     ),
     Key::active(
         "ingester.lifecycler.ring.zone_awareness_enabled",

@@ -69,6 +69,21 @@ pub(super) const KEYS: &[Key] = &[
         "Head age that triggers a flush; `pyroscopedb.max_block_duration` also applies.",
     ),
     Key::ours(
+        "ingester.log_copy",
+        "ingester.log-copy",
+        OneOf(&["auto", "none", "async", "sync"]),
+        "auto",
+        "Copies the log to the bucket after (`async`) or before (`sync`) a push is acknowledged, so that it survives a lost \
+         disk. `auto` is `sync` with a replication factor above 1, else `none` with a local bucket, else `async`.",
+    ),
+    Key::ours(
+        "ingester.log_copy_interval",
+        "ingester.log-copy-interval",
+        Duration,
+        "0s",
+        "Minimum time between two uploads of the log; 0 = 1s with `async` and 100ms with `sync`.",
+    ),
+    Key::ours(
         "ingester.wal_dir",
         "ingester.wal-dir",
         Text,

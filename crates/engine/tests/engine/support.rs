@@ -238,13 +238,16 @@ type Spans = BTreeMap<(String, ProfileId, u64), i64>;
 #[derive(Default, Clone, Debug)]
 pub(crate) struct Model {
     pub(crate) pushed: Vec<(Spec, ProfileId)>,
+    /// The number of pushes, including those of deleted profiles.
+    count: u128,
 }
 
 impl Model {
     pub(crate) async fn push(&mut self, engine: &Engine, spec: Spec) -> Result<(), Fault> {
-        let id = ProfileId::v7(0, (self.pushed.len() as u128) << 50 | 7);
+        let id = ProfileId::v7(0, self.count << 50 | 7);
         push(engine, &spec, id).await?;
         self.pushed.push((spec, id));
+        self.count += 1;
         Ok(())
     }
 
@@ -359,7 +362,7 @@ impl Model {
 }
 
 pub(crate) async fn push(engine: &Engine, spec: &Spec, id: ProfileId) -> Result<(), Fault> {
-    engine.push(&tenant(spec.tenant), vec![spec.pushed(id)]).await.pop().unwrap()
+    engine.push(&tenant(spec.tenant), vec![spec.pushed(id)]).await.pop().unwrap().map(drop)
 }
 
 pub(crate) async fn total(engine: &Engine) -> i64 {

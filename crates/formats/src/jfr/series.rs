@@ -485,6 +485,7 @@ impl<'c> Recording<'c> {
                 spy: Spy::Other,
                 arrival: Arrival::Ingest { from_nanos: upload.from_nanos },
                 decoded: None,
+                identity: crate::Identity::Clock,
             });
         }
         Ok(())

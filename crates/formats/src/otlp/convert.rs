@@ -11,7 +11,7 @@ use hashbrown::HashMap;
 
 use crate::arrival::Arrival;
 use crate::caps::{TruncatedStack, or_unlimited, profile_too_large};
-use crate::ingested::RawProfile;
+use crate::ingested::{Identity, RawProfile};
 use crate::otlp::dictionary::{Dictionary, at, too_long};
 use crate::otlp::profile::{Head, Sample};
 use crate::otlp::revision::Revision;
@@ -81,6 +81,7 @@ impl Reader<'_> {
                 spy: Spy::Other,
                 arrival: Arrival::Otlp,
                 decoded: None,
+                identity: Identity::of_client_id(head.profile_id),
             });
         }
         self.export.ingested.profiles.extend(profiles);

@@ -17,6 +17,7 @@ pub(super) struct Head<'a> {
     pub(super) period: i64,
     pub(super) time_nanos: i64,
     pub(super) duration_nanos: i64,
+    pub(super) profile_id: &'a [u8],
     /// Attributes of the whole profile, since 1.8.
     pub(super) attributes: Vec<u64>,
     /// The encoded profile. Samples are field 2.
@@ -40,10 +41,10 @@ pub(super) struct Sample {
 impl<'a> Head<'a> {
     pub(super) fn read(message: &'a [u8], revision: Revision) -> Result<Self, Broken> {
         let mut head = Head { message, ..Head::default() };
-        let [locations, time, duration, period_type, period] = match revision {
-            Revision::V1_5 => [5, 11, 12, 13, 14],
-            Revision::V1_6 | Revision::V1_7 => [3, 4, 5, 6, 7],
-            Revision::V1_9 | Revision::V1_10 => [u32::MAX, 3, 4, 5, 6],
+        let [locations, time, duration, period_type, period, id] = match revision {
+            Revision::V1_5 => [5, 11, 12, 13, 14, 17],
+            Revision::V1_6 | Revision::V1_7 => [3, 4, 5, 6, 7, 10],
+            Revision::V1_9 | Revision::V1_10 => [u32::MAX, 3, 4, 5, 6, 7],
         };
         for field in Fields::of(message) {
             match field? {
@@ -55,6 +56,7 @@ impl<'a> Head<'a> {
                 (n, value) if n == duration => head.duration_nanos = value.number() as i64,
                 (n, Value::Bytes(value_type)) if n == period_type => head.period_type = read_type(value_type)?,
                 (n, value) if n == period => head.period = value.number() as i64,
+                (n, Value::Bytes(profile_id)) if n == id => head.profile_id = profile_id,
                 (11, value) if revision.has_stack_table() => value.numbers(&mut head.attributes)?,
                 _ => {}
             }

@@ -161,7 +161,14 @@ table! {
         "The log cannot be written: the disk is full or broken.", "free or repair the disk, then retry";
     BucketFailing = "bucket-failing", Unavailable, None, [],
         "The object store returns errors or does not respond.", "retry the request after a moment";
+    BucketDenied = "bucket-denied", Internal, None, [],
+        "The object store refuses the credentials of the process.", "correct the credentials or their permissions";
 
+    PushPending = "push-pending", Unavailable, None, [],
+        "The profile may be stored, but that cannot be confirmed yet.", "retry the same request after a moment";
+    PartialResult = "partial-result", Unavailable, None, ["limits.fail_partial_queries"],
+        "The result of a query would lack profiles, and the tenant does not accept partial results.",
+        "retry the query after a moment";
     IndexMoved = "index-moved", Unavailable, None, [],
         "The list of blocks changed during a query.", "retry the query";
     PartUnreachable = "part-unreachable", Unavailable, None, [],

@@ -1,7 +1,7 @@
 //! Finds the times of the first and the last profile of a tenant.
 
 use flamestore_api::Answer;
-use flamestore_model::{Fault, TimeRange};
+use flamestore_model::{Fault, FaultId, TimeRange};
 
 use crate::blocking;
 use crate::read_context::ReadContext;
@@ -32,7 +32,7 @@ impl ReadContext {
             }
             match block.range_since(from_nanos).await {
                 Ok(found) => value = value.into_iter().chain(found).reduce(TimeRange::span),
-                Err(fault) if fault.is_data_loss() => partial = true,
+                Err(fault) if fault.is_data_loss() || fault.id == FaultId::BucketFailing => partial = true,
                 Err(fault) => return Err(fault),
             }
         }

@@ -3,16 +3,18 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
-use flamestore_api::{Answer, UnreadableBlock};
+use flamestore_api::{Answer, MISSING_BUCKET, UnreadableBlock};
 use flamestore_block::Block;
 use flamestore_memory::{Budget, Reservation};
-use flamestore_model::{Fault, Kind, TenantId, TimeRange};
+use flamestore_model::{Fault, FaultId, Kind, TenantId, TimeRange};
 use flamestore_objstore::Account;
 use futures::StreamExt;
 use futures::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
+use tokio_util::sync::CancellationToken;
 
 use crate::blocking;
 use crate::observe::ReadObserver;
@@ -25,6 +27,9 @@ use crate::snapshot::Heads;
 use crate::snapshot::ReadSnapshot;
 use crate::unreadable::UnreadableBlocks;
 
+/// Maximum wait for a block after the bucket has failed.
+const CACHED_READ: Duration = Duration::from_millis(250);
+
 impl ReadContext {
     pub(super) async fn gather<G: Gather>(
         &self,
@@ -36,7 +41,7 @@ impl ReadContext {
         let account = self.bucket.open_account();
         let block_query = Arc::new(BlockQuery::<G>::new(self, tenant, query, &snapshot.blocks, account.clone()));
         let started = self.clock.monotonic_nanos();
-        let gathered = futures::try_join!(heads, block_query.run());
+        let gathered = futures::try_join!(heads, block_query.clone().run());
         let reads = account.reads();
         self.observer.read(tenant, &reads, self.clock.since(started));
         let (of_heads, Sum { value, partial, mut reservation }) = gathered?;
@@ -53,7 +58,8 @@ impl ReadContext {
                 blocking(complete).await??
             }
         };
-        Ok(Answer { value, partial: partial || snapshot.partial, missing: Vec::new(), reads })
+        let missing = block_query.bucket_failed.is_cancelled().then(|| MISSING_BUCKET.to_owned()).into_iter().collect();
+        Ok(Answer { value, partial: partial || snapshot.partial, missing, reads })
     }
 }
 
@@ -74,6 +80,8 @@ struct BlockQuery<G: Gather> {
     parallel: usize,
     /// Limits the number of blocks that are read concurrently.
     permits: Semaphore,
+    /// Cancelled when a request to the bucket has failed.
+    bucket_failed: CancellationToken,
 }
 
 /// The merged results of several groups. `value` is `None` if there were none.
@@ -121,6 +129,7 @@ impl<G: Gather> BlockQuery<G> {
             memory: context.memory.clone(),
             parallel,
             permits: Semaphore::new(parallel),
+            bucket_failed: CancellationToken::new(),
         }
     }
 
@@ -258,8 +267,31 @@ impl<G: Gather> BlockQuery<G> {
         Ok(sum)
     }
 
-    /// Reads a block. Returns `None` if it is damaged or missing.
+    /// Like [`Self::read_intact`], but also returns `None` if the bucket fails. After the first such failure, the query
+    /// waits only for blocks that are cached.
     async fn read_some(&self, block: &Block) -> Result<Option<G>, Fault> {
+        let given_up = async {
+            self.bucket_failed.cancelled().await;
+            tokio::time::sleep(CACHED_READ).await;
+        };
+        tokio::select! {
+            biased;
+            read = self.read_intact(block) => match read {
+                Err(fault) if fault.id == FaultId::BucketFailing => {
+                    if !self.bucket_failed.is_cancelled() {
+                        tracing::warn!(tenant = %self.tenant, %fault, "the bucket fails: the answer is partial");
+                    }
+                    self.bucket_failed.cancel();
+                    Ok(None)
+                }
+                read => read,
+            },
+            () = given_up => Ok(None),
+        }
+    }
+
+    /// Reads a block. Returns `None` if it is damaged or missing.
+    async fn read_intact(&self, block: &Block) -> Result<Option<G>, Fault> {
         // Boxed because the future is large and tasks are moved before they run.
         let read = match Box::pin(G::of_block(&self.query, block)).await {
             // Rollups are only an optimisation. If they are damaged, the samples are read instead.

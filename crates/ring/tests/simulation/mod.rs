@@ -39,6 +39,7 @@ pub(crate) fn run(distributors: usize, instances: usize, profile_bytes: u64) -> 
         started_ms: 0,
         heartbeat_ms: 0,
         version: String::new(),
+        ..Member::default()
     };
     let members = (0..INGESTERS).map(|n| member(Role::Ingester, n));
     let members = members.chain((0..distributors).map(|n| member(Role::Distributor, n)));

@@ -37,6 +37,7 @@ pub struct DistributorMetrics {
     pub usage_group_discarded_bytes_total: CounterBy<3>,
     /// By endpoint and reason.
     pub repaired_times_total: CounterBy<3>,
+    pub duplicate_profiles_total: CounterBy<1>,
     /// By tenant, service and profile type; see [`DistributorMetrics::used`].
     profile_value_total: CounterBy<3>,
     profile_value_profiles_total: CounterBy<3>,
@@ -141,6 +142,11 @@ impl DistributorMetrics {
                 "pyroscope_usage_group_discarded_bytes_total",
                 "Bytes of discarded profiles, by usage group",
                 ["reason", "tenant", "usage_group"],
+            ),
+            duplicate_profiles_total: r.counter_by(
+                "flamestore_distributor_duplicate_profiles_total",
+                "Profiles that were acknowledged without being stored again, because they were retries",
+                ["tenant"],
             ),
             repaired_times_total: r.counter_by(
                 "flamestore_distributor_repaired_times_total",

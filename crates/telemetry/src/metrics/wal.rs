@@ -20,6 +20,9 @@ pub struct WalMetrics {
     pub replayed_records_total: Counter,
     pub torn_bytes_total: Counter,
     pub replay_duration_seconds: GaugeF64,
+    pub copy_lag_seconds: GaugeF64,
+    pub takeovers_total: Counter,
+    pub lost_total: Counter,
 }
 
 impl WalMetrics {
@@ -47,6 +50,15 @@ impl WalMetrics {
             ),
             replay_duration_seconds: r
                 .gauge_f64("flamestore_wal_replay_duration_seconds", "Duration of the last replay"),
+            copy_lag_seconds: r.gauge_f64(
+                "flamestore_wal_copy_lag_seconds",
+                "Age of the oldest record that is not in the copy of the log in the bucket",
+            ),
+            takeovers_total: r.counter("flamestore_wal_takeovers_total", "Logs of other ingesters that were restored from their copy"),
+            lost_total: r.counter(
+                "flamestore_wal_lost_total",
+                "Replaced ingesters that were retired without a copy of their log, so that their unflushed profiles are lost",
+            ),
         }
     }
 }

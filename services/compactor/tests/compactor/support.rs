@@ -594,7 +594,7 @@ pub(crate) fn compactor(
             observer: events.clone(),
         },
     );
-    let name = name.or(engine.name()).unwrap().to_owned();
+    let name = name.map(str::to_owned).or(engine.name()).unwrap();
     Compactor::new(
         config,
         admin,

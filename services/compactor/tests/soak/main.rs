@@ -140,7 +140,7 @@ impl World {
                 observer: Arc::new(Silent),
             },
         );
-        let name = engine.name().unwrap().to_owned();
+        let name = engine.name().unwrap();
         let parts = CompactorParts {
             name,
             memory: flamestore_memory::Budget::unlimited(),

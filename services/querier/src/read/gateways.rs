@@ -65,12 +65,12 @@ impl ClusterReader {
             move |(order, member)| async move { (order, self.peers.of(member).read(tenant, scope, query).await) };
         let mut untried = members.clone().into_iter().enumerate();
         let mut running = FuturesUnordered::new();
-        let mut last = no_member(Role::StoreGateway);
+        let mut best = Err(no_member(Role::StoreGateway));
         loop {
             if running.is_empty() {
                 match untried.next() {
                     Some(next) => running.push(read(next)),
-                    None => return Err(last),
+                    None => return best,
                 }
             }
             tokio::select! {
@@ -78,8 +78,9 @@ impl ClusterReader {
                 Some((order, answer)) = running.next() => match answer {
                     Err(fault) if can_try_another(&fault) => {
                         tracing::debug!(%tenant, %fault, "sending the query to the next store-gateway");
-                        last = fault;
+                        best = best.or(Err(fault));
                     }
+                    Ok(received) if received.answer.lacks_bucket() => best = best.or(Ok(received)),
                     answer => {
                         members[..order].iter().for_each(|slower| self.peers.avoid(slower));
                         return answer;

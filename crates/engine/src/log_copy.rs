@@ -1,0 +1,365 @@
+//! Copies the log of a running store to the bucket, and notices when another process has taken the store over.
+//!
+//! An epoch is flushed only when all its records are copied. So the block of an epoch has the same profiles, whether
+//! this store or a successor writes it.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
+
+use bytes::Bytes;
+use flamestore_clock::Clock;
+use flamestore_model::{Fault, FaultId};
+use flamestore_objstore::{Bucket, Put, is_disk_full};
+use flamestore_query::blocking;
+use flamestore_recovery::{CopyHeader, LogFolder, WriterRecord};
+use flamestore_wal::Tail;
+use parking_lot::Mutex;
+use tokio::sync::{Notify, watch};
+
+use crate::cuts::Cuts;
+use crate::engine::EngineParts;
+use crate::recovery::{CopyMode, Recovery};
+
+/// Maximum size of an object, as a share of the memory for heads and absolutely.
+const OBJECT_SHARE: usize = 16;
+const MAX_OBJECT_BYTES: usize = 8 << 20;
+/// Interval at which an ingester of a cluster checks that it still owns its log.
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The bucket counts as failing if a check or an upload takes this much longer than its interval.
+const MAX_DELAY: Duration = Duration::from_secs(10);
+
+/// The reason why a store must stop using its log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Evicted {
+    /// A successor or an operator has ended the log.
+    Fenced,
+    /// Another process has started with the same name, from a copy of the data folder.
+    Superseded,
+}
+
+impl From<Evicted> for Fault {
+    fn from(_: Evicted) -> Fault {
+        Fault::of(FaultId::Starting, "this ingester was taken over and is starting again: try again in a moment")
+    }
+}
+
+pub(crate) struct LogCopier {
+    pub(crate) record: WriterRecord,
+    mode: CopyMode,
+    interval: Duration,
+    max_object_bytes: usize,
+    bucket: Bucket,
+    folder: LogFolder,
+    clock: Arc<dyn Clock>,
+    /// Only for the last synced LSN.
+    log: Tail,
+    uploader: tokio::sync::Mutex<Uploader>,
+    /// The number of the last object.
+    last_number: AtomicU64,
+    /// All records up to this LSN are in the bucket.
+    copied_lsn: watch::Sender<u64>,
+    /// The epochs and the needed LSN for the next header.
+    progress: Mutex<CopyHeader>,
+    /// Objects that are not deleted yet, each with its last LSN.
+    objects: Mutex<VecDeque<(u64, u64)>>,
+    /// Monotonic time of the oldest record that is not copied.
+    behind_since: Mutex<Option<u64>>,
+    checked_nanos: AtomicU64,
+    /// The last request to the bucket failed.
+    has_failed: AtomicBool,
+    evicted: watch::Sender<Option<Evicted>>,
+    wake_uploader: Notify,
+    wake_deleter: Notify,
+}
+
+struct Uploader {
+    /// The position after the last object.
+    tail: Tail,
+    header: CopyHeader,
+    /// An object whose put has no known result, with the position after it. It is sent again unchanged.
+    unconfirmed: Option<(Bytes, Tail)>,
+}
+
+impl LogCopier {
+    /// Continues the copy after its last object, and writes the record of the ingester.
+    pub(crate) async fn start(
+        parts: &EngineParts,
+        recovery: &Recovery,
+        record: WriterRecord,
+        mut tail: Tail,
+        (last_number, header): (u64, CopyHeader),
+    ) -> Result<Self, Fault> {
+        let EngineParts { config, bucket, clock, .. } = parts;
+        let folder = LogFolder::new(bucket.clone(), &record.name, record.generation);
+        let numbers = if last_number == 0 { Vec::new() } else { folder.numbers().await? };
+        write_record(bucket, &record).await?;
+        tail.seek(header.last_lsn);
+        Ok(LogCopier {
+            record,
+            mode: recovery.mode,
+            interval: recovery.copy_interval,
+            max_object_bytes: (config.max_head_bytes / OBJECT_SHARE).clamp(256 << 10, MAX_OBJECT_BYTES),
+            bucket: bucket.clone(),
+            folder,
+            clock: clock.clone(),
+            log: tail.clone(),
+            uploader: Uploader { tail, header, unconfirmed: None }.into(),
+            last_number: last_number.into(),
+            copied_lsn: watch::Sender::new(header.last_lsn),
+            progress: Mutex::new(header),
+            objects: Mutex::new(numbers.into_iter().map(|number| (number, header.last_lsn)).collect()),
+            behind_since: Mutex::default(),
+            checked_nanos: clock.monotonic_nanos().into(),
+            has_failed: false.into(),
+            evicted: watch::Sender::new(None),
+            wake_uploader: Notify::new(),
+            wake_deleter: Notify::new(),
+        })
+    }
+
+    /// Uploads records and deletes flushed ones, until the store is evicted.
+    pub(crate) async fn run(&self) -> Evicted {
+        let mut evicted = self.evicted.subscribe();
+        tokio::select! {
+            biased;
+            found = evicted.wait_for(Option::is_some) => found.ok().and_then(|why| *why).unwrap_or(Evicted::Fenced),
+            never = self.keep_uploading(), if self.record.has_copy => never,
+            never = self.keep_deleting(), if self.record.has_copy => never,
+            never = self.keep_checking(), if !self.record.is_standalone => never,
+        }
+    }
+
+    /// Called after records were synced to the log.
+    pub(crate) fn logged(&self) {
+        if self.record.has_copy {
+            self.behind_since.lock().get_or_insert_with(|| self.clock.monotonic_nanos());
+            self.wake_uploader.notify_one();
+        }
+    }
+
+    /// Called before an epoch gets its first record.
+    pub(crate) fn opened(&self, epoch: u64) {
+        let mut progress = self.progress.lock();
+        progress.last_epoch = progress.last_epoch.max(epoch);
+    }
+
+    /// Called when all earlier epochs and records are in blocks.
+    pub(crate) fn flushed(&self, flushed_below: u64, needed_lsn: u64) {
+        let mut progress = self.progress.lock();
+        *progress = CopyHeader { flushed_below, needed_lsn, ..*progress };
+        self.wake_uploader.notify_one();
+    }
+
+    /// Fails if a push cannot be acknowledged now.
+    pub(crate) fn accepts(&self) -> Result<(), Fault> {
+        self.is_owner()?;
+        if self.mode == CopyMode::Sync && self.is_failing() {
+            let message = "the log cannot be copied to the bucket (ingester.log_copy is sync): try again later";
+            return Err(Fault::of(FaultId::BucketFailing, message));
+        }
+        Ok(())
+    }
+
+    /// Waits until all records that are in the log now may be acknowledged.
+    pub(crate) async fn until_durable(&self, max_wait: Duration) -> Result<(), Fault> {
+        if self.mode != CopyMode::Sync {
+            return Ok(());
+        }
+        let (lsn, mut copied) = (self.log.synced_lsn(), self.copied_lsn.subscribe());
+        let is_copied = tokio::time::timeout(max_wait, copied.wait_for(|copied| *copied >= lsn)).await.is_ok();
+        let message = "the profile is in the log, but not in the bucket yet (ingester.log_copy is sync): send it again";
+        is_copied.then_some(()).ok_or_else(|| Fault::of(FaultId::PushPending, message))
+    }
+
+    /// Copies the records that are in the log now, and checks that the store still owns it.
+    pub(crate) async fn before_flush(&self) -> Result<(), Fault> {
+        if self.record.has_copy {
+            self.catch_up().await?;
+        }
+        self.check().await
+    }
+
+    /// Lets a successor know which records the blocks of split epochs have.
+    pub(crate) async fn save_cuts(&self, cuts: &Cuts) -> Result<(), Fault> {
+        match self.record.has_copy {
+            true => self.bucket.put(&self.folder.parts_key(), cuts.to_text().into()).await,
+            false => Ok(()),
+        }
+    }
+
+    /// Deletes the copy and the record, after the last flush.
+    pub(crate) async fn release(&self) -> Result<(), Fault> {
+        self.check().await?;
+        if self.record.has_copy {
+            self.catch_up().await?;
+            let mut numbers = self.folder.numbers().await?;
+            // The last object says that the others are flushed.
+            let last = numbers.pop();
+            self.folder.delete(numbers).await?;
+            self.bucket.delete(&self.folder.parts_key()).await?;
+            self.folder.delete(last.into_iter().collect()).await?;
+        }
+        self.record.delete(&self.bucket).await
+    }
+
+    /// The age of the oldest acknowledged record that is not in the bucket.
+    pub(crate) fn lag(&self) -> Duration {
+        self.behind_since.lock().map_or(Duration::ZERO, |since| self.clock.since(since))
+    }
+
+    pub(crate) fn is_failing(&self) -> bool {
+        let unchecked = self.clock.since(self.checked_nanos.load(Ordering::Relaxed));
+        self.has_failed.load(Ordering::Relaxed)
+            || self.lag() > self.interval + MAX_DELAY
+            || (!self.record.is_standalone && unchecked > CHECK_INTERVAL + MAX_DELAY)
+    }
+
+    fn is_owner(&self) -> Result<(), Fault> {
+        self.evicted.borrow().map_or(Ok(()), |why| Err(why.into()))
+    }
+
+    fn evict(&self, why: Evicted) -> Fault {
+        self.evicted.send_modify(|evicted| *evicted = evicted.or(Some(why)));
+        why.into()
+    }
+
+    async fn keep_uploading(&self) -> Evicted {
+        loop {
+            let started = self.clock.monotonic_nanos();
+            match self.catch_up().await {
+                Ok(()) => {
+                    tokio::time::sleep(self.interval.saturating_sub(self.clock.since(started))).await;
+                    self.wake_uploader.notified().await;
+                }
+                Err(_) => tokio::time::sleep(RETRY_DELAY).await,
+            }
+        }
+    }
+
+    async fn keep_deleting(&self) -> Evicted {
+        loop {
+            self.wake_deleter.notified().await;
+            let needed_lsn = self.uploader.lock().await.header.needed_lsn;
+            let flushed: Vec<u64> = {
+                let objects = self.objects.lock();
+                let older = objects.iter().take(objects.len().saturating_sub(1));
+                older.take_while(|(_, last_lsn)| *last_lsn < needed_lsn).map(|(number, _)| *number).collect()
+            };
+            let count = flushed.len();
+            match self.folder.delete(flushed).await {
+                Ok(()) => drop(self.objects.lock().drain(..count)),
+                Err(fault) => tracing::warn!(%fault, "cannot delete flushed parts of the log copy; will retry"),
+            }
+        }
+    }
+
+    async fn keep_checking(&self) -> Evicted {
+        loop {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+            // A failure is logged and makes `is_failing` true.
+            let _ = self.check().await;
+        }
+    }
+
+    async fn check(&self) -> Result<(), Fault> {
+        self.is_owner()?;
+        let checked = async {
+            let next = self.last_number.load(Ordering::Acquire) + 1;
+            let (found, next) =
+                futures::try_join!(WriterRecord::read(&self.bucket, &self.record.name), self.folder.header(next))?;
+            if found.as_ref().is_some_and(|found| found.session > self.record.session) {
+                return Err(self.evict(Evicted::Superseded));
+            }
+            if next.is_some_and(|header| header.is_fence) {
+                return Err(self.evict(Evicted::Fenced));
+            }
+            if found.as_ref() != Some(&self.record) {
+                write_record(&self.bucket, &self.record).await?;
+            }
+            self.checked_nanos.store(self.clock.monotonic_nanos(), Ordering::Relaxed);
+            Ok(())
+        };
+        self.note(checked.await)
+    }
+
+    /// Uploads until the copy has all records that are in the log now.
+    async fn catch_up(&self) -> Result<(), Fault> {
+        let mut uploader = self.uploader.lock().await;
+        let (started, lsn) = (self.clock.monotonic_nanos(), self.log.synced_lsn());
+        loop {
+            self.is_owner()?;
+            let was_unconfirmed = uploader.unconfirmed.is_some();
+            if !was_unconfirmed {
+                uploader.unconfirmed = self.next_object(&uploader).await?;
+            }
+            let Some((object, tail)) = uploader.unconfirmed.clone() else { break };
+            self.note(self.upload(&mut uploader, object, tail).await)?;
+            self.copied_lsn.send_modify(|copied| *copied = uploader.header.last_lsn.max(*copied));
+            if uploader.header.last_lsn >= lsn && !was_unconfirmed {
+                break;
+            }
+        }
+        // The LSNs of failed and damaged records count as copied.
+        self.copied_lsn.send_modify(|copied| *copied = lsn.max(*copied));
+        let mut behind_since = self.behind_since.lock();
+        *behind_since = (self.log.synced_lsn() > *self.copied_lsn.borrow()).then_some(started);
+        Ok(())
+    }
+
+    /// Returns `None` if neither records nor flushes are new.
+    async fn next_object(&self, uploader: &Uploader) -> Result<Option<(Bytes, Tail)>, Fault> {
+        let (mut tail, max_bytes, last) = (uploader.tail.clone(), self.max_object_bytes, uploader.header);
+        let read = move || {
+            let mut object = vec![0; CopyHeader::BYTES];
+            tail.read(&mut object, max_bytes).map(|excerpt| (excerpt, object, tail))
+        };
+        let (excerpt, mut object, tail) = blocking(read).await??;
+        let progress = *self.progress.lock();
+        if excerpt.is_none() && (last.is_flushed() || progress.needed_lsn <= last.needed_lsn) {
+            return Ok(None);
+        }
+        let (last_lsn, salt) = excerpt.map_or((last.last_lsn, last.salt), |read| (read.last_lsn, read.salt));
+        object[..CopyHeader::BYTES].copy_from_slice(&CopyHeader { last_lsn, salt, ..progress }.encode());
+        Ok(Some((object.into(), tail)))
+    }
+
+    async fn upload(&self, uploader: &mut Uploader, object: Bytes, mut tail: Tail) -> Result<(), Fault> {
+        let number = self.last_number.load(Ordering::Acquire) + 1;
+        let mut header = CopyHeader::decode(&object)?;
+        if self.folder.create(number, object).await? == Put::AlreadyExists {
+            // The object is a fence, or is from an earlier attempt, which may be that of the previous process.
+            let found = self.folder.header(number).await?;
+            header = found.ok_or_else(|| Fault::unavailable("an object of the log copy existed and was deleted"))?;
+            if header.is_fence || !tail.has_written(header.last_lsn, header.salt)? {
+                return Err(self.evict(Evicted::Fenced));
+            }
+            tail.seek(header.last_lsn);
+        }
+        if header.needed_lsn > uploader.header.needed_lsn {
+            self.wake_deleter.notify_one();
+        }
+        *uploader = Uploader { tail, header, unconfirmed: None };
+        self.last_number.store(number, Ordering::Release);
+        self.objects.lock().push_back((number, header.last_lsn));
+        Ok(())
+    }
+
+    /// Logs the beginning and the end of a series of failed requests.
+    fn note(&self, result: Result<(), Fault>) -> Result<(), Fault> {
+        if self.is_owner().is_ok() && self.has_failed.swap(result.is_err(), Ordering::Relaxed) != result.is_err() {
+            match &result {
+                Err(fault) => tracing::warn!(%fault, "this ingester cannot use the bucket; will retry"),
+                Ok(()) => tracing::info!("this ingester can use the bucket again"),
+            }
+        }
+        result
+    }
+}
+
+/// A full disk is no error, because the store must start to free space. The next check writes the record.
+async fn write_record(bucket: &Bucket, record: &WriterRecord) -> Result<(), Fault> {
+    record.write(bucket).await.or_else(|fault| if is_disk_full(&fault) { Ok(()) } else { Err(fault) })
+}

@@ -1,0 +1,68 @@
+//! The settings and dependencies with which a store survives the loss of its disk, and recognises retries.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use flamestore_api::Presence;
+use flamestore_model::ProfileId;
+use flamestore_recovery::WriterRecord;
+use flamestore_wal::{LogDisk, SystemDisk};
+
+/// When the log is copied to the bucket.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CopyMode {
+    None,
+    /// After a push is acknowledged.
+    Async,
+    /// Before a push is acknowledged.
+    Sync,
+}
+
+#[derive(Clone)]
+pub struct Recovery {
+    pub mode: CopyMode,
+    /// Minimum time between the starts of two uploads.
+    pub copy_interval: Duration,
+    /// Describes the process. The store sets name, generation, session and `has_copy`.
+    pub process: WriterRecord,
+    pub others: Arc<dyn OtherIngesters>,
+    pub disk: Arc<dyn LogDisk>,
+}
+
+impl Default for Recovery {
+    /// A standalone process without a copy.
+    fn default() -> Self {
+        Recovery {
+            mode: CopyMode::None,
+            copy_interval: Duration::from_secs(1),
+            process: WriterRecord { is_standalone: true, ..WriterRecord::default() },
+            others: Arc::new(NoOtherIngesters),
+            disk: Arc::new(SystemDisk),
+        }
+    }
+}
+
+/// The profiles that other ingesters have stored recently. An ingester that does not respond counts as having none.
+#[async_trait]
+pub trait OtherIngesters: Send + Sync {
+    /// Returns the state of profiles that this store is about to store.
+    async fn find(&self, ids: &[ProfileId]) -> Vec<Presence>;
+
+    /// Returns those profiles of the log of `writer` that another ingester has stored too.
+    async fn find_logged(&self, writer: &str, ids: &[ProfileId]) -> HashSet<ProfileId>;
+}
+
+struct NoOtherIngesters;
+
+#[async_trait]
+impl OtherIngesters for NoOtherIngesters {
+    async fn find(&self, ids: &[ProfileId]) -> Vec<Presence> {
+        vec![Presence::Absent; ids.len()]
+    }
+
+    async fn find_logged(&self, _: &str, _: &[ProfileId]) -> HashSet<ProfileId> {
+        HashSet::new()
+    }
+}

@@ -1,0 +1,134 @@
+//! Starts a store: opens the log, loads the list of blocks and replays the log.
+
+use std::error::Error;
+use std::sync::Arc;
+
+use flamestore_model::Fault;
+use flamestore_query::blocking;
+use flamestore_recovery::RecentIds;
+use parking_lot::{Mutex, RwLock};
+use tokio::sync::Notify;
+
+use crate::cuts::Cuts;
+use crate::duplicates::ProfileIds;
+use crate::engine::{Engine, EngineParts};
+use crate::epoch::Epoch;
+use crate::generation::OpenedLog;
+use crate::observe::Replayed;
+use crate::replay::{Flushed, LogSummary, Replay};
+use crate::store::{State, Store};
+use crate::{catalog, flushed, recent_blocks, set_aside};
+
+/// Number of the last segments in which a start looks for profiles that were retried elsewhere.
+const RETRIED_SEGMENTS: usize = 2;
+
+impl Engine {
+    /// Loads the list of blocks and replays the log. Call it again after a failure or an eviction.
+    pub async fn start(&self) -> Result<Replayed, Fault> {
+        if self.store().is_some() {
+            return Err(Fault::internal("the store was started twice"));
+        }
+        let EngineParts { config, bucket, reads, memory, clock, observer, .. } = self.parts.clone();
+        let (started, dir) = (clock.monotonic_nanos(), config.data_dir.clone());
+        let OpenedLog { name, wal, records, copier } = Box::pin(self.open_log()).await?;
+        let (flushed_below, recent_blocks, cuts) =
+            (flushed::load(&dir)?, recent_blocks::load(&dir)?, Cuts::load(&dir)?);
+        let has_written = !recent_blocks.is_empty();
+        let found = catalog::load(self.catalog_source(&name), recent_blocks).await?;
+        if found.is_empty && has_written {
+            tracing::error!(
+                data_dir = %dir.display(),
+                "the bucket is empty, but the store of this data folder has written blocks: if profiles are missing, storage.* \
+                 names another bucket or prefix than before"
+            );
+        }
+        let mut flushed = Flushed {
+            committed: found.committed,
+            below: flushed_below,
+            absent: found.absent,
+            ingester: name.clone(),
+            ..Flushed::default()
+        };
+        if !self.recovery.process.is_standalone {
+            // Clients may have retried pushes whose responses the previous process did not send.
+            let last = records.segments[records.segments.len().saturating_sub(RETRIED_SEGMENTS)..].to_vec();
+            let newest_ids = blocking(move || LogSummary::of(&last, flushed_below).newest_ids).await?;
+            flushed.elsewhere = self.recovery.others.find_logged(&name, &newest_ids).await;
+        }
+        let budget = memory.part("heads", config.max_memory_bytes);
+        let threads = std::thread::available_parallelism().map_or(1, |n| n.get());
+        let replay =
+            Replay::new(records, flushed.clone(), cuts.clone(), budget.clone(), config.max_replay_head_bytes, threads);
+        // A placeholder: it is replaced after the replay, before the first push.
+        let current = Epoch::new(0, wal.next_lsn(), budget.clone());
+        let store = Arc::new(Store {
+            ids: Mutex::new(ProfileIds::new(RecentIds::new(config.max_recent_ids, clock.clone()))),
+            config,
+            bucket,
+            clock,
+            observer,
+            max_series: self.max_series.clone(),
+            ingester: name,
+            wal,
+            copier,
+            others: self.recovery.others.clone(),
+            retired_in: found.retired_in,
+            recent_blocks: found.recent_blocks,
+            reads,
+            budget,
+            flush_budget: memory.part("flush", usize::MAX),
+            state: RwLock::new(State { current, flushing: Vec::new(), blocks: found.blocks }),
+            wake_flusher: Notify::new(),
+            flush_lock: tokio::sync::Mutex::new(()),
+            flushed_below: flushed_below.into(),
+            needs_trim: false.into(),
+            closing: false.into(),
+        });
+        store.load_ids().await?;
+        let replayed = store.replay(replay, found.last_epoch.max(flushed_below)).await?;
+        let replayed = Replayed { took: store.clock.since(started), ..replayed };
+        store.observer.replayed(&replayed);
+        // Skipped records are no longer needed. If records are damaged, the log stays for inspection until the next
+        // flush.
+        if replayed.damaged == 0
+            && let Err(fault) = store.trim()
+        {
+            tracing::warn!(error = &fault as &(dyn Error + 'static), "the log could not be trimmed; it is tried again");
+        }
+        for folder in set_aside::folders(&dir)? {
+            Box::pin(store.push_again(&folder, &flushed, &cuts)).await?;
+        }
+        *self.store.write() = Some(store);
+        Ok(replayed)
+    }
+
+    pub(crate) fn catalog_source<'a>(&'a self, ingester: &'a str) -> catalog::Source<'a> {
+        let EngineParts { config, bucket, reads, clock, .. } = &self.parts;
+        let (cache, observer, parallel_metas) = (&reads.cache, &*reads.observer, config.max_parallel_metas);
+        catalog::Source { bucket, cache, clock, ingester, observer, parallel_metas }
+    }
+}
+
+impl Store {
+    /// Restores the heads and opens an epoch after all earlier ones.
+    async fn replay(&self, mut replay: Replay, last_epoch: u64) -> Result<Replayed, Fault> {
+        let rest = loop {
+            let round;
+            (round, replay) = blocking(move || (replay.round(), replay)).await?;
+            let round = round?;
+            self.copier.iter().for_each(|copier| copier.opened(replay.last_epoch));
+            match round.stopped_at {
+                Some(last_lsn) => self.flush_part(&round.epochs, &mut replay.cuts, last_lsn).await?,
+                None => break round.epochs,
+            }
+        };
+        let mut ids = self.ids.lock();
+        replay.restored_ids.iter().chain(&replay.committed_ids).for_each(|id| ids.stored.insert(*id));
+        ids.unsaved.append(&mut replay.committed_ids);
+        drop(ids);
+        let current = self.next_epoch(replay.last_epoch.max(last_epoch));
+        let mut state = self.state.write();
+        (state.current, state.flushing) = (current, rest);
+        Ok(replay.found())
+    }
+}

@@ -1,0 +1,50 @@
+//! Adds ingesters to the member table that the bucket knows and gossip does not, as after a restart of the whole
+//! cluster. They are then listed as unhealthy, counted in metrics and taken over.
+
+use std::time::Duration;
+
+use flamestore_model::Fault;
+use flamestore_objstore::Bucket;
+use flamestore_recovery::WriterRecord;
+use flamestore_ring::{Member, PROTOCOL, Role};
+
+use crate::context::Context;
+
+/// Delay after the start, in which running members become known.
+const FIRST_DELAY: Duration = Duration::from_secs(5);
+const INTERVAL: Duration = Duration::from_secs(300);
+
+/// The ingester of a record as a member that is not ready and sends no heartbeats.
+pub fn silent_member(writer: &WriterRecord) -> Member {
+    Member {
+        id: writer.name.clone(),
+        roles: vec![Role::Ingester],
+        grpc_address: writer.grpc_address.clone(),
+        zone: writer.zone.clone(),
+        protocol: PROTOCOL,
+        ..Member::default()
+    }
+}
+
+pub(crate) async fn run(context: &Context) {
+    let Some(bucket) = context.opened_bucket.get().filter(|_| !context.is_standalone) else {
+        return std::future::pending().await;
+    };
+    tokio::time::sleep(FIRST_DELAY).await;
+    loop {
+        let recalled = recall(context, bucket).await;
+        let recalled = recalled.inspect_err(|fault| tracing::debug!(%fault, "cannot list the ingesters in the bucket"));
+        tokio::time::sleep(if recalled.is_ok() { INTERVAL } else { FIRST_DELAY }).await;
+    }
+}
+
+async fn recall(Context { cluster, .. }: &Context, bucket: &Bucket) -> Result<(), Fault> {
+    for name in WriterRecord::names(bucket).await? {
+        if cluster.member(&name).is_none()
+            && let Some(writer) = WriterRecord::read(bucket, &name).await?
+        {
+            cluster.gossip().recall(silent_member(&writer));
+        }
+    }
+    Ok(())
+}

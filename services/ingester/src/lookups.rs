@@ -1,0 +1,165 @@
+//! Finds out whether another ingester has stored a profile, so that a retry counts once wherever it arrives.
+//!
+//! An ingester asks all others about the first profile of a series. Afterwards it asks only those that have the series
+//! too, or that have asked about it since. A series that stays on one ingester therefore costs no call.
+//!
+//! An ingester that does not respond is not asked until a probe succeeds, and the ids of its flushed profiles are read
+//! from the bucket. A profile that is known to be in doubt there is refused until it responds or is gone.
+
+mod absent;
+mod state;
+
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use flamestore_api::{Health, Lookup, Presence};
+use flamestore_engine::OtherIngesters;
+use flamestore_model::ProfileId;
+use flamestore_objstore::Bucket;
+use flamestore_ring::{Member, Role};
+use flamestore_server::Context;
+use futures::future::join_all;
+use parking_lot::{Mutex, MutexGuard};
+use tokio::sync::watch;
+
+use crate::config;
+use absent::AbsentIds;
+use state::{Call, LookupState};
+
+const PROBE_INTERVAL: Duration = Duration::from_millis(500);
+
+pub(crate) struct Lookups {
+    context: Arc<Context>,
+    me: String,
+    table_version: watch::Receiver<u64>,
+    state: Mutex<LookupState>,
+    absent: Arc<AbsentIds>,
+}
+
+impl Lookups {
+    pub(crate) fn new(context: Arc<Context>, bucket: Bucket) -> Arc<Self> {
+        let absent = AbsentIds::new(bucket, context.clock.clone(), config::max_recent_ids(&context));
+        let (me, table_version) = (context.me().id, context.cluster.gossip().changed());
+        Arc::new(Lookups {
+            state: Mutex::new(LookupState::new(context.clock.clone())),
+            context,
+            me,
+            table_version,
+            absent,
+        })
+    }
+
+    /// Records what the lookup of another process means for this ingester. Call this before responding.
+    pub(crate) fn asked(&self, lookup: &Lookup) {
+        self.state().asked(lookup);
+    }
+
+    /// Asks all ingesters again about each series.
+    pub(crate) fn forget_series(&self) {
+        self.state.lock().forget_series();
+    }
+
+    /// Reads the ids of ingesters that are gone again, because one has been taken over.
+    pub(crate) fn reload_absent(&self) {
+        self.absent.invalidate();
+    }
+
+    /// Probes the ingesters that did not respond, until the future is dropped.
+    pub(crate) async fn run(&self) {
+        loop {
+            tokio::time::sleep(PROBE_INTERVAL).await;
+            let unreachable = self.state().unreachable();
+            let probe = async |member: Arc<Member>| {
+                if self.context.peers.of(&member).probe(true).await.is_ok_and(|health| health != Health::Starting) {
+                    self.state.lock().responded(&member);
+                }
+            };
+            join_all(unreachable.into_iter().map(probe)).await;
+        }
+    }
+
+    /// Locks the state and updates its list of ingesters.
+    fn state(&self) -> MutexGuard<'_, LookupState> {
+        let (version, mut state) = (*self.table_version.borrow(), self.state.lock());
+        if state.table_version.replace(version) != Some(version) {
+            let mut others = self.context.cluster.members();
+            others.retain(|member| member.has(Role::Ingester) && member.protocol > 0 && member.id != self.me);
+            if state.set_ingesters(others) {
+                self.absent.invalidate();
+            }
+        }
+        state
+    }
+
+    /// Returns `None` if the ingester does not respond.
+    async fn ask(&self, member: &Member, lookup: &Lookup) -> Option<Vec<Presence>> {
+        let found = self.context.peers.of(member).lookup(lookup).await;
+        if let Err(fault) = &found
+            && self.state.lock().failed(member)
+        {
+            tracing::info!(ingester = member.id, %fault, "an ingester cannot be asked about retries");
+            self.absent.invalidate();
+        }
+        found.ok()
+    }
+
+    /// Loads the ids of the ingesters that cannot be asked. Returns whether they are complete.
+    async fn load_absent(&self) -> bool {
+        let present =
+            || self.state().reachable().iter().map(|member| member.id.clone()).chain([self.me.clone()]).collect();
+        self.absent.load(present).await
+    }
+}
+
+#[async_trait]
+impl OtherIngesters for Lookups {
+    async fn find(&self, ids: &[ProfileId]) -> Vec<Presence> {
+        let mut found = vec![Presence::Absent; ids.len()];
+        if ids.iter().all(|id| id.series().is_none()) {
+            return found;
+        }
+        let (started, calls) = self.state().plan(ids);
+        let ask = async |(member, indexes): Call| {
+            let lookup =
+                Lookup { ids: indexes.iter().map(|at| ids[*at]).collect(), writer: self.me.clone(), in_doubt: false };
+            (self.ask(&member, &lookup).await.unwrap_or_default(), member, indexes)
+        };
+        for (answers, member, indexes) in join_all(calls.into_iter().map(ask)).await {
+            let mut state = self.state.lock();
+            for (answer, at) in answers.into_iter().zip(indexes) {
+                state.answered(&member, ids[at], answer, started);
+                found[at] = found[at].max(answer);
+            }
+        }
+        // An ingester that has left the table has saved its ids before.
+        drop(self.state());
+        let has_absent_ids = self.load_absent().await;
+        let state = self.state.lock();
+        for (id, found) in ids.iter().zip(&mut found) {
+            if self.absent.contains(*id) {
+                *found = Presence::Stored;
+            } else if state.doubts(*id).any(|writer| writer != self.me && (state.is_member(writer) || !has_absent_ids))
+            {
+                *found = Presence::Pending.max(*found);
+            }
+        }
+        found
+    }
+
+    async fn find_logged(&self, writer: &str, ids: &[ProfileId]) -> HashSet<ProfileId> {
+        if ids.is_empty() {
+            return HashSet::new();
+        }
+        let lookup = Lookup { ids: ids.to_vec(), writer: writer.to_owned(), in_doubt: true };
+        self.asked(&lookup);
+        let mut others = self.state().ingesters();
+        others.retain(|member| member.id != writer);
+        let answers = join_all(others.iter().map(|member| self.ask(member, &lookup))).await;
+        self.load_absent().await;
+        let stored = answers.into_iter().flatten().flat_map(|answers| ids.iter().zip(answers));
+        let stored = stored.filter(|(_, answer)| *answer == Presence::Stored).map(|(id, _)| id);
+        stored.chain(ids.iter().filter(|id| self.absent.contains(**id))).copied().collect()
+    }
+}

@@ -1,0 +1,65 @@
+//! Tests that incomplete responses can be noticed, and that no others are marked.
+
+use flamestore_tests::member::{Member, shared_directory};
+use flamestore_tests::stores::{Emulator, FaultyProxy, S3, StoreFaults};
+use flamestore_tests::until;
+
+use super::support::{is, metric, now, push, start_with_ingesters, total};
+
+const UNHEALTHY: &str = r#"pyroscope_ring_members{name="ingester",state="Unhealthy"}"#;
+
+#[test]
+fn an_absent_ingester_is_visible_after_a_restart_of_all_others_and_fails_only_ranges_that_it_may_have() {
+    let dir = tempfile::tempdir().unwrap();
+    let flags = shared_directory(dir.path());
+    let members = start_with_ingesters(1, &flags);
+    push(&members[1].server.client(), "api", 5);
+    drop(members);
+
+    let flags = [flags, vec!["-querier.fail-partial-queries=true".into()]].concat();
+    let front = Member::start("front-1", "query-frontend,querier,store-gateway", &flags, &[]);
+    let front = front.server.client();
+    let refusal = total(&front, "api").unwrap_err();
+    assert!(refusal.starts_with("503") && refusal.contains("ingester-0"), "{refusal}");
+    assert_eq!(front.whole_cpu("{}", now() - 7200, now() - 3600).map(|flame| flame.total), Ok(0));
+    until("the ingester in the metric", || is(1, metric(&front, UNHEALTHY)));
+    assert!(front.get("/ring?format=json").unwrap().contains("ingester-0"));
+}
+
+#[test]
+fn without_the_bucket_pushes_continue_and_queries_return_what_is_in_memory() {
+    let store = Emulator::start(StoreFaults::default());
+    let members = start_with_ingesters(1, &store.flags());
+    let front = members[1].server.client();
+    push(&front, "api", 5);
+    until("the first profile", || is(5, total(&front, "api")));
+
+    store.set(StoreFaults { throttles: u32::MAX, ..StoreFaults::default() });
+    push(&front, "api", 2);
+    let (flame, missing) = front.found_cpu("{}", now() - 3600, now() + 1).unwrap();
+    assert_eq!((flame.total, missing.as_deref()), (70_000_000, Some(r#"Some("bucket")"#)));
+    assert_eq!(metric(&front, "flamestore_partial_responses_total"), Ok(1));
+
+    store.set(StoreFaults::default());
+    until("a complete response", || is(7, total(&front, "api")));
+}
+
+#[test]
+#[ignore = "needs versitygw"]
+fn a_reader_without_the_bucket_is_passed_over() {
+    let Some(store) = S3::start() else { return };
+    let mut members = start_with_ingesters(1, &store.flags());
+    let (front, proxy) = (members[1].server.client(), FaultyProxy::start(store.addr(), 0));
+    push(&front, "api", 5);
+    members[0].server.stop();
+    for name in ["reader-0", "reader-1"] {
+        members.push(Member::start(name, "querier,store-gateway", &proxy.flags(store.flags()), &members[1..]));
+    }
+    let frontend = Member::start("frontend-0", "query-frontend", &store.flags(), &members[1..]);
+    let frontend = frontend.server.client();
+    until("all queriers", || {
+        is(4, frontend.get("/memberlist?format=json").map(|all| all.matches(r#""state":"ACTIVE""#).count() as i64))
+    });
+    proxy.deny_all();
+    (0..20).for_each(|_| assert_eq!(total(&frontend, "api"), Ok(5)));
+}

@@ -1,0 +1,106 @@
+//! Loses ingesters and their disks while clients push. Nobody acts, and every acknowledged profile counts once.
+
+use std::time::Duration;
+
+use flamestore_clock::{Clock, SystemClock};
+use flamestore_tests::load::Load;
+use flamestore_tests::member::{Member, shared_directory};
+use flamestore_tests::stores::{Emulator, S3, StoreFaults};
+use flamestore_tests::{Server, until};
+
+use super::support::{is, metric, push, start_with_ingesters, total};
+
+const PAUSE: Duration = Duration::from_millis(100);
+const FLAGS: [&str; 2] = ["-distributor.replication-factor=3", "-ingester.max-head-bytes=300000"];
+
+/// Runs `happen` in a cluster of three ingesters under load, and waits for a complete response. All responses until
+/// then must be complete or marked. Returns the cluster and its load.
+fn recover_from(store: &S3, happen: impl FnOnce(&mut [Member])) -> (Vec<Member>, Load) {
+    let mut members = start_with_ingesters(3, &[store.flags(), FLAGS.map(String::from).to_vec()].concat());
+    let (front, load, clock) = ([members[3].server.client()], Load::new(), SystemClock::default());
+    let (running, watching) = (load.run_with(&front, PAUSE), load.watch(&front));
+    load.exceeds(100);
+    let started = clock.monotonic_nanos();
+    happen(&mut members);
+    until("a complete response", || total(&front[0], "crash").inspect_err(|_| std::thread::sleep(PAUSE)));
+    let took = clock.since(started);
+    load.exceeds(load.acknowledged() + 20);
+    running.end();
+    watching.end();
+    load.compare(&front[0], "after the takeover");
+    println!("complete after {took:.1?}; {} pushes acknowledged, {} refused", load.acknowledged(), load.refused());
+    (members, load)
+}
+
+/// Returns the position of an ingester that has received profiles.
+fn busy(members: &[Member]) -> usize {
+    let has_profiles =
+        |member: &Member| metric(&member.server.client(), "pyroscope_head_profiles ").is_ok_and(|n| n > 0);
+    until("an ingester with profiles", || members[..3].iter().position(has_profiles).ok_or_else(String::new))
+}
+
+#[test]
+#[ignore = "needs versitygw"]
+fn another_ingester_takes_over_from_one_whose_disk_is_lost() {
+    let Some(store) = S3::start() else { return };
+    let (_members, load) = recover_from(&store, |members| members[busy(members)].server.lose_disk());
+    assert!(load.refused() * 100 < load.acknowledged(), "{} of {}", load.refused(), load.acknowledged());
+}
+
+#[test]
+#[ignore = "needs versitygw"]
+fn an_ingester_of_a_silent_zone_is_taken_over_and_joins_again() {
+    let Some(store) = S3::start() else { return };
+    let mut silent = 0;
+    let (members, load) = recover_from(&store, |members| {
+        silent = busy(members);
+        members[silent].signal("STOP");
+    });
+    let front = [members[3].server.client()];
+    let (running, watching) = (load.run_with(&front, PAUSE), load.watch(&front));
+    members[silent].signal("CONT");
+    members[silent].server.wait_for_log("it joins again");
+    until("three ingesters", || is(3, metric(&front[0], r#"pyroscope_ring_members{name="ingester",state="ACTIVE"}"#)));
+    load.exceeds(load.acknowledged() + 50);
+    running.end();
+    watching.end();
+    until("each profile once", || load.check(&front[0]));
+}
+
+#[test]
+#[ignore = "needs versitygw"]
+fn ingesters_that_all_lose_their_disks_recover_from_the_bucket() {
+    let Some(store) = S3::start() else { return };
+    recover_from(&store, |members| {
+        let front = [members[3].gossip()];
+        members[..3].iter_mut().for_each(|member| member.server.lose_disk());
+        members[..3].iter_mut().for_each(|member| member.start_again(&front));
+    });
+}
+
+#[test]
+fn a_single_process_recovers_from_a_remote_bucket() {
+    let store = Emulator::start(StoreFaults::default());
+    let flags = [store.flags(), vec!["-ingester.log-copy=sync".into()]].concat();
+    let mut server = Server::start(&flags.iter().map(String::as_str).collect::<Vec<_>>());
+    for expected in [5, 10] {
+        push(&server.client(), "api", 5);
+        server.lose_disk();
+        server.start_again();
+        assert_eq!(total(&server.client(), "api"), Ok(expected));
+    }
+}
+
+#[test]
+fn without_a_copy_a_replaced_ingester_is_retired_and_the_loss_is_reported_once() {
+    let dir = tempfile::tempdir().unwrap();
+    let timeouts = ["-ingester.heartbeat-period=1s", "-ring.heartbeat-timeout=8s"].map(String::from);
+    let mut members = start_with_ingesters(1, &[shared_directory(dir.path()), timeouts.to_vec()].concat());
+    let (front, seed) = (members[1].server.client(), [members[1].gossip()]);
+    push(&front, "api", 5);
+    members[0].server.lose_disk();
+    members[0].start_again(&seed);
+    until("a complete response", || is(0, total(&front, "api")));
+    until("the metric", || is(1, metric(&members[0].server.client(), "flamestore_wal_lost_total")));
+    members[0].server.wait_for_log("its unflushed profiles are lost");
+}
