@@ -1,0 +1,213 @@
+//! The clock, the network, the bucket and the disk of simulated processes.
+
+use std::collections::HashMap;
+use std::fs::File;
+use std::io;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use flamestore_clock::{Clock, Rng, SeededRng};
+use flamestore_objstore::{Bucket, Faulty, Verdict};
+use flamestore_remote::{Connection, Network, not_connected};
+use flamestore_ring::SimulatedNetwork;
+use flamestore_rpc::ProcessService;
+use flamestore_wal::LogDisk;
+use futures::FutureExt;
+use http::{Request, Response};
+use object_store::memory::InMemory;
+use parking_lot::Mutex;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep};
+use tonic::Status;
+use tonic::body::Body;
+
+/// 2026-01-01. The store stamps objects with the later real time, so none of them is old enough for a cleanup.
+const START_NANOS: i64 = 1_767_225_600_000_000_000;
+
+#[derive(Debug)]
+struct PausedClock(Instant);
+
+impl Clock for PausedClock {
+    fn now_nanos(&self) -> i64 {
+        START_NANOS + self.monotonic_nanos() as i64
+    }
+
+    fn monotonic_nanos(&self) -> u64 {
+        self.0.elapsed().as_nanos() as u64
+    }
+}
+
+/// Gives threads without a runtime the simulated time, too.
+#[derive(Debug)]
+struct SharedClock(PausedClock, tokio::runtime::Handle);
+
+impl Clock for SharedClock {
+    fn now_nanos(&self) -> i64 {
+        let _runtime = self.1.enter();
+        self.0.now_nanos()
+    }
+
+    fn monotonic_nanos(&self) -> u64 {
+        let _runtime = self.1.enter();
+        self.0.monotonic_nanos()
+    }
+}
+
+pub(crate) struct World {
+    pub(crate) seed: u64,
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) gossip: Arc<SimulatedNetwork>,
+    objects: Arc<InMemory>,
+    /// The processes by the address of their gRPC port.
+    pub(crate) listeners: Mutex<HashMap<String, (Arc<Machine>, ProcessService)>>,
+}
+
+impl World {
+    pub(crate) fn new(seed: u64) -> Arc<Self> {
+        let clock: Arc<dyn Clock> =
+            Arc::new(SharedClock(PausedClock(Instant::now()), tokio::runtime::Handle::current()));
+        let gossip = SimulatedNetwork::new(clock.clone());
+        Arc::new(World { seed, clock, gossip, objects: Arc::default(), listeners: Mutex::default() })
+    }
+
+    pub(crate) fn elapsed(&self) -> Duration {
+        self.clock.since(0)
+    }
+}
+
+/// The faults of one process.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Condition {
+    pub(crate) is_dead: bool,
+    /// All its input and output waits.
+    pub(crate) is_paused: bool,
+    /// Packets to it, and packets from it, are lost.
+    pub(crate) is_deaf: bool,
+    pub(crate) is_mute: bool,
+    /// The share of its requests and responses that are lost, in percent.
+    pub(crate) loss: u64,
+    pub(crate) extra_delay: Duration,
+    pub(crate) is_disk_full: bool,
+    /// The shares of its bucket requests that fail before and after their effect, in percent.
+    pub(crate) bucket_errors: (u64, u64),
+}
+
+/// The surroundings of one run of a process.
+pub(crate) struct Machine {
+    number: u64,
+    world: Weak<World>,
+    clock: Arc<dyn Clock>,
+    pub(crate) condition: watch::Sender<Condition>,
+}
+
+impl Machine {
+    pub(crate) fn new(world: &Arc<World>, number: u64) -> Arc<Self> {
+        let number = SeededRng::new(world.seed).next_u64() ^ number;
+        Arc::new(Machine {
+            number,
+            world: Arc::downgrade(world),
+            clock: world.clock.clone(),
+            condition: Default::default(),
+        })
+    }
+
+    fn now(&self) -> Condition {
+        *self.condition.borrow()
+    }
+
+    /// A number below `max` that does not depend on the order in which tasks ask for it.
+    fn random(&self, purpose: u64, max: u64) -> u64 {
+        let mixed = SeededRng::new(self.number).next_u64() ^ self.clock.monotonic_nanos();
+        SeededRng::new(SeededRng::new(mixed).next_u64() ^ purpose).next_u64() % max
+    }
+
+    /// Waits while the process is paused, and forever if it is dead.
+    pub(crate) async fn running(&self) {
+        drop(self.condition.subscribe().wait_for(|now| !now.is_paused && !now.is_dead).await);
+    }
+
+    pub(crate) async fn died(&self) {
+        drop(self.condition.subscribe().wait_for(|now| now.is_dead).await);
+    }
+
+    /// Sends a message to another process. It never arrives if it is lost.
+    async fn send(&self, to: &Machine) {
+        self.running().await;
+        let (from_state, to_state) = (self.now(), to.now());
+        if from_state.is_mute || to_state.is_deaf || self.random(to.number, 100) < from_state.loss.max(to_state.loss) {
+            return std::future::pending().await;
+        }
+        sleep(Duration::from_millis(1 + self.random(!to.number, 8)) + from_state.extra_delay + to_state.extra_delay)
+            .await;
+        to.running().await;
+    }
+
+    pub(crate) fn bucket(self: &Arc<Self>) -> Bucket {
+        let (machine, objects) = (self.clone(), self.world.upgrade().unwrap().objects.clone());
+        let faulty = Faulty::by_rule(objects, move |operation, key| {
+            let purpose =
+                key.as_ref().bytes().fold(operation as u64, |sum, byte| sum.wrapping_mul(31) ^ u64::from(byte));
+            match (machine.random(purpose, 100), machine.now().bucket_errors) {
+                (n, (before, _)) if n < before => Verdict::FailBefore,
+                (n, (before, after)) if n < before + after => Verdict::FailAfter,
+                _ => Verdict::Pass,
+            }
+        });
+        let machine = self.clone();
+        let delayed = faulty.delayed(move |operation| {
+            let machine = machine.clone();
+            async move {
+                sleep(Duration::from_millis(5 + machine.random(operation as u64, 40))).await;
+                machine.running().await;
+            }
+            .boxed()
+        });
+        Bucket::new(Arc::new(delayed), "").unwrap()
+    }
+
+    async fn call(self: Arc<Self>, address: String, request: Request<Body>) -> Result<Response<Body>, Status> {
+        self.running().await;
+        let listener = self.world.upgrade().and_then(|world| world.listeners.lock().get(&address).cloned());
+        let Some((server, service)) = listener else { return Err(not_connected("connection refused")) };
+        // The server handles a request even if the caller no longer waits.
+        let exchange = {
+            let (client, server) = (self.clone(), server.clone());
+            tokio::spawn(async move {
+                client.send(&server).await;
+                let response = service.answer(request.map(axum::body::Body::new)).await;
+                server.send(&client).await;
+                response.map(Body::new)
+            })
+        };
+        tokio::select! {
+            biased;
+            response = exchange => response.map_err(|e| Status::internal(e.to_string())),
+            () = server.died() => {
+                self.running().await;
+                Err(Status::unavailable("connection reset"))
+            }
+        }
+    }
+}
+
+pub(crate) struct Wire(pub(crate) Arc<Machine>);
+
+impl Network for Wire {
+    fn connect(&self, address: &str) -> Connection {
+        let (machine, address) = (self.0.clone(), address.to_owned());
+        Connection::new(tower::service_fn(move |request| machine.clone().call(address.clone(), request)))
+    }
+}
+
+impl LogDisk for Machine {
+    fn sync(&self, _: &File) -> io::Result<()> {
+        if self.now().is_disk_full { Err(io::ErrorKind::StorageFull.into()) } else { Ok(()) }
+    }
+
+    /// The paused clock does not advance while a blocking task runs.
+    fn begin_append(&self) -> Option<Box<dyn Send>> {
+        let (running, finished) = std::sync::mpsc::channel::<()>();
+        tokio::task::spawn_blocking(move || finished.recv());
+        Some(Box::new(running))
+    }
+}

@@ -1,0 +1,237 @@
+//! The faults of a run. Each one begins, lasts for a while under load, and ends.
+
+use std::time::Duration;
+
+use tokio::time::sleep;
+
+use crate::environment::Condition;
+use crate::process::{FRONT, HEARTBEAT_TIMEOUT, INGESTER, Process, copy_folder, detach};
+use crate::scenario::{Mode, Scenario};
+
+/// The age of profiles that an `async` copy may lack: its interval and an upload.
+const COPY_DELAY: Duration = Duration::from_millis(1200);
+
+impl Scenario {
+    pub(crate) async fn fault(&mut self) -> Result<(), String> {
+        // The fault hits pushes at any stage.
+        (0..3).for_each(|_| self.push_new());
+        sleep(Duration::from_millis(self.random(200))).await;
+        match self.random(16) {
+            0 | 1 => self.kill_and_restart().await,
+            2 => self.swap_addresses().await,
+            3 => self.lose_disks(1).await,
+            4 => self.lose_disks(usize::MAX).await,
+            5 | 6 => self.forget().await,
+            7 => self.leave_and_join().await,
+            8 => self.copy_volume().await,
+            9 => self.fail_bucket_for_all().await,
+            10 => self.kill_all().await,
+            _ => self.impair().await,
+        }
+    }
+
+    /// The pods of a kind that are running, in random order.
+    fn running(&self, target: &str) -> Vec<usize> {
+        let mut found: Vec<usize> = (0..self.pods.len()).collect();
+        found.retain(|at| self.pods[*at].0.target == target && self.pods[*at].1.is_some());
+        let first = self.random(found.len() as u64) as usize;
+        found.rotate_left(first);
+        found
+    }
+
+    fn process(&self, at: usize) -> &Process {
+        self.pods[at].1.as_ref().unwrap()
+    }
+
+    /// Applies load for less than the heartbeat timeout, or long enough for a takeover.
+    async fn last(&mut self) -> Result<(), String> {
+        let seconds = [2, 12, 50][self.random(3) as usize];
+        self.load(Duration::from_secs(seconds), 4 + seconds / 6).await
+    }
+
+    /// The time after which acknowledged profiles may be on one disk only.
+    fn unreplicated_after(&self) -> Option<Duration> {
+        match self.mode {
+            Mode::Sync => None,
+            Mode::Async => Some(self.world.elapsed().saturating_sub(COPY_DELAY)),
+            Mode::None => Some(Duration::ZERO),
+        }
+    }
+
+    /// A takeover of an `async` copy lacks the last profiles until their ingester returns.
+    fn expect_takeover(&self) {
+        self.model.lock().stranded_after = self.unreplicated_after().filter(|_| self.mode == Mode::Async);
+    }
+
+    fn kill(&mut self, at: usize) {
+        self.note(format!("kill {}", self.pods[at].0.name));
+        self.replace(at, None);
+        detach(&self.pods[at].0.dir);
+    }
+
+    async fn kill_and_restart(&mut self) -> Result<(), String> {
+        let at = self.running([INGESTER, INGESTER, FRONT][self.random(3) as usize])[0];
+        self.expect_takeover();
+        self.kill(at);
+        self.last().await?;
+        if self.random(2) == 0 {
+            self.pods[at].0.host = self.new_host();
+        }
+        self.start(at).await
+    }
+
+    /// The ingesters start first. Until a front is back, clients get no response.
+    async fn kill_all(&mut self) -> Result<(), String> {
+        let (ingesters, fronts) = (self.running(INGESTER), self.running(FRONT));
+        // Each ingester may start before the one that has a retry.
+        self.model.lock().is_split = true;
+        self.expect_takeover();
+        for at in &fronts {
+            self.process(*at).set(Condition { is_dead: true, ..Condition::default() }, true);
+        }
+        ingesters.iter().for_each(|at| self.kill(*at));
+        for at in ingesters[1..].iter().chain(&fronts) {
+            self.start(*at).await?;
+        }
+        self.last().await?;
+        self.start(ingesters[0]).await
+    }
+
+    async fn swap_addresses(&mut self) -> Result<(), String> {
+        let (first, others) = (self.running(INGESTER)[0], self.running([INGESTER, FRONT][self.random(2) as usize]));
+        let second = *others.iter().find(|at| **at != first).unwrap();
+        // The second process misses what the others are told about the first.
+        self.model.lock().is_split = true;
+        self.expect_takeover();
+        self.kill(first);
+        self.kill(second);
+        (self.pods[first].0.host, self.pods[second].0.host) = (self.pods[second].0.host, self.pods[first].0.host);
+        self.start(second).await?;
+        self.last().await?;
+        self.start(first).await
+    }
+
+    async fn lose_disks(&mut self, count: usize) -> Result<(), String> {
+        let lost: Vec<usize> = self.running(INGESTER).into_iter().take(count).collect();
+        for at in &lost {
+            self.kill(*at);
+            self.note(format!("lose the disk of {}", self.pods[*at].0.name));
+            std::fs::remove_dir_all(&self.pods[*at].0.dir).unwrap();
+        }
+        self.unreplicated_after().inspect(|after| self.model.lock().allow_loss(*after));
+        if count == 1 && self.random(2) == 0 {
+            self.last().await?;
+        }
+        for at in lost {
+            if self.random(2) == 0 {
+                self.pods[at].0.host = self.new_host();
+            }
+            self.start(at).await?;
+        }
+        self.load(Duration::from_secs(4), 6).await
+    }
+
+    /// An operator forgets an ingester and deletes profiles. Then the ingester returns.
+    async fn forget(&mut self) -> Result<(), String> {
+        let at = self.running(INGESTER)[0];
+        let (id, is_killed) = (self.process(at).context.me().id, self.random(2) == 0);
+        self.model.lock().stranded_after = self.unreplicated_after();
+        if is_killed {
+            self.kill(at);
+        } else {
+            self.note(format!("pause {id}"));
+            self.process(at).set(Condition { is_paused: true, ..Condition::default() }, true);
+        }
+        self.load(HEARTBEAT_TIMEOUT / 2, 3).await?;
+        // The second request does not wait for the member to become unhealthy.
+        let client = self.client();
+        let statuses = [client.forget(&id).await.status, client.forget(&id).await.status];
+        self.note(format!("forget {id}: {statuses:?}"));
+        self.load(Duration::from_secs(6), 3).await?;
+        for _ in 0..3 {
+            self.delete().await;
+        }
+        if is_killed {
+            self.start(at).await?;
+        } else {
+            self.process(at).set(Condition::default(), false);
+        }
+        self.load(Duration::from_secs(3), 5).await
+    }
+
+    async fn leave_and_join(&mut self) -> Result<(), String> {
+        let at = self.running(INGESTER)[0];
+        self.note(format!("stop {}", self.pods[at].0.name));
+        let stopping = tokio::spawn(self.replace(at, None).unwrap().stop());
+        self.load(Duration::from_secs(6), 6).await?;
+        stopping.await.unwrap().map_err(|fault| format!("a stop failed: {fault}"))?;
+        self.push_again();
+        detach(&self.pods[at].0.dir);
+        let joining = if self.random(2) == 0 { at } else { self.add_pod(INGESTER) };
+        self.start(joining).await?;
+        self.push_again();
+        self.load(Duration::from_secs(3), 4).await
+    }
+
+    /// A process starts from a copy of a volume. It is refused, unless the original seems to be dead.
+    async fn copy_volume(&mut self) -> Result<(), String> {
+        let (original, copy) = (self.running(INGESTER)[0], self.add_pod(INGESTER));
+        self.note(format!("copy the volume of {}", self.pods[original].0.name));
+        copy_folder(&self.pods[original].0.dir, &self.pods[copy].0.dir);
+        self.load(Duration::from_secs(2), 4).await?;
+        if self.random(2) == 0 {
+            let refused = self.start(copy).await.err().filter(|why| why.contains("is a copy of"));
+            return refused.map(drop).ok_or_else(|| "a copy of a running ingester has started".to_owned());
+        }
+        self.model.lock().stranded_after = Some(Duration::ZERO);
+        self.model.lock().is_split = true;
+        self.process(original).set(Condition { is_paused: true, ..Condition::default() }, true);
+        self.start(copy).await?;
+        self.load(Duration::from_secs(6), 4).await?;
+        self.process(original).set(Condition::default(), false);
+        self.load(Duration::from_secs(8), 2).await?;
+        sleep(Duration::from_secs(8)).await;
+        let ended = [original, copy].into_iter().find(|at| self.process(*at).has_ended());
+        let ended = ended.ok_or("two ingesters keep running with one name")?;
+        self.kill(ended);
+        self.start(ended).await
+    }
+
+    async fn fail_bucket_for_all(&mut self) -> Result<(), String> {
+        let bucket_errors = [(100, 0), (15, 15)][self.random(2) as usize];
+        self.note(format!("bucket errors {bucket_errors:?} for all"));
+        let all = [self.running(INGESTER), self.running(FRONT)].concat();
+        all.iter().for_each(|at| self.process(*at).set(Condition { bucket_errors, ..Condition::default() }, false));
+        self.last().await?;
+        all.iter().for_each(|at| self.process(*at).set(Condition::default(), false));
+        Ok(())
+    }
+
+    /// One process has a fault of its network, its disk or its access to the bucket.
+    async fn impair(&mut self) -> Result<(), String> {
+        let at = self.running([INGESTER, INGESTER, INGESTER, FRONT][self.random(4) as usize])[0];
+        let (healthy, cut) = (Condition::default(), Condition { is_deaf: true, is_mute: true, ..Condition::default() });
+        let (condition, is_isolated) = match self.random(11) {
+            0 => (Condition { is_paused: true, ..healthy }, true),
+            1 => (Condition { bucket_errors: (100, 0), ..cut }, true),
+            2 => (cut, self.random(2) == 0),
+            3 => (Condition { is_deaf: true, ..healthy }, false),
+            4 => (Condition { is_mute: true, ..healthy }, false),
+            5 => (Condition { loss: 30, ..healthy }, false),
+            6 => (Condition { extra_delay: Duration::from_millis(700), ..healthy }, false),
+            7 => (Condition { is_disk_full: true, ..healthy }, false),
+            8 => (Condition { bucket_errors: (100, 0), ..healthy }, false),
+            9 => (Condition { bucket_errors: (20, 30), ..healthy }, false),
+            _ => (healthy, true),
+        };
+        self.note(format!("{}: {condition:?}, without gossip: {is_isolated}", self.pods[at].0.name));
+        // A distributor that is cut off cannot tell the ingesters that a profile is in doubt.
+        let is_cut_off = condition.is_deaf || condition.is_mute || condition.is_paused;
+        self.model.lock().is_split = condition.loss > 0 || (is_cut_off && self.pods[at].0.target == FRONT);
+        self.expect_takeover();
+        self.process(at).set(condition, is_isolated);
+        self.last().await?;
+        self.process(at).set(healthy, false);
+        Ok(())
+    }
+}

@@ -1,0 +1,84 @@
+//! The profiles that clients have sent, and the promises about each answer.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Profile {
+    /// The name of its only frame.
+    pub(crate) number: usize,
+    pub(crate) tenant: usize,
+    pub(crate) service: u64,
+    pub(crate) time_nanos: i64,
+    pub(crate) is_folded: bool,
+    pub(crate) is_expired: bool,
+    /// The number of separate profiles with this content: those that were sent, and the times of the acknowledged ones.
+    pub(crate) sent: i64,
+    pub(crate) acknowledged: Vec<Duration>,
+    /// A client is still sending it.
+    pub(crate) is_in_flight: bool,
+    /// The time at which its deletion was confirmed.
+    pub(crate) deleted: Option<Duration>,
+    /// A deletion may apply to it, or the mode of the log copy allows its loss.
+    pub(crate) may_be_gone: bool,
+    /// It was retried while ingesters could not reach each other, which the manual names as an exception.
+    pub(crate) may_count_twice: bool,
+}
+
+#[derive(Default)]
+pub(crate) struct Model {
+    pub(crate) profiles: Vec<Profile>,
+    /// Until the current fault has healed, profiles that were acknowledged after this time may be only on a disk that
+    /// the cluster has given up.
+    pub(crate) stranded_after: Option<Duration>,
+    /// Ingesters may be unable to reach each other while a distributor reaches both.
+    pub(crate) is_split: bool,
+    /// Broken promises that were found outside of queries.
+    pub(crate) violations: Vec<String>,
+}
+
+/// A query with status 200.
+pub(crate) struct Answer {
+    pub(crate) tenant: usize,
+    pub(crate) until_nanos: i64,
+    pub(crate) started: Duration,
+    pub(crate) is_partial: bool,
+    pub(crate) counts: BTreeMap<usize, i64>,
+}
+
+impl Model {
+    pub(crate) fn check(&self, answer: &Answer) -> Result<(), String> {
+        for profile in &self.profiles {
+            let count = answer.counts.get(&profile.number).copied().unwrap_or(0);
+            if let Some(promise) = self.broken_promise(profile, count, answer) {
+                return Err(format!("{promise}: it counts {count} times: {profile:?}"));
+            }
+        }
+        Ok(())
+    }
+
+    fn broken_promise(&self, profile: &Profile, count: i64, answer: &Answer) -> Option<&'static str> {
+        let is_due =
+            |time: &&Duration| **time < answer.started && self.stranded_after.is_none_or(|after| **time < after);
+        let due = profile.acknowledged.iter().filter(is_due).count() as i64;
+        if profile.tenant != answer.tenant {
+            (count > 0).then_some("P7: a tenant sees the profile of another")
+        } else if profile.is_expired || profile.time_nanos > answer.until_nanos {
+            (count > 0).then_some("P3: a profile outside of the retention or the range is shown")
+        } else if profile.deleted.is_some_and(|deleted| deleted < answer.started) {
+            (count > 0).then_some("P2: a deleted profile has returned")
+        } else if count > profile.sent + i64::from(profile.may_count_twice) {
+            Some("P2: a profile counts twice")
+        } else {
+            let is_missing = count < due && !answer.is_partial && !profile.may_be_gone;
+            is_missing.then_some("P1, P6, P9: a complete answer lacks an acknowledged profile")
+        }
+    }
+
+    /// Allows the loss of the profiles that were acknowledged after a time.
+    pub(crate) fn allow_loss(&mut self, after: Duration) {
+        for profile in &mut self.profiles {
+            profile.may_be_gone |= profile.is_in_flight || profile.acknowledged.iter().any(|time| *time >= after);
+        }
+    }
+}

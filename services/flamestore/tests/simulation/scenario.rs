@@ -1,0 +1,332 @@
+//! A run: a cluster under load goes through several faults, and must be exact after each.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use flamestore_clock::{Rng, SeededRng};
+use parking_lot::Mutex;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+use crate::client::{Client, Reply};
+use crate::environment::World;
+use crate::model::{Answer, Model, Profile};
+use crate::process::{FRONT, INGESTER, Pod, Process};
+
+const FAULTS: usize = 2;
+pub(crate) const TENANTS: usize = 2;
+const SERVICES: u64 = 6;
+/// P4: the time in which the cluster heals after a fault has ended.
+const HEALING: Duration = Duration::from_secs(60);
+const HOUR_NANOS: i64 = 3_600_000_000_000;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Mode {
+    None,
+    Async,
+    Sync,
+}
+
+pub(crate) struct Scenario {
+    pub(crate) world: Arc<World>,
+    pub(crate) mode: Mode,
+    pub(crate) pods: Vec<(Pod, Option<Process>)>,
+    pub(crate) model: Arc<Mutex<Model>>,
+    pub(crate) dir: PathBuf,
+    /// The running processes that clients call.
+    clients: Arc<Mutex<Vec<Client>>>,
+    rng: SeededRng,
+    flags: Vec<String>,
+    runs: u64,
+    pushes: JoinSet<()>,
+    history: Vec<String>,
+}
+
+pub(crate) async fn run(seed: u64, dir: &Path) -> Result<(), String> {
+    let mut scenario = Scenario::new(seed, dir);
+    let result = scenario.run().await;
+    result.map_err(|why| {
+        format!("{why}\n  at {:?}, after\n  {}", scenario.world.elapsed(), scenario.history.join("\n  "))
+    })
+}
+
+impl Scenario {
+    fn new(seed: u64, dir: &Path) -> Self {
+        let (mode, rng) = ([Mode::Sync, Mode::Async, Mode::None][(seed % 3) as usize], SeededRng::new(!seed));
+        let flags = [
+            &format!("-ingester.log-copy={mode:?}").to_lowercase(),
+            &format!("-ingester.max-head-age={}s", [20, 60, 900][(rng.next_u64() % 3) as usize]),
+            "-auth.multitenancy-enabled=true",
+            "-compactor.compaction-interval=40s",
+            "-compactor.cleanup-interval=30s",
+            "-compactor.blocks-retention-period=24h",
+            "-validation.reject-older-than=72h",
+        ];
+        let flags: Vec<String> = flags.map(String::from).into();
+        let (world, history) = (World::new(seed), vec![flags[..2].join(" ")]);
+        let (pods, model, clients, pushes) = Default::default();
+        Scenario { world, mode, pods, model, dir: dir.into(), clients, rng, flags, runs: 0, pushes, history }
+    }
+
+    async fn run(&mut self) -> Result<(), String> {
+        let gossip = self.world.gossip.clone();
+        tokio::spawn(async move {
+            loop {
+                sleep(Duration::from_secs(2)).await;
+                gossip.heartbeat();
+            }
+        });
+        for target in [INGESTER, INGESTER, INGESTER, FRONT, FRONT] {
+            let pod = self.add_pod(target);
+            self.start(pod).await?;
+        }
+        sleep(Duration::from_secs(2)).await;
+        for _ in 0..FAULTS {
+            self.load(Duration::from_secs(3), 8).await?;
+            self.fault().await?;
+            self.heal().await?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn random(&self, max: u64) -> u64 {
+        self.rng.next_u64() % max
+    }
+
+    pub(crate) fn note(&mut self, step: String) {
+        tracing::warn!("STEP {:?} {step}", self.world.elapsed());
+        self.history.push(format!("{:8.3} s {step}", self.world.elapsed().as_secs_f64()));
+    }
+
+    pub(crate) fn add_pod(&mut self, target: &'static str) -> usize {
+        let name = format!("{}-{}", if target == INGESTER { INGESTER } else { "front" }, self.pods.len());
+        self.pods.push((Pod { dir: self.dir.join(&name), name, target, host: self.new_host() }, None));
+        self.pods.len() - 1
+    }
+
+    pub(crate) fn new_host(&self) -> u8 {
+        self.pods.iter().map(|(pod, _)| pod.host).max().unwrap_or(0) + 1
+    }
+
+    pub(crate) async fn start(&mut self, at: usize) -> Result<(), String> {
+        self.runs += 1;
+        let pod = self.pods[at].0.clone();
+        let started = Process::start(&self.world, &pod, &self.flags, self.runs).await;
+        let process = started.map_err(|fault| format!("{} does not start: {fault}", pod.name))?;
+        self.note(format!("start {} at host {}", process.context.me().id, pod.host));
+        self.replace(at, Some(process));
+        Ok(())
+    }
+
+    /// Returns the previous process of the pod. Dropping it kills it.
+    pub(crate) fn replace(&mut self, at: usize, process: Option<Process>) -> Option<Process> {
+        let previous = std::mem::replace(&mut self.pods[at].1, process);
+        let fronts = self.pods.iter().filter(|(pod, _)| pod.target == FRONT);
+        *self.clients.lock() = fronts.flat_map(|(_, process)| process).map(Client::of).collect();
+        previous
+    }
+
+    pub(crate) fn client(&self) -> Client {
+        let clients = self.clients.lock();
+        clients[self.random(clients.len() as u64) as usize].clone()
+    }
+
+    /// Runs steps of clients that are spread over a time.
+    pub(crate) async fn load(&mut self, duration: Duration, steps: u64) -> Result<(), String> {
+        for _ in 0..steps {
+            sleep(Duration::from_millis(self.random(2 * duration.as_millis() as u64 / steps))).await;
+            match self.random(20) {
+                0 => self.delete().await,
+                1..5 => _ = self.query(self.random(TENANTS as u64) as usize, self.random(4) == 0).await?,
+                5 => self.push_folded(),
+                _ => self.push_new(),
+            }
+        }
+        Ok(())
+    }
+
+    fn new_profile(&self, tenant: usize) -> Profile {
+        let age_hours = match self.random(30) {
+            0 => 48,
+            1 => 3,
+            _ => 0,
+        };
+        let mut model = self.model.lock();
+        let profile = Profile {
+            number: model.profiles.len(),
+            tenant,
+            service: self.random(SERVICES),
+            time_nanos: self.world.clock.now_nanos() - age_hours * HOUR_NANOS,
+            is_expired: age_hours > 24,
+            sent: 1,
+            is_in_flight: true,
+            ..Profile::default()
+        };
+        model.profiles.push(profile.clone());
+        profile
+    }
+
+    /// Pushes a batch of new profiles in the background.
+    pub(crate) fn push_new(&mut self) {
+        let tenant = self.random(TENANTS as u64) as usize;
+        let batch = (0..=self.random(4)).map(|_| self.new_profile(tenant)).collect();
+        self.push(batch);
+    }
+
+    /// Retries a push through any distributor until it succeeds, as agents do.
+    fn push(&mut self, batch: Vec<Profile>) {
+        let (world, model, clients) = (self.world.clone(), self.model.clone(), self.clients.clone());
+        let (rng, timeout) =
+            (SeededRng::new(self.rng.next_u64()), Duration::from_secs([10, 60][self.random(2) as usize]));
+        self.pushes.spawn(async move {
+            let mut was_split = false;
+            for attempt in 0.. {
+                let client = {
+                    let clients = clients.lock();
+                    clients[(rng.next_u64() % clients.len() as u64) as usize].clone()
+                };
+                was_split |= model.lock().is_split;
+                batch.iter().for_each(|profile| {
+                    model.lock().profiles[profile.number].may_count_twice |= was_split && attempt > 0
+                });
+                let reply = client.push(&batch, timeout).await;
+                was_split |= model.lock().is_split;
+                tracing::info!(
+                    "PUSH {:?} {:?} {reply:?}",
+                    world.elapsed(),
+                    batch.iter().map(|p| p.number).collect::<Vec<_>>()
+                );
+                if record(&mut model.lock(), &batch, &reply, world.elapsed()) {
+                    break;
+                }
+                sleep(Duration::from_millis(500 << attempt.min(4))).await;
+            }
+            batch.iter().for_each(|profile| model.lock().profiles[profile.number].is_in_flight = false);
+        });
+    }
+
+    /// Pushes the same folded text twice, without retries. These are two profiles.
+    fn push_folded(&mut self) {
+        let mut profile = self.new_profile(0);
+        (profile.sent, profile.is_folded, profile.time_nanos) =
+            (2, true, profile.time_nanos / 1_000_000_000 * 1_000_000_000);
+        self.model.lock().profiles[profile.number] = profile.clone();
+        let (world, model, client) = (self.world.clone(), self.model.clone(), self.client());
+        self.pushes.spawn(async move {
+            for _ in 0..2 {
+                let reply = client.push_folded(&profile, Duration::from_secs(60)).await;
+                record(&mut model.lock(), std::slice::from_ref(&profile), &reply, world.elapsed());
+            }
+            model.lock().profiles[profile.number].is_in_flight = false;
+        });
+    }
+
+    /// Pushes acknowledged profiles again, as after a lost response.
+    pub(crate) fn push_again(&mut self) {
+        let is_safe = |p: &&Profile| !p.is_folded && !p.is_in_flight && !p.may_be_gone && !p.acknowledged.is_empty();
+        let stored: Vec<Profile> = self.model.lock().profiles.iter().filter(is_safe).cloned().collect();
+        for tenant in 0..TENANTS {
+            let batch: Vec<Profile> =
+                stored.iter().filter(|p| p.tenant == tenant && self.random(3) == 0).cloned().collect();
+            if !batch.is_empty() {
+                self.push(batch);
+            }
+        }
+    }
+
+    pub(crate) async fn delete(&mut self) {
+        let (tenant, service) = (self.random(TENANTS as u64) as usize, self.random(SERVICES));
+        let (started, until_ms) = (self.world.elapsed(), self.world.clock.now_millis());
+        let is_selected = |profile: &&mut Profile| {
+            (profile.tenant, profile.service) == (tenant, service) && profile.time_nanos / 1_000_000 <= until_ms
+        };
+        let reply = self.client().delete(tenant, service, until_ms).await;
+        // Profiles that were pushed during the request may have its time too.
+        for profile in self.model.lock().profiles.iter_mut().filter(is_selected) {
+            profile.may_be_gone = true;
+            let was_stored = profile.acknowledged.iter().filter(|time| **time < started).count() as i64 == profile.sent;
+            if reply.status == 202 && was_stored && !profile.may_count_twice {
+                profile.deleted.get_or_insert(self.world.elapsed());
+            }
+        }
+        self.note(format!("delete service {service} of tenant {tenant}: {}", reply.status));
+    }
+
+    /// Checks one query. Returns why its answer is not complete, if it is not.
+    pub(crate) async fn query(&mut self, tenant: usize, is_of_the_past: bool) -> Result<Option<String>, String> {
+        let started = self.world.elapsed();
+        let until_ms = self.world.clock.now_millis() + if is_of_the_past { -3_600_000 } else { 600_000 };
+        let (Reply { status, missing, body }, counts) = self.client().query(tenant, until_ms).await;
+        if let Some(violation) = self.model.lock().violations.pop() {
+            return Err(violation);
+        }
+        for process in self.pods.iter().flat_map(|(_, process)| process) {
+            let budget = &process.context.memory.budget;
+            if budget.used_bytes() > budget.max_bytes() {
+                return Err(format!("P5: {} exceeds its memory", process.context.me().id));
+            }
+        }
+        match status {
+            200 => {
+                let answer = Answer {
+                    tenant,
+                    until_nanos: until_ms * 1_000_000,
+                    started,
+                    is_partial: missing.is_some(),
+                    counts,
+                };
+                self.model.lock().check(&answer).map(|()| missing)
+            }
+            0 | 503 | 504 => Ok(Some(format!("status {status} {body:?}"))),
+            _ => Err(format!("P8: a valid query got status {status} {body:?}")),
+        }
+    }
+
+    /// Waits until all pushes are acknowledged and all answers complete, also after retries of stored profiles.
+    async fn heal(&mut self) -> Result<(), String> {
+        self.note("the fault has ended".into());
+        let deadline = self.world.elapsed() + HEALING;
+        for is_after_retries in [false, true] {
+            sleep(Duration::from_secs(if is_after_retries { 1 } else { 8 })).await;
+            self.model.lock().stranded_after = None;
+            loop {
+                while self.pushes.try_join_next().is_some() {}
+                let mut problem = (!self.pushes.is_empty()).then(|| "pushes are refused".to_owned());
+                for tenant in 0..TENANTS {
+                    problem = problem.or(self.query(tenant, false).await?);
+                }
+                let Some(problem) = problem else { break };
+                if self.world.elapsed() > deadline {
+                    return Err(format!("P4: the cluster has not healed: {problem}"));
+                }
+                sleep(Duration::from_secs(4)).await;
+            }
+            self.model.lock().is_split = false;
+            if !is_after_retries {
+                self.push_again();
+                self.push_new();
+            }
+        }
+        match self.pods.iter().find(|(_, process)| process.as_ref().is_some_and(Process::has_ended)) {
+            Some((pod, _)) => Err(format!("P4: {} has ended", pod.name)),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Records the response to a push. Returns whether it is final.
+fn record(model: &mut Model, batch: &[Profile], reply: &Reply, now: Duration) -> bool {
+    match reply.status {
+        200 => {
+            for profile in batch {
+                let known = &mut model.profiles[profile.number];
+                known.acknowledged.extend(((known.acknowledged.len() as i64) < known.sent).then_some(now));
+            }
+        }
+        0 => return false,
+        503 | 504 if !reply.body.is_empty() => return false,
+        _ => model.violations.push(format!("P6, P8: a valid push got {reply:?}")),
+    }
+    true
+}
