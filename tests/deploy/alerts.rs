@@ -19,9 +19,9 @@ const EVER_FIRED: &str = "max_over_time(ALERTS[1h])";
 /// Returns the groups of a file of rules, with short durations.
 fn quick_rules(name: &str) -> Vec<Value> {
     let mut text = read(&format!("deploy/prometheus/rules/{name}.yaml"));
-    for (real, quick) in
-        [("[5m]", "[15s]"), ("[10m]", "[15s]"), ("* 3600", "* 3"), ("> 360", "> 10"), ("> 180", "> 10")]
-    {
+    let windows = [("[5m]", "[15s]"), ("[10m]", "[15s]")];
+    let seconds = [("* 3600", "* 3"), ("> 360", "> 10"), ("> 180", "> 10"), ("> 60", "> 2")];
+    for (real, quick) in windows.into_iter().chain(seconds) {
         text = text.replace(real, quick);
     }
     let file: Value = serde_saphyr::from_str(&text).unwrap();
@@ -123,6 +123,8 @@ fn health_alerts_fire_after_their_faults() {
     break_pushes(&cluster);
     break_bucket(&cluster);
     kill_processes(&mut cluster);
+    lose_log(&mut cluster);
+    break_log_copy(&cluster);
     replace_targets(&cluster);
 
     let fired = cluster.prometheus.label_values(EVER_FIRED, "alertname").unwrap();
@@ -178,10 +180,36 @@ fn kill_processes(cluster: &mut Monitored) {
     });
 }
 
+/// Lets Prometheus scrape only this server.
+fn scrape_only(cluster: &Monitored, server: &Server) {
+    fs::write(cluster.path("targets.json"), json!([{"targets": [server.http()]}]).to_string()).unwrap();
+}
+
+/// Starts the killed ingester with an empty disk. With a directory as the bucket, its log has no copy.
+fn lose_log(cluster: &mut Monitored) {
+    let others = [cluster.member("store-gateway").gossip()];
+    let ingester = cluster.member("ingester");
+    fs::remove_dir_all(ingester.server.local()).unwrap();
+    ingester.start_again(&others);
+    let replacement = cluster.members.iter().find(|member| member.name == "ingester").unwrap();
+    scrape_only(cluster, &replacement.server);
+    until_fired(cluster, &["FlamestoreLogLost"], || ());
+}
+
+fn break_log_copy(cluster: &Monitored) {
+    let server = Server::start(&["-ingester.log-copy=async"]);
+    scrape_only(cluster, &server);
+    // The first upload would create this folder. All uploads fail while it is a link to itself.
+    let logs = server.bucket().join("recovery@flamestore/logs");
+    std::os::unix::fs::symlink(&logs, &logs).unwrap();
+    assert_eq!(server.client().push_folded("shop", now_seconds(), "main 1\n").unwrap().0, 200);
+    until_fired(cluster, &["FlamestoreLogCopyLagging"], || ());
+}
+
 /// Lets Prometheus scrape a server that lacks a working disk and file descriptors, and then nothing.
 fn replace_targets(cluster: &Monitored) {
     let server = Server::start_with(&[], &[("FAILPOINTS", "wal-before-write=return")]);
-    fs::write(cluster.path("targets.json"), json!([{"targets": [server.http()]}]).to_string()).unwrap();
+    scrape_only(cluster, &server);
     until_fired(cluster, &["FlamestoreLogFailing"], || {
         assert_eq!(server.client().push_folded("shop", now_seconds(), "main 1\n").unwrap().0, 503);
     });

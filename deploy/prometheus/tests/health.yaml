@@ -42,8 +42,74 @@ tests:
               job: flamestore
             exp_annotations:
               summary: flamestore:4040 cannot write its log
-              description: Pushes are answered with 503 until the disk takes writes again.
+              description: Pushes go to other ingesters or get 503 until the disk takes writes again.
               runbook: docs/operations/runbook.md#flamestorelogfailing
+
+  - name: FlamestoreLogCopyLagging
+    interval: 1m
+    input_series:
+      - series: 'flamestore_wal_copy_lag_seconds{instance="flamestore:4040", job="flamestore"}'
+        values: '1x29 90 1x28 60+60x60'
+    alert_rule_test:
+      - alertname: FlamestoreLogCopyLagging
+        eval_time: 30m
+      - alertname: FlamestoreLogCopyLagging
+        eval_time: 1h9m
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: flamestore:4040
+              job: flamestore
+            exp_annotations:
+              summary: The copy of the log of flamestore:4040 is 10m 0s behind
+              description: 'The profiles of that time are on one disk only. With log_copy: sync, the process refuses pushes.'
+              runbook: docs/operations/runbook.md#flamestorelogcopylagging
+
+  - name: FlamestoreLogLost
+    interval: 1m
+    input_series:
+      - series: 'flamestore_wal_lost_total{instance="flamestore:4040", job="flamestore"}'
+        values: '0x90 1x90'
+      - series: 'process_start_time_seconds{instance="flamestore:4040", job="flamestore"}'
+        values: '0x181'
+    alert_rule_test:
+      - alertname: FlamestoreLogLost
+        eval_time: 30m
+      - alertname: FlamestoreLogLost
+        eval_time: 1h35m
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              instance: flamestore:4040
+              job: flamestore
+            exp_annotations:
+              summary: flamestore:4040 has replaced an ingester whose log had no copy
+              description: The unflushed profiles of that ingester are lost, and answers are not marked as partial.
+              runbook: docs/operations/runbook.md#flamestoreloglost
+      - alertname: FlamestoreLogLost
+        eval_time: 2h40m
+
+  - name: a log is lost before the first scrape of the replacement
+    interval: 1m
+    input_series:
+      - series: 'flamestore_wal_lost_total{instance="flamestore:4040", job="flamestore"}'
+        values: '_x60 1x90'
+      - series: 'process_start_time_seconds{instance="flamestore:4040", job="flamestore"}'
+        values: '_x60 3590x90'
+    alert_rule_test:
+      - alertname: FlamestoreLogLost
+        eval_time: 1h5m
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              instance: flamestore:4040
+              job: flamestore
+            exp_annotations:
+              summary: flamestore:4040 has replaced an ingester whose log had no copy
+              description: The unflushed profiles of that ingester are lost, and answers are not marked as partial.
+              runbook: docs/operations/runbook.md#flamestoreloglost
+      - alertname: FlamestoreLogLost
+        eval_time: 2h10m
 
   - name: FlamestoreFlushFailing
     interval: 1m
@@ -442,5 +508,5 @@ tests:
               severity: warning
             exp_annotations:
               summary: "Queries return partial results"
-              description: "The profiles of an ingester or a block are missing from them."
+              description: "An ingester, a block or the bucket cannot be read."
               runbook: docs/operations/runbook.md#flamestorepartialresponses

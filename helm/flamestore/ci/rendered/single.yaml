@@ -429,8 +429,29 @@ spec:
             severity: critical
           annotations:
             summary: "{{ $labels.instance }} cannot write its log"
-            description: "Pushes are answered with 503 until the disk takes writes again."
+            description: "Pushes go to other ingesters or get 503 until the disk takes writes again."
             runbook: docs/operations/runbook.md#flamestorelogfailing
+        - alert: FlamestoreLogCopyLagging
+          expr: flamestore_wal_copy_lag_seconds > 60
+          for: 2m
+          labels:
+            severity: warning
+          annotations:
+            summary: "The copy of the log of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
+            description: "The profiles of that time are on one disk only. With log_copy: sync, the process refuses pushes."
+            runbook: docs/operations/runbook.md#flamestorelogcopylagging
+        - alert: FlamestoreLogLost
+          # A new process can count the loss before its first scrape, which increase() does not see.
+          expr: |
+            increase(flamestore_wal_lost_total[1h]) > 0
+            or (flamestore_wal_lost_total > 0 and time() - process_start_time_seconds < 3600)
+          for: 0m
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ $labels.instance }} has replaced an ingester whose log had no copy"
+            description: "The unflushed profiles of that ingester are lost, and answers are not marked as partial."
+            runbook: docs/operations/runbook.md#flamestoreloglost
         - alert: FlamestoreFlushFailing
           expr: increase(pyroscope_head_flushed_blocks_total{job=~".*flamestore.*", status="failed"}[10m]) > 0
           for: 10m
@@ -532,7 +553,7 @@ spec:
             severity: warning
           annotations:
             summary: "Queries return partial results"
-            description: "The profiles of an ingester or a block are missing from them."
+            description: "An ingester, a block or the bucket cannot be read."
             runbook: docs/operations/runbook.md#flamestorepartialresponses
         - alert: FlamestoreNoProfiles
           expr: |
