@@ -40,6 +40,7 @@ paths:
         - { name: sampleRate, in: query, schema: { type: number, default: 100 }, description: "Samples per second." }
         - { name: units, in: query, schema: { type: string }, description: "What is counted, if the name has no type." }
         - { name: spyName, in: query, schema: { type: string }, description: "Name of the profiler." }
+        - { $ref: "#/components/parameters/idempotencyKey" }
       requestBody:
         required: true
         content:
@@ -55,6 +56,8 @@ paths:
       operationId: exportOtlp
       tags: [push]
       summary: Push an OTLP ExportProfilesServiceRequest
+      parameters:
+        - { $ref: "#/components/parameters/idempotencyKey" }
       requestBody:
         required: true
         content:
@@ -443,6 +446,8 @@ paths:
       operationId: PusherService_Push
       tags: [push]
       summary: Push pprof profiles with their labels
+      parameters:
+        - { $ref: "#/components/parameters/idempotencyKey" }
       requestBody:
         required: true
         content:
@@ -960,17 +965,20 @@ components:
     maxNodes: { name: max-nodes, in: query, schema: { type: integer }, example: 1024, description: "Smaller nodes are merged into other." }
     format: { name: format, in: query, schema: { enum: [json, dot, pprof], default: json }, example: json, description: "Format of the response." }
     id: { name: id, in: path, required: true, schema: { type: string }, example: 01KAJ939G0V1D0K20BV89T4VFT, description: "An id from the corresponding list." }
+    idempotencyKey: { name: Idempotency-Key, in: header, schema: { type: string }, description: "Any text. A retry with the same key and content is stored once; see durability.md." }
   headers:
     ErrorId: { description: An id of errors.md., schema: { type: string } }
     RetryAfter: { description: Seconds; present if a retry can succeed., schema: { type: integer } }
   responses:
     Stored:
-      description: The profiles are synced to disk.
+      description: The profiles are synced to disk, and with `ingester.log_copy=sync` copied to the bucket. A retry gets the same response.
       headers:
         X-Flamestore-Profiles: { description: Number of stored profiles., schema: { type: integer } }
         X-Flamestore-Left-Out: { description: Parts of the upload that were dropped., schema: { type: string } }
     Error:
-      description: An error.
+      description: >-
+        An error. After 503 with the id `push-pending`, the profile may be stored: send the same request again. 503 with
+        `partial-result` replaces an incomplete answer if the tenant has `fail_partial_queries`.
       headers:
         X-Flamestore-Error: { $ref: "#/components/headers/ErrorId" }
         Retry-After: { $ref: "#/components/headers/RetryAfter" }
