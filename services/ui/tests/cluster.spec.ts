@@ -7,6 +7,7 @@ function member(name: string, role: string, ...others: Server[]): Promise<Server
   return start([
     `-target=${role}`,
     `-memberlist.nodename=${name}`,
+    `-storage.filesystem.dir=${test.info().outputPath('bucket')}`,
     '-memberlist.bind-addr=127.0.0.1',
     '-memberlist.bind-port=0',
     ...addresses.map((address) => `-memberlist.join=${address}`),
