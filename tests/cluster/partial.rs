@@ -45,6 +45,27 @@ fn without_the_bucket_pushes_continue_and_queries_return_what_is_in_memory() {
 }
 
 #[test]
+fn deleted_profiles_stay_hidden_while_the_bucket_is_away() {
+    let store = Emulator::start(StoreFaults::default());
+    let members = start_with_ingesters(1, &store.flags());
+    let front = members[1].server.client();
+    push(&front, "kept", 3);
+    push(&front, "gone", 4);
+    let delete = |service: &str| {
+        let path = format!("/api/v1/delete?query=%7Bservice_name%3D%22{service}%22%7D&from=1&until={}", now() * 1000);
+        assert_eq!(front.post(&path, "text/plain", &[], b"").unwrap().0, 202);
+    };
+    // Any deletion flushes the profiles. The query brings their blocks into the caches.
+    delete("none");
+    assert_eq!([total(&front, "kept"), total(&front, "gone")], [Ok(3), Ok(4)]);
+    delete("gone");
+
+    store.set(StoreFaults { throttles: u32::MAX, ..StoreFaults::default() });
+    let (flame, missing) = front.found_cpu(r#"{service_name="gone"}"#, now() - 3600, now() + 1).unwrap();
+    assert_eq!((flame.total, missing.is_some()), (0, true));
+}
+
+#[test]
 #[ignore = "needs versitygw"]
 fn a_reader_without_the_bucket_is_passed_over() {
     let Some(store) = S3::start() else { return };

@@ -36,16 +36,20 @@ pub struct AdminParts {
     pub overrides: Arc<Overrides>,
     pub clock: Arc<dyn Clock>,
     pub rng: Arc<dyn Rng>,
-    pub flusher: Arc<dyn Flush>,
+    pub peers: Arc<dyn DeletionPeers>,
     /// `None` in a cluster.
     pub store: Option<Arc<dyn LocalStore>>,
     pub observer: Arc<dyn AdminObserver>,
 }
 
+/// The processes that take part in a deletion.
 #[async_trait]
-pub trait Flush: Send + Sync {
+pub trait DeletionPeers: Send + Sync {
     /// Returns after all profiles of the tenant that were acknowledged before the call are in blocks.
     async fn flush(&self, tenant: &TenantId) -> Result<(), Fault>;
+
+    /// Makes the queriers read the index now. They use their last one while the bucket is away.
+    async fn refresh_queriers(&self, _tenant: &TenantId) {}
 }
 
 pub trait AdminObserver: Send + Sync {

@@ -133,7 +133,7 @@ impl Admin {
             ));
         }
         let range = TimeRange::from_millis(from_ms, until_ms);
-        self.parts.flusher.flush(tenant).await?;
+        self.parts.peers.flush(tenant).await?;
         let index = self.index(tenant);
         let view = self.view(&index).await?;
         let overlapping: Vec<Ulid> = view.listed().filter(|b| b.range().overlaps(range)).map(|b| b.ulid).collect();
@@ -181,6 +181,7 @@ impl Admin {
             })
             .await?;
         index.keep(&Request::of(&deletion, &edited)).await?;
+        self.parts.peers.refresh_queriers(tenant).await;
         tracing::info!(
             target: "compactor", %tenant, deletion = %deletion.id, selector, blocks = deletion.blocks.len(),
             profiles = deletion.profiles,

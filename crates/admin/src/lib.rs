@@ -7,4 +7,4 @@ pub mod deletion_clock;
 mod http;
 mod process;
 
-pub use admin::{Admin, AdminConfig, AdminObserver, AdminParts, Flush};
+pub use admin::{Admin, AdminConfig, AdminObserver, AdminParts, DeletionPeers};

@@ -1,15 +1,21 @@
 //! Connects [`Admin`] to the configuration, the ingesters and the metrics of a process.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_config::Config;
+use flamestore_api::{Query, Scope};
+use flamestore_config::{Config, Role};
 use flamestore_index::Index;
 use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_remote::Peer;
 use flamestore_server::Context;
+use futures::future::join_all;
 
-use crate::admin::{Admin, AdminConfig, AdminObserver, AdminParts, Flush};
+use crate::admin::{Admin, AdminConfig, AdminObserver, AdminParts, DeletionPeers};
+
+/// A deletion does not wait longer for queriers.
+const REFRESH_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl AdminConfig {
     pub fn of(Config { compactor, .. }: &Config) -> Self {
@@ -31,7 +37,7 @@ impl Admin {
             overrides: context.overrides.clone(),
             clock: context.clock.clone(),
             rng: context.rng.clone(),
-            flusher: context.clone(),
+            peers: context.clone(),
             store: context.is_standalone.then(|| context.local_store.get()).transpose()?,
             observer: context.clone(),
         };
@@ -40,7 +46,7 @@ impl Admin {
 }
 
 #[async_trait]
-impl Flush for Context {
+impl DeletionPeers for Context {
     async fn flush(&self, tenant: &TenantId) -> Result<(), Fault> {
         if self.is_standalone {
             return self.peers.local.flush(Some(tenant)).await;
@@ -57,6 +63,17 @@ impl Flush for Context {
             self.peers.of(&member).flush(Some(tenant)).await?;
         }
         Ok(())
+    }
+
+    async fn refresh_queriers(&self, tenant: &TenantId) {
+        if self.is_standalone {
+            return;
+        }
+        let query = &Query::Bounds { from_nanos: self.clock.now_nanos() };
+        let queriers: Vec<_> =
+            self.cluster.healthy(Role::Querier).iter().map(|querier| self.peers.of(querier)).collect();
+        let reads: Vec<_> = queriers.iter().map(|querier| querier.read(tenant, &Scope::Everything, query)).collect();
+        let _ = tokio::time::timeout(REFRESH_TIMEOUT, join_all(reads)).await;
     }
 }
 

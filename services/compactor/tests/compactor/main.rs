@@ -3,13 +3,13 @@
 mod clock_jumps;
 mod damage;
 mod disk;
-#[path = "../shared/flusher.rs"]
-mod flusher;
 mod folders;
 mod full_disk;
 mod idle;
 mod leases;
 mod lost;
+#[path = "../shared/peers.rs"]
+mod peers;
 mod same;
 mod sim;
 mod support;

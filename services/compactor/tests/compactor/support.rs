@@ -27,7 +27,7 @@ use futures::{FutureExt, TryStreamExt};
 use parking_lot::Mutex;
 
 use crate::disk::FakeDisk;
-use crate::flusher::EngineFlusher;
+use crate::peers::OneEngine;
 
 pub(crate) const TYPE: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
 /// Far ahead of the system clock, which sets the write times of objects. So all objects look old enough to be deleted.
@@ -589,7 +589,7 @@ pub(crate) fn compactor(
             overrides: Arc::new(Overrides::new(limits)),
             clock: clock.clone(),
             rng: Arc::new(SeededRng::new(11)),
-            flusher: Arc::new(EngineFlusher(engine.clone())),
+            peers: Arc::new(OneEngine(engine.clone())),
             store: Some(engine.clone()),
             observer: events.clone(),
         },

@@ -1,8 +1,8 @@
 //! Simulates a day of pushes, flushes, compactions, retention and queries with a manual clock. After the first profiles
 //! have expired, memory, open files and objects must not grow. `FLAMESTORE_SOAK_HOURS=n` makes it longer.
 
-#[path = "../shared/flusher.rs"]
-mod flusher;
+#[path = "../shared/peers.rs"]
+mod peers;
 
 use std::fs;
 use std::ops::RangeInclusive;
@@ -27,7 +27,7 @@ use flamestore_pprof::encode::PprofWriter;
 use flamestore_query::{ReadConfig, ReadContext};
 use futures::TryStreamExt;
 
-use flusher::EngineFlusher;
+use peers::OneEngine;
 
 /// The allocator of the server. Others may keep more free memory per thread.
 #[global_allocator]
@@ -135,7 +135,7 @@ impl World {
                 overrides: Arc::new(Overrides::new(limits)),
                 clock: clock.clone(),
                 rng: Arc::new(SeededRng::new(2)),
-                flusher: Arc::new(EngineFlusher(engine.clone())),
+                peers: Arc::new(OneEngine(engine.clone())),
                 store: Some(engine.clone()),
                 observer: Arc::new(Silent),
             },

@@ -19,6 +19,8 @@ pub(crate) struct Profile {
     pub(crate) is_in_flight: bool,
     /// The time at which its deletion was confirmed.
     pub(crate) deleted: Option<Duration>,
+    /// It was deleted during a fault, so that a querier may not have read the deletion.
+    pub(crate) has_unknown_deletion: bool,
     /// A deletion may apply to it, or the mode of the log copy allows its loss.
     pub(crate) may_be_gone: bool,
     /// It was retried while ingesters could not reach each other, which the manual names as an exception.
@@ -43,6 +45,7 @@ pub(crate) struct Answer {
     pub(crate) until_nanos: i64,
     pub(crate) started: Duration,
     pub(crate) is_partial: bool,
+    pub(crate) lacks_bucket: bool,
     pub(crate) counts: BTreeMap<usize, i64>,
 }
 
@@ -66,7 +69,8 @@ impl Model {
         } else if profile.is_expired || profile.time_nanos > answer.until_nanos {
             (count > 0).then_some("P3: a profile outside of the retention or the range is shown")
         } else if profile.deleted.is_some_and(|deleted| deleted < answer.started) {
-            (count > 0).then_some("P2: a deleted profile has returned")
+            let may_be_shown = answer.lacks_bucket && profile.has_unknown_deletion;
+            (count > 0 && !may_be_shown).then_some("P2: a deleted profile has returned")
         } else if count > profile.sent + i64::from(profile.may_count_twice) {
             Some("P2: a profile counts twice")
         } else {

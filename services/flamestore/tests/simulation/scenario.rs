@@ -39,6 +39,7 @@ pub(crate) struct Scenario {
     rng: SeededRng,
     flags: Vec<String>,
     runs: u64,
+    has_fault: bool,
     pushes: JoinSet<()>,
     history: Vec<String>,
 }
@@ -66,7 +67,20 @@ impl Scenario {
         let flags: Vec<String> = flags.map(String::from).into();
         let (world, history) = (World::new(seed), vec![flags[..2].join(" ")]);
         let (pods, model, clients, pushes) = Default::default();
-        Scenario { world, mode, pods, model, dir: dir.into(), clients, rng, flags, runs: 0, pushes, history }
+        Scenario {
+            world,
+            mode,
+            pods,
+            model,
+            dir: dir.into(),
+            clients,
+            rng,
+            flags,
+            runs: 0,
+            has_fault: false,
+            pushes,
+            history,
+        }
     }
 
     async fn run(&mut self) -> Result<(), String> {
@@ -84,8 +98,10 @@ impl Scenario {
         sleep(Duration::from_secs(2)).await;
         for _ in 0..FAULTS {
             self.load(Duration::from_secs(3), 8).await?;
+            self.has_fault = true;
             self.fault().await?;
             self.heal().await?;
+            self.has_fault = false;
         }
         Ok(())
     }
@@ -247,6 +263,7 @@ impl Scenario {
             profile.may_be_gone = true;
             let was_stored = profile.acknowledged.iter().filter(|time| **time < started).count() as i64 == profile.sent;
             if reply.status == 202 && was_stored && !profile.may_count_twice {
+                profile.has_unknown_deletion |= self.has_fault && profile.deleted.is_none();
                 profile.deleted.get_or_insert(self.world.elapsed());
             }
         }
@@ -274,6 +291,7 @@ impl Scenario {
                     until_nanos: until_ms * 1_000_000,
                     started,
                     is_partial: missing.is_some(),
+                    lacks_bucket: missing.as_ref().is_some_and(|missing| missing.contains("bucket")),
                     counts,
                 };
                 self.model.lock().check(&answer).map(|()| missing)
