@@ -40,6 +40,16 @@ impl Snapshot {
         }
     }
 
+    /// Makes the deletions that were requested from `since_ms` on apply to the blocks of an ingester that is no writer.
+    pub fn retire_since(&mut self, ingester: &str, since_ms: i64) {
+        self.retire(ingester, since_ms);
+        let missed = self.deletions.iter().filter(|deletion| deletion.asked_ms >= since_ms);
+        let before_first = missed.map(|deletion| deletion.listed_in.saturating_sub(1)).min();
+        for retired in self.retired.iter_mut().filter(|retired| retired.ingester == ingester) {
+            retired.removed_in = retired.removed_in.min(before_first.unwrap_or(u64::MAX));
+        }
+    }
+
     pub(crate) fn apply_missed_deletions(&mut self, flushed: &Meta) {
         let of_block = |retired: &&Retired| part_of(&flushed.origin, &retired.ingester).is_some();
         let Some(retired) = self.retired.iter().find(of_block) else { return };
@@ -85,6 +95,17 @@ mod tests {
 
     use super::*;
     use crate::view::tests::{deletion, meta};
+
+    #[test]
+    fn a_retirement_can_start_in_the_past() {
+        let mut snapshot = Snapshot { seq: 9, ..Snapshot::empty("t") };
+        snapshot.deletions = vec![deletion(100, 3, &[]), deletion(101, 6, &[])];
+        (snapshot.deletions[0].asked_ms, snapshot.deletions[1].asked_ms) = (10, 20);
+        snapshot.retire_since("i", 15);
+        snapshot.list_new(&[meta(1, 0)]);
+        let hidden: Vec<_> = snapshot.deletions.iter().map(|deletion| deletion.blocks.clone()).collect();
+        assert_eq!(hidden, [vec![], vec![Ulid(1)]]);
+    }
 
     #[test]
     fn only_deletions_after_the_retirement_apply_to_late_blocks() {

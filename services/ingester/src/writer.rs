@@ -202,6 +202,16 @@ impl IndexWriter {
         }
     }
 
+    /// Prepares the return of this ingester as `new_name`, after another process has had its name since `since_ms`. The
+    /// deletions since then apply to the profiles that it stores again.
+    pub(crate) async fn announce_return(&self, new_name: &str, since_ms: i64) -> Result<(), Fault> {
+        let tenants: Vec<TenantId> = self.registrations.lock().keys().cloned().collect();
+        let retire = async |tenant: TenantId| {
+            self.update_index(&tenant, |snapshot| snapshot.retire_since(new_name, since_ms)).await.map(drop)
+        };
+        for_each(tenants, retire).await
+    }
+
     /// Flushes all profiles and adds their blocks to the index of `tenant`, or to all indexes if it is `None`.
     pub(crate) async fn flush(&self, tenant: Option<&TenantId>) -> Result<(), Fault> {
         self.engine.flush().await?;

@@ -35,6 +35,11 @@ fn a_few_seeds_keep_the_promises() {
 }
 
 #[test]
+fn deletions_apply_to_an_ingester_that_has_lost_its_name_to_a_copy() {
+    run(2012..2013);
+}
+
+#[test]
 #[ignore = "needs minutes"]
 fn many_seeds_keep_the_promises() {
     let text = std::env::var("FLAMESTORE_SEEDS").unwrap_or_else(|_| "3..203".into());
