@@ -94,7 +94,20 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ),
     (
         "admin",
-        &["block", "clock", "compaction", "config", "index", "limits", "model", "objstore", "remote", "rpc", "server"],
+        &[
+            "api",
+            "block",
+            "clock",
+            "compaction",
+            "config",
+            "index",
+            "limits",
+            "model",
+            "objstore",
+            "remote",
+            "rpc",
+            "server",
+        ],
     ),
     // The command line is a client and does not use the services. `flamectl blocks` reads buckets directly.
     (
