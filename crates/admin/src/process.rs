@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use flamestore_api::{Query, Scope};
 use flamestore_config::{Config, Role};
 use flamestore_index::Index;
-use flamestore_model::{Fault, FaultId, TenantId};
+use flamestore_model::{Fault, FaultId, Select, TenantId, TimeRange};
 use flamestore_remote::Peer;
 use flamestore_server::Context;
 use futures::future::join_all;
@@ -69,7 +69,8 @@ impl DeletionPeers for Context {
         if self.is_standalone {
             return;
         }
-        let query = &Query::Bounds { from_nanos: self.clock.now_nanos() };
+        // Any query reads the index. This one has a range that needs no block.
+        let query = &Query::Cost { select: Select::everything(TimeRange::from_millis(0, 0)), exact: false };
         let queriers: Vec<_> =
             self.cluster.healthy(Role::Querier).iter().map(|querier| self.peers.of(querier)).collect();
         let reads: Vec<_> = queriers.iter().map(|querier| querier.read(tenant, &Scope::Everything, query)).collect();
