@@ -1,5 +1,6 @@
 //! `cargo xtask`: the commands for development.
 
+mod bench;
 mod dist;
 mod edges;
 mod fuzz;
@@ -26,8 +27,10 @@ cargo xtask upgrade-test REV
                           build a git revision, and move a cluster under load to it and back
 cargo xtask check         check format, lints, dependencies, rust-version, type names, docs/WALK.md and docs/reference
 cargo xtask references    generate docs/reference
-cargo xtask bench [crate] run the benchmarks with the release profile
-cargo xtask load [flags]  measure a month of profiles with the release profile (minutes; flags: --store s3, --plot FILE, …)
+cargo xtask bench SCENARIO [flags]
+                          measure the release server under load (requires Go; scenarios: tests/bench/README.md)
+cargo xtask microbench [crate]
+                          run the benchmarks of the crates with the release profile
 cargo xtask fuzz [secs]   run each fuzz target for some seconds (20)
 cargo xtask ui            build the web UI for the next build of flamestore (requires Node.js)
 cargo xtask ui-test       run lints, unit tests and browser tests of the UI (--screenshots also writes docs/ui)
@@ -44,9 +47,9 @@ fn main() -> ExitCode {
         ["upgrade-test", revision] => upgrade::test(revision),
         ["check"] => check(),
         ["references"] => references::write(),
-        ["bench"] => cargo(&["bench", "--workspace", "--benches"]),
-        ["bench", name] => cargo(&["bench", "--package", &format!("flamestore-{name}")]),
-        ["load", flags @ ..] => load(flags),
+        ["bench", args @ ..] => bench::run(args),
+        ["microbench"] => cargo(&["bench", "--workspace", "--benches"]),
+        ["microbench", name] => cargo(&["bench", "--package", &format!("flamestore-{name}")]),
         ["fuzz"] => fuzz::run(20),
         ["fuzz", seconds] => match seconds.parse() {
             Ok(seconds) => fuzz::run(seconds),
@@ -82,12 +85,6 @@ fn run(flags: &[&str]) -> Result<(), Failure> {
     let mut all: Vec<&str> = vec!["-target=all", "-storage.backend=filesystem", &bucket, &local];
     all.extend(flags);
     shell::run(&binary, &all)
-}
-
-fn load(flags: &[&str]) -> Result<(), Failure> {
-    cargo(&["build", "--release", "--package", "flamestore"])?;
-    let bench = ["bench", "--package", "flamestore-tests", "--features", "load", "--bench", "history", "--"];
-    cargo(&[&bench, flags].concat())
 }
 
 fn check() -> Result<(), Failure> {

@@ -1,0 +1,136 @@
+package main
+
+import (
+	"encoding/json"
+	"math"
+)
+
+// A reply is the response to a query.
+type reply struct {
+	query query
+	response
+	err       error
+	latencyMS float64
+}
+
+// An answer is what is checked of a reply.
+type answer struct {
+	// figure is the total of the values, or the length of a list.
+	figure int64
+	// functions is the number of names in a flame graph.
+	functions int
+}
+
+func (r reply) decode() (answer, error) {
+	if r.err != nil {
+		return answer{}, r.err
+	}
+	body, err := r.body()
+	if err != nil {
+		return answer{}, err
+	}
+	if r.query.asJSON || r.query.method == render {
+		return decodeJSON(body)
+	}
+	return decodeProto(r.query.method, body)
+}
+
+// decodeJSON knows the methods that are sent as JSON. An answer has only one of these fields.
+func decodeJSON(body []byte) (answer, error) {
+	var a struct {
+		Names      []string
+		LabelsSet  []struct{}
+		Series     []struct{ Points []struct{ Value float64 } }
+		Flamegraph struct {
+			Names []string
+			Total int64 `json:",string"`
+		}
+		Flamebearer struct{ NumTicks int64 }
+	}
+	err := json.Unmarshal(body, &a)
+	figure := int64(len(a.Names)+len(a.LabelsSet)) + a.Flamegraph.Total + a.Flamebearer.NumTicks
+	for _, s := range a.Series {
+		for _, p := range s.Points {
+			figure += int64(p.Value)
+		}
+	}
+	return answer{figure, len(a.Flamegraph.Names)}, err
+}
+
+func decodeProto(method method, body []byte) (a answer, err error) {
+	switch m := parseMessage(body, &err); method {
+	case flameGraph, spanProfile:
+		graph := m.message(1)
+		a = answer{int64(graph.number(3)), len(graph.strings(1))}
+	case diffHalves:
+		graph := m.message(1)
+		a.figure = int64(graph.number(5) + graph.number(6))
+	case timeSeries:
+		for _, series := range m.messages(1) {
+			for _, point := range series.messages(2) {
+				a.figure += int64(math.Float64frombits(point.number(1)))
+			}
+		}
+	case exportPprof:
+		for _, sample := range m.messages(2) {
+			for _, value := range sample.numbers(2) {
+				a.figure += int64(value)
+			}
+		}
+	case podValues:
+		a.figure = int64(len(m.strings(1)))
+	case listSeries:
+		a.figure = int64(len(m.messages(2)))
+	}
+	return a, err
+}
+
+// expected returns the figure of the right answer, with or without the pushes that failed.
+func (q query) expected(records []record, withFailed bool) (figure int64) {
+	// A point of a time series has the profiles of the step before it.
+	start, end := q.start.Add(-q.step).UnixMilli(), q.end.UnixMilli()
+	seen := map[[3]string]bool{}
+	once := func(key [3]string, entries int) {
+		if !seen[key] {
+			seen[key] = true
+			figure += int64(entries)
+		}
+	}
+	for i := range records {
+		switch r := &records[i]; {
+		case r.timeMS < start || r.timeMS > end || r.failed && !withFailed:
+		case q.service != "" && q.service != r.series.service:
+		case q.method == podValues:
+			once([3]string{r.series.pod}, 1)
+		case q.method == listSeries && q.byServices:
+			once([3]string{r.series.service, r.series.name}, r.types)
+		case q.method == listSeries:
+			once([3]string{r.series.service, r.series.name, r.series.pod}, r.types)
+		case q.method == spanProfile:
+			if r.span == q.span {
+				figure += r.inSpan
+			}
+		case q.function != "":
+			figure += r.inFunction
+		default:
+			figure += r.cpuNanos
+		}
+	}
+	return figure
+}
+
+// verify reports whether a reply has all acknowledged profiles, and none that were not sent. If not, the run fails.
+func (s *server) verify(r reply) bool {
+	got, err := r.decode()
+	if err != nil {
+		s.bench.fail("WRONG %s: %v", r.query.name, err)
+		return false
+	}
+	records := s.ledger.records()
+	want := r.query.expected(records, false)
+	if got.figure < want || got.figure > want && got.figure > r.query.expected(records, true) {
+		s.bench.fail("WRONG %s: got %d, want %d", r.query.name, got.figure, want)
+		return false
+	}
+	return true
+}

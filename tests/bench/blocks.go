@@ -1,0 +1,93 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+type block struct {
+	Block         string
+	Level, Series int
+}
+
+// blocks returns the live blocks.
+func (s *server) blocks() ([]block, error) {
+	var list struct{ Blocks []block }
+	body, err := s.client.get(s.urlOf("compactor") + "/api/v1/blocks")
+	if err == nil {
+		err = json.Unmarshal(body, &list)
+	}
+	if err == nil && list.Blocks == nil {
+		err = errors.New("the answer has no list of blocks")
+	}
+	return list.Blocks, err
+}
+
+// byLevel describes the number of blocks of each compaction level.
+func byLevel(blocks []block) string {
+	counts := map[int]int{}
+	for _, b := range blocks {
+		counts[b.Level]++
+	}
+	text := fmt.Sprint(len(blocks), " blocks")
+	for _, level := range slices.Sorted(maps.Keys(counts)) {
+		text += fmt.Sprintf(" L%d:%d", level, counts[level])
+	}
+	return text
+}
+
+// storage is the size of the live blocks, and of the latest snapshot of the index.
+type storage struct {
+	blocks            []block
+	profiles          float64
+	bytes, indexBytes float64
+	bytesByKindOfFile map[string]float64
+}
+
+// storage reads the folder of the bucket, so it requires a server that the benchmark has started.
+func (s *server) storage() storage {
+	tenant := filepath.Join(s.bucketDir(), "anonymous")
+	st := storage{blocks: must(s.blocks()), profiles: float64(s.ledger.totals().profiles), bytesByKindOfFile: map[string]float64{}}
+	for _, b := range st.blocks {
+		for _, file := range must(os.ReadDir(filepath.Join(tenant, "blocks", b.Block))) {
+			size := float64(must(file.Info()).Size())
+			st.bytes += size
+			st.bytesByKindOfFile[kindOfFile(file.Name())] += size
+		}
+	}
+	for _, snapshot := range must(filepath.Glob(filepath.Join(tenant, "index", "*.json.zst"))) {
+		if info, err := os.Stat(snapshot); err == nil {
+			st.indexBytes = float64(info.Size())
+		}
+	}
+	return st
+}
+
+func kindOfFile(name string) string {
+	kind := name[:strings.IndexAny(name+".", "._")]
+	if slices.Contains([]string{"stacktraces", "fn", "locations", "functions"}, kind) {
+		return "symbols"
+	}
+	return kind
+}
+
+func (st storage) kindsOfFiles() []string { return slices.Sorted(maps.Keys(st.bytesByKindOfFile)) }
+
+func (st storage) String() string {
+	series := 0
+	for _, b := range st.blocks {
+		series += b.Series
+	}
+	text := fmt.Sprintf("%s, %d series rows, meta %.0f kB, index %.0f kB; bytes a profile: all %.0f",
+		byLevel(st.blocks), series, st.bytesByKindOfFile["meta"]/1e3, st.indexBytes/1e3, st.bytes/st.profiles)
+	for _, kind := range st.kindsOfFiles() {
+		text += fmt.Sprintf(" %s %.0f", kind, st.bytesByKindOfFile[kind]/st.profiles)
+	}
+	return text
+}

@@ -1,0 +1,3 @@
+module flamestore.test/bench
+
+go 1.25.0

@@ -1,0 +1,70 @@
+// Bench generates load for Flamestore, or for another server with Pyroscope's API, and prints what it costs.
+// README.md describes the scenarios.
+package main
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"slices"
+	"syscall"
+)
+
+// A scenario declares its flags, and returns the function that runs it once they are parsed.
+type scenario struct {
+	name, help string
+	declare    func(*flag.FlagSet) func(*bench)
+}
+
+var scenarios = []scenario{
+	{"push", "CPU, latency and stored bytes of pushes", declarePush},
+	{"query", "CPU and latency of queries, from heads and from blocks", declareQuery},
+	{"fleet", "push, query, replay and compaction with one of seven shapes of fleets", declareFleet},
+	{"steady", "a fleet that pushes in real time, while a user queries", declareSteady},
+	{"month", "a month of profiles, queried over 1, 7 and 30 days", declareMonth},
+}
+
+func main() {
+	interrupts := make(chan os.Signal, 1)
+	signal.Notify(interrupts, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	os.Exit(run(os.Args[1:], os.Stdout, systemClock{}, interrupts))
+}
+
+// run returns the exit code: 1 for a wrong answer or an error, 2 for wrong usage.
+func run(args []string, out io.Writer, clock clock, interrupts <-chan os.Signal) int {
+	at := slices.IndexFunc(scenarios, func(s scenario) bool { return len(args) > 0 && s.name == args[0] })
+	if at < 0 {
+		fmt.Fprintln(out, "usage: bench SCENARIO [flags] [-- flags of the server]; SCENARIO -h lists the flags")
+		for _, s := range scenarios {
+			fmt.Fprintf(out, "  %-7s %s\n", s.name, s.help)
+		}
+		return 2
+	}
+	b, flags := &bench{out: out, clock: clock}, flag.NewFlagSet(args[0], flag.ContinueOnError)
+	flags.SetOutput(out)
+	b.options.declare(flags)
+	scenario := scenarios[at].declare(flags)
+	if err := b.options.parse(flags, args[1:]); err == flag.ErrHelp {
+		return 0
+	} else if err != nil {
+		return 2
+	}
+	done := make(chan error, 1)
+	go func() { done <- attempt(func() { scenario(b) }) }()
+	select {
+	case err := <-done:
+		if err != nil {
+			b.fail("ERROR %v", err)
+		}
+	case <-interrupts:
+		b.close(false)
+		return 1
+	}
+	failed := b.failed.Load()
+	if b.close(failed); failed {
+		return 1
+	}
+	return 0
+}

@@ -1,0 +1,167 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"time"
+)
+
+const cpuProfileType = "process_cpu:cpu:nanoseconds:cpu:nanoseconds"
+
+// A method is one of querier.v1.QuerierService, or the route /pyroscope/render.
+type method string
+
+const (
+	flameGraph  method = "SelectMergeStacktraces"
+	spanProfile method = "SelectMergeSpanProfile"
+	timeSeries  method = "SelectSeries"
+	exportPprof method = "SelectMergeProfile"
+	diffHalves  method = "Diff"
+	podValues   method = "LabelValues"
+	listSeries  method = "Series"
+	render      method = "render"
+)
+
+// A query asks for CPU profiles, or for the labels of all profiles. Its bounds are whole seconds, and no pushed
+// profile has such a time, so it does not matter whether a server includes them.
+type query struct {
+	name       string
+	method     method
+	start, end time.Time
+	service    string // empty for all
+	// asJSON sends the query as the web UI does. The default is protobuf, as Grafana sends.
+	asJSON bool
+
+	step       time.Duration
+	groupBy    string
+	function   string
+	span       uint64
+	maxNodes   int64
+	byServices bool // a list of series has only the service and the profile type
+}
+
+// servicesQuery and sparklinesQuery are the first page of the web UI.
+func servicesQuery(name string, start, end time.Time) query {
+	return query{name: name, method: listSeries, start: start, end: end, byServices: true, asJSON: true}
+}
+
+func sparklinesQuery(name string, start, end time.Time, step time.Duration) query {
+	return query{name: name, method: timeSeries, start: start, end: end, step: step, groupBy: "service_name", asJSON: true}
+}
+
+// A parameter is a field of a request, with its names in JSON and in protobuf.
+type parameter struct {
+	name  string
+	field int
+	value any
+}
+
+type parameters []parameter
+
+func (all parameters) MarshalJSON() ([]byte, error) {
+	object := map[string]any{}
+	for _, p := range all {
+		object[p.name] = p.value
+	}
+	return json.Marshal(object)
+}
+
+func (all parameters) proto() (b []byte) {
+	for _, p := range all {
+		switch v := p.value.(type) {
+		case string:
+			b = putBytes(b, p.field, v)
+		case []string:
+			for _, s := range v {
+				b = putBytes(b, p.field, s)
+			}
+		case int64:
+			b = putNumber(b, p.field, v)
+		case float64:
+			b = putDouble(b, p.field, v)
+		case parameters:
+			b = putBytes(b, p.field, v.proto())
+		default:
+			panic(fmt.Sprintf("parameter %s has the type %T", p.name, v))
+		}
+	}
+	return b
+}
+
+func (q query) selector() string {
+	if q.service == "" {
+		return "{}"
+	}
+	return fmt.Sprintf("{service_name=%q}", q.service)
+}
+
+func (q query) parameters() parameters {
+	selection := parameters{{"profileTypeID", 1, cpuProfileType}, {"labelSelector", 2, q.selector()}}
+	bounds := parameters{{"start", 3, q.start.UnixMilli()}, {"end", 4, q.end.UnixMilli()}}
+	switch q.method {
+	case podValues:
+		return append(bounds, parameter{"name", 1, "pod"})
+	case listSeries:
+		if q.byServices {
+			return append(bounds, parameter{"labelNames", 2, []string{"service_name", "__profile_type__"}})
+		}
+		return append(bounds, parameter{"matchers", 1, []string{"{}"}})
+	case spanProfile:
+		return append(selection, parameter{"spanSelector", 3, []string{spanID(q.span)}},
+			parameter{"start", 4, q.start.UnixMilli()}, parameter{"end", 5, q.end.UnixMilli()})
+	case diffHalves:
+		middle := q.start.Add(q.end.Sub(q.start) / 2).Truncate(time.Second)
+		left := query{method: flameGraph, service: q.service, start: q.start, end: middle}
+		right := query{method: flameGraph, service: q.service, start: middle, end: q.end}
+		return parameters{{"left", 1, left.parameters()}, {"right", 2, right.parameters()}}
+	}
+	all := append(selection, bounds...)
+	if q.method == timeSeries {
+		all = append(all, parameter{"step", 6, q.step.Seconds()})
+	}
+	if q.groupBy != "" {
+		all = append(all, parameter{"groupBy", 5, []string{q.groupBy}})
+	}
+	if q.function != "" {
+		filter := parameters{{"includeFunctionNames", 1, []string{q.function}}}
+		all = append(all, parameter{"stackTraceSelector", 8, parameters{{"frameFilter", 3, filter}}})
+	}
+	if q.maxNodes > 0 {
+		all = append(all, parameter{"maxNodes", 5, q.maxNodes})
+	}
+	return all
+}
+
+// ask sends a query. It leaves decoding to the caller, which does that outside of its measurement.
+func (s *server) ask(q query) reply {
+	base, r := s.urlOf("query-frontend"), reply{query: q}
+	route, begin := base+"/querier.v1.QuerierService/"+string(q.method), s.bench.clock.now()
+	switch {
+	case q.method == render:
+		values := url.Values{"query": {cpuProfileType + q.selector()}, "format": {"json"},
+			"from": {fmt.Sprint(q.start.UnixMilli())}, "until": {fmt.Sprint(q.end.UnixMilli())}}
+		r.response, r.err = s.client.send(base+"/pyroscope/render?"+values.Encode(), "", nil)
+	case q.asJSON:
+		body, _ := json.Marshal(q.parameters()) // fails for none of the types of parameters
+		r.response, r.err = s.client.send(route, typeJSON, body)
+	default:
+		r.response, r.err = s.client.send(route, typeProto, q.parameters().proto())
+	}
+	r.latencyMS = milliseconds(s.bench.clock.now().Sub(begin))
+	return r
+}
+
+// measureQuery sends a query several times, and checks all answers.
+func (s *server) measureQuery(q query, times int) (cost, []reply) {
+	replies := make([]reply, times)
+	spent := s.measure(func() {
+		for i := range replies {
+			replies[i] = s.ask(q)
+		}
+	})
+	for _, r := range replies {
+		s.verify(r)
+	}
+	return spent, replies
+}

@@ -1,0 +1,236 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// A server is one process or a cluster on loopback, or a running server at a URL.
+type server struct {
+	target
+	bench     *bench
+	client    client
+	ledger    ledger
+	processes []*process
+	// isFlamestore says whether the server has Flamestore's metrics and list of blocks.
+	isFlamestore bool
+
+	dir        string
+	storeFlags []string
+	readyAfter time.Duration // of the last start
+	exitedCPU  time.Duration
+	peakMiB    float64 // of the current measurement
+}
+
+// newServer returns a server that is ready, and has no profiles since the given time.
+func (b *bench) newServer(t target, since time.Time, compaction compaction) *server {
+	s := &server{target: t, bench: b}
+	if s.isExternal() {
+		s.connect(since)
+		return s
+	}
+	s.client, s.isFlamestore, s.dir = newClient(""), true, b.folder()
+	s.storeFlags = []string{"-storage.backend=filesystem", "-storage.filesystem.dir=" + s.bucketDir()}
+	if s.s3 {
+		s.storeFlags = b.startS3(s.bucketDir(), s.s3Delay, filepath.Join(s.dir, "s3.log"))
+	}
+	s.start(compaction)
+	return s
+}
+
+func (s *server) connect(since time.Time) {
+	s.url, s.client = strings.TrimRight(s.url, "/"), newClient(s.tenant)
+	for _, pid := range s.pids {
+		p := &process{name: fmt.Sprint("process ", pid), pid: pid}
+		p.cpu() // fails if there is no such process
+		s.processes = append(s.processes, p)
+	}
+	if len(s.pids) == 0 {
+		s.bench.say("skipped, because the processes of %s are unknown: CPU and memory", s.url)
+	}
+	q := servicesQuery("services", since, s.bench.clock.now())
+	if found := must(s.ask(q).decode()); found.figure > 0 {
+		abortf("%s already has profiles since %s, so answers cannot be checked: use another -tenant", s.url, since.Format(time.RFC3339))
+	}
+	_, err := s.blocks()
+	s.isFlamestore = err == nil
+}
+
+func (s *server) isExternal() bool { return s.url != "" }
+
+// canRestart says that a stage is skipped if the server is not ours to restart.
+func (s *server) canRestart(stage string) bool {
+	if s.isExternal() {
+		s.bench.say("skipped, because %s cannot be restarted: %s", s.url, stage)
+	}
+	return !s.isExternal()
+}
+
+// canInspect says that a stage is skipped if the server is not Flamestore.
+func (s *server) canInspect(stage string) bool {
+	if !s.isFlamestore {
+		s.bench.say("skipped, because %s lacks Flamestore's API: %s", s.url, stage)
+	}
+	return s.isFlamestore
+}
+
+func (s *server) bucketDir() string { return filepath.Join(s.dir, "buckets", "bench") }
+
+// urlOf returns the address of the first process with a role.
+func (s *server) urlOf(role string) string {
+	if s.isExternal() {
+		return s.url
+	}
+	at := slices.IndexFunc(s.processes, func(p *process) bool { return strings.Contains(p.name, role) })
+	return s.processes[max(at, 0)].url
+}
+
+// roles returns the target of each process, in the order in which they stop.
+func (s *server) roles() []string {
+	if s.ingesters <= 0 {
+		return []string{"all"}
+	}
+	return slices.Concat([]string{"distributor"}, slices.Repeat([]string{"ingester"}, s.ingesters),
+		[]string{"querier,query-frontend", "compactor"}, slices.Repeat([]string{"store-gateway"}, max(s.storeGateways, 1)))
+}
+
+type compaction bool
+
+const (
+	withCompaction    compaction = true
+	withoutCompaction compaction = false
+)
+
+// start uses the default settings, without the limits of age and rate.
+func (s *server) start(compaction compaction) {
+	b, roles := s.bench, s.roles()
+	ports, begin := freePorts(3*len(roles)), b.clock.now()
+	for i, role := range roles {
+		name := role
+		if first := slices.Index(roles, role); role == "ingester" || role == "store-gateway" {
+			name = fmt.Sprint(role, "-", i-first+1)
+		}
+		args := []string{"-target=" + role,
+			"-server.http-listen-address=127.0.0.1", "-server.http-listen-port=" + ports[3*i],
+			"-server.grpc-listen-address=127.0.0.1", "-server.grpc-listen-port=" + ports[3*i+1],
+			"-memberlist.bind-addr=127.0.0.1", "-memberlist.bind-port=" + ports[3*i+2],
+			"-pyroscopedb.data-path=" + filepath.Join(s.dir, name), "-validation.reject-older-than=0",
+			"-distributor.ingestion-rate-limit-mb=100000", "-distributor.ingestion-burst-size-mb=100000"}
+		if len(roles) > 1 {
+			args = append(args, "-memberlist.join=127.0.0.1:"+ports[2], "-ingester.lifecycler.addr=127.0.0.1")
+		}
+		if s.memoryBytes > 0 {
+			args = append(args, fmt.Sprint("-memory-limit=", s.memoryBytes))
+		}
+		if compaction == withoutCompaction {
+			args = append(args, "-compactor.disabled-tenants=anonymous")
+		}
+		child := exec.Command(s.binary, slices.Concat(args, s.storeFlags, s.flags)...)
+		p := startProcess(name, "http://127.0.0.1:"+ports[3*i], filepath.Join(s.dir, name+".log"), child)
+		b.onClose(p.kill)
+		s.processes = append(s.processes, p)
+	}
+	for _, p := range s.processes {
+		s.await(p.name+" to be ready", 2*time.Minute, 25*time.Millisecond, func() bool {
+			_, err := s.client.get(p.url + "/ready")
+			return err == nil
+		})
+	}
+	s.readyAfter = b.clock.now().Sub(begin)
+	if len(roles) > 1 {
+		b.clock.sleep(2 * time.Second) // until all members know each other
+	}
+	// The first cleanup would otherwise be counted as a cost of what follows.
+	s.await("the first cleanup", 10*time.Minute, 100*time.Millisecond, func() bool {
+		return s.metricsOf("compactor").sum("pyroscope_compactor_block_cleanup_completed_total") > 0
+	})
+}
+
+// stop flushes the heads, unless the signal is SIGKILL.
+func (s *server) stop(signal syscall.Signal) {
+	s.checkRunning()
+	s.notePeak()
+	s.client.http.CloseIdleConnections()
+	for _, p := range s.processes {
+		check(p.child.Process.Signal(signal))
+		stopped := poll(s.bench.clock, 10*time.Minute, 10*time.Millisecond, func() bool {
+			s.peakMiB = max(s.peakMiB, p.peakMiB())
+			return p.hasExited()
+		})
+		if !stopped {
+			abortf("%s does not stop", p.name)
+		}
+		if state := p.child.ProcessState; !state.Success() && signal != syscall.SIGKILL {
+			s.bench.fail("ERROR %s stopped with %v", p.name, state)
+		}
+		s.exitedCPU += p.cpu()
+	}
+	s.processes = nil
+}
+
+// restart flushes the heads and empties the caches.
+func (s *server) restart() {
+	s.stop(syscall.SIGTERM)
+	s.start(withoutCompaction)
+}
+
+func (s *server) checkRunning() {
+	for _, p := range s.processes {
+		if p.hasExited() {
+			abortf("%s ended with %v, see %s.log", p.name, p.child.ProcessState, p.name)
+		}
+	}
+}
+
+func (s *server) await(what string, limit, pause time.Duration, condition func() bool) {
+	running := func() bool {
+		s.checkRunning()
+		return condition()
+	}
+	if !poll(s.bench.clock, limit, pause, running) {
+		abortf("waited %v for %s, see the logs", limit, what)
+	}
+}
+
+// compact starts a stopped server, and waits for the end of its first compaction run. It returns the number of merges.
+func (s *server) compact() int {
+	const failed = "pyroscope_compactor_runs_failed_total"
+	var m metrics
+	s.start(withCompaction)
+	s.await("compaction", time.Hour, 500*time.Millisecond, func() bool {
+		m = s.metricsOf("compactor")
+		return m.sum("pyroscope_compactor_runs_completed_total")+m.sum(failed) > 0
+	})
+	if m.sum(failed) > 0 {
+		s.bench.fail("ERROR compaction failed, see the log")
+	}
+	return int(m.sum("pyroscope_compactor_compactions_total"))
+}
+
+func (s *server) String() string {
+	words := []string{cmp.Or(s.url, s.binary)}
+	if s.ingesters > 0 {
+		words = append(words, fmt.Sprintf("(cluster, ingesters: %d)", s.ingesters))
+	}
+	if s.memoryBytes > 0 {
+		words = append(words, fmt.Sprintf("(%d MiB)", s.memoryBytes>>20))
+	}
+	return strings.Join(append(words, s.flags...), " ")
+}
+
+func freePorts(n int) (ports []string) {
+	for range n {
+		listener := must(net.Listen("tcp", "127.0.0.1:0"))
+		defer listener.Close()
+		ports = append(ports, strconv.Itoa(listener.Addr().(*net.TCPAddr).Port))
+	}
+	return ports
+}
