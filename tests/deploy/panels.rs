@@ -38,9 +38,9 @@ fn send_requests(cluster: &Monitored) {
     let old = pprof(CPU, SECOND, OLD);
     for _ in 0..2 {
         assert_eq!(cluster.push("shop", &old), 200);
-        // A deletion flushes the ingesters.
-        let nothing = format!("/api/v1/delete?query=%7Bpod%3D%22none%22%7D&from=1&until={}", now_seconds() * 1000);
-        let (status, text) = cluster.client("compactor").post(&nothing, "text/plain", &[], b"").unwrap();
+        // A deletion flushes the ingesters. Its range overlaps no block, so it neither causes a compaction nor aborts one.
+        let nothing = "/api/v1/delete?query=%7Bpod%3D%22none%22%7D&from=1&until=2";
+        let (status, text) = cluster.client("compactor").post(nothing, "text/plain", &[], b"").unwrap();
         assert!(status < 300, "{text}");
     }
     until("one compacted block", || {

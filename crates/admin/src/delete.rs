@@ -15,6 +15,8 @@ use crate::admin::Admin;
 
 /// Maximum number of unfinished requests per tenant. Every query has to apply them.
 pub const MAX_OPEN_DELETIONS: usize = 100;
+/// A request is tried this many times if compactions replace its blocks before it is committed.
+const MAX_ATTEMPTS: usize = 5;
 /// Time for which finished requests are listed.
 const KEEP_RECEIPTS_MS: i64 = 30 * 86_400_000;
 
@@ -120,7 +122,6 @@ impl Admin {
         until_ms: i64,
     ) -> Result<DeletionReceipt, Fault> {
         let parsed = QueryText::selector_of(selector)?;
-        let selector = parsed.to_string();
         if parsed.matchers.is_empty() {
             return Err(Fault::invalid(
                 "query: the selector is empty: to delete everything, use {service_name=~\".+\"}",
@@ -134,11 +135,28 @@ impl Admin {
         }
         let range = TimeRange::from_millis(from_ms, until_ms);
         self.parts.peers.flush(tenant).await?;
+        for _ in 0..MAX_ATTEMPTS {
+            if let Some(receipt) = Box::pin(self.hide(tenant, &parsed, range)).await? {
+                return Ok(receipt);
+            }
+        }
+        Err(Fault::unavailable("blocks were compacted during each attempt to delete from them: send the request again"))
+    }
+
+    /// Adds a request to the index. Returns `None` if a compaction has replaced one of its blocks in the meantime.
+    async fn hide(
+        &self,
+        tenant: &TenantId,
+        parsed: &Selector,
+        range: TimeRange,
+    ) -> Result<Option<DeletionReceipt>, Fault> {
+        let selector = parsed.to_string();
         let index = self.index(tenant);
         let view = self.view(&index).await?;
         let overlapping: Vec<Ulid> = view.listed().filter(|b| b.range().overlaps(range)).map(|b| b.ulid).collect();
         let asked_ms = self.parts.clock.now_millis();
-        let numbers = [from_ms.to_le_bytes(), until_ms.to_le_bytes(), self.parts.rng.next_u64().to_le_bytes()];
+        let numbers =
+            [range.from_nanos.to_le_bytes(), range.to_nanos.to_le_bytes(), self.parts.rng.next_u64().to_le_bytes()];
         let blocks: Vec<u8> = overlapping.iter().flat_map(|b| b.0.to_le_bytes()).collect();
         let id_parts = [b"deletion".as_slice(), numbers.as_flattened(), selector.as_bytes(), &blocks];
         let mut deletion = Deletion {
@@ -148,10 +166,11 @@ impl Admin {
             from_nanos: range.from_nanos,
             until_nanos: range.to_nanos,
             asked_ms,
-            profiles: self.matching(tenant, &view, &parsed, range).await?,
+            profiles: self.matching(tenant, &view, parsed, range).await?,
             blocks: overlapping,
             replaced: Vec::new(),
         };
+        let mut is_outdated = false;
         let edited = self
             .edit(&index, &view, |snapshot| {
                 if snapshot.deletions.iter().any(|d| d.id == deletion.id) {
@@ -167,10 +186,9 @@ impl Admin {
                     ));
                 }
                 view.list_in(snapshot);
-                if let Some(gone) = deletion.blocks.iter().find(|b| snapshot.block(**b).is_none()) {
-                    return Err(Fault::unavailable(format!(
-                        "block {gone} was compacted in the meantime: send the request again"
-                    )));
+                is_outdated = deletion.blocks.iter().any(|block| snapshot.block(*block).is_none());
+                if is_outdated {
+                    return Err(Fault::new(Kind::Conflict, "a block was compacted in the meantime"));
                 }
                 // If a lost block is restored later, the deletion applies to it too.
                 let lost = snapshot.lost.iter().filter(|lost| lost.range().overlaps(range));
@@ -179,7 +197,11 @@ impl Admin {
                 snapshot.deletions.push(deletion.clone());
                 Ok(())
             })
-            .await?;
+            .await;
+        if is_outdated {
+            return Ok(None);
+        }
+        let edited = edited?;
         index.keep(&Request::of(&deletion, &edited)).await?;
         self.parts.peers.refresh_queriers(tenant).await;
         tracing::info!(
@@ -187,7 +209,7 @@ impl Admin {
             profiles = deletion.profiles,
             "compactor: deletion on request: hidden from queries"
         );
-        Ok(DeletionReceipt::of(&deletion, &edited, self.parts.bucket.keeps_deleted().await))
+        Ok(Some(DeletionReceipt::of(&deletion, &edited, self.parts.bucket.keeps_deleted().await)))
     }
 
     /// Counts the matching profiles that were not deleted before. Returns `None` if a block cannot be read.
