@@ -28,7 +28,9 @@ pub(crate) async fn identify(context: &Context) -> Result<(), Fault> {
 pub(crate) async fn check_at_start(context: &Context) -> Result<(), Fault> {
     if !context.me().bucket.is_empty() && !context.config.memberlist.join_members.is_empty() {
         let mut changes = context.cluster.gossip().changed();
-        let _ = tokio::time::timeout(JOIN_WAIT, changes.wait_for(|_| context.cluster.members().len() > 1)).await;
+        // Not `wait_for`: its predicate holds the lock of the channel, and the member table sends under its own lock.
+        let joined = async { while context.cluster.members().len() <= 1 && changes.changed().await.is_ok() {} };
+        let _ = tokio::time::timeout(JOIN_WAIT, joined).await;
     }
     check(context).await
 }
