@@ -1681,10 +1681,13 @@ components:
         matchers: { type: array, items: { type: string } }
         start: { type: [string, integer], format: int64 }
         end: { type: [string, integer], format: int64 }
+        prefix: { type: string }
+        limit: { type: integer, format: uint32 }
     types.v1.LabelValuesResponse:
       type: object
       properties:
         names: { type: array, items: { type: string } }
+        truncated: { type: boolean }
     types.v1.Labels:
       type: object
       properties:

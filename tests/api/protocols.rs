@@ -83,7 +83,13 @@ fn ask(rpc: &Rpc, start: i64, end: i64) -> Answers {
             "LabelValues",
             "types.v1.LabelValuesRequest",
             "types.v1.LabelValuesResponse",
-            types::LabelValuesRequest { name: "by".into(), matchers: matchers.clone(), start, end }
+            types::LabelValuesRequest {
+                name: "by".into(),
+                matchers: matchers.clone(),
+                start,
+                end,
+                ..Default::default()
+            }
         ),
         names: call!(
             "LabelNames",

@@ -36,7 +36,7 @@ pub(crate) fn run(client: &Client, args: &Labels) -> Result<Exit, Failure> {
     let (start, end) = (range.from_ms, range.until_ms);
     let words = match &args.name {
         Some(name) => {
-            let request = LabelValuesRequest { name: name.clone(), matchers, start, end };
+            let request = LabelValuesRequest { name: name.clone(), matchers, start, end, ..Default::default() };
             client.call::<_, LabelValuesResponse>("querier.v1.QuerierService/LabelValues", &request)?.names
         }
         None => {

@@ -86,11 +86,15 @@ impl QuerierService for QuerierRpc {
             if r.name.is_empty() {
                 return Err(Fault::invalid("name is required: the name of a label"));
             }
-            let names = match self.select(&caller, &r.matchers, millis(r.start), millis(r.end))? {
-                Some(select) => self.0.label_values(&caller, select, &r.name).await?,
-                None => Vec::new(),
+            let Some(select) = self.select(&caller, &r.matchers, millis(r.start), millis(r.end))? else {
+                return Ok(types::LabelValuesResponse::default());
             };
-            Ok(types::LabelValuesResponse { names })
+            let mut names = self.0.label_values(&caller, select, &r.name).await?;
+            names.retain(|value| value.starts_with(&r.prefix));
+            let limit = if r.limit == 0 { usize::MAX } else { r.limit as usize };
+            let truncated = names.len() > limit;
+            names.truncate(limit);
+            Ok(types::LabelValuesResponse { names, truncated })
         };
         done(answer.await)
     }
