@@ -125,6 +125,7 @@ fn health_alerts_fire_after_their_faults() {
     kill_processes(&mut cluster);
     lose_log(&mut cluster);
     break_log_copy(&cluster);
+    overflow_heads(&cluster);
     replace_targets(&cluster);
 
     let fired = cluster.prometheus.label_values(EVER_FIRED, "alertname").unwrap();
@@ -204,6 +205,16 @@ fn break_log_copy(cluster: &Monitored) {
     std::os::unix::fs::symlink(&logs, &logs).unwrap();
     assert_eq!(server.client().push_folded("shop", now_seconds(), "main 1\n").unwrap().0, 200);
     until_fired(cluster, &["FlamestoreLogCopyLagging"], || ());
+}
+
+/// Each push fills the heads. They are too small if that takes less than a fifteenth of their maximum age.
+fn overflow_heads(cluster: &Monitored) {
+    let server = Server::start(&["-ingester.max-head-bytes=100000", "-ingester.max-head-age=15s"]);
+    scrape_only(cluster, &server);
+    let stacks: String = (0..2000).map(|i| format!("main;function_{i} 1\n")).collect();
+    until_fired(cluster, &["FlamestoreMemoryTooSmall"], || {
+        assert_eq!(server.client().push_folded("shop", now_seconds(), &stacks).unwrap().0, 200);
+    });
 }
 
 /// Lets Prometheus scrape a server that lacks a working disk and file descriptors, and then nothing.

@@ -85,7 +85,7 @@ fn frames_without_symbols_are_not_merged() {
         ],
     );
     sender.push_accepted("name=partial&format=pprof", &body);
-    let expected = values(&[("server+0x402000", 30), ("server+0x403000", 70)]);
+    let expected = values(&[("server+0x2000", 30), ("server+0x3000", 70)]);
     assert_eq!(sender.cpu("partial"), expected);
     sender.restart();
     assert_eq!(sender.cpu("partial"), expected, "the log must contain the repaired profile");

@@ -96,5 +96,5 @@ fn rolled_up(bencher: divan::Bencher, hours: i64) {
 #[divan::bench(args = LONG)]
 fn from_samples(bencher: divan::Bencher, hours: i64) {
     let opened = opened(hours);
-    merge(bencher, &opened, &opened.block.without_roll_ups());
+    merge(bencher, &opened, &opened.block.without_optional_files());
 }

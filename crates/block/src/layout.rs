@@ -16,7 +16,10 @@ pub const VERSION: u32 = 1;
 /// Revision of the writer. Increase it if the same rows are encoded as different bytes, for example after an update of
 /// a library. The id of a compacted block depends on it, so two versions of the program never write different bytes
 /// under the same id during an upgrade.
-pub const REVISION: u32 = 3;
+pub const REVISION: u32 = 4;
+
+/// Number of consecutive samples that share a row of span_filters.parquet.
+pub(crate) const SPAN_FILTER_SAMPLES: u64 = 32 << 10;
 
 /// The Parquet files of a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -32,6 +35,8 @@ pub(crate) enum Table {
     RollUp(Resolution),
     /// Optional. The totals of each bucket by stack.
     RollUpSamples(Resolution),
+    /// Optional. Bloom filters of the span and trace ids of samples. Its rows do not belong to datasets.
+    SpanFilters,
 }
 
 /// The length of the buckets of a roll-up.
@@ -166,7 +171,7 @@ impl Table {
     /// All tables, including optional ones.
     pub(crate) fn known() -> impl Iterator<Item = Table> {
         let optional = Resolution::ALL.into_iter().flat_map(|r| [Table::RollUp(r), Table::RollUpSamples(r)]);
-        Table::ALL.into_iter().chain(optional)
+        Table::ALL.into_iter().chain(optional).chain([Table::SpanFilters])
     }
 
     pub(crate) const fn name(self) -> &'static str {
@@ -178,6 +183,7 @@ impl Table {
             Table::FnTree => "fn_tree",
             Table::Locations => "locations",
             Table::Functions => "functions",
+            Table::SpanFilters => "span_filters",
             Table::RollUp(Resolution::Block) => "rollup_block",
             Table::RollUp(Resolution::Hour) => "rollup_1h",
             Table::RollUp(Resolution::FiveMinutes) => "rollup_5m",
@@ -196,6 +202,7 @@ impl Table {
             Table::FnTree => "fn_tree.parquet",
             Table::Locations => "locations.parquet",
             Table::Functions => "functions.parquet",
+            Table::SpanFilters => "span_filters.parquet",
             Table::RollUp(Resolution::Block) => "rollup_block.parquet",
             Table::RollUp(Resolution::Hour) => "rollup_1h.parquet",
             Table::RollUp(Resolution::FiveMinutes) => "rollup_5m.parquet",
@@ -209,6 +216,9 @@ impl Table {
     pub(crate) fn columns(self) -> Vec<Column> {
         use Encode::{Delta, Dictionary, FrontCoded, Plain};
         let own = match self {
+            Table::SpanFilters => {
+                return vec![column("first_sample", Delta), Column { page_rows: 8, ..ids("bloom_filter", 1) }];
+            }
             Table::Series => vec![
                 column("profile_type", Dictionary),
                 column("series_id", Delta),
@@ -297,7 +307,9 @@ impl Table {
 
     /// The schema, in the text form of the Parquet format.
     pub(crate) fn schema(self, optional: Optional) -> Result<TypePtr, Fault> {
+        let service = if self == Table::SpanFilters { "" } else { "required binary service_name (STRING);" };
         let own = match self {
+            Table::SpanFilters => "required int64 first_sample (INTEGER(64,false)); required binary bloom_filter;",
             Table::Series => {
                 "required binary profile_type (STRING);
                  required int32 series_id (INTEGER(32,false));
@@ -389,10 +401,7 @@ impl Table {
             }
             false => "",
         };
-        let text = format!(
-            "message {} {{ required binary service_name (STRING); {own} {span} {trace} {annotations} }}",
-            self.name()
-        );
+        let text = format!("message {} {{ {service} {own} {span} {trace} {annotations} }}", self.name());
         parse_message_type(&text).map(TypePtr::from).map_err(unwritable(self.file()))
     }
 
@@ -403,6 +412,7 @@ impl Table {
             Table::Profiles => &[0, 1, 2, 4, 6],
             Table::Samples => &[0, 1, 2],
             Table::Locations => &[0, 1, 2],
+            Table::SpanFilters => &[0],
             // Not sorted by profile type and series, because the totals of all series follow those of single ones.
             Table::RollUp(_) => &[0, 3],
             Table::RollUpSamples(_) => &[0, 1, 2],

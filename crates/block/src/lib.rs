@@ -19,4 +19,7 @@ pub use meta::{Meta, Origin};
 pub use read::{Block, BlockCache, Hidden};
 pub use ulid::Ulid;
 pub use upload::{CommittedBlock, upload};
-pub use write::{BlockMeta, DatasetInput, FileContent, ProfileInput, SeriesInput, Written, write_block, write_streams};
+pub use write::{
+    BlockMeta, DatasetInput, FileContent, ProfileInput, SeriesInput, Written, write_block, write_block_counted,
+    write_streams,
+};

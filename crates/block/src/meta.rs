@@ -1,11 +1,13 @@
 //! `meta.json`: the description of a block and the checksums of its files. Version 1.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
+use std::hash::Hash;
+use std::sync::Arc;
 
 use flamestore_model::labels::names;
 use flamestore_model::{AskedType, Fault, Select, TenantId, TimeRange};
 use flamestore_objstore::sealed;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::layout::{Resolution, Table, VERSION};
 use crate::refusal::corrupt;
@@ -41,9 +43,13 @@ pub struct Meta {
     /// [`MAX_DELETIONS`] are listed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deletions: Vec<Ulid>,
+    /// The version of the rules by which its frames were made the same in all processes. 0 if some may not be.
+    #[serde(default)]
+    pub frame_rules: u32,
     pub stats: BlockStats,
     /// Sorted by service name.
-    pub datasets: Vec<DatasetMeta>,
+    #[serde(deserialize_with = "read_datasets")]
+    pub datasets: Arc<[DatasetMeta]>,
     pub files: Vec<FileMeta>,
 }
 
@@ -52,6 +58,34 @@ pub struct Meta {
 pub struct Origin {
     pub ingester: String,
     pub epoch: u64,
+}
+
+/// Separates the name of an ingester from the id of a split.
+const SPLIT: char = '~';
+
+/// A compaction that splits its result gives the flushes to the block of the ordinary services, with one more origin for
+/// the split itself. The blocks of the large services get origins of their own. So no two live blocks share an origin.
+impl Origin {
+    pub fn of_split(split: Ulid) -> Origin {
+        Origin::default().split_by(split)
+    }
+
+    /// The origin of the profiles of large services that a split has taken from this one.
+    #[must_use]
+    pub fn split_by(&self, split: Ulid) -> Origin {
+        Origin { ingester: format!("{}{SPLIT}{split}", self.ingester), epoch: self.epoch }
+    }
+
+    /// The inverse of [`Origin::split_by`].
+    pub fn before_split(&self) -> Option<(Origin, Ulid)> {
+        let (ingester, split) = self.ingester.rsplit_once(SPLIT).filter(|(ingester, _)| !ingester.is_empty())?;
+        Some((Origin { ingester: ingester.to_owned(), epoch: self.epoch }, Ulid::parse(split)?))
+    }
+
+    /// The ingester that has flushed the profiles. Empty for the origin of a split itself.
+    pub fn flushed_by(&self) -> &str {
+        self.ingester.split(SPLIT).next().unwrap_or_default()
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -71,10 +105,32 @@ pub struct DatasetMeta {
     pub min_time_nanos: i64,
     pub max_time_nanos: i64,
     /// Sorted.
-    pub profile_types: Vec<String>,
+    pub profile_types: Arc<[String]>,
     /// The number of values of each label name.
-    pub labels: BTreeMap<String, u64>,
+    pub labels: Arc<BTreeMap<String, u64>>,
     pub rows: DatasetRows,
+}
+
+/// Makes datasets share equal lists of profile types and labels. Most services of a fleet have the same ones, and
+/// without sharing they would take nine tenths of the memory of a meta.
+pub(crate) fn share_lists(datasets: impl IntoIterator<Item = DatasetMeta>) -> Arc<[DatasetMeta]> {
+    fn shared<T: Hash + Eq + ?Sized>(known: &mut HashSet<Arc<T>>, list: Arc<T>) -> Arc<T> {
+        known.get(&list).cloned().unwrap_or_else(|| {
+            known.insert(list.clone());
+            list
+        })
+    }
+    let (mut types, mut labels) = (HashSet::new(), HashSet::new());
+    let share = |dataset: DatasetMeta| DatasetMeta {
+        profile_types: shared(&mut types, dataset.profile_types),
+        labels: shared(&mut labels, dataset.labels),
+        ..dataset
+    };
+    datasets.into_iter().map(share).collect()
+}
+
+fn read_datasets<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Arc<[DatasetMeta]>, D::Error> {
+    Vec::<DatasetMeta>::deserialize(deserializer).map(share_lists)
 }
 
 /// The dataset's rows in each file.
@@ -112,6 +168,7 @@ impl DatasetRows {
             Table::FnTree => self.fn_tree,
             Table::Locations => self.locations,
             Table::Functions => self.functions,
+            Table::SpanFilters => Rows::default(),
             Table::RollUp(Resolution::Block) => self.rollup_block,
             Table::RollUp(Resolution::Hour) => self.rollup_1h,
             Table::RollUp(Resolution::FiveMinutes) => self.rollup_5m,
@@ -212,17 +269,16 @@ impl Meta {
         format!("{}/blocks/{}/{file}", self.tenant, self.ulid)
     }
 
-    /// The object keys of the files that are required to read the block: all except roll-ups, which can be computed
-    /// from samples.
+    /// The object keys of the files that are required to read the block: all except those that can be computed from
+    /// samples.
     pub fn needed_keys(&self) -> impl Iterator<Item = String> {
         let needed = |file: &&FileMeta| Table::ALL.iter().any(|table| table.file() == file.path);
         self.files.iter().filter(needed).map(|file| self.key(&file.path))
     }
 
-    /// Returns whether the block has roll-ups.
-    pub(crate) fn has_roll_ups(&self) -> bool {
-        let rolled = |rows: &DatasetRows| Resolution::ALL.iter().any(|r| !rows.of(Table::RollUp(*r)).is_none());
-        self.datasets.iter().any(|dataset| rolled(&dataset.rows))
+    /// Returns whether the block has files that only make queries faster.
+    pub(crate) fn has_optional_files(&self) -> bool {
+        self.files.len() > Table::ALL.len()
     }
 
     pub(crate) fn file(&self, table: Table) -> Result<&FileMeta, Fault> {

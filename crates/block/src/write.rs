@@ -12,26 +12,29 @@ mod runs;
 mod samples;
 mod series;
 mod sink;
+mod span_filters;
 pub mod stream;
 mod symbols;
 mod table;
 
 use flamestore_memory::Scratch;
 use flamestore_model::{Fault, Labels, TenantId};
+use flamestore_symbols::FRAME_RULES;
 use parquet::data_type::ByteArray;
 
 pub use input::{DatasetInput, ProfileInput, SeriesInput};
 pub use runs::MAX_GROUP_ROWS;
 pub use sink::{FileContent, MAX_HELD_BYTES};
 
-use crate::layout::{Packing, Table, VERSION};
-use crate::meta::{BlockStats, DatasetMeta, DatasetRows, Meta, Origin, Rows};
+use crate::layout::{Packing, SPAN_FILTER_SAMPLES, Table, VERSION};
+use crate::meta::{BlockStats, DatasetMeta, DatasetRows, Meta, Origin, Rows, share_lists};
 use crate::ulid::Ulid;
 use in_memory::InMemoryDataset;
 use rollup::RollUps;
 use runs::Survey;
 use samples::Samples;
 use series::{ProfileRows, Series, changed};
+use span_filters::SpanFilters;
 use stream::{DatasetStream, Pass, ProfileSink};
 use symbols::{SymbolRows, SymbolTables};
 use table::{EncodeOptions, Encoded};
@@ -65,10 +68,23 @@ pub struct Written {
 ///
 /// Fails with `Internal` if the input violates the requirements, and with `Invalid` if there are no profiles.
 pub fn write_block(datasets: &[&dyn DatasetInput], block: &BlockMeta) -> Result<Written, Fault> {
+    write_block_counted(datasets, block, |_| {})
+}
+
+/// Like [`write_block`], and calls `on_progress` regularly with the memory of the files and their buffers.
+pub fn write_block_counted(
+    datasets: &[&dyn DatasetInput],
+    block: &BlockMeta,
+    mut on_progress: impl FnMut(usize),
+) -> Result<Written, Fault> {
     let mut in_memory: Vec<InMemoryDataset<'_>> =
         datasets.iter().map(|dataset| InMemoryDataset::of(*dataset)).collect();
     let mut streams: Vec<&mut dyn DatasetStream> = in_memory.iter_mut().map(|dataset| dataset as _).collect();
-    write_streams(&mut streams, block, None, &mut |_| Ok(()))?
+    let mut count = |bytes| {
+        on_progress(bytes);
+        Ok(())
+    };
+    write_streams(&mut streams, block, None, &mut count)?
         .ok_or_else(|| Fault::invalid("a block needs at least one profile"))
 }
 
@@ -96,7 +112,10 @@ pub fn write_streams(
     runs::check_sizes(&surveys)?;
     let packing = if block.level > 0 { Packing::Dense } else { Packing::Quick };
     let options = EncodeOptions { packing, spill: spill.cloned() };
+    let has_ids = surveys.iter().any(|survey| survey.spans || survey.traces);
+    let has_filters = has_ids && surveys.iter().map(|survey| survey.samples).sum::<u64>() > SPAN_FILTER_SAMPLES;
     let mut writer = Writer {
+        span_filters: has_filters.then(|| SpanFilters::new(&options)).transpose()?,
         series: Series::new(&options)?,
         profiles: ProfileRows::new(&options, surveys.iter().any(|s| s.annotations))?,
         samples: Samples::new(&surveys, &options)?,
@@ -121,6 +140,7 @@ struct Writer<'t> {
     samples: Samples,
     symbols: SymbolTables,
     roll_ups: Option<RollUps>,
+    span_filters: Option<SpanFilters>,
     on_progress: &'t mut dyn FnMut(usize) -> Result<(), Fault>,
 }
 
@@ -143,7 +163,8 @@ impl Writer<'_> {
     fn report_progress(&mut self) -> Result<(), Fault> {
         let in_memory = self.series.held_bytes() + self.profiles.held_bytes();
         let rolled = self.roll_ups.as_ref().map_or(0, RollUps::held_bytes);
-        (self.on_progress)(in_memory + self.samples.held_bytes() + self.symbols.held_bytes() + rolled)
+        let filters = self.span_filters.as_ref().map_or(0, SpanFilters::held_bytes);
+        (self.on_progress)(in_memory + self.samples.held_bytes() + self.symbols.held_bytes() + rolled + filters)
     }
 
     fn finish(self, block: &BlockMeta, datasets: Vec<DatasetMeta>) -> Result<Written, Fault> {
@@ -160,6 +181,9 @@ impl Writer<'_> {
         if let Some(roll_ups) = self.roll_ups {
             encoded.extend(roll_ups.finish()?);
         }
+        if let Some(filters) = self.span_filters {
+            encoded.push((Table::SpanFilters, filters.finish()?));
+        }
         let collected: Vec<_> = encoded.iter().map(|(table, encoded)| encoded.describe(table.file())).collect();
         let meta = Meta {
             version: VERSION,
@@ -172,13 +196,14 @@ impl Writer<'_> {
             sources: block.sources.clone(),
             origins: block.origins.clone(),
             deletions: Vec::new(),
+            frame_rules: FRAME_RULES,
             stats: BlockStats {
                 series: datasets.iter().map(|d| d.rows.series.1).sum(),
                 profiles: datasets.iter().map(|d| d.rows.profiles.1).sum(),
                 samples: datasets.iter().map(|d| d.rows.samples.1).sum(),
                 bytes: collected.iter().map(|f| f.size).sum(),
             },
-            datasets,
+            datasets: share_lists(datasets),
             files: collected,
         };
         let files = encoded.into_iter().map(|(table, encoded)| (table.file(), encoded.content)).collect();
@@ -223,6 +248,9 @@ impl ProfileSink for Writing<'_, '_> {
         if let Some(roll_ups) = &mut writer.roll_ups {
             roll_ups.profile(profile)?;
         }
+        if let Some(filters) = &mut writer.span_filters {
+            filters.profile(profile)?;
+        }
         if row.is_multiple_of(PROGRESS_INTERVAL) { writer.report_progress() } else { Ok(()) }
     }
 }
@@ -258,7 +286,7 @@ impl DatasetCollector {
             min_time_nanos: survey.series.iter().map(|s| s.min_time).min().unwrap_or(0),
             max_time_nanos: survey.series.iter().map(|s| s.max_time).max().unwrap_or(0),
             profile_types: survey.runs.into_iter().map(|run| run.profile_type).collect(),
-            labels: survey.labels,
+            labels: survey.labels.into(),
             rows,
         });
     }

@@ -54,10 +54,15 @@ fn main() {
     // Resets the peak memory. If this is not permitted, the peak includes the creation of the sources.
     let _ = std::fs::write("/proc/self/clear_refs", "5");
     let before = resident("VmRSS");
-    let resources = MergeResources { max_bytes: BUDGET, spill, memory: flamestore_memory::Budget::unlimited() };
+    let resources = MergeResources {
+        max_service_nodes: u64::MAX,
+        max_bytes: BUDGET,
+        spill,
+        memory: flamestore_memory::Budget::unlimited(),
+    };
     let merged = runtime.block_on(Box::pin(merge(&blocks, &tenant, 1, &BTreeSet::new(), &resources))).expect("a merge");
     let cost = merged.cost;
-    let meta = merged.written.expect("a block").meta;
+    let meta = &merged.written[0].meta;
     let stacks: u64 = meta.datasets.iter().map(|d| d.rows.stacktraces.1).sum();
     println!("{parts} sources of {} MB become {} MB", cost.source_bytes / 1_000_000, meta.stats.bytes / 1_000_000);
     println!("{stacks} stacks, {} samples", meta.stats.samples);

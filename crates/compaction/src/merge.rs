@@ -11,9 +11,11 @@ mod cpu;
 mod functions;
 mod heap;
 mod ids;
+mod joined;
 mod locations;
 pub(crate) mod memory;
 mod profiles;
+mod split;
 mod tree;
 mod used;
 
@@ -22,21 +24,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_block::meta::MAX_DELETIONS;
-use flamestore_block::read::source::{BlockSource, DatasetSource};
+use flamestore_block::read::source::BlockSource;
 use flamestore_block::ulid::block_id;
-use flamestore_block::write::stream::{
-    DatasetStream, FnNodeRow, FunctionRow, LocationRow, Pass, ProfileSink, StackRow,
-};
+use flamestore_block::write::stream::DatasetStream;
 use flamestore_block::{Block, BlockMeta, Origin, REVISION, Ulid, VERSION, Written, write_streams};
 use flamestore_memory::{Budget, Scratch};
 use flamestore_model::{Fault, TenantId};
 
 use crate::plan;
-use functions::FunctionIds;
-use ids::{Ids, IdsBuilder};
+use joined::Joined;
 use memory::Memory;
-use tree::{Branch, Node};
-use used::Used;
 
 /// Maximum time to wait for memory. After that, the merge fails and is retried later.
 const MAX_WAIT: Duration = Duration::from_secs(60);
@@ -51,13 +48,16 @@ pub struct MergeResources {
     pub spill: Scratch,
     /// The memory budget of the process. A merge starts when it has reserved the memory for reading its sources.
     pub memory: Budget,
+    /// As in [`PlanConfig`](crate::PlanConfig). A service with more nodes in all sources gets blocks of its own.
+    pub max_service_nodes: u64,
 }
 
 /// The result of a merge.
 #[derive(Debug, Clone)]
 pub struct MergeOutput {
-    /// `None` if no profiles are left.
-    pub written: Option<Written>,
+    /// The new blocks, in the order in which they must be uploaded. There is one, unless no profiles are left or a service
+    /// is too large for one block.
+    pub written: Vec<Written>,
     pub cost: MergeCost,
 }
 
@@ -74,7 +74,7 @@ pub struct MergeCost {
     pub spilled_bytes: u64,
 }
 
-/// Creates the block that replaces `sources`. The same sources always give the same id and the same bytes.
+/// Creates the blocks that replace `sources`. The same sources always give the same ids and the same bytes.
 ///
 /// Query results do not change, with one exception: if a repeated push left a profile in two blocks under the same id,
 /// it is kept once. `deletions` are the requests whose profiles the sources hide. These profiles are removed, so the
@@ -106,22 +106,27 @@ pub async fn merge(
         sources.push(Arc::new(Box::pin(block.source(&spill)).await?));
         held.set(sources.iter().map(|source: &Arc<BlockSource>| source.held_bytes()).sum());
     }
-    let meta = BlockMeta {
-        ulid: id_of(&blocks, tenant, level, deletions),
-        tenant: tenant.clone(),
-        level,
-        origin: Origin::default(),
-        sources: blocks.iter().map(|b| b.meta().ulid).collect::<BTreeSet<_>>().into_iter().collect(),
-        origins: blocks.iter().flat_map(|b| b.meta().origins().to_vec()).collect::<BTreeSet<_>>().into_iter().collect(),
-    };
+    let id = id_of(&blocks, tenant, level, deletions);
+    let parts =
+        split::parts(&blocks.iter().map(|block| &**block.meta()).collect::<Vec<_>>(), id, resources.max_service_nodes);
+    let tenant = tenant.clone();
+    let page_budget = (resources.max_bytes / 2).saturating_sub(needs as u64);
     let source_bytes = blocks.iter().map(|block| block.meta().stats.bytes).sum();
     let (counted, folder) = (memory.clone(), spill.clone());
     let applied_deletions = applied_deletions(&blocks, deletions);
     let (written, cpu) = blocking(move || {
         let start = cpu::of_this_thread();
-        let mut written = write(&sources, &meta, &folder, &counted)?;
-        if let Some(written) = &mut written {
-            written.meta.deletions = applied_deletions;
+        let mut written = Vec::new();
+        for split::Part { ulid, sources: members, services, origins } in parts {
+            let sources: Vec<&Arc<BlockSource>> = members.into_iter().map(|member| &sources[member]).collect();
+            let ids: BTreeSet<Ulid> = sources.iter().map(|source| source.meta().ulid).collect();
+            let (tenant, origin, ids) = (tenant.clone(), Origin::default(), ids.into_iter().collect());
+            let meta = BlockMeta { ulid, tenant, level, origin, sources: ids, origins };
+            written.extend(write(&sources, &services, &meta, page_budget, &folder, &counted)?);
+        }
+        let frame_rules = sources.iter().map(|source| source.meta().frame_rules).min().unwrap_or_default();
+        for Written { meta, .. } in &mut written {
+            (meta.deletions, meta.frame_rules) = (applied_deletions.clone(), frame_rules);
         }
         drop(held);
         Ok((written, cpu::of_this_thread().saturating_sub(start)))
@@ -131,19 +136,29 @@ pub async fn merge(
     Ok(MergeOutput { written, cost })
 }
 
+/// Merges some services of the sources. `page_budget` is the memory for pages that are kept from one service to the next.
 fn write(
-    sources: &[Arc<BlockSource>],
+    sources: &[&Arc<BlockSource>],
+    services: &BTreeSet<String>,
     meta: &BlockMeta,
+    page_budget: u64,
     spill: &Scratch,
     memory: &Memory,
 ) -> Result<Option<Written>, Fault> {
-    let services: BTreeSet<&str> =
-        sources.iter().flat_map(|s| &s.meta().datasets).map(|d| d.service_name.as_str()).collect();
+    let mut kept_bytes = 0;
+    let mut keeps_pages = |source: &&Arc<BlockSource>| {
+        let with_source = kept_bytes + memory::kept_page_bytes(source.meta());
+        let fits = with_source > kept_bytes && with_source <= page_budget;
+        kept_bytes = if fits { with_source } else { kept_bytes };
+        fits
+    };
+    let keeps_pages: Vec<bool> = sources.iter().map(&mut keeps_pages).collect();
+    let _pages = memory.hold(usize::try_from(kept_bytes).unwrap_or(usize::MAX));
     let mut datasets = Vec::with_capacity(services.len());
     for service in services {
         let mut parts = Vec::new();
-        for source in sources {
-            parts.extend(source.dataset(service)?);
+        for (source, keeps_pages) in sources.iter().zip(&keeps_pages) {
+            parts.extend(source.dataset(service)?.map(|dataset| (dataset, *keeps_pages)));
         }
         datasets.push(Joined::of(service, parts, spill, memory));
     }
@@ -187,149 +202,6 @@ fn id_of(sources: &[&Block], tenant: &TenantId, level: u32, deletions: &BTreeSet
             &bytes(deletions),
         ],
     )
-}
-
-/// The merged rows of one service from several blocks. Tables per source exist only from their creation until their
-/// last use.
-struct Joined {
-    service: String,
-    sources: Vec<DatasetSource>,
-    used: Vec<Used>,
-    functions: Vec<FunctionIds>,
-    locations: Vec<Ids>,
-    fn_nodes: Vec<Ids>,
-    stacks: Vec<Ids>,
-    spill: Scratch,
-    memory: Memory,
-}
-
-impl Joined {
-    fn of(service: &str, sources: Vec<DatasetSource>, spill: &Scratch, memory: &Memory) -> Self {
-        Joined {
-            service: service.to_owned(),
-            sources,
-            used: Vec::new(),
-            functions: Vec::new(),
-            locations: Vec::new(),
-            fn_nodes: Vec::new(),
-            stacks: Vec::new(),
-            spill: spill.clone(),
-            memory: memory.clone(),
-        }
-    }
-
-    /// Counts the memory for reading a table of all sources until the result is dropped.
-    fn reading(&self) -> memory::CountedMemory {
-        let bytes: u64 = self.sources.iter().map(|source| memory::reader_bytes(source.rows())).sum();
-        self.memory.hold(usize::try_from(bytes).unwrap_or(usize::MAX))
-    }
-}
-
-impl DatasetStream for Joined {
-    fn service_name(&self) -> &str {
-        &self.service
-    }
-
-    fn profiles(&mut self, pass: Pass, to: &mut dyn ProfileSink) -> Result<(), Fault> {
-        let _reading = self.reading();
-        match pass {
-            Pass::Survey => {
-                self.used = self.sources.iter().map(|source| Used::none(source, &self.memory)).collect();
-                let used = &mut self.used;
-                let mut mark = |source: usize, old: &[u32], new: &mut Vec<u32>| {
-                    old.iter().for_each(|stack| used[source].stacks.set(*stack));
-                    new.extend_from_slice(old);
-                    Ok(())
-                };
-                profiles::walk(&self.sources, &self.memory, &mut mark, to)
-            }
-            Pass::Write => {
-                let ids = &mut self.stacks;
-                let mut translate = |source: usize, old: &[u32], new: &mut Vec<u32>| {
-                    let ids = &mut ids[source];
-                    old.iter().try_for_each(|stack| ids.get(*stack).map(|id| new.push(id)))
-                };
-                profiles::walk(&self.sources, &self.memory, &mut translate, to)?;
-                self.stacks = Vec::new();
-                Ok(())
-            }
-        }
-    }
-
-    fn functions(&mut self, to: &mut dyn FnMut(FunctionRow<'_>) -> Result<(), Fault>) -> Result<(), Fault> {
-        let _reading = self.reading();
-        for (source, used) in self.sources.iter().zip(&mut self.used) {
-            self.memory.check_cancelled()?;
-            used.complete(source)?;
-        }
-        let new_ids = || IdsBuilder::new(&self.spill, &self.memory);
-        self.functions = functions::merge(&self.sources, &self.used, new_ids, to)?;
-        Ok(())
-    }
-
-    fn locations(&mut self, to: &mut dyn FnMut(LocationRow<'_>) -> Result<(), Fault>) -> Result<(), Fault> {
-        let _reading = self.reading();
-        let new_ids = || IdsBuilder::new(&self.spill, &self.memory);
-        let functions = self.functions.iter_mut().map(|ids| &mut ids.functions);
-        self.locations = locations::merge(&self.sources, &self.used, functions, new_ids, to)?;
-        Ok(())
-    }
-
-    fn fn_nodes(&mut self, to: &mut dyn FnMut(FnNodeRow) -> Result<(), Fault>) -> Result<(), Fault> {
-        let _reading = self.reading();
-        let mut branches = Vec::with_capacity(self.sources.len());
-        for ((source, used), ids) in self.sources.iter().zip(&self.used).zip(&mut self.functions) {
-            let mut rows = source.fn_nodes()?;
-            branches.push(Branch {
-                source,
-                what: "function nodes",
-                read: Box::new(move || {
-                    let row = rows.advance()?;
-                    Ok(row.map(|row| Node { parent_delta: row.parent_delta, key: row.function, payload: 0 }))
-                }),
-                translate: Box::new(move |node| Ok((ids.names.get(node.key)?, 0))),
-                used: &used.fn_nodes,
-                ids: IdsBuilder::new(&self.spill, &self.memory),
-            });
-        }
-        self.fn_nodes =
-            tree::merge(branches, &mut |parent_delta, function, _| to(FnNodeRow { parent_delta, function }))?;
-        self.functions = Vec::new();
-        Ok(())
-    }
-
-    fn stacks(&mut self, to: &mut dyn FnMut(StackRow) -> Result<(), Fault>) -> Result<(), Fault> {
-        let _reading = self.reading();
-        let mut branches = Vec::with_capacity(self.sources.len());
-        let ids = self.locations.iter_mut().zip(&mut self.fn_nodes);
-        for ((source, used), (locations, fn_nodes)) in self.sources.iter().zip(&self.used).zip(ids) {
-            let mut rows = source.stacks()?;
-            branches.push(Branch {
-                source,
-                what: "stacks",
-                read: Box::new(move || {
-                    let row = rows.advance()?;
-                    Ok(row.map(|row| Node { parent_delta: row.parent_delta, key: row.location, payload: row.fn_node }))
-                }),
-                translate: Box::new(move |node| Ok((locations.get(node.key)?, fn_nodes.get(node.payload)?))),
-                used: &used.stacks,
-                ids: IdsBuilder::new(&self.spill, &self.memory),
-            });
-        }
-        let memory = &self.memory;
-        let mut given = 0u64;
-        self.stacks = tree::merge(branches, &mut |parent_delta, location, fn_node| {
-            given += 1;
-            if given.is_multiple_of(1 << 16) {
-                memory.check_cancelled()?;
-            }
-            to(StackRow { parent_delta, location, fn_node })
-        })?;
-        self.used = Vec::new();
-        self.locations = Vec::new();
-        self.fn_nodes = Vec::new();
-        Ok(())
-    }
 }
 
 /// Runs long computations on the blocking thread pool.

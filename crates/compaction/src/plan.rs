@@ -11,13 +11,15 @@ use flamestore_block::meta::DatasetMeta;
 use flamestore_block::ulid::block_id;
 use flamestore_block::{Meta, Ulid};
 
-use crate::merge::memory::reader_bytes;
+use crate::merge::memory::{kept_page_bytes, reader_bytes};
 
 /// Number of flushed blocks from which the current window is compacted too.
 pub const MAX_OPEN_BLOCKS: usize = 12;
 /// Maximum number of blocks of one job. Each needs open readers and a table of stacks.
 pub const MAX_SOURCES: usize = 128;
 
+/// Memory for pages that are kept between services does not reduce a job to fewer blocks than this.
+const MIN_SOURCES: u64 = 6;
 /// Memory of an open source in addition to pages: the footers of its files, and small files.
 const SOURCE_BYTES: u64 = 256 << 10;
 
@@ -30,8 +32,8 @@ pub struct PlanConfig {
     /// Maximum memory of a job. Reading its sources takes at most half of it, as estimated by [`memory`]. So it limits
     /// how many blocks are merged at once, but never prevents a merge.
     pub max_memory_bytes: u64,
-    /// Maximum number of nodes of a service in a merged block, in its trees of stacks and functions. Larger blocks are
-    /// not created, because a query reads all of these nodes together.
+    /// Maximum number of nodes of a service in a merged block, in its trees of stacks and functions. A query reads all of
+    /// these nodes together.
     pub max_service_nodes: u64,
 }
 
@@ -76,7 +78,14 @@ pub fn plan(blocks: &[Meta], rewrite: &BTreeSet<Ulid>, now_ms: i64, config: &Pla
                 continue;
             }
             members.sort_by_key(|i| (blocks[*i].min_time_nanos, blocks[*i].ulid));
-            for batch in batches(blocks, &members, config) {
+            // A merge gives large services blocks of their own. These are merged only with each other.
+            let large = large_services(members.iter().map(|i| &blocks[*i]), config.max_service_nodes);
+            let has_only_large = |i: &usize| {
+                !large.is_empty() && blocks[*i].datasets.iter().all(|dataset| large.contains(&*dataset.service_name))
+            };
+            let (of_large, others): (Vec<usize>, Vec<usize>) = members.into_iter().partition(has_only_large);
+            let of_large = batches(blocks, &of_large, config.max_memory_bytes, config.max_service_nodes);
+            for batch in batches(blocks, &others, config.max_memory_bytes, u64::MAX).into_iter().chain(of_large) {
                 batch.iter().for_each(|i| taken[*i] = true);
                 jobs.push(Job { level, sources: batch.into_iter().map(|i| blocks[i].clone()).collect() });
             }
@@ -125,33 +134,53 @@ impl Window {
 
 /// Splits the blocks of a window into batches that fit the budget but have at least two blocks. Single blocks are
 /// dropped.
-fn batches(blocks: &[Meta], members: &[usize], config: &PlanConfig) -> Vec<Vec<usize>> {
-    let budget = config.max_memory_bytes / 2;
+fn batches(blocks: &[Meta], members: &[usize], max_memory_bytes: u64, max_service_nodes: u64) -> Vec<Vec<usize>> {
+    let budget = max_memory_bytes / 2;
     let mut batches: Vec<Vec<usize>> = Vec::new();
-    let (mut open, mut used) = (Vec::new(), 0u64);
-    let mut nodes: HashMap<&str, u64> = HashMap::new();
+    let (mut open, mut used, mut nodes) = (Vec::new(), 0u64, ServiceNodes::default());
     for &i in members {
+        // A merge is slower if it cannot keep pages, but that is better than merging very few blocks.
         let needs = memory(&blocks[i]);
+        let needs = needs.max(needs.saturating_add(kept_page_bytes(&blocks[i])).min(budget / MIN_SOURCES));
         let is_full = open.len() > 1 && (used.saturating_add(needs) > budget || open.len() == MAX_SOURCES);
-        let datasets = &blocks[i].datasets;
-        let with = |dataset: &DatasetMeta| {
-            nodes.get(&*dataset.service_name).map_or(0, |n| n.saturating_add(nodes_of(dataset)))
-        };
-        if is_full || datasets.iter().any(|dataset| with(dataset) > config.max_service_nodes) {
+        if is_full || !nodes.has_room_for(&blocks[i], max_service_nodes) {
             batches.push(std::mem::take(&mut open));
-            used = 0;
-            nodes.clear();
+            (used, nodes) = (0, ServiceNodes::default());
         }
         open.push(i);
         used = used.saturating_add(needs);
-        for dataset in datasets {
-            let sum = nodes.entry(&dataset.service_name).or_default();
-            *sum = sum.saturating_add(nodes_of(dataset));
-        }
+        nodes.add(&blocks[i]);
     }
     batches.push(open);
     batches.retain(|batch| batch.len() > 1);
     batches
+}
+
+/// The nodes of each service in some blocks. A merged block has at most as many.
+#[derive(Default)]
+pub(crate) struct ServiceNodes<'a>(HashMap<&'a str, u64>);
+
+impl<'a> ServiceNodes<'a> {
+    pub(crate) fn add(&mut self, block: &'a Meta) {
+        for dataset in block.datasets.iter() {
+            let sum = self.0.entry(&dataset.service_name).or_default();
+            *sum = sum.saturating_add(nodes_of(dataset));
+        }
+    }
+
+    pub(crate) fn has_room_for(&self, block: &Meta, max_nodes: u64) -> bool {
+        let fits = |dataset: &DatasetMeta| {
+            self.0.get(&*dataset.service_name).is_none_or(|sum| sum.saturating_add(nodes_of(dataset)) <= max_nodes)
+        };
+        block.datasets.iter().all(fits)
+    }
+}
+
+/// The services that have more than `max_nodes` in all blocks together.
+pub(crate) fn large_services<'a>(blocks: impl Iterator<Item = &'a Meta>, max_nodes: u64) -> BTreeSet<&'a str> {
+    let mut nodes = ServiceNodes::default();
+    blocks.for_each(|block| nodes.add(block));
+    nodes.0.into_iter().filter(|(_, nodes)| *nodes > max_nodes).map(|(service, _)| service).collect()
 }
 
 fn nodes_of(dataset: &DatasetMeta) -> u64 {
@@ -187,7 +216,8 @@ mod tests {
             origins: vec![],
             deletions: vec![],
             stats: flamestore_block::meta::BlockStats { series: 1, profiles: 10, samples: 1000, bytes: 5000 },
-            datasets: vec![],
+            datasets: [].into(),
+            frame_rules: 0,
             files: vec![],
         }
     }
@@ -300,16 +330,22 @@ mod tests {
     }
 
     #[test]
-    fn blocks_stay_apart_when_a_service_would_have_too_many_stacks() {
-        let service = |name: &str, nodes: u64| {
-            let rows = DatasetRows { stacktraces: Rows(0, nodes), fn_tree: Rows(0, nodes), ..DatasetRows::default() };
-            let (service_name, labels) = (name.into(), BTreeMap::new());
-            DatasetMeta { service_name, min_time_nanos: 0, max_time_nanos: 0, profile_types: vec![], labels, rows }
+    fn only_the_blocks_of_a_large_service_stay_apart() {
+        let with = |id: u128, services: &[(&str, u64)]| {
+            let dataset = |(name, nodes): &(&str, u64)| {
+                let rows =
+                    DatasetRows { stacktraces: Rows(0, *nodes), fn_tree: Rows(0, *nodes), ..DatasetRows::default() };
+                DatasetMeta { service_name: (*name).into(), rows, ..DatasetMeta::default() }
+            };
+            Meta { datasets: services.iter().map(dataset).collect(), ..block(id, 0, id as i64) }
         };
-        let with = |id, nodes| Meta { datasets: vec![service("a", nodes), service("b", 1)], ..block(id, 0, id as i64) };
-        let blocks = [with(1, 10), with(2, 10), with(3, 25), with(4, 30), with(5, 1)];
         let config = PlanConfig { max_service_nodes: 62, ..config() };
-        assert_eq!(ids(&plan(&blocks, 9 * HOUR, &config)), [(1, vec![1, 2]), (1, vec![4, 5])]);
+        let sizes = [(1, 10), (2, 10), (3, 25), (4, 30), (5, 1)];
+        let alone = sizes.map(|(id, nodes)| with(id, &[("a", nodes)]));
+        assert_eq!(ids(&plan(&alone, 9 * HOUR, &config)), [(1, vec![1, 2]), (1, vec![4, 5])]);
+        let mut mixed = sizes.map(|(id, nodes)| with(id, &[("a", nodes), ("b", 1)])).to_vec();
+        mixed.push(with(6, &[("a", 30)]));
+        assert_eq!(ids(&plan(&mixed, 9 * HOUR, &config)), [(1, vec![1, 2, 3, 4, 5])]);
     }
 
     #[test]

@@ -86,7 +86,8 @@ mod tests {
             origins: vec![],
             deletions: vec![],
             stats: BlockStats { bytes, ..BlockStats::default() },
-            datasets: vec![],
+            datasets: [].into(),
+            frame_rules: 0,
             files: vec![],
         }
     }

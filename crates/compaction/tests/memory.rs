@@ -45,12 +45,17 @@ fn a_merge_of_very_many_stacks_stays_within_its_budget() {
         let meta = runtime.block_on(upload(&bucket, &tenant, &written)).unwrap().meta;
         blocks.push(Block::open(bucket.clone(), tenant.clone(), Arc::new(meta), BlockCache::new(1 << 20)).unwrap());
     }
-    let resources = MergeResources { max_bytes: BUDGET as u64, spill, memory: flamestore_memory::Budget::unlimited() };
+    let resources = MergeResources {
+        max_service_nodes: u64::MAX,
+        max_bytes: BUDGET as u64,
+        spill,
+        memory: flamestore_memory::Budget::unlimited(),
+    };
     let before = ALLOCATOR.current_usage();
     ALLOCATOR.reset_peak_usage();
     let merged = runtime.block_on(Box::pin(merge(&blocks, &tenant, 1, &BTreeSet::new(), &resources))).unwrap();
     let peak = ALLOCATOR.peak_usage().saturating_sub(before);
-    let written = merged.written.unwrap();
+    let written = &merged.written[0];
     println!("{} KiB held, {} KiB counted, {:?}", peak >> 10, merged.cost.peak_bytes >> 10, merged.cost);
     assert_eq!(written.meta.datasets[0].rows.stacktraces.1, 20 * 200 * 250 + 20 + 20 * 200);
     assert!(peak < BUDGET, "{peak} bytes");

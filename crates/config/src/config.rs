@@ -592,8 +592,10 @@ impl<'a> Read<'a> {
         self.value(path).as_bool().unwrap_or_default()
     }
 
+    /// `auto` is the largest number. The process lowers it to what its memory and cores allow.
     fn int(&self, path: &'static str) -> u64 {
-        self.value(path).as_u64().unwrap_or_default()
+        let value = self.value(path);
+        value.as_u64().unwrap_or(if value == crate::kind::AUTO { u64::MAX } else { 0 })
     }
 
     fn size(&self, path: &'static str) -> usize {

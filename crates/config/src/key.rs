@@ -5,6 +5,8 @@
 pub enum KeyKind {
     Bool,
     Int,
+    /// A whole number, or `auto` for one that follows the memory or the cores of the process.
+    IntOrAuto,
     /// A TCP port, 0 to 65535; 0 lets the system choose.
     Port,
     Float,

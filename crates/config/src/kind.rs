@@ -5,6 +5,8 @@ use serde_json::Value;
 
 use crate::key::KeyKind;
 
+pub(crate) const AUTO: &str = "auto";
+
 impl KeyKind {
     /// Whether the flag may stand alone, meaning true.
     pub(crate) fn is_bool(self) -> bool {
@@ -17,6 +19,7 @@ impl KeyKind {
         match self {
             KeyKind::Bool | KeyKind::Limit(L::Bool) => "bool".into(),
             KeyKind::Int | KeyKind::Limit(L::Int) => "int".into(),
+            KeyKind::IntOrAuto => "int \\| auto".into(),
             KeyKind::Port => "port".into(),
             KeyKind::Float | KeyKind::Limit(L::Float) => "number".into(),
             KeyKind::Text | KeyKind::Limit(L::Text) => "text".into(),
@@ -53,6 +56,8 @@ impl KeyKind {
                 // A negative number is an old way to say 0.
                 n.map(|n| Value::from(n.max(0))).ok_or_else(|| format!("{} is not a whole number", shown()))
             }
+            KeyKind::IntOrAuto if value == AUTO => Ok(value.clone()),
+            KeyKind::IntOrAuto => KeyKind::Int.read(value).map_err(|error| format!("{error} or {AUTO}")),
             KeyKind::Port => {
                 let n: Option<u16> = text().ok().and_then(|t| t.parse().ok());
                 n.map(Value::from).ok_or_else(|| format!("{} is not a port, 0 to 65535", shown()))
@@ -87,6 +92,8 @@ mod tests {
             (KeyKind::Bool, json!(false), json!(false)),
             (KeyKind::Int, json!("12"), json!(12)),
             (KeyKind::Int, json!(-1), json!(0)),
+            (KeyKind::IntOrAuto, json!("auto"), json!("auto")),
+            (KeyKind::IntOrAuto, json!("7"), json!(7)),
             (KeyKind::Port, json!("4040"), json!(4040)),
             (KeyKind::Float, json!("0.05"), json!(0.05)),
             (KeyKind::Text, json!(7), json!("7")),

@@ -5,7 +5,11 @@ use std::time::Duration;
 use flamestore_memory::{Budget, Reservation};
 use flamestore_model::{Fault, FaultId};
 
-/// Reserves bytes, and waits up to `max_wait` if there are too few. In that case `full` is called once.
+/// Interval at which a waiting push checks whether the heads must be cut.
+const CUT_CHECK: Duration = Duration::from_millis(100);
+
+/// Reserves bytes, and waits up to `max_wait` if there are too few. In that case `full` is called at once and then
+/// regularly, with whether the push has already waited.
 ///
 /// A reservation larger than the whole budget is reduced to it and waits until nothing else is reserved, so a small
 /// budget cannot block a push forever.
@@ -13,13 +17,22 @@ pub(crate) async fn admit(
     budget: &Budget,
     bytes: usize,
     max_wait: Duration,
-    full: impl FnOnce(),
+    mut full: impl FnMut(bool),
 ) -> Result<Reservation, Fault> {
     let bytes = bytes.min(budget.max_bytes());
-    if !budget.has_room(bytes) {
-        full();
-    }
-    budget.reserve(bytes, max_wait).await.ok_or_else(|| {
+    let waiting = async {
+        full(false);
+        loop {
+            tokio::time::sleep(CUT_CHECK).await;
+            full(true);
+        }
+    };
+    let reserved = tokio::select! {
+        biased;
+        reserved = budget.reserve(bytes, max_wait) => reserved,
+        never = waiting => never,
+    };
+    reserved.ok_or_else(|| {
         Fault::of(
             FaultId::MemoryFull,
             format!(
@@ -42,15 +55,15 @@ mod tests {
     async fn a_full_budget_delays_and_then_refuses_naming_the_setting() {
         let budget = Budget::new("heads", 100);
         let heads = budget.count(60);
-        let reservation = admit(&budget, 40, SOON, || panic!("there is room")).await.unwrap();
+        let reservation = admit(&budget, 40, SOON, |_| panic!("there is room")).await.unwrap();
         let mut notified = false;
-        let fault = admit(&budget, 1, SOON, || notified = true).await.unwrap_err();
+        let fault = admit(&budget, 1, SOON, |_| notified = true).await.unwrap_err();
         assert!(notified && fault.message.contains("ingester.max_head_bytes"), "{fault}");
         let (admitted, ()) =
-            tokio::join!(admit(&budget, 40, Duration::from_secs(60), || {}), async { drop(reservation) });
+            tokio::join!(admit(&budget, 40, Duration::from_secs(60), |_| {}), async { drop(reservation) });
         assert_eq!(budget.used_bytes(), 100);
         drop((admitted, heads));
-        let alone = admit(&budget, 1000, SOON, || {}).await.unwrap();
+        let alone = admit(&budget, 1000, SOON, |_| {}).await.unwrap();
         assert_eq!(alone.bytes(), 100, "what can never fit is let in alone");
     }
 }

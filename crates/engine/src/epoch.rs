@@ -7,6 +7,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicU64, AtomicUsize, Ordering};
+use std::time::Duration;
 
 use flamestore_api::PushedProfile;
 use flamestore_memory::Budget;
@@ -38,6 +39,8 @@ pub(crate) struct Epoch {
     pub(crate) samples: AtomicU64,
     /// The ids of its profiles, until they are saved after the flush.
     pub(crate) ids: Mutex<Vec<ProfileId>>,
+    /// The age at which it was cut for lack of memory, until its flush has noted that.
+    pub(crate) cut_short: Mutex<Option<Duration>>,
     pushes: AtomicUsize,
     idle: Notify,
 }
@@ -56,6 +59,7 @@ impl Epoch {
             profiles: AtomicU64::new(0),
             samples: AtomicU64::new(0),
             ids: Mutex::default(),
+            cut_short: Mutex::default(),
             pushes: AtomicUsize::new(0),
             idle: Notify::new(),
         })

@@ -11,8 +11,11 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use fail::fail_point;
-use flamestore_block::{Block, BlockMeta, DatasetInput, ProfileInput, SeriesInput, Written, upload, write_block};
+use flamestore_block::{
+    Block, BlockMeta, DatasetInput, ProfileInput, SeriesInput, Written, upload, write_block_counted,
+};
 use flamestore_head::DatasetHead;
+use flamestore_memory::Reservation;
 use flamestore_model::{Fault, TenantId};
 use flamestore_query::blocking;
 use flamestore_symbols::Symbols;
@@ -20,6 +23,7 @@ use futures::StreamExt;
 use parking_lot::RwLockReadGuard;
 
 use crate::cuts::Cuts;
+use crate::demand::{HeadSize, Verdict};
 use crate::epoch::Epoch;
 use crate::flush_limits::{FlushLimits, PARALLEL_TENANTS};
 use crate::heads::TenantHeads;
@@ -72,6 +76,9 @@ impl Store {
         let mut result = self.trim_if_needed();
         for epoch in epochs {
             epoch.until_idle().await;
+            self.note_demand(&epoch);
+            let heads: Vec<_> = epoch.tenants().iter().filter_map(|tenant| epoch.get(tenant)).collect();
+            blocking(move || heads.iter().for_each(|heads| heads.seal())).await?;
             if let Some(copier) = &self.copier {
                 let report =
                     |fault: &Fault| epoch.tenants().iter().for_each(|tenant| self.observer.flush_failed(tenant, fault));
@@ -87,6 +94,33 @@ impl Store {
             }
         }
         result
+    }
+
+    /// Reports whether the heads are large enough for what is pushed.
+    fn note_demand(&self, epoch: &Epoch) {
+        let mut demand = self.demand.lock();
+        let Some(age) = epoch.cut_short.lock().take() else {
+            demand.clear();
+            return self.observer.head_bytes_needed(None);
+        };
+        let mut heads = Vec::new();
+        for tenant in epoch.tenants() {
+            for head in epoch.get(&tenant).map(|heads| heads.all()).unwrap_or_default() {
+                let head = head.read();
+                let service = demand.hash(tenant.as_str(), head.service());
+                heads.push(HeadSize {
+                    service,
+                    profiles: head.profiles(),
+                    symbol_bytes: head.symbol_bytes(),
+                    bytes: head.bytes(),
+                });
+            }
+        }
+        match demand.add(age, self.config.max_block_duration, heads) {
+            Verdict::Unknown => {}
+            Verdict::Enough => self.observer.head_bytes_needed(None),
+            Verdict::Needs(bytes) => self.observer.head_bytes_needed(Some(bytes)),
+        }
     }
 
     fn trim_if_needed(&self) -> Result<(), Fault> {
@@ -166,10 +200,10 @@ impl Store {
         let head_bytes = heads.bytes();
         let _admitted = limits.admit(head_bytes).await?;
         let encoding = limits.encoding.lock().await;
-        let mut memory = self.flush_budget.count(head_bytes + WRITER_BYTES);
-        let written = blocking(move || write(&heads, &block)).await??;
+        let mut memory = self.flush_budget.empty();
+        let (written, _memory) = blocking(move || (write(&heads, &block, &mut memory), memory)).await?;
         drop(encoding);
-        memory.shrink_to(head_bytes);
+        let written = written?;
         let Some(written) = written else {
             // All samples were zero.
             self.swap(epoch, tenant, None);
@@ -228,16 +262,25 @@ impl WrittenBlocks {
     }
 }
 
-/// Returns `None` if the heads have no profiles.
-pub(crate) fn write(heads: &TenantHeads, block: &BlockMeta) -> Result<Option<Written>, Fault> {
+/// Returns `None` if the heads have no profiles. `memory` counts the writer, and at the end the files.
+pub(crate) fn write(
+    heads: &TenantHeads,
+    block: &BlockMeta,
+    memory: &mut Reservation,
+) -> Result<Option<Written>, Fault> {
     let datasets = heads.all();
     let inputs: Vec<Input<'_>> =
         datasets.iter().map(|dataset| Input(dataset.read())).filter(|input| input.0.profiles() > 0).collect();
     if inputs.is_empty() {
         return Ok(None);
     }
+    // Sorting the symbols of a service takes at most twice as much memory as they do.
+    let fixed_bytes = WRITER_BYTES + 2 * inputs.iter().map(|input| input.0.symbol_bytes()).max().unwrap_or(0);
+    memory.set(fixed_bytes);
     let inputs: Vec<&dyn DatasetInput> = inputs.iter().map(|input| input as &dyn DatasetInput).collect();
-    write_block(&inputs, block).map(Some)
+    let written = write_block_counted(&inputs, block, |bytes| memory.set(fixed_bytes + bytes))?;
+    memory.set(usize::try_from(written.meta.stats.bytes).unwrap_or(usize::MAX));
+    Ok(Some(written))
 }
 
 /// Adapts a head to the input of the block writer.

@@ -101,6 +101,20 @@ impl TenantHeads {
         (grown, result)
     }
 
+    /// Frees the memory that only appends need. Blocks while a query reads a head.
+    pub(crate) fn seal(&self) {
+        for dataset in self.all() {
+            let mut head = dataset.write();
+            let before = head.bytes();
+            head.seal();
+            let freed = before.saturating_sub(head.bytes());
+            drop(head);
+            let mut memory = self.memory.lock();
+            let reserved = memory.bytes().saturating_sub(freed + freed / ROUNDING_SHARE);
+            memory.set(reserved);
+        }
+    }
+
     /// Returns whether the heads of all services of a profile are unlocked.
     pub(crate) fn is_unlocked(&self, profile: &PushedProfile) -> bool {
         let datasets = self.datasets.read();

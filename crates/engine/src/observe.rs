@@ -64,6 +64,8 @@ pub struct Replayed {
 /// Receives events of a store. Methods are called inline, so they must be fast and must not block.
 pub trait EngineObserver: Send + Sync {
     fn cut(&self, _reason: CutReason) {}
+    /// Heads are cut much earlier than their maximum age, and would need this size. `None` if they are large enough.
+    fn head_bytes_needed(&self, _bytes: Option<usize>) {}
     fn flushed(&self, _tenant: &TenantId, _block: &FlushedBlock) {}
     /// The flush will be retried.
     fn flush_failed(&self, _tenant: &TenantId, _fault: &Fault) {}

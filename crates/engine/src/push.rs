@@ -109,8 +109,8 @@ impl Store {
         }
         let undecoded = profiles.iter().filter(|p| p.decoded.is_none());
         let to_decode: usize = undecoded.map(|p| declared_bytes(&p.raw).max(p.raw.len())).sum();
-        let reservation =
-            admit(&self.budget, needs, self.config.max_push_wait, || self.cut_current(CutReason::Memory)).await?;
+        let make_room = |has_waited| self.cut_for_memory(has_waited);
+        let reservation = admit(&self.budget, needs, self.config.max_push_wait, make_room).await?;
         let decode_all = move || profiles.into_iter().map(decode_one).collect::<Vec<_>>();
         let decoded = if to_decode <= MAX_INLINE_DECODE_BYTES { decode_all() } else { blocking(decode_all).await? };
         Ok((decoded, needs, reservation))
@@ -139,6 +139,18 @@ impl Store {
         } else if epoch.head_bytes() >= self.config.max_head_bytes || epoch.log_bytes() >= self.config.max_replay_bytes
         {
             self.cut(epoch, CutReason::Size);
+        }
+    }
+
+    /// Cuts the heads for a push that waits for memory. A running flush frees memory sooner, and so do other pushes if the
+    /// heads are small. A cut would then only make a tiny block.
+    fn cut_for_memory(&self, has_waited: bool) {
+        let (current, is_flushing) = {
+            let state = self.state.read();
+            (state.current.clone(), !state.flushing.is_empty())
+        };
+        if !is_flushing && (has_waited || current.head_bytes() >= self.config.max_head_bytes / 2) {
+            self.cut(&current, CutReason::Memory);
         }
     }
 

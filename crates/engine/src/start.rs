@@ -78,6 +78,7 @@ impl Engine {
             budget,
             flush_budget: memory.part("flush", usize::MAX),
             state: RwLock::new(State { current, flushing: Vec::new(), blocks: found.blocks }),
+            demand: Mutex::default(),
             wake_flusher: Notify::new(),
             flush_lock: tokio::sync::Mutex::new(()),
             flushed_below: flushed_below.into(),

@@ -3,6 +3,7 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
 
 use flamestore_block::ulid::block_id;
 use flamestore_block::{Block, Meta, Origin, Ulid};
@@ -18,6 +19,7 @@ use tokio::sync::Notify;
 
 use crate::config::EngineConfig;
 use crate::cuts::REST;
+use crate::demand::Demand;
 use crate::duplicates::ProfileIds;
 use crate::epoch::{Epoch, Guard};
 use crate::flushed;
@@ -51,6 +53,7 @@ pub(crate) struct Store {
     /// Counts the memory for writing blocks.
     pub(crate) flush_budget: Budget,
     pub(crate) state: RwLock<State>,
+    pub(crate) demand: Mutex<Demand>,
     /// Notified after a cut.
     pub(crate) wake_flusher: Notify,
     /// Held during a flush, so that flushes do not run concurrently.
@@ -103,6 +106,9 @@ impl Store {
             }
             let next = self.next_epoch(state.current.number);
             let old = std::mem::replace(&mut state.current, next);
+            let is_too_large = reason == CutReason::Size && old.head_bytes() >= self.config.max_head_bytes;
+            let age = Duration::from_nanos(old.age_nanos(self.clock.monotonic_nanos()));
+            *old.cut_short.lock() = (is_too_large || reason == CutReason::Memory).then_some(age);
             state.flushing.push(old);
         }
         self.observer.cut(reason);

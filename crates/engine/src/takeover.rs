@@ -113,7 +113,7 @@ impl Engine {
     /// A running store shares its memory for heads with the takeover.
     async fn reserve_for_epoch(&self) -> Result<Option<flamestore_memory::Reservation>, Fault> {
         let Some(store) = self.store() else { return Ok(None) };
-        let bytes = store.config.max_head_bytes.min(store.budget.max_bytes());
+        let bytes = store.config.max_head_bytes.min(store.budget.max_bytes() / 2);
         let reserved = store.budget.reserve(bytes, store.config.shutdown_flush_timeout).await;
         reserved
             .map(Some)
@@ -131,7 +131,9 @@ impl Engine {
             sources: vec![],
             origins: vec![],
         };
-        let Some(written) = blocking(move || flush::write(&heads, &block)).await?? else { return Ok(()) };
+        let mut memory = self.parts.memory.empty();
+        let (written, _memory) = blocking(move || (flush::write(&heads, &block, &mut memory), memory)).await?;
+        let Some(written) = written? else { return Ok(()) };
         let meta = upload(bucket, &tenant, &written).await?.meta;
         let list = |snapshot: &mut Snapshot| {
             snapshot.list_new([&meta]);

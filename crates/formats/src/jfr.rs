@@ -11,7 +11,6 @@ mod chunk;
 mod cursor;
 mod labels;
 mod metadata;
-mod names;
 mod pools;
 mod series;
 

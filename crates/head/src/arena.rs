@@ -1,6 +1,6 @@
 //! Append-only columns in chunks of increasing size. Data never moves, and each profile is contiguous.
 
-/// Number of entries of the first chunk. Each further one is as large as all previous ones together, up to
+/// Number of entries of the first chunk. Each further one has a quarter of all previous ones together, up to
 /// [`MAX_CHUNK`].
 const FIRST_CHUNK: usize = 256;
 /// Maximum number of entries of a chunk, unless one profile needs more.
@@ -32,7 +32,7 @@ impl<T: Copy> Arena<T> {
     pub(crate) fn put(&mut self, rows: impl ExactSizeIterator<Item = T>) -> At {
         let len = rows.len();
         if self.chunks.last().is_none_or(|chunk| chunk.capacity() - chunk.len() < len) {
-            let chunk = Vec::with_capacity(self.capacity.clamp(FIRST_CHUNK, MAX_CHUNK).max(len));
+            let chunk = Vec::with_capacity((self.capacity / 4).clamp(FIRST_CHUNK, MAX_CHUNK).max(len));
             self.capacity += chunk.capacity();
             self.chunks.push(chunk);
         }

@@ -10,9 +10,6 @@ use crate::annotations::AnnotationLists;
 use crate::samples::{SampleBuffers, SampleStore, SamplesRef};
 use crate::series::{Row, SeriesTable};
 
-/// Maximum size of idle buffers. Larger ones are freed after the append.
-pub const MAX_IDLE_BUFFER_BYTES: usize = 256 << 10;
-
 /// The result of an append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Appended {
@@ -31,21 +28,6 @@ pub struct DatasetHead {
     pub(crate) samples: SampleStore,
     pub(crate) annotations: AnnotationLists,
     profiles: u64,
-    buffers: Buffers,
-}
-
-/// Buffers that appends reuse.
-#[derive(Debug, Default)]
-struct Buffers {
-    /// Stack ids by row of the pprof.
-    stacks: Vec<u32>,
-    gathered: SampleBuffers,
-}
-
-impl Buffers {
-    fn bytes(&self) -> usize {
-        self.stacks.capacity() * 4 + self.gathered.bytes()
-    }
 }
 
 impl DatasetHead {
@@ -72,6 +54,11 @@ impl DatasetHead {
         self.profiles
     }
 
+    /// The part of [`DatasetHead::bytes`] for symbols, which grows slowly after the first profiles.
+    pub fn symbol_bytes(&self) -> usize {
+        self.interner.bytes()
+    }
+
     /// Heap memory, including reserved capacity and indexes. This is cheap to compute.
     pub fn bytes(&self) -> usize {
         self.service.capacity()
@@ -79,7 +66,11 @@ impl DatasetHead {
             + self.series.bytes()
             + self.samples.bytes()
             + self.annotations.bytes()
-            + self.buffers.bytes()
+    }
+
+    /// Frees the memory that only appends need. Nothing may be appended afterwards.
+    pub fn seal(&mut self) {
+        self.interner.seal();
     }
 
     /// Stores the columns and groups listed in `stored` as one profile per label set. Zero values are dropped. A series
@@ -110,14 +101,15 @@ impl DatasetHead {
         let profile = &normalized.profile;
         check_columns(profile, stored)?;
         let groups = used_groups(normalized, stored)?;
-        self.series.check_capacity(stored.len())?;
+        self.series.check_capacity(stored)?;
         self.samples.check_capacity(stored.len())?;
         let rows = groups.iter().flat_map(|group| group.rows.iter().copied());
-        self.interner.intern_rows(profile, rows, &mut self.buffers.stacks)?;
+        let mut stacks = Vec::new();
+        self.interner.intern_rows(profile, rows, &mut stacks)?;
 
         // Nothing can fail from here on.
         let annotations = self.annotations.intern(annotations);
-        let Buffers { stacks, gathered } = &mut self.buffers;
+        let gathered = &mut SampleBuffers::with_capacity(profile.samples.len());
         let mut of_this_group: Vec<SamplesRef> = Vec::new();
         let mut group = None;
         let mut appended = Appended::default();
@@ -125,7 +117,7 @@ impl DatasetHead {
         for one in same_labels.iter() {
             gathered.clear();
             for s in one.members.iter().map(|&(_, i)| &stored[i as usize]) {
-                gather(profile, &normalized.groups[s.group as usize], s.column as usize, stacks, gathered);
+                gather(profile, &normalized.groups[s.group as usize], s.column as usize, &stacks, gathered);
             }
             if gathered.stacks.is_empty() {
                 continue;
@@ -151,9 +143,6 @@ impl DatasetHead {
             self.series.push(one.labels, one.fingerprint, row);
             self.profiles += 1;
             appended.samples += gathered.values.len() as u64;
-        }
-        if self.buffers.bytes() > MAX_IDLE_BUFFER_BYTES {
-            self.buffers = Buffers::default();
         }
         appended.bytes = self.bytes().saturating_sub(before);
         Ok(appended)

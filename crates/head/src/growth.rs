@@ -18,7 +18,7 @@ const FUNCTION_BYTES: usize = 192;
 const MAPPING_BYTES: usize = 192;
 /// Memory for the name of a location without lines, in addition to the name of its binary.
 const ADDRESS_BYTES: usize = 96;
-/// Memory per sample of the profile, for the cache of stacks, for buffers, and for the indexes of both trees: only the
+/// Memory per sample of the profile, for the hash of its stack, for buffers, and for the indexes of both trees: only the
 /// first new node of a stack can be in them (see [`flamestore_symbols::ChildIndex`]).
 const SAMPLE_BYTES: usize = 160;
 /// Memory per sample of each series, for the ids of the stack, span and trace and for the value.

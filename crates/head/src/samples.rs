@@ -64,10 +64,8 @@ impl SampleBuffers {
         self.trace_ids.clear();
     }
 
-    pub(crate) fn bytes(&self) -> usize {
-        self.stacks.capacity() * 4
-            + (self.values.capacity() + self.span_ids.capacity()) * 8
-            + self.trace_ids.capacity() * 16
+    pub(crate) fn with_capacity(samples: usize) -> Self {
+        SampleBuffers { stacks: Vec::with_capacity(samples), values: Vec::with_capacity(samples), ..Self::default() }
     }
 }
 

@@ -6,7 +6,9 @@ use std::collections::BTreeMap;
 
 use flamestore_flamegraph::heatmap::{Observation, ObservedSeries};
 use flamestore_flamegraph::{ProfileMerge, TreeMerger};
-use flamestore_model::{Annotation, Filter, Labels, Note, Point, Select, SeriesPoints, TimeRange, TreeQuery, Values};
+use flamestore_model::{
+    Annotation, Filter, LabelsRef, Note, Point, Select, SeriesPoints, TimeRange, TreeQuery, Values,
+};
 use flamestore_symbols::wanted::wanted;
 
 use crate::dataset::DatasetHead;
@@ -16,7 +18,7 @@ use crate::series::Row;
 impl DatasetHead {
     /// The labels of the series with a matching profile. If the query selects spans or traces, a profile matches if one
     /// of its samples does.
-    pub fn series(&self, select: &Select) -> Vec<Labels> {
+    pub fn series(&self, select: &Select) -> Vec<LabelsRef<'_>> {
         let filter = Filter::new(select);
         let matches = |row: &&Row| {
             row.matches(&filter)
@@ -29,7 +31,7 @@ impl DatasetHead {
                 let certain = !filter.looks_at_samples() && filter.takes_some(series.range);
                 certain || series.rows.iter().any(|row| matches(&row))
             })
-            .map(|series| series.labels.clone())
+            .map(|series| series.labels)
             .collect()
     }
 
@@ -76,7 +78,7 @@ impl DatasetHead {
                         |annotation: &Annotation| Note { time_nanos: row.time_nanos, annotation: annotation.clone() };
                     notes.extend(self.annotations.get(row.annotations).iter().map(note));
                 }
-                (!points.is_empty()).then(|| SeriesPoints { labels: series.labels.clone(), points, notes })
+                (!points.is_empty()).then(|| SeriesPoints { labels: query.labels_of(series.labels), points, notes })
             })
             .collect()
     }
@@ -110,7 +112,7 @@ impl DatasetHead {
             .filter_map(|series| {
                 let rows = series.rows.iter().filter(|row| row.matches(&filter));
                 let observed: Vec<Observation> = rows.flat_map(of_row).collect();
-                (!observed.is_empty()).then(|| ObservedSeries { labels: series.labels.clone(), observed })
+                (!observed.is_empty()).then(|| ObservedSeries { labels: series.labels.to_labels(), observed })
             })
             .collect()
     }

@@ -1,7 +1,10 @@
 //! The series of a dataset and the profiles of each.
 
 use flamestore_model::labels::names;
-use flamestore_model::{Fault, Filter, Fingerprint, Label, Labels, ProfileId, TimeRange};
+use flamestore_model::{
+    Fault, Filter, Fingerprint, Labels, LabelsRef, PackedLabels, ProfileId, StoredSeries, TimeRange,
+};
+use flamestore_symbols::tables::push;
 use hashbrown::HashTable;
 
 use crate::annotations::ListId;
@@ -27,19 +30,27 @@ impl Row {
 }
 
 #[derive(Debug)]
-pub(crate) struct Series {
-    pub(crate) labels: Labels,
-    pub(crate) fingerprint: Fingerprint,
+struct StoredRows {
+    fingerprint: Fingerprint,
+    /// Times of the first and the last profile.
+    range: TimeRange,
+    rows: Vec<Row>,
+}
+
+/// One series, borrowed from the table.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Series<'a> {
+    pub(crate) labels: LabelsRef<'a>,
     /// Times of the first and the last profile.
     pub(crate) range: TimeRange,
     /// The profiles in order of arrival. Never empty.
-    pub(crate) rows: Vec<Row>,
+    pub(crate) rows: &'a [Row],
 }
 
-impl Series {
+impl<'a> Series<'a> {
     /// The label of the profile type, or an empty string.
-    pub(crate) fn profile_type(&self) -> &str {
-        self.labels.get(names::PROFILE_TYPE).unwrap_or("")
+    pub(crate) fn profile_type(&self) -> &'a str {
+        self.labels.label(names::PROFILE_TYPE).map_or("", |label| &label.value)
     }
 
     /// Returns whether the series can have matching profiles.
@@ -47,26 +58,28 @@ impl Series {
         filter.admits(self.range, self.profile_type(), &self.labels)
     }
 
-    /// Heap memory of the labels and the list of profiles.
+    /// Heap memory of the ids of the labels and of the list of profiles.
     pub(crate) fn bytes(&self) -> usize {
-        heap_bytes(&self.labels) + self.rows.len() * size_of::<Row>()
+        self.labels.iter().len() * size_of::<u32>() + size_of_val(self.rows)
     }
 }
 
 /// The series by labels, in order of first arrival.
 #[derive(Debug, Default)]
 pub(crate) struct SeriesTable {
-    all: Vec<Series>,
+    all: Vec<StoredRows>,
+    /// The labels of `all`.
+    labels: PackedLabels,
     /// Series indexes by fingerprint. Labels are compared too, so colliding label sets are separate series.
     index: HashTable<u32>,
-    /// Heap memory of labels and rows.
-    used_bytes: usize,
+    row_bytes: usize,
     range: Option<TimeRange>,
 }
 
 impl SeriesTable {
-    pub(crate) fn iter(&self) -> std::slice::Iter<'_, Series> {
-        self.all.iter()
+    pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = Series<'_>> {
+        let all = self.all.iter().enumerate();
+        all.map(|(i, series)| Series { labels: self.labels.get(i), range: series.range, rows: &series.rows })
     }
 
     /// Times of the first and the last profile of all series.
@@ -74,11 +87,12 @@ impl SeriesTable {
         self.range
     }
 
-    /// Checks that `more` series can be added.
-    pub(crate) fn check_capacity(&self, more: usize) -> Result<(), Fault> {
-        if self.all.len() + more >= u32::MAX as usize {
+    /// Checks that these series can be added.
+    pub(crate) fn check_capacity(&self, more: &[StoredSeries]) -> Result<(), Fault> {
+        let labels: usize = more.iter().map(|series| series.labels.len().max(1)).sum();
+        if self.labels.label_count().max(self.all.len()) + labels >= u32::MAX as usize {
             return Err(Fault::unavailable(
-                "the head of this service has the maximum of 4294967295 series: push again after the next flush",
+                "the head of this service has the maximum of 4294967295 labels: push again after the next flush",
             ));
         }
         Ok(())
@@ -86,39 +100,31 @@ impl SeriesTable {
 
     /// Adds a profile to the series with these labels. Creates the series if it does not exist.
     pub(crate) fn push(&mut self, labels: &Labels, fingerprint: Fingerprint, row: Row) {
-        let SeriesTable { all, index, used_bytes, range } = self;
-        let at = row.time_nanos;
-        let time = TimeRange { from_nanos: at, to_nanos: at };
-        let grown = |r: TimeRange| TimeRange { from_nanos: r.from_nanos.min(at), to_nanos: r.to_nanos.max(at) };
-        *range = Some(range.map_or(time, grown));
-
-        let same = |&i: &u32| {
-            let known: &Series = &all[i as usize];
-            known.fingerprint == fingerprint && known.labels == *labels
-        };
-        if let Some(&i) = index.find(fingerprint.0, same) {
-            let series = &mut all[i as usize];
-            let before = series.rows.capacity();
-            series.rows.push(row);
-            series.range = grown(series.range);
-            *used_bytes += (series.rows.capacity() - before) * size_of::<Row>();
-            return;
+        let SeriesTable { all, labels: packed, index, row_bytes, range } = self;
+        let time = TimeRange { from_nanos: row.time_nanos, to_nanos: row.time_nanos };
+        *range = Some(range.map_or(time, |range| range.span(time)));
+        let same = |&i: &u32| all[i as usize].fingerprint == fingerprint && packed.get(i as usize).iter().eq(labels);
+        let at = index.find(fingerprint.0, same).copied().unwrap_or_else(|| {
+            let at = all.len() as u32;
+            packed.push_labels(labels);
+            push(all, StoredRows { fingerprint, range: time, rows: Vec::new() });
+            index.insert_unique(fingerprint.0, at, |&i| all[i as usize].fingerprint.0);
+            at
+        });
+        let series = &mut all[at as usize];
+        let capacity = series.rows.capacity();
+        if series.rows.len() == capacity {
+            series.rows.reserve_exact(1 + capacity / 2);
+            *row_bytes += (series.rows.capacity() - capacity) * size_of::<Row>();
         }
-        let rows = vec![row];
-        *used_bytes += heap_bytes(labels) + rows.capacity() * size_of::<Row>();
-        all.push(Series { labels: labels.clone(), fingerprint, range: time, rows });
-        index.insert_unique(fingerprint.0, (all.len() - 1) as u32, |&i| all[i as usize].fingerprint.0);
+        series.rows.push(row);
+        series.range = series.range.span(time);
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        self.used_bytes + self.all.capacity() * size_of::<Series>() + self.index.allocation_size()
+        self.row_bytes
+            + self.labels.bytes()
+            + self.all.capacity() * size_of::<StoredRows>()
+            + self.index.allocation_size()
     }
-}
-
-/// Heap memory of a label set whose strings are not shared. Each `Arc` has two counters before its content.
-fn heap_bytes(labels: &Labels) -> usize {
-    const COUNTERS: usize = 2 * size_of::<usize>();
-    // The size of an `Arc<str>` allocation is a multiple of its alignment.
-    let text = |s: &str| (COUNTERS + s.len()).next_multiple_of(align_of::<usize>());
-    COUNTERS + labels.len() * size_of::<Label>() + labels.iter().map(|l| text(&l.name) + text(&l.value)).sum::<usize>()
 }

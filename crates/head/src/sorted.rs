@@ -1,6 +1,6 @@
 //! Reads a head in canonical order: series by profile type and labels, profiles by time and id.
 
-use flamestore_model::{Annotation, Fingerprint, Labels, ProfileId, TimeRange};
+use flamestore_model::{Annotation, Labels, ProfileId, TimeRange};
 
 use crate::annotations::AnnotationLists;
 use crate::dataset::DatasetHead;
@@ -10,8 +10,10 @@ use crate::series::{Row, Series};
 impl DatasetHead {
     /// Returns all series, sorted by (profile type, labels).
     pub fn sorted_series(&self) -> impl ExactSizeIterator<Item = SortedSeries<'_>> {
-        let mut all: Vec<&Series> = self.series.iter().collect();
-        all.sort_unstable_by(|a, b| (a.profile_type(), &a.labels).cmp(&(b.profile_type(), &b.labels)));
+        let mut all: Vec<Series<'_>> = self.series.iter().collect();
+        all.sort_unstable_by(|a, b| {
+            a.profile_type().cmp(b.profile_type()).then_with(|| a.labels.iter().cmp(b.labels.iter()))
+        });
         all.into_iter().map(|series| SortedSeries { series, samples: &self.samples, annotations: &self.annotations })
     }
 }
@@ -19,18 +21,14 @@ impl DatasetHead {
 /// One series, with at least one profile.
 #[derive(Debug, Clone, Copy)]
 pub struct SortedSeries<'a> {
-    series: &'a Series,
+    series: Series<'a>,
     samples: &'a SampleStore,
     annotations: &'a AnnotationLists,
 }
 
 impl<'a> SortedSeries<'a> {
-    pub fn labels(&self) -> &'a Labels {
-        &self.series.labels
-    }
-
-    pub fn fingerprint(&self) -> Fingerprint {
-        self.series.fingerprint
+    pub fn labels(&self) -> Labels {
+        self.series.labels.to_labels()
     }
 
     /// The label `__profile_type__`, or an empty string.

@@ -199,7 +199,7 @@ fn tree(head: &DatasetHead, query: &TreeQuery) -> Tree {
 }
 
 fn series(head: &DatasetHead, select: &Select) -> Vec<Labels> {
-    let mut all = head.series(select);
+    let mut all: Vec<Labels> = head.series(select).into_iter().map(|labels| labels.to_labels()).collect();
     all.sort();
     all
 }
@@ -275,7 +275,7 @@ prop_compose! {
             span_ids,
             trace_ids,
         };
-        TreeQuery { select, stacks }
+        TreeQuery { select, stacks, group_by: None }
     }
 }
 
@@ -361,7 +361,6 @@ proptest! {
         let mut profiles = 0;
         for series in head.sorted_series() {
             keys.push((series.profile_type().to_string(), series.labels().clone()));
-            prop_assert_eq!(series.fingerprint(), series.labels().fingerprint());
             let mut last = None;
             for p in series.profiles() {
                 prop_assert!(last <= Some((p.time_nanos, p.profile_id)));
@@ -430,7 +429,7 @@ fn a_tree_has_the_totals_below_the_call_site() {
     let head = head_of([&one(vec![row(&[1, 2], [3, 0]), row(&[1, 3], [4, 0]), row(&[2, 1], [5, 0])])]);
     let total = |call_site: &[u8]| {
         let call_site = call_site.iter().map(|f| name_of(*f)).collect();
-        tree(&head, &TreeQuery { select: of_type(0), stacks: StackFilter::at(call_site) }).total()
+        tree(&head, &TreeQuery { stacks: StackFilter::at(call_site), ..TreeQuery::whole(of_type(0)) }).total()
     };
     assert_eq!((total(&[]), total(&[1]), total(&[1, 3]), total(&[3])), (12, 7, 4, 0));
 }
@@ -488,6 +487,8 @@ fn with_distinct_stacks(stacks: u32, depth: u32, span: u64) -> Push {
 fn check_growth(push: &Push) {
     let (normalized, stored) = (push.normalized(), push.stored());
     let said = max_growth(&normalized, &stored);
+    // The patterns of generated names build their caches at first use. These belong to no head.
+    DatasetHead::new("first").append(&normalized, push.time_nanos, id(push.id), &stored).unwrap();
     let before = allocated();
     let mut head = DatasetHead::new("checkout");
     head.append(&normalized, push.time_nanos, id(push.id), &stored).unwrap();
@@ -540,6 +541,8 @@ fn the_reported_size_matches_the_allocator() {
     let mut rng = Rng(3);
     let profiles: Vec<_> = (0..600).map(|_| service.profile(&mut rng, 4)).collect();
     let stored: Vec<_> = (0..40).map(|pod| go_like::series(pod, 4)).collect();
+    // The first append compiles the patterns of generated names, which belong to no head.
+    DatasetHead::new("first").append(&profiles[0], 0, ProfileId::default(), &stored[0]).unwrap();
     let before = allocated();
     // The labels are copied deeply, as in a real push, so that they are not shared.
     let mut head = DatasetHead::new("checkout");
@@ -577,4 +580,66 @@ fn annotations_are_returned_with_points_and_sorted_series() {
     let sorted: Vec<_> =
         head.sorted_series().flat_map(|s| s.profiles().map(|p| p.annotations.to_vec()).collect::<Vec<_>>()).collect();
     assert_eq!(sorted, [noted(0), vec![], vec![], noted(1), vec![], vec![]]);
+}
+
+#[test]
+fn a_series_with_the_labels_of_a_pod_takes_less_than_300_bytes() {
+    const PODS: usize = 1000;
+    const TYPES: usize = 6;
+    let row = Row { stack: vec![1], values: [1, 1], span: 0, trace: 0 };
+    let profile = Push { time_nanos: 1, id: 1, pod: 0, groups: vec![vec![row]] }.normalized();
+    let bytes_with = |pod_of: fn(usize) -> usize| {
+        let mut head = DatasetHead::new("checkout");
+        for (pod, kind) in (0..PODS).map(pod_of).flat_map(|pod| (0..TYPES).map(move |kind| (pod, kind))) {
+            let common = (0..15).map(|i| (format!("app_kubernetes_io_{i}"), "eu-central-1".to_owned()));
+            let of_type = (0..6).map(|i| (format!("__type_{i}__"), format!("memory:alloc_space:bytes:{kind}")));
+            let of_pod =
+                ["pod", "instance", "node"].map(|name| (name.to_owned(), format!("checkout-7c9f8d6b5-{pod:07}")));
+            let labels = Labels::from_pairs(common.chain(of_type).chain(of_pod));
+            head.append(&profile, 1, id(1), &[StoredSeries { labels, group: 0, column: 0 }]).unwrap();
+        }
+        head.bytes()
+    };
+    // Both heads have the same profiles, so the difference is the memory of the series.
+    let per_series = (bytes_with(|pod| pod) - bytes_with(|_| 0)) / (PODS * TYPES);
+    assert!(per_series < 300, "{per_series}");
+}
+
+#[test]
+fn the_same_code_is_the_same_frame_in_every_process() {
+    let mut head = DatasetHead::new("checkout");
+    let mut first_bytes = None;
+    for process in 0..50u8 {
+        let row = Row { stack: vec![1, 2], values: [3, 3], span: 0, trace: 0 };
+        let mut normalized = Push { time_nanos: 1, id: process, pod: 0, groups: vec![vec![row]] }.normalized();
+        let p = &mut normalized.profile;
+        let mut text = |text: &str| {
+            p.text.extend_from_slice(text.as_bytes());
+            StrRef { offset: (p.text.len() - text.len()) as u32, len: text.len() as u32 }
+        };
+        let (name, filename) = (text(&format!("Cart$$Lambda${process}/0x7f{process:02x}.run")), text("/app/shop"));
+        (p.functions[1].name, p.functions[1].system_name) = (name, name);
+        let memory_start = 0x5500_0000_0000 + (u64::from(process) << 20);
+        let (memory_limit, file_offset, build_id) = (memory_start + 0x8000, 0x1000, StrRef::default());
+        p.mappings.push(flamestore_pprof::Mapping {
+            memory_start,
+            memory_limit,
+            file_offset,
+            filename,
+            build_id,
+            flags: 0,
+        });
+        p.locations[2] =
+            Location { mapping: 0, address: memory_start + 0x14c, is_folded: false, first_line: 0, end_line: 0 };
+        head.append(&normalized, 1, id(process), &[StoredSeries { labels: labels(0, 0), group: 0, column: 0 }])
+            .unwrap();
+        assert_eq!(*first_bytes.get_or_insert(head.symbols().bytes()), head.symbols().bytes());
+    }
+    let mut merger = TreeMerger::default();
+    head.add_tree(&TreeQuery::whole(Select::everything(TimeRange { from_nanos: 0, to_nanos: 1 })), &mut merger);
+    let tree = merger.finish();
+    assert_eq!(
+        (tree.name_of(1), tree.name_of(2), tree.self_values()),
+        ("Cart$$Lambda_.run", "shop+0x114c", &[0, 0, 150][..])
+    );
 }

@@ -25,6 +25,12 @@ pub fn cover(mut metas: Vec<Meta>) -> (Vec<Meta>, Vec<Meta>) {
             live.push(meta);
         }
     }
+    // The large services of a split that was not completed, or that lost against another compaction, are in other blocks.
+    let is_abandoned = |origin: &Origin| {
+        let mut splits = std::iter::successors(origin.before_split(), |(before, _)| before.before_split());
+        splits.any(|(before, split)| covered.contains(&before) && !covered.contains(&Origin::of_split(split)))
+    };
+    redundant.extend(live.extract_if(.., |meta| meta.origins().iter().any(is_abandoned)));
     live.sort_by_key(|m| m.ulid);
     (live, redundant)
 }
@@ -52,6 +58,22 @@ mod tests {
         let again = compacted(2, 1, &[&a]);
         assert_eq!(ids(&cover(vec![a.clone(), again.clone()]).0), [2]);
         assert_eq!(ids(&cover(vec![again, a]).0), [2]);
+    }
+
+    #[test]
+    fn blocks_of_large_services_are_live_only_with_the_rest_of_their_split() {
+        let (a, b, c) = (meta(1, 0), meta(2, 0), meta(3, 0));
+        let split = Ulid(10);
+        let large = |id: u128, of: &Meta| Meta { origins: vec![of.origin.split_by(split)], ..compacted(id, 1, &[of]) };
+        let (large_a, large_b) = (large(11, &a), large(12, &b));
+        let mut rest = compacted(10, 1, &[&a, &b]);
+        rest.origins.insert(0, Origin::of_split(split));
+        let live = |metas: &[&Meta]| ids(&cover(metas.iter().copied().cloned().collect()).0);
+        assert_eq!(live(&[&a, &b, &large_a, &large_b, &rest]), [10, 11, 12]);
+        assert_eq!(live(&[&a, &b, &large_a]), [1, 2], "the compaction was interrupted");
+        assert_eq!(live(&[&compacted(13, 1, &[&a, &b, &c]), &large_a, &large_b]), [13], "another one has won");
+        assert_eq!(live(&[&compacted(14, 2, &[&rest, &c]), &large_a, &large_b]), [11, 12, 14]);
+        assert_eq!(live(&[&large_a, &large_b]), [11, 12], "retention has deleted the rest");
     }
 
     #[test]

@@ -240,7 +240,8 @@ pub(crate) mod tests {
             origins: vec![],
             deletions: vec![],
             stats: Default::default(),
-            datasets: vec![],
+            datasets: [].into(),
+            frame_rules: 0,
             files: vec![],
         }
     }

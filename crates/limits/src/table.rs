@@ -187,6 +187,7 @@ limits! {
     /// Maximum series of a tenant in one ingester between two flushes; 0 = unlimited.
     max_local_series_per_tenant: u64 = 0, Some("ingester.max-local-series-per-tenant"), ENFORCED;
     /// Like `max_local_series_per_tenant`; the lower one applies. Each ingester enforces the full value on its own.
+    /// The default grows with the memory for heads.
     max_global_series_per_tenant: u64 = 50_000, Some("ingester.max-global-series-per-tenant"), ENFORCED;
     /// Maximum query lookback; an earlier start time is clamped. 0 = unlimited.
     max_query_lookback: HumanDuration = HumanDuration::ZERO, Some("querier.max-query-lookback"), ENFORCED;

@@ -53,20 +53,27 @@ impl MemoryUse {
 }
 
 impl MemorySplit {
-    /// Lowers the configured limits so that the work in `used` fits into the managed memory. Caches only use memory that
-    /// is free.
+    /// Lowers the configured limits so that the work in `used` fits into the managed memory. Heads also get what
+    /// requests and queries cannot use. Caches only use memory that is free.
     #[must_use]
     pub fn within(self, limit_bytes: usize, used: &[MemoryUse]) -> Self {
         let [requests, heads, queries, compaction] = MemoryUse::ALL.map(|work| work.share(limit_bytes, used));
-        MemorySplit {
+        let mut split = MemorySplit {
             bodies: self.bodies.min(requests / 4),
             decoding: self.decoding.min(requests / 4 * 3),
-            heads: self.heads.min(heads),
+            heads,
             queries: self.queries.min(queries),
             block_cache: self.block_cache.min(queries / 2),
             result_cache: self.result_cache.min(queries / 2),
             compaction: self.compaction.min(compaction),
-        }
+        };
+        let spare = [
+            (MemoryUse::Requests, requests - split.bodies - split.decoding),
+            (MemoryUse::Queries, queries - split.queries),
+        ];
+        let spare = spare.into_iter().filter(|(work, _)| used.contains(work)).map(|(_, bytes)| bytes);
+        split.heads = self.heads.min(spare.fold(heads, usize::saturating_add));
+        split
     }
 
     /// Returns each component's name and memory.

@@ -2,7 +2,7 @@
 //! search, not a scan.
 
 use crate::ids::ProfileId;
-use crate::labels::Labels;
+use crate::labels::LabelLookup;
 use crate::otel_type::AskedType;
 use crate::select::Select;
 use crate::time::TimeRange;
@@ -36,7 +36,7 @@ impl<'a> Filter<'a> {
     }
 
     /// Whether a series can have matching profiles; `range` is that of its profiles.
-    pub fn admits(&self, range: TimeRange, profile_type: &str, labels: &Labels) -> bool {
+    pub fn admits(&self, range: TimeRange, profile_type: &str, labels: &impl LabelLookup) -> bool {
         range.overlaps(self.select.range)
             && self.profile_type.as_ref().is_none_or(|asked| asked.is(profile_type, labels))
             && self.select.selector.matches(labels)
@@ -94,6 +94,16 @@ impl Links {
 
     pub fn looks_at_traces(&self) -> bool {
         self.trace_ids.is_some()
+    }
+
+    /// The wanted spans. `None` if they do not matter.
+    pub fn span_ids(&self) -> Option<&[u64]> {
+        self.span_ids.as_deref()
+    }
+
+    /// The wanted traces. `None` if they do not matter.
+    pub fn trace_ids(&self) -> Option<&[u128]> {
+        self.trace_ids.as_deref()
     }
 
     /// Whether a sample with these ids is wanted. A sample without an id (0) is in no list.

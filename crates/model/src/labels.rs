@@ -57,7 +57,22 @@ impl Default for Labels {
     }
 }
 
+/// The labels of a series, in any representation.
+pub trait LabelLookup {
+    fn get(&self, name: &str) -> Option<&str>;
+}
+
+impl LabelLookup for Labels {
+    fn get(&self, name: &str) -> Option<&str> {
+        Labels::get(self, name)
+    }
+}
+
 impl Labels {
+    pub(crate) fn from_sorted(labels: Arc<[Label]>) -> Self {
+        Labels(labels)
+    }
+
     pub fn builder() -> LabelsBuilder {
         LabelsBuilder::default()
     }

@@ -5,7 +5,7 @@
 //! under the name that was sent, and found by each of them. CPU time is not among these types: one sender may export it as
 //! counts and as nanoseconds, which must not add up.
 
-use crate::labels::{Labels, names};
+use crate::labels::{LabelLookup, names};
 use crate::profile_type::ProfileType;
 
 /// A type whose senders have had several names for it.
@@ -56,24 +56,25 @@ impl AskedType {
     }
 
     /// Whether a series of the type `stored` is meant.
-    pub(crate) fn is(&self, stored: &str, labels: &Labels) -> bool {
+    pub(crate) fn is(&self, stored: &str, labels: &impl LabelLookup) -> bool {
         self.id == stored || (self.measure.is_some() && is_of_otel(labels) && self.may_be(stored))
     }
 }
 
 /// Whether a series has the type `id`, under this name or another.
-pub(crate) fn has_type(labels: &Labels, id: &str) -> bool {
+pub(crate) fn has_type(labels: &impl LabelLookup, id: &str) -> bool {
     let stored = labels.get(names::PROFILE_TYPE).unwrap_or_default();
     stored == id || (is_of_otel(labels) && Measure::of(id).is_some_and(|measure| Measure::of(stored) == Some(measure)))
 }
 
-fn is_of_otel(labels: &Labels) -> bool {
+fn is_of_otel(labels: &impl LabelLookup) -> bool {
     labels.get(names::OTEL) == Some("true")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::labels::Labels;
 
     const SAME: [&[&str]; 4] = [
         &["off_cpu:off_cpu:nanoseconds::", "off_cpu:events:nanoseconds::", "events:events:nanoseconds::"],

@@ -1,11 +1,14 @@
 //! Selection of profiles and samples in heads and blocks.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
+
+use foldhash::fast::RandomState;
 
 use crate::annotation::Note;
 use crate::ids::ProfileId;
 use crate::labels::{Label, Labels};
+use crate::packed_labels::LabelsRef;
 use crate::profile_type::ProfileType;
 use crate::selector::Selector;
 use crate::stacks::StackFilter;
@@ -49,12 +52,24 @@ impl Select {
 pub struct TreeQuery {
     pub select: Select,
     pub stacks: StackFilter,
+    /// If set, points need only these labels of their series. Series that differ only in other labels may be merged.
+    pub group_by: Option<Vec<String>>,
 }
 
 impl TreeQuery {
     /// All stacks of what is selected.
     pub fn whole(select: Select) -> Self {
-        TreeQuery { select, stacks: StackFilter::default() }
+        TreeQuery { select, stacks: StackFilter::default(), group_by: None }
+    }
+
+    /// The labels that the points of a series get.
+    pub fn labels_of(&self, series: LabelsRef<'_>) -> Labels {
+        let Some(names) = &self.group_by else { return series.to_labels() };
+        let mut labels = Labels::builder();
+        for label in names.iter().filter_map(|name| series.label(name)) {
+            labels.put(label.clone());
+        }
+        labels.build()
     }
 }
 
@@ -98,22 +113,29 @@ pub type LabelSet = Vec<Label>;
 
 impl LabelsWanted {
     /// Calls `found` with the requested labels of some series. Sets can be repeated.
-    pub fn each(&self, series: &[Labels], mut found: impl FnMut(LabelSet)) {
+    pub fn each<'a>(&self, series: impl Iterator<Item = LabelsRef<'a>>, mut found: impl FnMut(LabelSet)) {
         match self {
             LabelsWanted::Names => {
-                let (no_value, mut known): (Arc<str>, HashSet<&str>) = Default::default();
-                for label in series.iter().flatten() {
+                let (no_value, mut known): (Arc<str>, HashSet<&str, RandomState>) = Default::default();
+                for label in series.flat_map(LabelsRef::iter) {
                     if known.insert(&label.name) {
                         found(vec![Label { name: label.name.clone(), value: no_value.clone() }]);
                     }
                 }
             }
             LabelsWanted::Of(names) => {
-                let is_wanted = |label: &&Label| names.iter().any(|name| **name == *label.name);
-                let sets = series.iter().map(|labels| labels.iter().filter(is_wanted).cloned().collect::<LabelSet>());
-                sets.filter(|set| !set.is_empty()).for_each(found);
+                let names: BTreeSet<&str> = names.iter().map(String::as_str).collect();
+                let (mut set, mut previous): (Vec<&Label>, Vec<&Label>) = Default::default();
+                for labels in series {
+                    set.clear();
+                    set.extend(names.iter().filter_map(|name| labels.label(name)));
+                    if !set.is_empty() && set != previous {
+                        found(set.iter().copied().cloned().collect());
+                        std::mem::swap(&mut set, &mut previous);
+                    }
+                }
             }
-            LabelsWanted::All => series.iter().map(|labels| labels.iter().cloned().collect()).for_each(found),
+            LabelsWanted::All => series.map(|labels| labels.iter().cloned().collect()).for_each(found),
         }
     }
 }

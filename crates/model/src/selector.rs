@@ -9,7 +9,7 @@ use std::fmt;
 use regex::{Regex, RegexBuilder};
 
 use crate::fault::{Fault, FaultId};
-use crate::labels::{Labels, is_legacy_name, names};
+use crate::labels::{LabelLookup, is_legacy_name, names};
 use crate::otel_type;
 use crate::profile_type::ProfileType;
 use crate::re2;
@@ -88,7 +88,7 @@ impl Matcher {
         }
     }
 
-    pub fn matches(&self, labels: &Labels) -> bool {
+    pub fn matches(&self, labels: &impl LabelLookup) -> bool {
         match self.op {
             MatchOp::Equal if self.name == names::PROFILE_TYPE => otel_type::has_type(labels, &self.value),
             MatchOp::NotEqual if self.name == names::PROFILE_TYPE => !otel_type::has_type(labels, &self.value),
@@ -173,7 +173,7 @@ impl Selector {
         self
     }
 
-    pub fn matches(&self, labels: &Labels) -> bool {
+    pub fn matches(&self, labels: &impl LabelLookup) -> bool {
         self.matchers.iter().all(|m| m.matches(labels))
     }
 
@@ -381,6 +381,7 @@ impl Parser<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::labels::Labels;
     use proptest::prelude::*;
 
     fn labels() -> Labels {

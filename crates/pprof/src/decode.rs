@@ -21,6 +21,8 @@ use ids::Ids;
 pub const MAX_SAMPLE_TYPES: usize = 100;
 /// Maximum number of mappings of one profile. The largest known programs have a few thousand.
 pub const MAX_MAPPINGS: usize = 1 << 16;
+/// The columns of larger profiles grow as needed.
+const MAX_RESERVED_FOR_BYTES: usize = 128 << 10;
 /// Minimum size of a function without an id together with its location.
 const MIN_BYTES_WITHOUT_ID: usize = 6;
 
@@ -95,6 +97,7 @@ impl Scan {
     fn profile(&mut self, text: &[u8]) -> Result<(), Broken> {
         const KNOWN: u32 = known(&[1, 2, 3, 4, 5, 6, 9, 10, 11, 12, 14]);
         self.max_functions_without_id = text.len() / MIN_BYTES_WITHOUT_ID;
+        self.reserve(text.len().min(MAX_RESERVED_FOR_BYTES));
         let mut fields = Reader::new(text);
         while !fields.is_done() {
             match fields.key()? {
@@ -127,6 +130,18 @@ impl Scan {
             }
         }
         Ok(())
+    }
+
+    /// Makes room for the rows of a typical profile of this size, so that the columns are not copied while they grow.
+    fn reserve(&mut self, bytes: usize) {
+        let Profile { sample_locations, locations, lines, functions, samples, values, .. } = &mut self.profile;
+        sample_locations.reserve(bytes / 12);
+        locations.reserve(bytes / 48);
+        lines.reserve(bytes / 40);
+        functions.reserve(bytes / 80);
+        samples.reserve(bytes / 192);
+        values.reserve(bytes / 64);
+        self.strings.reserve(bytes / 56);
     }
 
     fn sample(&mut self, mut fields: Reader<'_>) -> Result<(), Broken> {
@@ -357,7 +372,7 @@ impl Scan {
                 return Err(malformed(format!("string {number} of the string table is cut short")));
             };
             // Several times faster than the conversion, which examines each character.
-            if str::from_utf8(bytes).is_ok() {
+            if bytes.is_ascii() || str::from_utf8(bytes).is_ok() {
                 continue;
             }
             let repaired = String::from_utf8_lossy(bytes).into_owned();

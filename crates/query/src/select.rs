@@ -191,7 +191,7 @@ impl Gather for PointTable {
     }
 
     fn canonical_query(query: &TreeQuery) -> Option<String> {
-        Some(canonical_query("points", query))
+        Some(canonical_query(&format!("points {:?}", query.group_by), query))
     }
 
     fn empty() -> Self {

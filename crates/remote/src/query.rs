@@ -36,6 +36,8 @@ pub fn to_wire(query: &Query) -> wire::Query {
         Query::Points(query) | Query::Tree(query) | Query::Profile(query) => {
             let patterns = query.stacks.frames.patterns().clone();
             message.call_site = query.stacks.call_site.clone();
+            (message.some_labels, message.label_names) =
+                (query.group_by.is_some(), query.group_by.clone().unwrap_or_default());
             (message.include, message.exclude) = (patterns.include, patterns.exclude);
             (message.include_regex, message.exclude_regex) = (patterns.include_regex, patterns.exclude_regex);
         }
@@ -63,9 +65,14 @@ pub fn from_wire(query: Option<wire::Query>) -> Result<Query, Fault> {
     let kind = query.kind();
     let select = select(&query)?;
     let tree = |query: wire::Query, select| {
-        let wire::Query { call_site, include, exclude, include_regex, exclude_regex, .. } = query;
+        let wire::Query { call_site, include, exclude, include_regex, exclude_regex, some_labels, label_names, .. } =
+            query;
         let frames = FrameFilter::new(FramePatterns { include, exclude, include_regex, exclude_regex })?;
-        Ok::<_, Fault>(TreeQuery { select, stacks: StackFilter { call_site, frames } })
+        Ok::<_, Fault>(TreeQuery {
+            select,
+            stacks: StackFilter { call_site, frames },
+            group_by: some_labels.then_some(label_names),
+        })
     };
     Ok(match kind {
         Kind::Labels => {
@@ -185,6 +192,7 @@ mod tests {
         let patterns =
             FramePatterns { include: vec!["f".into()], exclude_regex: vec!["g.*".into()], ..Default::default() };
         TreeQuery {
+            group_by: Some(vec!["pod".into()]),
             select,
             stacks: StackFilter { call_site: vec!["main".into()], frames: FrameFilter::new(patterns).unwrap() },
         }

@@ -25,6 +25,7 @@ mod version;
 pub use absent_writers::silent_member;
 pub use context::{Context, Host};
 pub use membership::process_name;
+pub use memory::Memory;
 pub use node::Node;
 pub use program::main;
 pub use role::{Component, Endpoints, RoleSpec};

@@ -3,35 +3,33 @@
 //! This code is performance-critical, because it processes every upload. `benches/append.rs` of `flamestore-head`
 //! measures it.
 
+mod hashes;
 mod index;
-mod location_hashes;
 mod scratch;
-mod stack_cache;
+mod stored;
 
 use flamestore_model::Fault;
 use flamestore_pprof::{Normalized, Profile};
 
 use crate::tables::{Line, NO_MAPPING, ROOT, Symbols};
+use hashes::{IdsByHash, Seed};
 pub use index::Bounds;
 use index::Index;
-use location_hashes::LocationHashes;
 use scratch::{Scratch, UNSEEN};
-pub use stack_cache::MAX_CACHED_STACKS;
-use stack_cache::{StackCache, hash_of};
+pub use stored::{FRAME_RULES, Reinterned, may_differ_by_process, reintern};
 
 /// The stack id of rows that [`Interner::intern_rows`] was not asked to intern.
 pub const NOT_INTERNED: u32 = u32::MAX;
 
-/// Maximum size of idle temporary buffers. Larger ones are freed after the profile.
-pub const MAX_IDLE_SCRATCH_BYTES: usize = 256 << 10;
-
 /// Builds the [`Symbols`] of one dataset. Ids are assigned in order of first occurrence and never change.
+///
+/// The same code gets the same ids in every process: addresses become offsets in the file, and generated names are folded.
 #[derive(Debug, Default)]
 pub struct Interner {
     index: Index,
-    location_hashes: LocationHashes,
-    stacks: StackCache,
-    scratch: Scratch,
+    seed: Seed,
+    locations: IdsByHash,
+    stacks: IdsByHash,
 }
 
 impl Interner {
@@ -50,7 +48,14 @@ impl Interner {
 
     /// Returns the heap memory of tables and indexes. This is cheap to compute.
     pub fn bytes(&self) -> usize {
-        self.index.bytes() + self.location_hashes.bytes() + self.stacks.bytes() + self.scratch.bytes()
+        self.index.bytes() + self.locations.bytes() + self.stacks.bytes()
+    }
+
+    /// Frees the indexes. The symbols stay, but nothing may be interned afterwards.
+    pub fn seal(&mut self) {
+        let mut index = Index::default();
+        index.symbols = std::mem::take(&mut self.index.symbols);
+        *self = Interner { index, ..Interner::default() };
     }
 
     /// Interns the stacks of all rows of all groups. `out[row]` becomes the stack id of `profile.samples[row]`, or
@@ -72,55 +77,31 @@ impl Interner {
     ) -> Result<(), Fault> {
         out.clear();
         out.resize(profile.samples.len(), NOT_INTERNED);
-        self.scratch.start(profile);
-        self.location_hashes.start(profile);
-        let mut done = Ok(());
+        let mut scratch = Scratch::new(profile, self.seed);
         for row in rows {
-            let Some(id) = out.get_mut(row as usize) else {
-                done = Err(broken("a row"));
-                break;
-            };
-            match self.stack(profile, row as usize) {
-                Ok(stack) => *id = stack,
-                Err(fault) => {
-                    done = Err(fault);
-                    break;
-                }
-            }
+            let id = out.get_mut(row as usize).ok_or_else(|| broken("a row"))?;
+            *id = self.stack(profile, row as usize, &mut scratch)?;
         }
-        if self.scratch.bytes() + self.location_hashes.scratch_bytes() > MAX_IDLE_SCRATCH_BYTES {
-            self.scratch = Scratch::default();
-            self.location_hashes.free_scratch();
-        }
-        done
+        Ok(())
     }
 
     /// Returns the stack id of one row.
-    fn stack(&mut self, profile: &Profile, row: usize) -> Result<u32, Fault> {
-        let Interner { index, location_hashes, stacks, scratch } = self;
-        let sample = profile.samples.get(row).ok_or_else(|| broken("a row"))?;
-        scratch.stack.clear();
-        for &local in profile.locations_of(sample) {
-            let id = match scratch.locations.get(local as usize) {
-                Some(&id) if id != UNSEEN => id,
-                _ => {
-                    let id = location(index, location_hashes, scratch, profile, local)?;
-                    scratch.locations[local as usize] = id;
-                    id
-                }
-            };
-            scratch.stack.push(id);
-        }
-        if scratch.stack.is_empty() {
-            return Ok(ROOT);
-        }
-        let hash = hash_of(&scratch.stack);
-        if let Some(known) = stacks.get(hash, &scratch.stack, &index.symbols.stacks) {
+    fn stack(&mut self, profile: &Profile, row: usize, scratch: &mut Scratch) -> Result<u32, Fault> {
+        let Interner { index, locations, stacks, .. } = self;
+        let frames = profile.locations_of(profile.samples.get(row).ok_or_else(|| broken("a row"))?);
+        let hash = scratch.hashes.stack(profile, frames).ok_or_else(|| broken("a location, function or mapping"))?;
+        if let Some(known) = stacks.get(hash) {
             return Ok(known);
         }
+        // Computing the hash has checked the references. The lookups are independent, so they overlap in the processor.
+        for &local in frames {
+            if scratch.locations[local as usize] == UNSEEN {
+                scratch.locations[local as usize] = location(index, locations, scratch, profile, local)?;
+            }
+        }
         let mut node = ROOT;
-        for &location in scratch.stack.iter().rev() {
-            node = index.stack_child(node, location)?;
+        for &local in frames.iter().rev() {
+            node = index.stack_child(node, scratch.locations[local as usize])?;
         }
         stacks.put(hash, node);
         Ok(node)
@@ -130,18 +111,21 @@ impl Interner {
 /// Returns the id of a location of the profile. Interns it, its mapping and its functions if it is new.
 fn location(
     index: &mut Index,
-    location_hashes: &mut LocationHashes,
+    known: &mut IdsByHash,
     scratch: &mut Scratch,
     profile: &Profile,
     local: u32,
 ) -> Result<u32, Fault> {
-    let l = profile.locations.get(local as usize).ok_or_else(|| broken("a location"))?;
-    let lines = profile.lines.get(l.first_line as usize..l.end_line as usize).ok_or_else(|| broken("a line"))?;
-    let hash = location_hashes.of(profile, l, lines).ok_or_else(|| broken("a function or mapping"))?;
-    if let Some(known) = location_hashes.get(hash) {
-        return Ok(known);
+    let hash = scratch.hashes.location(profile, local).ok_or_else(|| broken("a location"))?;
+    if let Some(id) = known.get(hash) {
+        return Ok(id);
     }
-    let mapping = if l.mapping == NO_MAPPING { NO_MAPPING } else { mapping(index, scratch, profile, l.mapping)? };
+    let l = &profile.locations[local as usize];
+    let lines = &profile.lines[l.first_line as usize..l.end_line as usize];
+    let (mapping, address) = match l.mapping {
+        NO_MAPPING => (NO_MAPPING, l.address),
+        local => mapping(index, scratch, profile, local, l.address)?,
+    };
     scratch.lines.clear();
     for line in lines {
         let function = match scratch.functions.get(line.function as usize) {
@@ -154,38 +138,44 @@ fn location(
         };
         scratch.lines.push(Line { function, line: line.line });
     }
-    let id = index.location(mapping, l.address, l.is_folded, &scratch.lines)?;
-    location_hashes.put(hash, id);
+    let id = index.location(mapping, address, l.is_folded, &scratch.lines)?;
+    known.put(hash, id);
     Ok(id)
 }
 
-fn mapping(index: &mut Index, scratch: &mut Scratch, profile: &Profile, local: u32) -> Result<u32, Fault> {
+/// Returns the id of a mapping of the profile, and the offset of an address in its file.
+fn mapping(
+    index: &mut Index,
+    scratch: &mut Scratch,
+    profile: &Profile,
+    local: u32,
+    address: u64,
+) -> Result<(u32, u64), Fault> {
     let m = profile.mappings.get(local as usize).ok_or_else(|| broken("a mapping"))?;
-    let known = scratch.mappings[local as usize];
-    if known != UNSEEN {
-        return Ok(known);
+    let (mut mapping, address) = rebased(m, address);
+    let id = &mut scratch.mappings[local as usize];
+    if *id == UNSEEN {
+        mapping.filename = index.string(profile.bytes_of(m.filename))?;
+        mapping.build_id = index.string(profile.bytes_of(m.build_id))?;
+        *id = index.mapping(mapping)?;
     }
-    let mapping = crate::Mapping {
-        memory_start: m.memory_start,
-        memory_limit: m.memory_limit,
-        file_offset: m.file_offset,
-        filename: scratch.strings.id(index, profile, m.filename)?,
-        build_id: scratch.strings.id(index, profile, m.build_id)?,
-        flags: m.flags,
-    };
-    let id = index.mapping(mapping)?;
-    scratch.mappings[local as usize] = id;
-    Ok(id)
+    Ok((*id, address))
+}
+
+/// Applies [`crate::Mapping::rebased`] to a mapping of a profile. The strings of the result are empty.
+fn rebased(mapping: &flamestore_pprof::Mapping, address: u64) -> (crate::Mapping, u64) {
+    let flamestore_pprof::Mapping { memory_start, memory_limit, file_offset, flags, .. } = *mapping;
+    crate::Mapping { memory_start, memory_limit, file_offset, filename: 0, build_id: 0, flags }.rebased(address)
 }
 
 fn function(index: &mut Index, scratch: &mut Scratch, profile: &Profile, local: u32) -> Result<u32, Fault> {
     let f = profile.functions.get(local as usize).ok_or_else(|| broken("a function"))?;
-    let name = scratch.strings.id(index, profile, f.name)?;
+    let name = scratch.names.id(index, profile, f.name)?;
     let function = crate::Function {
         name,
         // The two names are usually the same string.
-        system_name: if f.system_name == f.name { name } else { scratch.strings.id(index, profile, f.system_name)? },
-        filename: scratch.strings.id(index, profile, f.filename)?,
+        system_name: if f.system_name == f.name { name } else { scratch.names.id(index, profile, f.system_name)? },
+        filename: scratch.names.id(index, profile, f.filename)?,
         start_line: f.start_line,
     };
     index.function(function)

@@ -9,5 +9,5 @@ pub mod tables;
 pub mod wanted;
 
 pub use child_index::ChildIndex;
-pub use intern::{Bounds, Interner};
+pub use intern::{Bounds, FRAME_RULES, Interner, Reinterned, may_differ_by_process, reintern};
 pub use tables::{FnTree, Function, Line, Location, Mapping, StackTree, Strings, Symbols};

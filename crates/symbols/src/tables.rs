@@ -5,15 +5,15 @@ pub const ROOT: u32 = 0;
 /// The mapping index of locations without a mapping.
 pub const NO_MAPPING: u32 = u32::MAX;
 
-/// Number of rows from which a column of a tree grows by a quarter instead of doubling.
-const LARGE_COLUMN: usize = 64 << 10;
+/// Number of rows from which a column grows by a quarter instead of doubling.
+const LARGE_COLUMN: usize = 256;
 
 /// Returns the maximum number of rows for which the columns of a new tree have memory, given the number of its nodes.
 pub fn max_capacity(nodes: usize) -> usize {
     nodes + nodes.min(LARGE_COLUMN).max(nodes / 4)
 }
 
-/// Adds a row to a column of a tree. Unlike [`Vec::push`], it leaves little memory unused.
+/// Adds a row to a column. Unlike [`Vec::push`], it leaves little memory unused.
 #[inline]
 pub fn push<T>(column: &mut Vec<T>, value: T) {
     if column.len() == column.capacity() {
@@ -64,8 +64,11 @@ impl Strings {
     /// Adds a string and returns its id. Does not check for duplicates. The caller must keep the total size below 4
     /// GiB.
     pub fn push(&mut self, text: &str) -> u32 {
+        if self.text.capacity() - self.text.len() < text.len() {
+            self.text.reserve_exact(text.len().max(self.text.len() / 4).max(LARGE_COLUMN));
+        }
         self.text.push_str(text);
-        self.ends.push(self.text.len() as u32);
+        push(&mut self.ends, self.text.len() as u32);
         (self.ends.len() - 1) as u32
     }
 
@@ -114,6 +117,21 @@ pub struct Mapping {
     pub flags: u8,
 }
 
+impl Mapping {
+    /// Moves the mapping, and an address in it, to their offsets in the file. These are the same in every process. The
+    /// mapping still translates the address to the same place in the file.
+    #[must_use]
+    pub fn rebased(self, address: u64) -> (Mapping, u64) {
+        // `perf` gives the kernel its load address in place of an offset.
+        let file_offset = if self.file_offset >> 63 == 1 { 0 } else { self.file_offset };
+        let size = self.memory_limit.checked_sub(self.memory_start).filter(|size| *size > 0);
+        let Some(memory_limit) = size.and_then(|size| size.checked_add(file_offset)) else { return (self, address) };
+        let is_inside = (self.memory_start..self.memory_limit).contains(&address);
+        let address = if is_inside { address - self.memory_start + file_offset } else { address };
+        (Mapping { memory_start: file_offset, memory_limit, file_offset, ..self }, address)
+    }
+}
+
 /// A code address with its lines, innermost inlined call first (the order of `profile.proto`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Location {
@@ -160,7 +178,7 @@ impl Default for StackTree {
 }
 
 /// The stack tree merged by function name, as shown in flame graphs. Each inlined call is a separate node. A location
-/// without lines has the name `binary+0xaddress`.
+/// without lines has the name `binary+0xoffset`.
 #[derive(Debug, Clone)]
 pub struct FnTree {
     pub parent: Vec<u32>,

@@ -98,16 +98,16 @@ impl Compactor {
         self.parts.observer.compaction_started();
         let started = self.clock.monotonic_nanos();
         match Box::pin(self.run_job(index, view, &job)).await {
-            Ok(None) => Ok(()),
-            Ok(Some(created)) => {
-                let took = self.clock.since(started);
-                let tenant = index.tenant();
-                tracing::info!(
-                    target: "compactor", %tenant, block = %created.ulid, level = created.level, sources = job.sources.len(),
-                    profiles = created.stats.profiles, bytes = created.stats.bytes, seconds = took.as_secs_f64(),
-                    "compactor: blocks compacted"
-                );
-                self.parts.observer.compacted(tenant, &created, took);
+            Ok(created) => {
+                let (tenant, took) = (index.tenant(), self.clock.since(started));
+                for created in &created {
+                    tracing::info!(
+                        target: "compactor", %tenant, block = %created.ulid, level = created.level, sources = job.sources.len(),
+                        profiles = created.stats.profiles, bytes = created.stats.bytes, seconds = took.as_secs_f64(),
+                        "compactor: blocks compacted"
+                    );
+                    self.parts.observer.compacted(tenant, created, took);
+                }
                 Ok(())
             }
             Err(fault) => {
@@ -127,8 +127,8 @@ impl Compactor {
         }
     }
 
-    /// Returns `None` if all profiles of the sources were deleted.
-    async fn run_job(&self, index: &Index, view: &View, job: &Job) -> Result<Option<Meta>, Fault> {
+    /// Returns the new blocks. There are none if all profiles of the sources were deleted.
+    async fn run_job(&self, index: &Index, view: &View, job: &Job) -> Result<Vec<Meta>, Fault> {
         let (tenant, base) = (index.tenant(), &view.snapshot);
         let hidden = hidden(base);
         let mut sources = Vec::with_capacity(job.sources.len());
@@ -138,30 +138,33 @@ impl Compactor {
         }
         let deletions: BTreeSet<Ulid> =
             job.sources.iter().flat_map(|s| base.deletions_of(s.ulid)).map(|d| d.id).collect();
-        let created = match self.merge(&sources, tenant, job.level, &deletions).await? {
-            Some(written) => Some(upload(&self.bucket, tenant, &written).await?.meta),
-            None => None,
-        };
+        let mut created = Vec::new();
+        for written in self.merge(&sources, tenant, job.level, &deletions).await? {
+            created.push(upload(&self.bucket, tenant, &written).await?.meta);
+        }
         self.commit(index, view, &job.sources, &deletions, created).await
     }
 
-    /// Returns `None` if the merged block would be empty.
     async fn merge(
         &self,
         sources: &[Block],
         tenant: &TenantId,
         level: u32,
         deletions: &BTreeSet<Ulid>,
-    ) -> Result<Option<Written>, Fault> {
-        let (max_bytes, spill) = (self.config.plan.max_memory_bytes, self.spill.clone());
-        let resources = MergeResources { max_bytes, spill, memory: self.parts.memory.clone() };
+    ) -> Result<Vec<Written>, Fault> {
+        let resources = MergeResources {
+            max_bytes: self.config.plan.max_memory_bytes,
+            max_service_nodes: self.config.plan.max_service_nodes,
+            spill: self.spill.clone(),
+            memory: self.parts.memory.clone(),
+        };
         // Boxed because the future is large and would be part of all its callers' futures.
         let MergeOutput { written, cost } = Box::pin(merge(sources, tenant, level, deletions, &resources)).await?;
         self.parts.observer.merged(tenant, &cost);
         Ok(written)
     }
 
-    /// Writes a snapshot that lists the new block instead of its sources, which makes it live. Fails if a source is no
+    /// Writes a snapshot that lists the new blocks instead of their sources, which makes them live. Fails if a source is no
     /// longer listed, because another process has replaced or removed it, or if a new deletion request applies to a
     /// source.
     async fn commit(
@@ -170,13 +173,13 @@ impl Compactor {
         view: &View,
         sources: &[Meta],
         deletions: &BTreeSet<Ulid>,
-        created: Option<Meta>,
-    ) -> Result<Option<Meta>, Fault> {
-        let why = if created.is_some() { Why::Compaction } else { Why::Deletion };
+        created: Vec<Meta>,
+    ) -> Result<Vec<Meta>, Fault> {
+        let why = if created.is_empty() { Why::Deletion } else { Why::Compaction };
         let now_ms = self.admin.deletion_clock.now_millis();
         self.admin
             .edit(index, view, |snapshot| {
-                if created.as_ref().is_some_and(|created| snapshot.block(created.ulid).is_some()) {
+                if created.iter().any(|created| snapshot.block(created.ulid).is_some()) {
                     return Ok(());
                 }
                 if let Some(missing) = sources.iter().find(|s| snapshot.block(s.ulid).is_none()) {

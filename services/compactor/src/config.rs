@@ -15,6 +15,9 @@ const SETTLE_BEYOND_HEAD: Duration = Duration::from_secs(300);
 /// Memory that a query needs per stack and per function node of the data that it reads.
 const QUERY_BYTES_PER_NODE: usize = 64;
 
+/// The blocks of large heads are much smaller than the heads.
+const MAX_FLUSH_BYTES: u64 = 128 << 20;
+
 /// Longer than the commit interval of btrfs and ZFS, after which they free deleted space.
 const DISK_SETTLE: Duration = Duration::from_secs(45);
 
@@ -63,7 +66,10 @@ impl CompactorConfig {
                 ranges: compactor.block_ranges.clone(),
                 settle: db.max_block_duration.min(config.ingester.max_head_age) + SETTLE_BEYOND_HEAD,
                 max_memory_bytes: compactor.max_memory_bytes,
-                max_service_nodes: (config.querier.max_query_bytes / QUERY_BYTES_PER_NODE) as u64,
+                max_service_nodes: match config.querier.max_query_bytes {
+                    0 => u64::MAX,
+                    bytes => (bytes / QUERY_BYTES_PER_NODE) as u64,
+                },
             },
             data_dir: compactor.data_dir.clone(),
             concurrency: compactor.compaction_concurrency,
@@ -72,7 +78,7 @@ impl CompactorConfig {
                 dir: config.storage.filesystem_dir.clone(),
                 min_free_bytes: db.min_free_disk_gb.saturating_mul(1 << 30),
                 min_free_share: db.min_disk_available_share,
-                flush_bytes: 2 * config.ingester.max_head_bytes as u64,
+                flush_bytes: (config.ingester.max_head_bytes as u64).saturating_mul(2).min(MAX_FLUSH_BYTES),
                 settle: DISK_SETTLE,
             }),
             enabled_tenants: compactor.enabled_tenants.clone(),

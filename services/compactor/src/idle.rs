@@ -10,7 +10,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
 use flamestore_admin::delete;
-use flamestore_block::{Meta, Ulid};
+use flamestore_block::{Meta, Origin, Ulid};
 use flamestore_compaction::next_due;
 use flamestore_index::View;
 use flamestore_index::store::{KEEP_SNAPSHOTS, KEEP_SNAPSHOTS_FOR};
@@ -119,7 +119,7 @@ impl Compactor {
         let own = &self.parts.name;
         // The origins of a store have its name, sometimes followed by a dot and the number of a part of an epoch.
         let is_own = |name: &str| name.strip_prefix(own).is_some_and(|part| part.is_empty() || part.starts_with('.'));
-        view.live.iter().flat_map(Meta::origins).any(|origin| !is_own(&origin.ingester))
+        view.live.iter().flat_map(Meta::origins).map(Origin::flushed_by).any(|name| !name.is_empty() && !is_own(name))
     }
 
     /// Returns the time of the next necessary cleanup. Returns `None` if every round has to check the tenant.

@@ -9,8 +9,10 @@ use flamestore_recovery::WriterRecord;
 use flamestore_server::{Context, process_name};
 use flamestore_wal::WalOptions;
 
-/// Memory of all heads as a multiple of `ingester.max_head_bytes`: new heads grow while older ones are flushed.
+/// Maximum memory of all heads as a multiple of `ingester.max_head_bytes`: new heads grow while older ones are flushed.
 const MEMORY_PER_HEAD_BYTES: usize = 2;
+/// The log of an epoch can be as large as its heads, up to this size. It limits the time of a replay after a crash.
+const MAX_REPLAY_BYTES: u64 = 3 << 30;
 /// Bytes of the memory budget for which one recent profile id is kept. An id takes 20 to 40 bytes beside the budget.
 const BUDGET_BYTES_PER_ID: usize = 384;
 
@@ -18,6 +20,9 @@ pub(crate) fn engine(context: &Context) -> EngineConfig {
     let Context { config, memory, .. } = context;
     let ingester = &config.ingester;
     let defaults = EngineConfig::in_dir(&config.pyroscopedb.data_path);
+    let available = memory.parts.heads.saturating_sub(config.distributor.max_inflight_bytes);
+    let all_head_bytes =
+        ingester.max_head_bytes.saturating_mul(MEMORY_PER_HEAD_BYTES).min(available.max(ingester.max_head_bytes));
     EngineConfig {
         wal: WalOptions {
             segment_bytes: ingester.wal_segment_bytes,
@@ -28,11 +33,9 @@ pub(crate) fn engine(context: &Context) -> EngineConfig {
         },
         max_block_duration: config.pyroscopedb.max_block_duration.min(ingester.max_head_age),
         max_head_bytes: ingester.max_head_bytes,
-        max_memory_bytes: ingester
-            .max_head_bytes
-            .saturating_mul(MEMORY_PER_HEAD_BYTES)
-            .saturating_add(config.distributor.max_inflight_bytes),
-        max_replay_head_bytes: ingester.max_head_bytes.saturating_mul(MEMORY_PER_HEAD_BYTES),
+        max_memory_bytes: all_head_bytes.saturating_add(config.distributor.max_inflight_bytes),
+        max_replay_head_bytes: all_head_bytes,
+        max_replay_bytes: (ingester.max_head_bytes as u64).clamp(defaults.max_replay_bytes, MAX_REPLAY_BYTES),
         max_push_wait: config.distributor.push_timeout.max(Duration::from_secs(1)),
         shutdown_flush_timeout: config.server.graceful_shutdown_timeout,
         max_push_memory_bytes: memory.largest_heads_bytes,

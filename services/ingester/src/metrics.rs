@@ -6,7 +6,7 @@ use std::time::Duration;
 use flamestore_clock::Clock;
 use flamestore_engine::{CutReason, EngineObserver, EngineStats, FlushedBlock, Replayed};
 use flamestore_model::{Fault, TenantId};
-use flamestore_server::Context;
+use flamestore_server::{Context, Memory};
 use flamestore_telemetry::metrics::gauge;
 use flamestore_telemetry::{Metrics, Traces};
 use flamestore_wal::{Batch, WalObserver};
@@ -18,6 +18,8 @@ const SLOW_FOR: Duration = Duration::from_secs(30);
 
 #[derive(Debug)]
 pub(crate) struct Recorder {
+    memory: Memory,
+    max_head_bytes: usize,
     metrics: Arc<Metrics>,
     traces: Traces,
     clock: Arc<dyn Clock>,
@@ -26,12 +28,14 @@ pub(crate) struct Recorder {
 }
 
 impl Recorder {
-    pub(crate) fn new(Context { metrics, traces, clock, .. }: &Context) -> Arc<Self> {
+    pub(crate) fn new(Context { config, memory, metrics, traces, clock, .. }: &Context) -> Arc<Self> {
         // Counters are created with 0, because alerts on an increase would miss the first event otherwise.
         for status in ["success", "failed"] {
             metrics.head.flushed_blocks_total.with([status]);
         }
         Arc::new(Recorder {
+            memory: memory.clone(),
+            max_head_bytes: config.ingester.max_head_bytes,
             metrics: metrics.clone(),
             traces: traces.clone(),
             clock: clock.clone(),
@@ -64,6 +68,19 @@ impl EngineObserver for Recorder {
 
     fn cut(&self, reason: CutReason) {
         self.metrics.head.flushed_reason_total.with([reason.as_str()]).inc();
+    }
+
+    fn head_bytes_needed(&self, bytes: Option<usize>) {
+        let limit = bytes.map_or(0, |bytes| self.memory.limit_for_heads(bytes));
+        if self.metrics.head.memory_needed_bytes.set(gauge(limit)) == 0 && limit > 0 {
+            tracing::warn!(
+                memory_needed_mib = limit >> 20,
+                head_bytes_needed = bytes,
+                max_head_bytes = self.max_head_bytes,
+                "heads are flushed too early, which costs CPU and storage: raise the memory limit, and \
+                 ingester.max_head_bytes if it is set, or add ingesters"
+            );
+        }
     }
 
     fn flushed(&self, tenant: &TenantId, block: &FlushedBlock) {

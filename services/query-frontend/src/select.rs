@@ -47,6 +47,7 @@ pub struct CheckedSelect {
 impl CheckedSelect {
     pub fn over(&self, range: TimeRange) -> TreeQuery {
         TreeQuery {
+            group_by: None,
             select: Select {
                 profile_type: Some(self.profile_type.clone()),
                 selector: self.selector.clone(),

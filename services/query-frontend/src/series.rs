@@ -2,7 +2,7 @@
 
 use flamestore_api::{Answer, Query};
 use flamestore_flamegraph::series::{Grid, Series, SeriesOptions, SeriesSum};
-use flamestore_model::{Fault, TimeRange};
+use flamestore_model::{Fault, TimeRange, TreeQuery};
 use flamestore_query::blocking;
 
 use crate::frontend::{Caller, Frontend};
@@ -56,10 +56,13 @@ impl Frontend {
         }
         // Other queries wait until this one needs no more memory.
         let querier = self.admit(caller).await?;
+        // Exemplars have all labels of their series.
+        let group_by = (!options.exemplars).then(|| options.group_by.clone());
         let mut sum = SeriesSum::new(grid, options);
         let mut steps = Steps::new(range);
         while let Some(range) = steps.next() {
-            let points = match querier.read(Query::Points(wanted.over(range))).await.and_then(Answer::points) {
+            let query = TreeQuery { group_by: group_by.clone(), ..wanted.over(range) };
+            let points = match querier.read(Query::Points(query)).await.and_then(Answer::points) {
                 Ok(answer) => answer.value,
                 Err(fault) => {
                     steps.split(range, fault)?;

@@ -20,6 +20,7 @@ use crate::layout::{Resolution, Table};
 use crate::read::file::Footer;
 use crate::read::rollup::Buckets;
 use crate::read::series::SeriesRows;
+use crate::read::symbols::AllSymbols;
 use crate::ulid::Ulid;
 
 /// Caches footers, series, roll-ups and symbols of recently read blocks. A process should have only one.
@@ -35,6 +36,7 @@ pub struct BlockCache {
     disk: Option<DiskCache>,
     asked: AtomicU64,
     loaded: AtomicU64,
+    pub(crate) pages: Arc<AtomicU64>,
 }
 
 type Service = (TenantId, Box<str>);
@@ -64,7 +66,8 @@ pub(crate) enum CachedItem {
 pub(crate) enum Entry {
     Footer(Arc<Footer>),
     Series(Arc<SeriesRows>),
-    Symbols(Arc<Symbols>),
+    Names(Arc<Symbols>),
+    Symbols(Arc<AllSymbols>),
     SharedNames(Arc<SharedStacks>),
     RollUp(Arc<Buckets>),
 }
@@ -86,6 +89,7 @@ impl Weighter<Key, Entry> for Bytes {
         let content = match entry {
             Entry::Footer(f) => f.bytes(),
             Entry::Series(s) => s.bytes(),
+            Entry::Names(s) => s.bytes(),
             Entry::Symbols(s) => s.bytes(),
             Entry::SharedNames(s) => s.bytes(),
             Entry::RollUp(b) => b.bytes(),
@@ -120,6 +124,7 @@ impl BlockCache {
             disk,
             asked: AtomicU64::new(0),
             loaded: AtomicU64::new(0),
+            pages: Arc::default(),
         });
         let releases: Weak<Self> = Arc::downgrade(&cache);
         budget.add_cache(&cache.memory, releases);
@@ -172,6 +177,11 @@ impl BlockCache {
     /// Number of lookups that were not in memory.
     pub fn misses(&self) -> u64 {
         self.loaded.load(Relaxed)
+    }
+
+    /// Number of data pages that queries and merges have decompressed since the start.
+    pub fn decoded_pages(&self) -> u64 {
+        self.pages.load(Relaxed)
     }
 
     /// Returns the entry if it is cached.

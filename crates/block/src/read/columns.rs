@@ -4,10 +4,10 @@ use std::any::Any;
 use std::collections::HashMap;
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use flamestore_model::Fault;
 use parking_lot::Mutex;
-use parquet::column::page::PageReader;
 use parquet::column::reader::ColumnReaderImpl;
 use parquet::data_type::{
     BoolType, ByteArray, ByteArrayType, DataType, FixedLenByteArray, FixedLenByteArrayType, Int32Type, Int64Type,
@@ -16,6 +16,7 @@ use parquet::file::reader::SerializedPageReader;
 
 use crate::read::file::Footer;
 use crate::read::object::{Fetched, Sparse};
+use crate::read::pages::counted;
 use crate::read::source::Local;
 use crate::refusal::{corrupt, unreadable};
 
@@ -23,6 +24,7 @@ use crate::refusal::{corrupt, unreadable};
 pub(crate) struct Columns {
     footer: Arc<Footer>,
     source: BlockSource,
+    pages: Arc<AtomicU64>,
 }
 
 enum BlockSource {
@@ -31,12 +33,12 @@ enum BlockSource {
 }
 
 impl Columns {
-    pub(crate) fn fetched(footer: Arc<Footer>, fetched: Fetched) -> Self {
-        Columns { footer, source: BlockSource::Fetched(fetched) }
+    pub(crate) fn fetched(footer: Arc<Footer>, fetched: Fetched, pages: Arc<AtomicU64>) -> Self {
+        Columns { footer, source: BlockSource::Fetched(fetched), pages }
     }
 
-    pub(crate) fn cached(footer: Arc<Footer>, whole: Arc<Sparse>) -> Self {
-        Columns { footer, source: BlockSource::Checked(whole) }
+    pub(crate) fn cached(footer: Arc<Footer>, whole: Arc<Sparse>, pages: Arc<AtomicU64>) -> Self {
+        Columns { footer, source: BlockSource::Checked(whole), pages }
     }
 
     /// Verifies the checksums. This takes CPU time, so it must not run on async worker threads.
@@ -45,7 +47,7 @@ impl Columns {
             BlockSource::Fetched(fetched) => Arc::new(fetched.check()?),
             BlockSource::Checked(sparse) => sparse,
         };
-        Ok(Checked { footer: self.footer, bytes: At::Some(sparse), cursors: None })
+        Ok(Checked { footer: self.footer, bytes: At::Some(sparse), cursors: Mutex::default(), pages: self.pages })
     }
 }
 
@@ -53,8 +55,11 @@ impl Columns {
 pub(crate) struct Checked {
     footer: Arc<Footer>,
     bytes: At,
-    /// The cursor at the last position that was read, by column path. Only after [`Checked::going_forward`].
-    cursors: Option<Mutex<HashMap<String, Box<dyn Any + Send>>>>,
+    /// The cursor at the last position that was read, by column. So if consecutive reads are in ascending order, a page
+    /// with rows for several of them is decoded only once.
+    cursors: Mutex<HashMap<usize, Box<dyn Any + Send>>>,
+    /// Number of pages that were decompressed.
+    pages: Arc<AtomicU64>,
 }
 
 /// The source of the bytes.
@@ -83,15 +88,27 @@ impl<V: Clone> Decoded<V> {
 
 impl Checked {
     /// Opens all columns of a local file. Reads its footer.
-    pub(crate) fn local(file: Local) -> Result<Self, Fault> {
+    pub(crate) fn local(file: Local, pages: Arc<AtomicU64>) -> Result<Self, Fault> {
         let footer = Arc::new(Footer::read(&file, &file.key)?);
-        Ok(Checked { footer, bytes: At::Whole(Arc::new(file)), cursors: None })
+        Ok(Checked { footer, bytes: At::Whole(Arc::new(file)), cursors: Mutex::default(), pages })
     }
 
-    /// Keeps a cursor for each column. If consecutive reads are in ascending order, a page with rows for several reads
-    /// is decoded only once.
-    pub(crate) fn going_forward(self) -> Self {
-        Checked { cursors: Some(Mutex::default()), ..self }
+    /// Takes the cursor that the last read of a column has left.
+    pub(crate) fn take_cursor<T: DataType>(&self, path: &str) -> Option<Cursor<T>> {
+        let cursor = self.cursors.lock().remove(&self.footer.column(path)?)?;
+        cursor.downcast().ok().map(|cursor| *cursor)
+    }
+
+    /// Leaves a cursor for the next read of its column, unless it is at the end of its row group.
+    pub(crate) fn keep_cursor<T: DataType>(&self, cursor: Option<Cursor<T>>) {
+        if let Some(cursor) = cursor.filter(|cursor| cursor.row < cursor.group_rows) {
+            self.cursors.lock().insert(cursor.column, Box::new(cursor));
+        }
+    }
+
+    /// Frees the pages of all cursors that are not in use.
+    pub(crate) fn drop_cursors(&self) {
+        self.cursors.lock().clear();
     }
 
     pub(crate) fn name(&self) -> &str {
@@ -161,31 +178,25 @@ impl Checked {
 
     fn decode<T: DataType>(&self, path: &str, rows: &[Range<u64>]) -> Result<Decoded<T::T>, Fault> {
         let mut out = Decoded { values: Vec::new(), definition_levels: Vec::new(), repetition_levels: Vec::new() };
-        let known = self.cursors.as_ref().and_then(|cursors| cursors.lock().remove(path));
-        let mut cursor: Option<Cursor<T>> =
-            known.and_then(|cursor| cursor.downcast::<Cursor<T>>().ok()).map(|cursor| *cursor);
+        let mut cursor = self.take_cursor(path);
         for range in rows {
             for (group, rows) in self.footer.by_group(range) {
                 let cursor = Cursor::<T>::at(&mut cursor, self, path, group, rows.start)?;
                 cursor.read(rows.end - rows.start, &mut out)?;
             }
         }
-        if let Some((cursors, cursor)) = self.cursors.as_ref().zip(cursor) {
-            cursors.lock().insert(path.to_owned(), Box::new(cursor));
-        }
+        self.keep_cursor(cursor);
         Ok(out)
     }
-}
-
-fn boxed<R: PageReader + 'static>(pages: R) -> Box<dyn PageReader> {
-    Box::new(pages)
 }
 
 /// A forward-only cursor in one column of one row group.
 pub(crate) struct Cursor<T: DataType> {
     reader: ColumnReaderImpl<T>,
     name: String,
+    column: usize,
     group: usize,
+    group_rows: u64,
     row: u64,
 }
 
@@ -229,12 +240,17 @@ impl<T: DataType> Cursor<T> {
         }
         let rows = columns.footer.group_rows[group + 1] - columns.footer.group_rows[group];
         let pages = parquet.page_index_for_row_group(group).page_locations(column).cloned();
-        let pages: Result<Box<dyn PageReader>, _> = match &columns.bytes {
-            At::Some(sparse) => SerializedPageReader::new(sparse.clone(), chunk, rows as usize, pages).map(boxed),
-            At::Whole(local) => SerializedPageReader::new(local.clone(), chunk, rows as usize, pages).map(boxed),
+        let count = &columns.pages;
+        let pages = match &columns.bytes {
+            At::Some(sparse) => {
+                SerializedPageReader::new(sparse.clone(), chunk, rows as usize, pages).map(|p| counted(p, count))
+            }
+            At::Whole(local) => {
+                SerializedPageReader::new(local.clone(), chunk, rows as usize, pages).map(|p| counted(p, count))
+            }
         };
         let reader = ColumnReaderImpl::<T>::new(chunk.column_descr_ptr(), pages.map_err(unreadable(&name))?);
-        Ok(Cursor { reader, name, group, row: 0 })
+        Ok(Cursor { reader, name, column, group, group_rows: rows, row: 0 })
     }
 
     /// Appends the next rows to `out`.

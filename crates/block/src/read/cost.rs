@@ -1,80 +1,66 @@
 //! Estimates the cost of a query for a block.
 
-use std::ops::Range;
-
 use flamestore_model::{Cost, Fault, Filter, Select};
 
 use crate::layout::Table;
 use crate::read::Block;
-use crate::read::rollup::Rolled;
-use crate::read::series::SeriesRows;
+use crate::read::sums::row_count;
 
 impl Block {
     /// Estimates what a query would read. If `exact` is set, it reads (and caches) the lists of series. Otherwise it
     /// reads nothing and counts all data of each service that may match.
     pub async fn cost(&self, select: &Select, exact: bool) -> Result<Cost, Fault> {
         let filter = &Filter::new(select);
-        let found = self.each_dataset(filter, |dataset| async move {
-            let known = self.dataset(dataset)?.rows;
-            let mut cost = Cost {
-                series: known.series.1,
-                profiles: known.profiles.1,
-                samples: known.samples.1,
-                ..Cost::default()
-            };
-            let mut sample_bytes = None;
-            if exact {
-                let rows = self.series_of(dataset).await?;
-                let picked = self.pick(dataset, &rows, filter, false).await?;
-                cost.series = picked.series.len() as u64;
-                cost.profiles = picked.counts().into_iter().map(|n| n as u64).sum();
-                cost.samples = count(&picked.samples);
-                sample_bytes = Some(self.sample_bytes(dataset, &rows, filter).await?);
-            }
-            if cost.profiles == 0 {
-                return Ok(Cost::default());
-            }
-            cost.index_bytes = self.share(Table::Series, known.series.1)?;
-            let raw = self.share(Table::Samples, cost.samples)?;
-            cost.profile_bytes = self.share(Table::Profiles, cost.profiles)? + sample_bytes.unwrap_or(raw).min(raw);
-            for (table, rows) in [
-                (Table::Stacktraces, known.stacktraces),
-                (Table::FnTree, known.fn_tree),
-                (Table::Locations, known.locations),
-                (Table::Functions, known.functions),
-            ] {
-                cost.symbol_bytes += self.share(table, rows.1)?;
-            }
-            Ok(cost)
-        });
         let mut sum = Cost::default();
-        for cost in found.await? {
-            sum += cost;
+        for batch in self.candidate_batches(filter) {
+            let whole = |dataset: &usize| {
+                let rows = self.rows_of(*dataset);
+                let (series, profiles, samples) = (rows.series.1, rows.profiles.1, rows.samples.1);
+                Cost { series, profiles, samples, profile_bytes: u64::MAX, ..Cost::default() }
+            };
+            let costs = if exact { self.exact_costs(&batch, filter).await? } else { batch.iter().map(whole).collect() };
+            for (dataset, mut cost) in batch.into_iter().zip(costs).filter(|(_, cost)| cost.profiles > 0) {
+                let known = self.rows_of(dataset);
+                cost.index_bytes = self.share(Table::Series, known.series.1)?;
+                cost.profile_bytes = self.share(Table::Profiles, cost.profiles)?
+                    + cost.profile_bytes.min(self.share(Table::Samples, cost.samples)?);
+                for table in [Table::Stacktraces, Table::FnTree, Table::Locations, Table::Functions] {
+                    cost.symbol_bytes += self.share(table, known.of(table).1)?;
+                }
+                sum += cost;
+            }
         }
         sum.parts = u64::from(sum.profiles > 0);
         Ok(sum)
     }
 
-    /// The bytes that a merge reads from samples and from roll-ups that replace them.
-    async fn sample_bytes(&self, dataset: usize, rows: &SeriesRows, filter: &Filter<'_>) -> Result<u64, Fault> {
-        let Rolled { taken, left } = self.roll_up(dataset, rows, filter, self.matching(dataset, rows, filter)?).await?;
-        let picked = self.pick_from(rows, filter, left, false).await?;
-        let mut bytes = self.share(Table::Samples, count(&picked.samples))?;
-        for (resolution, sums) in taken {
-            bytes += self.share(Table::RollUpSamples(resolution), count(&sums))?;
+    /// Counts the matching rows of each dataset. `profile_bytes` has the bytes of the samples, or of the roll-ups that
+    /// replace them.
+    async fn exact_costs(&self, batch: &[usize], filter: &Filter<'_>) -> Result<Vec<Cost>, Fault> {
+        let mut matching = self.matching(batch, filter).await?;
+        let all = self.pick(&matching, filter, false).await?;
+        let totals = self.roll_up(&mut matching, filter).await?;
+        let rest = self.pick(&matching, filter, false).await?;
+        let mut costs = Vec::with_capacity(batch.len());
+        for ((all, totals), rest) in all.iter().zip(totals).zip(rest) {
+            let mut profile_bytes = self.share(Table::Samples, row_count(&rest.samples))?;
+            for (resolution, rows) in totals {
+                profile_bytes += self.share(Table::RollUpSamples(resolution), row_count(&rows))?;
+            }
+            let profiles = all.series.iter().map(|series| series.profiles as u64).sum();
+            let (series, samples) = (all.series.len() as u64, row_count(&all.samples));
+            costs.push(Cost { series, profiles, samples, profile_bytes, ..Cost::default() });
         }
-        Ok(bytes)
+        Ok(costs)
     }
 
     /// The average size of `rows` rows of a file.
     fn share(&self, table: Table, rows: u64) -> Result<u64, Fault> {
-        let all: u64 = self.meta.datasets.iter().map(|d| d.rows.of(table).1).fold(0, u64::saturating_add);
+        // The rows of the datasets are consecutive.
+        let all =
+            self.meta.datasets.iter().rev().map(|d| d.rows.of(table).range().end).find(|end| *end > 0).unwrap_or(0);
         let size = self.meta.file(table)?.size;
         let share = u128::from(size) * u128::from(rows) / u128::from(all.max(1));
         Ok(u64::try_from(share).unwrap_or(u64::MAX).min(size))
     }
-}
-
-fn count(ranges: &[Range<u64>]) -> u64 {
-    ranges.iter().map(|rows| rows.end.saturating_sub(rows.start)).sum()
 }

@@ -24,6 +24,8 @@ pub(crate) struct Footer {
     pub(crate) parquet: ParquetMetaData,
     /// The first row of each row group, and the total number of rows.
     pub(crate) group_rows: Vec<u64>,
+    /// The dotted path of each leaf column.
+    paths: Vec<String>,
     /// The content of the file if it is small.
     whole: Option<Arc<Sparse>>,
     bytes: usize,
@@ -43,7 +45,8 @@ impl Footer {
             group_rows.push(rows.ok_or_else(|| corrupt(key, "a row group has an invalid size"))?);
         }
         let bytes = parquet.memory_size() + group_rows.capacity() * 8;
-        Ok(Footer { parquet, group_rows, whole: None, bytes })
+        let paths = parquet.file_metadata().schema_descr().columns().iter().map(|c| c.path().string()).collect();
+        Ok(Footer { parquet, group_rows, paths, whole: None, bytes })
     }
 
     pub(crate) fn bytes(&self) -> usize {
@@ -52,8 +55,7 @@ impl Footer {
 
     /// The index of a leaf column. `None` if the file does not have it.
     pub(crate) fn column(&self, path: &str) -> Option<usize> {
-        let leaves = self.parquet.file_metadata().schema_descr().columns();
-        leaves.iter().position(|c| c.path().string() == path)
+        self.paths.iter().position(|known| known == path)
     }
 
     /// Splits a range of rows by row group. Returns (group, rows within it).
@@ -109,6 +111,7 @@ impl Block {
         let mut tables: Vec<Table> =
             resolutions.iter().flat_map(|r| [Table::RollUp(*r), Table::RollUpSamples(*r)]).collect();
         tables.extend((!whole).then_some(Table::Profiles));
+        tables.extend(self.uses_span_filters(filter).then_some(Table::SpanFilters));
         tables.extend((!whole || resolutions.is_empty()).then_some(Table::Samples));
         drop(futures::future::join_all(tables.into_iter().map(|table| self.footer_for(None, table))).await);
     }
@@ -150,10 +153,10 @@ impl Block {
             return Err(corrupt(&key, format_args!("it has {all} rows, but others refer to rows beyond")));
         }
         if let Some(whole) = &footer.whole {
-            return Ok(Columns::cached(footer.clone(), whole.clone()));
+            return Ok(Columns::cached(footer.clone(), whole.clone(), self.cache.pages.clone()));
         }
         let columns: Vec<usize> = paths.iter().filter_map(|p| footer.column(p)).collect();
         let pages = footer.pages(&columns, rows).ok_or_else(|| corrupt(&key, "its page index is incomplete"))?;
-        Ok(Columns::fetched(footer, self.fetch(key, file, &pages).await?))
+        Ok(Columns::fetched(footer, self.fetch(key, file, &pages).await?, self.cache.pages.clone()))
     }
 }

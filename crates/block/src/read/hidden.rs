@@ -1,9 +1,9 @@
 //! Deleted profiles that are still in a block. Queries skip them.
 
-use flamestore_model::{Labels, Selector, TimeRange};
+use flamestore_model::{LabelsRef, Selector, TimeRange};
 
 use crate::read::Block;
-use crate::read::series::SeriesRow;
+use crate::read::series::SeriesRows;
 
 /// The profiles that one deletion request selects.
 #[derive(Debug)]
@@ -13,8 +13,8 @@ pub struct Hidden {
 }
 
 impl Hidden {
-    fn touches(&self, labels: &Labels, range: TimeRange) -> bool {
-        self.range.overlaps(range) && self.selector.matches(labels)
+    fn touches(&self, labels: LabelsRef<'_>, range: TimeRange) -> bool {
+        self.range.overlaps(range) && self.selector.matches(&labels)
     }
 }
 
@@ -26,8 +26,8 @@ impl Block {
 }
 
 /// The hidden time ranges of a series.
-pub(crate) fn times(hidden: &[Hidden], series: &SeriesRow) -> Vec<TimeRange> {
-    hidden.iter().filter(|h| h.touches(&series.labels, series.range)).map(|h| h.range).collect()
+pub(crate) fn times(hidden: &[Hidden], series: &SeriesRows, row: usize) -> Vec<TimeRange> {
+    hidden.iter().filter(|h| h.touches(series.labels(row), series[row].range)).map(|h| h.range).collect()
 }
 
 pub(crate) fn is_in(times: &[TimeRange], time_nanos: i64) -> bool {

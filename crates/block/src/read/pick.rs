@@ -1,10 +1,12 @@
 //! Finds the matching profiles of a query and the rows of their samples.
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use flamestore_model::{Annotation, Fault, Filter, ProfileId, TimeRange};
 
 use crate::layout::Table;
+use crate::read::rollup::joined;
 use crate::read::series::{SeriesRow, SeriesRows};
 use crate::read::{Block, annotations, blocking, hidden};
 use crate::refusal::corrupt;
@@ -35,18 +37,6 @@ pub(crate) struct PickedProfile {
     pub(crate) annotations: Vec<Annotation>,
 }
 
-impl Picked {
-    pub(crate) fn counts(&self) -> Vec<usize> {
-        self.series.iter().map(|s| s.profiles).collect()
-    }
-
-    /// Splits per-profile items by series.
-    pub(crate) fn group<T>(&self, each: impl Iterator<Item = T>) -> impl Iterator<Item = std::vec::IntoIter<T>> {
-        let mut each = each;
-        self.series.iter().map(move |s| each.by_ref().take(s.profiles).collect::<Vec<_>>().into_iter())
-    }
-}
-
 /// Consecutive profiles of one series, and their samples.
 #[derive(Debug, Clone)]
 pub(crate) struct Piece {
@@ -60,71 +50,60 @@ pub(crate) struct Piece {
 /// profiles match.
 type Decided = (Piece, Option<Vec<TimeRange>>);
 
+/// The series of a dataset that may have matching profiles.
+pub(crate) struct Matching {
+    pub(crate) dataset: usize,
+    pub(crate) rows: Arc<SeriesRows>,
+    /// The profiles that are left to be read, in the order of their rows.
+    pub(crate) pieces: Vec<Piece>,
+}
+
 impl Block {
-    /// Finds the series with a matching profile. If `profiles` is set, the result also has every matching profile.
+    /// Finds the series that may match in each dataset of a batch. The pieces have all their profiles.
+    pub(crate) async fn matching(&self, batch: &[usize], filter: &Filter<'_>) -> Result<Vec<Matching>, Fault> {
+        let inside = |r: &Range<u64>, all: Range<u64>| all.start <= r.start && r.end <= all.end;
+        let mut found = Vec::with_capacity(batch.len());
+        for (&dataset, rows) in batch.iter().zip(self.series_of(batch).await?) {
+            let known = self.rows_of(dataset);
+            let admitted = rows
+                .iter()
+                .enumerate()
+                .filter(|(i, row)| filter.admits(row.range, &row.profile_type, &rows.labels(*i)));
+            let pieces: Vec<Piece> = admitted
+                .map(|(i, row)| Piece { row: i, profiles: profile_rows(row), samples: sample_rows(row) })
+                .collect();
+            let outside = |piece: &Piece| {
+                !inside(&piece.profiles, known.profiles.range()) || !inside(&piece.samples, known.samples.range())
+            };
+            if pieces.iter().any(outside) {
+                return Err(corrupt(&self.meta.key(Table::Series.file()), "a series points outside its dataset"));
+            }
+            found.push(Matching { dataset, rows, pieces });
+        }
+        Ok(found)
+    }
+
+    /// Finds the matching profiles in the pieces of each dataset. If `profiles` is set, the result lists every profile.
     pub(crate) async fn pick(
         &self,
-        dataset: usize,
-        rows: &SeriesRows,
-        filter: &Filter<'_>,
-        profiles: bool,
-    ) -> Result<Picked, Fault> {
-        let pieces = self.matching(dataset, rows, filter)?;
-        self.pick_from(rows, filter, pieces, profiles).await
-    }
-
-    /// All profiles of each series that may have matching ones.
-    pub(crate) fn matching(&self, dataset: usize, rows: &SeriesRows, filter: &Filter<'_>) -> Result<Vec<Piece>, Fault> {
-        let known = self.dataset(dataset)?.rows;
-        let inside = |r: &Range<u64>, all: Range<u64>| all.start <= r.start && r.end <= all.end;
-        let admitted = rows.iter().enumerate().filter(|(_, row)| may_match(filter, row));
-        let pieces: Vec<Piece> =
-            admitted.map(|(i, row)| Piece { row: i, profiles: profile_rows(row), samples: sample_rows(row) }).collect();
-        let outside = |piece: &Piece| {
-            !inside(&piece.profiles, known.profiles.range()) || !inside(&piece.samples, known.samples.range())
-        };
-        if pieces.iter().any(outside) {
-            return Err(corrupt(&self.meta.key(Table::Series.file()), "a series points outside its dataset"));
-        }
-        Ok(pieces)
-    }
-
-    /// Finds the matching profiles in `pieces`, in the order of their rows.
-    pub(crate) async fn pick_from(
-        &self,
-        rows: &SeriesRows,
-        filter: &Filter<'_>,
-        pieces: Vec<Piece>,
-        profiles: bool,
-    ) -> Result<Picked, Fault> {
-        let picked = self.pick_from_each(vec![(rows, pieces)], filter, profiles).await?;
-        Ok(picked.into_iter().next().unwrap_or_default())
-    }
-
-    /// Like [`Block::pick_from`], for several datasets in ascending order.
-    pub(crate) async fn pick_from_each(
-        &self,
-        datasets: Vec<(&SeriesRows, Vec<Piece>)>,
+        datasets: &[Matching],
         filter: &Filter<'_>,
         profiles: bool,
     ) -> Result<Vec<Picked>, Fault> {
         let mut ranges = Vec::new();
-        let mut decide = |rows: &SeriesRows, piece: Piece| {
-            let row = &rows[piece.row];
-            let deleted = hidden::times(&self.hidden, row);
+        let mut decide = |rows: &SeriesRows, piece: &Piece| {
+            let deleted = hidden::times(&self.hidden, rows, piece.row);
             // Profiles are read only if the series may match partly.
-            let must_read = profiles || !deleted.is_empty() || !filter.takes_all(row.range);
+            let must_read = profiles || !deleted.is_empty() || !filter.takes_all(rows[piece.row].range);
             ranges.extend(must_read.then(|| piece.profiles.clone()));
-            (piece, must_read.then_some(deleted))
+            (piece.clone(), must_read.then_some(deleted))
         };
-        let datasets: Vec<Vec<Decided>> = datasets
-            .into_iter()
-            .map(|(rows, pieces)| pieces.into_iter().map(|piece| decide(rows, piece)).collect())
-            .collect();
+        let datasets: Vec<Vec<Decided>> =
+            datasets.iter().map(|of| of.pieces.iter().map(|piece| decide(&of.rows, piece)).collect()).collect();
         let mut columns = if ranges.is_empty() {
             FilterColumns::default()
         } else {
-            self.read_columns(ranges, filter, profiles).await?
+            self.read_columns(joined(ranges), filter, profiles).await?
         };
         datasets.into_iter().map(|pieces| columns.pick(pieces, filter, profiles)).collect()
     }
@@ -230,10 +209,6 @@ impl FilterColumns {
         }
         Ok(())
     }
-}
-
-fn may_match(filter: &Filter<'_>, row: &SeriesRow) -> bool {
-    filter.admits(row.range, &row.profile_type, &row.labels)
 }
 
 fn profile_rows(row: &SeriesRow) -> Range<u64> {

@@ -10,9 +10,10 @@ use flamestore_model::{Fault, Filter, TimeRange};
 
 use crate::layout::{Resolution, Table};
 use crate::meta::DatasetRows;
-use crate::read::cache::{CachedItem, Entry, Key};
+use crate::read::batches::contents;
+use crate::read::cache::{CachedItem, Entry};
 use crate::read::columns::Checked;
-use crate::read::pick::Piece;
+use crate::read::pick::{Matching, Piece};
 use crate::read::series::SeriesRow;
 use crate::read::{Block, blocking, hidden};
 use crate::refusal::corrupt;
@@ -40,94 +41,75 @@ impl Buckets {
     }
 }
 
-/// The buckets and profiles that a query reads.
-#[derive(Debug, Default)]
-pub(crate) struct Rolled {
-    /// Sorted rows of totals by resolution.
-    pub(crate) taken: Vec<(Resolution, Vec<Range<u64>>)>,
-    /// The profiles that are not in a bucket.
-    pub(crate) left: Vec<Piece>,
-}
+/// The sorted rows of totals that a query reads of one dataset, by resolution.
+pub(crate) type Totals = Vec<(Resolution, Vec<Range<u64>>)>;
 
 impl Block {
-    /// Returns the same block with roll-ups disabled.
-    #[must_use]
-    pub fn without_roll_ups(&self) -> Self {
-        Block { raw_only: true, ..self.clone() }
-    }
-
-    /// Returns whether queries can use roll-ups.
-    pub fn has_roll_ups(&self) -> bool {
-        !self.raw_only && self.meta.has_roll_ups()
-    }
-
     /// Returns whether a query can use roll-ups. It cannot if it selects profiles, spans or traces, because totals do
     /// not have them.
     pub(crate) fn rolls_up(&self, filter: &Filter<'_>) -> bool {
         !self.raw_only && !filter.looks_at_ids() && !filter.looks_at_samples()
     }
 
-    /// Selects the longest buckets that are completely in the range of the query. `pieces` must be whole series. Series
-    /// with deleted profiles are read from samples.
-    pub(crate) async fn roll_up(
-        &self,
-        dataset: usize,
-        rows: &[SeriesRow],
-        filter: &Filter<'_>,
-        pieces: Vec<Piece>,
-    ) -> Result<Rolled, Fault> {
+    /// Selects the longest buckets that are completely in the range of the query, and removes their profiles from the
+    /// pieces, which must be whole series. Series with deleted profiles are read from samples.
+    pub(crate) async fn roll_up(&self, datasets: &mut [Matching], filter: &Filter<'_>) -> Result<Vec<Totals>, Fault> {
+        let mut taken: Vec<Totals> = vec![Vec::new(); datasets.len()];
         if !self.rolls_up(filter) {
-            return Ok(Rolled { left: pieces, ..Rolled::default() });
+            return Ok(taken);
         }
-        let known = self.dataset(dataset)?.rows;
-        let (mut left, hidden): (Vec<Piece>, Vec<Piece>) =
-            pieces.into_iter().partition(|piece| hidden::times(&self.hidden, &rows[piece.row]).is_empty());
-        let mut taken = Vec::new();
+        let take_hidden = |Matching { rows, pieces, .. }: &mut Matching| {
+            pieces.extract_if(.., |piece| !hidden::times(&self.hidden, rows, piece.row).is_empty()).collect()
+        };
+        let hidden: Vec<Vec<Piece>> = datasets.iter_mut().map(take_hidden).collect();
         for resolution in Resolution::ALL {
-            let may_help = |piece: &Piece| resolution != Resolution::Block || filter.takes_all(rows[piece.row].range);
-            if known.of(Table::RollUp(resolution)).1 == 0 || !left.iter().any(may_help) {
-                continue;
-            }
-            let buckets = self.buckets_of(dataset, resolution).await?;
-            let mut sums = Vec::new();
-            left = match resolution.nanos() {
-                None => whole(&buckets, rows, filter, left, &mut sums),
-                Some(nanos) => {
-                    let mut rest = Vec::new();
-                    for piece in left {
-                        let range = extended_range(filter.select().range, rows[piece.row].range);
-                        split(&buckets.of_series, nanos, range, piece, &mut sums, &mut rest);
-                    }
-                    rest
-                }
+            let may_help = |of: &Matching| {
+                let helps =
+                    |piece: &Piece| resolution != Resolution::Block || filter.takes_all(of.rows[piece.row].range);
+                self.rows_of(of.dataset).of(Table::RollUp(resolution)).1 > 0 && of.pieces.iter().any(helps)
             };
-            if !sums.is_empty() {
-                sums.sort_unstable_by_key(|rows| rows.start);
-                taken.push((resolution, joined(sums)));
+            let helped: Vec<_> = datasets.iter_mut().zip(&mut taken).filter(|(of, _)| may_help(of)).collect();
+            let numbers: Vec<usize> = helped.iter().map(|(of, _)| of.dataset).collect();
+            for ((of, taken), buckets) in helped.into_iter().zip(self.buckets_of(&numbers, resolution).await?) {
+                let (mut sums, pieces) = (Vec::new(), std::mem::take(&mut of.pieces));
+                match resolution.nanos() {
+                    None => of.pieces = whole(&buckets, &of.rows, filter, pieces, &mut sums),
+                    Some(nanos) => {
+                        for piece in pieces {
+                            let range = extended_range(filter.select().range, of.rows[piece.row].range);
+                            split(&buckets.of_series, nanos, range, piece, &mut sums, &mut of.pieces);
+                        }
+                    }
+                }
+                if !sums.is_empty() {
+                    sums.sort_unstable_by_key(|rows| rows.start);
+                    taken.push((resolution, joined(sums)));
+                }
             }
         }
-        left.extend(hidden);
-        left.sort_unstable_by_key(|piece| piece.profiles.start);
-        Ok(Rolled { taken, left })
+        for (of, hidden) in datasets.iter_mut().zip(hidden) {
+            of.pieces.extend(hidden);
+            of.pieces.sort_unstable_by_key(|piece| piece.profiles.start);
+        }
+        Ok(taken)
     }
 
-    async fn buckets_of(&self, dataset: usize, resolution: Resolution) -> Result<Arc<Buckets>, Fault> {
-        let item = CachedItem::RollUp(resolution, dataset as u32);
-        let key = Key { tenant: self.tenant.clone(), block: self.meta.ulid, item };
-        let load = Box::pin(async {
-            let known = self.dataset(dataset)?.rows;
-            let rows = known.of(Table::RollUp(resolution)).range();
-            let columns = self.columns(Table::RollUp(resolution), &PATHS, std::slice::from_ref(&rows)).await?;
+    async fn buckets_of(&self, datasets: &[usize], resolution: Resolution) -> Result<Vec<Arc<Buckets>>, Fault> {
+        let table = Table::RollUp(resolution);
+        let load = async |missing: Vec<usize>| {
+            let known: Vec<DatasetRows> = missing.iter().map(|dataset| self.rows_of(*dataset)).collect();
+            let rows: Vec<_> = known.iter().map(|rows| rows.of(table).range()).collect();
+            let columns = self.columns(table, &PATHS, &rows).await?;
             blocking(move || {
-                let buckets = decode(&columns.check()?, rows, &known, resolution)?;
-                Ok(Entry::RollUp(Arc::new(buckets)))
+                let columns = columns.check()?;
+                let entry = |(rows, known)| Ok(Entry::RollUp(Arc::new(decode(&columns, rows, known, resolution)?)));
+                rows.into_iter().zip(&known).map(entry).collect()
             })
             .await
-        });
-        match self.cache.get(self.account(), key, load).await? {
-            Entry::RollUp(buckets) => Ok(buckets),
-            _ => Err(Fault::internal("block cache: the entry of a roll-up has another type")),
-        }
+        };
+        let item = |dataset: usize| CachedItem::RollUp(resolution, dataset as u32);
+        let entries = self.cached(datasets, item, |missing| Box::pin(load(missing))).await?;
+        contents(entries, |entry| if let Entry::RollUp(buckets) = entry { Some(buckets) } else { None })
     }
 }
 

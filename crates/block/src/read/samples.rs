@@ -7,6 +7,7 @@ use parquet::data_type::{FixedLenByteArray, FixedLenByteArrayType, Int32Type, In
 
 use crate::layout::Table;
 use crate::read::columns::{Checked, Cursor, Decoded};
+use crate::read::rollup::joined;
 use crate::read::{Block, blocking};
 use crate::refusal::corrupt;
 
@@ -83,8 +84,12 @@ impl Block {
         paths.extend(wanted(filter.links().looks_at_spans()).then_some("span_id"));
         paths.extend(wanted(filter.links().looks_at_traces()).then_some("trace_id"));
         let visit = std::sync::Arc::new(visit);
+        let mut ranges: Vec<(usize, Range<u64>)> = ranges.iter().cloned().enumerate().collect();
+        if table == Table::Samples && self.uses_span_filters(filter) {
+            ranges = Box::pin(self.with_wanted_ids(ranges, filter.links())).await?;
+        }
         for portion in split_batches(ranges) {
-            let rows: Vec<_> = portion.iter().map(|(_, r)| r.clone()).collect();
+            let rows = joined(portion.iter().map(|(_, rows)| rows.clone()));
             let columns = self.columns(table, &paths, &rows).await?;
             let (links, visit) = (filter.links().clone(), visit.clone());
             state = blocking(move || {
@@ -102,10 +107,10 @@ impl Block {
 }
 
 /// Splits ranges into batches of at most [`FETCH_ROWS`] rows. Each part has the index of its range.
-fn split_batches(ranges: &[Range<u64>]) -> Vec<Vec<(usize, Range<u64>)>> {
+fn split_batches(ranges: Vec<(usize, Range<u64>)>) -> Vec<Vec<(usize, Range<u64>)>> {
     let mut batches: Vec<Vec<(usize, Range<u64>)>> = Vec::new();
     let mut left = 0;
-    for (i, range) in ranges.iter().enumerate() {
+    for (i, range) in ranges {
         let mut at = range.start;
         while at < range.end {
             if left == 0 {
@@ -164,11 +169,18 @@ impl<'c> Scan<'c> {
             let mut at = rows.start;
             while at < rows.end {
                 let n = DECODE_ROWS.min(rows.end - at);
+                self.read_links(group, at, n)?;
+                let ids =
+                    |i: usize| (self.spans.get(i).copied().unwrap_or(0), self.traces.get(i).copied().unwrap_or(0));
+                if !self.links.is_empty() && !(0..n as usize).map(ids).any(|(span, trace)| self.links.hold(span, trace))
+                {
+                    at += n;
+                    continue;
+                }
                 self.stacks.values.clear();
                 self.values.values.clear();
                 Cursor::at(&mut self.stack, columns, "stacktrace_id", group, at)?.read(n, &mut self.stacks)?;
                 Cursor::at(&mut self.value, columns, "value", group, at)?.read(n, &mut self.values)?;
-                self.read_links(group, at, n)?;
                 visit(SampleBatch {
                     stacks: &self.stacks.values,
                     values: &self.values.values,
@@ -226,8 +238,8 @@ mod tests {
 
     #[test]
     fn batches_are_limited_and_complete() {
-        let batches =
-            split_batches(&[0..10, 10..10, 20..20 + 2 * FETCH_ROWS, 30 + 2 * FETCH_ROWS..31 + 2 * FETCH_ROWS]);
+        let ranges = [0..10, 10..10, 20..20 + 2 * FETCH_ROWS, 30 + 2 * FETCH_ROWS..31 + 2 * FETCH_ROWS];
+        let batches = split_batches(ranges.into_iter().enumerate().collect());
         assert!(batches.iter().all(|batch| batch.iter().map(|(_, r)| r.end - r.start).sum::<u64>() <= FETCH_ROWS));
         let rows: Vec<_> = batches.concat();
         assert_eq!(rows.first(), Some(&(0, 0..10)));

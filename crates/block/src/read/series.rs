@@ -2,18 +2,22 @@
 
 use std::sync::Arc;
 
-use flamestore_model::{Fault, Label, Labels, TimeRange};
+use flamestore_model::{Fault, LabelsRef, PackedLabels, TimeRange};
 use parquet::data_type::ByteArray;
 
 use crate::layout::Table;
-use crate::read::cache::{CachedItem, Entry, Key};
+use crate::meta::{DatasetMeta, DatasetRows};
+use crate::read::batches::contents;
+use crate::read::cache::{CachedItem, Entry};
 use crate::read::columns::{Checked, Decoded};
 use crate::read::{Block, blocking};
 use crate::refusal::corrupt;
 
+/// Number of series whose labels are decoded at once.
+const LABEL_ROWS: u64 = 256;
+
 #[derive(Debug)]
 pub(crate) struct SeriesRow {
-    pub(crate) labels: Labels,
     pub(crate) profile_type: Arc<str>,
     /// Times of the first and the last profile.
     pub(crate) range: TimeRange,
@@ -26,7 +30,7 @@ pub(crate) struct SeriesRow {
 #[derive(Debug)]
 pub(crate) struct SeriesRows {
     rows: Vec<SeriesRow>,
-    bytes: usize,
+    labels: PackedLabels,
 }
 
 impl std::ops::Deref for SeriesRows {
@@ -38,7 +42,11 @@ impl std::ops::Deref for SeriesRows {
 
 impl SeriesRows {
     pub(crate) fn bytes(&self) -> usize {
-        self.bytes
+        self.rows.capacity() * size_of::<SeriesRow>() + self.labels.bytes()
+    }
+
+    pub(crate) fn labels(&self, row: usize) -> LabelsRef<'_> {
+        self.labels.get(row)
     }
 }
 
@@ -55,51 +63,58 @@ pub(crate) const PATHS: [&str; 9] = [
 ];
 
 impl Block {
-    pub(crate) async fn series_of(&self, dataset: usize) -> Result<Arc<SeriesRows>, Fault> {
-        let key = Key { tenant: self.tenant.clone(), block: self.meta.ulid, item: CachedItem::Series(dataset as u32) };
-        let load = Box::pin(async {
-            let rows = self.dataset(dataset)?.rows.series.range();
-            let columns = self.columns(Table::Series, &PATHS, std::slice::from_ref(&rows)).await?;
-            blocking(move || decode(&columns.check()?, rows).map(|rows| Entry::Series(Arc::new(rows)))).await
-        });
-        match self.cache.get(self.account(), key, load).await? {
-            Entry::Series(rows) => Ok(rows),
-            _ => Err(Fault::internal("block cache: the entry of a list of series has another type")),
-        }
+    /// Returns the series of each dataset, which must be in ascending order.
+    pub(crate) async fn series_of(&self, datasets: &[usize]) -> Result<Vec<Arc<SeriesRows>>, Fault> {
+        let load = async |missing: Vec<usize>| {
+            let rows: Vec<_> = missing.iter().map(|dataset| self.rows_of(*dataset).series.range()).collect();
+            let columns = self.columns(Table::Series, &PATHS, &rows).await?;
+            blocking(move || {
+                let columns = columns.check()?;
+                rows.into_iter().map(|rows| Ok(Entry::Series(Arc::new(decode(&columns, rows)?)))).collect()
+            })
+            .await
+        };
+        let entries =
+            self.cached(datasets, |i| CachedItem::Series(i as u32), |missing| Box::pin(load(missing))).await?;
+        contents(entries, |entry| if let Entry::Series(rows) = entry { Some(rows) } else { None })
     }
 
-    pub(crate) fn dataset(&self, i: usize) -> Result<&crate::meta::DatasetMeta, Fault> {
+    pub(crate) fn dataset(&self, i: usize) -> Result<&DatasetMeta, Fault> {
         self.meta.datasets.get(i).ok_or_else(|| Fault::internal(format!("block {}: no dataset {i}", self.meta.ulid)))
+    }
+
+    /// A dataset that does not exist has no rows.
+    pub(crate) fn rows_of(&self, dataset: usize) -> DatasetRows {
+        self.meta.datasets.get(dataset).map(|dataset| dataset.rows).unwrap_or_default()
     }
 }
 
 /// Decodes rows of series.parquet.
-pub(crate) fn decode(columns: &Checked, rows: std::ops::Range<u64>) -> Result<SeriesRows, Fault> {
-    let rows = std::slice::from_ref(&rows);
+pub(crate) fn decode(columns: &Checked, range: std::ops::Range<u64>) -> Result<SeriesRows, Fault> {
+    let mut labels = PackedLabels::default();
+    for start in range.clone().step_by(LABEL_ROWS as usize) {
+        let rows = start..range.end.min(start + LABEL_ROWS);
+        let texts = |path| columns.texts(path, std::slice::from_ref(&rows));
+        add_label_sets(columns, &texts("labels.key_value.key")?, &texts("labels.key_value.value")?, &mut labels)?;
+    }
+    let rows = std::slice::from_ref(&range);
     let types = columns.texts("profile_type", rows)?.values;
-    let keys = columns.texts("labels.key_value.key", rows)?;
-    let values = columns.texts("labels.key_value.value", rows)?;
     let min_time = columns.i64s("min_time", rows)?;
     let max_time = columns.i64s("max_time", rows)?;
     let profiles = columns.u32s("profile_count", rows)?;
     let first_profile = columns.u32s("first_profile", rows)?;
     let samples = columns.i64s("sample_count", rows)?;
     let first_sample = columns.i64s("first_sample", rows)?;
-    let mut labels = label_sets(columns, keys, values)?.into_iter();
-
+    if labels.len() != min_time.len() || types.len() != min_time.len() {
+        return Err(corrupt(columns.name(), "the numbers of series and label sets differ"));
+    }
     let mut out = Vec::with_capacity(types.len());
-    let mut bytes = 0;
     let mut last_type: Arc<str> = "".into();
     for i in 0..types.len() {
-        let profile_type = columns.text(&types[i])?;
-        if *last_type != *profile_type {
-            last_type = profile_type.into();
+        if last_type.as_bytes() != types[i].data() {
+            last_type = columns.text(&types[i])?.into();
         }
-        let labels =
-            labels.next().ok_or_else(|| corrupt(columns.name(), "the numbers of series and label sets differ"))?;
-        bytes += size_of::<SeriesRow>() + labels.len() * (size_of::<Label>() + 32) + labels.text_bytes();
         out.push(SeriesRow {
-            labels,
             profile_type: last_type.clone(),
             range: TimeRange { from_nanos: min_time[i], to_nanos: max_time[i] },
             first_profile: u64::from(first_profile[i] as u32),
@@ -108,31 +123,41 @@ pub(crate) fn decode(columns: &Checked, rows: std::ops::Range<u64>) -> Result<Se
             samples: samples[i] as u64,
         });
     }
-    Ok(SeriesRows { rows: out, bytes })
+    Ok(SeriesRows { rows: out, labels })
 }
 
-/// Returns the labels of each row, decoded from the two columns of the map.
-fn label_sets(columns: &Checked, keys: Decoded<ByteArray>, values: Decoded<ByteArray>) -> Result<Vec<Labels>, Fault> {
+/// Adds the labels of each row, decoded from the two columns of the map.
+fn add_label_sets(
+    columns: &Checked,
+    keys: &Decoded<ByteArray>,
+    values: &Decoded<ByteArray>,
+    to: &mut PackedLabels,
+) -> Result<(), Fault> {
     if keys.definition_levels != values.definition_levels
         || keys.repetition_levels != values.repetition_levels
+        || keys.definition_levels.len() != keys.repetition_levels.len()
         || keys.values.len() != values.values.len()
+        || to.label_count() + keys.values.len() >= u32::MAX as usize
     {
         return Err(corrupt(columns.name(), "the numbers of label names and values differ"));
     }
-    let mut pairs = keys.values.iter().zip(&values.values);
-    let mut sets = Vec::new();
-    let mut open: Vec<(&str, &str)> = Vec::new();
-    for (i, (definition, repetition)) in keys.definition_levels.iter().zip(&keys.repetition_levels).enumerate() {
-        if *repetition == 0 && i > 0 {
-            sets.push(Labels::from_pairs(open.drain(..)));
+    let (mut levels, mut previous) = (keys.definition_levels.iter(), 0..0);
+    for row in keys.repetition_levels.chunk_by(|_, level| *level > 0) {
+        let pairs = previous.end..previous.end + levels.by_ref().take(row.len()).filter(|level| **level > 0).count();
+        if pairs.end > keys.values.len() {
+            return Err(corrupt(columns.name(), "a label is missing"));
         }
-        if *definition > 0 {
-            let (k, v) = pairs.next().ok_or_else(|| corrupt(columns.name(), "a label is missing"))?;
-            open.push((columns.text(k)?, columns.text(v)?));
-        }
+        let pair = |at: usize| (keys.values[at].data(), values.values[at].data());
+        let label = |position: usize| {
+            let (name, value) = pair(pairs.start + position);
+            // Equal entries of a dictionary are the same slice, which saves comparing them.
+            let is_above = |(n, v): (&[u8], &[u8])| std::ptr::eq(n, name) && std::ptr::eq(v, value);
+            (position >= previous.len() || !is_above(pair(previous.start + position))).then_some((name, value))
+        };
+        to.push(pairs.len(), label, |text| {
+            str::from_utf8(text).map(Arc::from).map_err(|_| corrupt(columns.name(), "a label is not UTF-8"))
+        })?;
+        previous = pairs;
     }
-    if !keys.definition_levels.is_empty() {
-        sets.push(Labels::from_pairs(open));
-    }
-    Ok(sets)
+    Ok(())
 }

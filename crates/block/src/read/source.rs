@@ -1,7 +1,8 @@
 //! Reads a whole block row by row and in order, for merges.
 //!
 //! All files are first fetched and their checksums verified. Small files stay in memory, others are written to a
-//! folder. Reading then needs no network, and memory for one page of each column.
+//! folder. Reading then needs no network, and memory for one page of each column. A page that has rows of the next
+//! dataset stays in memory for it.
 
 mod local;
 mod profiles;
@@ -48,7 +49,8 @@ impl Block {
             let content = self.local(table, spill).await?;
             held += if let FileContent::Held(bytes) = &content { bytes.len() } else { 0 };
             let key = self.meta.key(table.file());
-            let checked = blocking(move || Checked::local(Local { key, content })).await?;
+            let pages = self.cache.pages.clone();
+            let checked = blocking(move || Checked::local(Local { key, content }, pages)).await?;
             held += checked.footer().bytes();
             tables.insert(table, Arc::new(checked));
         }
@@ -109,8 +111,9 @@ impl BlockSource {
 
     /// Returns the data of one service, or `None` if the block does not have it.
     pub fn dataset(self: &Arc<Self>, service: &str) -> Result<Option<DatasetSource>, Fault> {
-        let Some(dataset) = self.meta.datasets.iter().find(|d| d.service_name == service) else { return Ok(None) };
-        let found = DatasetSource { source: self.clone(), rows: dataset.rows };
+        let datasets = &self.meta.datasets;
+        let Ok(at) = datasets.binary_search_by(|d| d.service_name.as_str().cmp(service)) else { return Ok(None) };
+        let found = DatasetSource { source: self.clone(), rows: datasets[at].rows };
         for table in Table::ALL {
             let (columns, rows) = (found.columns(table)?, found.range(table));
             let all = columns.footer().group_rows.last().copied().unwrap_or(0);
@@ -140,6 +143,11 @@ impl DatasetSource {
 
     pub fn rows(&self) -> &DatasetRows {
         &self.rows
+    }
+
+    /// Frees the pages that readers have left for the next dataset of the block.
+    pub fn drop_pages(&self) {
+        self.source.tables.values().for_each(|table| table.drop_cursors());
     }
 
     pub fn profiles(&self) -> Result<ProfileReader, Fault> {

@@ -3,15 +3,20 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use flamestore_flamegraph::SharedStacks;
 use flamestore_model::Fault;
 use flamestore_symbols::tables::{NO_MAPPING, ROOT};
-use flamestore_symbols::{FnTree, Function, Line, Location, Mapping, StackTree, Strings, Symbols};
+use flamestore_symbols::{
+    FRAME_RULES, FnTree, Function, Line, Location, Mapping, Reinterned, StackTree, Strings, Symbols,
+    may_differ_by_process, reintern,
+};
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 use parquet::data_type::ByteArray;
 
 use crate::layout::Table;
-use crate::read::cache::{CachedItem, Entry, Key};
+use crate::read::batches::contents;
+use crate::read::cache::{CachedItem, Entry};
 use crate::read::columns::Checked;
 use crate::read::{Block, blocking};
 use crate::refusal::corrupt;
@@ -19,14 +24,95 @@ use crate::refusal::corrupt;
 /// Maximum text size of one dataset, because string offsets have 32 bits.
 const MAX_TEXT_BYTES: usize = u32::MAX as usize;
 
-impl Block {
-    /// The symbols for flame graphs: `strings`, `fn_tree` and `stacks.fn_node`.
-    pub(crate) async fn own_names(&self, dataset: usize) -> Result<Arc<Symbols>, Fault> {
-        self.symbols(dataset, CachedItem::Names(dataset as u32), false).await
+/// Maximum number of function nodes of a dataset that shares its functions with others. For larger ones, reading
+/// samples dominates the cost of a query.
+const MAX_SHARED_NODES: u64 = 32 << 10;
+
+/// The names of a dataset's stacks.
+pub(crate) enum StackNames {
+    Own(Arc<Symbols>),
+    Shared(Arc<SharedStacks>),
+}
+
+/// All symbols of a dataset.
+pub(crate) struct AllSymbols {
+    pub(crate) symbols: Symbols,
+    /// The id in `symbols` of each stack of the block, if the symbols had to be interned again.
+    stack_ids: Option<Vec<u32>>,
+}
+
+impl AllSymbols {
+    fn of(stored: Symbols, has_old_frames: bool) -> Result<Self, Fault> {
+        Ok(match if has_old_frames { reintern(&stored)? } else { None } {
+            None => AllSymbols { symbols: stored, stack_ids: None },
+            Some(Reinterned { symbols, stack_ids }) => AllSymbols { symbols, stack_ids: Some(stack_ids) },
+        })
     }
 
-    pub(crate) async fn all_symbols(&self, dataset: usize) -> Result<Arc<Symbols>, Fault> {
-        self.symbols(dataset, CachedItem::Symbols(dataset as u32), true).await
+    pub(crate) fn bytes(&self) -> usize {
+        self.symbols.bytes() + self.stack_ids.as_deref().map_or(0, size_of_val)
+    }
+
+    /// Converts values by stack of the block to values by stack of `symbols`.
+    pub(crate) fn translate(&self, values: Vec<i64>) -> Vec<i64> {
+        let Some(ids) = &self.stack_ids else { return values };
+        let mut sums = vec![0i64; self.symbols.stacks.parent.len()];
+        for (id, value) in ids.iter().zip(values) {
+            sums[*id as usize] = sums[*id as usize].saturating_add(value);
+        }
+        sums
+    }
+
+    /// Keeps what flame graphs need, by stack of the block.
+    fn into_names(self) -> Symbols {
+        let Symbols { strings, fn_tree, stacks: StackTree { mut fn_node, .. }, .. } = self.symbols;
+        if let Some(ids) = self.stack_ids {
+            fn_node = ids.into_iter().map(|id| fn_node[id as usize]).collect();
+        }
+        Symbols { strings, fn_tree, stacks: StackTree { fn_node, ..StackTree::default() }, ..Symbols::default() }
+    }
+}
+
+impl Block {
+    /// Returns the names of each dataset for a flame graph. Datasets must be in ascending order, here and below.
+    pub(crate) async fn names_of(&self, datasets: &[usize]) -> Result<Vec<StackNames>, Fault> {
+        let is_shared = |dataset: usize| self.rows_of(dataset).fn_tree.1 <= MAX_SHARED_NODES;
+        let item =
+            |i: usize| if is_shared(i) { CachedItem::SharedNames(i as u32) } else { CachedItem::Names(i as u32) };
+        let load = async |missing: Vec<usize>| {
+            let names = self.load_names(&missing).await?;
+            let shared: Vec<Option<usize>> = missing.into_iter().map(|i| is_shared(i).then_some(i)).collect();
+            let (cache, tenant, meta) = (self.cache.clone(), self.tenant.clone(), self.meta.clone());
+            let entry = move |(shared, names): (Option<usize>, Symbols)| match shared.and_then(|i| meta.datasets.get(i))
+            {
+                Some(dataset) => Entry::SharedNames(Arc::new(cache.share(&tenant, &dataset.service_name, &names))),
+                None => Entry::Names(Arc::new(names)),
+            };
+            blocking(move || Ok(shared.into_iter().zip(names).map(entry).collect())).await
+        };
+        contents(self.cached(datasets, item, |missing| Box::pin(load(missing))).await?, |entry| match entry {
+            Entry::Names(names) => Some(StackNames::Own(names)),
+            Entry::SharedNames(names) => Some(StackNames::Shared(names)),
+            _ => None,
+        })
+    }
+
+    /// Returns `strings`, `fn_tree` and `stacks.fn_node` of each dataset.
+    pub(crate) async fn own_names_of(&self, datasets: &[usize]) -> Result<Vec<Arc<Symbols>>, Fault> {
+        let load = async |missing: Vec<usize>| {
+            Ok(self.load_names(&missing).await?.into_iter().map(|names| Entry::Names(Arc::new(names))).collect())
+        };
+        let entries = self.cached(datasets, |i| CachedItem::Names(i as u32), |missing| Box::pin(load(missing))).await?;
+        contents(entries, |entry| if let Entry::Names(names) = entry { Some(names) } else { None })
+    }
+
+    pub(crate) async fn symbols_of(&self, datasets: &[usize]) -> Result<Vec<Arc<AllSymbols>>, Fault> {
+        let has_old_frames = self.meta.frame_rules < FRAME_RULES;
+        let entry = move |stored| Ok(Entry::Symbols(Arc::new(AllSymbols::of(stored, has_old_frames)?)));
+        let load = async |missing: Vec<usize>| self.load_symbols(&missing, true, entry).await;
+        let entries =
+            self.cached(datasets, |i| CachedItem::Symbols(i as u32), |missing| Box::pin(load(missing))).await?;
+        contents(entries, |entry| if let Entry::Symbols(symbols) = entry { Some(symbols) } else { None })
     }
 
     /// The number of stack ids of a dataset: the root and one for each row.
@@ -35,22 +121,23 @@ impl Block {
         usize::try_from(rows).map(|n| n + 1).map_err(|e| Fault::internal("a block has too many stacks").caused_by(e))
     }
 
-    async fn symbols(&self, dataset: usize, item: CachedItem, all: bool) -> Result<Arc<Symbols>, Fault> {
-        let key = Key { tenant: self.tenant.clone(), block: self.meta.ulid, item };
-        let load = Box::pin(async {
-            let loaded = self.load_symbols(&[dataset], all, entries).await?.pop();
-            loaded.ok_or_else(|| Fault::internal("block cache: no symbols were loaded"))
-        });
-        match self.cache.get(self.account(), key, load).await? {
-            Entry::Symbols(symbols) => Ok(symbols),
-            _ => Err(Fault::internal("block cache: the entry of symbols has another type")),
+    /// Reads the names of each dataset. If they may have parts that differ between processes, it needs all symbols.
+    async fn load_names(&self, datasets: &[usize]) -> Result<Vec<Symbols>, Fault> {
+        if self.meta.frame_rules >= FRAME_RULES {
+            return self.load_symbols(datasets, false, Ok).await;
         }
+        let stable = |names: Symbols| Ok((!may_differ_by_process(&names.strings)).then_some(names));
+        let names = self.load_symbols(datasets, false, stable).await?;
+        let unstable: Vec<usize> =
+            datasets.iter().zip(&names).filter(|(_, names)| names.is_none()).map(|(dataset, _)| *dataset).collect();
+        let mut others = Vec::new();
+        if !unstable.is_empty() {
+            others =
+                Box::pin(self.load_symbols(&unstable, true, |all| Ok(AllSymbols::of(all, true)?.into_names()))).await?;
+        }
+        let mut others = others.into_iter();
+        Ok(names.into_iter().filter_map(|names| names.or_else(|| others.next())).collect())
     }
-}
-
-/// Returns a cache entry for the symbols of each dataset.
-pub(crate) fn entries(symbols: Vec<Symbols>) -> Vec<Entry> {
-    symbols.into_iter().map(|symbols| Entry::Symbols(Arc::new(symbols))).collect()
 }
 
 /// Rows of the symbols of one dataset.
@@ -62,13 +149,13 @@ struct SymbolRows {
 }
 
 impl Block {
-    /// Reads the symbols of several datasets, which must be in ascending order, and converts them to cache entries.
-    pub(crate) async fn load_symbols(
+    /// Reads the symbols of each dataset, all or only the names, and converts them.
+    async fn load_symbols<T: Send + 'static>(
         &self,
         datasets: &[usize],
         all: bool,
-        into_entries: impl FnOnce(Vec<Symbols>) -> Vec<Entry> + Send + 'static,
-    ) -> Result<Vec<Entry>, Fault> {
+        convert: impl Fn(Symbols) -> Result<T, Fault> + Send + 'static,
+    ) -> Result<Vec<T>, Fault> {
         let rows = datasets.iter().map(|i| {
             let rows = self.dataset(*i)?.rows;
             Ok::<_, Fault>(SymbolRows {
@@ -96,11 +183,10 @@ impl Block {
             }
         )?;
         blocking(move || {
-            let function_columns = function_columns.check()?.going_forward();
-            let node_columns = node_columns.check()?.going_forward();
-            let stack_columns = stack_columns.check()?.going_forward();
+            let function_columns = function_columns.check()?;
+            let node_columns = node_columns.check()?;
+            let stack_columns = stack_columns.check()?;
             let location_columns = location_columns.map(|columns| columns.check()).transpose()?;
-            let location_columns = location_columns.map(Checked::going_forward);
             let decoded = rows.into_iter().map(|SymbolRows { stacks, nodes, functions, locations }| {
                 let mut out = Symbols::default();
                 let mut names = Names::new();
@@ -111,9 +197,9 @@ impl Block {
                 }
                 out.strings = names.strings;
                 read_stacks(&stack_columns, stacks, all, &mut out)?;
-                Ok::<_, Fault>(out)
+                convert(out)
             });
-            decoded.collect::<Result<Vec<_>, Fault>>().map(into_entries)
+            decoded.collect()
         })
         .await
     }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use flamestore_model::Fault;
 use futures::{StreamExt, TryStreamExt};
 
-use crate::layout::Table;
+use crate::layout::{SPAN_FILTER_SAMPLES, Table};
 use crate::meta::{DatasetRows, FileMeta, META_FILE};
 use crate::read::columns::Checked;
 use crate::read::series::SeriesRows;
@@ -144,8 +144,9 @@ impl Block {
     /// Checks that the footer can be read and that the rows of the datasets are contiguous and complete.
     async fn verify_footer(&self, table: Table) -> Result<(), Fault> {
         let footer = self.footer(table).await?;
-        let mut next = 0;
-        for dataset in &self.meta.datasets {
+        let filters = self.meta.stats.samples.div_ceil(SPAN_FILTER_SAMPLES);
+        let mut next = if table == Table::SpanFilters { filters } else { 0 };
+        for dataset in self.meta.datasets.iter() {
             let rows = dataset.rows.of(table).range();
             if rows.is_empty() {
                 continue;
@@ -188,9 +189,10 @@ impl Block {
     /// valid.
     async fn verify_rows(&self, dataset: usize) -> Result<(), Fault> {
         let rows = self.dataset(dataset)?.rows;
-        drop(Box::pin(self.all_symbols(dataset)).await?);
+        drop(Box::pin(self.symbols_of(&[dataset])).await?);
         let stacks = self.stack_count(dataset)?;
-        let series = Box::pin(self.series_of(dataset)).await?;
+        let series = Box::pin(self.series_of(&[dataset])).await?.pop();
+        let series = series.ok_or_else(|| Fault::internal("a dataset has no list of series"))?;
         let series_rows = rows.series.range();
         let columns =
             self.columns(Table::Series, &["series_id", "total_value"], std::slice::from_ref(&series_rows)).await?;

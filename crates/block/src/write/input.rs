@@ -7,7 +7,7 @@ use flamestore_symbols::Symbols;
 pub trait DatasetInput {
     /// The label `service_name` of all series, or an empty string if they have none.
     fn service_name(&self) -> &str;
-    /// The symbols to which stack ids refer.
+    /// The symbols to which stack ids refer, as an [`Interner`](flamestore_symbols::Interner) has made them.
     fn symbols(&self) -> &Symbols;
     /// The series, sorted by (profile type, labels) and unique.
     fn series<'a>(&'a self) -> Box<dyn Iterator<Item = SeriesInput<'a>> + 'a>;
@@ -15,7 +15,7 @@ pub trait DatasetInput {
 
 /// One series.
 pub struct SeriesInput<'a> {
-    pub labels: &'a Labels,
+    pub labels: Labels,
     /// The text form of `ProfileType`, which is also the label `__profile_type__`.
     pub profile_type: &'a str,
     /// Sorted by (time, id). A series without profiles is skipped.

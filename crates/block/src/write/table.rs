@@ -413,7 +413,8 @@ impl Group {
         self.columns.iter().map(ColumnBuffer::held_bytes).sum()
     }
 
-    fn flush(&mut self) -> Result<(), Fault> {
+    /// Encodes the buffered rows.
+    pub(crate) fn flush(&mut self) -> Result<(), Fault> {
         self.waiting = 0;
         self.columns.iter_mut().try_for_each(ColumnBuffer::flush).map_err(unwritable(self.file))
     }

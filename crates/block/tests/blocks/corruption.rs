@@ -18,7 +18,7 @@ async fn ask(block: &Block) -> Result<(naive::Stacks, usize), Fault> {
     let (mut tree, mut merge) = (TreeMerger::default(), ProfileMerge::default());
     block.add_tree(&query, &mut tree).await?;
     block.add_profile(&query, &mut merge).await?;
-    let points = block.points(&query).await?.len() + block.series(&query.select).await?.len();
+    let points = block.points(&query).await?.len() + crate::series(block, &query.select).await?.len();
     Ok((naive::stacks_of(&tree.finish()), points))
 }
 

@@ -53,7 +53,7 @@ impl DatasetInput for Dataset {
 
     fn series<'a>(&'a self) -> Box<dyn Iterator<Item = SeriesInput<'a>> + 'a> {
         Box::new(self.series.iter().map(|s| SeriesInput {
-            labels: &s.labels,
+            labels: s.labels.clone(),
             profile_type: &s.profile_type,
             profiles: Box::new(s.profiles.iter().map(|p| ProfileInput {
                 time_nanos: p.time_nanos,
@@ -85,7 +85,7 @@ pub(crate) fn fold_by_name(symbols: &mut Symbols) {
             let l = symbols.locations[location as usize];
             let binary = match l.mapping {
                 NO_MAPPING => "unknown",
-                m => symbols.strings.get(symbols.mappings[m as usize].filename),
+                m => symbols.strings.get(symbols.mappings[m as usize].filename).rsplit('/').next().unwrap(),
             };
             let name = format!("{binary}+0x{:x}", l.address);
             let strings = &mut symbols.strings;

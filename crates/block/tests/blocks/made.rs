@@ -40,6 +40,7 @@ pub(crate) const TYPES: [&str; 3] = [
     "process_cpu:cpu:nanoseconds:cpu:nanoseconds",
     "process_cpu:samples:count:cpu:nanoseconds",
 ];
+const FILE_OFFSET: u64 = 7;
 pub(crate) const START_NANOS: i64 = 1_763_697_600_000_000_000;
 pub(crate) const STEP_NANOS: i64 = 15_000_000_000;
 
@@ -102,9 +103,9 @@ fn symbols(rng: &mut Rng, size: Size) -> Symbols {
     for i in 0..2 {
         let filename = s.strings.push(["/bin/app", "/lib/libc.so"][i]);
         let build_id = s.strings.push(["abc", ""][i]);
-        let memory_start = 0x40_0000 * i as u64;
-        let memory_limit = memory_start + (u64::MAX >> 1);
-        s.mappings.push(Mapping { memory_start, memory_limit, file_offset: 7, filename, build_id, flags: 5 * i as u8 });
+        let (memory_start, memory_limit) = (FILE_OFFSET, FILE_OFFSET + (u64::MAX >> 1));
+        let flags = 5 * i as u8;
+        s.mappings.push(Mapping { memory_start, memory_limit, file_offset: FILE_OFFSET, filename, build_id, flags });
     }
     if s.strings.get(s.mappings[1].build_id).is_empty() {
         // 0 is the empty string.
@@ -117,9 +118,11 @@ fn symbols(rng: &mut Rng, size: Size) -> Symbols {
             let function = rng.below(size.functions) as u32;
             s.lines.push(Line { function, line: rng.below(1000) as i64 - 1 });
         }
+        let mapping = if rng.once_in(5) { NO_MAPPING } else { rng.below(2) as u32 };
+        let first_address = 0x1000 + if mapping == 0 { FILE_OFFSET } else { 0 };
         s.locations.push(Location {
-            mapping: if rng.once_in(5) { NO_MAPPING } else { rng.below(2) as u32 },
-            address: if rng.once_in(9) { u64::MAX - i } else { 0x1000 + i * 16 },
+            mapping,
+            address: if rng.once_in(9) { u64::MAX - i } else { first_address + i * 16 },
             is_folded: rng.once_in(10),
             first_line,
             end_line: first_line + lines,

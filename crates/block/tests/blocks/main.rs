@@ -4,6 +4,7 @@ mod annotated;
 mod cold;
 mod commit;
 mod corruption;
+mod fleet;
 mod golden;
 mod held;
 mod made;
@@ -14,10 +15,11 @@ mod round_trip;
 mod shuffled;
 mod verified;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use flamestore_block::{Block, BlockCache, BlockMeta, DatasetInput, Origin, Written, upload, write_block};
-use flamestore_model::{Select, TenantId, TimeRange, TreeQuery};
+use flamestore_model::{Fault, LabelQuery, LabelSet, Labels, LabelsWanted, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::Bucket;
 
 fn block_meta() -> BlockMeta {
@@ -47,6 +49,18 @@ async fn stored(datasets: &[held::Dataset]) -> (Bucket, Block) {
 
 fn open(bucket: &Bucket, meta: flamestore_block::Meta) -> Block {
     Block::open(bucket.clone(), TenantId::anonymous(), Arc::new(meta), BlockCache::new(64 << 20)).unwrap()
+}
+
+/// The distinct label sets of a query, sorted.
+async fn labels(block: &Block, select: &Select, wanted: LabelsWanted) -> Result<Vec<Labels>, Fault> {
+    let mut found = BTreeSet::new();
+    let add = |set: LabelSet| found.extend([Labels::from_pairs(set.iter().map(|l| (&*l.name, &*l.value)))]);
+    block.labels(&LabelQuery { select: select.clone(), wanted }, add).await?;
+    Ok(found.into_iter().collect())
+}
+
+async fn series(block: &Block, select: &Select) -> Result<Vec<Labels>, Fault> {
+    labels(block, select, LabelsWanted::All).await
 }
 
 fn everything() -> TreeQuery {

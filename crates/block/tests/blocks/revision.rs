@@ -19,22 +19,22 @@ fn checksums() -> Vec<(String, u32)> {
 fn another_revision_is_due_when_the_bytes_change() {
     let checksums: Vec<(String, u32)> = checksums();
     let said: Vec<(&str, u32)> = checksums.iter().map(|(path, crc)| (path.as_str(), *crc)).collect();
-    let of_revision_3 = [
-        ("series.parquet", 172591748),
-        ("profiles.parquet", 3204234995),
-        ("samples.parquet", 160309736),
-        ("stacktraces.parquet", 1922322883),
-        ("fn_tree.parquet", 210274841),
-        ("locations.parquet", 3111396469),
-        ("functions.parquet", 1166982544),
-        ("rollup_block.parquet", 2920118692),
-        ("rollup_block_samples.parquet", 3197789973),
-        ("rollup_1h.parquet", 2836286261),
-        ("rollup_1h_samples.parquet", 3328975474),
+    let of_revision_4 = [
+        ("series.parquet", 144721095),
+        ("profiles.parquet", 4180537132),
+        ("samples.parquet", 3190003453),
+        ("stacktraces.parquet", 3844784848),
+        ("fn_tree.parquet", 3139779852),
+        ("locations.parquet", 111449213),
+        ("functions.parquet", 3442261721),
+        ("rollup_block.parquet", 4147719575),
+        ("rollup_block_samples.parquet", 154652672),
+        ("rollup_1h.parquet", 4030340870),
+        ("rollup_1h_samples.parquet", 1908512103),
     ];
     assert_eq!(
         (REVISION, said.as_slice()),
-        (3, of_revision_3.as_slice()),
+        (4, of_revision_4.as_slice()),
         "the same rows are encoded differently: increase REVISION in layout.rs and update the checksums here"
     );
 }

@@ -127,7 +127,7 @@ proptest! {
         prop_assume!(datasets.iter().flat_map(|d| &d.series).any(|s| !s.profiles.is_empty()));
         runtime().block_on(async {
             let (_, block) = stored(&datasets).await;
-            let raw = block.without_roll_ups();
+            let raw = block.without_optional_files();
             for query in queries.iter().chain([&everything()]) {
                 assert_eq!(tree(&block, query).await, tree(&raw, query).await, "{query:?}");
                 assert!(profile(&block, query).await == profile(&raw, query).await, "{query:?}");
@@ -235,7 +235,7 @@ fn a_long_range_reads_roll_ups_and_few_samples() {
             for file in &written(datasets).files {
                 bucket.put(&block.meta().key(file.0), file.1.bytes().unwrap()).await.unwrap();
             }
-            let raw = open(&bucket, (**block.meta()).clone()).without_roll_ups();
+            let raw = open(&bucket, (**block.meta()).clone()).without_optional_files();
             let raw = raw.cost(&query.select, true).await.unwrap();
             assert_eq!((raw.samples, raw.profiles), (cost.samples, cost.profiles));
             assert_eq!(raw.bytes() > cost.bytes(), unread.contains(&"samples.parquet"), "{raw:?} {cost:?}");
@@ -254,8 +254,8 @@ fn profile_ids_spans_and_damage() {
         bucket.delete(&block.meta().key("rollup_block_samples.parquet")).await.unwrap();
         let e = block.add_tree(&query, &mut TreeMerger::default()).await.unwrap_err();
         assert!(e.kind == Kind::NotFound && e.message.contains("rollup_block_samples.parquet"), "{e}");
-        assert!(block.has_roll_ups() && !block.without_roll_ups().has_roll_ups());
-        assert_eq!(tree(&block.without_roll_ups(), &query).await, naive::tree(datasets, &query));
+        assert!(block.has_optional_files() && !block.without_optional_files().has_optional_files());
+        assert_eq!(tree(&block.without_optional_files(), &query).await, naive::tree(datasets, &query));
         // Queries for single profiles or samples cannot use roll-ups.
         query.select.profile_ids = vec![ProfileId::default()];
         assert_eq!(tree(&block, &query).await, naive::tree(datasets, &query));

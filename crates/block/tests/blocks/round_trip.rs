@@ -3,9 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
+use std::collections::BTreeSet;
+
 use flamestore_block::{Block, write_block};
 use flamestore_clock::ManualClock;
 use flamestore_flamegraph::{ProfileMerge, TreeMerger};
+use flamestore_model::LabelsWanted;
+use flamestore_model::labels::names;
 use flamestore_model::{
     FrameFilter, FramePatterns, Kind, Labels, ProfileId, ProfileType, Selector, StackFilter, TimeRange, TreeQuery,
 };
@@ -46,8 +50,12 @@ pub(crate) async fn same_answers(block: &Block, datasets: &[Dataset], query: &Tr
     assert!(exact.profiles <= at_most.profiles && exact.bytes() <= at_most.bytes(), "{exact:?} of {at_most:?}");
     assert!(at_most.bytes() <= block.meta().stats.bytes, "{at_most:?} of {:?}", block.meta().stats);
 
-    let mut series = block.series(&query.select).await.unwrap();
-    series.sort();
+    let wanted = [names::PROFILE_TYPE, names::SERVICE_NAME];
+    let services = crate::labels(block, &query.select, LabelsWanted::Of(wanted.map(String::from).to_vec())).await;
+    let project = |labels: &Labels| Labels::from_pairs(wanted.map(|name| (name, labels.get(name).unwrap_or(""))));
+    let expected: BTreeSet<Labels> = naive::series(datasets, &query.select).iter().map(project).collect();
+    assert_eq!(services.unwrap(), Vec::from_iter(expected), "services of {query:?}");
+    let series = crate::series(block, &query.select).await.unwrap();
     assert_eq!(series, naive::series(datasets, &query.select), "series of {query:?}");
 }
 
@@ -247,7 +255,7 @@ fn query_futures_are_send() {
             block.add_tree(&everything(), &mut tree).await.unwrap();
             block.add_profile(&everything(), &mut profile).await.unwrap();
             block.points(&everything()).await.unwrap();
-            block.series(&everything().select).await.unwrap().len()
+            crate::series(&block, &everything().select).await.unwrap().len()
         });
         assert!(task.await.unwrap() > 0);
     });

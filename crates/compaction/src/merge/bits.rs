@@ -9,6 +9,10 @@ impl Bits {
         Bits(vec![0; usize::try_from(rows / 64 + 1).unwrap_or(0)])
     }
 
+    pub(crate) fn set_all(&mut self) {
+        self.0.fill(u64::MAX);
+    }
+
     /// Marks a row. Rows out of range are ignored.
     pub(crate) fn set(&mut self, row: u32) {
         if let Some(word) = self.0.get_mut(row as usize / 64) {

@@ -57,7 +57,7 @@ pub(crate) fn merge(
         }
         let (as_function, as_name) = (reader.used.functions.get(reader.id), reader.used.names.get(reader.id));
         group.is_wanted |= as_name;
-        if as_function {
+        if as_function && (row.function.is_some() || !reader.used.is_all) {
             let (system_name, filename, start_line) =
                 row.function.ok_or_else(|| reader.source.out_of_order("functions"))?;
             if !group.is_last(system_name, filename, start_line) {

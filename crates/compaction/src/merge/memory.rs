@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 
+use flamestore_block::Meta;
 use flamestore_block::meta::DatasetRows;
 use flamestore_memory::Reservation;
 use flamestore_model::Fault;
@@ -116,6 +117,22 @@ pub(crate) fn reader_bytes(rows: &DatasetRows) -> u64 {
     let locations = pages(rows.locations.1, PAGE_ROWS, 24);
     let profiles = pages(rows.samples.1, PAGE_ROWS, 16) + pages(rows.profiles.1, PORTION_ROWS, 40);
     trees.max(functions).max(locations).max(profiles + pages(rows.series.1, 1 << 8, 600))
+}
+
+/// Maximum memory of the pages that a source keeps from one dataset to the next: one page of each column of all tables.
+pub(crate) fn kept_page_bytes(block: &Meta) -> u64 {
+    let [_, .., last] = &*block.datasets else { return 0 };
+    let DatasetRows { series, profiles, samples, stacktraces, fn_tree, locations, functions, .. } = last.rows;
+    let tables = [
+        (series, PORTION_ROWS, 120),
+        (profiles, PORTION_ROWS, 40),
+        (samples, PAGE_ROWS, 16),
+        (stacktraces, PAGE_ROWS, 12),
+        (fn_tree, PAGE_ROWS, 8),
+        (locations, PAGE_ROWS, 24),
+        (functions, PORTION_ROWS, 100),
+    ];
+    tables.into_iter().map(|(rows, page_rows, width)| rows.0.saturating_add(rows.1).min(page_rows) * width).sum()
 }
 
 #[cfg(test)]

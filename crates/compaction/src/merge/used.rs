@@ -16,6 +16,8 @@ pub(crate) struct Used {
     pub(crate) functions: Bits,
     /// Functions whose names are used by function nodes.
     pub(crate) names: Bits,
+    /// All rows are marked, including those that are only a name.
+    pub(crate) is_all: bool,
     _held: CountedMemory,
 }
 
@@ -27,7 +29,14 @@ impl Used {
         let locations = Bits::none(rows.locations.1);
         let (functions, names) = (Bits::none(rows.functions.1), Bits::none(rows.functions.1));
         let bytes = [&stacks, &fn_nodes, &locations, &functions, &names].iter().map(|bits| bits.bytes()).sum();
-        Used { stacks, fn_nodes, locations, functions, names, _held: memory.hold(bytes) }
+        Used { stacks, fn_nodes, locations, functions, names, is_all: false, _held: memory.hold(bytes) }
+    }
+
+    /// Marks all rows without reading them. This is exact if no profile was removed, because a block has no unused symbols.
+    pub(crate) fn set_all(&mut self) {
+        let Used { stacks, fn_nodes, locations, functions, names, is_all, .. } = self;
+        [stacks, fn_nodes, locations, functions, names].into_iter().for_each(Bits::set_all);
+        *is_all = true;
     }
 
     /// Marks everything that the marked stacks refer to.

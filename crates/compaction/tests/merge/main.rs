@@ -1,5 +1,6 @@
 //! Tests that a merge creates exactly the same bytes as a block written from all profiles at once.
 
+mod fleet;
 #[path = "../../../block/tests/blocks/held.rs"]
 mod held;
 #[path = "../../../block/tests/blocks/made.rs"]
@@ -45,7 +46,12 @@ fn open(bucket: &Bucket, meta: Meta, hidden: Vec<Hidden>) -> Block {
 }
 
 async fn merged(sources: &[Block], spill: &Scratch, max_bytes: u64) -> Result<MergeOutput, Fault> {
-    let resources = MergeResources { max_bytes, spill: spill.clone(), memory: flamestore_memory::Budget::unlimited() };
+    let resources = MergeResources {
+        max_service_nodes: u64::MAX,
+        max_bytes,
+        spill: spill.clone(),
+        memory: flamestore_memory::Budget::unlimited(),
+    };
     Box::pin(merge(sources, &TenantId::anonymous(), 1, &BTreeSet::<Ulid>::new(), &resources)).await
 }
 

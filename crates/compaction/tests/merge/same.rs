@@ -74,9 +74,9 @@ fn check(seed: u64, parts: u64, twice: bool, hide: bool, max_bytes: u64) {
         if blocks.is_empty() {
             return;
         }
-        let found = merged(&blocks, &spill, max_bytes).await.unwrap().written;
+        let found = merged(&blocks, &spill, max_bytes).await.unwrap().written.pop();
         blocks.reverse();
-        let again = merged(&blocks, &spill, max_bytes).await.unwrap().written;
+        let again = merged(&blocks, &spill, max_bytes).await.unwrap().written.pop();
         let Some(found) = found else {
             assert!(shown.iter().flat_map(|d| &d.series).all(|s| s.profiles.is_empty()));
             return;

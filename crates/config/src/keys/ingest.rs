@@ -57,9 +57,9 @@ pub(super) const KEYS: &[Key] = &[
     Key::ours(
         "ingester.max_head_bytes",
         "ingester.max-head-bytes",
-        Int,
-        "67108864",
-        "Total size of all heads that triggers a flush. The process needs about three times as much memory.",
+        IntOrAuto,
+        "auto",
+        "Total size of all heads that triggers a flush; auto = as much as the memory limit allows.",
     ),
     Key::ours(
         "ingester.max_head_age",

@@ -22,16 +22,16 @@ pub(super) const KEYS: &[Key] = &[
     Key::ours(
         "querier.block_cache_bytes",
         "querier.block-cache-bytes",
-        Int,
-        "33554432",
-        "Size of the memory cache for block footers and indexes.",
+        IntOrAuto,
+        "auto",
+        "Size of the memory cache for block footers, series and symbols; auto = a share of the memory limit.",
     ),
     Key::ours(
         "querier.result_cache_bytes",
         "querier.result-cache-bytes",
-        Int,
-        "33554432",
-        "Size of the memory cache for partial results of flame graphs, time series and pprofs; 0 = disabled.",
+        IntOrAuto,
+        "auto",
+        "Size of the memory cache for partial query results; auto = a share of the memory limit, 0 = disabled.",
     ),
     Key::ours(
         "querier.disk_cache_bytes",

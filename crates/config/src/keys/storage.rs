@@ -190,9 +190,9 @@ pub(super) const KEYS: &[Key] = &[
     Key::active(
         "compactor.compaction_concurrency",
         "compactor.compaction-concurrency",
-        Int,
-        "1",
-        "Maximum concurrent compactions.",
+        IntOrAuto,
+        "auto",
+        "Maximum concurrent compactions; auto = the number of cores, or half of it beside other roles.",
     ),
     Key::active(
         "compactor.max_compaction_time",
@@ -235,9 +235,9 @@ pub(super) const KEYS: &[Key] = &[
     Key::ours(
         "compactor.max_memory_bytes",
         "compactor.max-memory-bytes",
-        Int,
-        "536870912",
-        "Memory budget of one compaction; the excess spills to compactor.data_dir.",
+        IntOrAuto,
+        "auto",
+        "Memory budget of one compaction; the excess spills to compactor.data_dir. auto = a share of the memory limit.",
     ),
     Key::ours(
         "compactor.max_tenant_bytes",

@@ -1,6 +1,8 @@
 //! Tests the memory limits of queries and pushes. Trees and profiles that exceed the limit are reduced to the nodes with
 //! the largest totals. Other results are rejected.
 
+use std::time::Duration;
+
 use flamestore_api::{Ingester, PushedProfile, Reader};
 use flamestore_model::{FaultId, Kind, ProfileId};
 use flamestore_pprof::{decode, normalize};
@@ -72,5 +74,32 @@ fn profiles_that_do_not_fit_into_memory_together_are_stored_in_batches() {
         assert_eq!(kinds, [None, Some(Kind::TooLarge), None, None]);
         let tree = engine.tree(&tenant(0), &query(Some(0), 0, everything())).await.unwrap().value;
         assert_eq!(tree.total(), 3 * 200);
+    });
+}
+
+#[test]
+fn pushes_that_wait_for_a_flush_do_not_cut_tiny_blocks() {
+    let _shared = shared_fail_points();
+    runtime().block_on(async {
+        let disk = Disk::in_memory();
+        let engine = disk.engine_with(|config| {
+            (config.max_head_bytes, config.max_memory_bytes) = (400_000, 700_000);
+            config.max_push_wait = Duration::from_millis(10);
+        });
+        engine.start().await.unwrap();
+        // Nothing flushes the heads. Each large push finds the memory full, while the small ones still fit.
+        let (mut model, mut refused) = (Model::default(), 0);
+        for second in 0.. {
+            let small = Spec { service: (second % 200) as u8, second, ..Spec::simple(1) };
+            if model.push(&engine, small).await.is_err() {
+                break;
+            }
+            let large = Spec { second, samples: deep(true).samples[..100].to_vec(), ..Spec::simple(1) };
+            refused += usize::from(model.push(&engine, large).await.is_err());
+        }
+        assert!(refused > 10, "{refused}");
+        assert_eq!(engine.stats().epochs_flushing, 1);
+        engine.flush().await.unwrap();
+        model.check(&engine, "after the flush").await;
     });
 }

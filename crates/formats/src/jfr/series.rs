@@ -15,7 +15,6 @@ use crate::ingested::{Ingested, Notes, RawProfile};
 use crate::jfr::chunk::{Broken, Chunk};
 use crate::jfr::labels::LabelsSnapshot;
 use crate::jfr::metadata::{Record, Slot, Types};
-use crate::jfr::names::fold;
 use crate::jfr::pools::Pools;
 
 type Map<K, V> = HashMap<K, V, foldhash::fast::RandomState>;
@@ -427,7 +426,7 @@ impl<'c> Recording<'c> {
     /// Returns the index of a frame name.
     fn name(&mut self, class: &str, method: &str) -> Result<u32, Broken> {
         // Stubs and other code without a class also have the dot.
-        self.intern(format!("{}.{method}", fold(class)))
+        self.intern(format!("{}.{method}", flamestore_pprof::fold_generated_name(class)))
     }
 
     fn intern(&mut self, name: String) -> Result<u32, Broken> {

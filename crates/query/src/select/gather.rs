@@ -294,12 +294,12 @@ impl<G: Gather> BlockQuery<G> {
     async fn read_intact(&self, block: &Block) -> Result<Option<G>, Fault> {
         // Boxed because the future is large and tasks are moved before they run.
         let read = match Box::pin(G::of_block(&self.query, block)).await {
-            // Rollups are only an optimisation. If they are damaged, the samples are read instead.
-            Err(fault) if fault.is_data_loss() && block.has_roll_ups() => {
-                let part = Box::pin(G::of_block(&self.query, &block.without_roll_ups())).await;
+            // Roll-ups and span filters are only an optimisation. If they are damaged, the samples are read instead.
+            Err(fault) if fault.is_data_loss() && block.has_optional_files() => {
+                let part = Box::pin(G::of_block(&self.query, &block.without_optional_files())).await;
                 if part.is_ok() {
                     let tenant = &self.tenant;
-                    tracing::error!(%tenant, %fault, "a roll-up cannot be read: its samples are read instead");
+                    tracing::error!(%tenant, %fault, "a roll-up or span filter cannot be read: the samples are read instead");
                     self.observer.unreadable(tenant, &fault);
                 }
                 part

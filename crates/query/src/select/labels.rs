@@ -6,7 +6,7 @@ use std::sync::{Arc, LazyLock};
 use flamestore_api::Answer;
 use flamestore_block::Block;
 use flamestore_head::DatasetHead;
-use flamestore_model::{Fault, Label, LabelQuery, LabelSet, Labels, Select, TenantId, TreeQuery};
+use flamestore_model::{Fault, Label, LabelQuery, LabelSet, Select, TenantId, TreeQuery};
 use foldhash::fast::RandomState;
 use hashbrown::HashTable;
 
@@ -40,13 +40,11 @@ struct LabelTable {
 }
 
 impl LabelTable {
-    fn insert(&mut self, query: &LabelQuery, series: &[Labels]) {
-        query.wanted.each(series, |set| {
-            let hash = HASHER.hash_one(&set);
-            if !self.has(hash, &set) {
-                self.sets.insert_unique(hash, (hash, Arc::new(set)), |(hash, _)| *hash);
-            }
-        });
+    fn insert(&mut self, set: LabelSet) {
+        let hash = HASHER.hash_one(&set);
+        if !self.has(hash, &set) {
+            self.sets.insert_unique(hash, (hash, Arc::new(set)), |(hash, _)| *hash);
+        }
     }
 
     fn has(&self, hash: u64, set: &LabelSet) -> bool {
@@ -71,12 +69,12 @@ impl Gather for LabelTable {
     }
 
     fn add_head(&mut self, query: &LabelQuery, head: &DatasetHead) {
-        self.insert(query, &head.series(&query.select));
+        query.wanted.each(head.series(&query.select).into_iter(), |set| self.insert(set));
     }
 
     async fn of_block(query: &LabelQuery, block: &Block) -> Result<Self, Fault> {
         let mut table = Self::empty();
-        table.insert(query, &block.series(&query.select).await?);
+        block.labels(query, |set| table.insert(set)).await?;
         Ok(table)
     }
 

@@ -5,11 +5,12 @@ use std::fmt::Write;
 use std::hash::{BuildHasher, Hasher};
 
 use flamestore_model::Fault;
+use flamestore_pprof::fold_generated_name;
 use foldhash::fast::RandomState;
 use hashbrown::HashTable;
 
 use crate::ChildIndex;
-use crate::tables::{Function, Line, Location, Mapping, NO_MAPPING, Symbols};
+use crate::tables::{Function, Line, Location, Mapping, NO_MAPPING, Symbols, push};
 
 /// The maximum sizes of the tables. Ids are `u32`, and `u32::MAX` means "none".
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,8 +68,7 @@ impl Index {
         if let Some(&id) = strings.find(hash, |&id| symbols.strings.bytes_of(id) == text) {
             return Ok(id);
         }
-        let valid = std::str::from_utf8(text)
-            .map_err(|e| Fault::invalid("a string of the profile is not valid UTF-8").caused_by(e))?;
+        let valid = utf8(text)?;
         check_capacity(symbols.strings.len(), bounds, "strings")?;
         if symbols.strings.text_len() + text.len() > bounds.text_bytes as usize {
             return Err(full("bytes of strings", bounds.text_bytes));
@@ -76,6 +76,11 @@ impl Index {
         let id = symbols.strings.push(valid);
         strings.insert_unique(hash, id, |&id| string_hash(hasher, symbols.strings.bytes_of(id)));
         Ok(id)
+    }
+
+    /// Interns the name of a function, without the parts that differ between processes.
+    pub(super) fn name(&mut self, name: &[u8]) -> Result<u32, Fault> {
+        self.string(fold_generated_name(utf8(name)?).as_bytes())
     }
 
     pub(super) fn function(&mut self, function: Function) -> Result<u32, Fault> {
@@ -109,9 +114,9 @@ impl Index {
         check_capacity(symbols.lines.len() + lines.len(), bounds, "lines")?;
         let id = symbols.locations.len() as u32;
         let first_line = symbols.lines.len() as u32;
-        symbols.lines.extend_from_slice(lines);
+        lines.iter().for_each(|line| push(&mut symbols.lines, *line));
         let end_line = symbols.lines.len() as u32;
-        symbols.locations.push(Location { mapping, address, is_folded, first_line, end_line });
+        push(&mut symbols.locations, Location { mapping, address, is_folded, first_line, end_line });
         locations.insert_unique(hash, id, |&id| {
             let l = &symbols.locations[id as usize];
             location_hash(hasher, l.mapping, l.address, l.is_folded, symbols.lines_of(id))
@@ -158,7 +163,7 @@ impl Index {
         Ok(node)
     }
 
-    /// Interns `binary+0xaddress`, the name of a location without symbols.
+    /// Interns `binary+0xoffset`, the name of a location without symbols.
     fn label_of(&mut self, mapping: u32, address: u64) -> Result<u32, Fault> {
         let path = match mapping {
             NO_MAPPING => "",
@@ -169,7 +174,7 @@ impl Index {
         label.clear();
         // Writing to a string cannot fail.
         let _ = write!(label, "{binary}+0x{address:x}");
-        let id = self.string(label.as_bytes());
+        let id = self.name(label.as_bytes());
         self.label = label;
         id
     }
@@ -189,9 +194,13 @@ fn find_or_push<T: PartialEq + Copy>(
     }
     check_capacity(all.len(), bounds, what)?;
     let id = all.len() as u32;
-    all.push(row);
+    push(all, row);
     index.insert_unique(hash, id, |&id| hash_of(&all[id as usize]));
     Ok(id)
+}
+
+fn utf8(text: &[u8]) -> Result<&str, Fault> {
+    std::str::from_utf8(text).map_err(|e| Fault::invalid("a string of the profile is not valid UTF-8").caused_by(e))
 }
 
 fn pair(parent: u32, key: u32) -> u64 {

@@ -211,12 +211,3 @@ fn a_full_table_is_an_error_and_keeps_its_content() {
         assert_eq!(names_to(interner.symbols(), interner.symbols().stacks.fn_node[ids[0] as usize]), ["fn0"]);
     }
 }
-
-#[test]
-fn the_cache_respects_its_size_limit() {
-    let mut cache = StackCache::default();
-    for i in 1..1_000_000u32 {
-        cache.put(hash_of(&[i]), i);
-    }
-    assert_eq!(cache.bytes(), stack_cache::MAX_CACHED_STACKS * 8);
-}

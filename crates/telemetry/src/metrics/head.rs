@@ -15,6 +15,7 @@ pub struct HeadMetrics {
     pub profiles: Gauge,
     pub samples: Gauge,
     pub series: Gauge,
+    pub memory_needed_bytes: Gauge,
     pub profiles_created_total: CounterBy<1>,
     pub received_sample_values_total: CounterBy<1>,
     pub ingested_sample_values_total: CounterBy<1>,
@@ -40,6 +41,10 @@ impl HeadMetrics {
             profiles: r.gauge("pyroscope_head_profiles", "Profiles in memory"),
             samples: r.gauge("pyroscope_head_samples", "Samples in memory"),
             series: r.gauge("pyroscope_tsdb_head_series", "Series in memory"),
+            memory_needed_bytes: r.gauge(
+                "flamestore_ingester_memory_needed_bytes",
+                "Estimated memory limit at which heads would no longer be flushed too early; 0 if they are not",
+            ),
             profiles_created_total: r.counter_by(
                 "pyroscope_head_profiles_created_total",
                 "Profiles added to heads",

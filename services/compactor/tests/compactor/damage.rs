@@ -131,7 +131,12 @@ async fn found_in(world: &World, meta: &Meta) -> Option<String> {
     let (bucket, cache) = (world.bucket.clone(), BlockCache::new(1 << 20));
     let block = Block::open(bucket, tenant_of(0), meta.clone().into(), cache).unwrap();
     let spill = Scratch::new(world.dir.path().join("spill"), "compactor.data_dir");
-    let resources = MergeResources { max_bytes: 64 << 20, spill, memory: flamestore_memory::Budget::unlimited() };
+    let resources = MergeResources {
+        max_service_nodes: u64::MAX,
+        max_bytes: 64 << 20,
+        spill,
+        memory: flamestore_memory::Budget::unlimited(),
+    };
     let merged = Box::pin(merge(&[block], &tenant_of(0), 1, &BTreeSet::new(), &resources)).await;
     merged.err().map(|fault| fault.to_string())
 }

@@ -3,6 +3,7 @@
 mod clock_jumps;
 mod damage;
 mod disk;
+mod fleet;
 mod folders;
 mod full_disk;
 mod idle;

@@ -47,6 +47,8 @@ struct SeriesColumns {
     left: Range<u64>,
     portion: Option<SeriesRows>,
     at: usize,
+    /// The labels of the current series.
+    labels: Labels,
 }
 
 struct ProfileColumns {
@@ -104,8 +106,8 @@ impl ProfileReader {
             trace_ids: Vec::new(),
             columns,
         };
-        let series =
-            SeriesColumns { columns: of.columns(Table::Series)?, left: of.range(Table::Series), portion: None, at: 0 };
+        let (columns, left) = (of.columns(Table::Series)?, of.range(Table::Series));
+        let series = SeriesColumns { columns, left, portion: None, at: 0, labels: Labels::default() };
         Ok(ProfileReader {
             hidden: of.source.hidden.clone(),
             stacks: of.rows.stacktraces.1 + 1,
@@ -136,19 +138,21 @@ impl ProfileReader {
             series.left.start += n;
             series.at = 0;
         }
-        let Some(row) = series.portion.as_ref().and_then(|portion| portion.get(series.at)) else { return Ok(false) };
+        let Some(portion) = &series.portion else { return Ok(false) };
+        let Some(row) = portion.get(series.at) else { return Ok(false) };
         if (row.first_profile, row.first_sample) != (self.profiles.next, self.samples.next) {
             return Err(corrupt(self.profiles.columns.name(), "the profiles of its series are not contiguous"));
         }
         self.left = (row.profiles, row.samples);
-        self.deleted = hidden::times(&self.hidden, row);
+        self.deleted = hidden::times(&self.hidden, portion, series.at);
+        series.labels = portion.labels(series.at).to_labels();
         Ok(true)
     }
 
     /// Profile type and labels of the current series.
     pub fn series(&self) -> Option<(&str, &Labels)> {
         let row = self.series.portion.as_ref()?.get(self.series.at)?;
-        Some((&row.profile_type, &row.labels))
+        Some((&row.profile_type, &self.series.labels))
     }
 
     /// Moves to the next profile of the series.

@@ -19,7 +19,7 @@ pub(crate) struct Column<T: DataType> {
 
 impl<T: DataType> Column<T> {
     pub(crate) fn from(columns: &Arc<Checked>, path: &'static str, first: u64) -> Self {
-        Column { columns: columns.clone(), path, cursor: None, next: first }
+        Column { columns: columns.clone(), path, cursor: columns.take_cursor(path), next: first }
     }
 
     pub(crate) fn skip(&mut self, rows: u64) {
@@ -48,6 +48,12 @@ impl<T: DataType> Column<T> {
             return Err(corrupt(self.columns.name(), what));
         }
         Ok(())
+    }
+}
+
+impl<T: DataType> Drop for Column<T> {
+    fn drop(&mut self) {
+        self.columns.keep_cursor(self.cursor.take());
     }
 }
 

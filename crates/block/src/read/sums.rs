@@ -1,0 +1,173 @@
+//! Sums the matching samples of a batch of datasets: by stack, by profile or by span.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+use flamestore_model::{Fault, Filter, StackFilter};
+use flamestore_symbols::Symbols;
+use flamestore_symbols::wanted::wanted;
+use futures::FutureExt;
+
+use crate::layout::Table;
+use crate::read::batches::{batches, read_all};
+use crate::read::pick::{Matching, Picked};
+use crate::read::rollup::joined;
+use crate::read::samples::{Ids, SampleBatch};
+use crate::read::{Block, blocking};
+use crate::refusal::corrupt;
+
+/// The sums of a profile by span and trace.
+pub(crate) type SpanSums = BTreeMap<(u64, u128), i64>;
+
+/// The rows of samples and totals that a query reads of one dataset.
+struct Reads {
+    dataset: usize,
+    rows: Vec<(Table, Vec<Range<u64>>)>,
+}
+
+/// The stacks of a dataset that match a filter.
+struct WantedStacks {
+    names: Arc<Symbols>,
+    nodes: Vec<bool>,
+}
+
+impl WantedStacks {
+    fn hold(&self, stack: u32) -> Option<bool> {
+        let node = *self.names.stacks.fn_node.get(stack as usize)?;
+        self.nodes.get(node as usize).copied()
+    }
+}
+
+pub(crate) fn row_count(ranges: &[Range<u64>]) -> u64 {
+    ranges.iter().map(|rows| rows.end.saturating_sub(rows.start)).sum()
+}
+
+impl Block {
+    /// Returns the totals of the matching samples of each dataset by stack id, limited to `i64::MAX`. `None` if no profile
+    /// of a dataset matches.
+    pub(crate) async fn stack_sums(
+        &self,
+        batch: &[usize],
+        filter: &Filter<'_>,
+    ) -> Result<Vec<Option<Vec<i64>>>, Fault> {
+        let Some(&first) = batch.first() else { return Ok(Vec::new()) };
+        let (matching, ()) = futures::join!(self.matching(batch, filter), self.footers_ahead(first, filter));
+        let mut matching = matching?;
+        let totals = self.roll_up(&mut matching, filter).await?;
+        let picked = self.pick(&matching, filter, false).await?;
+        let reads = batch.iter().zip(totals).zip(picked).map(|((&dataset, totals), picked)| {
+            let samples = (!picked.samples.is_empty()).then(|| (Table::Samples, joined(picked.samples)));
+            let totals = totals.into_iter().map(|(resolution, rows)| (Table::RollUpSamples(resolution), rows));
+            Reads { dataset, rows: totals.chain(samples).collect() }
+        });
+        let reads = batches(reads, |reads| reads.rows.iter().map(|(_, rows)| row_count(rows)).sum());
+        read_all(reads.into_iter().map(|reads| self.scan_stack_sums(reads, filter).boxed()).collect()).await
+    }
+
+    async fn scan_stack_sums(&self, reads: Vec<Reads>, filter: &Filter<'_>) -> Result<Vec<Option<Vec<i64>>>, Fault> {
+        let mut sums = Vec::with_capacity(reads.len());
+        // For each table, the ranges in ascending order, and for each range the position of its dataset.
+        let mut by_table: BTreeMap<Table, (Vec<Range<u64>>, Vec<usize>)> = BTreeMap::new();
+        for (position, Reads { dataset, rows }) in reads.into_iter().enumerate() {
+            sums.push(if rows.is_empty() { None } else { Some(vec![0i64; self.stack_count(dataset)?]) });
+            for (table, rows) in rows {
+                let (ranges, positions) = by_table.entry(table).or_default();
+                positions.extend(rows.iter().map(|_| position));
+                ranges.extend(rows);
+            }
+        }
+        for (table, (ranges, positions)) in by_table {
+            let object = self.meta.key(table.file());
+            let add = move |sums: &mut Vec<Option<Vec<i64>>>, range: usize, samples: SampleBatch<'_>| {
+                let Some(Some(sums)) = positions.get(range).and_then(|at| sums.get_mut(*at)) else { return Ok(()) };
+                samples.each(|stack, value| {
+                    let sum =
+                        sums.get_mut(stack as usize).ok_or_else(|| corrupt(&object, "a stack id is too large"))?;
+                    *sum = sum.saturating_add(value);
+                    Ok(())
+                })
+            };
+            sums = self.scan(table, &ranges, filter, Ids::AsFiltered, sums, add).await?;
+        }
+        Ok(sums)
+    }
+
+    /// Returns the sum of the matching samples of each picked profile of all datasets, or `None` if it has none.
+    pub(crate) async fn profile_sums(
+        &self,
+        matching: &[Matching],
+        picked: &[Picked],
+        filter: &Filter<'_>,
+        stacks: &StackFilter,
+    ) -> Result<Vec<Option<i64>>, Fault> {
+        let datasets =
+            matching.iter().map(|of| of.dataset).zip(picked).filter(|(_, picked)| !picked.samples.is_empty());
+        let symbol_rows = |dataset: usize| if stacks.wants_all() { 0 } else { self.symbol_rows(dataset) };
+        let all =
+            batches(datasets, |(dataset, picked)| row_count(&picked.samples).saturating_add(symbol_rows(*dataset)));
+        read_all(all.into_iter().map(|batch| self.scan_profile_sums(batch, filter, stacks).boxed()).collect()).await
+    }
+
+    async fn scan_profile_sums(
+        &self,
+        batch: Vec<(usize, &Picked)>,
+        filter: &Filter<'_>,
+        stacks: &StackFilter,
+    ) -> Result<Vec<Option<i64>>, Fault> {
+        let datasets: Vec<usize> = batch.iter().map(|(dataset, _)| *dataset).collect();
+        let wanted = self.wanted_stacks(&datasets, stacks).await?;
+        let (mut ranges, mut positions) = (Vec::new(), Vec::new());
+        for (position, (_, picked)) in batch.iter().enumerate() {
+            ranges.extend_from_slice(&picked.samples);
+            positions.resize(ranges.len(), position);
+        }
+        let object = self.meta.key(Table::Samples.file());
+        let add = move |totals: &mut Vec<Option<i64>>, profile: usize, samples: SampleBatch<'_>| {
+            let Some((total, position)) = totals.get_mut(profile).zip(positions.get(profile)) else { return Ok(()) };
+            let wanted = wanted.get(*position);
+            samples.each(|stack, value| {
+                let is_wanted = wanted.map_or(Some(true), |wanted| wanted.hold(stack));
+                if is_wanted.ok_or_else(|| corrupt(&object, "a stack id is too large"))? {
+                    *total = Some(total.unwrap_or(0).saturating_add(value));
+                }
+                Ok(())
+            })
+        };
+        self.scan(Table::Samples, &ranges, filter, Ids::AsFiltered, vec![None; ranges.len()], add).await
+    }
+
+    /// The result is empty if all stacks are wanted.
+    async fn wanted_stacks(&self, datasets: &[usize], filter: &StackFilter) -> Result<Vec<WantedStacks>, Fault> {
+        if filter.wants_all() {
+            return Ok(Vec::new());
+        }
+        let (names, filter) = (self.own_names_of(datasets).await?, filter.clone());
+        let evaluate = move |names: Arc<Symbols>| {
+            let nodes = wanted(&names.strings, &names.fn_tree.parent, &names.fn_tree.name, &filter);
+            WantedStacks { names, nodes }
+        };
+        blocking(move || Ok(names.into_iter().map(evaluate).collect())).await
+    }
+
+    /// Returns the sums of the matching samples of each picked profile of all datasets.
+    pub(crate) async fn span_sums(&self, picked: &[Picked], filter: &Filter<'_>) -> Result<Vec<SpanSums>, Fault> {
+        let ranges: Vec<Range<u64>> = picked.iter().flat_map(|picked| picked.samples.iter().cloned()).collect();
+        let add = |sums: &mut Vec<SpanSums>, profile: usize, samples: SampleBatch<'_>| {
+            if let Some(sums) = sums.get_mut(profile) {
+                samples.each_span(|span, trace, value| {
+                    let sum = sums.entry((span, trace)).or_insert(0);
+                    *sum = sum.saturating_add(value);
+                });
+            }
+            Ok(())
+        };
+        self.scan(Table::Samples, &ranges, filter, Ids::All, vec![SpanSums::new(); ranges.len()], add).await
+    }
+
+    /// The number of rows of both trees of a dataset.
+    pub(crate) fn symbol_rows(&self, dataset: usize) -> u64 {
+        let rows = self.rows_of(dataset);
+        rows.stacktraces.1.saturating_add(rows.fn_tree.1)
+    }
+}

@@ -1,0 +1,115 @@
+//! Folds names that a runtime generates anew in each process, so that the same code is the same frame in every pod.
+
+use std::borrow::Cow;
+use std::sync::LazyLock;
+
+use regex::{Captures, Regex};
+
+/// Generated classes of the JVM and of .NET. The group of a pattern is kept, and the rest is replaced by `_`.
+const CLASSES: [&str; 9] = [
+    // A counter, an address and a hash code. Which of them a name has depends on the JDK and on the profiler.
+    r"(\$\$Lambda)(?:\$[0-9]+|[/.+](?:0x[0-9a-f]+|[0-9]+|<hidden>))+",
+    r"(LambdaForm\$[A-Z]+)(?:[/.+](?:0x[0-9a-f]+|[0-9]+|<hidden>))+",
+    r"(Generated(?:Method|Constructor|SerializationConstructor)Accessor)[0-9]+",
+    r"(jdk[./]proxy|\$Proxy)[0-9]+",
+    r"(\$\$(?:Enhancer|FastClass)By[A-Za-z]+\$\$)[0-9a-f]+",
+    r"(\$(?:ByteBuddy|HibernateProxy|auxiliary)\$)[0-9A-Za-z]{8}(?-u:\b)",
+    r"(\$MockitoMock\$)[0-9A-Za-z]+",
+    r"(_\$\$_(?:jvst|javassist))[0-9a-f_]+",
+    r"(lambda_method)[0-9]+",
+];
+
+/// Libraries that the JVM extracts to a temporary file, with the folded name of each.
+const LIBRARIES: [(&str, &str); 10] = [
+    (r"libzstd-jni-[^/]*\.so", "libzstd-jni-_.so"),
+    (r"libamazonCorrettoCryptoProvider[^/]*\.so", "libamazonCorrettoCryptoProvider_.so"),
+    // A SHA-1 in the name is a version and does not differ between processes.
+    (r"libasyncProfiler-(?:[^/]*-)?[^/-]{1,39}\.so", "libasyncProfiler-_.so"),
+    (r"snappy-[^/]*-libsnappyjava\.so", "snappy-_-libsnappyjava.so"),
+    (r"sqlite-[^/]*-libsqlitejdbc\.so", "sqlite-_-libsqlitejdbc.so"),
+    (r"liblz4-java-[0-9]+\.so", "liblz4-java-_.so"),
+    (r"librocksdbjni[0-9]+\.so", "librocksdbjni_.so"),
+    (r"libjavaProfiler[0-9]+\.so", "libjavaProfiler_.so"),
+    (r"lib[a-z_]*netty_transport_native_epoll_[a-z0-9_]*[0-9]{8}\.so", "libnetty_transport_native_epoll_.so"),
+    (r"jna[0-9]+\.tmp", "jna_.tmp"),
+];
+
+struct Patterns {
+    classes: Regex,
+    libraries: Regex,
+}
+
+/// `None` only if a pattern is invalid, which the tests would show.
+static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
+    let libraries = LIBRARIES.map(|(pattern, _)| format!("({pattern})")).join("|");
+    let libraries = Regex::new(&format!(r"^(?:[^ ]*/)?(?:{libraries})(?: \(deleted\))?")).ok()?;
+    Some(Patterns { classes: Regex::new(&CLASSES.join("|")).ok()?, libraries })
+});
+
+/// Replaces the parts of a function name that differ between processes by `_`. A folded name stays as it is.
+pub fn fold_generated_name(name: &str) -> Cow<'_, str> {
+    let Some(Patterns { classes, libraries }) = &*PATTERNS else { return Cow::Borrowed(name) };
+    let group = |found: &Captures<'_>| found.iter().skip(1).position(|group| group.is_some()).unwrap_or(0);
+    let folded = if classes.is_match(name) {
+        classes.replace_all(name, |found: &Captures<'_>| {
+            format!("{}_", found.get(group(found) + 1).map_or("", |kept| kept.as_str()))
+        })
+    } else if libraries.is_match(name) {
+        libraries.replace(name, |found: &Captures<'_>| LIBRARIES[group(found)].1)
+    } else {
+        return Cow::Borrowed(name);
+    };
+    if folded == name { Cow::Borrowed(name) } else { folded }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn generated_names_are_folded_once() {
+        for (name, folded) in [
+            ("a/B$$Lambda$633/1724256292.run", "a/B$$Lambda_.run"),
+            ("a/B$$Lambda$94.0x00007f479400f7b8.accept", "a/B$$Lambda_.accept"),
+            ("a.B$$Lambda/0x00007ffa1c34eb40.add", "a.B$$Lambda_.add"),
+            ("a.B$$Lambda$93+0x00007f479400ed90/446691317", "a.B$$Lambda_"),
+            ("int B$$Lambda$1+<hidden>.compare(java.lang.Object)", "int B$$Lambda_.compare(java.lang.Object)"),
+            ("java/lang/invoke/LambdaForm$DMH.0x000000080157a000.invoke", "java/lang/invoke/LambdaForm$DMH_.invoke"),
+            ("sun.reflect.GeneratedMethodAccessor31.invoke", "sun.reflect.GeneratedMethodAccessor_.invoke"),
+            ("jdk/proxy2/$Proxy131.find", "jdk/proxy_/$Proxy_.find"),
+            (
+                "a.B$$EnhancerBySpringCGLIB$$ef996e77$$FastClassBySpringCGLIB$$2de19373.invoke",
+                "a.B$$EnhancerBySpringCGLIB$$_$$FastClassBySpringCGLIB$$_.invoke",
+            ),
+            ("a.B$HibernateProxy$mFw53v4i.getId", "a.B$HibernateProxy$_.getId"),
+            ("a.B$MockitoMock$SPaT7nTG$auxiliary$YqMOTZ7g.call", "a.B$MockitoMock$_$auxiliary$_.call"),
+            ("a.B_$$_jvst9f0_0.get", "a.B_$$_jvst_.get"),
+            ("lambda_method1200", "lambda_method_"),
+            ("/tmp/libzstd-jni-1.5.1-16931311898282279136.so.ZSTD_compress", "libzstd-jni-_.so.ZSTD_compress"),
+            ("libamazonCorrettoCryptoProvider109b39cf33c563eb.so (deleted)", "libamazonCorrettoCryptoProvider_.so"),
+            ("./tmp/libasyncProfiler-linux-x64-17b9a1d8.so", "libasyncProfiler-_.so"),
+            ("libnetty_transport_native_epoll_x86_641234567890123.so+0x1f", "libnetty_transport_native_epoll_.so+0x1f"),
+        ] {
+            assert_eq!(fold_generated_name(name), folded);
+            assert!(matches!(fold_generated_name(folded), Cow::Borrowed(_)), "{folded}");
+        }
+    }
+
+    #[test]
+    fn names_that_are_the_same_in_every_process_are_kept() {
+        for name in [
+            "",
+            "java/util/HashMap.get",
+            "a/B$$LambdaHelper.add",
+            "a/B$$Lambda.add",
+            "a/B.lambda$main$0",
+            "a/B$1.run",
+            "net/bytebuddy/Agent$ByteBuddy$ModuleSupport.of",
+            "java/lang/invoke/LambdaForm$Holder.invoke",
+            "libasyncProfiler-linux-x64-d73f214b50539537b06070b954cbc95c10a06024.so",
+            "libnetty_transport_native_epoll_x86_64.so",
+        ] {
+            assert_eq!(fold_generated_name(name), name);
+        }
+    }
+}
