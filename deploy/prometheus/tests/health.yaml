@@ -132,6 +132,26 @@ tests:
               description: Profiles stay in the log, which grows.
               runbook: docs/operations/runbook.md#flamestoreflushfailing
 
+  - name: FlamestoreMemoryTooSmall
+    interval: 1m
+    input_series:
+      - series: 'flamestore_ingester_memory_needed_bytes{instance="flamestore:4040", job="flamestore"}'
+        values: '0x60 3221225472x60'
+    alert_rule_test:
+      - alertname: FlamestoreMemoryTooSmall
+        eval_time: 1h20m
+      - alertname: FlamestoreMemoryTooSmall
+        eval_time: 1h40m
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: flamestore:4040
+              job: flamestore
+            exp_annotations:
+              summary: flamestore:4040 needs about 3GiB of memory for its services
+              description: Heads are flushed early, so each profile costs more CPU and storage. Nothing is lost.
+              runbook: docs/operations/runbook.md#flamestorememorytoosmall
+
   - name: FlamestoreBucketFailing
     interval: 1m
     input_series:
