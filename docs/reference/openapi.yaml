@@ -1682,7 +1682,7 @@ components:
         start: { type: [string, integer], format: int64 }
         end: { type: [string, integer], format: int64 }
         prefix: { type: string }
-        limit: { type: integer, format: uint32 }
+        limit: { type: integer }
     types.v1.LabelValuesResponse:
       type: object
       properties:

@@ -82,6 +82,11 @@ impl Origin {
         Some((Origin { ingester: ingester.to_owned(), epoch: self.epoch }, Ulid::parse(split)?))
     }
 
+    /// This origin, and those from which splits have taken its profiles.
+    pub fn with_ancestors(&self) -> impl Iterator<Item = Origin> {
+        std::iter::successors(Some(self.clone()), |origin| Some(origin.before_split()?.0))
+    }
+
     /// The ingester that has flushed the profiles. Empty for the origin of a split itself.
     pub fn flushed_by(&self) -> &str {
         self.ingester.split(SPLIT).next().unwrap_or_default()

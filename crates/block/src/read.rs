@@ -43,7 +43,7 @@ pub use samples::FETCH_ROWS;
 pub use verify::{BlockDamage, CHUNK_BYTES, MAX_PARALLEL_CHUNKS};
 
 use crate::meta::{DatasetMeta, Meta};
-use batches::{batches, read_all};
+use batches::{Keeps, batches, read_all};
 use pick::Matching;
 use symbols::StackNames;
 
@@ -107,7 +107,7 @@ impl Block {
         let select = Select::everything(TimeRange { from_nanos, to_nanos: i64::MAX });
         let filter = &Filter::new(&select);
         let mut found = None;
-        for batch in self.candidate_batches(filter) {
+        for batch in self.candidate_batches(filter, Keeps::Profiles) {
             let mut matching = self.matching(&batch, filter).await?;
             for Matching { rows, pieces, .. } in &mut matching {
                 let whole = pieces.extract_if(.., |piece| {
@@ -127,7 +127,7 @@ impl Block {
     pub async fn points(&self, query: &TreeQuery) -> Result<Vec<SeriesPoints>, Fault> {
         let filter = &Filter::new(&query.select);
         let mut found = Vec::new();
-        for batch in self.candidate_batches(filter) {
+        for batch in self.candidate_batches(filter, Keeps::Profiles) {
             let matching = self.matching(&batch, filter).await?;
             let picked = self.pick(&matching, filter, true).await?;
             let mut sums = None;
@@ -157,7 +157,7 @@ impl Block {
     pub async fn spans(&self, select: &Select) -> Result<Vec<ObservedSeries>, Fault> {
         let filter = &Filter::new(select);
         let mut found = Vec::new();
-        for batch in self.candidate_batches(filter) {
+        for batch in self.candidate_batches(filter, Keeps::Profiles) {
             let matching = self.matching(&batch, filter).await?;
             let picked = self.pick(&matching, filter, true).await?;
             let mut sums = self.span_sums(&picked, filter).await?.into_iter();
@@ -197,7 +197,7 @@ impl Block {
         shared: &mut SharedSums,
     ) -> Result<(), Fault> {
         let filter = &Filter::new(&query.select);
-        for batch in self.candidate_batches(filter) {
+        for batch in self.candidate_batches(filter, Keeps::Series) {
             let batch = self.sums_with(&batch, filter, |block, batch| block.names_of(batch).boxed()).await?;
             let (mut merger, mut sums, stacks) = (std::mem::take(into), std::mem::take(shared), query.stacks.clone());
             (*into, *shared) = blocking(move || {
@@ -217,7 +217,7 @@ impl Block {
     /// Adds the matching samples to `into`, merged by location.
     pub async fn add_profile(&self, query: &TreeQuery, into: &mut ProfileMerge) -> Result<(), Fault> {
         let filter = &Filter::new(&query.select);
-        for batch in self.candidate_batches(filter) {
+        for batch in self.candidate_batches(filter, Keeps::Series) {
             let batch = self.sums_with(&batch, filter, |block, batch| block.symbols_of(batch).boxed()).await?;
             let (mut merge, stacks) = (std::mem::take(into), query.stacks.clone());
             *into = blocking(move || {

@@ -116,13 +116,24 @@ pub async fn merge(
     let applied_deletions = applied_deletions(&blocks, deletions);
     let (written, cpu) = blocking(move || {
         let start = cpu::of_this_thread();
-        let mut written = Vec::new();
+        let (mut written, mut finished) = (Vec::<Written>::new(), counted.hold(0));
+        let mut is_split_complete = false;
         for split::Part { ulid, sources: members, services, origins } in parts {
             let sources: Vec<&Arc<BlockSource>> = members.into_iter().map(|member| &sources[member]).collect();
             let ids: BTreeSet<Ulid> = sources.iter().map(|source| source.meta().ulid).collect();
             let (tenant, origin, ids) = (tenant.clone(), Origin::default(), ids.into_iter().collect());
             let meta = BlockMeta { ulid, tenant, level, origin, sources: ids, origins };
-            written.extend(write(&sources, &services, &meta, page_budget, &folder, &counted)?);
+            let part = write(&sources, &services, &meta, page_budget, &folder, &counted)?;
+            is_split_complete = part.is_some();
+            written.extend(part);
+            finished.set(written.iter().flat_map(|part| &part.files).map(|(_, file)| file.held_bytes()).sum());
+        }
+        if !is_split_complete {
+            // Deletions have removed all other services, so the large ones keep the origins of the sources.
+            for origin in written.iter_mut().flat_map(|part| &mut part.meta.origins) {
+                *origin = origin.before_split().map_or_else(|| origin.clone(), |(before, _)| before);
+            }
+            written.iter_mut().for_each(|part| part.meta.origins.sort());
         }
         let frame_rules = sources.iter().map(|source| source.meta().frame_rules).min().unwrap_or_default();
         for Written { meta, .. } in &mut written {

@@ -21,7 +21,10 @@ pub(crate) async fn admit(
 ) -> Result<Reservation, Fault> {
     let bytes = bytes.min(budget.max_bytes());
     let waiting = async {
-        full(false);
+        // A reservation also waits briefly behind others that have room.
+        if !budget.has_room(bytes) {
+            full(false);
+        }
         loop {
             tokio::time::sleep(CUT_CHECK).await;
             full(true);

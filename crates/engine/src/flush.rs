@@ -93,6 +93,7 @@ impl Store {
                 result = self.trim_if_needed().and(result);
             }
         }
+        self.has_flush_failed.store(result.is_err(), Ordering::Release);
         result
     }
 

@@ -1,6 +1,7 @@
 //! Handles a push: reserves memory, writes the log, waits for the sync, appends to the heads and returns the results.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use flamestore_api::PushedProfile;
@@ -143,13 +144,15 @@ impl Store {
     }
 
     /// Cuts the heads for a push that waits for memory. A running flush frees memory sooner, and so do other pushes if the
-    /// heads are small. A cut would then only make a tiny block.
+    /// heads are small. A cut would then only make a tiny block. A flush that fails, perhaps for one tenant, frees nothing.
     fn cut_for_memory(&self, has_waited: bool) {
         let (current, is_flushing) = {
             let state = self.state.read();
             (state.current.clone(), !state.flushing.is_empty())
         };
-        if !is_flushing && (has_waited || current.head_bytes() >= self.config.max_head_bytes / 2) {
+        let is_large = current.head_bytes() >= self.config.max_head_bytes / 2;
+        let is_stuck = has_waited && self.has_flush_failed.load(Ordering::Acquire);
+        if is_stuck || (!is_flushing && (has_waited || is_large)) {
             self.cut(&current, CutReason::Memory);
         }
     }

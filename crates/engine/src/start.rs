@@ -83,6 +83,7 @@ impl Engine {
             flush_lock: tokio::sync::Mutex::new(()),
             flushed_below: flushed_below.into(),
             needs_trim: false.into(),
+            has_flush_failed: false.into(),
             closing: false.into(),
         });
         store.load_ids().await?;

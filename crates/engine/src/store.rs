@@ -62,6 +62,8 @@ pub(crate) struct Store {
     pub(crate) flushed_below: AtomicU64,
     /// The log has not been trimmed since the last flush.
     pub(crate) needs_trim: AtomicBool,
+    /// Whether the last attempt to flush has failed.
+    pub(crate) has_flush_failed: AtomicBool,
     pub(crate) closing: AtomicBool,
 }
 

@@ -554,7 +554,8 @@ fn the_reported_size_matches_the_allocator() {
         head.append(profile, i as i64, ProfileId::default(), &own).unwrap();
         if i % 50 == 49 {
             let (said, held) = (head.bytes() as f64, (allocated() - before) as f64);
-            assert!((0.92..1.01).contains(&(said / held)), "said {said}, held {held} after {i} profiles");
+            // The engine adds an eighth for the size classes of the allocator.
+            assert!((8.0 / 9.0..1.01).contains(&(said / held)), "said {said}, held {held} after {i} profiles");
         }
     }
 }

@@ -26,11 +26,12 @@ pub fn cover(mut metas: Vec<Meta>) -> (Vec<Meta>, Vec<Meta>) {
         }
     }
     // The large services of a split that was not completed, or that lost against another compaction, are in other blocks.
+    // Such a block is not marked as dead, because the next attempt writes it again under the same id.
     let is_abandoned = |origin: &Origin| {
-        let mut splits = std::iter::successors(origin.before_split(), |(before, _)| before.before_split());
+        let mut splits = origin.with_ancestors().filter_map(|origin| origin.before_split());
         splits.any(|(before, split)| covered.contains(&before) && !covered.contains(&Origin::of_split(split)))
     };
-    redundant.extend(live.extract_if(.., |meta| meta.origins().iter().any(is_abandoned)));
+    live.retain(|meta| !meta.origins().iter().any(is_abandoned));
     live.sort_by_key(|m| m.ulid);
     (live, redundant)
 }
@@ -71,6 +72,7 @@ mod tests {
         let live = |metas: &[&Meta]| ids(&cover(metas.iter().copied().cloned().collect()).0);
         assert_eq!(live(&[&a, &b, &large_a, &large_b, &rest]), [10, 11, 12]);
         assert_eq!(live(&[&a, &b, &large_a]), [1, 2], "the compaction was interrupted");
+        assert!(cover(vec![a.clone(), b.clone(), large_a.clone()]).1.is_empty());
         assert_eq!(live(&[&compacted(13, 1, &[&a, &b, &c]), &large_a, &large_b]), [13], "another one has won");
         assert_eq!(live(&[&compacted(14, 2, &[&rest, &c]), &large_a, &large_b]), [11, 12, 14]);
         assert_eq!(live(&[&large_a, &large_b]), [11, 12], "retention has deleted the rest");

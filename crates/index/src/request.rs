@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use flamestore_block::{Meta, Ulid};
+use flamestore_block::{Meta, Origin, Ulid};
 use flamestore_model::Fault;
 use flamestore_objstore::{Put, sealed};
 use futures::TryStreamExt;
@@ -67,9 +67,8 @@ impl Request {
     /// profiles to delete if it has an origin of the request and its `meta.json` does not list the request as applied.
     pub fn over(self, live: &[Meta]) -> Deletion {
         let may_have_deleted = |meta: &&Meta| {
-            let of_it =
-                |o: &flamestore_block::Origin| self.origins.get(&o.ingester).is_some_and(|e| e.contains(&o.epoch));
-            !meta.deletions.contains(&self.id) && meta.origins().iter().any(of_it)
+            let of_it = |o: Origin| self.origins.get(&o.ingester).is_some_and(|e| e.contains(&o.epoch));
+            !meta.deletions.contains(&self.id) && meta.origins().iter().flat_map(Origin::with_ancestors).any(of_it)
         };
         let blocks: Vec<Ulid> = live.iter().filter(may_have_deleted).map(|meta| meta.ulid).collect();
         Deletion {

@@ -9,6 +9,7 @@ use flamestore_clock::Clock;
 use flamestore_model::{Fault, Kind, TenantId};
 use flamestore_objstore::{Bucket, Put, sealed};
 use futures::TryStreamExt;
+use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 
 use crate::removed;
@@ -123,9 +124,11 @@ impl Index {
     }
 
     /// Returns the blocks that have any objects in a bucket listing.
-    pub async fn block_folders(&self) -> Result<BTreeSet<Ulid>, Fault> {
-        let folders = self.bucket.list_dirs(&format!("{}/blocks", self.tenant)).await?;
-        Ok(folders.iter().filter_map(|name| Ulid::parse(name)).collect())
+    pub fn block_folders(&self) -> BoxFuture<'_, Result<BTreeSet<Ulid>, Fault>> {
+        Box::pin(async move {
+            let folders = self.bucket.list_dirs(&format!("{}/blocks", self.tenant)).await?;
+            Ok(folders.iter().filter_map(|name| Ulid::parse(name)).collect())
+        })
     }
 
     /// Returns the latest snapshot, or an empty one with number 0 if there is none. If the latest one is damaged, the
@@ -133,38 +136,40 @@ impl Index {
     ///
     /// A bucket listing may be outdated, so it is only the starting point. Snapshots are written in order and trimmed
     /// from the oldest on, so all newer ones can be read one after the other.
-    pub async fn latest(&self) -> Result<Latest, Fault> {
-        let Listed { snapshots, removed } = self.listed().await?;
-        let newest = snapshots.last().copied();
-        let listed = newest.map_or(0, |(n, _)| n);
-        let (mut seq, mut found) = (listed, None);
-        if seq > 0 {
-            found = self.read(seq).await?;
-        }
-        if found.is_none() {
-            seq = self.kept_from().await?;
+    pub fn latest(&self) -> BoxFuture<'_, Result<Latest, Fault>> {
+        Box::pin(async move {
+            let Listed { snapshots, removed } = self.listed().await?;
+            let newest = snapshots.last().copied();
+            let listed = newest.map_or(0, |(n, _)| n);
+            let (mut seq, mut found) = (listed, None);
             if seq > 0 {
                 found = self.read(seq).await?;
             }
-            if found.is_none() && (seq > 0 || listed > 0) {
-                return Err(Fault::unavailable(format!(
-                    "{} was listed but does not exist: another process has trimmed the index; the call can be repeated",
-                    self.key(seq.max(listed))
-                )));
+            if found.is_none() {
+                seq = self.kept_from().await?;
+                if seq > 0 {
+                    found = self.read(seq).await?;
+                }
+                if found.is_none() && (seq > 0 || listed > 0) {
+                    return Err(Fault::unavailable(format!(
+                        "{} was listed but does not exist: another process has trimmed the index; the call can be repeated",
+                        self.key(seq.max(listed))
+                    )));
+                }
             }
-        }
-        while let Some(next) = self.read(seq + 1).await? {
-            seq += 1;
-            found = Some(next);
-        }
-        let Found { bytes, mut snapshot } =
-            found.unwrap_or_else(|| Found { bytes: 0, snapshot: Ok(Snapshot::empty(self.tenant.as_str())) });
-        let modified_ms = newest.filter(|(listed, _)| *listed == seq).map(|(_, modified_ms)| modified_ms);
-        let lists_removed = match &mut snapshot {
-            Ok(snapshot) => self.mark_removed(&removed, snapshot).await?,
-            Err(_) => false,
-        };
-        Ok(Latest { seq, bytes, modified_ms, snapshot, removed, lists_removed })
+            while let Some(next) = self.read(seq + 1).await? {
+                seq += 1;
+                found = Some(next);
+            }
+            let Found { bytes, mut snapshot } =
+                found.unwrap_or_else(|| Found { bytes: 0, snapshot: Ok(Snapshot::empty(self.tenant.as_str())) });
+            let modified_ms = newest.filter(|(listed, _)| *listed == seq).map(|(_, modified_ms)| modified_ms);
+            let lists_removed = match &mut snapshot {
+                Ok(snapshot) => self.mark_removed(&removed, snapshot).await?,
+                Err(_) => false,
+            };
+            Ok(Latest { seq, bytes, modified_ms, snapshot, removed, lists_removed })
+        })
     }
 
     /// Returns `None` if there is no snapshot with this number.
@@ -298,13 +303,15 @@ impl Index {
     ///
     /// `known` must have been the newest less than half of [`KEEP_SNAPSHOTS_FOR`] ago. Later, the next one may have
     /// been trimmed.
-    pub async fn newer(&self, known: u64) -> Result<Option<Snapshot>, Fault> {
-        let (mut seq, mut newest) = (known, None);
-        while let Some(Found { snapshot, .. }) = self.read(seq + 1).await? {
-            seq += 1;
-            newest = Some(snapshot);
-        }
-        newest.transpose()
+    pub fn newer(&self, known: u64) -> BoxFuture<'_, Result<Option<Snapshot>, Fault>> {
+        Box::pin(async move {
+            let (mut seq, mut newest) = (known, None);
+            while let Some(Found { snapshot, .. }) = self.read(seq + 1).await? {
+                seq += 1;
+                newest = Some(snapshot);
+            }
+            newest.transpose()
+        })
     }
 
     /// Deletes old snapshots and returns their number.

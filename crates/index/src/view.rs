@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use flamestore_block::meta::meta_key;
 use flamestore_block::{Meta, Origin, Ulid};
 use flamestore_model::{Fault, Kind};
+use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt};
 
 use crate::cover::cover;
@@ -58,8 +59,8 @@ impl View {
 impl Index {
     /// Reads the latest snapshot and lists the blocks in the bucket. For blocks that the snapshot does not list, it
     /// reads the `meta.json`, `parallel` at a time. The result may lack a block that is flushed during the call.
-    pub async fn view(&self, parallel: usize) -> Result<View, Fault> {
-        self.view_knowing([], parallel).await
+    pub fn view(&self, parallel: usize) -> BoxFuture<'_, Result<View, Fault>> {
+        Box::pin(async move { self.view_knowing([], parallel).await })
     }
 
     /// Like [`Index::view`], but also looks for the blocks in `known`, because a listing may be outdated.
@@ -189,11 +190,13 @@ impl Index {
 
     /// Returns `None` if the block was never committed. Corrupt data is read a second time, because the error may be in
     /// the transfer.
-    pub async fn read_meta(&self, id: Ulid) -> Result<Option<Meta>, Fault> {
-        match self.read_meta_once(id).await {
-            Err(fault) if fault.kind == Kind::Corrupt => self.read_meta_once(id).await,
-            read => read,
-        }
+    pub fn read_meta(&self, id: Ulid) -> BoxFuture<'_, Result<Option<Meta>, Fault>> {
+        Box::pin(async move {
+            match self.read_meta_once(id).await {
+                Err(fault) if fault.kind == Kind::Corrupt => self.read_meta_once(id).await,
+                read => read,
+            }
+        })
     }
 
     async fn read_meta_once(&self, id: Ulid) -> Result<Option<Meta>, Fault> {

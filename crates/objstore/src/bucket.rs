@@ -11,6 +11,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use flamestore_clock::Clock;
 use flamestore_model::Fault;
+use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use futures::{FutureExt, StreamExt};
 use object_store::memory::InMemory;
@@ -196,19 +197,21 @@ impl Bucket {
     }
 
     /// Creates an object if the key does not exist. If there are several writers, exactly one gets [`Put::Created`].
-    pub async fn put_create(&self, key: &str, content: Bytes) -> Result<Put, Fault> {
-        let path = self.path(key)?;
-        let watch = self.watch(BucketOperation::PutCreate, content.len() as u64);
-        let slot = self.slot().await;
-        let put = match self.send_body(&path, content, PutMode::Create).await {
-            Ok(()) => Ok(Put::Created),
-            Err(e @ (Error::AlreadyExists { .. } | Error::Precondition { .. })) => self.beaten(e, &path, key).await,
-            Err(e) => Err(refusal::of(e, "create", key)),
-        };
-        drop(slot);
-        let put = self.settled(put, &path, key).await;
-        watch.done(put.is_err());
-        put
+    pub fn put_create<'a>(&'a self, key: &'a str, content: Bytes) -> BoxFuture<'a, Result<Put, Fault>> {
+        Box::pin(async move {
+            let path = self.path(key)?;
+            let watch = self.watch(BucketOperation::PutCreate, content.len() as u64);
+            let slot = self.slot().await;
+            let put = match self.send_body(&path, content, PutMode::Create).await {
+                Ok(()) => Ok(Put::Created),
+                Err(e @ (Error::AlreadyExists { .. } | Error::Precondition { .. })) => self.beaten(e, &path, key).await,
+                Err(e) => Err(refusal::of(e, "create", key)),
+            };
+            drop(slot);
+            let put = self.settled(put, &path, key).await;
+            watch.done(put.is_err());
+            put
+        })
     }
 
     /// Handles a conflict of a create-only put. Stores also report a conflict with a concurrent write or deletion, and
@@ -227,29 +230,33 @@ impl Bucket {
     }
 
     /// Writes an object and replaces an existing one.
-    pub async fn put(&self, key: &str, content: Bytes) -> Result<(), Fault> {
-        let path = self.path(key)?;
-        let watch = self.watch(BucketOperation::Put, content.len() as u64);
-        let slot = self.slot().await;
-        let put = self.send_body(&path, content, PutMode::Overwrite).await.map_err(|e| refusal::of(e, "put", key));
-        drop(slot);
-        let put = self.settled(put, &path, key).await;
-        watch.done(put.is_err());
-        put
+    pub fn put<'a>(&'a self, key: &'a str, content: Bytes) -> BoxFuture<'a, Result<(), Fault>> {
+        Box::pin(async move {
+            let path = self.path(key)?;
+            let watch = self.watch(BucketOperation::Put, content.len() as u64);
+            let slot = self.slot().await;
+            let put = self.send_body(&path, content, PutMode::Overwrite).await.map_err(|e| refusal::of(e, "put", key));
+            drop(slot);
+            let put = self.settled(put, &path, key).await;
+            watch.done(put.is_err());
+            put
+        })
     }
 
     /// Returns the metadata of an object, or `None` if it does not exist.
-    pub async fn head(&self, key: &str) -> Result<Option<Object>, Fault> {
-        let path = self.path(key)?;
-        let watch = self.watch(BucketOperation::Head, 0);
-        let _slot = self.slot().await;
-        let head = match self.send(|| self.store.head(&path)).await {
-            Ok(meta) => Ok(Some(self.object(meta))),
-            Err(Error::NotFound { .. }) => Ok(None),
-            Err(e) => Err(refusal::of(e, "read the metadata of", key)),
-        };
-        watch.done(head.is_err());
-        head
+    pub fn head<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Object>, Fault>> {
+        Box::pin(async move {
+            let path = self.path(key)?;
+            let watch = self.watch(BucketOperation::Head, 0);
+            let _slot = self.slot().await;
+            let head = match self.send(|| self.store.head(&path)).await {
+                Ok(meta) => Ok(Some(self.object(meta))),
+                Err(Error::NotFound { .. }) => Ok(None),
+                Err(e) => Err(refusal::of(e, "read the metadata of", key)),
+            };
+            watch.done(head.is_err());
+            head
+        })
     }
 
     /// Lists all objects under a folder at any depth, in unspecified order. An empty name lists the whole bucket.
@@ -281,33 +288,37 @@ impl Bucket {
     }
 
     /// Returns the sorted names of the direct subfolders, without slashes.
-    pub async fn list_dirs(&self, folder: &str) -> Result<Vec<String>, Fault> {
-        let path = self.path(folder)?;
-        let watch = self.watch(BucketOperation::List, 0);
-        let _slot = self.slot().await;
-        let listed = match self.send(|| self.store.list_with_delimiter(Some(&path))).await {
-            Ok(l) => Ok(l.common_prefixes),
-            // A missing folder counts as empty.
-            Err(Error::NotFound { .. }) => Ok(Vec::new()),
-            Err(e) => Err(refusal::of(e, "list folders of", folder)),
-        };
-        watch.done(listed.is_err());
-        let mut names: Vec<String> = listed?.iter().filter_map(|p| p.filename().map(str::to_owned)).collect();
-        names.sort();
-        Ok(names)
+    pub fn list_dirs<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Vec<String>, Fault>> {
+        Box::pin(async move {
+            let path = self.path(folder)?;
+            let watch = self.watch(BucketOperation::List, 0);
+            let _slot = self.slot().await;
+            let listed = match self.send(|| self.store.list_with_delimiter(Some(&path))).await {
+                Ok(l) => Ok(l.common_prefixes),
+                // A missing folder counts as empty.
+                Err(Error::NotFound { .. }) => Ok(Vec::new()),
+                Err(e) => Err(refusal::of(e, "list folders of", folder)),
+            };
+            watch.done(listed.is_err());
+            let mut names: Vec<String> = listed?.iter().filter_map(|p| p.filename().map(str::to_owned)).collect();
+            names.sort();
+            Ok(names)
+        })
     }
 
     /// Deletes an object. A missing object is not an error.
-    pub async fn delete(&self, key: &str) -> Result<(), Fault> {
-        let path = self.path(key)?;
-        let watch = self.watch(BucketOperation::Delete, 0);
-        let _slot = self.slot().await;
-        let deleted = match self.send(|| self.store.delete(&path)).await {
-            Ok(()) | Err(Error::NotFound { .. }) => Ok(()),
-            Err(e) => Err(refusal::of(e, "delete", key)),
-        };
-        watch.done(deleted.is_err());
-        deleted
+    pub fn delete<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<(), Fault>> {
+        Box::pin(async move {
+            let path = self.path(key)?;
+            let watch = self.watch(BucketOperation::Delete, 0);
+            let _slot = self.slot().await;
+            let deleted = match self.send(|| self.store.delete(&path)).await {
+                Ok(()) | Err(Error::NotFound { .. }) => Ok(()),
+                Err(e) => Err(refusal::of(e, "delete", key)),
+            };
+            watch.done(deleted.is_err());
+            deleted
+        })
     }
 
     /// Renames an object. In a local directory this needs no free space and is durable when it returns. Remote stores copy

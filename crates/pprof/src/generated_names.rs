@@ -11,18 +11,18 @@ const CLASSES: [&str; 9] = [
     r"(\$\$Lambda)(?:\$[0-9]+|[/.+](?:0x[0-9a-f]+|[0-9]+|<hidden>))+",
     r"(LambdaForm\$[A-Z]+)(?:[/.+](?:0x[0-9a-f]+|[0-9]+|<hidden>))+",
     r"(Generated(?:Method|Constructor|SerializationConstructor)Accessor)[0-9]+",
-    r"(jdk[./]proxy|\$Proxy)[0-9]+",
+    r"(jdk[./]proxy|\$Proxy)[0-9]+(?-u:\b)",
     r"(\$\$(?:Enhancer|FastClass)By[A-Za-z]+\$\$)[0-9a-f]+",
     r"(\$(?:ByteBuddy|HibernateProxy|auxiliary)\$)[0-9A-Za-z]{8}(?-u:\b)",
     r"(\$MockitoMock\$)[0-9A-Za-z]+",
     r"(_\$\$_(?:jvst|javassist))[0-9a-f_]+",
-    r"(lambda_method)[0-9]+",
+    r"(?-u:\b)(lambda_method)[0-9]+(?-u:\b)",
 ];
 
 /// Libraries that the JVM extracts to a temporary file, with the folded name of each.
 const LIBRARIES: [(&str, &str); 10] = [
-    (r"libzstd-jni-[^/]*\.so", "libzstd-jni-_.so"),
-    (r"libamazonCorrettoCryptoProvider[^/]*\.so", "libamazonCorrettoCryptoProvider_.so"),
+    (r"libzstd-jni-[^/]*?\.so(?-u:\b)", "libzstd-jni-_.so"),
+    (r"libamazonCorrettoCryptoProvider[^/]*?\.so(?-u:\b)", "libamazonCorrettoCryptoProvider_.so"),
     // A SHA-1 in the name is a version and does not differ between processes.
     (r"libasyncProfiler-(?:[^/]*-)?[^/-]{1,39}\.so", "libasyncProfiler-_.so"),
     (r"snappy-[^/]*-libsnappyjava\.so", "snappy-_-libsnappyjava.so"),
@@ -86,6 +86,7 @@ mod tests {
             ("a.B_$$_jvst9f0_0.get", "a.B_$$_jvst_.get"),
             ("lambda_method1200", "lambda_method_"),
             ("/tmp/libzstd-jni-1.5.1-16931311898282279136.so.ZSTD_compress", "libzstd-jni-_.so.ZSTD_compress"),
+            ("libzstd-jni-1.5.1-169.so.solve", "libzstd-jni-_.so.solve"),
             ("libamazonCorrettoCryptoProvider109b39cf33c563eb.so (deleted)", "libamazonCorrettoCryptoProvider_.so"),
             ("./tmp/libasyncProfiler-linux-x64-17b9a1d8.so", "libasyncProfiler-_.so"),
             ("libnetty_transport_native_epoll_x86_641234567890123.so+0x1f", "libnetty_transport_native_epoll_.so+0x1f"),
@@ -104,6 +105,8 @@ mod tests {
             "a/B$$Lambda.add",
             "a/B.lambda$main$0",
             "a/B$1.run",
+            "a/B$Proxy2Handler.run",
+            "app.my_lambda_method2",
             "net/bytebuddy/Agent$ByteBuddy$ModuleSupport.of",
             "java/lang/invoke/LambdaForm$Holder.invoke",
             "libasyncProfiler-linux-x64-d73f214b50539537b06070b954cbc95c10a06024.so",

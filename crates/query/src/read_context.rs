@@ -9,6 +9,7 @@ use flamestore_clock::Clock;
 use flamestore_memory::{Budget, Scratch};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
+use futures::future::BoxFuture;
 
 use crate::config::ReadConfig;
 use crate::observe::ReadObserver;
@@ -64,20 +65,24 @@ impl ReadContext {
     }
 
     /// Answers a query from all heads and blocks of `snapshot`.
-    pub async fn read(
-        &self,
-        tenant: &TenantId,
+    pub fn read<'a>(
+        &'a self,
+        tenant: &'a TenantId,
         snapshot: ReadSnapshot,
-        query: &Query,
-    ) -> Result<Answer<QueryResult>, Fault> {
-        Ok(match query {
-            Query::Labels(query) => self.labels(tenant, snapshot, query).await?.map(QueryResult::Labels),
-            Query::Points(query) => self.points(tenant, snapshot, query).await?.map(QueryResult::Points),
-            Query::Spans(select) => self.spans(tenant, snapshot, select).await?.map(QueryResult::Spans),
-            Query::Tree(query) => self.tree(tenant, snapshot, query).await?.map(QueryResult::Tree),
-            Query::Profile(query) => self.profile(tenant, snapshot, query).await?.map(QueryResult::Profile),
-            Query::Cost { select, exact } => self.cost(tenant, snapshot, select, *exact).await?.map(QueryResult::Cost),
-            Query::Bounds { from_nanos } => self.bounds(snapshot, *from_nanos).await?.map(QueryResult::Bounds),
+        query: &'a Query,
+    ) -> BoxFuture<'a, Result<Answer<QueryResult>, Fault>> {
+        Box::pin(async move {
+            Ok(match query {
+                Query::Labels(query) => self.labels(tenant, snapshot, query).await?.map(QueryResult::Labels),
+                Query::Points(query) => self.points(tenant, snapshot, query).await?.map(QueryResult::Points),
+                Query::Spans(select) => self.spans(tenant, snapshot, select).await?.map(QueryResult::Spans),
+                Query::Tree(query) => self.tree(tenant, snapshot, query).await?.map(QueryResult::Tree),
+                Query::Profile(query) => self.profile(tenant, snapshot, query).await?.map(QueryResult::Profile),
+                Query::Cost { select, exact } => {
+                    self.cost(tenant, snapshot, select, *exact).await?.map(QueryResult::Cost)
+                }
+                Query::Bounds { from_nanos } => self.bounds(snapshot, *from_nanos).await?.map(QueryResult::Bounds),
+            })
         })
     }
 }

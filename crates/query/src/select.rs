@@ -15,7 +15,7 @@ use flamestore_block::Block;
 use flamestore_flamegraph::heatmap::{Observation, ObservedSeries};
 use flamestore_flamegraph::{ProfileMerge, Tree};
 use flamestore_head::DatasetHead;
-use flamestore_model::{Fault, FaultId, Labels, Note, Point, Select, SeriesPoints, TenantId, TreeQuery};
+use flamestore_model::{Fault, FaultId, Label, Labels, Note, Point, Select, SeriesPoints, TenantId, TreeQuery};
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 
@@ -126,17 +126,23 @@ impl ReadContext {
 struct Rows<T> {
     by_labels: HashMap<Labels, Vec<T>, RandomState>,
     count: usize,
+    /// Number of labels of all series.
+    label_count: usize,
 }
 
 impl<T: Clone> Rows<T> {
     fn none() -> Self {
-        Rows { by_labels: HashMap::default(), count: 0 }
+        Rows { by_labels: HashMap::default(), count: 0, label_count: 0 }
     }
 
     fn add(&mut self, found: impl IntoIterator<Item = (Labels, Vec<T>)>) {
         for (labels, mut rows) in found {
             self.count += rows.len();
-            self.by_labels.entry(labels).or_default().append(&mut rows);
+            let known = self.by_labels.entry(labels).or_insert_with_key(|labels| {
+                self.label_count += labels.len();
+                Vec::new()
+            });
+            known.append(&mut rows);
         }
     }
 
@@ -145,14 +151,18 @@ impl<T: Clone> Rows<T> {
         for (labels, rows) in &other.by_labels {
             match self.by_labels.get_mut(labels) {
                 Some(known) => known.extend_from_slice(rows),
-                None => drop(self.by_labels.insert(labels.clone(), rows.clone())),
+                None => {
+                    self.label_count += labels.len();
+                    self.by_labels.insert(labels.clone(), rows.clone());
+                }
             }
         }
     }
 
-    /// Heap size without the labels, which are shared with heads and the block cache.
+    /// Heap size without the text of labels, which is shared with heads and the block cache.
     fn bytes(&self) -> usize {
-        self.count * size_of::<T>() + self.by_labels.len() * size_of::<(Labels, Vec<T>)>()
+        let series = self.by_labels.len() * size_of::<(Labels, Vec<T>)>() + self.label_count * size_of::<Label>();
+        self.count * size_of::<T>() + series
     }
 }
 

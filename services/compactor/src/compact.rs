@@ -188,6 +188,13 @@ impl Compactor {
                         format!("block {} was replaced or removed in the meantime", missing.ulid),
                     ));
                 }
+                let is_gone = |id: &Ulid| snapshot.is_dead(*id) || snapshot.is_lost(*id);
+                if let Some(gone) = created.iter().map(|created| created.ulid).find(is_gone) {
+                    return Err(Fault::new(
+                        Kind::Conflict,
+                        format!("block {gone} of an earlier attempt is being deleted: the compaction will be repeated"),
+                    ));
+                }
                 let asked = sources.iter().flat_map(|s| snapshot.deletions_of(s.ulid));
                 if let Some(late) = asked.map(|d| d.id).find(|id| !deletions.contains(id)) {
                     return Err(Fault::new(

@@ -5,13 +5,15 @@ use flamestore_model::{Fault, Filter};
 use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt};
 
+use crate::layout::{Resolution, Table};
 use crate::read::Block;
 use crate::read::cache::{CachedItem, Entry, Key};
 
-/// Maximum number of rows of a batch. Larger datasets are read alone.
+/// Maximum number of rows of samples or symbols in a batch. Larger datasets are read alone.
 const BATCH_ROWS: u64 = 1 << 20;
-/// A series needs as much memory as this many profiles.
-const PROFILES_PER_SERIES: u64 = 8;
+/// A profile or a bucket of a roll-up needs as much memory as this many such rows.
+pub(crate) const ROWS_PER_PROFILE: u64 = 8;
+const ROWS_PER_SERIES: u64 = 32;
 /// Number of batches of one block that are read concurrently.
 const MAX_PARALLEL_BATCHES: usize = 4;
 
@@ -39,16 +41,30 @@ pub(crate) async fn read_all<T>(reads: Vec<BoxFuture<'_, Result<Vec<T>, Fault>>>
     futures::stream::iter(reads).buffered(MAX_PARALLEL_BATCHES).try_concat().await
 }
 
+/// What a query keeps in memory for a whole batch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Keeps {
+    /// Series and the buckets of their roll-ups.
+    Series,
+    Profiles,
+}
+
 impl Block {
     /// The datasets that may have matching profiles, in batches for reading their series and profiles.
-    pub(crate) fn candidate_batches(&self, filter: &Filter<'_>) -> Vec<Vec<usize>> {
-        self.series_batches(self.candidates(filter).map(|(dataset, _)| dataset))
+    pub(crate) fn candidate_batches(&self, filter: &Filter<'_>, keeps: Keeps) -> Vec<Vec<usize>> {
+        self.series_batches(self.candidates(filter).map(|(dataset, _)| dataset), keeps)
     }
 
-    pub(crate) fn series_batches(&self, datasets: impl IntoIterator<Item = usize>) -> Vec<Vec<usize>> {
+    pub(crate) fn series_batches(&self, datasets: impl IntoIterator<Item = usize>, keeps: Keeps) -> Vec<Vec<usize>> {
         batches(datasets, |dataset| {
             let rows = self.rows_of(*dataset);
-            rows.series.1.saturating_mul(PROFILES_PER_SERIES).saturating_add(rows.profiles.1)
+            let kept = match keeps {
+                Keeps::Series => {
+                    Resolution::ALL.iter().map(|of| rows.of(Table::RollUp(*of)).1).fold(0, u64::saturating_add)
+                }
+                Keeps::Profiles => rows.profiles.1,
+            };
+            rows.series.1.saturating_mul(ROWS_PER_SERIES).saturating_add(kept.saturating_mul(ROWS_PER_PROFILE))
         })
     }
 

@@ -1,37 +1,42 @@
 //! Estimates the cost of a query for a block.
 
 use flamestore_model::{Cost, Fault, Filter, Select};
+use futures::future::BoxFuture;
 
 use crate::layout::Table;
 use crate::read::Block;
+use crate::read::batches::Keeps;
 use crate::read::sums::row_count;
 
 impl Block {
     /// Estimates what a query would read. If `exact` is set, it reads (and caches) the lists of series. Otherwise it
     /// reads nothing and counts all data of each service that may match.
-    pub async fn cost(&self, select: &Select, exact: bool) -> Result<Cost, Fault> {
-        let filter = &Filter::new(select);
-        let mut sum = Cost::default();
-        for batch in self.candidate_batches(filter) {
-            let whole = |dataset: &usize| {
-                let rows = self.rows_of(*dataset);
-                let (series, profiles, samples) = (rows.series.1, rows.profiles.1, rows.samples.1);
-                Cost { series, profiles, samples, profile_bytes: u64::MAX, ..Cost::default() }
-            };
-            let costs = if exact { self.exact_costs(&batch, filter).await? } else { batch.iter().map(whole).collect() };
-            for (dataset, mut cost) in batch.into_iter().zip(costs).filter(|(_, cost)| cost.profiles > 0) {
-                let known = self.rows_of(dataset);
-                cost.index_bytes = self.share(Table::Series, known.series.1)?;
-                cost.profile_bytes = self.share(Table::Profiles, cost.profiles)?
-                    + cost.profile_bytes.min(self.share(Table::Samples, cost.samples)?);
-                for table in [Table::Stacktraces, Table::FnTree, Table::Locations, Table::Functions] {
-                    cost.symbol_bytes += self.share(table, known.of(table).1)?;
+    pub fn cost<'a>(&'a self, select: &'a Select, exact: bool) -> BoxFuture<'a, Result<Cost, Fault>> {
+        Box::pin(async move {
+            let filter = &Filter::new(select);
+            let mut sum = Cost::default();
+            for batch in self.candidate_batches(filter, Keeps::Series) {
+                let whole = |dataset: &usize| {
+                    let rows = self.rows_of(*dataset);
+                    let (series, profiles, samples) = (rows.series.1, rows.profiles.1, rows.samples.1);
+                    Cost { series, profiles, samples, profile_bytes: u64::MAX, ..Cost::default() }
+                };
+                let costs =
+                    if exact { self.exact_costs(&batch, filter).await? } else { batch.iter().map(whole).collect() };
+                for (dataset, mut cost) in batch.into_iter().zip(costs).filter(|(_, cost)| cost.profiles > 0) {
+                    let known = self.rows_of(dataset);
+                    cost.index_bytes = self.share(Table::Series, known.series.1)?;
+                    cost.profile_bytes = self.share(Table::Profiles, cost.profiles)?
+                        + cost.profile_bytes.min(self.share(Table::Samples, cost.samples)?);
+                    for table in [Table::Stacktraces, Table::FnTree, Table::Locations, Table::Functions] {
+                        cost.symbol_bytes += self.share(table, known.of(table).1)?;
+                    }
+                    sum += cost;
                 }
-                sum += cost;
             }
-        }
-        sum.parts = u64::from(sum.profiles > 0);
-        Ok(sum)
+            sum.parts = u64::from(sum.profiles > 0);
+            Ok(sum)
+        })
     }
 
     /// Counts the matching rows of each dataset. `profile_bytes` has the bytes of the samples, or of the roll-ups that

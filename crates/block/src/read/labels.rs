@@ -4,6 +4,7 @@ use flamestore_model::labels::names;
 use flamestore_model::{Fault, Filter, Label, LabelQuery, LabelSet, LabelsWanted, Matcher, StackFilter};
 
 use crate::meta::DatasetMeta;
+use crate::read::batches::Keeps;
 use crate::read::pick::Matching;
 use crate::read::{Block, hidden};
 
@@ -19,7 +20,8 @@ impl Block {
                 None => unknown.push(number),
             }
         }
-        for batch in self.series_batches(unknown) {
+        let keeps = if filter.looks_at_samples() { Keeps::Profiles } else { Keeps::Series };
+        for batch in self.series_batches(unknown, keeps) {
             let mut matching = self.matching(&batch, filter).await?;
             if !filter.looks_at_samples() {
                 for Matching { rows, pieces, .. } in &mut matching {

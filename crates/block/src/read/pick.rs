@@ -6,8 +6,10 @@ use std::sync::Arc;
 use flamestore_model::{Annotation, Fault, Filter, ProfileId, TimeRange};
 
 use crate::layout::Table;
+use crate::read::batches::{ROWS_PER_PROFILE, batches};
 use crate::read::rollup::joined;
 use crate::read::series::{SeriesRow, SeriesRows};
+use crate::read::sums::row_count;
 use crate::read::{Block, annotations, blocking, hidden};
 use crate::refusal::corrupt;
 
@@ -90,22 +92,27 @@ impl Block {
         filter: &Filter<'_>,
         profiles: bool,
     ) -> Result<Vec<Picked>, Fault> {
-        let mut ranges = Vec::new();
-        let mut decide = |rows: &SeriesRows, piece: &Piece| {
+        let decide = |rows: &SeriesRows, piece: &Piece| {
             let deleted = hidden::times(&self.hidden, rows, piece.row);
             // Profiles are read only if the series may match partly.
             let must_read = profiles || !deleted.is_empty() || !filter.takes_all(rows[piece.row].range);
-            ranges.extend(must_read.then(|| piece.profiles.clone()));
             (piece.clone(), must_read.then_some(deleted))
         };
-        let datasets: Vec<Vec<Decided>> =
+        let decided: Vec<Vec<Decided>> =
             datasets.iter().map(|of| of.pieces.iter().map(|piece| decide(&of.rows, piece)).collect()).collect();
-        let mut columns = if ranges.is_empty() {
-            FilterColumns::default()
-        } else {
-            self.read_columns(joined(ranges), filter, profiles).await?
-        };
-        datasets.into_iter().map(|pieces| columns.pick(pieces, filter, profiles)).collect()
+        let mut picked = Vec::with_capacity(datasets.len());
+        for batch in batches(decided, |pieces| row_count(&rows_to_read(pieces)).saturating_mul(ROWS_PER_PROFILE)) {
+            let ranges = joined(batch.iter().flat_map(|pieces| rows_to_read(pieces)));
+            let mut columns = if ranges.is_empty() {
+                FilterColumns::default()
+            } else {
+                self.read_columns(ranges, filter, profiles).await?
+            };
+            for pieces in batch {
+                picked.push(columns.pick(pieces, filter, profiles)?);
+            }
+        }
+        Ok(picked)
     }
 
     /// Reads the columns that decide whether a profile matches. If `points` is set, also those that are needed for
@@ -162,9 +169,7 @@ impl FilterColumns {
         let mut picked = Picked::default();
         for (piece, deleted) in pieces {
             if let Some(deleted) = deleted {
-                let before = picked.samples.len();
-                self.take(&piece, filter, &deleted, profiles, &mut picked)?;
-                let n = picked.samples.len() - before;
+                let n = self.take(&piece, filter, &deleted, profiles, &mut picked)?;
                 if n > 0 {
                     picked.series.push(PickedSeries { row: piece.row, profiles: n });
                 }
@@ -177,7 +182,7 @@ impl FilterColumns {
         Ok(picked)
     }
 
-    /// Adds the matching profiles of the next series to `picked`.
+    /// Adds the matching profiles of the next series to `picked`, and returns their number.
     fn take(
         &mut self,
         piece: &Piece,
@@ -185,17 +190,21 @@ impl FilterColumns {
         deleted: &[TimeRange],
         profiles: bool,
         picked: &mut Picked,
-    ) -> Result<(), Fault> {
+    ) -> Result<usize, Fault> {
         let range = self.next..self.next + (piece.profiles.end - piece.profiles.start) as usize;
         self.next = range.end;
-        let mut sample = piece.samples.start;
+        let (mut sample, mut taken) = (piece.samples.start, 0);
         for i in range {
             let end = sample + u64::from(self.samples[i] as u32);
             if end > piece.samples.end {
                 return Err(Fault::corrupt("a block's profiles have more samples than their series"));
             }
             if filter.takes(self.times[i], self.ids.get(i)) && !hidden::is_in(deleted, self.times[i]) {
-                picked.samples.push(sample..end);
+                taken += 1;
+                match picked.samples.last_mut().filter(|last| !profiles && last.end == sample) {
+                    Some(last) => last.end = end,
+                    None => picked.samples.push(sample..end),
+                }
                 if profiles {
                     picked.profiles.push(PickedProfile {
                         time_nanos: self.times[i],
@@ -207,8 +216,12 @@ impl FilterColumns {
             }
             sample = end;
         }
-        Ok(())
+        Ok(taken)
     }
+}
+
+fn rows_to_read(pieces: &[Decided]) -> Vec<Range<u64>> {
+    pieces.iter().filter(|(_, deleted)| deleted.is_some()).map(|(piece, _)| piece.profiles.clone()).collect()
 }
 
 fn profile_rows(row: &SeriesRow) -> Range<u64> {

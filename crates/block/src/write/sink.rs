@@ -28,6 +28,14 @@ impl FileContent {
         }
     }
 
+    /// The bytes that are in memory.
+    pub fn held_bytes(&self) -> usize {
+        match self {
+            FileContent::Held(bytes) => bytes.len(),
+            FileContent::Spilled(_) => 0,
+        }
+    }
+
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use flamestore_block::{Block, BlockCache, DatasetInput, Meta, Written, write_block};
+use flamestore_block::{Block, BlockCache, DatasetInput, Hidden, Meta, Written, write_block};
 use flamestore_compaction::{MergeResources, merge};
 use flamestore_memory::{Budget, Scratch};
-use flamestore_model::{ProfileId, TenantId};
+use flamestore_model::{ProfileId, Selector, TenantId, TimeRange};
 use flamestore_objstore::Bucket;
 
 use crate::held::Dataset;
@@ -90,5 +90,15 @@ fn a_service_that_is_too_large_gets_blocks_of_its_own() {
         assert_eq!(samples, sources.iter().map(|block| block.meta().stats.samples).sum::<u64>());
         let origins: BTreeSet<_> = written.iter().flat_map(|block| block.meta.origins()).collect();
         assert_eq!(origins.len(), 3 + 3 + 1, "no two blocks share an origin");
+
+        let selector = Selector::parse("{service_name!=\"large\"}").unwrap();
+        let others: Arc<[Hidden]> =
+            [Hidden { selector, range: TimeRange { from_nanos: 0, to_nanos: i64::MAX } }].into();
+        let sources: Vec<Block> = sources.iter().map(|block| block.hiding(others.clone())).collect();
+        let alone = Box::pin(merge(&sources, &TenantId::anonymous(), 1, &BTreeSet::new(), &resources)).await;
+        let alone = alone.unwrap().written;
+        let origins: BTreeSet<_> = alone.iter().flat_map(|block| block.meta.origins()).collect();
+        let flushes: BTreeSet<_> = sources.iter().flat_map(|block| block.meta().origins()).collect();
+        assert_eq!((alone.len(), origins), (2, flushes), "the other services are deleted, so nothing is split off");
     });
 }

@@ -266,11 +266,16 @@ impl<M: Borrow<ProfileMerge>> PprofChunks<M> {
         let tables = &self.merge.borrow().tables;
         let row = tables.locations[id as usize];
         put_number(&mut self.message, 1, u64::from(id) + 1);
+        let mut address = row.address;
         if row.mapping != NO_MAPPING {
+            let mapping = tables.mappings[row.mapping as usize];
+            if address < mapping.memory_limit && address != 0 {
+                address += load_base(mapping.memory_start, mapping.memory_limit);
+            }
             self.mappings[row.mapping as usize] = true;
             put_number(&mut self.message, 2, u64::from(row.mapping) + 1);
         }
-        put_number(&mut self.message, 3, row.address);
+        put_number(&mut self.message, 3, address);
         for line in tables.lines_of(id) {
             self.functions[line.function as usize] = true;
             put_number(&mut self.inner, 1, u64::from(line.function) + 1);
@@ -296,8 +301,9 @@ impl<M: Borrow<ProfileMerge>> PprofChunks<M> {
     fn mapping(&mut self, id: usize) {
         let row = self.tables().mappings[id];
         put_number(&mut self.message, 1, id as u64 + 1);
-        put_number(&mut self.message, 2, row.memory_start);
-        put_number(&mut self.message, 3, row.memory_limit);
+        let base = load_base(row.memory_start, row.memory_limit);
+        put_number(&mut self.message, 2, row.memory_start + base);
+        put_number(&mut self.message, 3, row.memory_limit + base);
         put_number(&mut self.message, 4, row.file_offset);
         for (field, text) in [(5, row.filename), (6, row.build_id)] {
             let text = self.string(text);
@@ -313,6 +319,12 @@ impl<M: Borrow<ProfileMerge>> PprofChunks<M> {
         put_bytes(&mut self.out, field, &self.message);
         self.message.clear();
     }
+}
+
+/// What is added to the addresses of a mapping. `go tool pprof` does not translate those of a mapping that starts at 0.
+fn load_base(memory_start: u64, memory_limit: u64) -> u64 {
+    const USUAL_BASE: u64 = 0x40_0000;
+    if memory_start == 0 && (1..1 << 62).contains(&memory_limit) { USUAL_BASE } else { 0 }
 }
 
 fn next_used(rows: &[bool], from: usize) -> Option<usize> {

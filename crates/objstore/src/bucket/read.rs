@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use flamestore_model::{Fault, Kind};
+use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt};
 use object_store::path::Path;
 use object_store::{Error, GetOptions, GetRange, ObjectStoreExt};
@@ -42,27 +43,33 @@ impl Bucket {
     }
 
     /// Reads a whole object. Fails with [`Kind::NotFound`] if it does not exist.
-    pub async fn get(&self, key: &str) -> Result<Bytes, Fault> {
-        let path = self.path(key)?;
-        let mut watch = self.watch(BucketOperation::Get, 0);
-        let slot = self.read_slot().await;
-        self.note(|account| account.requested(1));
-        let got = match self.read(&path, GetOptions::default()).await {
-            Ok((size, bytes)) if bytes.len() as u64 != size => Err(refusal::again(key, "was received only in part")),
-            Ok((_, bytes)) => Ok(bytes),
-            Err(e) => Err(refusal::of(e, "get", key)),
-        };
-        drop(slot);
-        watch.bytes = got.as_ref().map_or(0, |b| b.len() as u64);
-        self.note(|account| account.received(watch.bytes));
-        watch.done(got.as_ref().is_err_and(|e| e.kind != Kind::NotFound));
-        got
+    pub fn get<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Bytes, Fault>> {
+        Box::pin(async move {
+            let path = self.path(key)?;
+            let mut watch = self.watch(BucketOperation::Get, 0);
+            let slot = self.read_slot().await;
+            self.note(|account| account.requested(1));
+            let got = match self.read(&path, GetOptions::default()).await {
+                Ok((size, bytes)) if bytes.len() as u64 != size => {
+                    Err(refusal::again(key, "was received only in part"))
+                }
+                Ok((_, bytes)) => Ok(bytes),
+                Err(e) => Err(refusal::of(e, "get", key)),
+            };
+            drop(slot);
+            watch.bytes = got.as_ref().map_or(0, |b| b.len() as u64);
+            self.note(|account| account.received(watch.bytes));
+            watch.done(got.as_ref().is_err_and(|e| e.kind != Kind::NotFound));
+            got
+        })
     }
 
     /// Reads one range of an object.
-    pub async fn get_range(&self, key: &str, range: Range<u64>) -> Result<Bytes, Fault> {
-        let mut got = self.get_ranges(key, std::slice::from_ref(&range)).await?;
-        Ok(got.pop().unwrap_or_default())
+    pub fn get_range<'a>(&'a self, key: &'a str, range: Range<u64>) -> BoxFuture<'a, Result<Bytes, Fault>> {
+        Box::pin(async move {
+            let mut got = self.get_ranges(key, std::slice::from_ref(&range)).await?;
+            Ok(got.pop().unwrap_or_default())
+        })
     }
 
     /// Reads ranges of an object and returns them in request order. Ranges that are close together are read in one
@@ -70,41 +77,47 @@ impl Bucket {
     ///
     /// Fails with [`Kind::Corrupt`] if a range ends after the end of the object, because callers know the size that was
     /// written.
-    pub async fn get_ranges(&self, key: &str, wanted: &[Range<u64>]) -> Result<Vec<Bytes>, Fault> {
-        let path = self.path(key)?;
-        let reads = ranges::coalesce(wanted, self.gap_bytes);
-        let fetched = if self.local.is_some() {
-            // One blocking call reads all ranges.
-            let watch = self.watch(BucketOperation::GetRange, bytes_of(&reads));
-            self.note(|account| account.requested(reads.len() as u64));
-            let read = self.store.get_ranges(&path, &reads).await;
-            watch.done(read.as_ref().is_err_and(|e| !matches!(e, Error::NotFound { .. })));
-            read
-        } else {
-            futures::stream::iter(reads.iter().cloned())
-                .map(async |range| {
-                    let _slot = self.read_slot().await;
-                    self.note(|account| account.requested(1));
-                    let watch = self.watch(BucketOperation::GetRange, bytes_of(std::slice::from_ref(&range)));
-                    let options = GetOptions { range: Some(GetRange::Bounded(range)), ..GetOptions::default() };
-                    let read = self.read(&path, options).await.map(|(_, bytes)| bytes);
-                    watch.done(read.as_ref().is_err_and(|e| !matches!(e, Error::NotFound { .. })));
-                    read
-                })
-                .buffered(MAX_PARALLEL_RANGES)
-                .try_collect()
-                .await
-        };
-        if let Ok(bytes) = &fetched {
-            self.note(|account| account.received(bytes.iter().map(|b| b.len() as u64).sum()));
-        }
-        let fetched = match fetched {
-            Err(e) => Err(self.refused_range(e, &path, key, &reads).await),
-            Ok(bytes) if !whole(&reads, &bytes) => Err(self.cut_short(&path, key, &reads).await),
-            Ok(bytes) => Ok(reads.iter().map(|r| r.start).zip(bytes).collect::<Vec<(u64, Bytes)>>()),
-        };
-        let fetched = fetched?;
-        wanted.iter().map(|w| ranges::cut(w, &fetched).ok_or_else(|| too_short(key, w.end))).collect()
+    pub fn get_ranges<'a>(
+        &'a self,
+        key: &'a str,
+        wanted: &'a [Range<u64>],
+    ) -> BoxFuture<'a, Result<Vec<Bytes>, Fault>> {
+        Box::pin(async move {
+            let path = self.path(key)?;
+            let reads = ranges::coalesce(wanted, self.gap_bytes);
+            let fetched = if self.local.is_some() {
+                // One blocking call reads all ranges.
+                let watch = self.watch(BucketOperation::GetRange, bytes_of(&reads));
+                self.note(|account| account.requested(reads.len() as u64));
+                let read = self.store.get_ranges(&path, &reads).await;
+                watch.done(read.as_ref().is_err_and(|e| !matches!(e, Error::NotFound { .. })));
+                read
+            } else {
+                futures::stream::iter(reads.iter().cloned())
+                    .map(async |range| {
+                        let _slot = self.read_slot().await;
+                        self.note(|account| account.requested(1));
+                        let watch = self.watch(BucketOperation::GetRange, bytes_of(std::slice::from_ref(&range)));
+                        let options = GetOptions { range: Some(GetRange::Bounded(range)), ..GetOptions::default() };
+                        let read = self.read(&path, options).await.map(|(_, bytes)| bytes);
+                        watch.done(read.as_ref().is_err_and(|e| !matches!(e, Error::NotFound { .. })));
+                        read
+                    })
+                    .buffered(MAX_PARALLEL_RANGES)
+                    .try_collect()
+                    .await
+            };
+            if let Ok(bytes) = &fetched {
+                self.note(|account| account.received(bytes.iter().map(|b| b.len() as u64).sum()));
+            }
+            let fetched = match fetched {
+                Err(e) => Err(self.refused_range(e, &path, key, &reads).await),
+                Ok(bytes) if !whole(&reads, &bytes) => Err(self.cut_short(&path, key, &reads).await),
+                Ok(bytes) => Ok(reads.iter().map(|r| r.start).zip(bytes).collect::<Vec<(u64, Bytes)>>()),
+            };
+            let fetched = fetched?;
+            wanted.iter().map(|w| ranges::cut(w, &fetched).ok_or_else(|| too_short(key, w.end))).collect()
+        })
     }
 
     /// The error for a response with too few bytes. Checks whether the object or only the response is too short.

@@ -461,6 +461,15 @@ spec:
             summary: "{{ $labels.instance }} cannot write blocks to the bucket"
             description: "Profiles stay in the log, which grows."
             runbook: docs/operations/runbook.md#flamestoreflushfailing
+        - alert: FlamestoreMemoryTooSmall
+          expr: flamestore_ingester_memory_needed_bytes{job=~".*flamestore.*"} > 0
+          for: 30m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $labels.instance }} needs about {{ $value | humanize1024 }}B of memory for its services"
+            description: "Heads are flushed early, so each profile costs more CPU and storage. Nothing is lost."
+            runbook: docs/operations/runbook.md#flamestorememorytoosmall
         - alert: FlamestoreBucketFailing
           expr: |
             sum by (instance, operation) (rate(objstore_bucket_operation_failures_total{job=~".*flamestore.*"}[5m]))
