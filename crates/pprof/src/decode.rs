@@ -97,7 +97,9 @@ impl Scan {
     fn profile(&mut self, text: &[u8]) -> Result<(), Broken> {
         const KNOWN: u32 = known(&[1, 2, 3, 4, 5, 6, 9, 10, 11, 12, 14]);
         self.max_functions_without_id = text.len() / MIN_BYTES_WITHOUT_ID;
-        self.reserve(text.len().min(MAX_RESERVED_FOR_BYTES));
+        if text.len() <= MAX_RESERVED_FOR_BYTES {
+            self.reserve(text.len());
+        }
         let mut fields = Reader::new(text);
         while !fields.is_done() {
             match fields.key()? {
