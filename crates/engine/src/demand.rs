@@ -22,7 +22,7 @@ pub(crate) struct HeadSize {
     pub(crate) bytes: usize,
 }
 
-/// What a sequence of short epochs has needed.
+/// The memory that a sequence of short epochs has needed.
 #[derive(Default)]
 pub(crate) struct Demand {
     elapsed: Duration,

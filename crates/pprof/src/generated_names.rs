@@ -6,11 +6,11 @@ use std::sync::LazyLock;
 use regex::{Captures, Regex};
 
 /// Generated classes of the JVM and of .NET. The group of a pattern is kept, and the rest is replaced by `_`.
-const CLASSES: [&str; 9] = [
+/// `LambdaForm$MH.0x…` and `GeneratedConstructorAccessor7` stay, because Pyroscope's responses to Java agents have them.
+const CLASSES: [&str; 8] = [
     // A counter, an address and a hash code. Which of them a name has depends on the JDK and on the profiler.
     r"(\$\$Lambda)(?:\$[0-9]+|[/.+](?:0x[0-9a-f]+|[0-9]+|<hidden>))+",
-    r"(LambdaForm\$[A-Z]+)(?:[/.+](?:0x[0-9a-f]+|[0-9]+|<hidden>))+",
-    r"(Generated(?:Method|Constructor|SerializationConstructor)Accessor)[0-9]+",
+    r"(Generated(?:Method|SerializationConstructor)Accessor)[0-9]+",
     r"(jdk[./]proxy|\$Proxy)[0-9]+(?-u:\b)",
     r"(\$\$(?:Enhancer|FastClass)By[A-Za-z]+\$\$)[0-9a-f]+",
     r"(\$(?:ByteBuddy|HibernateProxy|auxiliary)\$)[0-9A-Za-z]{8}(?-u:\b)",
@@ -74,7 +74,6 @@ mod tests {
             ("a.B$$Lambda/0x00007ffa1c34eb40.add", "a.B$$Lambda_.add"),
             ("a.B$$Lambda$93+0x00007f479400ed90/446691317", "a.B$$Lambda_"),
             ("int B$$Lambda$1+<hidden>.compare(java.lang.Object)", "int B$$Lambda_.compare(java.lang.Object)"),
-            ("java/lang/invoke/LambdaForm$DMH.0x000000080157a000.invoke", "java/lang/invoke/LambdaForm$DMH_.invoke"),
             ("sun.reflect.GeneratedMethodAccessor31.invoke", "sun.reflect.GeneratedMethodAccessor_.invoke"),
             ("jdk/proxy2/$Proxy131.find", "jdk/proxy_/$Proxy_.find"),
             (
@@ -108,10 +107,16 @@ mod tests {
             "a/B$Proxy2Handler.run",
             "app.my_lambda_method2",
             "net/bytebuddy/Agent$ByteBuddy$ModuleSupport.of",
-            "java/lang/invoke/LambdaForm$Holder.invoke",
             "libasyncProfiler-linux-x64-d73f214b50539537b06070b954cbc95c10a06024.so",
             "libnetty_transport_native_epoll_x86_64.so",
         ] {
+            assert_eq!(fold_generated_name(name), name);
+        }
+    }
+
+    #[test]
+    fn names_that_pyroscope_returns_for_java_agents_are_kept() {
+        for name in ["java/lang/invoke/LambdaForm$MH.0x00007f29ac0ca000.invoke", "GeneratedConstructorAccessor7.run"] {
             assert_eq!(fold_generated_name(name), name);
         }
     }

@@ -41,7 +41,7 @@ pub(crate) async fn read_all<T>(reads: Vec<BoxFuture<'_, Result<Vec<T>, Fault>>>
     futures::stream::iter(reads).buffered(MAX_PARALLEL_BATCHES).try_concat().await
 }
 
-/// What a query keeps in memory for a whole batch.
+/// The data that a query keeps in memory for a whole batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Keeps {
     /// Series and the buckets of their roll-ups.

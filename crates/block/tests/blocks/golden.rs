@@ -11,7 +11,7 @@ use crate::{everything, held, naive, open, stored};
 
 const SIZE: Size = Size { functions: 12, stacks: 30, pods: 2, profiles: 6, samples: 8, links: true };
 
-/// What queries return for the golden block. The block itself has load addresses, where these have offsets in the file.
+/// The query results for the golden block. The block itself has load addresses, where these have offsets in the file.
 fn datasets() -> Vec<held::Dataset> {
     vec![made::dataset("checkout", 11, SIZE), made::dataset("payment", 12, SIZE)]
 }

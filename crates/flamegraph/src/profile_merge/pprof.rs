@@ -321,7 +321,7 @@ impl<M: Borrow<ProfileMerge>> PprofChunks<M> {
     }
 }
 
-/// What is added to the addresses of a mapping. `go tool pprof` does not translate those of a mapping that starts at 0.
+/// The shift of the addresses of a mapping. `go tool pprof` does not translate those of a mapping that starts at 0.
 fn load_base(memory_start: u64, memory_limit: u64) -> u64 {
     const USUAL_BASE: u64 = 0x40_0000;
     if memory_start == 0 && (1..1 << 62).contains(&memory_limit) { USUAL_BASE } else { 0 }
