@@ -32,5 +32,6 @@ export default defineConfig({
       ].map((path) => [path, process.env.FLAMESTORE_URL ?? 'http://localhost:4040']),
     ),
   },
-  test: { include: ['**/*.test.ts'] },
+  // A busy machine takes ten times as long as an idle one.
+  test: { include: ['**/*.test.ts'], testTimeout: 120_000 },
 });

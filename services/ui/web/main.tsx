@@ -3,7 +3,7 @@ import { render } from 'preact';
 import { App } from './app';
 import { interceptLinks } from './state/location';
 import { scheme } from './state/session';
-import { refreshByClock } from './state/time';
+import { keepZonesInAddress, refreshByClock, refreshByNavigation } from './state/time';
 import './style/tokens.css';
 import './style/base.css';
 import './style/controls.css';
@@ -19,6 +19,8 @@ effect(() => {
   document.documentElement.dataset.theme = scheme.value;
 });
 interceptLinks();
+keepZonesInAddress();
+refreshByNavigation();
 refreshByClock();
 const root = document.getElementById('app');
 if (root) render(<App />, root);

@@ -1,6 +1,18 @@
 import { type FlameGraph, nameOf, TRUNCATED } from '../flame/graph';
+import { shortName } from '../flame/names';
 import type { Unit } from '../query/profile-type';
 import { formatChange, formatShare, formatValue } from '../query/units';
+
+/** The meaning of a node's value in an inverted graph. */
+function describeInverted(graph: FlameGraph, node: number): string[] {
+  if (node === 0) return [];
+  let leaf = node;
+  while (graph.parent[leaf] !== 0) leaf = graph.parent[leaf] ?? 0;
+  if (leaf === node) return ['in its own code'];
+  const name = shortName(nameOf(graph, leaf));
+  if (graph.difference) return [`in ${name}, when called this way`];
+  return [`${formatShare(graph.value[node] ?? 0, graph.value[leaf] ?? 0)} of ${name} is called this way`];
+}
 
 /** A node in words: its name, then a line for each fact. */
 export function describeNode(graph: FlameGraph, unit: Unit, node: number): string[] {
@@ -13,27 +25,16 @@ export function describeNode(graph: FlameGraph, unit: Unit, node: number): strin
       `baseline ${formatValue(left, unit)} (${formatShare(left, d.leftTotal)})`,
       `comparison ${formatValue(right, unit)} (${formatShare(right, d.rightTotal)})`,
       `${formatChange(left, right)}; its share ${formatChange(left / (d.leftTotal || 1), right / (d.rightTotal || 1))}`,
+      ...(graph.inverted ? describeInverted(graph, node) : []),
     ];
   }
   const [value, self] = [graph.value[node] ?? 0, graph.self[node] ?? 0];
   return [
     name,
     `${formatValue(value, unit)}, ${formatShare(value, graph.total)} of the total`,
-    `itself ${formatValue(self, unit)} (${formatShare(self, graph.total)})`,
-    ...(name === TRUNCATED && node > 0 ? ['too small to be sent one by one'] : []),
+    ...(graph.inverted
+      ? describeInverted(graph, node)
+      : [`itself ${formatValue(self, unit)} (${formatShare(self, graph.total)})`]),
+    ...(name === TRUNCATED && node > 0 ? ['too small to be shown one by one'] : []),
   ];
-}
-
-/** The value of what was cut below a node. */
-export function truncatedBelow(graph: FlameGraph, focus: number): number {
-  const id = graph.names.lastIndexOf(TRUNCATED);
-  if (id < 0) return 0;
-  const from = graph.x[focus] ?? 0;
-  const to = from + (graph.value[focus] ?? 0);
-  let sum = 0;
-  for (let node = focus + 1; node < graph.value.length; node += 1) {
-    const x = graph.x[node] ?? 0;
-    if (graph.name[node] === id && x >= from && x < to) sum += graph.value[node] ?? 0;
-  }
-  return sum;
 }

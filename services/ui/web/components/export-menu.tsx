@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { Selection } from '../api/querier';
+import { arranged } from '../flame/arrange';
 import type { FlameGraph } from '../flame/graph';
 import type { Unit } from '../query/profile-type';
 import { location } from '../state/location';
@@ -52,7 +53,7 @@ export function ExportMenu(props: Props) {
   const save = (form: Form) =>
     act(async () => {
       const { save } = await import('../export');
-      const { upwards, colorBy, relative } = look();
+      const { arrangement, upwards, colorBy, relative } = look();
       const options = {
         width: Math.max(1200, window.innerWidth),
         colorBy: graph.difference ? ('difference' as const) : colorBy,
@@ -61,7 +62,9 @@ export function ExportMenu(props: Props) {
         upwards,
         focus: props.focus,
       };
-      return `Saved ${await save(form, props, options)}`;
+      // Pictures show the graph as it is arranged. Other files hold the real stacks.
+      const shown = form === 'png' || form === 'svg' ? { ...props, graph: arranged(graph, arrangement) } : props;
+      return `Saved ${await save(form, shown, options)}`;
     });
   const copied = (what: 'curl' | 'flamectl') =>
     act(async () => {

@@ -1,4 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { FunctionName } from './function-name';
 
 /** The actions on a function, wherever it is shown. */
 export interface FrameActions {
@@ -79,6 +80,13 @@ interface MenuProps {
 /** The menu of a frame, at the pointer. */
 export function FrameMenu({ name, x, y, actions, close }: MenuProps) {
   const menu = useRef<HTMLDivElement>(null);
+  // The keyboard returns to the graph when the menu closes.
+  useEffect(() => {
+    const opener = document.activeElement;
+    return () => {
+      if (opener instanceof HTMLElement) opener.focus({ preventScroll: true });
+    };
+  }, []);
   useEffect(() => {
     const element = menu.current;
     if (!element) return;
@@ -108,7 +116,9 @@ export function FrameMenu({ name, x, y, actions, close }: MenuProps) {
   const all = [...actionsFor(name, actions), { title: 'Copy name', run: () => void copy(name) }];
   return (
     <div class="frame-menu" role="menu" tabIndex={-1} aria-label={`Actions for ${name}`} ref={menu} onKeyDown={key}>
-      <p class="clip">{name}</p>
+      <p>
+        <FunctionName name={name} />
+      </p>
       {all.map(({ title, run }) => (
         <button
           type="button"

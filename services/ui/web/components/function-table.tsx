@@ -9,6 +9,8 @@ export interface Column<Row> {
   key(row: Row): number | string;
   cell(row: Row): ComponentChildren;
   numeric?: boolean;
+  /** Narrow screens leave the column out, unless the rows are sorted by it. */
+  minor?: boolean;
 }
 
 interface Props<Row> {
@@ -18,27 +20,34 @@ interface Props<Row> {
   name(row: Row): string;
   /** The parameter of the address that keeps the order. */
   param: string;
-  /** `-total`: by the column `total`, the largest first. */
+  /** `-total`: by the column `total`, the largest first. A text that names no column keeps the order of the rows. */
   defaultSort: string;
   search: string;
   footer?: ComponentChildren;
+  rowClass?(row: Row): string | undefined;
+  /** The rows in the plural; `functions` by default. */
+  noun?: string;
 }
 
 const MOST_SHOWN = 300;
 
 /** Rows about functions, sorted by any column; the search of the page narrows them. */
 export function FunctionTable<Row>(props: Props<Row>) {
-  const { caption, rows, columns, name, param, defaultSort, search, footer } = props;
+  const { caption, rows, columns, name, param, defaultSort, search, footer, rowClass, noun = 'functions' } = props;
   const sort = location.value.params.get(param) ?? defaultSort;
   const descending = sort.startsWith('-');
-  const by = columns.find((c) => c.id === sort.replace('-', '')) ?? columns[0];
+  const by = columns.find((c) => c.id === sort.replace('-', ''));
   const matches = search.trim() ? pattern(search.trim()) : () => true;
   const fitting = rows.filter((row) => matches(name(row)));
-  const sorted = [...fitting].sort((a, b) => {
-    const [x, y] = [by?.key(a) ?? 0, by?.key(b) ?? 0];
-    const order = typeof x === 'string' ? x.localeCompare(String(y)) : x - Number(y);
-    return (descending ? -order : order) || name(a).localeCompare(name(b));
-  });
+  if (by) {
+    fitting.sort((a, b) => {
+      const [x, y] = [by.key(a), by.key(b)];
+      const order = typeof x === 'string' ? x.localeCompare(String(y)) : x - Number(y);
+      return (descending ? -order : order) || name(a).localeCompare(name(b));
+    });
+  }
+  const classOf = (column: Column<Row>) =>
+    `${column.numeric ? 'numeric' : ''} ${column.minor && column !== by ? 'minor' : ''}`.trim();
   return (
     <div class="table-scroll">
       <table class="functions">
@@ -52,7 +61,7 @@ export function FunctionTable<Row>(props: Props<Row>) {
                 <th
                   key={column.id}
                   scope="col"
-                  class={column.numeric ? 'numeric' : ''}
+                  class={classOf(column)}
                   aria-sort={current ? (descending ? 'descending' : 'ascending') : 'none'}
                 >
                   <button
@@ -67,10 +76,10 @@ export function FunctionTable<Row>(props: Props<Row>) {
           </tr>
         </thead>
         <tbody>
-          {sorted.slice(0, MOST_SHOWN).map((row) => (
-            <tr key={name(row)}>
+          {fitting.slice(0, MOST_SHOWN).map((row) => (
+            <tr key={name(row)} class={rowClass?.(row)}>
               {columns.map((column) => (
-                <td key={column.id} class={column.numeric ? 'numeric' : ''}>
+                <td key={column.id} class={classOf(column)}>
                   {column.cell(row)}
                 </td>
               ))}
@@ -78,9 +87,11 @@ export function FunctionTable<Row>(props: Props<Row>) {
           ))}
         </tbody>
       </table>
-      {fitting.length === 0 && <p class="quiet pad">No function fits the search.</p>}
+      {fitting.length === 0 && <p class="quiet pad">No {noun} fit the search.</p>}
       {fitting.length > MOST_SHOWN && (
-        <p class="quiet pad">{fitting.length - MOST_SHOWN} more functions: search to narrow the list.</p>
+        <p class="quiet pad">
+          {fitting.length - MOST_SHOWN} more {noun}: search to narrow the list.
+        </p>
       )}
       {footer}
     </div>

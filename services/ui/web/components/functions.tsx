@@ -4,6 +4,7 @@ import { formatShare, formatValue } from '../query/units';
 import { useLoad } from '../state/load';
 import { set } from '../state/location';
 import { querier } from '../state/session';
+import { FunctionName } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { Answer } from './notices';
 
@@ -54,8 +55,8 @@ export function Functions({ selection, unit, question, search }: Props) {
                 title: 'Function',
                 key: (row) => row.name,
                 cell: (row) => (
-                  <button type="button" class="link name" title={row.name} onClick={() => set({ fn: row.name })}>
-                    {row.name}
+                  <button type="button" class="link" onClick={() => set({ fn: row.name })}>
+                    <FunctionName name={row.name} />
                   </button>
                 ),
               },

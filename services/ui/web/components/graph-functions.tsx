@@ -3,6 +3,7 @@ import { type FunctionValue, functionsOf } from '../flame/functions';
 import type { FlameGraph } from '../flame/graph';
 import type { Unit } from '../query/profile-type';
 import { formatValue } from '../query/units';
+import { FunctionName } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { Amount } from './functions';
 
@@ -24,8 +25,8 @@ export function GraphFunctions({ graph, unit, search }: { graph: FlameGraph; uni
   const columns = graph.difference
     ? [
         numeric('change', 'Change, self', (row) => row.rightSelf - row.leftSelf, false),
-        numeric('before', 'Baseline', (row) => row.leftSelf, false),
-        numeric('after', 'Comparison', (row) => row.rightSelf, false),
+        { ...numeric('before', 'Baseline', (row) => row.leftSelf, false), minor: true },
+        { ...numeric('after', 'Comparison', (row) => row.rightSelf, false), minor: true },
       ]
     : [numeric('self', 'Self', (row) => row.self), numeric('total', 'Total', (row) => row.total)];
   return (
@@ -37,7 +38,7 @@ export function GraphFunctions({ graph, unit, search }: { graph: FlameGraph; uni
       defaultSort={graph.difference ? '-change' : '-self'}
       search={search}
       columns={[
-        { id: 'name', title: 'Function', key: (row) => row.name, cell: (row) => <span class="name">{row.name}</span> },
+        { id: 'name', title: 'Function', key: (row) => row.name, cell: (row) => <FunctionName name={row.name} /> },
         ...columns,
       ]}
     />

@@ -1,16 +1,18 @@
 import type { ComponentChildren } from 'preact';
-import { useEffect, useMemo, useState } from 'preact/hooks';
-import { type FlameGraph, isEmpty, nameOf, nodeAt, pathOf, TRUNCATED } from '../flame/graph';
-import { search } from '../flame/search';
+import { useMemo, useState } from 'preact/hooks';
+import { arranged, changesStacks } from '../flame/arrange';
+import { type FlameGraph, isEmpty, nameOf, nodeAt, pathOf, TRUNCATED, truncatedBelow } from '../flame/graph';
+import { escaped, search } from '../flame/search';
 import type { Unit } from '../query/profile-type';
 import { formatShare } from '../query/units';
 import { location, set } from '../state/location';
 import { look, type View } from '../state/look';
 import { formatPath, parsePath } from '../state/path';
 import { scheme } from '../state/session';
-import { describeNode, truncatedBelow } from './describe';
+import { describeNode } from './describe';
 import { Flame } from './flame';
 import { ActionButtons, type FrameActions, FrameMenu } from './frame-actions';
+import { FunctionName } from './function-name';
 import { Toolbar } from './toolbar';
 
 interface Props {
@@ -20,17 +22,13 @@ interface Props {
   actions: Omit<FrameActions, 'search'>;
   /** The table of functions; made only when it is shown. */
   table?(text: string): ComponentChildren;
-  /** More controls at the end of the toolbar; the node in focus is that of the graph. */
+  /** More controls at the end of the toolbar; the node in focus is that of the arranged graph. */
   tools?(focus: number): ComponentChildren;
   /** False where the page has one toolbar for several graphs. */
   toolbar?: boolean;
   /** Asks for everything below a node that was cut. */
   onDetail?(path: string[]): void;
   defaultView?: View;
-}
-
-function literally(name: string): string {
-  return name.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
 }
 
 function Crumbs({ path }: { path: readonly string[] }) {
@@ -46,7 +44,7 @@ function Crumbs({ path }: { path: readonly string[] }) {
           aria-current={i === path.length - 1 ? 'true' : undefined}
           onClick={() => set({ focus: formatPath(path.slice(0, i + 1)) })}
         >
-          {name}
+          <FunctionName name={name} />
         </button>
       ))}
     </nav>
@@ -55,17 +53,21 @@ function Crumbs({ path }: { path: readonly string[] }) {
 
 /** A flame graph with its table, search and the actions on frames. Everything chosen is in the address. */
 export function GraphPanel(props: Props) {
-  const { graph, unit, label, actions, table, tools, toolbar = true, onDetail, defaultView = 'graph' } = props;
-  const { view, upwards, colorBy, relative, search: text } = look(defaultView);
+  const { graph: source, unit, label, actions, table, tools, toolbar = true, onDetail, defaultView = 'graph' } = props;
+  const { view, arrangement, upwards, colorBy, relative, search: text } = look(defaultView);
+  const graph = arranged(source, arrangement);
   const difference = graph.difference !== undefined;
   const focusPath = location.value.params.get('focus');
   const focus = useMemo(() => nodeAt(graph, parsePath(focusPath)), [graph, focusPath]);
   const found = useMemo(() => search(graph, text), [graph, text]);
-  const cut = useMemo(() => truncatedBelow(graph, focus), [graph, focus]);
-  const [selected, setSelected] = useState<number>();
-  const [menu, setMenu] = useState<{ node: number; x: number; y: number }>();
-  // Nodes of another graph are other nodes.
-  useEffect(() => setSelected(undefined), [graph]);
+  // The server knows no inverted or collapsed paths, so more detail is then loaded for the whole graph.
+  const [sent, sentFocus] = changesStacks(arrangement) ? [source, 0] : [graph, focus];
+  const cut = useMemo(() => truncatedBelow(sent, sentFocus), [sent, sentFocus]);
+  // A node has a meaning only in its graph.
+  const [selection, setSelection] = useState<{ graph: FlameGraph; node: number | undefined }>();
+  const selected = selection?.graph === graph ? selection.node : undefined;
+  const setSelected = (node: number | undefined) => setSelection({ graph, node });
+  const [menu, setMenu] = useState<{ name: string; x: number; y: number }>();
 
   if (isEmpty(graph)) {
     return (
@@ -75,7 +77,7 @@ export function GraphPanel(props: Props) {
       </div>
     );
   }
-  const all: FrameActions = { ...actions, search: (name) => set({ search: `^${literally(name)}$` }) };
+  const all: FrameActions = { ...actions, search: (name) => set({ search: `^${escaped(name)}$` }) };
   const step = (by: number) => {
     const nodes = found?.nodes ?? new Uint32Array();
     if (nodes.length === 0) return;
@@ -99,13 +101,15 @@ export function GraphPanel(props: Props) {
         </Toolbar>
       )}
       {!(table && view === 'table') && <Crumbs path={path} />}
-      {cut > 0 && onDetail && (
+      {cut > 0 && !(table && view === 'table') && (
         <p class="truncated">
-          {formatShare(cut, graph.value[focus] ?? 0)} of what is shown lies in frames too small to be sent, drawn as
-          “other”.{' '}
-          <button type="button" class="link" onClick={() => onDetail(path)}>
-            {focus > 0 ? 'Load everything below this frame' : 'Load more frames'}
-          </button>
+          {formatShare(cut, sent.value[sentFocus] ?? 0)} of {sentFocus > 0 ? 'this frame' : 'the total'} lies in frames
+          too small to be sent, drawn as “other”.{' '}
+          {onDetail && (
+            <button type="button" class="link" onClick={() => onDetail(pathOf(sent, sentFocus))}>
+              {sentFocus > 0 ? 'Load everything below this frame' : 'Load more frames'}
+            </button>
+          )}
         </p>
       )}
       <div class={`graph-and-table ${table ? view : 'graph'}`}>
@@ -123,7 +127,7 @@ export function GraphPanel(props: Props) {
             selected={selected}
             zoom={(node) => set({ focus: formatPath(pathOf(graph, node)) })}
             select={setSelected}
-            menu={(node, x, y) => isFunction(node) && setMenu({ node, x, y })}
+            menu={(node, x, y) => isFunction(node) && setMenu({ name: nameOf(graph, node), x, y })}
             describe={(node) => describeNode(graph, unit, node)}
           />
         )}
@@ -141,15 +145,7 @@ export function GraphPanel(props: Props) {
           </span>
         </div>
       )}
-      {menu && (
-        <FrameMenu
-          name={nameOf(graph, menu.node)}
-          x={menu.x}
-          y={menu.y}
-          actions={all}
-          close={() => setMenu(undefined)}
-        />
-      )}
+      {menu && <FrameMenu name={menu.name} x={menu.x} y={menu.y} actions={all} close={() => setMenu(undefined)} />}
     </div>
   );
 }

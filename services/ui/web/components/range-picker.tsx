@@ -1,5 +1,16 @@
-import { useState } from 'preact/hooks';
-import { DAY, describeSpan, formatMoment, HOUR, MINUTE, parseTime, type Span, zoneName } from '../query/time';
+import { useEffect, useState } from 'preact/hooks';
+import {
+  DAY,
+  describeSpan,
+  formatDuration,
+  formatMoment,
+  HOUR,
+  MINUTE,
+  parseTime,
+  roughly,
+  type Span,
+  zoneName,
+} from '../query/time';
 import { set } from '../state/location';
 import { setPreferences, utc } from '../state/session';
 import { now, refresh, refreshEvery, setSpan, span, tryResolve } from '../state/time';
@@ -10,18 +21,27 @@ const PRESETS = ['5m', '15m', '30m', '1h', '3h', '6h', '12h', '24h', '2d', '7d',
 const INTERVALS = [0, 10, 30, 60, 300];
 /** Zooming out ends here; longer ranges can be typed. */
 const LONGEST = 90 * DAY;
+const AGE_TICK = 10_000;
 
 function zoomedOut({ from, until }: Span): Span {
   const [start, end] = [parseTime(from, now.value, utc.value), parseTime(until, now.value, utc.value)];
   if (start === undefined || end === undefined) return { from, until };
   const length = Math.min(LONGEST, (end - start) * 2);
+  if (until === 'now') return { from: `now-${formatDuration(length)}`, until };
   const last = Math.min(now.value, end + (length - (end - start)) / 2);
   return { from: String(Math.round(last - length)), until: String(Math.round(last)) };
 }
 
+/** A fixed time is edited in the zone of the viewer, whatever form it has in the address. */
+function editable(text: string): string {
+  const ms = text.includes('now') ? undefined : parseTime(text, now.value, utc.value);
+  return ms === undefined ? text : formatMoment(ms, utc.value);
+}
+
 export function RangeForm({ value, onPick }: { value: Span; onPick(span: Span): void }) {
-  const [from, setFrom] = useState(value.from);
-  const [until, setUntil] = useState(value.until);
+  // A field that was not edited keeps its exact time, also in the hour that a change of the clocks repeats.
+  const [typed, setTyped] = useState<Partial<Span>>({});
+  const { from, until } = { ...value, ...typed };
   const { range, problem } = tryResolve({ from, until });
   const shown = (ms: number) => formatMoment(ms, utc.value);
   const tooOld = range && range.end < now.value - 365 * DAY;
@@ -47,11 +67,21 @@ export function RangeForm({ value, onPick }: { value: Span; onPick(span: Span): 
       >
         <label>
           From
-          <input type="text" spellcheck={false} value={from} onInput={(e) => setFrom(e.currentTarget.value)} />
+          <input
+            type="text"
+            spellcheck={false}
+            value={typed.from ?? editable(from)}
+            onInput={(e) => setTyped({ ...typed, from: e.currentTarget.value })}
+          />
         </label>
         <label>
           Until
-          <input type="text" spellcheck={false} value={until} onInput={(e) => setUntil(e.currentTarget.value)} />
+          <input
+            type="text"
+            spellcheck={false}
+            value={typed.until ?? editable(until)}
+            onInput={(e) => setTyped({ ...typed, until: e.currentTarget.value })}
+          />
         </label>
         <p class={problem ? 'field-error' : 'quiet'}>
           {problem ??
@@ -64,6 +94,24 @@ export function RangeForm({ value, onPick }: { value: Span; onPick(span: Span): 
       </form>
       <p class="quiet">Write now-90m, 2026-01-31 14:00, or a Unix time.</p>
     </div>
+  );
+}
+
+/** Shows the age of a range that ends now, from one minute on. */
+function RefreshButton() {
+  const [clock, setClock] = useState(Date.now());
+  useEffect(() => {
+    const timer = setInterval(() => setClock(Date.now()), AGE_TICK);
+    return () => clearInterval(timer);
+  }, []);
+  const age = span.value.until.includes('now') ? clock - now.value : 0;
+  const text = age < MINUTE ? '' : `${age < 2 * MINUTE ? '1 min' : roughly(age)} ago`;
+  const label = text ? `Refresh: loaded ${text}` : 'Refresh';
+  return (
+    <button type="button" class="control icon" title={label} aria-label={label} onClick={refresh}>
+      <Icon name="refresh" />
+      {text && <span class="quiet">{text}</span>}
+    </button>
   );
 }
 
@@ -124,9 +172,7 @@ export function RangePicker() {
       >
         <Icon name="zoomOut" />
       </button>
-      <button type="button" class="control icon" title="Refresh" aria-label="Refresh" onClick={refresh}>
-        <Icon name="refresh" />
-      </button>
+      <RefreshButton />
     </div>
   );
 }

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import { location, set } from '../state/location';
+import { FunctionName } from './function-name';
 import { Popover } from './popover';
 
 const PRESETS = [
@@ -25,8 +26,8 @@ export function StackFilters() {
       {(['keep', 'hide'] as const).flatMap((param) =>
         params.getAll(param).map((value) => (
           <span class="chip" key={`${param} ${value}`}>
-            <span class="clip chip-text">
-              {param === 'keep' ? 'with' : 'without'} {value}
+            <span class="chip-text stack-chip">
+              {param === 'keep' ? 'with' : 'without'} <FunctionName name={value} />
             </span>
             <button
               type="button"

@@ -3,7 +3,9 @@ import { useEffect, useRef } from 'preact/hooks';
 import type { Found } from '../flame/search';
 import { formatShare } from '../query/units';
 import { set } from '../state/location';
-import { look, type View } from '../state/look';
+import { look, setInverted, setOrder, toggleCollapse, type View } from '../state/look';
+import { ArrangementControls } from './arrangement';
+import { Fold } from './fold';
 import { Segments } from './segments';
 
 interface Props {
@@ -17,25 +19,38 @@ interface Props {
   children?: ComponentChildren;
 }
 
-/** Search and look of the flame graphs of a page. `/` searches, `n` and `p` go through what was found. */
-export function Toolbar({ found, onStep, defaultView = 'graph', difference, views = true, children }: Props) {
-  const { view, upwards, colorBy, search } = look(defaultView);
+/** Search and look of the flame graphs of a page. Each frequent action has a key. */
+export function Toolbar({ found, onStep, defaultView = 'graph', difference = false, views = true, children }: Props) {
+  const { view, arrangement, search } = look(defaultView);
   const input = useRef<HTMLInputElement>(null);
+  const hasGraph = !views || view !== 'table';
   const frames = found.reduce((sum, one) => sum + (one.found?.nodes.length ?? 0), 0);
 
   useEffect(() => {
     const key = (event: KeyboardEvent) => {
-      if (event.target instanceof HTMLElement && event.target.closest('input, textarea, select, dialog')) return;
+      const typing = 'input:not([type="checkbox"]), textarea, select, dialog';
+      if (event.target instanceof HTMLElement && event.target.closest(typing)) return;
       if (event.ctrlKey || event.metaKey || event.altKey) return;
-      if (event.key === '/') input.current?.focus();
-      else if (event.key === 'n') onStep?.(1);
-      else if (event.key === 'p') onStep?.(-1);
-      else return;
+      const keys: Record<string, () => void> = {
+        '/': () => input.current?.focus(),
+        n: () => onStep?.(1),
+        p: () => onStep?.(-1),
+        ...(hasGraph && {
+          i: () => setInverted(!look().arrangement.inverted),
+          h: () => setOrder(look().arrangement.order === 'name' ? 'heaviest' : 'name'),
+          r: () => toggleCollapse('recursion'),
+          l: () => toggleCollapse('libraries'),
+        }),
+      };
+      const action = keys[event.key];
+      if (!action) return;
+      action();
       event.preventDefault();
     };
     document.addEventListener('keydown', key);
     return () => document.removeEventListener('keydown', key);
   });
+  const inForce = [arrangement.inverted && 'inverted', arrangement.collapse.length > 0 && 'collapsed'].filter(Boolean);
   return (
     <div class="toolbar">
       <div class="search">
@@ -55,7 +70,7 @@ export function Toolbar({ found, onStep, defaultView = 'graph', difference, view
           <span class="found" role="status">
             {frames === 0
               ? 'nothing found'
-              : `${found.map((one) => formatShare(one.found?.value ?? 0, one.total)).join(' | ')} in ${frames} frames`}
+              : `${found.map((one) => formatShare(one.found?.value ?? 0, one.total)).join(' | ')} in ${frames} ${frames === 1 ? 'frame' : 'frames'}`}
           </span>
         )}
         {onStep && frames > 0 && (
@@ -81,28 +96,10 @@ export function Toolbar({ found, onStep, defaultView = 'graph', difference, view
           onPick={(value) => set({ view: value === defaultView ? null : value })}
         />
       )}
-      {view !== 'table' && (
-        <Segments
-          label="Direction"
-          value={upwards ? 'flame' : 'icicle'}
-          options={[
-            ['icicle', 'Icicle'],
-            ['flame', 'Flame'],
-          ]}
-          onPick={(value) => set({ shape: value === 'flame' ? value : null })}
-        />
-      )}
-      {view !== 'table' && !difference && (
-        <select
-          aria-label="Colours"
-          value={colorBy}
-          onChange={(e) => set({ color: e.currentTarget.value === 'package' ? null : e.currentTarget.value })}
-        >
-          <option value="package">Colour by package</option>
-          <option value="value">Colour by value</option>
-        </select>
-      )}
-      {children}
+      <Fold label={['Options', ...(hasGraph ? inForce : [])].join(' · ')}>
+        {hasGraph && <ArrangementControls difference={difference} />}
+        {children}
+      </Fold>
     </div>
   );
 }

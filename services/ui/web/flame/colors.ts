@@ -1,5 +1,6 @@
 /** Colours of frames. All of them carry dark text. */
 
+import { firstEndingAfter } from './blocks';
 import { type FlameGraph, nameOf, TRUNCATED } from './graph';
 import { packageOf } from './names';
 
@@ -62,18 +63,23 @@ export function ofChange(change: number, scheme: Scheme): Color {
   return change > 0 ? hsl(22, strength * 90, light) : hsl(212, strength * 80, light);
 }
 
-/** The change of a node between the two sides, as shares of each side or in absolute values. */
-export function changeOf(graph: FlameGraph, node: number, relative: boolean): number {
+/** The change of the nodes `[first, end)` between the two sides, as shares of each side or in absolute values. */
+export function changeOf(graph: FlameGraph, relative: boolean, first: number, end = first + 1): number {
   const d = graph.difference;
   if (!d) return 0;
-  const left = (d.left[node] ?? 0) / (relative ? d.leftTotal || 1 : 1);
-  const right = (d.right[node] ?? 0) / (relative ? d.rightTotal || 1 : 1);
+  let [left, right] = [0, 0];
+  for (let node = first; node < end; node += 1) {
+    left += d.left[node] ?? 0;
+    right += d.right[node] ?? 0;
+  }
+  if (relative) [left, right] = [left / (d.leftTotal || 1), right / (d.rightTotal || 1)];
   const larger = Math.max(left, right);
   return larger === 0 ? 0 : (right - left) / larger;
 }
 
 export interface Palette {
-  of(node: number): Color;
+  /** The colour of the nodes `[first, end)` of a level, which share a block. */
+  of(first: number, end: number): Color;
   dimmed: Color;
   match: Color;
 }
@@ -89,10 +95,15 @@ export function palette(graph: FlameGraph, by: ColorBy, scheme: Scheme, relative
     cached[id] = color;
     return color;
   };
+  const middle = (first: number, end: number) => {
+    const last = end - 1;
+    const right = (graph.x[last] ?? 0) + (graph.value[last] ?? 0);
+    return firstEndingAfter(graph, ((graph.x[first] ?? 0) + right) / 2, first, last);
+  };
   const of = {
-    package: byName,
-    value: (node: number) => ofShare((graph.value[node] ?? 0) / (graph.total || 1), scheme),
-    difference: (node: number) => ofChange(changeOf(graph, node, relative), scheme),
+    package: (first: number, end: number) => byName(middle(first, end)),
+    value: (first: number, end: number) => ofShare((graph.value[middle(first, end)] ?? 0) / (graph.total || 1), scheme),
+    difference: (first: number, end: number) => ofChange(changeOf(graph, relative, first, end), scheme),
   }[by];
   return { of, dimmed: DIMMED[scheme], match: MATCH };
 }

@@ -1,29 +1,17 @@
-/** Draws the visible part of a flame graph. The cost depends on the pixels, not on the nodes. */
+/** Draws the visible part of a flame graph. Frames that share a pixel are drawn as one. */
 
+import { firstEndingAfter, forEachBlock, type Viewport } from './blocks';
 import type { Palette } from './colors';
 import { type FlameGraph, nameOf } from './graph';
-import { shorterNames } from './names';
+import { longestFitting } from './names';
 import type { Found } from './search';
 
 export const ROW = 20;
 const GAP = 1;
-/** Narrower frames are drawn together as one. */
-const NARROW = 1.5;
 const PADDING = 5;
 
-export interface Window {
-  /** The values at the left and the right edge. */
-  from: number;
-  to: number;
-}
-
-export interface Scene {
-  graph: FlameGraph;
-  window: Window;
-  width: number;
+export interface Scene extends Viewport {
   height: number;
-  /** Pixels of the canvas for each pixel of the page. */
-  density: number;
   scrollTop: number;
   /** Root at the bottom, as a flame; else at the top, as an icicle. */
   upwards: boolean;
@@ -42,25 +30,6 @@ export function contentHeight(graph: FlameGraph): number {
 function rowTop(scene: Scene, level: number): number {
   const content = contentHeight(scene.graph);
   return (scene.upwards ? content - (level + 1) * ROW : level * ROW) - scene.scrollTop;
-}
-
-/** The first node in `[low, high)` that ends after `value`. */
-export function firstEndingAfter({ x, value: values }: FlameGraph, value: number, low: number, high: number): number {
-  // Doubling steps come first: while drawing, the node is mostly near.
-  for (let step = 1; low + step < high; step *= 2) {
-    const last = low + step - 1;
-    if ((x[last] ?? 0) + (values[last] ?? 0) > value) {
-      high = last;
-      break;
-    }
-    low += step;
-  }
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if ((x[middle] ?? 0) + (values[middle] ?? 0) > value) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }
 
 /** A frame that is wide enough for a name or an outline. */
@@ -116,41 +85,23 @@ export function newStrip(): CanvasRenderingContext2D {
   return strip;
 }
 
-/** Colours the pixels of a level, and finds its wide frames. */
-function fillLine(scene: Scene, level: number, line: Uint32Array, frames: Wide[]): number {
-  const { graph, window, width, found, palette, density } = scene;
-  const { x: starts, value: values } = graph;
-  const scale = width / (window.to - window.from || 1);
-  const end = graph.levels[level + 1] ?? 0;
-  let node = firstEndingAfter(graph, window.from, graph.levels[level] ?? 0, end);
+/** Colours the pixels of a level, and finds its wide frames. A pixel with a match has the colour of matches. */
+export function fillLine(
+  scene: Viewport & Pick<Scene, 'found' | 'palette'>,
+  level: number,
+  line: Uint32Array,
+  frames: Wide[] = [],
+): number {
+  const { found, palette, density } = scene;
   let drawn = 0;
-  while (node < end) {
-    const left = ((starts[node] ?? 0) - window.from) * scale;
-    if (left >= width) break;
-    let right = left + (values[node] ?? 0) * scale;
-    let next = node + 1;
-    const wide = right - left >= NARROW;
-    if (!wide) {
-      // Goes on a pixel at a time until a wide frame or a gap comes.
-      while (next < end) {
-        next = firstEndingAfter(graph, window.from + (right + 0.5) / scale, next, end);
-        const x = ((starts[next] ?? 0) - window.from) * scale;
-        const w = (values[next] ?? 0) * scale;
-        if (next >= end || w >= NARROW || x > right + 1) break;
-        right = Math.max(right, x + w);
-        next += 1;
-      }
-    }
-    const hit = found !== undefined && (found.before[next] ?? 0) > (found.before[node] ?? 0);
-    const color = !found ? palette.of(node) : hit ? palette.match : palette.dimmed;
-    const x = Math.max(0, left);
-    const w = Math.max(1, Math.min(width, right) - x - (wide ? GAP : 0));
-    const from = Math.round(x * density);
-    line.fill(color, from, Math.max(from + 1, Math.round((x + w) * density)));
-    if (wide) frames.push({ node, x, width: w, dimmed: found !== undefined && !hit });
+  forEachBlock(scene, level, (first, end, left, right, wide) => {
+    const hit = found !== undefined && (found.before[end] ?? 0) > (found.before[first] ?? 0);
+    const color = !found ? palette.of(first, end) : hit ? palette.match : palette.dimmed;
+    line.fill(color, found && line[left] === palette.match ? left + 1 : left, right);
+    const dimmed = found !== undefined && !hit;
+    if (wide) frames.push({ node: first, x: left / density, width: (right - left) / density, dimmed });
     drawn += 1;
-    node = next;
-  }
+  });
   return drawn;
 }
 
@@ -176,14 +127,6 @@ function label(
   ctx.globalAlpha = dimmed ? 0.55 : 1;
   ctx.fillText(longestFitting(nameOf(scene.graph, node), room), x + PADDING, top + (ROW - GAP) / 2 + 0.5);
   ctx.globalAlpha = 1;
-}
-
-/** The longest form of a name that has room, or the beginning of the shortest. */
-export function longestFitting(name: string, room: number): string {
-  if (name.length <= room) return name;
-  const shorter = shorterNames(name);
-  const found = shorter.find((form) => form.length <= room);
-  return found ?? `${(shorter.at(-1) ?? name).slice(0, Math.max(1, room - 1))}…`;
 }
 
 /** The node at a position on the canvas. */

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { unitOf } from '../query/units';
 import { collapsed, speedscope, svg } from './export';
 import { functionsOf } from './functions';
 import { fromLevels } from './graph';
@@ -22,8 +23,8 @@ test('collapsed stacks add up to the total', () => {
 });
 
 test('speedscope files have a weight for each stack', () => {
-  const file = JSON.parse(speedscope(GRAPH, 'x "y"', 'nanoseconds').join(''));
-  expect(file.profiles[0]).toMatchObject({ unit: 'nanoseconds', endValue: 10, weights: [2, 3, 5] });
+  const file = JSON.parse(speedscope(GRAPH, 'x "y"', unitOf('microseconds')).join(''));
+  expect(file.profiles[0]).toMatchObject({ unit: 'nanoseconds', endValue: 10_000, weights: [2000, 3000, 5000] });
   expect(file.profiles[0].samples[2].map((i: number) => file.shared.frames[i].name)).toEqual(['a', 'b;<x>', 'a']);
 });
 

@@ -1,13 +1,14 @@
 /** Flame graphs as files. Long ones are made of parts: a string has a greatest length. */
 
+import type { Unit } from '../query/units';
+import { forEachBlock, windowOf } from './blocks';
 import { type ColorBy, css, palette, type Scheme } from './colors';
-import { contentHeight, draw, longestFitting, ROW, type Scene } from './draw';
+import { contentHeight, draw, ROW, type Scene } from './draw';
 import { children, type FlameGraph, levelOf, nameOf } from './graph';
+import { longestFitting } from './names';
 
 const PART = 64 * 1024;
 const CHAR_WIDTH = 7.23;
-/** Narrower frames are left out of pictures that cannot be zoomed. */
-const NARROWEST = 0.3;
 
 /** `root;…;leaf value` on each line, as `flamegraph.pl` and others read it. */
 export function collapsed(graph: FlameGraph): string[] {
@@ -36,9 +37,9 @@ export function collapsed(graph: FlameGraph): string[] {
   return parts;
 }
 
-const SPEEDSCOPE_UNITS: Record<string, string> = { nanoseconds: 'nanoseconds', bytes: 'bytes' };
+const SPEEDSCOPE_UNITS = { time: 'nanoseconds', bytes: 'bytes', count: 'none' };
 
-export function speedscope(graph: FlameGraph, name: string, unit: string): string[] {
+export function speedscope(graph: FlameGraph, name: string, unit: Unit): string[] {
   const samples: string[] = [];
   const weights: number[] = [];
   for (let node = 1; node < graph.value.length; node += 1) {
@@ -47,13 +48,13 @@ export function speedscope(graph: FlameGraph, name: string, unit: string): strin
     const stack: number[] = [];
     for (let at = node; at > 0; at = graph.parent[at] ?? 0) stack.push(graph.name[at] ?? 0);
     samples.push(`[${stack.reverse().join(',')}]`);
-    weights.push(self);
+    weights.push(self * unit.factor);
   }
   const total = weights.reduce((sum, weight) => sum + weight, 0);
   const parts = [
     `{"$schema":"https://www.speedscope.app/file-format-schema.json","exporter":"flamestore","name":${JSON.stringify(name)},`,
     `"shared":{"frames":${JSON.stringify(graph.names.map((frame) => ({ name: frame })))}},`,
-    `"profiles":[{"type":"sampled","name":${JSON.stringify(name)},"unit":"${SPEEDSCOPE_UNITS[unit] ?? 'none'}",`,
+    `"profiles":[{"type":"sampled","name":${JSON.stringify(name)},"unit":"${SPEEDSCOPE_UNITS[unit.kind]}",`,
     `"startValue":0,"endValue":${total},"weights":${JSON.stringify(weights)},"samples":[`,
   ];
   for (let at = 0; at < samples.length; at += 1000) {
@@ -83,25 +84,22 @@ export function svg(graph: FlameGraph, options: PictureOptions): string[] {
   const { width, focus, upwards } = options;
   const colors = palette(graph, options.colorBy, options.scheme, options.relative);
   const height = contentHeight(graph);
-  const [from, all] = [graph.x[focus] ?? 0, graph.value[focus] || 1];
+  const viewport = { graph, window: windowOf(graph, focus), width, density: 1 };
   const parts = [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" font-family="monospace" font-size="12">`,
   ];
   for (let level = 0; level < graph.levels.length - 1; level += 1) {
     const y = upwards ? height - (level + 1) * ROW : level * ROW;
-    for (let node = graph.levels[level] ?? 0; node < (graph.levels[level + 1] ?? 0); node += 1) {
-      const left = Math.max(0, (((graph.x[node] ?? 0) - from) / all) * width);
-      const right = Math.min(width, (((graph.x[node] ?? 0) + (graph.value[node] ?? 0) - from) / all) * width);
-      if (right - left < NARROWEST) continue;
-      const name = node === 0 ? 'total' : nameOf(graph, node);
+    forEachBlock(viewport, level, (first, end, left, right) => {
+      const name = first === 0 ? 'total' : nameOf(graph, first);
+      const title = end - first > 1 ? `${end - first} frames` : `${xml(name)}: ${graph.value[first]}`;
       const room = Math.floor((right - left - 8) / CHAR_WIDTH);
-      const text =
-        room >= 3 ? `<text x="${(left + 4).toFixed(1)}" y="${y + 14}">${xml(longestFitting(name, room))}</text>` : '';
+      const text = room >= 3 ? `<text x="${left + 4}" y="${y + 14}">${xml(longestFitting(name, room))}</text>` : '';
       parts.push(
-        `<g><title>${xml(name)}: ${graph.value[node]}</title><rect x="${left.toFixed(1)}" y="${y}" width="${(right - left).toFixed(1)}" ` +
-          `height="${ROW - 1}" fill="${css(colors.of(node))}"/>${text}</g>`,
+        `<g><title>${title}</title><rect x="${left}" y="${y}" width="${right - left}" ` +
+          `height="${ROW - 1}" fill="${css(colors.of(first, end))}"/>${text}</g>`,
       );
-    }
+    });
   }
   parts.push('</svg>');
   return parts;
@@ -116,10 +114,9 @@ export async function png(graph: FlameGraph, options: PictureOptions, background
   const context = canvas.getContext('2d');
   if (!context) throw new Error('This browser cannot draw on a canvas.');
   context.font = '12px monospace';
-  const from = graph.x[options.focus] ?? 0;
   const scene: Scene = {
     graph,
-    window: { from, to: from + (graph.value[options.focus] || 1) },
+    window: windowOf(graph, options.focus),
     width: options.width,
     height,
     density: 1,

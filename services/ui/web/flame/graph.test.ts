@@ -1,9 +1,7 @@
 import { expect, test } from 'vitest';
 import { changeOf } from './colors';
-import { longestFitting } from './draw';
 import { children, fromLevels, nameOf, nodeAt, pathOf } from './graph';
-import { packageOf } from './names';
-import { search } from './search';
+import { escaped, pattern, search } from './search';
 
 /** a;b;c 50, a;b;d 30, a;e 15, f 5, a;b 10. */
 const SINGLE = fromLevels(
@@ -65,8 +63,8 @@ test('a difference keeps both sides', () => {
   expect([graph.difference?.left[g], graph.difference?.right[g]]).toEqual([0, 40]);
   expect(graph.difference).toMatchObject({ leftTotal: 110, rightTotal: 64 });
   expect(pathOf(graph, nodeAt(graph, ['a', 'b', 'c']))).toEqual(['a', 'b', 'c']);
-  expect(changeOf(graph, g, true)).toBe(1);
-  expect(changeOf(graph, nodeAt(graph, ['f']), true)).toBe(-1);
+  expect(changeOf(graph, true, g)).toBe(1);
+  expect(changeOf(graph, true, nodeAt(graph, ['f']))).toBe(-1);
 });
 
 test('an empty answer is a graph with a root', () => {
@@ -75,25 +73,17 @@ test('an empty answer is a graph with a root', () => {
   expect(children(graph, 0)).toEqual([1, 1]);
 });
 
-test('narrow frames keep the part of a name that tells most', () => {
-  const name = 'github.com/acme/shop/cart.(*Store).Load';
-  expect(longestFitting(name, 50)).toBe(name);
-  expect(longestFitting(name, 20)).toBe('cart.(*Store).Load');
-  expect(longestFitting(name, 5)).toBe('Load');
-  expect(longestFitting('flamestore::serve::{{closure}}', 20)).toBe('serve::{{closure}}');
-  expect(longestFitting('FnOnce::call_once{{vtable.shim}}', 12)).toMatch(/^call_once/);
-  expect(longestFitting('core::ptr::drop_in_place<alloc::vec::Vec<u8>>', 4)).toMatch(/…$/);
-});
-
 test.each([
-  ['encoding/json.(*Decoder).Decode', 'encoding/json'],
-  ['runtime.mallocgc', 'runtime'],
-  ['com.acme.shop.Cart.load', 'com.acme.shop'],
-  ['java/util/HashMap.put', 'java/util/HashMap'],
-  ['tokio::runtime::task::poll', 'tokio'],
-  ['app/views.py index', 'app'],
-  ['libc.so.6+0x1234', 'libc.so.6'],
-  ['<anonymous>', '<anonymous>'],
-])('%s belongs to %s', (name, expected) => {
-  expect(packageOf(name)).toBe(expected);
+  'com.shop.Cart.add(java.lang.String)',
+  'shop::Hash::operator()(int)',
+  'com/shop/Cart.lambda$add$0',
+  'net/http.(*conn).serve',
+  'slices.Sort[go.shape.int]',
+  'libc.so.6+0x1234',
+  'Array#empty?',
+  'C:\\shop\\cart.py:3 - add',
+])('a search for %s finds that name, also in lower case and as an exact expression', (name) => {
+  for (const text of [name, name.toLowerCase(), `^${escaped(name)}$`]) {
+    expect([pattern(text)(name), pattern(text)('shop.other')], text).toEqual([true, false]);
+  }
 });

@@ -15,6 +15,8 @@ export interface FlameGraph {
   firstChild: Uint32Array;
   total: number;
   difference?: Difference;
+  /** The children of a node are its callers. */
+  inverted?: boolean;
 }
 
 /** The two sides of a difference, by node; `value` and `self` are their sums. */
@@ -108,7 +110,7 @@ export function empty(names: readonly string[], count: number, levelCounts: read
   };
 }
 
-function differenceOf(count: number): Difference {
+export function differenceOf(count: number): Difference {
   const column = () => new Float64Array(count);
   return { left: column(), right: column(), leftSelf: column(), rightSelf: column(), leftTotal: 0, rightTotal: 0 };
 }
@@ -136,6 +138,38 @@ export function linkChildren({ parent, firstChild }: FlameGraph) {
   for (let node = count - 1; node >= 0; node -= 1) {
     if (firstChild[node] === count) firstChild[node] = firstChild[node + 1] ?? count;
   }
+}
+
+/** Fills `x` from the values: children lie side by side, from the left edge of their parent on. */
+export function placeChildren({ x, value, parent }: FlameGraph) {
+  for (let node = 1; node < x.length; node += 1) {
+    const above = parent[node] ?? 0;
+    const follows = node > 1 && parent[node - 1] === above;
+    x[node] = follows ? (x[node - 1] ?? 0) + (value[node - 1] ?? 0) : (x[above] ?? 0);
+  }
+}
+
+/** The graph with its values multiplied. The sides of a difference may have different factors. */
+export function weighted<G extends FlameGraph>(graph: G, left: number, right = left): G {
+  const times = (column: Float64Array, factor: number) => column.map((one) => one * factor);
+  const d = graph.difference;
+  if (!d) {
+    const [x, value, self] = [times(graph.x, left), times(graph.value, left), times(graph.self, left)];
+    return { ...graph, x, value, self, total: graph.total * left };
+  }
+  const difference: Difference = {
+    left: times(d.left, left),
+    right: times(d.right, right),
+    leftSelf: times(d.leftSelf, left),
+    rightSelf: times(d.rightSelf, right),
+    leftTotal: d.leftTotal * left,
+    rightTotal: d.rightTotal * right,
+  };
+  const sum = (a: Float64Array, b: Float64Array) => a.map((one, node) => one + (b[node] ?? 0));
+  const [value, self] = [sum(difference.left, difference.right), sum(difference.leftSelf, difference.rightSelf)];
+  const result = { ...graph, x: new Float64Array(value.length), value, self, total: value[0] ?? 0, difference };
+  placeChildren(result);
+  return result;
 }
 
 export function levelOf(graph: FlameGraph, node: number): number {
@@ -180,4 +214,16 @@ export function nodeAt(graph: FlameGraph, path: readonly string[]): number {
 
 export function isEmpty(graph: FlameGraph): boolean {
   return graph.total === 0;
+}
+
+/** The value of the truncated frames below a node. */
+export function truncatedBelow(graph: FlameGraph, node: number): number {
+  const id = graph.names.lastIndexOf(TRUNCATED);
+  let sum = 0;
+  // The descendants on each level lie beside each other.
+  for (let [first, end] = children(graph, node); id >= 0 && first < end; ) {
+    for (let at = first; at < end; at += 1) if (graph.name[at] === id) sum += graph.value[at] ?? 0;
+    [first, end] = [graph.firstChild[first] ?? 0, graph.firstChild[end] ?? 0];
+  }
+  return sum;
 }

@@ -1,40 +1,80 @@
 /** Function names of many languages: the package that a function belongs to, and shorter forms for narrow frames. */
 
-/** The part of a name that says where the function comes from; functions of one package have one colour. */
-export function packageOf(name: string): string {
-  // Python, Ruby and the like: `path/file.py function`.
-  const file = /^(\S+\.[a-z]{1,4})(?::\d+)?\s/.exec(name);
-  if (file?.[1]) return file[1].replace(/\/[^/]*$/, '');
-  // Native frames without symbols: `binary+0x1234`.
-  const binary = /^(.+)[+!]0x[0-9a-f]+$/.exec(name);
-  if (binary?.[1]) return binary[1];
-  const plain = name.replace(/[<([{].*$/s, '') || name;
-  if (plain.includes('::')) return plain.split('::')[0] ?? plain;
-  const slash = plain.lastIndexOf('/');
-  const dot = plain.indexOf('.', slash + 1);
-  if (slash < 0 && dot > 0) {
-    // Java and C#: `com.example.Type.method`; Go's standard library: `runtime.mallocgc`.
-    const parts = plain.split('.');
-    return parts.length > 3 ? parts.slice(0, 3).join('.') : (parts[0] ?? plain);
-  }
-  return dot > 0 ? plain.slice(0, dot) : plain;
+import { type Part, parseName } from './symbol';
+
+const CAPITAL = /^[A-Z]/;
+const CONSTRUCTOR = /^\.c?ctor$|^<(cl)?init>$/;
+/** The modules of these libraries say less than their functions. */
+const STANDARD = new Set(['std', 'core', 'alloc']);
+
+/** The directory of a source file, or the installed package that holds it. */
+function packageOfFile(file: string): string {
+  const installed = /^.*(?:site-packages|dist-packages|node_modules|gems)\/((?:@[^/]+\/)?[^/]+)/.exec(file);
+  return installed?.[1] ?? file.replace(/\/[^/]*$/, '');
 }
 
-/** Shorter forms of a name, the longest first: without directories, without package, the last part alone. */
+/** The part of a name that says where the function comes from. Functions of one package have one colour. */
+export function packageOf(name: string): string {
+  const { file, module, directory, parts, main } = parseName(name);
+  if (file) return packageOfFile(file);
+  if (module) return module;
+  const first = parts[0];
+  if (!first) return name;
+  if (first.type) return packageOf(first.type);
+  if (parts[1]?.separator === '::') return first.text;
+  if (directory) {
+    // The JVM writes `java/util/HashMap.put`, Go `encoding/json.Unmarshal`.
+    const isClass = CAPITAL.test(first.text) && !directory.includes('.');
+    return isClass ? directory.slice(0, -1).split('/').slice(0, 3).join('.') : directory + first.text;
+  }
+  const owners = parts.slice(0, main).map(({ text }) => text);
+  // Namespaces have capitals in .NET. In Java and Go, the first capital begins a type.
+  const length = CAPITAL.test(first.text)
+    ? Math.min(2, owners.length - 1)
+    : Math.min(
+        3,
+        owners.findIndex((text) => CAPITAL.test(text)),
+      );
+  return length > 1 ? owners.slice(0, length).join('.') : first.text;
+}
+
+function joined(parts: readonly Part[]): string {
+  const text = ({ type, text }: Part) => (type ? (shortForms(type).at(-1) ?? text) : text);
+  return parts.map((part, i) => (i > 0 ? part.separator : '') + text(part)).join('');
+}
+
+/** The function with its type or module, and the function alone. */
+function shortForms(name: string): string[] {
+  const { parts, main } = parseName(name);
+  const owner = parts[main - 1];
+  const alone = joined(parts.slice(main));
+  const isStandardModule = STANDARD.has(parts[0]?.text ?? '') && owner?.bare === true && /^[a-z]+$/.test(owner.text);
+  // A constructor is called after its class, so the package before it adds little.
+  const saysLittle = !owner || isStandardModule || CONSTRUCTOR.test(parts[main + 1]?.text ?? '');
+  return saysLittle ? [alone] : [joined(parts.slice(main - 1)), alone];
+}
+
+/** A function with its type or module, and without path, arguments and generic parameters: `Cart.add`. */
+export function shortName(name: string): string {
+  return shortForms(name)[0] || name;
+}
+
+/** Shorter forms of a name, the longest first. Each of them names the function. */
 export function shorterNames(name: string): string[] {
-  const forms: string[] = [];
-  const head = /^[^<([{\s]*/.exec(name)?.[0] ?? '';
-  const slash = head.lastIndexOf('/');
-  if (slash >= 0) forms.push(name.slice(slash + 1));
-  const rest = name.slice(slash + 1);
-  // `{{closure}}` alone says nothing: the function around it stays.
-  const colons = rest.search(/::(?:(?!::).)*(?:::\{.*)?$/);
-  const dot = rest.indexOf('.');
-  if (colons >= 0) forms.push(rest.slice(colons + 2));
-  else if (dot >= 0 && dot < rest.length - 1 && !/\s/.test(rest.slice(0, dot))) forms.push(rest.slice(dot + 1));
-  // So do Go's closures, which are called `func1.2`.
-  const last = /([^.:/\s]+(?:\.(?:(?:func|gowrap|deferwrap)?\d+|func\d+-range\d+))*)$/.exec(name)?.[1];
-  if (last) forms.push(last);
-  const whole = (form: string) => form.indexOf('}') < 0 || form.includes('{');
-  return forms.filter((form) => form.length > 0 && form.length < name.length && whole(form));
+  const { file, directory } = parseName(name);
+  const path = file ? file.slice(0, file.lastIndexOf('/') + 1) : directory;
+  return [name.replace(path, ''), ...shortForms(name)].filter((form) => form !== '' && form.length < name.length);
+}
+
+/** The position after the function's own name. Arguments, a hash or a file may follow. */
+export function functionEnd(name: string): number {
+  return parseName(name).parts.at(-1)?.end ?? name.length;
+}
+
+/** The longest form of a name that has room, or the beginning of the shortest. */
+export function longestFitting(name: string, room: number): string {
+  if (name.length <= room) return name;
+  const shorter = shorterNames(name);
+  const found = shorter.find((form) => form.length <= room);
+  return found ?? `${(shorter.at(-1) ?? name).slice(0, Math.max(1, room - 1))}…`;
 }

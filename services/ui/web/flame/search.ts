@@ -11,16 +11,21 @@ export interface Found {
   value: number;
 }
 
-/** A regular expression if the text is one, without regard to case unless it has capitals; else the text itself. */
+/** Matches names that contain the text, or that it matches as a regular expression. Only a text with capitals has case. */
 export function pattern(text: string): (name: string) => boolean {
   const flags = /[A-Z]/.test(text) ? '' : 'i';
+  const literal = new RegExp(escaped(text), flags);
   try {
     const expression = new RegExp(text, flags);
-    return (name) => expression.test(name);
+    return (name) => literal.test(name) || expression.test(name);
   } catch {
-    const plain = text.toLowerCase();
-    return (name) => name.toLowerCase().includes(plain);
+    return (name) => literal.test(name);
   }
+}
+
+/** The regular expression that matches a text literally. */
+export function escaped(text: string): string {
+  return text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
 }
 
 export function search(graph: FlameGraph, text: string): Found | undefined {

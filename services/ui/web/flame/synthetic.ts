@@ -21,7 +21,7 @@ export function synthetic(count: number): Levels {
     ...Array.from({ length: 4000 }, (_, i) => `example.com/app/module${i % 97}.(*Type${i % 13}).Method${i}`),
   ];
   const total = 1e12;
-  const levels = [[0, total, 0, 0]];
+  const levels = [[0, total, total, 0]];
   let above = [{ x: 0, value: total }];
   let left = count - 1;
   for (let level = 1; level < DEPTH && left > 0; level += 1) {
@@ -35,12 +35,14 @@ export function synthetic(count: number): Levels {
       let rest = parent.value;
       for (let child = 0; child < wanted && rest > 1; child += 1) {
         const value = Math.max(1, Math.floor(rest * (0.3 + 0.65 * random())));
-        row.push(x - end, value, 0, 1 + Math.floor(random() * (names.length - 1)));
+        row.push(x - end, value, value, 1 + Math.floor(random() * (names.length - 1)));
         next.push({ x, value });
         x += value;
         end = x;
         rest -= value;
       }
+      const parents = levels[level - 1] ?? [];
+      parents[4 * i + 2] = rest;
     }
     left -= next.length;
     levels.push(row);

@@ -1,7 +1,8 @@
 /** An interactive flame graph in a canvas: zoom, selection, keyboard, tooltip. Knows no UI framework. */
 
+import { type Window, windowOf } from './blocks';
 import { type ColorBy, type Palette, palette, type Scheme } from './colors';
-import { contentHeight, draw, newStrip, nodeUnder, ROW, type Scene, type Window } from './draw';
+import { contentHeight, draw, newStrip, nodeUnder, ROW, type Scene } from './draw';
 import { children, type FlameGraph, levelOf } from './graph';
 import type { Found } from './search';
 
@@ -305,11 +306,6 @@ export class FlameView {
     else if (position.y > this.host.clientHeight - ROW)
       this.host.scrollTop += position.y - this.host.clientHeight + ROW;
   }
-}
-
-function windowOf(graph: FlameGraph, node: number): Window {
-  const from = graph.x[node] ?? 0;
-  return { from, to: from + (graph.value[node] || 1) };
 }
 
 function reducedMotion(): boolean {

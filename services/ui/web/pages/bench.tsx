@@ -1,4 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { type Arrangement, arranged } from '../flame/arrange';
 import { fromLevels } from '../flame/graph';
 import { search } from '../flame/search';
 import { sequence, synthetic } from '../flame/synthetic';
@@ -8,6 +9,13 @@ import { scheme } from '../state/session';
 
 const ROUNDS = 60;
 const FIRST_DRAWS = 15;
+const ARRANGEMENT_ROUNDS = 5;
+const ARRANGEMENTS: Record<string, Arrangement> = {
+  'Heaviest first': { inverted: false, collapse: [], order: 'heaviest' },
+  'Collapse recursion and libraries': { inverted: false, collapse: ['recursion', 'libraries'], order: 'name' },
+  Invert: { inverted: true, collapse: [], order: 'heaviest' },
+};
+
 export interface Timing {
   what: string;
   /** The fastest run is nearest to what the work costs, where the machine does other work, too. */
@@ -84,6 +92,21 @@ async function measure(
     await nextFrame();
   }
   host.style.width = '';
+  const arranging: Timing[] = [];
+  for (const [what, arrangement] of Object.entries(ARRANGEMENTS)) {
+    const times: number[] = [];
+    for (let i = 0; i < ARRANGEMENT_ROUNDS; i += 1) {
+      times.push(
+        clocked(() => {
+          // A copy has no cached arrangement.
+          view.update(state({ graph: arranged({ ...graph }, arrangement) }));
+          view.drawNow();
+        }),
+      );
+      await nextFrame();
+    }
+    arranging.push(timing(`${what}, with the drawing after it`, times));
+  }
   view.update(state({}));
   return {
     nodes: graph.value.length,
@@ -92,6 +115,7 @@ async function measure(
       timing('A frame while zooming', zoom),
       timing('Search, with the drawing after it', searching),
       timing('Resize', resize),
+      ...arranging,
     ],
   };
 }

@@ -1,5 +1,9 @@
 /** Profile types: their names for people, their units, and how values become rates. */
 
+import { type Unit, unitOf } from './units';
+
+export type { Unit };
+
 export interface ProfileType {
   id: string;
   /** `CPU`, `Memory`, …: where lists put it. */
@@ -9,9 +13,9 @@ export interface ProfileType {
   unit: Unit;
   /** Values add up over time, so that a sum divided by its time is a rate. Others are states: memory in use, goroutines. */
   cumulative: boolean;
+  /** Values are time on a processor. Wall-clock time and time spent waiting are not. */
+  onCpu: boolean;
 }
-
-export type Unit = 'nanoseconds' | 'bytes' | 'count';
 
 interface Known {
   group: string;
@@ -27,9 +31,10 @@ const KNOWN: Record<string, Known> = {
     title: 'CPU samples',
     description: 'How often the profiler found the code running',
   },
-  'wall:wall': { group: 'CPU', title: 'Wall-clock time', description: 'Time that passed, running or waiting' },
+  wall: { group: 'CPU', title: 'Wall-clock time', description: 'Time that passed, running or waiting' },
   'wall:cpu': { group: 'CPU', title: 'CPU time (wall profile)', description: 'Time spent running on a processor' },
   off_cpu: { group: 'CPU', title: 'Off-CPU time', description: 'Time spent waiting instead of running' },
+  'off_cpu:events': { group: 'CPU', title: 'Off-CPU time', description: 'Time spent waiting instead of running' },
   alloc_space: { group: 'Memory', title: 'Allocated bytes', description: 'Memory allocated, freed or not' },
   alloc_objects: { group: 'Memory', title: 'Allocations', description: 'Objects allocated, freed or not' },
   inuse_space: { group: 'Memory', title: 'Memory in use', description: 'Memory allocated and not yet freed' },
@@ -88,19 +93,35 @@ const KNOWN: Record<string, Known> = {
 
 const STATES = /^(inuse_|goroutine|live$)/;
 
+/** The name of a profile decides only if the sample type does not: agents send wall-clock time as `process_cpu`, too. */
+function isOnCpu(name: string, sample: string): boolean {
+  if (/off.?cpu|wall/i.test(sample) || /off.?cpu/i.test(name)) return false;
+  return (
+    /^(cpu([_-]?(time|clock))?|task-clock|itimer)$/i.test(sample) || (name === 'process_cpu' && sample === 'samples')
+  );
+}
+
 const GROUPS = ['CPU', 'Memory', 'Contention', 'Concurrency', 'Errors', 'Other'];
+
+/** The entry of `KNOWN` that describes a type, or the empty string. */
+function keyOf(id: string): string {
+  const [name = '', sample = ''] = id.split(':');
+  return [`${name}:${sample}`, sample].find((key) => Object.hasOwn(KNOWN, key)) ?? '';
+}
 
 export function profileType(id: string): ProfileType {
   const [name = '', sample = '', unit = ''] = id.split(':');
-  const known = KNOWN[`${name}:${sample}`] ?? KNOWN[sample];
+  const known = KNOWN[keyOf(id)];
+  const measured = unitOf(unit);
   const words = `${name} ${sample}`.replaceAll('_', ' ').trim();
   return {
     id,
     group: known?.group ?? 'Other',
     title: known?.title ?? (words || id),
     description: known?.description ?? `${sample} in ${unit}`,
-    unit: unit === 'nanoseconds' || unit === 'bytes' ? unit : 'count',
+    unit: measured,
     cumulative: !STATES.test(sample),
+    onCpu: measured.kind === 'time' && isOnCpu(name, sample),
   };
 }
 
@@ -108,8 +129,7 @@ export function profileType(id: string): ProfileType {
 export function compareTypes(a: ProfileType, b: ProfileType): number {
   const order = Object.keys(KNOWN);
   const rank = ({ id, group }: ProfileType) => {
-    const [name = '', sample = ''] = id.split(':');
-    const known = Math.max(order.indexOf(`${name}:${sample}`), order.indexOf(sample));
+    const known = order.indexOf(keyOf(id));
     return GROUPS.indexOf(group) * 1000 + (known < 0 ? 999 : known);
   };
   return rank(a) - rank(b) || a.id.localeCompare(b.id);

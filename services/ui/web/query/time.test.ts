@@ -1,5 +1,5 @@
-import { expect, test } from 'vitest';
-import { BadRange, DAY, formatDuration, HOUR, MINUTE, parseTime, resolve, roughly, shift } from './time';
+import { afterEach, expect, test, vi } from 'vitest';
+import { BadRange, DAY, formatDuration, HOUR, MINUTE, parseTime, resolve, roughly, shift, withZone } from './time';
 
 const NOW = Date.UTC(2026, 0, 31, 12, 0, 7);
 
@@ -12,6 +12,7 @@ test.each([
   ['1763697600123456789', 1763697600123],
   ['2026-01-31 10:00', Date.UTC(2026, 0, 31, 10)],
   ['2026-01-31T10:00:05+02:00', Date.UTC(2026, 0, 31, 8, 0, 5)],
+  ['2026-01-31T10:00 02:00', Date.UTC(2026, 0, 31, 8)],
   ['2026-01-31', Date.UTC(2026, 0, 31)],
 ])('%s is a time', (text, ms) => {
   expect(parseTime(text, NOW, true)).toBe(ms);
@@ -65,4 +66,28 @@ test('a rough length of time has its largest unit', () => {
     '47 h',
     '9 days',
   ]);
+});
+
+afterEach(() => vi.unstubAllEnvs());
+
+test.each([
+  ['Europe/Berlin', '2026-01-31 14:00', '2026-01-31T14:00+01:00'],
+  ['Europe/Berlin', '2026-07-31 14:00:05', '2026-07-31T14:00:05+02:00'],
+  // The clocks skip this hour.
+  ['Europe/Berlin', '2026-03-29 02:30', '2026-03-29T03:30+02:00'],
+  ['America/St_Johns', '2026-01-31', '2026-01-31T00:00-03:30'],
+  ['UTC', '2026-01-31T14:00:00.250', '2026-01-31T14:00:00.250Z'],
+])('in %s, %s is written as %s and means the same in Tokyo', (zone, typed, written) => {
+  vi.stubEnv('TZ', zone);
+  const meant = parseTime(typed, NOW);
+  expect(withZone(typed, false)).toBe(written);
+  vi.stubEnv('TZ', 'Asia/Tokyo');
+  expect([parseTime(written, NOW), parseTime(written, NOW, true)]).toEqual([meant, meant]);
+  expect(withZone(written, false)).toBe(written);
+});
+
+test('only dates without a zone get one', () => {
+  vi.stubEnv('TZ', 'Europe/Berlin');
+  expect(withZone('2026-01-31 14:00', true)).toBe('2026-01-31T14:00Z');
+  for (const text of ['now-1h', '1763697600', '2026-13-01', '']) expect(withZone(text, false)).toBe(text);
 });

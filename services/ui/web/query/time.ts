@@ -63,6 +63,9 @@ export function roughly(ms: number): string {
   return `${Math.max(0, Math.round(ms / 1000))} s`;
 }
 
+/** A date, its time and its zone. A plus that was not encoded in an address arrives as a space. */
+const DATE = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?))?(Z|[-+ ]\d\d:?\d\d)?$/;
+
 /** A moment in Unix milliseconds; `undefined` if the text names none. Dates without a zone are local, or UTC if asked. */
 export function parseTime(text: string, now: number, utc = false): number | undefined {
   const trimmed = text.trim();
@@ -77,10 +80,21 @@ export function parseTime(text: string, now: number, utc = false): number | unde
   if (/^\d{12,14}$/.test(trimmed)) return Number(trimmed);
   if (/^\d{16}$/.test(trimmed)) return Math.floor(Number(trimmed) / 1000);
   if (/^\d{19}$/.test(trimmed)) return Number(trimmed.slice(0, 13));
-  const date = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?))?(Z|[+-]\d\d:?\d\d)?$/.exec(trimmed);
+  const date = DATE.exec(trimmed);
   if (!date) return undefined;
-  const ms = Date.parse(`${date[1]}T${date[2] ?? '00:00'}${date[3] ?? (utc ? 'Z' : '')}`);
+  const ms = Date.parse(`${date[1]}T${date[2] ?? '00:00'}${date[3]?.replace(' ', '+') ?? (utc ? 'Z' : '')}`);
   return Number.isNaN(ms) ? undefined : ms;
+}
+
+/** A date without a zone gets the offset of the zone that it is read in. Every other text is the same everywhere. */
+export function withZone(text: string, utc: boolean): string {
+  const date = DATE.exec(text.trim());
+  const ms = date && !date[3] ? parseTime(text, 0, utc) : undefined;
+  if (ms === undefined) return text;
+  const minutes = utc ? 0 : -Math.round(new Date(ms).getTimezoneOffset());
+  const clock = new Date(ms + minutes * MINUTE).toISOString().replace(/(:00)?\.000Z$|Z$/, '');
+  const size = Math.abs(minutes);
+  return clock + (minutes === 0 ? 'Z' : `${minutes < 0 ? '-' : '+'}${pad(Math.floor(size / 60))}:${pad(size % 60)}`);
 }
 
 export interface Span {

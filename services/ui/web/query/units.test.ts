@@ -1,12 +1,22 @@
 import { expect, test } from 'vitest';
 import { compareTypes, findType, profileType } from './profile-type';
-import { formatBytes, formatChange, formatCount, formatNanos, formatRate, formatShare, toRate } from './units';
+import {
+  formatBytes,
+  formatChange,
+  formatCount,
+  formatNanos,
+  formatRate,
+  formatShare,
+  formatValue,
+  unitOf,
+} from './units';
 
 const CPU = profileType('process_cpu:cpu:nanoseconds:cpu:nanoseconds');
 
 test('numbers carry their units', () => {
   expect(formatNanos(1.41e12)).toBe('23.5 min');
   expect(formatNanos(999)).toBe('999 ns');
+  expect(formatNanos(59.97e9)).toBe('1 min');
   expect(formatBytes(1536)).toBe('1.5 KiB');
   expect(formatBytes(0)).toBe('0 B');
   expect(formatCount(999_960)).toBe('1 M');
@@ -14,18 +24,45 @@ test('numbers carry their units', () => {
   expect(formatShare(1, 1e9)).toBe('< 0.01 %');
 });
 
-test('CPU time of a step is a number of cores', () => {
-  const rate = toRate(22.31e9, CPU, 30);
-  expect(rate).toBeCloseTo(0.7437, 4);
-  expect(formatRate(rate, CPU)).toBe('0.74 cores');
-  const alloc = profileType('memory:alloc_space:bytes:space:bytes');
-  expect(formatRate(toRate(30 * 2048, alloc, 30), alloc)).toBe('2 KiB/s');
+test.each([
+  ['ns nanosecond nanoseconds Nanoseconds lock_nanoseconds', '1.5 µs'],
+  ['us µs μs microsecond microseconds', '1.5 ms'],
+  ['ms millisecond milliseconds', '1.5 s'],
+  ['s sec secs second seconds', '25 min'],
+  ['hr hrs hour hours', '62.5 d'],
+  ['b B byte bytes', '1.46 KiB'],
+  ['kb kB KiB kbyte kbytes kilobyte kilobytes', '1.46 MiB'],
+  ['mb MB mbyte megabytes', '1.46 GiB'],
+  ['gb GB gbyte gigabytes', '1.46 TiB'],
+  ['tb TB tbyte terabytes', '1.46 PiB'],
+  ['pb PB pbyte petabytes', '1500 PiB'],
+  ['milligcu', '1.5'],
+  ['count samples objects cycles gcu constructor', '1.5 k'],
+])('1,500 %s are %s', (aliases, shown) => {
+  for (const alias of aliases.split(' ')) expect(formatValue(1500, unitOf(alias)), alias).toBe(shown);
 });
 
-test('what is in use is no rate', () => {
-  const heap = profileType('memory:inuse_space:bytes:space:bytes');
-  expect(toRate(4096, heap, 30)).toBe(4096);
-  expect(formatRate(4096, heap)).toBe('4 KiB');
+test.each([
+  [CPU.id, 0.7437e9, '0.74 cores'],
+  [CPU.id, 1e9, '1 core'],
+  [CPU.id, 0.999e9, '1 core'],
+  [CPU.id, -2.5e9, '−2.5 cores'],
+  [CPU.id, 0, '0 cores'],
+  ['process_cpu:cpu:microseconds:cpu:microseconds', 2e6, '2 cores'],
+  ['wall:cpu:nanoseconds:wall:nanoseconds', 2e9, '2 cores'],
+  ['wall:wall:microseconds:wall:microseconds', 1e6, '1 s/s'],
+  ['process_cpu:wall:nanoseconds:cpu:nanoseconds', 1e9, '1 s/s'],
+  ['off_cpu:off_cpu:nanoseconds::', 1e9, '1 s/s'],
+  ['off_cpu:events:nanoseconds::', 1e9, '1 s/s'],
+  ['mutex:delay:milliseconds:contentions:count', 250, '0.25 s/s'],
+  ['process_cpu:samples:count:cpu:nanoseconds', 100, '100/s'],
+  ['exceptions:samples:count::', 0.0021, '0.0021/s'],
+  ['memory:alloc_space:bytes:space:bytes', 2048, '2 KiB/s'],
+  ['memory:alloc_space:kilobytes:space:kilobytes', 2048, '2 MiB/s'],
+  ['memory:inuse_space:bytes:space:bytes', 4096, '4 KiB'],
+  ['goroutine:goroutine:count::', 12.5, '12.5'],
+])('%s at %d reads %s', (id, rate, shown) => {
+  expect(formatRate(rate, profileType(id))).toBe(shown);
 });
 
 test('changes say what appeared and what went', () => {
@@ -47,5 +84,9 @@ test('the most useful type is the one shown first, and short words find theirs',
   expect(findType('alloc_space', ids)).toBe(ids[1]);
   expect(findType('cpu', ids)).toBe(CPU.id);
   expect(findType('nothing', ids)).toBeUndefined();
-  expect(profileType('own:thing:widgets::')).toMatchObject({ group: 'Other', title: 'own thing', unit: 'count' });
+  expect(profileType('own:thing:widgets::')).toMatchObject({
+    group: 'Other',
+    title: 'own thing',
+    unit: { kind: 'count' },
+  });
 });

@@ -1,6 +1,53 @@
 /** Numbers with their units. */
 
-import type { ProfileType, Unit } from './profile-type';
+import type { ProfileType } from './profile-type';
+
+/** The meaning of a number that the server sends. */
+export interface Unit {
+  kind: 'time' | 'bytes' | 'count';
+  /** The nanoseconds, bytes or items that the value 1 stands for. */
+  factor: number;
+  /** Set if values are for each second. Processor time for each second is a number of cores. */
+  rate?: 'cores' | 'second';
+}
+
+/** The units of pprof with their aliases, and the binary prefixes. As in pprof, a kilobyte has 1,024 bytes. */
+const UNITS: readonly (readonly [Unit['kind'], number, string])[] = [
+  ['time', 1, 'ns nanosecond lock_nanosecond'],
+  ['time', 1e3, 'us µs μs microsecond'],
+  ['time', 1e6, 'ms millisecond'],
+  ['time', 1e9, 's sec second'],
+  ['time', 60e9, 'min minute'],
+  ['time', 3600e9, 'hr hour'],
+  ['time', 86400e9, 'day'],
+  ['bytes', 1, 'b byte'],
+  ['bytes', 2 ** 10, 'kb kib kbyte kilobyte'],
+  ['bytes', 2 ** 20, 'mb mib mbyte megabyte'],
+  ['bytes', 2 ** 30, 'gb gib gbyte gigabyte'],
+  ['bytes', 2 ** 40, 'tb tib tbyte terabyte'],
+  ['bytes', 2 ** 50, 'pb pib pbyte petabyte'],
+  ['count', 1e-9, 'nanogcu'],
+  ['count', 1e-6, 'microgcu'],
+  ['count', 1e-3, 'milligcu'],
+  ['count', 1e3, 'kilogcu'],
+  ['count', 1e6, 'megagcu'],
+  ['count', 1e9, 'gigagcu'],
+  ['count', 1e12, 'teragcu'],
+  ['count', 1e15, 'petagcu'],
+];
+
+const BY_ALIAS = new Map(
+  UNITS.flatMap(([kind, factor, aliases]) =>
+    aliases.split(' ').map((alias): [string, Unit] => [alias, { kind, factor }]),
+  ),
+);
+const COUNT: Unit = { kind: 'count', factor: 1 };
+
+/** The unit that a profile names, in any case, singular or plural. An unknown unit is a count. */
+export function unitOf(name: string): Unit {
+  const lower = name.toLowerCase();
+  return BY_ALIAS.get(lower.length > 2 ? lower.replace(/s$/, '') : lower) ?? COUNT;
+}
 
 function scaled(value: number, base: number, names: readonly string[], glue: string): string {
   let size = Math.abs(value);
@@ -9,15 +56,17 @@ function scaled(value: number, base: number, names: readonly string[], glue: str
     size /= base;
     at += 1;
   }
-  const digits = size >= 100 || (at === 0 && Number.isInteger(size)) ? 0 : size >= 10 ? 1 : 2;
+  const text = size < 1 ? small(size) : threeDigits(size);
   // Rounding may reach the next unit: 999.96 k is 1 M.
-  if (Number(size.toFixed(digits)) >= base && at < names.length - 1) {
+  if (Number(text) >= base && at < names.length - 1) {
     return scaled(Math.sign(value) * base ** (at + 1), base, names, glue);
   }
-  return `${value < 0 ? '−' : ''}${trim(size.toFixed(digits))}${names[at] ? glue : ''}${names[at]}`;
+  return `${sign(value, text)}${text}${names[at] ? glue : ''}${names[at]}`;
 }
 
 const trim = (text: string) => (text.includes('.') ? text.replace(/\.?0+$/, '') : text);
+const threeDigits = (size: number) => trim(size.toFixed(size >= 100 ? 0 : size >= 10 ? 1 : 2));
+const sign = (value: number, text: string) => (value < 0 && text !== '0' ? '−' : '');
 
 export function formatCount(value: number): string {
   return scaled(value, 1000, ['', 'k', 'M', 'G', 'T', 'P'], ' ');
@@ -40,40 +89,43 @@ const TIMES: readonly (readonly [string, number])[] = [
 export function formatNanos(value: number): string {
   const size = Math.abs(value);
   const [name, unit] = TIMES.find(([, unit]) => size >= unit) ?? (['ns', 1] as const);
-  const amount = size / unit;
-  const digits = unit === 1 ? 0 : amount >= 100 ? 0 : amount >= 10 ? 1 : 2;
-  return `${value < 0 ? '−' : ''}${trim(amount.toFixed(digits))} ${name}`;
+  const text = unit === 1 ? size.toFixed(0) : threeDigits(size / unit);
+  // Rounding may reach the next unit: 59.97 s is 1 min.
+  const rounded = Number(text) * unit;
+  if (TIMES.some(([, larger]) => larger > unit && rounded >= larger)) return formatNanos(Math.sign(value) * rounded);
+  return `${sign(value, text)}${text} ${name}`;
 }
 
-/** A sum of sample values. */
-export function formatValue(value: number, unit: Unit): string {
-  if (unit === 'nanoseconds') return formatNanos(value);
-  return unit === 'bytes' ? formatBytes(value) : formatCount(value);
+/** A sum, a level or a rate, given in the unit of its profile. */
+export function formatValue(value: number, { kind, factor, rate }: Unit): string {
+  const amount = value * factor;
+  if (kind === 'time') return rate ? formatLoad(amount / 1e9, rate) : formatNanos(amount);
+  return `${kind === 'bytes' ? formatBytes(amount) : formatCount(amount)}${rate ? '/s' : ''}`;
 }
 
-/** The value of a step as people read it: cores, bytes a second, or how much there was. */
+/** The value of a step for each second. A level stays as it is. */
 export function toRate(value: number, type: ProfileType, seconds: number): number {
-  if (!type.cumulative) return value;
-  return type.unit === 'nanoseconds' ? value / 1e9 / seconds : value / seconds;
+  return type.cumulative ? value / seconds : value;
 }
 
-export function rateUnit(type: ProfileType): string {
-  if (!type.cumulative) return { nanoseconds: '', bytes: 'bytes', count: '' }[type.unit];
-  if (type.unit === 'nanoseconds') return type.group === 'CPU' && !type.id.startsWith('wall:wall') ? 'cores' : 's/s';
-  return type.unit === 'bytes' ? 'B/s' : '/s';
+/** The unit of a type's rate, or of its level if its values do not add up over time. */
+export function rateUnit({ unit, cumulative, onCpu }: ProfileType): Unit {
+  return cumulative ? { ...unit, rate: onCpu ? 'cores' : 'second' } : unit;
 }
 
+/** `rate` is in the unit of the profile for each second: one core is 1e9 nanoseconds. */
 export function formatRate(rate: number, type: ProfileType): string {
-  if (!type.cumulative) return formatValue(rate, type.unit);
-  if (type.unit === 'bytes') return `${formatBytes(rate)}/s`;
-  if (type.unit === 'count') return `${formatCount(rate)}/s`;
-  const size = Math.abs(rate);
-  // Two digits that count: a service may use a thousandth of a core.
-  const text =
-    size >= 1000 ? formatCount(rate) : size >= 1 || size === 0 ? trim(rate.toFixed(size >= 100 ? 0 : 2)) : small(rate);
-  return `${text} ${rateUnit(type)}`;
+  return formatValue(rate, rateUnit(type));
 }
 
+/** Seconds for each second. */
+function formatLoad(load: number, rate: 'cores' | 'second'): string {
+  const size = Math.abs(load);
+  const text = size >= 1000 ? formatCount(size) : size >= 1 ? trim(size.toFixed(size >= 100 ? 0 : 2)) : small(size);
+  return `${sign(load, text)}${text} ${rate === 'second' ? 's/s' : text === '1' ? 'core' : 'cores'}`;
+}
+
+/** Two significant digits of a number below 1: a service may use a thousandth of a core. */
 function small(value: number): string {
   const digits = Math.min(8, 1 - Math.floor(Math.log10(Math.abs(value))));
   return trim(value.toFixed(digits));

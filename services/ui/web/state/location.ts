@@ -53,7 +53,8 @@ export function href(page: Page, params: URLSearchParams | Changes = {}): string
 export function go(address: string, how: 'push' | 'replace' = 'push') {
   const url = new URL(address, window.location.href);
   if (url.href === window.location.href) return;
-  window.history[how === 'push' ? 'pushState' : 'replaceState'](null, '', url);
+  if (how === 'push') window.history.pushState(null, '', url);
+  else window.history.replaceState(window.history.state, '', url);
   const from = location.value.page;
   location.value = read(url);
   if (location.value.page !== from) window.scrollTo(0, 0);

@@ -1,12 +1,16 @@
 /** The display options of flame graphs, kept in the address: the same for all graphs of a page. */
 
+import { type Arrangement, changesStacks } from '../flame/arrange';
+import { COLLAPSES, type Collapse } from '../flame/collapse';
 import type { ColorBy } from '../flame/colors';
-import { location } from './location';
+import type { Order } from '../flame/layout';
+import { location, set } from './location';
 
 export type View = 'graph' | 'both' | 'table';
 
 export interface Look {
   view: View;
+  arrangement: Arrangement;
   upwards: boolean;
   colorBy: ColorBy;
   /** Differences are compared as shares of their sides, which does not depend on load. */
@@ -14,15 +18,42 @@ export interface Look {
   search: string;
 }
 
+const defaultOrder = (inverted: boolean): Order => (inverted ? 'heaviest' : 'name');
+
 export function look(defaultView: View = 'graph'): Look {
   const { params } = location.value;
   const one = <T extends string>(name: string, allowed: readonly T[], otherwise: T): T =>
     allowed.find((value) => value === params.get(name)) ?? otherwise;
+  const inverted = params.get('invert') === '1';
   return {
     view: one('view', ['graph', 'both', 'table'], defaultView),
+    arrangement: {
+      inverted,
+      collapse: COLLAPSES.filter((kind) => params.getAll('collapse').includes(kind)),
+      order: one('order', ['name', 'heaviest'], defaultOrder(inverted)),
+    },
     upwards: params.get('shape') === 'flame',
     colorBy: one('color', ['package', 'value'], 'package'),
     relative: params.get('values') !== 'absolute',
     search: params.get('search') ?? '',
   };
+}
+
+/** The frames that a page asks for. Inverting and collapsing add up many small frames, so they need more of them. */
+export function defaultNodes(): number {
+  return changesStacks(look().arrangement) ? 65_536 : 8192;
+}
+
+/** The path in focus does not exist in the other tree, so the zoom ends. */
+export function setInverted(inverted: boolean) {
+  if (inverted !== look().arrangement.inverted) set({ invert: inverted ? '1' : null, focus: null });
+}
+
+export function toggleCollapse(kind: Collapse) {
+  const { collapse } = look().arrangement;
+  set({ collapse: COLLAPSES.filter((one) => collapse.includes(one) !== (one === kind)), focus: null });
+}
+
+export function setOrder(order: Order) {
+  set({ order: order === defaultOrder(look().arrangement.inverted) ? null : order });
 }

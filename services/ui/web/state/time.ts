@@ -1,7 +1,7 @@
 /** The range of the page, and the moment that `now` means. */
 
 import { computed, effect, signal } from '@preact/signals';
-import { BadRange, type Range, resolve, type Span } from '../query/time';
+import { BadRange, type Range, resolve, type Span, withZone } from '../query/time';
 import { location, set } from './location';
 import { utc } from './session';
 
@@ -38,6 +38,27 @@ export function setSpan(next: Span) {
 
 /** Seconds between refreshes; 0 = none. */
 export const refreshEvery = computed(() => Math.max(0, Number(location.value.params.get('refresh')) || 0));
+
+const TIME_PARAMETERS = ['from', 'until', 'leftFrom', 'leftUntil', 'rightFrom', 'rightUntil'];
+
+/** Writes the zone into each date of the address that has none, so that the address means the same range everywhere. */
+export function keepZonesInAddress() {
+  effect(() => {
+    const { params } = location.value;
+    const changes = TIME_PARAMETERS.flatMap((name) => {
+      const text = params.get(name) ?? '';
+      const zoned = withZone(text, utc.value);
+      return zoned === text ? [] : [[name, zoned]];
+    });
+    if (changes.length > 0) set(Object.fromEntries(changes), 'replace');
+  });
+}
+
+/** `now` advances with another page or another query. It stays while the user looks into one result. */
+export function refreshByNavigation() {
+  const subject = computed(() => `${location.value.page} ${location.value.params.get('query')}`);
+  subject.subscribe(refresh);
+}
 
 export function refreshByClock() {
   effect(() => {

@@ -1,0 +1,14 @@
+import { functionEnd } from '../flame/names';
+
+/** A whole name on one line. If it lacks room, the arguments are cut first, and then the beginning of the path. */
+export function FunctionName({ name }: { name: string }) {
+  const end = functionEnd(name);
+  return (
+    <span class="function-name" title={name}>
+      <span class="name-head">
+        <bdi>{name.slice(0, end)}</bdi>
+      </span>
+      {end < name.length && <span class="name-tail">{name.slice(end)}</span>}
+    </span>
+  );
+}
