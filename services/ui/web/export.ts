@@ -13,6 +13,8 @@ const MOST_FUNCTIONS = 1_000_000;
 
 interface Shown {
   graph: FlameGraph;
+  /** Loads the graph with the stored sums, if `graph` shows levels or costs. */
+  sums?(): Promise<FlameGraph>;
   selection?: Selection;
   unit: Unit;
   name: string;
@@ -34,9 +36,12 @@ function cell(text: string): string {
   return `"${plain.replaceAll('"', '""')}"`;
 }
 
-async function csv({ graph, selection }: Shown): Promise<string[]> {
+const sumsOf = async ({ graph, sums }: Shown) => (await sums?.()) ?? graph;
+
+async function csv(shown: Shown): Promise<string[]> {
+  const { graph, selection } = shown;
   if (graph.difference) {
-    const rows = functionsOf(graph).map(
+    const rows = functionsOf(await sumsOf(shown)).map(
       (f) => `${cell(f.name)},${f.leftSelf},${f.rightSelf},${f.rightSelf - f.leftSelf}\n`,
     );
     return ['function,baseline self,comparison self,change\n', ...rows];
@@ -62,8 +67,8 @@ async function content(form: keyof typeof ENDINGS, shown: Shown, options: Pictur
   const text = (parts: string[], type = 'text/plain') => new Blob(parts, { type });
   if (form === 'png') return png(graph, options, options.scheme === 'light' ? '#ffffff' : '#1a1e25');
   if (form === 'svg') return text(svg(graph, options), 'image/svg+xml');
-  if (form === 'collapsed') return text(collapsed(graph));
-  if (form === 'speedscope') return text(speedscope(graph, name, unit), 'application/json');
+  if (form === 'collapsed') return text(collapsed(await sumsOf(shown)));
+  if (form === 'speedscope') return text(speedscope(await sumsOf(shown), name, unit), 'application/json');
   if (form === 'csv') return text(await csv(shown), 'text/csv');
   if (!selection) throw new Error('Only queries can be exported in this form.');
   return form === 'pprof' ? pprof(selection) : text([await querier.dot(selection)]);

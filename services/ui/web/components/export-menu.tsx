@@ -11,6 +11,8 @@ import { Popover } from './popover';
 
 interface Props {
   graph: FlameGraph;
+  /** Loads the graph with the stored sums, if `graph` shows levels or costs. */
+  sums?(): Promise<FlameGraph>;
   /** Absent for graphs that are not from a query. */
   selection?: Selection;
   /** Of a difference: the selection that the other is compared with. */

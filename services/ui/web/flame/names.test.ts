@@ -75,6 +75,8 @@ const NAMES: Record<string, readonly (readonly [string, string, string, string])
     ['<shop::Cart<T> as core::fmt::Debug>::fmt', 'Cart::fmt', 'fmt', 'shop'],
     ['<&mut serde_json::de::Reader<R> as serde::Read>::next', 'Reader::next', 'next', 'serde_json'],
     ['core::fmt::num::<impl core::fmt::Display for u64>::fmt', 'u64::fmt', 'fmt', 'core'],
+    ['core::str::<impl str>::len', 'str::len', 'len', 'core'],
+    ['<<shop::Cart as core::Drop>::drop::Guard<T> as core::Drop>::drop', 'Guard::drop', 'drop', 'shop'],
     ['shop::run::<fn(u8) -> shop::Item>', 'shop::run', 'run', 'shop'],
     ['shop::cart::{impl#3}::add::{closure#0}', 'cart::add::{closure#0}', 'add::{closure#0}', 'shop'],
     ['core::ops::FnOnce::call_once{{vtable.shim}}', 'FnOnce::call_once', 'call_once', 'core'],
@@ -128,11 +130,19 @@ test.each([
   expect(functionEnd(head + tail)).toBe(head.length);
 });
 
-test.each(['', '.', '::', '/', '<', '>>)', 'a::<', '<<a as b> as c>::', '<'.repeat(5000), '<a::'.repeat(5000)])(
-  'malformed name %# fits its frame',
-  (name) => {
-    expect(longestFitting(name, 3).length).toBeLessThanOrEqual(3);
-    expect(name).toContain(packageOf(name));
-    expect(functionEnd(name)).toBeLessThanOrEqual(name.length);
-  },
-);
+test.each([
+  '',
+  '.',
+  '::',
+  '/',
+  '<',
+  '>>)',
+  'a::<',
+  '<<a as b> as c>::',
+  '<'.repeat(5000),
+  'a::<impl '.repeat(500) + '>'.repeat(500),
+])('malformed name %# fits its frame', (name) => {
+  expect(longestFitting(name, 3).length).toBeLessThanOrEqual(3);
+  expect(name).toContain(packageOf(name));
+  expect(functionEnd(name)).toBeLessThanOrEqual(name.length);
+});

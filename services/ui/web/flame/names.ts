@@ -7,6 +7,22 @@ const CONSTRUCTOR = /^\.c?ctor$|^<(cl)?init>$/;
 /** The modules of these libraries say less than their functions. */
 const STANDARD = new Set(['std', 'core', 'alloc']);
 
+/** A cache is emptied when it has this many names. */
+const MOST_CACHED = 20_000;
+
+/** Drawing asks for the same names in each frame of an animation, and after each query. */
+function cached<T>(compute: (name: string) => T): (name: string) => T {
+  const results = new Map<string, T>();
+  return (name) => {
+    const known = results.get(name);
+    if (known !== undefined) return known;
+    if (results.size >= MOST_CACHED) results.clear();
+    const result = compute(name);
+    results.set(name, result);
+    return result;
+  };
+}
+
 /** The directory of a source file, or the installed package that holds it. */
 function packageOfFile(file: string): string {
   const installed = /^.*(?:site-packages|dist-packages|node_modules|gems)\/((?:@[^/]+\/)?[^/]+)/.exec(file);
@@ -14,13 +30,13 @@ function packageOfFile(file: string): string {
 }
 
 /** The part of a name that says where the function comes from. Functions of one package have one colour. */
-export function packageOf(name: string): string {
+export const packageOf = cached((name): string => {
   const { file, module, directory, parts, main } = parseName(name);
   if (file) return packageOfFile(file);
   if (module) return module;
   const first = parts[0];
   if (!first) return name;
-  if (first.type) return packageOf(first.type);
+  if (first.type) return /\w+(?=::)/.exec(first.type)?.[0] ?? first.type;
   if (parts[1]?.separator === '::') return first.text;
   if (directory) {
     // The JVM writes `java/util/HashMap.put`, Go `encoding/json.Unmarshal`.
@@ -36,10 +52,10 @@ export function packageOf(name: string): string {
         owners.findIndex((text) => CAPITAL.test(text)),
       );
   return length > 1 ? owners.slice(0, length).join('.') : first.text;
-}
+});
 
 function joined(parts: readonly Part[]): string {
-  const text = ({ type, text }: Part) => (type ? (shortForms(type).at(-1) ?? text) : text);
+  const text = ({ type, text }: Part) => (type ? (parseName(type).parts.at(-1)?.text ?? text) : text);
   return parts.map((part, i) => (i > 0 ? part.separator : '') + text(part)).join('');
 }
 
@@ -60,11 +76,11 @@ export function shortName(name: string): string {
 }
 
 /** Shorter forms of a name, the longest first. Each of them names the function. */
-export function shorterNames(name: string): string[] {
+export const shorterNames = cached((name): readonly string[] => {
   const { file, directory } = parseName(name);
   const path = file ? file.slice(0, file.lastIndexOf('/') + 1) : directory;
   return [name.replace(path, ''), ...shortForms(name)].filter((form) => form !== '' && form.length < name.length);
-}
+});
 
 /** The position after the function's own name. Arguments, a hash or a file may follow. */
 export function functionEnd(name: string): number {

@@ -52,6 +52,7 @@ const SUFFIX =
 /** These contain brackets, spaces or separators that have no such meaning there. */
 const ATOMS =
   /\boperator(?:\(\)|\[\]|[-<>=!+*/%&|^~,]+(?: (?=<))?| [\w ]+(?:\[\])?)|(?<=#)[^\w\s]+$|(?<=\.)\.c?ctor|[/.]0x[0-9a-f]+/g;
+const BRACKETS = /->|[<>()[\]{}]/g;
 const SEPARATOR = /::|[.#+]/g;
 /** Closures and the parts that a compiler has split off. They say nothing without the function before them. */
 const CLOSURE =
@@ -62,16 +63,17 @@ const UNNAMED = /^(?:\(anonymous namespace\)|\{impl#\d+\}|<locals>|<>c\w*|)$/;
 /** The text with the same length, in which atoms and the content of brackets are plain letters. */
 function masked(text: string): string {
   const plain = text.replace(ATOMS, (atom) => 'x'.repeat(atom.length));
-  if (!/[<([{]/.test(plain)) return plain;
-  let depth = 0;
   let result = '';
-  for (let i = 0; i < plain.length; i += 1) {
-    const c = plain.charAt(i);
-    if ('<([{'.includes(c)) result += depth++ === 0 ? '(' : 'x';
-    else if (depth > 0 && '>)]}'.includes(c) && plain.slice(i - 1, i + 1) !== '->') result += --depth === 0 ? ')' : 'x';
-    else result += depth > 0 ? 'x' : c;
+  let depth = 0;
+  for (const { 0: mark, index } of plain.matchAll(BRACKETS)) {
+    if (mark === '->') continue;
+    if ('<([{'.includes(mark)) {
+      if (depth++ === 0) result += `${plain.slice(result.length, index)}(`;
+    } else if (depth > 0 && --depth === 0) {
+      result = `${result.padEnd(index, 'x')})`;
+    }
   }
-  return result;
+  return depth > 0 ? result.padEnd(plain.length, 'x') : result + plain.slice(result.length);
 }
 
 function partOf(raw: string, mask: string, separator: string, start: number): Part {
@@ -81,15 +83,14 @@ function partOf(raw: string, mask: string, separator: string, start: number): Pa
     return { separator, text, end: start + text.length, bare: bracket < 0 };
   }
   const end = start + raw.length;
-  if (raw.startsWith('<') && mask.endsWith(')') && /::| as | for /.test(raw)) {
+  if (raw.startsWith('<') && mask.endsWith(')') && /::| as |^<impl /.test(raw)) {
     const inner = raw.slice(1, -1);
     const innerMask = masked(inner);
     const [as, of] = [innerMask.indexOf(' as '), innerMask.indexOf(' for ')];
     const type = inner
       .slice(of < 0 ? 0 : of + 5, as < 0 ? undefined : as)
       .replace(/^(?:&|\*const |\*?mut |dyn |impl )+/, '');
-    // Types in types end here, which bounds the recursion of the callers.
-    if (!type.startsWith('<')) return { separator, text: raw, end, type };
+    return { separator, text: raw, end, type };
   }
   // Go's `(*List[int])`, C++'s `{lambda(int)#1}` and .NET's `<Main>b__0(int)` lose their parameters.
   return { separator, text: raw.replace(/(?<=\w)(?:\[.*\]|\(.*\))/, ''), end };
