@@ -41,7 +41,8 @@ test('the addresses of Pyroscope open the matching pages', async ({ page }) => {
   const { left, right } = (await diff) as unknown as Sides;
   expect(left.labelSelector).toContain('version="2.3.1"');
   expect(right.labelSelector).toContain('version="2.4.0"');
-  expect(left.end).toBe(right.start);
+  // The call includes the end of a range, so that a profile on the border would count twice.
+  expect(left.end).toBe(right.start - 1);
   await page.goto(`comparison?${new URLSearchParams({ query: QUERY, ...times, against: '1d' })}`);
   await expect(page.getByRole('application')).toHaveCount(2);
   await page.goto(`tag-explorer?${new URLSearchParams({ query: QUERY, ...times })}`);
@@ -76,9 +77,12 @@ test('functions are sorted out by how they changed', async ({ page }) => {
   await expect(rows.first()).toContainText('applyDiscounts');
   await page.getByRole('button', { name: 'Grew' }).click();
   await expect(rows).toHaveCount(1);
-  await page.getByRole('button', { name: 'Shares' }).click();
+  // The shares of the other functions fell, but their cost did not.
   await page.getByRole('button', { name: 'Shrank' }).click();
-  await expect(rows.first()).toContainText('−');
+  await expect(rows).toHaveCount(0);
+  const reversed = { query: QUERY, leftFrom: 'now-1h', from: 'now-25h', until: 'now-24h', only: 'shrank' };
+  await page.goto(`diff?${new URLSearchParams(reversed)}`);
+  await expect(rows).toHaveText([/applyDiscounts.*−[\d.]+ pp/]);
 });
 
 test('zoom and search hold for both sides of a comparison', async ({ page }) => {
@@ -112,7 +116,6 @@ test('each side is dragged in the timeline that both share', async ({ page }) =>
   const before = (await first) as unknown as Sides;
   const timeline = page.getByRole('region', { name: 'Timeline', exact: true });
   const times = ({ left, right }: Sides) => [left.start, left.end, right.start, right.end].join();
-  // The graph and the table ask once each.
   const other = (sides: Sides) => (body: Record<string, unknown>) => times(body as unknown as Sides) !== times(sides);
   const whole = asked(page, 'Diff', other(before));
   await drag(page, timeline.getByRole('button', { name: /^Baseline: / }), -150);

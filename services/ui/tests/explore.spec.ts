@@ -20,8 +20,11 @@ async function frame(page: Page, ...keys: string[]): Promise<string> {
   return (await page.locator('.selected-frame').innerText()).trim();
 }
 
-test('the total is that of the API, and the sum of the timeline', async ({ page, request }) => {
-  const [graph, series] = [asked(page, 'SelectMergeStacktraces'), asked(page, 'SelectSeries')];
+test('the total is that of the API, and the sum behind the timeline', async ({ page, request }) => {
+  const [graph, series] = [
+    asked(page, 'SelectMergeStacktraces'),
+    asked(page, 'SelectQuantities', (body) => 'step' in body),
+  ];
   await page.goto(address());
   const shown = Number(await page.locator('[data-total]').getAttribute('data-total'));
   expect(shown).toBeGreaterThan(0);
@@ -34,11 +37,8 @@ test('the total is that of the API, and the sum of the timeline', async ({ page,
     ).json();
   const answer = await call('SelectMergeStacktraces', await graph);
   expect(shown).toBe(Number(answer.flamegraph.total));
-  const { series: lines } = await call('SelectSeries', await series);
-  const sum = lines
-    .flatMap((one: { points: { value: number }[] }) => one.points)
-    .reduce((n: number, p: { value: number }) => n + p.value, 0);
-  expect(sum).toBe(shown);
+  const { total } = await call('SelectQuantities', await series);
+  expect(total.summary.sum).toBe(shown);
 });
 
 test('each kind of label filter reaches the server as chosen', async ({ page }) => {
@@ -111,25 +111,10 @@ test('dragging in the timeline narrows the range, and back widens it again', asy
   await expect(page.locator('[data-total]')).toHaveAttribute('data-total', before ?? '');
 });
 
-test('a click in the timeline opens one profile', async ({ page }) => {
-  await page.goto(address());
-  const chart = page.locator('.timeline .u-over');
-  const box = await chart.boundingBox();
-  if (!box) throw new Error('the chart is not visible');
-  const question = asked(page, 'SelectMergeStacktraces', (body) => Array.isArray(body.profileIdSelector));
-  // Profiles come every 30 seconds: one of these positions has one.
-  for (let x = 0.3; x < 0.7 && !(await page.evaluate(() => location.search)).includes('profile='); x += 0.003) {
-    await page.mouse.click(box.x + box.width * x, box.y + 60);
-  }
-  expect((await question).profileIdSelector).toHaveLength(1);
-  await page.getByRole('button', { name: 'Show all profiles' }).click();
-  await expect(page).not.toHaveURL(/profile=/);
-});
-
 test('a function is found, and shown with its callers, callees and source', async ({ page }) => {
   await page.goto(address());
   await page.getByLabel('Search functions').fill('applyDiscounts');
-  await expect(page.locator('.found')).toContainText('in 1 frames');
+  await expect(page.locator('.found')).toContainText('in 1 frame');
   await page.getByRole('button', { name: 'Next match' }).click();
   await expect(page.locator('.selected-frame')).toContainText('shop/price.applyDiscounts');
   const question = asked(page, 'SelectMergeStacktraces', (body) => body.format === 'PROFILE_FORMAT_SANDWICH');
@@ -157,7 +142,11 @@ test('every control changes what is asked', async ({ page }) => {
   const nodes = asked(page, 'SelectMergeStacktraces', (body) => body.maxNodes === 1024);
   await page.getByLabel('Detail').selectOption('1024');
   await nodes;
-  const day = asked(page, 'SelectMergeStacktraces', (body) => Number(body.end) - Number(body.start) === 24 * 3600_000);
+  const day = asked(
+    page,
+    'SelectMergeStacktraces',
+    (body) => Number(body.end) - Number(body.start) === 24 * 3600_000 - 1,
+  );
   await page.getByRole('button', { name: /^Time range/ }).click();
   await page.getByRole('button', { name: '24h' }).click();
   await day;

@@ -8,7 +8,7 @@ test('the values of a label stand with their cost, and lead to the other pages',
   const rows = page.locator('.functions tbody tr');
   await expect(rows).toHaveCount(2);
   await expect(rows.first()).toContainText('%');
-  const question = asked(page, 'SelectSeries', (body) => String(body.groupBy) === 'version');
+  const question = asked(page, 'SelectQuantities', (body) => String(body.groupBy) === 'version');
   await page.getByRole('button', { name: /^Label:/ }).click();
   await page.getByRole('option', { name: 'version' }).click();
   await question;

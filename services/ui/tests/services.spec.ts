@@ -1,6 +1,6 @@
 import { asked, expect, test } from './fixtures';
 
-test('services are listed by cost, and one click explores the first', async ({ page }) => {
+test('services are listed with their cost, and one click explores the first', async ({ page }) => {
   await page.goto('');
   const rows = page.locator('.service');
   await expect(rows.first()).toContainText('checkout');
@@ -18,7 +18,7 @@ test('services are listed by cost, and one click explores the first', async ({ p
 test('another profile type changes what is asked and shown', async ({ page }) => {
   await page.goto('');
   await expect(page.locator('.service').first()).toBeVisible();
-  const question = asked(page, 'SelectSeries', (body) => String(body.profileTypeID).includes('alloc_space'));
+  const question = asked(page, 'SelectQuantities', (body) => String(body.profileTypeID).includes('alloc_space'));
   await page.getByRole('button', { name: /^Profile type/ }).click();
   await page
     .getByRole('option', { name: /Allocated bytes/ })
@@ -30,7 +30,7 @@ test('another profile type changes what is asked and shown', async ({ page }) =>
 
 test('the change since yesterday leads to the functions behind it', async ({ page }) => {
   await page.goto('');
-  const change = page.getByRole('link', { name: /^checkout: \+[\d.]+ % since yesterday$/ });
+  const change = page.getByRole('link', { name: /^checkout: \+[\d.]+ % since yesterday/ });
   await change.click();
   await expect(page.locator('.functions tbody tr').first()).toContainText('shop/price.applyDiscounts');
 });

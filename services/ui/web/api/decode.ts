@@ -18,3 +18,9 @@ export function number(value: unknown): number {
 export function string(value: unknown): string {
   return typeof value === 'string' ? value : '';
 }
+
+export type Labels = Record<string, string>;
+
+export function labels(value: unknown): Labels {
+  return Object.fromEntries(list(value, fields).map((pair) => [string(pair.name), string(pair.value)]));
+}

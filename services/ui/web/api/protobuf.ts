@@ -48,7 +48,8 @@ export function selectMergeProfile(selection: Selection): Uint8Array<ArrayBuffer
     [1, type],
     [2, selector],
     [3, range.start],
-    [4, range.end],
+    // The call includes the end, and a range of the UI does not.
+    [4, range.end - 1],
     [6, stacks.length > 0 ? stacks : undefined],
     ...each(7, profiles),
     ...each(8, traces),

@@ -1,16 +1,20 @@
 /** `querier.v1.QuerierService`: what can be read, in the shapes that the pages use. */
 
-import { type FlameGraph, fromLevels, type Levels } from '../flame/graph';
-import type { Annotation } from '../query/annotation';
-import type { Range } from '../query/time';
+import { type FlameGraph, fromLevels, type Levels, weighted } from '../flame/graph';
+import { MINUTE, type Range } from '../query/time';
 import type { Answer, Client } from './client';
-import { fields, list, number, string } from './decode';
+import { type Comparison, readComparison } from './comparison';
+import { fields, type Labels, labels, list, number, string } from './decode';
+import { type Quantities, readQuantities, readSummary, type Summary } from './quantities';
 import { readSandwich, type Sandwich } from './sandwich';
 
 const QUERIER = 'querier.v1.QuerierService/';
 
 /** The file names that profilers write for an unknown file. */
 const NO_FILE = new Set(['', 'Unknown', '<unknown>', '??']);
+
+/** A profile that began this long before a step is still looked for in it. */
+const LONGEST_PROFILE = 5 * MINUTE;
 
 export interface Selection {
   type: string;
@@ -23,6 +27,8 @@ export interface Selection {
   profiles?: readonly string[] | undefined;
   spans?: readonly string[] | undefined;
   traces?: readonly string[] | undefined;
+  /** Graphs and tables hold the mean rate or level, of all instances or of one. They hold sums by default. */
+  values?: 'mean' | 'perInstance' | undefined;
 }
 
 /** The functions that a stack must hold, or must not, for it to count. */
@@ -33,8 +39,6 @@ export interface FrameFilter {
   excludeRegex?: readonly string[];
 }
 
-export type Labels = Record<string, string>;
-
 export interface Exemplar {
   profile: string;
   span: string;
@@ -44,16 +48,13 @@ export interface Exemplar {
   labels: Labels;
 }
 
-export interface Point {
-  time: number;
-  value: number;
-  exemplar?: Exemplar;
-  annotations: Annotation[];
-}
-
-export interface Series {
-  labels: Labels;
-  points: Point[];
+export interface MergedGraph extends FlameGraph {
+  /** Some blocks could not be read. */
+  partial: boolean;
+  /** The summary of the selection, if the graph holds means. */
+  summary: Summary | undefined;
+  /** At most this part of the total is attributed to wrong stacks. Sums are exact. */
+  weightError: number;
 }
 
 export interface FunctionRow {
@@ -66,21 +67,6 @@ export interface FunctionTable {
   total: number;
   totalFunctions: number;
   rows: FunctionRow[];
-}
-
-export interface FunctionChange {
-  name: string;
-  leftSelf: number;
-  leftTotal: number;
-  rightSelf: number;
-  rightTotal: number;
-}
-
-export interface ChangeTable {
-  leftTotal: number;
-  rightTotal: number;
-  totalFunctions: number;
-  rows: FunctionChange[];
 }
 
 export interface HeatmapSlot {
@@ -100,7 +86,8 @@ function stackTraceSelector({ callSite, filter }: Selection): object | undefined
   };
 }
 
-export function selectMerge(selection: Selection): Record<string, unknown> {
+/** A selection for the calls whose range ends before `end`, as a range of the UI does. */
+function select(selection: Selection): Record<string, unknown> {
   const stacks = stackTraceSelector(selection);
   return {
     profileTypeID: selection.type,
@@ -114,18 +101,17 @@ export function selectMerge(selection: Selection): Record<string, unknown> {
   };
 }
 
+/** A selection for Pyroscope's calls, whose range includes `end`. */
+export function selectMerge(selection: Selection): Record<string, unknown> {
+  return { ...select(selection), end: selection.range.end - 1 };
+}
+
 function levels(value: unknown): Levels {
   const graph = fields(value);
   return {
     names: list(graph.names, string),
     levels: list(graph.levels, (level) => list(fields(level).values, number)),
   };
-}
-
-function labels(value: unknown): Labels {
-  const found: Labels = {};
-  for (const pair of list(value, fields)) found[string(pair.name)] = string(pair.value);
-  return found;
 }
 
 function exemplar(value: unknown): Exemplar {
@@ -140,17 +126,6 @@ function exemplar(value: unknown): Exemplar {
   };
 }
 
-function point(value: unknown): Point {
-  const p = fields(value);
-  const found = list(p.exemplars, exemplar)[0];
-  return {
-    time: number(p.timestamp),
-    value: number(p.value),
-    ...(found && { exemplar: found }),
-    annotations: list(p.annotations, fields).map(({ key, value }) => ({ key: string(key), value: string(value) })),
-  };
-}
-
 export class Querier {
   constructor(private readonly client: Client) {}
 
@@ -158,38 +133,47 @@ export class Querier {
     return this.client.call(QUERIER + method, message, signal);
   }
 
-  async flameGraph(
-    selection: Selection,
-    maxNodes: number,
-    signal?: AbortSignal,
-  ): Promise<FlameGraph & { partial: boolean }> {
-    const { body, partial } = await this.ask('SelectMergeStacktraces', { ...selectMerge(selection), maxNodes }, signal);
-    return { ...fromLevels(levels(fields(body).flamegraph), 'single'), partial };
+  /** Merges stacks. The integers of the answer, times `scale`, are the values that the selection asks for. */
+  private async merge(selection: Selection, options: object, signal?: AbortSignal) {
+    const { values } = selection;
+    const message = values ? { ...select(selection), weighted: true } : selectMerge(selection);
+    const { body, partial } = await this.ask('SelectMergeStacktraces', { ...message, ...options }, signal);
+    const answer = fields(body);
+    if (values && !answer.quantity) throw new Error('The server is too old to compute means. Upgrade it.');
+    const quantity = fields(answer.quantity);
+    const scale = values ? number(values === 'mean' ? quantity.scale : quantity.scalePerInstance) : 1;
+    return { answer, partial, quantity, scale };
+  }
+
+  async flameGraph(selection: Selection, maxNodes: number, signal?: AbortSignal): Promise<MergedGraph> {
+    const { answer, partial, quantity, scale } = await this.merge(selection, { maxNodes }, signal);
+    const graph = fromLevels(levels(answer.flamegraph), 'single');
+    return {
+      ...(selection.values ? weighted(graph, scale) : graph),
+      partial,
+      summary: selection.values && readSummary(quantity.summary),
+      weightError: number(quantity.weightError),
+    };
   }
 
   async functions(selection: Selection, limit: number, signal?: AbortSignal): Promise<FunctionTable> {
-    const message = { ...selectMerge(selection), format: 'PROFILE_FORMAT_FUNCTIONS', maxNodes: limit };
-    const { body } = await this.ask('SelectMergeStacktraces', message, signal);
-    const table = fields(fields(body).functions);
+    const options = { format: 'PROFILE_FORMAT_FUNCTIONS', maxNodes: limit };
+    const { answer, scale } = await this.merge(selection, options, signal);
+    const table = fields(answer.functions);
     return {
-      total: number(table.total),
+      total: number(table.total) * scale,
       totalFunctions: number(table.totalFunctions),
       rows: list(table.functions, (row) => {
         const f = fields(row);
-        return { name: string(f.name), self: number(f.self), total: number(f.total) };
+        return { name: string(f.name), self: number(f.self) * scale, total: number(f.total) * scale };
       }),
     };
   }
 
   async sandwich(selection: Selection, name: string, maxNodes: number, signal?: AbortSignal): Promise<Sandwich> {
-    const message = {
-      ...selectMerge(selection),
-      format: 'PROFILE_FORMAT_SANDWICH',
-      sandwichFunction: name,
-      maxNodes,
-    };
-    const { body } = await this.ask('SelectMergeStacktraces', message, signal);
-    return readSandwich(name, fields(body).sandwich);
+    const options = { format: 'PROFILE_FORMAT_SANDWICH', sandwichFunction: name, maxNodes };
+    const { answer, scale } = await this.merge(selection, options, signal);
+    return readSandwich(name, answer.sandwich, scale);
   }
 
   /** The call graph for Graphviz. */
@@ -224,51 +208,53 @@ export class Querier {
     return fromLevels(levels(fields(body).flamegraph), 'difference');
   }
 
-  async changes(left: Selection, right: Selection, limit: number, signal?: AbortSignal): Promise<ChangeTable> {
-    const message = {
-      left: selectMerge(left),
-      right: selectMerge(right),
-      format: 'PROFILE_FORMAT_FUNCTIONS',
-      maxNodes: limit,
-    };
-    const { body } = await this.ask('Diff', message, signal);
-    const table = fields(fields(body).functions);
-    return {
-      leftTotal: number(table.leftTotal),
-      rightTotal: number(table.rightTotal),
-      totalFunctions: number(table.totalFunctions),
-      rows: list(table.functions, (row) => {
-        const f = fields(row);
-        return {
-          name: string(f.name),
-          leftSelf: number(f.leftSelf),
-          leftTotal: number(f.leftTotal),
-          rightSelf: number(f.rightSelf),
-          rightTotal: number(f.rightTotal),
-        };
-      }),
-    };
+  /** `search` and `functions` narrow the rows before `limit` does. */
+  async compare(
+    left: Selection,
+    right: Selection,
+    options: { limit: number; search?: string; functions?: readonly string[] },
+    signal?: AbortSignal,
+  ): Promise<Comparison> {
+    const message = { left: select(left), right: select(right), ...options };
+    return readComparison((await this.client.call('api/v1/compare', message, signal)).body);
   }
 
-  async series(
+  /** `step` is in milliseconds. Without it the answer has summaries and no points. */
+  async quantities(
     selection: Selection,
-    options: { groupBy?: readonly string[]; limit?: number; exemplars?: boolean; average?: boolean },
+    options: { step?: number; group?: string; limit?: number | undefined },
     signal?: AbortSignal,
-  ): Promise<Series[]> {
-    const { groupBy = [], limit, exemplars = false, average = false } = options;
+  ): Promise<Quantities> {
+    const { step, group, limit } = options;
     const message = {
-      ...selectMerge(selection),
-      groupBy,
-      step: selection.range.step / 1000,
-      ...(limit && { limit }),
-      ...(average && { aggregation: 'TIME_SERIES_AGGREGATION_TYPE_AVERAGE' }),
-      exemplarType: exemplars ? 'EXEMPLAR_TYPE_INDIVIDUAL' : 'EXEMPLAR_TYPE_NONE',
+      ...select(selection),
+      ...(step && { step: step / 1000 }),
+      ...(group && { groupBy: [group], limit }),
+    };
+    return readQuantities(selection.type, (await this.ask('SelectQuantities', message, signal)).body);
+  }
+
+  /** The id of the profile that adds most to the step at `start`: one that began in it, or one that reaches into it. */
+  async profileAt(selection: Selection, start: number, signal?: AbortSignal): Promise<string | undefined> {
+    const { step } = selection.range;
+    const range = { start, end: start + step, step };
+    const message = {
+      ...selectMerge({ ...selection, range }),
+      // A step of this call includes its end and not its start.
+      start: start - 1 - Math.floor(LONGEST_PROFILE / step) * step,
+      step: step / 1000,
+      exemplarType: 'EXEMPLAR_TYPE_INDIVIDUAL',
     };
     const { body } = await this.ask('SelectSeries', message, signal);
-    return list(fields(body).series, (one) => {
-      const s = fields(one);
-      return { labels: labels(s.labels), points: list(s.points, point) };
-    });
+    const points = list(fields(body).series, fields).flatMap((series) => list(series.points, fields));
+    const latest = points.flatMap((point) => list(point.exemplars, exemplar).slice(0, 1)).slice(-2);
+    const parts = await Promise.all(
+      latest.map(async ({ profile }) => {
+        const { total } = await this.quantities({ ...selection, range, profiles: [profile] }, {}, signal);
+        return { profile, part: total.summary.mean * total.summary.coverage };
+      }),
+    );
+    return parts.filter(({ part }) => part > 0).sort((a, b) => b.part - a.part)[0]?.profile;
   }
 
   async heatmap(selection: Selection, spans: boolean, signal?: AbortSignal): Promise<HeatmapSlot[]> {

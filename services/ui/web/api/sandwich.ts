@@ -1,6 +1,6 @@
 /** Callers and callees of one function, from the trees that the server sends. */
 
-import { empty, type FlameGraph, linkChildren, TRUNCATED } from '../flame/graph';
+import { empty, type FlameGraph, linkChildren, TRUNCATED, weighted } from '../flame/graph';
 import { fields, list, number, string } from './decode';
 
 export interface Sandwich {
@@ -12,15 +12,16 @@ export interface Sandwich {
   callees: FlameGraph;
 }
 
-export function readSandwich(name: string, value: unknown): Sandwich {
+/** Every value is multiplied by `scale`. */
+export function readSandwich(name: string, value: unknown, scale: number): Sandwich {
   const answer = fields(value);
   const names = list(answer.names, string);
   return {
     name,
-    total: number(answer.total),
-    self: number(answer.self),
-    callers: callTree(names, answer.callers),
-    callees: callTree(names, answer.callees),
+    total: number(answer.total) * scale,
+    self: number(answer.self) * scale,
+    callers: weighted(callTree(names, answer.callers), scale),
+    callees: weighted(callTree(names, answer.callees), scale),
   };
 }
 

@@ -1,131 +1,157 @@
-import type { ComponentChildren } from 'preact';
-import type { FunctionChange, Selection } from '../api/querier';
-import type { Unit } from '../query/profile-type';
-import { formatChange, formatShare, formatValue } from '../query/units';
+import { useEffect, useState } from 'preact/hooks';
+import type { Comparison, FunctionChange } from '../api/comparison';
+import type { Selection } from '../api/querier';
+import { shortName } from '../flame/names';
+import { formatChange } from '../query/units';
+import { countOf } from '../state/chart';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
 import { look } from '../state/look';
-import { querier } from '../state/session';
+import { querier, tenant } from '../state/session';
+import { changeColumn, sideColumns } from './change-columns';
+import { FunctionName } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { Answer } from './notices';
 import { Segments } from './segments';
 
-const MOST = 2000;
-/** Smaller changes of a share are the rounding of samples. */
-const SMALLEST_SHARE = 0.00005;
+export const MOST_CHANGES = 300;
+/** New and gone functions are often small, so their lists are picked from more rows. */
+const MOST_FOR_NEW = 3000;
+const TYPING_MS = 250;
 
-type Kind = 'all' | 'grew' | 'shrank' | 'new' | 'gone';
+const isChange = ({ kind }: FunctionChange) => kind !== 'noise' && kind !== 'moved';
 
-const KINDS: readonly (readonly [Kind, string])[] = [
-  ['all', 'All'],
-  ['grew', 'Grew'],
-  ['shrank', 'Shrank'],
-  ['new', 'New'],
-  ['gone', 'Gone'],
-];
+const FILTERS = [
+  { id: 'all', title: 'All', fits: () => true },
+  { id: 'grew', title: 'Grew', fits: (row: FunctionChange) => isChange(row) && row.change > 0 },
+  { id: 'shrank', title: 'Shrank', fits: (row: FunctionChange) => isChange(row) && row.change < 0 },
+  { id: 'new', title: 'New', fits: (row: FunctionChange) => row.total.left.share === 0 },
+  { id: 'gone', title: 'Gone', fits: (row: FunctionChange) => row.total.right.share === 0 },
+] as const;
 
-interface Props {
-  left: Selection;
-  right: Selection;
-  unit: Unit;
-  search: string;
-  onFunction(name: string): void;
+/** Only a cause has a colour. */
+export function toneOf({ kind }: FunctionChange): string {
+  return kind === 'slower' ? 'grew' : kind === 'faster' ? 'shrank' : 'quiet';
 }
 
-/** The functions of both sides by how much they changed; the one that grew most stands first. */
-export function Changes({ left, right, unit, search, onFunction }: Props) {
-  const { relative, view } = look('both');
-  const only = KINDS.find(([kind]) => kind === location.value.params.get('only'))?.[0] ?? 'all';
-  const table = useLoad(`changes ${JSON.stringify([left, right])}`, (signal) =>
-    querier.changes(left, right, MOST, signal),
+/** The reason for the place of a row. `name` shortens the names of other functions. */
+export function describeChange(row: FunctionChange, name: (name: string) => string): string {
+  const { kind, related, change, total, foldedCount } = row;
+  if (kind === 'noise') return 'within noise';
+  if (kind === 'follows') return `follows ${name(related)}`;
+  if (kind === 'moved')
+    return related ? `moved ${total.right.share > total.left.share ? 'from' : 'to'} ${name(related)}` : 'moved';
+  return [
+    ...(total.left.share === 0 ? ['new'] : total.right.share === 0 ? ['gone'] : []),
+    `${formatChange(1, Math.max(Number.MIN_VALUE, 1 + change))} of the total`,
+    ...(foldedCount > 0 ? [`${countOf(foldedCount, 'function')} changed alike`] : []),
+  ].join(' · ');
+}
+
+/** A text once it has stopped changing. */
+function useSettled(text: string): string {
+  const [settled, setSettled] = useState(text);
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(text), TYPING_MS);
+    return () => clearTimeout(timer);
+  }, [text]);
+  return settled;
+}
+
+interface TableProps {
+  comparison: Comparison;
+  /** The address of a function's timeline. */
+  overTime(name: string): string;
+}
+
+function ChangeTable({ comparison, overTime, fits }: TableProps & { fits(row: FunctionChange): boolean }) {
+  const { type, rows, matched } = comparison;
+  const self = changeColumn<FunctionChange>(
+    'self',
+    'Change, self',
+    type,
+    (row) => row.self,
+    () => 'quiet',
   );
+  const columns: Column<FunctionChange>[] = [
+    {
+      id: 'name',
+      title: 'Function',
+      key: (row) => row.name,
+      cell: (row) => (
+        <>
+          <button type="button" class="link" onClick={() => set({ fn: row.name })}>
+            <FunctionName name={row.name} />
+          </button>
+          <span class="change-note">
+            <span class="clip" title={describeChange(row, String)}>
+              {describeChange(row, shortName)}
+            </span>
+            <a href={overTime(row.name)} data-page aria-label={`${row.name} over time`}>
+              over time
+            </a>
+          </span>
+        </>
+      ),
+    },
+    changeColumn('change', 'Change with callees', type, (row) => row.total, toneOf),
+    ...sideColumns<FunctionChange>(type, (row) => row.total),
+    ...(look('both').view === 'table' ? [{ ...self, minor: true }] : []),
+  ];
   return (
-    <Answer of={table}>
-      {({ rows, leftTotal, rightTotal, totalFunctions }) => {
-        const before = (value: number) => (relative ? value / (leftTotal || 1) : value);
-        const after = (value: number) => (relative ? value / (rightTotal || 1) : value);
-        const grown = (row: FunctionChange) => after(row.rightSelf) - before(row.leftSelf);
-        const grownWhole = (row: FunctionChange) => after(row.rightTotal) - before(row.leftTotal);
-        const amount = (value: number) => (relative ? formatShare(value, 1) : formatValue(value, unit));
-        const change = (value: number) => {
-          if (relative && Math.abs(value) < SMALLEST_SHARE) return <span class="quiet">±0</span>;
-          const text = relative
-            ? `${formatShare(Math.abs(value), 1).replace(' %', '')} pp`
-            : formatValue(Math.abs(value), unit);
-          return (
-            <span
-              class={value > 0 ? 'grew' : value < 0 ? 'shrank' : 'quiet'}
-            >{`${value > 0 ? '+' : value < 0 ? '−' : ''}${text}`}</span>
-          );
-        };
-        const fits: Record<Kind, (row: FunctionChange) => boolean> = {
-          all: () => true,
-          grew: (row) => row.leftTotal > 0 && grown(row) > 0,
-          shrank: (row) => row.rightTotal > 0 && grown(row) < 0,
-          new: (row) => row.leftTotal === 0,
-          gone: (row) => row.rightTotal === 0,
-        };
-        const numeric = (
-          id: string,
-          title: string,
-          key: (r: FunctionChange) => number,
-          cell: (v: number) => ComponentChildren,
-        ) => ({
-          id,
-          title,
-          numeric: true,
-          key,
-          cell: (row: FunctionChange) => cell(key(row)),
-        });
-        const columns: Column<FunctionChange>[] = [
-          {
-            id: 'name',
-            title: 'Function',
-            key: (row) => row.name,
-            cell: (row) => (
-              <button type="button" class="link name" title={row.name} onClick={() => onFunction(row.name)}>
-                {row.name}
-              </button>
-            ),
-          },
-          numeric('change', 'Change, self', grown, change),
-          numeric('before', 'Baseline', (row) => before(row.leftSelf), amount),
-          numeric('after', 'Comparison', (row) => after(row.rightSelf), amount),
-          ...(view === 'table' ? [numeric('whole', 'Change with callees', grownWhole, change)] : []),
-        ];
-        return (
-          <div class="changes">
-            <div class="row">
-              <Segments<Kind>
-                label="Which functions"
-                value={only}
-                options={KINDS}
-                onPick={(kind) => set({ only: kind === 'all' ? null : kind })}
-              />
-              <span class="quiet">
-                Total {formatValue(leftTotal, unit)} → {formatValue(rightTotal, unit)} (
-                {formatChange(leftTotal, rightTotal)})
-              </span>
-            </div>
-            <FunctionTable
-              caption="Functions by how much they changed"
-              rows={rows.filter(fits[only])}
-              columns={columns}
-              name={(row) => row.name}
-              param="sort"
-              defaultSort="-change"
-              search={search}
-              footer={
-                totalFunctions > rows.length && (
-                  <p class="quiet pad">
-                    The largest {rows.length} of {totalFunctions} functions.
-                  </p>
-                )
-              }
-            />
-          </div>
-        );
-      }}
-    </Answer>
+    <FunctionTable
+      caption="Functions by how much they changed, the causes first"
+      rows={rows.filter(fits)}
+      columns={columns}
+      name={(row) => row.name}
+      rowClass={(row) => row.kind}
+      param="sort"
+      defaultSort="rank"
+      search=""
+      footer={
+        matched > rows.length && (
+          <p class="quiet pad">
+            The {rows.length.toLocaleString('en')} largest changes of {countOf(matched, 'function')}. The search finds
+            all.
+          </p>
+        )
+      }
+    />
+  );
+}
+
+interface Props extends TableProps {
+  left: Selection;
+  right: Selection;
+  search: string;
+}
+
+/** The functions of both sides in the server's order: the causes of the change first, noise last. */
+export function Changes({ left, right, search: typed, comparison, overTime }: Props) {
+  const { params } = location.value;
+  const filter = FILTERS.find(({ id }) => id === params.get('only')) ?? FILTERS[0];
+  const search = useSettled(typed.trim());
+  const more = (filter.id === 'new' || filter.id === 'gone') && comparison.matched > comparison.rows.length;
+  const options = { limit: more ? MOST_FOR_NEW : MOST_CHANGES, search };
+  const question = search || more ? `${tenant.value} changes ${JSON.stringify([left, right, options])}` : undefined;
+  const narrowed = useLoad(question, (signal) => querier.compare(left, right, options, signal));
+  const table = (data: Comparison) => <ChangeTable comparison={data} overTime={overTime} fits={filter.fits} />;
+  return (
+    <div class="changes">
+      <div class="row">
+        <Segments<string>
+          label="Which functions"
+          value={filter.id}
+          options={FILTERS.map(({ id, title }) => [id, title])}
+          onPick={(id) => set({ only: id === 'all' ? null : id })}
+        />
+        {params.has('sort') && (
+          <button type="button" class="link" onClick={() => set({ sort: null }, 'replace')}>
+            Causes first
+          </button>
+        )}
+      </div>
+      {question ? <Answer of={narrowed}>{table}</Answer> : table(comparison)}
+    </div>
   );
 }

@@ -1,10 +1,10 @@
-import type { Selection, Series } from '../api/querier';
+import type { Summary } from '../api/quantities';
+import type { Selection } from '../api/querier';
 import { type ProfileType, profileType } from '../query/profile-type';
 import { describeSpan, type Range, roughly } from '../query/time';
-import { formatRate, formatValue, toRate } from '../query/units';
 import { type Chart, loadChart } from '../state/chart';
 import { useLoad } from '../state/load';
-import { location, set } from '../state/location';
+import { location } from '../state/location';
 import { formatSegments, segmentsOf } from '../state/segments';
 import { allMatchers } from '../state/selection';
 import { scheme, tenant, utc } from '../state/session';
@@ -12,31 +12,32 @@ import { SAME, type Sides, setSide } from '../state/sides';
 import { now } from '../state/time';
 import { Brush, type Period } from './brush';
 import { Filters } from './filters';
-import { Answer, Problem } from './notices';
+import { Answer } from './notices';
 import { Popover } from './popover';
 import { RangeForm } from './range-picker';
+import { SideSummary } from './side-summary';
 import { highestOf, Timeline } from './timeline';
 
 /** The baseline, the comparison, and both where their labels are the same. */
 const COLORS = { light: ['#1864ab', '#c2410c', '#566070'], dark: ['#74c0fc', '#ffa94d', '#a6b0bf'] };
 
 type Which = 'left' | 'right';
+export type OfSides<T> = Partial<Record<Which, T | undefined>>;
 const TITLES: Record<Which, string> = { left: 'Baseline', right: 'Comparison' };
 
 interface SideProps {
   which: Which;
   sides: Sides;
   type: ProfileType;
-  /** The sum of the merged profiles, as the server answered it. */
-  total: number | undefined;
+  summary: Summary | undefined;
 }
 
-/** A side with its time, its sum, and what only it selects. */
-function SideHead({ which, sides, type, total }: SideProps) {
+/** A side with its time, its mean, and what only it selects. */
+function SideHead({ which, sides, type, summary }: SideProps) {
   const title = TITLES[which];
   const side = sides[which];
   const { choice } = side;
-  const { range, problem } = side.resolved;
+  const { range } = side.resolved;
   const shown = describeSpan(side.span, now.value, utc.value);
   return (
     <section class={`side ${which}`} aria-label={title}>
@@ -61,22 +62,15 @@ function SideHead({ which, sides, type, total }: SideProps) {
           onChange={(matchers) => setSide(which, { choice: { ...choice, type: type.id, matchers } })}
         />
       )}
-      {total !== undefined && range && type.cumulative && (
-        <b class="side-amount">
-          {formatRate(toRate(total, type, (range.end - range.start) / 1000), type)}
-          <span class="quiet"> {formatValue(total, type.unit)}</span>
-        </b>
-      )}
-      {problem && <Problem error={new Error(problem)} />}
-      {side.problem && <Problem error={new Error(side.problem)} />}
+      {summary && <SideSummary summary={summary} type={type} />}
     </section>
   );
 }
 
 interface Props {
   sides: Sides;
-  selections: Partial<Record<Which, Selection>>;
-  totals: Partial<Record<Which, number>>;
+  selections: OfSides<Selection>;
+  summaries: OfSides<Summary>;
   typeId: string;
 }
 
@@ -91,20 +85,17 @@ function linesOf({ left, right }: Record<Which, Selection>): Line[] {
   const { range: _, ...before } = left;
   const { range: __, ...after } = right;
   if (JSON.stringify(before) === JSON.stringify(after)) return [{ title: 'total', color: 2, selection: after }];
-  return [
-    { title: 'baseline', color: 0, selection: before },
-    { title: 'comparison', color: 1, selection: after },
-  ];
+  const comparison = { title: 'comparison', color: 1, selection: after };
+  // Two types have no common scale.
+  return before.type === after.type ? [{ title: 'baseline', color: 0, selection: before }, comparison] : [comparison];
 }
 
 async function loadLines(lines: readonly Line[], range: Range, signal: AbortSignal): Promise<Chart> {
   const charts = await Promise.all(lines.map(({ selection }) => loadChart({ ...selection, range }, {}, signal)));
-  const none: Series = { labels: {}, points: [] };
-  const type = profileType(lines[0]?.selection.type ?? '');
   return {
-    series: charts.map(({ series }) => series[0] ?? none),
-    names: lines.map((l) => l.title),
-    type,
+    lines: charts.map(({ total }, i) => ({ ...total, name: lines[i]?.title ?? '' })),
+    annotated: charts.flatMap(({ annotated }) => annotated),
+    type: charts[0]?.type ?? profileType(''),
     range,
     group: '',
   };
@@ -178,37 +169,16 @@ function Stretches({ sides, selections }: { sides: Sides; selections: Record<Whi
   );
 }
 
-/** Offers a baseline that has profiles, where the one chosen has none. */
-function EmptyBaseline({ of: { start, end, step } }: { of: Range }) {
-  const middle = start + Math.round((end - start) / step / 2) * step;
-  const halves = { leftFrom: start, leftUntil: middle, from: middle, until: end };
-  const times = Object.fromEntries(Object.entries(halves).map(([name, time]) => [name, String(time)]));
-  return (
-    <p class="notice">
-      The baseline has no profiles.{' '}
-      <button
-        type="button"
-        class="link"
-        onClick={() => set({ ...times, against: null, rightFrom: null, rightUntil: null })}
-      >
-        Compare the two halves of this time instead
-      </button>
-    </p>
-  );
-}
-
 /** Both sides of a comparison in one timeline, each with a period that can be dragged. */
-export function ComparisonTimeline({ sides, selections, totals, typeId }: Props) {
+export function ComparisonTimeline({ sides, selections, summaries, typeId }: Props) {
   const { left, right } = selections;
-  const type = profileType(typeId);
   return (
     <section class="card" aria-label="Timeline">
       <header class="sides">
-        <SideHead which="left" sides={sides} type={type} total={totals.left} />
-        <SideHead which="right" sides={sides} type={type} total={totals.right} />
+        <SideHead which="left" sides={sides} type={profileType(left?.type ?? typeId)} summary={summaries.left} />
+        <SideHead which="right" sides={sides} type={profileType(typeId)} summary={summaries.right} />
       </header>
-      {left && right && <Stretches sides={sides} selections={{ left, right }} />}
-      {right && totals.left === 0 && totals.right !== 0 && !sides.separate && <EmptyBaseline of={right.range} />}
+      {left && right && <Stretches key={typeId} sides={sides} selections={{ left, right }} />}
     </section>
   );
 }

@@ -1,20 +1,24 @@
+import { isIncomplete, type Summary } from '../api/quantities';
 import type { Selection } from '../api/querier';
 import type { ProfileType } from '../query/profile-type';
 import { formatPeriod } from '../query/time';
-import { formatRate, formatValue, toRate } from '../query/units';
+import { formatRate, formatShare, formatValue } from '../query/units';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
+import { defaultNodes } from '../state/look';
 import { formatPath, parsePath } from '../state/path';
-import { querier, utc } from '../state/session';
+import { querier, tenant, utc } from '../state/session';
 import { ExportMenu } from './export-menu';
 import { Functions } from './functions';
 import { GraphPanel } from './graph-panel';
 import { Answer } from './notices';
+import { formatInstances } from './side-summary';
 import { StackFilters } from './stack-filters';
 import { TraceFilter } from './trace-filter';
 
 const NODES = [1024, 8192, 16384, 65536, 262144];
-const DEFAULT_NODES = 8192;
+/** A smaller part of a graph may be attributed to wrong stacks without a note. */
+const NOTABLE_ERROR = 0.02;
 
 interface Props {
   selection: Selection;
@@ -36,14 +40,36 @@ function Detail({ nodes }: { nodes: number }) {
   );
 }
 
+/** The mean of a selection. The heading has it already for a level. */
+function Mean({ summary, type, single }: { summary: Summary; type: ProfileType; single: boolean }) {
+  if (summary.coverage === 0) return null;
+  const instances = formatInstances(summary.instances);
+  const parts = [
+    type.cumulative ? `${formatRate(summary.mean, type)} on average` : 'on average',
+    ...(instances === formatInstances(1) ? [] : [`${instances}, ${formatRate(summary.perInstance, type)} each`]),
+    ...(isIncomplete(summary) && !single ? [`${formatShare(summary.coverage, 1)} of the range has data`] : []),
+  ];
+  return <span class="mean">{parts.join(' · ')}</span>;
+}
+
+/** The mean rate beside a graph of sums, which does not wait for it. */
+function MeanRate({ selection }: { selection: Selection }) {
+  const question = `${tenant.value} mean ${JSON.stringify(selection)}`;
+  const { data, error } = useLoad(question, (signal) => querier.quantities(selection, {}, signal), question);
+  if (error) return <span class="warning">No average: {error.message}</span>;
+  return data ? <Mean summary={data.total.summary} type={data.type} single={isSingle(selection)} /> : null;
+}
+
+const isSingle = ({ profiles = [] }: Selection) => profiles.length > 0;
+
 /** The merged profile of a selection. */
 export function GraphCard({ selection, question, type, name }: Props) {
   const { params } = location.value;
-  const nodes = Number(params.get('nodes')) || DEFAULT_NODES;
+  const nodes = Number(params.get('nodes')) || defaultNodes();
   const callSite = parsePath(params.get('at'));
   const answer = useLoad(`${question} ${nodes} ${callSite.join(';')}`, async (signal) => {
-    const graph = await querier.flameGraph({ ...selection, callSite }, nodes, signal);
-    return { graph, type, range: selection.range };
+    const shown = { ...selection, callSite };
+    return { graph: await querier.flameGraph(shown, nodes, signal), shown };
   });
   const add = (param: 'keep' | 'hide') => (fn: string) => set({ [param]: [...params.getAll(param), fn], focus: null });
   return (
@@ -57,16 +83,19 @@ export function GraphCard({ selection, question, type, name }: Props) {
         </p>
       )}
       <Answer of={answer}>
-        {({ graph, type, range }) => (
+        {({ graph, shown }) => (
           <>
             <header class="card-head">
               <h2 data-total={graph.total}>{formatValue(graph.total, type.unit)}</h2>
-              <span class="quiet">
-                {type.cumulative
-                  ? `${formatRate(toRate(graph.total, type, (range.end - range.start) / 1000), type)} on average · `
-                  : 'all profiles added up · '}
-                {formatPeriod(range, utc.value)}
-              </span>
+              {graph.summary ? (
+                <Mean summary={graph.summary} type={type} single={isSingle(shown)} />
+              ) : (
+                <MeanRate selection={shown} />
+              )}
+              <span class="quiet">{formatPeriod(shown.range, utc.value)}</span>
+              {graph.weightError > NOTABLE_ERROR && (
+                <span class="warning">Up to {formatShare(graph.weightError, 1)} may belong to other stacks.</span>
+              )}
               {graph.partial && <span class="warning">Some blocks could not be read: this is not everything.</span>}
               <span class="fill" />
               <StackFilters />
@@ -86,7 +115,8 @@ export function GraphCard({ selection, question, type, name }: Props) {
                   <Detail nodes={nodes} />
                   <ExportMenu
                     graph={graph}
-                    selection={{ ...selection, callSite }}
+                    selection={{ ...shown, values: undefined }}
+                    {...(shown.values && { sums: () => querier.flameGraph({ ...shown, values: undefined }, nodes) })}
                     unit={type.unit}
                     name={`${name}-${type.title}`}
                     focus={focus}

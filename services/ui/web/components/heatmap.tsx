@@ -27,7 +27,9 @@ function exemplarOf({ slot, bucket }: Cell): Exemplar | undefined {
 }
 
 /** Shows the number of profiles, or spans, by time and value. A click opens one of them. */
-export function Heatmap({ slots, range, unit, of, onPick }: Props) {
+export function Heatmap({ slots: all, range, unit, of, onPick }: Props) {
+  // A slot stands for the step that ends at its time, so the slot at the start lies before the range.
+  const slots = all.filter(({ time }) => time > range.start);
   const [hovered, setHovered] = useState<Cell>();
   const edges = slots[0]?.edges ?? [];
   const rows = edges.length;
@@ -55,7 +57,7 @@ export function Heatmap({ slots, range, unit, of, onPick }: Props) {
           // biome-ignore lint/a11y/noStaticElementInteractions: what a cell opens can be reached by its id, too
           <rect
             key={`${cell.slot.time} ${cell.bucket}`}
-            x={Math.max(0, Math.round((cell.slot.time - range.start) / range.step) - 1)}
+            x={Math.round((cell.slot.time - range.start) / range.step) - 1}
             y={rows - 1 - cell.bucket}
             width="0.95"
             height="0.9"

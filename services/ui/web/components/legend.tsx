@@ -1,51 +1,50 @@
-import type { Series } from '../api/querier';
-import type { ProfileType } from '../query/profile-type';
-import type { Range } from '../query/time';
-import { formatRate, formatShare, toRate } from '../query/units';
-import type { Chart } from '../state/chart';
+import { highestValue } from '../query/statistics';
+import { formatRate, formatShare } from '../query/units';
+import type { Chart, Line } from '../state/chart';
 import { location, set } from '../state/location';
-import { readQuery, writeQuery } from '../state/selection';
+import { readQuery, withLabel, writeQuery } from '../state/selection';
 import { scheme } from '../state/session';
-import { seriesColor } from './timeline';
+import { highestOf, REST_COLOR, seriesColor } from './timeline';
 
-export function sumOf(series: Series): number {
-  return series.points.reduce((sum, { value }) => sum + value, 0);
+export function Swatch({ color }: { color: string | undefined }) {
+  return (
+    <svg class="swatch" viewBox="0 0 10 10" aria-hidden="true">
+      {color && <rect width="10" height="10" rx="2" fill={color} />}
+    </svg>
+  );
 }
 
-/** The mean over the range; of what is a state, as memory in use, over the steps that have data. */
-export function meanRate(series: Series, type: ProfileType, range: Range): number {
-  if (type.cumulative) return toRate(sumOf(series), type, (range.end - range.start) / 1000);
-  return sumOf(series) / (series.points.length || 1);
-}
-
-/** The lines of a chart with their values; a click narrows the page to one of them. */
+/** The lines of a chart with their means and their shares of everything; a click narrows the page to one of them. */
 export function Legend({ chart }: { chart: Chart }) {
-  const { series, names, type, range, group } = chart;
-  const all = series.reduce((sum, one) => sum + sumOf(one), 0);
-  const narrow = (value: string | undefined) => {
+  const { lines, rest, type, group } = chart;
+  const narrow = (value = '') => {
     const { choice } = readQuery(location.value.params.get('query'));
-    const next =
-      group === 'service_name'
-        ? { ...choice, service: value ?? '' }
-        : { ...choice, matchers: [...choice.matchers, { name: group, op: '=' as const, value: value ?? '' }] };
-    set({ query: writeQuery(next), group: null, focus: null });
+    set({ query: writeQuery(withLabel(choice, group, '=', value)), group: null, focus: null });
   };
+  const entry = ({ name, summary }: Line, color: string) => (
+    <>
+      <Swatch color={color} />
+      <span class="clip">{name}</span>{' '}
+      <span class="quiet">
+        {formatRate(summary.mean, type)} · {formatShare(summary.share, 1)}
+      </span>
+    </>
+  );
   return (
     <ul class="legend">
-      {series.map((one, i) => (
-        <li key={names[i]}>
-          <button type="button" onClick={() => narrow(one.labels[group])} title={`Show only ${names[i]}`}>
-            <svg class="swatch" viewBox="0 0 10 10" aria-hidden="true">
-              <rect width="10" height="10" rx="2" fill={seriesColor(i, scheme.value)} />
-            </svg>
-            <span class="clip">{names[i]}</span>
-            <span class="quiet">
-              {formatRate(meanRate(one, type, range), type)}
-              {type.cumulative && ` · ${formatShare(sumOf(one), all)}`}
-            </span>
+      {lines.map((line, i) => (
+        <li key={line.name}>
+          <button type="button" onClick={() => narrow(line.labels[group])} title={`Show only ${line.name}`}>
+            {entry(line, seriesColor(i, scheme.value))}
           </button>
         </li>
       ))}
+      {rest && (
+        <li class="rest">
+          {entry(rest, REST_COLOR)}
+          {highestValue(rest.points) > highestOf(chart) && <span class="quiet"> (above the scale)</span>}
+        </li>
+      )}
     </ul>
   );
 }

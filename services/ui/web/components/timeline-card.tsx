@@ -1,13 +1,14 @@
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Selection } from '../api/querier';
 import type { ProfileType } from '../query/profile-type';
 import { loadChart } from '../state/chart';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
-import { querier } from '../state/session';
+import { querier, tenant } from '../state/session';
 import { setSpan } from '../state/time';
 import { Heatmap } from './heatmap';
 import { Legend } from './legend';
-import { Answer } from './notices';
+import { Answer, Problem } from './notices';
 import { Segments } from './segments';
 import { Timeline } from './timeline';
 
@@ -42,11 +43,26 @@ function Distribution({ selection, question, type, of }: Omit<Props, 'labels'> &
 }
 
 function Rates({ selection, question, group }: Omit<Props, 'labels' | 'type'> & { group: string }) {
-  const chart = useLoad(`${question} by ${group}`, (signal) => {
-    // A chosen profile is a point of the timeline, which goes on showing the others.
-    const { profiles: _, ...all } = selection;
-    return loadChart(all, { group, limit: MOST_SERIES, exemplars: true }, signal);
-  });
+  // A chosen profile is a point of the timeline, which goes on showing the others.
+  const all = { ...selection, profiles: [] };
+  const chart = useLoad(`${tenant.value} ${JSON.stringify(all)} by ${group}`, (signal) =>
+    loadChart(all, { group, limit: MOST_SERIES }, signal),
+  );
+  const [problem, setProblem] = useState<Error>();
+  const click = useRef<AbortController>(undefined);
+  useEffect(() => {
+    setProblem(undefined);
+    return () => click.current?.abort();
+  }, [question]);
+  const open = (start: number) => {
+    click.current?.abort();
+    click.current = new AbortController();
+    const { signal } = click.current;
+    querier.profileAt(all, start, signal).then(
+      (profile) => profile && set({ profile, focus: null }),
+      (error: Error) => signal.aborted || setProblem(error),
+    );
+  };
   return (
     <Answer of={chart}>
       {(data) => (
@@ -54,9 +70,10 @@ function Rates({ selection, question, group }: Omit<Props, 'labels' | 'type'> & 
           <Timeline
             chart={data}
             onBrush={(from, to) => setSpan({ from: String(from), until: String(to) })}
-            onPoint={(exemplar) => set({ profile: exemplar.profile, focus: null })}
+            onStep={open}
           />
           {data.group && <Legend chart={data} />}
+          {problem && <Problem error={problem} />}
         </>
       )}
     </Answer>
@@ -73,13 +90,13 @@ export function TimelineCard({ labels, ...props }: Props) {
     <section class="card" aria-label="Timeline">
       <header class="card-head">
         <h2>{type.title}</h2>
-        <span class="quiet">{type.cumulative ? type.description : `${type.description}, average of each profile`}</span>
+        <span class="quiet">{type.description}</span>
         <span class="fill" />
         <Segments
           label="Chart"
           value={kind}
           options={[
-            ['rate', 'Rate'],
+            ['rate', type.cumulative ? 'Rate' : 'Level'],
             ['profiles', 'Profiles'],
             ['spans', 'Spans'],
           ]}
@@ -99,7 +116,11 @@ export function TimelineCard({ labels, ...props }: Props) {
           </label>
         )}
       </header>
-      {kind === 'rate' ? <Rates {...props} group={group} /> : <Distribution {...props} of={kind} />}
+      {kind === 'rate' ? (
+        <Rates key={type.id} {...props} group={group} />
+      ) : (
+        <Distribution key={`${type.id} ${kind}`} {...props} of={kind} />
+      )}
     </section>
   );
 }

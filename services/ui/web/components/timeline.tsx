@@ -2,11 +2,11 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
 import 'uplot/dist/uPlot.min.css';
-import type { Exemplar } from '../api/querier';
 import { describeAnnotation } from '../query/annotation';
+import { highestValue } from '../query/statistics';
 import { formatMoment, formatPeriod } from '../query/time';
-import { formatRate, toRate } from '../query/units';
-import type { Chart } from '../state/chart';
+import { formatRate } from '../query/units';
+import type { Chart, Line } from '../state/chart';
 import { scheme, utc } from '../state/session';
 
 interface Props {
@@ -17,7 +17,8 @@ interface Props {
   /** The highest value of the scale, where several charts share one. */
   highest?: number;
   onBrush(from: number, to: number): void;
-  onPoint?(exemplar: Exemplar, time: number): void;
+  /** Gets the start of the step that was clicked. */
+  onStep?(start: number): void;
   /** Lies over the area where values are drawn. */
   children?: ComponentChildren;
 }
@@ -28,6 +29,10 @@ const [LEFT, BOTTOM, RIGHT] = [78, 26, 22];
 const topOf = ({ children }: Props) => (children ? 26 : 10);
 /** Distances of the marks on an axis of bytes, so that they are whole KiB and MiB. */
 const BINARY_STEPS = Array.from({ length: 60 }, (_, i) => 2 ** i);
+export const REST_COLOR = '#868e96';
+/** The rest sets the scale only up to this many times the highest other line, which it would flatten. */
+const MOST_REST = 4;
+const TIP_LINES = 8;
 const NOTE = { light: '#b08900', dark: '#ffd43b' };
 
 export const SERIES_COLORS = {
@@ -40,43 +45,54 @@ export function seriesColor(i: number, scheme: 'light' | 'dark'): string {
   return colors[i % colors.length] ?? '#888';
 }
 
-/** A column for each step of the range; `null` where there is no data. A point stands for the step that ends at its time. */
-function columns({ series, type, range }: Chart): uPlot.AlignedData {
-  const steps = Math.round((range.end - range.start) / range.step);
-  const times = Array.from({ length: steps + 1 }, (_, i) => (range.start + i * range.step) / 1000);
-  const rows = series.map(({ points }) => {
-    const row: (number | null)[] = times.map(() => null);
-    for (const { time, value } of points) {
-      const i = Math.round((time - range.start) / range.step);
-      if (i >= 0 && i <= steps) row[i] = toRate(value, type, range.step / 1000);
-    }
-    return row;
+const allLines = ({ lines, rest }: Chart): Line[] => (rest ? [...lines, rest] : lines);
+
+/** A column in the middle of each step, so that the column nearest to the pointer is that of the step below it. */
+function columns(chart: Chart): uPlot.AlignedData {
+  const { start, end, step } = chart.range;
+  const times = Array.from({ length: Math.ceil((end - start) / step) }, (_, i) => (start + (i + 0.5) * step) / 1000);
+  const rows = allLines(chart).map(({ points }) => {
+    const values = new Map(points.map(({ time, value }) => [time, value]));
+    return times.map((_, i) => values.get(start + i * step) ?? null);
   });
   return [times, ...rows];
 }
 
-/** The highest rate of a chart. */
-export function highestOf({ series, type, range }: Chart): number {
-  const rates = series.flatMap(({ points }) => points.map(({ value }) => toRate(value, type, range.step / 1000)));
-  return rates.reduce((most, rate) => Math.max(most, rate), 0);
+/** The highest value that the scale of a chart must hold. */
+export function highestOf({ lines, rest }: Chart): number {
+  const highest = Math.max(0, ...lines.map(({ points }) => highestValue(points)));
+  const others = rest ? highestValue(rest.points) : 0;
+  return others > MOST_REST * highest ? highest : Math.max(highest, others);
 }
 
-/** The annotations of each step that has some. */
-function notesByStep({ series }: Chart): Map<number, string[]> {
+/** The annotations of each step that has some, by the start of the step. */
+function notesByStep({ annotated }: Chart): Map<number, string[]> {
   const notes = new Map<number, string[]>();
-  for (const { time, annotations } of series.flatMap(({ points }) => points)) {
-    if (annotations.length === 0) continue;
-    notes.set(time / 1000, [...new Set([...(notes.get(time / 1000) ?? []), ...annotations.map(describeAnnotation)])]);
+  for (const { time, annotations } of annotated) {
+    notes.set(time, [...new Set([...(notes.get(time) ?? []), ...annotations.map(describeAnnotation)])]);
   }
   return notes;
 }
 
+/** The text beside the pointer: the time of a step, its highest values and its annotations. */
+function describeStep(chart: Chart, start: number): string {
+  const { lines, rest, type, range, group } = chart;
+  const at = ({ name, points }: Line) =>
+    points.filter(({ time }) => time === start).map(({ value }) => ({ name, value }));
+  const highest = lines.flatMap(at).sort((a, b) => b.value - a.value);
+  const rows = [...highest.slice(0, TIP_LINES), ...(rest ? at(rest) : [])].map(
+    ({ name, value }) => `${group || lines.length > 1 ? `${name}: ` : ''}${formatRate(value, type)}`,
+  );
+  const when = formatPeriod({ start, end: Math.min(range.end, start + range.step) }, utc.value);
+  return [when, ...(rows.length > 0 ? rows : ['no profiles']), ...(notesByStep(chart).get(start) ?? [])].join('\n');
+}
+
 /** Marks steps that have annotations with a line above them. */
-function drawNotes(u: uPlot, times: Iterable<number>, seconds: number, color: string) {
+function drawNotes(u: uPlot, times: Iterable<number>, step: number, color: string) {
   const height = 4 * devicePixelRatio;
   u.ctx.fillStyle = color;
   for (const time of times) {
-    const [left, right] = [u.valToPos(time - seconds, 'x', true), u.valToPos(time, 'x', true)];
+    const [left, right] = [u.valToPos(time / 1000, 'x', true), u.valToPos((time + step) / 1000, 'x', true)];
     u.ctx.fillRect(left, u.bbox.top - height - devicePixelRatio, Math.max(devicePixelRatio, right - left), height);
   }
 }
@@ -98,7 +114,7 @@ function steps(seconds: number): uPlot.Series.PathBuilder {
       const value = values[i];
       const time = u.data[0][i];
       if (typeof value !== 'number' || time === undefined) continue;
-      const [left, right] = [u.valToPos(time - seconds, 'x', true), u.valToPos(time, 'x', true)];
+      const [left, right] = [u.valToPos(time - seconds / 2, 'x', true), u.valToPos(time + seconds / 2, 'x', true)];
       const y = u.valToPos(value, 'y', true);
       if (typeof values[i - 1] === 'number' && i > first) stroke.lineTo(left, y);
       else stroke.moveTo(left, y);
@@ -110,8 +126,8 @@ function steps(seconds: number): uPlot.Series.PathBuilder {
 }
 
 function options(props: Props, width: number): uPlot.Options {
-  const { chart, height = 150, highest, colors } = props;
-  const { type, names, series } = chart;
+  const { chart, height = 150, highest = highestOf(chart), colors } = props;
+  const { type, lines, rest, range } = chart;
   const notes = notesByStep(chart);
   const dark = scheme.value === 'dark';
   const [text, grid] = dark ? ['#a6b0bf', '#2c333d'] : ['#566070', '#e7eaef'];
@@ -126,16 +142,19 @@ function options(props: Props, width: number): uPlot.Options {
     height,
     tzDate: (seconds) => (utc.value ? uPlot.tzDate(new Date(seconds * 1000), 'UTC') : new Date(seconds * 1000)),
     padding: [topOf(props), RIGHT, 0, 0],
-    hooks: { draw: [(u) => drawNotes(u, notes.keys(), chart.range.step / 1000, NOTE[scheme.value])] },
+    hooks: { draw: [(u) => drawNotes(u, notes.keys(), range.step, NOTE[scheme.value])] },
     legend: { show: false },
     cursor: { drag: { x: true, y: false, setScale: false, dist: 4 }, points: { size: 7 }, focus: { prox: 30 } },
     focus: { alpha: 0.35 },
-    scales: { x: { time: true }, y: { range: (_, __, max) => [0, (highest ?? max) * 1.08 || 1] } },
+    scales: {
+      x: { time: true, range: [range.start / 1000, range.end / 1000] },
+      y: { range: [0, highest * 1.08 || 1] },
+    },
     axes: [
       { ...axis, size: BOTTOM, space: 70, values: (_, ticks) => ticks.map(timeTick) },
       {
         ...axis,
-        ...(type.unit === 'bytes' && { incrs: BINARY_STEPS }),
+        ...(type.unit.kind === 'bytes' && { incrs: BINARY_STEPS }),
         size: LEFT,
         space: 32,
         values: (_, ticks) => ticks.map((tick) => formatRate(tick, type)),
@@ -143,14 +162,15 @@ function options(props: Props, width: number): uPlot.Options {
     ],
     series: [
       {},
-      ...series.map((_, i) => {
-        const color = colors?.[i] ?? seriesColor(i, scheme.value);
+      ...allLines(chart).map((line, i) => {
+        const color = line === rest ? REST_COLOR : (colors?.[i] ?? seriesColor(i, scheme.value));
         return {
-          label: names[i] ?? '',
+          label: line.name,
           stroke: color,
           width: 1.5,
-          ...(series.length === 1 && { fill: `${color}2e` }),
-          paths: steps(chart.range.step / 1000),
+          ...(line === rest && { dash: [4, 3] }),
+          ...(lines.length === 1 && !rest && { fill: `${color}2e` }),
+          paths: steps(range.step / 1000),
           points: { show: false },
         };
       }),
@@ -158,7 +178,7 @@ function options(props: Props, width: number): uPlot.Options {
   };
 }
 
-/** A chart of rates over time. Dragging chooses a range; a click opens the profile with the highest value of that step. */
+/** A chart of rates or levels over time. Dragging chooses a range, and a click a step. */
 export function Timeline(props: Props) {
   const host = useRef<HTMLDivElement>(null);
   const tip = useRef<HTMLDivElement>(null);
@@ -170,7 +190,6 @@ export function Timeline(props: Props) {
     const element = host.current;
     if (!element) return;
     const chart = new uPlot(options(props, element.clientWidth), columns(props.chart), element);
-    const notes = notesByStep(props.chart);
     const select = () => {
       const { left, width } = chart.select;
       if (width < 4) return;
@@ -185,38 +204,24 @@ export function Timeline(props: Props) {
       chart.setSelect({ left: 0, width: 0, top: 0, height: 0 }, false);
       if (to > from) onBrush(from, to);
     };
+    const pointedStep = () => {
+      const { idx, left = -1 } = chart.cursor;
+      const { start, step } = props.chart.range;
+      return typeof idx === 'number' && left >= 0 ? start + idx * step : undefined;
+    };
     const move = () => {
-      const line = tip.current;
-      const i = chart.cursor.idx;
+      const [line, start] = [tip.current, pointedStep()];
       if (!line) return;
-      const time = i === null || i === undefined ? undefined : chart.data[0][i];
-      line.hidden = time === undefined || (chart.cursor.left ?? -1) < 0;
-      if (time === undefined || i === null || i === undefined) return;
-      const { names, type, range } = latest.current.chart;
-      const step = { start: time * 1000 - range.step, end: time * 1000 };
-      const rows = names
-        .map((name, k) => ({ name, value: chart.data[k + 1]?.[i] }))
-        .filter((row) => typeof row.value === 'number')
-        .sort((a, b) => (b.value ?? 0) - (a.value ?? 0))
-        .slice(0, 8)
-        .map((row) => `${names.length > 1 ? `${row.name}: ` : ''}${formatRate(row.value ?? 0, type)}`);
-      const when = formatPeriod(step, utc.value);
-      line.textContent = [when, ...(rows.length > 0 ? rows : ['no profiles']), ...(notes.get(time) ?? [])].join('\n');
+      line.hidden = start === undefined;
+      if (start === undefined) return;
+      line.textContent = describeStep(props.chart, start);
       const left = (chart.cursor.left ?? 0) + chart.over.offsetLeft;
       const limit = element.clientWidth - line.offsetWidth;
       line.style.transform = `translateX(${Math.max(0, Math.min(limit, left + 12))}px)`;
     };
     const click = () => {
-      const i = chart.cursor.idx;
-      const time = i === null || i === undefined ? undefined : chart.data[0][i];
-      const { onPoint } = latest.current;
-      const { series } = latest.current.chart;
-      if (!onPoint || time === undefined) return;
-      const found = series
-        .flatMap((s) => s.points)
-        .filter((p) => p.time === Math.round(time * 1000) && p.exemplar?.profile)
-        .sort((a, b) => b.value - a.value)[0];
-      if (found?.exemplar) onPoint(found.exemplar, found.time);
+      const start = pointedStep();
+      if (start !== undefined) latest.current.onStep?.(start);
     };
     chart.hooks.setSelect = [select];
     chart.hooks.setCursor = [move];

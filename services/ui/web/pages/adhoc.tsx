@@ -1,24 +1,20 @@
 import { useMemo, useRef, useState } from 'preact/hooks';
-import { Adhoc, type AdhocProfile, type Upload } from '../api/adhoc';
+import { Adhoc, type Upload } from '../api/adhoc';
 import { Confirm } from '../components/confirm';
 import { ExportMenu } from '../components/export-menu';
 import { GraphFunctions } from '../components/graph-functions';
 import { GraphPanel } from '../components/graph-panel';
 import { Answer, Problem } from '../components/notices';
 import { Picker } from '../components/picker';
-import type { Unit } from '../query/profile-type';
 import { formatInstant } from '../query/time';
-import { formatValue } from '../query/units';
+import { formatValue, unitOf } from '../query/units';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
+import { defaultNodes } from '../state/look';
 import { client, tenant, utc } from '../state/session';
 
 const NODES = 16384;
 const MOST_BYTES = 32 * 1024 * 1024;
-
-function unitOf({ unit }: AdhocProfile): Unit {
-  return unit === 'nanoseconds' || unit === 'bytes' ? unit : 'count';
-}
 
 function Drop({ adhoc, onDone }: { adhoc: Adhoc; onDone(id: string): void }) {
   const [busy, setBusy] = useState('');
@@ -121,8 +117,9 @@ export function AdhocPage() {
   const [id, against, type] = [params.get('id') ?? '', params.get('with') ?? '', params.get('type') ?? ''];
   const adhoc = useMemo(() => new Adhoc(client), []);
   const uploads = useLoad(`${tenant.value} uploads`, (signal) => adhoc.list(signal));
-  const shown = useLoad(id ? `${tenant.value} upload ${id} ${against} ${type}` : undefined, (signal) =>
-    against ? adhoc.diff(against, id, type, signal) : adhoc.get(id, type, NODES, signal),
+  const nodes = Math.max(NODES, defaultNodes());
+  const shown = useLoad(id ? `${tenant.value} upload ${id} ${against} ${type} ${nodes}` : undefined, (signal) =>
+    against ? adhoc.diff(against, id, type, signal) : adhoc.get(id, type, nodes, signal),
   );
   const remove = async (gone: string) => {
     await adhoc.remove(gone);
@@ -150,7 +147,9 @@ export function AdhocPage() {
               <>
                 <header class="card-head">
                   <h2>{against ? `${nameOf(against)} → ${nameOf(id)}` : data.name}</h2>
-                  {!data.graph.difference && <span class="quiet">{formatValue(data.graph.total, unitOf(data))}</span>}
+                  {!data.graph.difference && (
+                    <span class="quiet">{formatValue(data.graph.total, unitOf(data.unit))}</span>
+                  )}
                   <span class="fill" />
                   {data.types.length > 1 && (
                     <Picker
@@ -163,13 +162,18 @@ export function AdhocPage() {
                 </header>
                 <GraphPanel
                   graph={data.graph}
-                  unit={unitOf(data)}
+                  unit={unitOf(data.unit)}
                   label={`Flame graph of ${data.name}`}
                   actions={{}}
                   tools={(focus) => (
-                    <ExportMenu graph={data.graph} unit={unitOf(data)} name={data.name || 'difference'} focus={focus} />
+                    <ExportMenu
+                      graph={data.graph}
+                      unit={unitOf(data.unit)}
+                      name={data.name || 'difference'}
+                      focus={focus}
+                    />
                   )}
-                  table={(text) => <GraphFunctions graph={data.graph} unit={unitOf(data)} search={text} />}
+                  table={(text) => <GraphFunctions graph={data.graph} unit={unitOf(data.unit)} search={text} />}
                 />
               </>
             )}

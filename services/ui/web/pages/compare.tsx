@@ -1,57 +1,67 @@
 import { useMemo } from 'preact/hooks';
+import type { MergedGraph } from '../api/querier';
 import { ComparisonControls } from '../components/comparison-controls';
-import { ComparisonTimeline } from '../components/comparison-timeline';
 import { GraphPanel } from '../components/graph-panel';
 import { Answer } from '../components/notices';
 import { chosenType } from '../components/selectors';
 import { Toolbar } from '../components/toolbar';
-import type { FlameGraph } from '../flame/graph';
+import { arranged } from '../flame/arrange';
 import { search } from '../flame/search';
 import { type ProfileType, profileType } from '../query/profile-type';
+import { formatRate, rateUnit } from '../query/units';
 import { type Loaded, useLoad } from '../state/load';
-import { location, set } from '../state/location';
-import { look } from '../state/look';
+import { changed, go, href, location, set } from '../state/location';
+import { defaultNodes, look } from '../state/look';
 import { useServices } from '../state/services';
 import { querier, tenant } from '../state/session';
 import { readSides, type Side, selectionOfSide } from '../state/sides';
-import { openFunction } from './diff';
 
-const NODES = 8192;
-
+/** The graph of a side holds its cost for each instance, so that sides of unequal size can be compared. */
 function useGraph(side: Side, typeId: string) {
   const selection = selectionOfSide(side, typeId);
-  const graph = useLoad(selection && `${tenant.value} ${JSON.stringify(selection)}`, (signal) => {
-    if (!selection) throw new Error('Nothing is selected.');
-    return querier.flameGraph(selection, NODES, signal);
-  });
-  return { selection, graph };
+  const nodes = defaultNodes();
+  const graph = useLoad(
+    selection && `${tenant.value} ${nodes} ${JSON.stringify(selection)}`,
+    (signal) => {
+      if (!selection) throw new Error('Nothing is selected.');
+      return querier.flameGraph({ ...selection, values: 'perInstance' }, nodes, signal);
+    },
+    selection?.type,
+  );
+  const summary = graph.stale ? undefined : graph.data?.summary;
+  return { selection, graph, summary, type: profileType(selection?.type ?? typeId) };
 }
 
 interface HalfProps {
   which: 'left' | 'right';
   title: string;
-  side: Side;
   type: ProfileType;
-  graph: Loaded<FlameGraph>;
+  graph: Loaded<MergedGraph>;
 }
 
-function Half({ which, title, side, type, graph }: HalfProps) {
+function Half({ which, title, type, graph }: HalfProps) {
   const { params } = location.value;
   return (
     <section class={`card half-card ${which}`} aria-label={`Flame graph of the ${title}`}>
       <Answer of={graph}>
         {(data) => (
-          <GraphPanel
-            graph={data}
-            unit={type.unit}
-            toolbar={false}
-            label={`${title}: ${type.title}`}
-            actions={{
-              sandwich: (fn) => openFunction(side, type.id, fn),
-              keep: (name) => set({ keep: [...params.getAll('keep'), name], focus: null }),
-              hide: (name) => set({ hide: [...params.getAll('hide'), name], focus: null }),
-            }}
-          />
+          <>
+            <header class="card-head">
+              <h2>{formatRate(data.total, type)}</h2>
+              <span class="mean">per instance of the {title}</span>
+            </header>
+            <GraphPanel
+              graph={data}
+              unit={rateUnit(type)}
+              toolbar={false}
+              label={`${title}: ${type.title}`}
+              actions={{
+                sandwich: (fn) => go(href('diff', changed(params, { fn }))),
+                keep: (name) => set({ keep: [...params.getAll('keep'), name], focus: null }),
+                hide: (name) => set({ hide: [...params.getAll('hide'), name], focus: null }),
+              }}
+            />
+          </>
         )}
       </Answer>
     </section>
@@ -64,32 +74,26 @@ export function Compare() {
   const { left, right } = sides;
   const services = useServices(right.resolved.range);
   const typeId = chosenType(right.choice, services.data);
-  const type = profileType(typeId);
   const [before, after] = [useGraph(left, typeId), useGraph(right, typeId)];
-  const text = look().search;
+  const { search: text, arrangement } = look();
+  const drawn = [before, after].map(({ graph }) => graph.data && arranged(graph.data, arrangement));
   const found = useMemo(
-    () =>
-      [before.graph.data, after.graph.data].flatMap((graph) =>
-        graph ? [{ found: search(graph, text), total: graph.total }] : [],
-      ),
-    [before.graph.data, after.graph.data, text],
+    () => drawn.flatMap((graph) => (graph ? [{ found: search(graph, text), total: graph.total }] : [])),
+    [drawn[0], drawn[1], text],
   );
   return (
     <>
-      <ComparisonControls sides={sides} services={services} type={typeId} />
-      <ComparisonTimeline
+      <ComparisonControls
         sides={sides}
-        selections={{
-          ...(before.selection && { left: before.selection }),
-          ...(after.selection && { right: after.selection }),
-        }}
-        totals={{ left: before.graph.data?.total, right: after.graph.data?.total }}
+        services={services}
         typeId={typeId}
+        selections={{ left: before.selection, right: after.selection }}
+        summaries={{ left: before.summary, right: after.summary }}
       />
       <Toolbar found={found} views={false} />
       <div class="two">
-        <Half which="left" title="baseline" side={left} type={type} graph={before.graph} />
-        <Half which="right" title="comparison" side={right} type={type} graph={after.graph} />
+        <Half which="left" title="baseline" type={before.type} graph={before.graph} />
+        <Half which="right" title="comparison" type={after.type} graph={after.graph} />
       </div>
     </>
   );

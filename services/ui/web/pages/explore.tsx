@@ -22,6 +22,8 @@ export function Explore() {
   const typeId = chosenType(choice, services.data);
   const type = profileType(typeId);
   const selection = range && typeId && !unreadable ? selectionOf(choice, typeId, range, params) : undefined;
+  // A sum over time means nothing for a level, such as memory in use.
+  const merged = selection && { ...selection, values: type.cumulative ? undefined : ('mean' as const) };
   const question = `${tenant.value} ${JSON.stringify(selection)}`;
   const labels = useLabelNames({ selector: formatSelector(allMatchers(choice)), range });
   const [fn, profile] = [params.get('fn'), params.get('profile')];
@@ -60,12 +62,14 @@ export function Explore() {
           </button>
         </p>
       )}
-      {selection && fn !== null && (
+      {merged && fn !== null && (
         <section class="card" aria-label="Callers and callees">
-          <SandwichView selection={selection} name={fn} unit={type.unit} question={question} />
+          <SandwichView key={typeId} selection={merged} name={fn} unit={type.unit} question={question} />
         </section>
       )}
-      {selection && fn === null && <GraphCard selection={selection} question={question} type={type} name={name} />}
+      {merged && fn === null && (
+        <GraphCard key={typeId} selection={merged} question={question} type={type} name={name} />
+      )}
       {services.data && !typeId && !services.loading && (
         <div class="empty">
           <h1>No profiles here</h1>

@@ -5,26 +5,24 @@ import { Answer, Problem } from '../components/notices';
 import { Picker } from '../components/picker';
 import { RangePicker } from '../components/range-picker';
 import { chosenType, Selectors } from '../components/selectors';
+import { SmallCharts } from '../components/small-charts';
 import { StackFilters } from '../components/stack-filters';
 import { Timeline } from '../components/timeline';
 import { formatSelector } from '../query/selector';
-import { type Chart, loadChart } from '../state/chart';
+import { countOf, loadChart, type SelectionChart } from '../state/chart';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
 import { allMatchers, type Choice, readQuery, selectionOf, writeQuery } from '../state/selection';
-import { useServices } from '../state/services';
+import { typesOf, useServices } from '../state/services';
 import { tenant } from '../state/session';
 import { resolved, setSpan } from '../state/time';
 
 const LINES = 10;
-const MOST_VALUES = 500;
+const MOST_VALUES = 300;
 
-function Values({ chart, choice }: { chart: Chart; choice: Choice }) {
-  const { type, group, series } = chart;
-  const largest = useMemo(
-    () => ({ ...chart, series: chart.series.slice(0, LINES), names: chart.names.slice(0, LINES) }),
-    [chart],
-  );
+function Values({ chart, choice }: { chart: SelectionChart; choice: Choice }) {
+  const { type, group, values } = chart;
+  const largest = useMemo(() => ({ ...chart, lines: chart.lines.slice(0, LINES), rest: undefined }), [chart]);
   return (
     <div class="stack">
       <section class="card" aria-label="Timeline">
@@ -32,11 +30,10 @@ function Values({ chart, choice }: { chart: Chart; choice: Choice }) {
           <h2>
             {type.title} by {group}
           </h2>
-          {series.length > LINES && (
-            <span class="quiet">
-              the {LINES} largest of {series.length} values
-            </span>
-          )}
+          <span class="mean">
+            {values > LINES && `the ${LINES} largest of `}
+            {countOf(values, 'value')}
+          </span>
         </header>
         <Timeline
           chart={largest}
@@ -45,13 +42,13 @@ function Values({ chart, choice }: { chart: Chart; choice: Choice }) {
         />
       </section>
       <section class="card" aria-label={`Values of ${group}`}>
-        <LabelTable chart={chart} choice={choice} lines={LINES} />
+        <LabelTable chart={chart} choice={choice} drawn={LINES} />
       </section>
     </div>
   );
 }
 
-/** Shows the cost of each value of a label. */
+/** Shows all labels and profile types in small charts, or the cost of each value of one label. */
 export function Labels() {
   const { params } = location.value;
   const { range, problem } = resolved.value;
@@ -61,12 +58,16 @@ export function Labels() {
   const choice = { ...read, type };
   const names = useLabelNames({ selector: formatSelector(allMatchers(choice)), range });
   const offered = [...(choice.service ? [] : ['service_name']), ...(names.data ?? [])];
-  const group = params.get('group') || offered[0] || '';
-  const selection = range && type && group && !unreadable ? selectionOf(choice, type, range, params) : undefined;
-  const chart = useLoad(selection && `${tenant.value} labels ${group} ${JSON.stringify(selection)}`, (signal) => {
-    if (!selection) throw new Error('Nothing is selected.');
-    return loadChart(selection, { group, limit: MOST_VALUES }, signal);
-  });
+  const group = params.get('group') ?? '';
+  const selection = range && type && !unreadable ? selectionOf(choice, type, range, params) : undefined;
+  const chart = useLoad(
+    selection && group ? `${tenant.value} labels ${group} ${JSON.stringify(selection)}` : undefined,
+    (signal) => {
+      if (!selection) throw new Error('Nothing is selected.');
+      return loadChart(selection, { group, limit: MOST_VALUES }, signal);
+    },
+    `${type} ${group}`,
+  );
   return (
     <>
       <div class="controls">
@@ -81,7 +82,7 @@ export function Labels() {
           prefix="By"
           value={group}
           free
-          options={offered.map((value) => ({ value, title: value }))}
+          options={[{ value: '', title: 'All labels' }, ...offered.map((value) => ({ value, title: value }))]}
           onPick={(name) => set({ group: name, sort: null })}
         />
         <StackFilters />
@@ -90,13 +91,22 @@ export function Labels() {
       </div>
       {(problem ?? unreadable) && <Problem error={new Error(problem ?? unreadable)} />}
       {services.error && <Problem error={services.error} retry={services.retry} />}
-      {names.data && !group && (
+      {names.error && <Problem error={names.error} retry={names.retry} />}
+      {services.data && !type && !services.loading && (
         <div class="empty">
-          <h1>No labels here</h1>
-          <p>The profiles of this selection have no labels beside their service.</p>
+          <h1>No profiles here</h1>
+          <p>Nothing was sent in this time range. Choose a longer one.</p>
         </div>
       )}
-      {selection && <Answer of={chart}>{(data) => <Values chart={data} choice={choice} />}</Answer>}
+      {selection && group && <Answer of={chart}>{(data) => <Values chart={data} choice={choice} />}</Answer>}
+      {selection && !group && names.data && (
+        <SmallCharts
+          choice={choice}
+          selection={selection}
+          labels={offered}
+          types={typesOf(services.data, choice.service)}
+        />
+      )}
     </>
   );
 }

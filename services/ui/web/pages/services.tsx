@@ -1,147 +1,148 @@
 import { useState } from 'preact/hooks';
-import type { Series } from '../api/querier';
-import { meanRate } from '../components/legend';
 import { Answer, Problem } from '../components/notices';
 import { Picker } from '../components/picker';
 import { RangePicker } from '../components/range-picker';
-import { Sparkline } from '../components/sparkline';
-import { compareTypes, type ProfileType, profileType } from '../query/profile-type';
-import { DAY, type Range } from '../query/time';
-import { formatChange, formatRate } from '../query/units';
+import { ServiceRow, serviceAddress } from '../components/service-row';
+import { type Finding, findingOf } from '../components/verdict';
+import { compareTypes, profileType } from '../query/profile-type';
+import { formatSelector } from '../query/selector';
+import type { Trend } from '../query/trend';
+import { countOf } from '../state/chart';
 import { useLoad } from '../state/load';
-import { changed, href, location, set } from '../state/location';
-import { writeQuery } from '../state/selection';
-import { type Services as Found, typesOf, useServices } from '../state/services';
+import { location, set } from '../state/location';
+import { dayBefore, loadOverview, type Overview, type ServiceRow as Row } from '../state/overview';
+import { useScrollRestoration } from '../state/scroll';
+import { typesOf, useServices } from '../state/services';
 import { querier, tenant } from '../state/session';
-import { resolved } from '../state/time';
+import { now, resolved } from '../state/time';
 import { FirstRun } from './first-run';
 
 const MOST_SHOWN = 300;
-/** Smaller changes have no colour. */
-const NOTABLE = 0.05;
+const MOST_SILENT_NAMES = 8;
+/** An explanation merges the stacks of two ranges. So many are loaded in one go, one after another. */
+const EXPLAINED_AT_ONCE = 5;
+/** A server with more services explains their changes on request only. */
+const MOST_SERVICES_EXPLAINED = 100;
 
-interface Row {
-  service: string;
-  type: ProfileType;
-  types: ProfileType[];
-  series: Series | undefined;
-  rate: number;
-  /** The rate a day earlier; `undefined` if there was none. */
-  yesterday: number | undefined;
+const RANKS: Record<Trend, number> = { grew: 0, shrank: 1, usual: 2, unknown: 2, silent: 3 };
+
+const isNotable = ({ trend }: Row) => trend === 'grew' || trend === 'shrank';
+
+/** The factor between both days, whichever is the larger. */
+function factor(row: Row): number {
+  const costs = [row.today?.summary.perInstance ?? 0, row.yesterday?.perInstance ?? 0];
+  return isNotable(row) ? Math.max(...costs) / Math.min(...costs) : 1;
 }
 
-/** The type that the list shows of a service: the one chosen for all, else its most useful one. */
-function shownType(types: readonly ProfileType[], chosen: string): ProfileType | undefined {
-  return types.find(({ id }) => id === chosen) ?? types[0];
-}
+const byName = (a: Row, b: Row) => a.service.localeCompare(b.service);
+const byCost = (a: Row, b: Row) =>
+  compareTypes(a.type, b.type) || (b.today?.summary.mean ?? 0) - (a.today?.summary.mean ?? 0) || byName(a, b);
+const byChange = (a: Row, b: Row) => RANKS[a.trend] - RANKS[b.trend] || factor(b) - factor(a) || byCost(a, b);
 
-async function load(services: Found, chosen: string, range: Range, signal: AbortSignal): Promise<Row[]> {
-  const rows = [...services].map(([service, ids]) => {
-    const types = ids.map(profileType).sort(compareTypes);
-    return { service, types, type: shownType(types, chosen) ?? profileType('') };
-  });
-  // One question for each type, not for each service.
-  const used = [...new Map(rows.map(({ type }) => [type.id, type])).values()];
-  const ask = async (range: Range) => {
-    const answers = used.map(async (type) => {
-      const selection = { type: type.id, selector: '{}', range };
-      const options = { groupBy: ['service_name'], average: !type.cumulative };
-      const series = await querier.series(selection, options, signal);
-      return [type.id, new Map(series.map((one) => [one.labels.service_name ?? '', one]))] as const;
-    });
-    return new Map(await Promise.all(answers));
-  };
-  const before = { ...range, start: range.start - DAY, end: range.end - DAY };
-  // A longer range would be compared with itself, for the most part.
-  const comparable = range.end - range.start <= DAY;
-  const [today, yesterday] = await Promise.all([ask(range), comparable ? ask(before) : undefined]);
-  return rows.map((row) => {
-    const series = today.get(row.type.id)?.get(row.service);
-    const earlier = yesterday?.get(row.type.id)?.get(row.service);
-    return {
-      ...row,
-      series,
-      rate: series ? meanRate(series, row.type, range) : 0,
-      yesterday: earlier && meanRate(earlier, row.type, before),
-    };
-  });
-}
+const ORDERS = [
+  ['change', byChange],
+  ['cost', byCost],
+  ['name', byName],
+] as const;
 
-/** The change since yesterday, which leads to the functions behind it. */
-function Change({ row, link }: { row: Row; link: string }) {
-  if (!row.yesterday) return <span class="service-change" />;
-  const [grown, text] = [row.rate / row.yesterday - 1, formatChange(row.yesterday, row.rate)];
-  return (
-    <a
-      class="service-change"
-      href={link}
-      data-page
-      title="Which functions changed?"
-      aria-label={`${row.service}: ${text} since yesterday`}
-    >
-      <b class={Math.abs(grown) < NOTABLE ? '' : grown > 0 ? 'grew' : 'shrank'}>{text}</b>
-      <span class="quiet">since yesterday</span>
-    </a>
+/** Asks the server why the first notable changes of `rows` happened. */
+function useFindings(overview: Overview, rows: readonly Row[]) {
+  const [found, setFound] = useState<ReadonlyMap<string, Finding>>(new Map());
+  const open = rows.filter((row) => isNotable(row) && !found.has(row.service));
+  const [batch, setBatch] = useState(
+    overview.rows.length > MOST_SERVICES_EXPLAINED ? [] : open.slice(0, EXPLAINED_AT_ONCE),
   );
+  const { range } = overview;
+  const question = batch.length > 0 ? JSON.stringify(batch.map(({ service }) => service)) : undefined;
+  const progress = useLoad(question, async (signal) => {
+    for (const { service, type } of batch.filter(({ service }) => !found.has(service))) {
+      const today = {
+        type: type.id,
+        selector: formatSelector([{ name: 'service_name', op: '=', value: service }]),
+        range,
+      };
+      const comparison = await querier.compare({ ...today, range: dayBefore(range) }, today, { limit: 1 }, signal);
+      setFound((before) => new Map(before).set(service, findingOf(comparison)));
+    }
+  });
+  return { found, open: open.length, progress, explain: () => setBatch(open.slice(0, EXPLAINED_AT_ONCE)) };
 }
 
-function ServiceRow({ row, range }: { row: Row; range: Range }) {
-  const { params } = location.value;
-  const [all, setAll] = useState(false);
-  const link = (type: string, page: 'explore' | 'diff' = 'explore') =>
-    href(
-      page,
-      changed(params, {
-        query: writeQuery({ type, service: row.service, matchers: [] }),
-        against: page === 'diff' ? '1d' : null,
-        find: null,
-        by: null,
-        show: null,
-      }),
-    );
-  const first = row.types.filter(({ group }, i) => row.types.findIndex((type) => type.group === group) === i);
+function Silent({ overview: { rows, range } }: { overview: Overview }) {
+  const silent = rows.filter(({ trend }) => trend === 'silent').sort(byName);
+  if (silent.length === 0) return null;
   return (
-    <li class="service">
-      <a class="service-main" href={link(row.type.id)} data-page>
-        <span class="service-name">{row.service || 'without a name'}</span>
-        <Sparkline series={row.series} type={row.type} range={range} />
-        <span class="service-rate">
-          <b>{formatRate(row.rate, row.type)}</b>
-          <span class="quiet">{row.type.title}</span>
-        </span>
-      </a>
-      <Change row={row} link={link(row.type.id, 'diff')} />
-      <span class="service-types">
-        {(all ? row.types : first).map((type) => (
-          <a key={type.id} href={link(type.id)} data-page title={type.description}>
-            {type.title}
+    <p class="notice silent">
+      {countOf(silent.length, 'service')} stopped sending:{' '}
+      {silent.slice(0, MOST_SILENT_NAMES).map((row, i) => (
+        <span key={row.service}>
+          {i > 0 && ', '}
+          <a href={serviceAddress(row, range)} data-page>
+            {row.service || 'without a name'}
           </a>
-        ))}
-        {row.types.length > first.length && (
-          <button type="button" aria-expanded={all} onClick={() => setAll(!all)}>
-            {all ? 'less' : `${row.types.length - first.length} more`}
-          </button>
-        )}
-      </span>
-    </li>
+        </span>
+      ))}
+      {silent.length > MOST_SILENT_NAMES && ', and more at the end of the list'}
+    </p>
   );
 }
 
-/** All services at a glance, the costliest first. */
+function List({ overview, find, order }: { overview: Overview; find: string; order(a: Row, b: Row): number }) {
+  const fitting = overview.rows.filter(({ service }) => service.toLowerCase().includes(find.trim().toLowerCase()));
+  const [most, setMost] = useState(MOST_SHOWN);
+  const shown = fitting.sort(order).slice(0, most);
+  const { found, open, progress, explain } = useFindings(overview, shown);
+  return (
+    <div class="stack">
+      <Silent overview={overview} />
+      {open > 0 && (
+        <p>
+          <button type="button" disabled={progress.loading} onClick={explain}>
+            Explain {open > EXPLAINED_AT_ONCE ? `the next ${EXPLAINED_AT_ONCE} of ` : ''}
+            {countOf(open, 'change')}
+          </button>
+        </p>
+      )}
+      {progress.error && <Problem error={progress.error} retry={progress.retry} />}
+      <ul class="services" aria-busy={progress.loading}>
+        {shown.map((row) => (
+          <ServiceRow key={row.service} row={row} range={overview.range} finding={found.get(row.service)} />
+        ))}
+      </ul>
+      {fitting.length === 0 && (
+        <p class="quiet pad">{find ? `No service has “${find}” in its name.` : 'No service has this profile type.'}</p>
+      )}
+      {fitting.length > most && (
+        <p>
+          <button type="button" onClick={() => setMost(most + MOST_SHOWN)}>
+            Show more ({fitting.length - most} left)
+          </button>
+        </p>
+      )}
+    </div>
+  );
+}
+
+/** All services at a glance: those that changed since yesterday first, then the costliest. */
 export function Services() {
   const { params } = location.value;
   const { range, problem } = resolved.value;
   const services = useServices(range);
   const find = params.get('find') ?? '';
-  const by = params.get('by') ?? 'cost';
+  const [by, order] = ORDERS.find(([id]) => id === params.get('by')) ?? ORDERS[0];
   const chosen = params.get('show') ?? '';
-  const question =
-    services.data &&
-    range &&
-    `${tenant.value} rates ${chosen} ${range.start} ${range.end} ${[...services.data.keys()].join()}`;
-  const rows = useLoad(question, async (signal) =>
-    services.data && range ? { range, rows: await load(services.data, chosen, range, signal) } : undefined,
+  const known = services.stale ? undefined : services.data;
+  const subject = `${tenant.value} ${chosen}`;
+  const question = known && range && `${subject} ${range.start} ${range.end}`;
+  const overview = useLoad(
+    question && known && `${question} ${[...known.keys()].join()}`,
+    async (signal) => {
+      if (!known || !range) throw new Error('Nothing is selected.');
+      return { question, ...(await loadOverview(known, chosen, range, now.value, signal)) };
+    },
+    subject,
   );
+  useScrollRestoration(overview.data !== undefined);
   const types = typesOf(services.data, '').map(profileType).sort(compareTypes);
 
   if (services.data?.size === 0 && !services.loading) return <FirstRun />;
@@ -169,10 +170,13 @@ export function Services() {
           Sort by{' '}
           <select
             value={by}
-            onChange={(e) => set({ by: e.currentTarget.value === 'cost' ? null : e.currentTarget.value })}
+            onChange={(e) => set({ by: e.currentTarget.value === ORDERS[0][0] ? null : e.currentTarget.value })}
           >
-            <option value="cost">cost</option>
-            <option value="name">name</option>
+            {ORDERS.map(([id]) => (
+              <option key={id} value={id}>
+                {id}
+              </option>
+            ))}
           </select>
         </label>
         <span class="fill" />
@@ -180,30 +184,7 @@ export function Services() {
       </div>
       {problem && <Problem error={new Error(problem)} />}
       {services.error && <Problem error={services.error} retry={services.retry} />}
-      <Answer of={rows}>
-        {(data) => {
-          const fitting = (data?.rows ?? []).filter(({ service }) =>
-            service.toLowerCase().includes(find.trim().toLowerCase()),
-          );
-          const sorted = fitting.sort((a, b) =>
-            by === 'name' ? a.service.localeCompare(b.service) : compareTypes(a.type, b.type) || b.rate - a.rate,
-          );
-          return (
-            <>
-              <ul class="services">
-                {data &&
-                  sorted
-                    .slice(0, MOST_SHOWN)
-                    .map((row) => <ServiceRow key={row.service} row={row} range={data.range} />)}
-              </ul>
-              {sorted.length === 0 && <p class="quiet pad">No service has “{find}” in its name.</p>}
-              {sorted.length > MOST_SHOWN && (
-                <p class="quiet pad">{sorted.length - MOST_SHOWN} more: search to narrow the list.</p>
-              )}
-            </>
-          );
-        }}
-      </Answer>
+      <Answer of={overview}>{(data) => <List key={data.question} overview={data} find={find} order={order} />}</Answer>
     </>
   );
 }

@@ -1,30 +1,54 @@
-import type { Selection, Series } from '../api/querier';
-import { type ProfileType, profileType } from '../query/profile-type';
+import type { Point, Series } from '../api/quantities';
+import type { Selection } from '../api/querier';
+import type { ProfileType } from '../query/profile-type';
 import type { Range } from '../query/time';
 import { querier } from './session';
 
-/** Series with what they answer, so that an old answer is never drawn on the scale of a new question. */
+export interface Line extends Series {
+  /** The name in the legend. */
+  name: string;
+}
+
+/** Lines with what they answer, so that an old answer is never drawn on the scale of a new question. */
 export interface Chart {
-  series: Series[];
-  /** The name of each series in the legend. */
-  names: string[];
+  lines: Line[];
+  /** The values of the label that have no line, together. */
+  rest?: Line | undefined;
+  /** The steps that have annotations. */
+  annotated: Point[];
   type: ProfileType;
   range: Range;
-  /** The label that tells the series apart; empty if there is one for all. */
+  /** The label that tells the lines apart; empty if there is one for all. */
   group: string;
 }
 
-interface Options {
-  group?: string;
-  limit?: number;
-  exemplars?: boolean;
+export interface SelectionChart extends Chart {
+  total: Line;
+  /** The number of values of the label, with a line or not. */
+  values: number;
 }
 
-export async function loadChart(selection: Selection, options: Options, signal: AbortSignal): Promise<Chart> {
-  const { group = '', ...rest } = options;
-  const type = profileType(selection.type);
-  const groupBy = group ? [group] : [];
-  const series = await querier.series(selection, { ...rest, groupBy, average: !type.cumulative }, signal);
-  const names = series.map((one) => (group ? (one.labels[group] ?? `without ${group}`) : 'total'));
-  return { series, names, type, range: selection.range, group };
+export function countOf(count: number, noun: string): string {
+  return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+export async function loadChart(
+  selection: Selection,
+  { group = '', limit }: { group?: string; limit?: number },
+  signal: AbortSignal,
+): Promise<SelectionChart> {
+  const { range } = selection;
+  const answer = await querier.quantities(selection, { step: range.step, group, limit }, signal);
+  const { type, groups, totalGroups, rest } = answer;
+  const total = { ...answer.total, name: 'total' };
+  return {
+    lines: group ? groups.map((one) => ({ ...one, name: one.labels[group] ?? `without ${group}` })) : [total],
+    rest: rest && { ...rest, name: countOf(totalGroups - groups.length, 'other value') },
+    annotated: total.points.filter(({ annotations }) => annotations.length > 0),
+    total,
+    values: totalGroups,
+    type,
+    range,
+    group,
+  };
 }

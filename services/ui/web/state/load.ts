@@ -15,14 +15,24 @@ export interface Loaded<T> {
 
 interface State<T> {
   key: string | undefined;
+  subject: string;
   data: T | undefined;
   error: Error | undefined;
   loading: boolean;
 }
 
-/** `key` names the question: a new one asks again. `undefined` asks nothing. A refresh asks the same again. */
-export function useLoad<T>(key: string | undefined, ask: (signal: AbortSignal) => Promise<T>): Loaded<T> {
-  const [state, setState] = useState<State<T>>({ key: undefined, data: undefined, error: undefined, loading: false });
+/**
+ * `key` names the question: a new one asks again, and `undefined` asks nothing. A refresh asks the same again.
+ * An old answer is dropped when a new question fails, and at once when `subject` changes, such as the profile type.
+ */
+export function useLoad<T>(key: string | undefined, ask: (signal: AbortSignal) => Promise<T>, subject = ''): Loaded<T> {
+  const [state, setState] = useState<State<T>>({
+    key: undefined,
+    subject,
+    data: undefined,
+    error: undefined,
+    loading: false,
+  });
   const [attempt, setAttempt] = useState(0);
   const running = useRef<AbortController | undefined>(undefined);
   // The question is what `key` says; a new closure with the same key is the same question.
@@ -36,7 +46,7 @@ export function useLoad<T>(key: string | undefined, ask: (signal: AbortSignal) =
     setState((s) => ({ ...s, loading: true, error: undefined }));
     latest.current(controller.signal).then(
       (data) => {
-        if (!controller.signal.aborted) setState({ key, data, error: undefined, loading: false });
+        if (!controller.signal.aborted) setState({ key, subject, data, error: undefined, loading: false });
       },
       (error: unknown) => {
         if (controller.signal.aborted) return;
@@ -44,13 +54,15 @@ export function useLoad<T>(key: string | undefined, ask: (signal: AbortSignal) =
       },
     );
     return () => controller.abort();
-  }, [key, attempt, now.value]);
+  }, [key, subject, attempt, now.value]);
 
+  const outdated = state.key !== key;
+  const data = state.subject !== subject || (outdated && state.error) ? undefined : state.data;
   return {
-    data: state.data,
+    data,
     error: state.error,
     loading: state.loading,
-    stale: state.data !== undefined && state.key !== key,
+    stale: data !== undefined && outdated,
     cancel: () => {
       running.current?.abort();
       setState((s) => ({ ...s, loading: false, error: new Error('The query was cancelled.') }));

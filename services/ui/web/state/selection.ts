@@ -1,8 +1,17 @@
 /** The selection that a page shows, as it stands in the address. */
 
 import type { FrameFilter, Selection } from '../api/querier';
-import { BadQuery, formatQuery, formatSelector, type Matcher, parseQuery, type Query } from '../query/selector';
+import {
+  BadQuery,
+  formatQuery,
+  formatSelector,
+  type Matcher,
+  type Operator,
+  parseQuery,
+  type Query,
+} from '../query/selector';
 import type { Range } from '../query/time';
+import { location } from './location';
 
 const SERVICE = 'service_name';
 
@@ -34,6 +43,19 @@ export function allMatchers({ service, matchers }: Choice): Matcher[] {
 
 export function writeQuery(choice: Choice): string {
   return formatQuery({ type: choice.type, matchers: allMatchers(choice) });
+}
+
+/** The choice narrowed by one label. Other conditions on that label stay, so that `!=` means the rest of the choice. */
+export function withLabel(choice: Choice, name: string, op: Operator, value: string): Choice {
+  if (name === SERVICE && op === '=') return { ...choice, service: value };
+  const others = choice.matchers.filter((m) => m.name !== name || m.op !== '=');
+  return { ...choice, matchers: [...others, { name, op, value }] };
+}
+
+/** The parameters beside `query` that a link must keep, so that the next page shows the same samples. */
+export function carriedParams(): Record<string, string[]> {
+  const names = ['from', 'until', 'tenant', 'utc', 'keep', 'hide', 'profile', 'span', 'trace'];
+  return Object.fromEntries(names.map((name) => [name, location.value.params.getAll(name)]));
 }
 
 /** Functions that stacks must or must not hold; `/…/` is a regular expression. */

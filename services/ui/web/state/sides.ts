@@ -4,9 +4,10 @@
  */
 
 import type { Selection } from '../api/querier';
+import { formatMatcher, type Matcher } from '../query/selector';
 import { parseDuration, type Range, type Span, shift } from '../query/time';
-import { location, set } from './location';
-import { type Choice, readQuery, selectionOf, writeQuery } from './selection';
+import { href, location, set } from './location';
+import { allMatchers, type Choice, carriedParams, readQuery, selectionOf, writeQuery } from './selection';
 import { utc } from './session';
 import { now, type Resolved, span, tryResolve } from './time';
 
@@ -63,6 +64,30 @@ export function selectionOfSide({ choice, resolved, problem }: Side, type: strin
   return resolved.range && own && !problem
     ? selectionOf(choice, own, resolved.range, location.value.params)
     : undefined;
+}
+
+/** The names that agents and people give to the label of a release. */
+const VERSION = /^(?:(?:service|app)[._])?(?:version|release|revision|commit|git[._](?:ref|commit|sha))$/;
+
+/**
+ * The address of one function over the time of both sides. It has a line for each value of the label in which the sides
+ * differ, or else for each version, if one of `labels` names that.
+ */
+export function overTimeAddress({ left, right }: Sides, type: string, fn: string, labels: readonly string[]): string {
+  const [before, after] = [allMatchers(left.choice), allMatchers(right.choice)];
+  const isIn = (all: readonly Matcher[], one: Matcher) => all.map(formatMatcher).includes(formatMatcher(one));
+  const matchers = after.filter((one) => isIn(before, one));
+  const differing = [...after, ...before].find((one) => !isIn(matchers, one));
+  const [a, b] = [left.resolved.range, right.resolved.range];
+  const carried = carriedParams();
+  return href('explore', {
+    ...carried,
+    query: writeQuery({ type, service: '', matchers }),
+    from: (a && b && a.start < b.start ? left : right).span.from,
+    until: (a && b && a.end > b.end ? left : right).span.until,
+    keep: [...new Set([...(carried.keep ?? []), fn])],
+    group: differing?.name ?? labels.find((name) => VERSION.test(name)),
+  });
 }
 
 /** Makes the baseline the same selection at another time. */

@@ -1,0 +1,127 @@
+/** The page Difference: unequal sides, causes and harmless changes. */
+
+import type { Page } from '@playwright/test';
+import { expect } from './fixtures';
+import { address, cells, every, HOUR, MINUTE, query, send, steady, T0, test, times } from './scenes';
+import type { Server } from './server';
+
+const rows = (page: Page) => page.locator('.changes tbody tr');
+
+function versions(service: string, length: number): string {
+  const sides = { leftQuery: query(service, 'version="1"'), query: query(service, 'version="2"'), against: 'same' };
+  return address('diff', T0, length, sides);
+}
+
+/** Pushes a deploy between two periods of `count` profiles of 10 s, and returns the address that compares them. */
+async function deploy(server: Server, service: string, before: string, after: string, count = 30): Promise<string> {
+  const length = count * 10;
+  await send(
+    server,
+    every(10, T0, length, `${service}.cpu{version=1}`, before),
+    every(10, T0 + length, length, `${service}.cpu{version=2}`, after),
+  );
+  return address('diff', T0 + length, length, { query: query(service) });
+}
+
+const CAUSE = [100, 200].map((n) => `main;cause;malloc ${n}\nmain;cause;copy ${n}\nmain;rest 800`) as [string, string];
+
+test('a version that ran three times as long did not change', async ({ page, server }) => {
+  await send(
+    server,
+    steady('longer.cpu{version=1}', 1, T0, 15 * MINUTE),
+    steady('longer.cpu{version=2}', 1, T0 + 15 * MINUTE, 45 * MINUTE),
+  );
+  await page.goto(versions('longer', HOUR));
+  await expect(page.locator('.verdict h2')).toHaveText('0 %');
+  await expect(page.locator('.side-amount')).toHaveText(['1 core', '1 core']);
+  await expect(page.locator('.incomplete').first()).toHaveText('Baseline incomplete: 25 % of its range has data');
+  await expect(page.locator('main .grew')).toHaveCount(0);
+});
+
+test('a slower canary beside nine pods reads +20 %', async ({ page, server }) => {
+  const others = times(9, (i) => steady(`canary.cpu{version=1,pod=p${i}}`, 1, T0, 10 * MINUTE));
+  await send(server, others, steady('canary.cpu{version=2,pod=new}', 1.2, T0, 10 * MINUTE));
+  await page.goto(`${versions('canary', 10 * MINUTE)}&values=absolute`);
+  await expect(page.locator('.verdict h2.grew')).toHaveText('+20 %');
+  await expect(page.locator('.side-amount')).toHaveText(['9 cores 9 instances, 1 core each', '1.2 cores']);
+  expect(await cells(rows(page).filter({ hasText: /^work/ }))).toMatchObject({
+    Baseline: '0.75 cores',
+    Comparison: '0.9 cores',
+  });
+  await page.getByLabel('Search functions').fill('work');
+  await page.getByRole('button', { name: 'Next match' }).click();
+  await expect(page.locator('.selected-frame')).toContainText(/baseline 0\.75 cores.*comparison 0\.9 cores/);
+});
+
+test('the cause is the first row, although its own code did not change', async ({ page, server }) => {
+  await page.goto(await deploy(server, 'cause', ...CAUSE));
+  expect(await cells(rows(page).first())).toMatchObject({
+    Function: expect.stringMatching(/^cause\+20 % of the total/),
+    'Change with callees': '+13.3 pp',
+    Baseline: '20 %',
+    Comparison: '33.3 %',
+  });
+  await expect(page.locator('.changes .grew')).toHaveCount(1);
+  await page.getByRole('button', { name: 'Grew' }).click();
+  await expect(rows(page).first()).toContainText(/^cause/);
+  await expect(rows(page).filter({ hasText: /^rest/ })).toHaveCount(0);
+
+  await page.getByRole('link', { name: 'cause over time' }).click();
+  await expect(page.locator('.legend li')).toHaveText(['2 0.4 cores · 66.7 %', '1 0.2 cores · 33.3 %']);
+});
+
+test('a click on a function keeps the baseline and shows which caller grew', async ({ page, server }) => {
+  const stacks = (n: number) => `main;orders;encode ${n}\nmain;users;encode 300\nmain;rest 600`;
+  await page.goto(`${await deploy(server, 'callers', stacks(100), stacks(300))}&values=absolute&search=encode`);
+  await page.getByRole('button', { name: 'encode', exact: true }).click();
+  const callers = page.getByRole('region', { name: 'Callers', exact: true }).locator('tbody tr');
+  expect(await cells(callers.first())).toEqual({
+    Function: 'orders',
+    Change: '+0.2 cores',
+    Baseline: '0.1 cores',
+    Comparison: '0.3 cores',
+  });
+  expect(await cells(callers.nth(1))).toMatchObject({
+    Function: 'users',
+    Baseline: '0.3 cores',
+    Comparison: '0.3 cores',
+  });
+  await page.goBack();
+  await expect(page.locator('.verdict h2')).toHaveText('+20 %');
+});
+
+test('one more sample, a new name and doubled load are no regressions', async ({ page, server }) => {
+  const stacks = (name: string, n: number, rest: number) => `main;${name} ${n}\nmain;parse 300\nmain;rest ${rest}`;
+  for (const [service, before, after, count, verdict] of [
+    ['sample', stacks('rare', 1, 699), stacks('rare', 2, 698), 1, 'within usual variation'],
+    ['load', stacks('a', 100, 600), 'main;a 200\nmain;parse 600\nmain;rest 1200', 30, 'everything grew alike'],
+    ['rename', stacks('oldName', 100, 600), stacks('newName', 100, 600), 30, 'code moved'],
+  ] as const) {
+    await page.goto(await deploy(server, service, before, after, count));
+    await expect(page.locator('.verdict')).toContainText(verdict);
+    await expect(rows(page).first()).toBeVisible();
+    await expect(page.locator('main .grew')).toHaveCount(0);
+  }
+  await expect(rows(page).filter({ hasText: /^newName/ })).toContainText('moved from oldName');
+});
+
+test('the smallest of 2,001 functions is first when it grows tenfold, and the search finds any', async ({
+  page,
+  server,
+}) => {
+  const others = times(2000, (i) => `main;f${i} 2000`).join('\n');
+  await page.goto(await deploy(server, 'many', `${others}\nmain;small 190`, `${others}\nmain;small 1900`, 3));
+  await expect(rows(page).first()).toContainText(/^small/);
+  await page.getByLabel('Search functions').fill('f1999');
+  await expect(rows(page)).toHaveText([/^f1999within noise/]);
+});
+
+test('a phone shows the cause on its first screen, and the baseline on request', async ({ page, server }) => {
+  await page.setViewportSize({ width: 390, height: 844 });
+  await page.goto(await deploy(server, 'phone', ...CAUSE));
+  await expect(rows(page).first()).toBeInViewport({ ratio: 1 });
+  await expect(page.getByRole('button', { name: 'Yesterday' })).toBeHidden();
+  await page.getByRole('button', { name: 'Compared with the period before' }).click();
+  await expect(page.getByRole('button', { name: 'Yesterday' })).toBeVisible();
+  await expect(page.locator('.timeline canvas')).toBeVisible();
+});

@@ -1,0 +1,73 @@
+/** The page Services: changes since yesterday, silent services and long lists. */
+
+import { expect, loaded } from './fixtures';
+import { address, DAY, every, HEAP, HOUR, MINUTE, send, steady, T0, test, times } from './scenes';
+
+/** The tests list all services of their time, so each has an hour of its own. The other files use `T0`. */
+const today = (hour: number) => T0 + DAY + (6 + 2 * hour) * HOUR;
+
+test('a gap, more pods and more load are grey, and a slower function is named', async ({ page, server }) => {
+  const [now, before] = [today(0), today(0) - DAY];
+  await send(
+    server,
+    steady('gap.cpu', 1, before, 30 * MINUTE),
+    steady('gap.cpu', 1, now, HOUR),
+    ...['load', 'pods', 'slow'].map((service) => steady(`${service}.cpu{pod=a}`, 1, before, HOUR)),
+    steady('load.cpu{pod=a}', 2, now, HOUR),
+    ...['a', 'b'].map((pod) => steady(`pods.cpu{pod=${pod}}`, 1, now, HOUR)),
+    every(MINUTE, now, HOUR, 'slow.cpu{pod=a}', 'main;work 4500\nmain;gc 1500\nmain;audit 1200'),
+  );
+  await page.goto(address('', now, HOUR));
+  for (const name of [
+    'gap: 0 % since yesterday, baseline incomplete',
+    'pods: 0 % since yesterday, 1 → 2 instances',
+    'load: +100 % since yesterday, everything grew alike',
+    'slow: +20 % since yesterday, audit grew',
+  ]) {
+    await expect(page.getByRole('link', { name, exact: true })).toBeVisible();
+  }
+  await expect(page.locator('.services .grew')).toHaveText(['+20 %']);
+});
+
+test('services that stopped sending are listed, and a type lists only those that have it', async ({ page, server }) => {
+  const now = today(1);
+  await send(
+    server,
+    steady('gone.cpu', 1, now - DAY, 30 * MINUTE),
+    steady('stopped.cpu', 1, now, 10 * MINUTE),
+    steady('running.cpu', 1, now, 30 * MINUTE),
+    every(MINUTE, now, 30 * MINUTE, 'running.inuse_space', 'main;cache 1024'),
+  );
+  await page.goto(address('', now, 30 * MINUTE));
+  await expect(page.locator('.silent')).toHaveText('2 services stopped sending: gone, stopped');
+  await expect(page.locator('.service')).toHaveText([/^running/, /^stopped.*silentfor 20 min/, /^gone.*silent/]);
+  await page.locator('.silent').getByRole('link', { name: 'gone' }).click();
+  await expect(page.locator('.mean')).toHaveText('1 core on average');
+  await page.goto(address('', now, 30 * MINUTE, { show: HEAP }));
+  await expect(page.locator('.service')).toHaveText([/^running1 KiB/]);
+});
+
+test('among 311 services a small one that tripled is first, after three queries', async ({ page, server }) => {
+  const now = today(2);
+  const day = (from: number, small: number) =>
+    times(311, (i) => steady(`s${i}.cpu`, i === 0 ? small : 1 + i / 100, from, MINUTE));
+  await send(server, day(now - DAY, 0.1), day(now, 0.3));
+  const calls: string[] = [];
+  page.on('request', (request) => {
+    if (request.method() === 'POST') calls.push(request.url().split('/').at(-1) ?? '');
+  });
+  await page.goto(address('', now, MINUTE));
+  const rows = page.locator('.service');
+  await expect(rows.first()).toContainText(/^s0.*\+200 %/);
+  await expect(rows.nth(1)).toContainText(/^s310/);
+  await loaded(page);
+  expect(calls).toEqual(['Series', 'SelectQuantities', 'SelectQuantities']);
+  await page.getByRole('button', { name: 'Explain 1 change' }).click();
+  await expect(rows.first()).toContainText('everything grew alike');
+
+  // Back returns to the row that was clicked.
+  await rows.nth(200).locator('.service-main').click();
+  await expect(page.getByRole('application')).toBeVisible();
+  await page.goBack();
+  await expect(rows.nth(200)).toBeInViewport();
+});

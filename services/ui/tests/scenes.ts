@@ -1,0 +1,91 @@
+/** Tests that push their own profiles, whose rates and levels are worked out by hand. */
+
+import type { Locator, Page } from '@playwright/test';
+import { test as base, expect, loaded } from './fixtures';
+import { CPU, push, type Server, start } from './server';
+
+export const HEAP = 'memory:inuse_space:bytes:space:bytes';
+export const [MINUTE, HOUR, DAY] = [60, 3600, 86400];
+/** A whole hour three days ago, in seconds. */
+export const T0 = Math.floor(Date.now() / 1000 / HOUR) * HOUR - 3 * DAY;
+
+const LIMITS = `
+limits:
+  reject_older_than: 0s
+  ingestion_rate_mb: 1000
+  ingestion_burst_size_mb: 1000
+`;
+const PUSHES_AT_ONCE = 32;
+
+/** The tests share a server that starts empty. Each uses services or times of its own. */
+export const test = base.extend<object, { server: Server }>({
+  server: [
+    async ({ browserName: _ }, use) => {
+      const server = await start([], LIMITS);
+      await use(server);
+      await server.stop();
+    },
+    { scope: 'worker', timeout: 300_000 },
+  ],
+});
+
+export interface Profile {
+  /** As `/ingest` takes it: `shop.cpu{pod=a}`. */
+  name: string;
+  from: number;
+  seconds: number;
+  /** Collapsed stacks. A sample of CPU time stands for 10 ms. */
+  stacks: string;
+}
+
+/** Profiles of `seconds` each, without a gap from `from` on for `length` seconds. */
+export function every(seconds: number, from: number, length: number, name: string, stacks: string): Profile[] {
+  return Array.from({ length: length / seconds }, (_, i) => ({ name, from: from + i * seconds, seconds, stacks }));
+}
+
+/** One profile a minute that uses `cores`, three quarters of them in `work`. */
+export function steady(name: string, cores: number, from: number, length: number): Profile[] {
+  const stacks = `main;work ${Math.round(4500 * cores)}\nmain;gc ${Math.round(1500 * cores)}`;
+  return every(MINUTE, from, length, name, stacks);
+}
+
+export function times<T>(count: number, make: (i: number) => T | T[]): T[] {
+  return Array.from({ length: count }, (_, i) => i).flatMap(make);
+}
+
+export async function send({ url }: Server, ...profiles: (Profile | Profile[])[]) {
+  const waiting = profiles.flat().values();
+  const worker = async () => {
+    for (const { name, from, seconds, stacks } of waiting) {
+      await push(url, { name, format: 'folded', from: String(from), until: String(from + seconds) }, stacks);
+    }
+  };
+  await Promise.all(Array.from({ length: PUSHES_AT_ONCE }, worker));
+}
+
+export function query(service: string, matcher = '', type = CPU): string {
+  return `${type}{service_name="${service}"${matcher && `, ${matcher}`}}`;
+}
+
+export function address(page: string, from: number, length: number, others: Record<string, string> = {}): string {
+  return `${page}?${new URLSearchParams({ from: String(from), until: String(from + length), ...others })}`;
+}
+
+/** Moves the pointer to a place in the timeline, from 0 to 1, and returns the text beside it. */
+export async function pointAt(page: Page, place: number): Promise<Locator> {
+  const chart = page.locator('.timeline .u-over');
+  await expect(chart).toBeVisible();
+  await loaded(page);
+  const box = await chart.boundingBox();
+  if (!box) throw new Error('the chart is not visible');
+  await page.mouse.move(box.x + box.width * place, box.y + box.height / 2);
+  return page.locator('.timeline-tip');
+}
+
+/** The cells of a row by the titles of their columns. */
+export async function cells(row: Locator): Promise<Record<string, string>> {
+  await expect(row).toBeVisible();
+  const titles = await row.locator('xpath=ancestor::table').locator('th').allTextContents();
+  const texts = await row.locator('td').allTextContents();
+  return Object.fromEntries(titles.map((title, i) => [title, texts[i] ?? '']));
+}

@@ -1,0 +1,101 @@
+/** Rates, levels and costs for each instance, as the server defines them. */
+
+import type { Annotation } from '../query/annotation';
+import { type ProfileType, profileType } from '../query/profile-type';
+import { fields, type Labels, labels, list, number, string } from './decode';
+
+/** A selection over a whole range. Rates are in the unit of the profile for each second, levels in that unit. */
+export interface Summary {
+  /** The mean of all instances together, over the time that has data. */
+  mean: number;
+  perInstance: number;
+  /** The mean number of instances while there is data. */
+  instances: number;
+  /** The part of the range that has data, from 0 to 1. */
+  coverage: number;
+}
+
+export interface SeriesSummary extends Summary {
+  /** The part of the whole selection, from 0 to 1. */
+  share: number;
+  /** The sum of the stored values. */
+  sum: number;
+  profiles: number;
+  firstTime: number;
+  lastTime: number;
+}
+
+/** A step that has data. */
+export interface Point {
+  /** The start of the step. */
+  time: number;
+  value: number;
+  instances: number;
+  annotations: Annotation[];
+}
+
+export interface Series {
+  labels: Labels;
+  summary: SeriesSummary;
+  points: Point[];
+}
+
+export interface Quantities {
+  /** The type that was asked for. The server decides whether it is a rate or a level. */
+  type: ProfileType;
+  total: Series;
+  /** The groups with the largest shares, the largest first. */
+  groups: Series[];
+  /** The number of all groups, listed or not. */
+  totalGroups: number;
+  /** The groups that are not listed, together. */
+  rest: Series | undefined;
+}
+
+/** The server's comparison warns below the same coverage. The newest profiles of a range are always under way. */
+const LEAST_COVERAGE = 0.9;
+
+export function isIncomplete({ coverage }: Summary): boolean {
+  return coverage > 0 && coverage < LEAST_COVERAGE;
+}
+
+export function readSummary(value: unknown): SeriesSummary {
+  const s = fields(value);
+  return {
+    mean: number(s.mean),
+    perInstance: number(s.perInstance),
+    instances: number(s.instances),
+    coverage: number(s.coverage),
+    share: number(s.share),
+    sum: number(s.sum),
+    profiles: number(s.profiles),
+    firstTime: number(s.firstTime),
+    lastTime: number(s.lastTime),
+  };
+}
+
+function readPoint(value: unknown): Point {
+  const p = fields(value);
+  return {
+    time: number(p.timestamp),
+    value: number(p.value),
+    instances: number(p.instances),
+    annotations: list(p.annotations, fields).map(({ key, value }) => ({ key: string(key), value: string(value) })),
+  };
+}
+
+function readSeries(value: unknown): Series {
+  const s = fields(value);
+  return { labels: labels(s.labels), summary: readSummary(s.summary), points: list(s.points, readPoint) };
+}
+
+export function readQuantities(typeId: string, value: unknown): Quantities {
+  const answer = fields(value);
+  return {
+    type: { ...profileType(typeId), cumulative: answer.kind !== 'QUANTITY_KIND_LEVEL' },
+    total: readSeries(answer.total),
+    groups: list(answer.groups, readSeries),
+    totalGroups: number(answer.totalGroups),
+    rest: answer.rest ? readSeries(answer.rest) : undefined,
+  };
+}

@@ -1,0 +1,118 @@
+import type { ComponentChildren } from 'preact';
+import type { Call, FunctionChange } from '../api/comparison';
+import type { Selection } from '../api/querier';
+import type { ProfileType } from '../query/profile-type';
+import { formatRate, formatShare } from '../query/units';
+import { useLoad } from '../state/load';
+import { set } from '../state/location';
+import { querier, tenant } from '../state/session';
+import { changeColumn, sideColumns } from './change-columns';
+import { describeChange, toneOf } from './changes';
+import { Facts } from './facts';
+import { FunctionName } from './function-name';
+import { type Column, FunctionTable } from './function-table';
+import { Answer } from './notices';
+
+function Open({ name }: { name: string }) {
+  return (
+    <button type="button" class="link" onClick={() => set({ fn: name })}>
+      <FunctionName name={name} />
+    </button>
+  );
+}
+
+function Calls({ of, row, type }: { of: 'callers' | 'callees'; row: FunctionChange; type: ProfileType }) {
+  const title = of === 'callers' ? 'Callers' : 'Callees';
+  const tone = ({ change }: Call) => (Math.abs(change) <= row.noise ? 'quiet' : change > 0 ? 'grew' : 'shrank');
+  const columns: Column<Call>[] = [
+    { id: 'name', title: 'Function', key: (call) => call.name, cell: (call) => <Open name={call.name} /> },
+    changeColumn('change', 'Change', type, (call) => call, tone),
+    ...sideColumns<Call>(type, (call) => call),
+  ];
+  return (
+    <section aria-label={title}>
+      <h3>{title} that changed most</h3>
+      {row[of].length === 0 ? (
+        <p class="quiet">The function has no {of}.</p>
+      ) : (
+        <FunctionTable
+          caption={title}
+          rows={row[of]}
+          columns={columns}
+          name={(call) => call.name}
+          param={of}
+          defaultSort="rank"
+          search=""
+        />
+      )}
+    </section>
+  );
+}
+
+function Details({ row, type }: { row: FunctionChange; type: ProfileType }) {
+  const sides = ({ left, right }: FunctionChange['total']) =>
+    `${formatRate(left.cost, type)} → ${formatRate(right.cost, type)} per instance, ` +
+    `${formatShare(left.share, 1)} → ${formatShare(right.share, 1)}`;
+  return (
+    <div class="function-change">
+      <p class={toneOf(row)}>{describeChange(row, String)}</p>
+      <Facts
+        of={[
+          ['With callees', sides(row.total)],
+          ['Self', sides(row.self)],
+        ]}
+      />
+      <div class="two">
+        <Calls of="callers" row={row} type={type} />
+        <Calls of="callees" row={row} type={type} />
+      </div>
+      {row.folded.length > 0 && (
+        <section aria-label="Changed alike">
+          <h3>Changed alike</h3>
+          <ul class="folded">
+            {row.folded.map((name) => (
+              <li key={name}>
+                <Open name={name} />
+              </li>
+            ))}
+            {row.foldedCount > row.folded.length && <li class="quiet">{row.foldedCount - row.folded.length} more</li>}
+          </ul>
+        </section>
+      )}
+    </div>
+  );
+}
+
+interface Props {
+  left: Selection;
+  right: Selection;
+  name: string;
+  /** Links and controls for the heading. */
+  children: ComponentChildren;
+}
+
+/** One function on both sides of a comparison, with the callers and callees that account for its change. */
+export function FunctionChangeCard({ left, right, name, children }: Props) {
+  const answer = useLoad(
+    `${tenant.value} function ${JSON.stringify([left, right, name])}`,
+    (signal) => querier.compare(left, right, { limit: 1, functions: [name] }, signal),
+    `${right.type} ${name}`,
+  );
+  return (
+    <section class="card" aria-label="Change of a function">
+      <header class="card-head">
+        <button type="button" onClick={() => set({ fn: null })}>
+          ← All functions
+        </button>
+        <h2 class="name">{name}</h2>
+        <span class="fill" />
+        {children}
+      </header>
+      <Answer of={answer}>
+        {({ rows: [row], type }) =>
+          row ? <Details row={row} type={type} /> : <p class="empty">No stack of either side holds the function.</p>
+        }
+      </Answer>
+    </section>
+  );
+}

@@ -1,0 +1,36 @@
+import { isIncomplete, type Summary } from '../api/quantities';
+import type { ProfileType } from '../query/profile-type';
+import { formatRate, formatShare } from '../query/units';
+import { countOf } from '../state/chart';
+
+/** A mean number of instances: `1 instance`, `2.5 instances`, `120 instances`. */
+export function formatInstances(instances: number): string {
+  return countOf(Number(instances.toFixed(instances < 10 ? 1 : 0)), 'instance');
+}
+
+/** The mean of one side of a comparison, with its cost for each instance if it has several. */
+export function SideSummary({ summary, type }: { summary: Summary; type: ProfileType }) {
+  if (summary.coverage === 0) return <span class="side-amount quiet">no profiles</span>;
+  const instances = formatInstances(summary.instances);
+  return (
+    <span class="side-amount">
+      <b>{formatRate(summary.mean, type)}</b>
+      {instances !== formatInstances(1) && (
+        <span class="quiet">
+          {' '}
+          {instances}, {formatRate(summary.perInstance, type)} each
+        </span>
+      )}
+    </span>
+  );
+}
+
+/** Notes a side that has data for a part of its range only. The gaps do not count as idle. */
+export function Incomplete({ title, summary }: { title: string; summary: Summary }) {
+  if (!isIncomplete(summary)) return null;
+  return (
+    <span class="incomplete" title="Means are taken over the time that has data.">
+      {title} incomplete: {formatShare(summary.coverage, 1)} of its range has data
+    </span>
+  );
+}

@@ -1,0 +1,108 @@
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Selection } from '../api/querier';
+import { compareTypes, profileType } from '../query/profile-type';
+import { formatRate } from '../query/units';
+import { countOf, loadChart } from '../state/chart';
+import { useLoad } from '../state/load';
+import { changed, href, location } from '../state/location';
+import { type Choice, carriedParams, writeQuery } from '../state/selection';
+import { tenant } from '../state/session';
+import { setSpan } from '../state/time';
+import { Legend } from './legend';
+import { Answer } from './notices';
+import { Timeline } from './timeline';
+
+const LINES = 5;
+/** Each chart is a query, so more than these are drawn only on request. */
+const AT_FIRST = 12;
+
+interface ChartProps {
+  title: string;
+  link: string;
+  selection: Selection;
+  group?: string;
+}
+
+function SmallChart({ title, link, selection, group = '' }: ChartProps) {
+  const chart = useLoad(
+    `${tenant.value} small ${group} ${JSON.stringify(selection)}`,
+    (signal) => loadChart(selection, { group, limit: LINES }, signal),
+    selection.type,
+  );
+  const { data } = chart;
+  return (
+    <section class="card small-chart" aria-label={title}>
+      <header class="row spread">
+        <h3>
+          <a href={link} data-page>
+            {title}
+          </a>
+        </h3>
+        {data && data.total.points.length > 0 && (
+          <span class="quiet">
+            {group ? countOf(data.values, 'value') : formatRate(data.total.summary.mean, data.type)}
+          </span>
+        )}
+      </header>
+      <Answer of={chart}>
+        {(data) => (
+          <>
+            <Timeline
+              chart={data}
+              height={120}
+              onBrush={(from, to) => setSpan({ from: String(from), until: String(to) })}
+            />
+            {group && <Legend chart={data} />}
+          </>
+        )}
+      </Answer>
+    </section>
+  );
+}
+
+function Grid({ title, charts }: { title: string; charts: ComponentChildren[] }) {
+  const [most, setMost] = useState(AT_FIRST);
+  if (charts.length === 0) return null;
+  return (
+    <>
+      <h2>{title}</h2>
+      <div class="small-charts">{charts.slice(0, most)}</div>
+      {charts.length > most && (
+        <p>
+          <button type="button" onClick={() => setMost(most + AT_FIRST)}>
+            Show more ({charts.length - most} left)
+          </button>
+        </p>
+      )}
+    </>
+  );
+}
+
+interface Props {
+  choice: Choice;
+  selection: Selection;
+  labels: readonly string[];
+  types: readonly string[];
+}
+
+/** A selection by each of its labels, and in each of its profile types. */
+export function SmallCharts({ choice, selection, labels, types }: Props) {
+  const byLabel = labels.map((group) => {
+    const link = href('label-explorer', changed(location.value.params, { group, sort: null }));
+    return <SmallChart key={group} title={group} link={link} selection={selection} group={group} />;
+  });
+  const byType = types
+    .map(profileType)
+    .sort(compareTypes)
+    .map(({ id, title }) => {
+      const link = href('explore', { ...carriedParams(), query: writeQuery({ ...choice, type: id }) });
+      return <SmallChart key={id} title={title} link={link} selection={{ ...selection, type: id }} />;
+    });
+  return (
+    <>
+      <Grid title={`${profileType(selection.type).title} by each label`} charts={byLabel} />
+      <Grid title="All profile types" charts={byType} />
+    </>
+  );
+}

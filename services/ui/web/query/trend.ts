@@ -1,0 +1,30 @@
+/** Sorts the changes of services into those worth a look and the others. */
+
+import type { Series, SeriesSummary } from '../api/quantities';
+import { standardError } from './statistics';
+import { MINUTE } from './time';
+
+export type Trend = 'grew' | 'shrank' | 'usual' | 'silent' | 'unknown';
+
+/** Smaller changes are usual, however steady a service is. */
+const LEAST_CHANGE = 0.05;
+/** Changes within so many standard errors are usual. */
+const ERRORS = 3;
+/** A service is silent after this time without data, and after so many of its own intervals. */
+const [LEAST_SILENCE, MISSED_PROFILES] = [5 * MINUTE, 3];
+
+function isSilent({ firstTime, lastTime, profiles, instances }: SeriesSummary, until: number): boolean {
+  const interval = (lastTime - firstTime) / Math.max(1, profiles / (instances || 1));
+  return until - lastTime > Math.max(LEAST_SILENCE, MISSED_PROFILES * interval);
+}
+
+/** Compares the cost for each instance with that of a baseline. `until` is the latest time that can have data. */
+export function trendOf(today: Series | undefined, baseline: SeriesSummary | undefined, until: number): Trend {
+  if (!today || isSilent(today.summary, until)) return 'silent';
+  if (!baseline) return 'unknown';
+  const change = today.summary.perInstance - baseline.perInstance;
+  // The baseline is taken to vary as much as today, which saves loading its points.
+  const noise = Math.max(LEAST_CHANGE * baseline.perInstance, ERRORS * Math.SQRT2 * standardError(today.points));
+  if (Math.abs(change) <= noise) return 'usual';
+  return change > 0 ? 'grew' : 'shrank';
+}
