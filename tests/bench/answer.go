@@ -41,6 +41,7 @@ func decodeJSON(body []byte) (answer, error) {
 		Names      []string
 		LabelsSet  []struct{}
 		Series     []struct{ Points []struct{ Value float64 } }
+		Groups     []struct{ Summary struct{ Sum float64 } }
 		Flamegraph struct {
 			Names []string
 			Total int64 `json:",string"`
@@ -49,6 +50,9 @@ func decodeJSON(body []byte) (answer, error) {
 	}
 	err := json.Unmarshal(body, &a)
 	figure := int64(len(a.Names)+len(a.LabelsSet)) + a.Flamegraph.Total + a.Flamebearer.NumTicks
+	for _, g := range a.Groups {
+		figure += int64(g.Summary.Sum)
+	}
 	for _, s := range a.Series {
 		for _, p := range s.Points {
 			figure += int64(p.Value)
@@ -87,8 +91,10 @@ func decodeProto(method method, body []byte) (a answer, err error) {
 
 // expected returns the figure of the right answer, with or without the pushes that failed.
 func (q query) expected(records []record, withFailed bool) (figure int64) {
-	// A point of a time series has the profiles of the step before it.
-	start, end := q.start.Add(-q.step).UnixMilli(), q.end.UnixMilli()
+	start, end := q.start.UnixMilli(), q.end.UnixMilli()
+	if q.method == timeSeries {
+		start -= q.step.Milliseconds() // a point has the profiles of the step before it
+	}
 	seen := map[[3]string]bool{}
 	once := func(key [3]string, entries int) {
 		if !seen[key] {

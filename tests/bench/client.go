@@ -27,6 +27,7 @@ func newClient(tenant string) client {
 
 // A response is still compressed, so that inflating it is not part of a measured latency.
 type response struct {
+	status int
 	header http.Header
 	raw    []byte
 }
@@ -66,7 +67,7 @@ func (c client) send(url, contentType string, body []byte) (r response, err erro
 		return r, err
 	}
 	defer answer.Body.Close()
-	r.header = answer.Header
+	r.status, r.header = answer.StatusCode, answer.Header
 	if r.raw, err = io.ReadAll(answer.Body); err == nil && answer.StatusCode != http.StatusOK {
 		text, _ := r.body()
 		err = fmt.Errorf("%s: %d %.300s", request.URL.Path, answer.StatusCode, bytes.TrimSpace(text))

@@ -20,7 +20,7 @@ func (f *fleet) queries(records []record, moved int) (list []query) {
 		step := max(usualInterval, (length / 300).Truncate(time.Second))
 		q.end = f.end.Add(time.Duration(moved) * step)
 		q.start, q.asJSON = q.end.Add(-length.Truncate(step)), true
-		if q.method == timeSeries {
+		if q.hasSteps() {
 			q.step = step
 		}
 		list = append(list, q)

@@ -3,11 +3,15 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"net/url"
 	"time"
 )
 
 const cpuProfileType = "process_cpu:cpu:nanoseconds:cpu:nanoseconds"
+
+// sparklineSteps is the number of steps of a timeline that the web UI joins to one step of a sparkline.
+const sparklineSteps = 3
 
 // A method is one of querier.v1.QuerierService, or the route /pyroscope/render.
 type method string
@@ -21,6 +25,8 @@ const (
 	podValues   method = "LabelValues"
 	listSeries  method = "Series"
 	render      method = "render"
+	// quantities is an extension of Flamestore. A server without it is asked for a time series instead.
+	quantities method = "SelectQuantities"
 )
 
 // A query asks for CPU profiles, or for the labels of all profiles. Its bounds are whole seconds, and no pushed
@@ -47,8 +53,11 @@ func servicesQuery(name string, start, end time.Time) query {
 }
 
 func sparklinesQuery(name string, start, end time.Time, step time.Duration) query {
-	return query{name: name, method: timeSeries, start: start, end: end, step: step, groupBy: "service_name", asJSON: true}
+	return query{name: name, method: quantities, start: start, end: end, step: step, groupBy: "service_name", asJSON: true}
 }
+
+// hasSteps reports whether the answer has a point for each step.
+func (q query) hasSteps() bool { return q.method == timeSeries || q.method == quantities }
 
 // A parameter is a field of a request, with its names in JSON and in protobuf.
 type parameter struct {
@@ -117,8 +126,11 @@ func (q query) parameters() parameters {
 		return parameters{{"left", 1, left.parameters()}, {"right", 2, right.parameters()}}
 	}
 	all := append(selection, bounds...)
-	if q.method == timeSeries {
+	switch q.method {
+	case timeSeries:
 		all = append(all, parameter{"step", 6, q.step.Seconds()})
+	case quantities:
+		all = append(all, parameter{"step", 0, sparklineSteps * q.step.Seconds()}) // only sent as JSON
 	}
 	if q.groupBy != "" {
 		all = append(all, parameter{"groupBy", 5, []string{q.groupBy}})
@@ -147,6 +159,10 @@ func (s *server) ask(q query) reply {
 		r.response, r.err = s.client.send(route, typeJSON, body)
 	default:
 		r.response, r.err = s.client.send(route, typeProto, q.parameters().proto())
+	}
+	if q.method == quantities && (r.status == http.StatusNotFound || r.status == http.StatusNotImplemented) {
+		q.method = timeSeries
+		return s.ask(q)
 	}
 	r.latencyMS = milliseconds(s.bench.clock.now().Sub(begin))
 	return r
