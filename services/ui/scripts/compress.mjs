@@ -6,7 +6,8 @@ import { brotliCompressSync, constants, gzipSync } from 'node:zlib';
 const dist = new URL('../dist', import.meta.url).pathname;
 const brotli = { params: { [constants.BROTLI_PARAM_QUALITY]: 11 } };
 for (const entry of readdirSync(dist, { recursive: true, withFileTypes: true })) {
-  if (!entry.isFile() || /\.(br|gz)$/.test(entry.name)) continue;
+  // The recordings of the demo are compressed already.
+  if (!entry.isFile() || /\.(br|gz|pprof)$/.test(entry.name)) continue;
   const path = join(entry.parentPath, entry.name);
   const bytes = readFileSync(path);
   writeFileSync(`${path}.br`, brotliCompressSync(bytes, brotli));

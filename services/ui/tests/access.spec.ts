@@ -77,21 +77,49 @@ test('pages work under the path of a reverse proxy', async ({ browser, server })
   front.server.close();
 });
 
-test('an empty server loads demo data, and a tenant sees its own alone', async ({ browser }) => {
+test('an empty server with default limits loads demo data, continues after an error, and a tenant sees its own alone', async ({
+  browser,
+}) => {
   const server = await start(['-auth.multitenancy-enabled']);
   const context = await browser.newContext({ baseURL: server.url });
-  const problems = watch(context, server.url, [401]);
+  const problems = watch(context, server.url, [401, 503]);
   const page = await context.newPage();
+  const stored: string[] = [];
+  const recordings: string[] = [];
+  page.on('response', (response) => {
+    if (response.url().includes('/ingest?') && response.ok()) stored.push(response.url());
+    if (response.url().endsWith('.pprof')) recordings.push(response.url());
+  });
   await page.goto('');
   await page.getByLabel('Tenant', { exact: true }).fill('shop');
   await page.getByRole('button', { name: 'Continue' }).click();
   await expect(page.getByRole('heading', { name: 'No profiles yet' })).toBeVisible();
   await expect(page.locator('pre').first()).toContainText("-H 'X-Scope-OrgID: shop'");
+  expect(recordings).toEqual([]);
+  await page.route(/ingest\?name=demo-llvm/, (route) => route.fulfill({ status: 503, body: 'no upstream' }), {
+    times: 1,
+  });
   await page.getByRole('button', { name: 'Load demo data' }).click();
-  await expect(page.locator('.service')).toHaveCount(3);
+  await expect(page.getByRole('alert')).toContainText(/The demo stopped after \d+ of \d+ profiles: no upstream/);
+  const total = Number(/of (\d+) profiles/.exec(await page.getByRole('alert').innerText())?.[1]);
+  await page.getByRole('button', { name: 'Try again' }).click();
+  await expect(page.locator('.service')).toHaveCount(5, { timeout: 240_000 });
+  expect(stored).toHaveLength(total);
   await page.goto('?tenant=other');
   await expect(page.getByRole('heading', { name: 'No profiles yet' })).toBeVisible();
   expect(problems).toEqual([]);
   await context.close();
+  await server.stop();
+});
+
+test('the demo names the limit that leaves too little history', async ({ browser }) => {
+  const server = await start(['-validation.reject-older-than=10m']);
+  const page = await browser.newPage({ baseURL: server.url });
+  await page.goto('');
+  await page.getByRole('button', { name: 'Load demo data' }).click();
+  await expect(page.getByRole('alert')).toContainText(
+    'This server rejects profiles older than 10m. The demo needs limits.reject_older_than of 30m or more.',
+  );
+  await page.close();
   await server.stop();
 });

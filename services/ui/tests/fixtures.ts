@@ -1,7 +1,7 @@
 /** Tests share one filled server, and fail on anything that a browser complains about. */
 
 import { type BrowserContext, test as base, expect, type Page } from '@playwright/test';
-import { fill, type Server, start } from './server';
+import { fill, fillWithDemo, type Server, start } from './server';
 
 export { expect };
 
@@ -59,6 +59,19 @@ export const test = base.extend<{ sound: undefined }, { server: Server }>({
       expect(problems).toEqual([]);
     },
     { auto: true },
+  ],
+});
+
+/** Tests on a day of the demo's history: real programs, several pods, noise and a deploy. */
+export const demoTest = test.extend({
+  server: [
+    async ({ browserName: _ }, use) => {
+      const server = await start([], LIMITS);
+      await fillWithDemo(server.url);
+      await use(server);
+      await server.stop();
+    },
+    { scope: 'worker', timeout: 600_000 },
   ],
 });
 

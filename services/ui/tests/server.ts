@@ -2,10 +2,13 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
+import { Client } from '../web/api/client';
+import { prepareDemo } from '../web/demo/push';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 const START_TRIES = 4800;
@@ -80,11 +83,11 @@ function ended(child: ChildProcess): Promise<void> {
   });
 }
 
-async function push(
+export async function push(
   url: string,
   parameters: Record<string, string>,
   body: string | Uint8Array<ArrayBuffer>,
-  headers: Record<string, string>,
+  headers: Record<string, string> = {},
 ) {
   const answer = await fetch(`${url}ingest?${new URLSearchParams(parameters)}`, { method: 'POST', body, headers });
   if (!answer.ok) throw new Error(`pushing ${parameters.name}: ${answer.status} ${await answer.text()}`);
@@ -139,4 +142,11 @@ export async function fill(url: string, headers: Record<string, string> = {}) {
     for (let one = uploads[next++]; one; one = uploads[next++]) await push(url, one[0], one[1], headers);
   };
   await Promise.all([worker(), worker(), worker(), worker()]);
+}
+
+/** The history of the demo, as far back as the server accepts profiles. */
+export async function fillWithDemo(url: string) {
+  const read = async (file: URL) => new Blob([new Uint8Array(await readFile(file))]);
+  const send = await prepareDemo({ client: new Client(url, () => ({})), now: Date.now, pause, read });
+  await send();
 }

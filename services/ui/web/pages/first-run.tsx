@@ -1,7 +1,8 @@
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import { CopyButton } from '../components/frame-actions';
 import { Problem } from '../components/notices';
 import { RangePicker } from '../components/range-picker';
+import type { Push } from '../demo/push';
 import { formatInstant } from '../query/time';
 import { useLoad } from '../state/load';
 import { client, querier, tenant, utc } from '../state/session';
@@ -43,15 +44,29 @@ function commands(): { title: string; text: string }[] {
   ];
 }
 
+async function recording(url: URL): Promise<Blob> {
+  const answer = await fetch(url);
+  if (!answer.ok) throw new Error(`The demo data could not be downloaded: ${answer.status} for ${url.pathname}`);
+  return answer.blob();
+}
+
+/** Code and recordings of the demo are downloaded only here. */
+async function prepare(): Promise<Push> {
+  const { prepareDemo } = await import('../demo/push');
+  const pause = (ms: number) => new Promise((done) => setTimeout(done, ms));
+  return prepareDemo({ client, now: Date.now, pause, read: recording });
+}
+
 function Demo() {
   const [done, setDone] = useState<number>();
   const [error, setError] = useState<Error>();
+  const push = useRef<Push | undefined>(undefined);
   const load = async () => {
     setError(undefined);
     setDone(0);
     try {
-      const { pushDemo } = await import('../demo');
-      await pushDemo(client, Date.now(), setDone);
+      push.current ??= await prepare();
+      await push.current((share) => setDone(Math.floor(share * 100)));
       refresh();
     } catch (e) {
       setError(e instanceof Error ? e : new Error(String(e)));
@@ -61,9 +76,13 @@ function Demo() {
   return (
     <>
       <button type="button" class="primary" disabled={done !== undefined} onClick={load}>
-        {done === undefined ? 'Load demo data' : `Loading demo data: ${Math.round(done * 100)} %`}
+        {done === undefined ? 'Load demo data' : `Loading demo data: ${done} %`}
       </button>
-      {error && <Problem error={error} />}
+      {error && <Problem error={error} retry={load} />}
+      <p class="quiet">
+        The demo stores profiles of five real programs in Go, Java, Python, C++ and Rust. A recent deploy made one
+        function of demo-prometheus slower: compare its two versions to find it.
+      </p>
     </>
   );
 }
@@ -101,7 +120,7 @@ export function FirstRun() {
       <p>
         Point an SDK, Grafana Alloy or an OpenTelemetry collector to this server, or look around with demo data first.
       </p>
-      <Demo />
+      <Demo key={tenant.value} />
       <h2>Send profiles</h2>
       {commands().map(({ title, text }) => (
         <section key={title}>
