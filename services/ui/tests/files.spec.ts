@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import type { Page } from '@playwright/test';
 import { Profile } from 'pprof-format';
@@ -58,4 +59,15 @@ test('dropped files are shown, compared and deleted', async ({ page }) => {
   await expect(page.locator('.uploads li')).toHaveCount(1);
   await page.reload();
   await expect(page.locator('.uploads li')).toHaveCount(1);
+});
+
+test('the CPU profile of a real program is shown as time', async ({ page }) => {
+  const file = join(import.meta.dirname, '../../../tests/bench/corpus/compiler/cpu.pb.gz');
+  const { sample } = Profile.decode(gunzipSync(readFileSync(file)));
+  const seconds = sample.reduce((sum, { value }) => sum + Number(value[1]), 0) / 1e9;
+  await page.goto('adhoc');
+  await page.getByLabel('Profiles to upload').setInputFiles(file);
+  await page.getByRole('button', { name: /^Sample type/ }).click();
+  await page.getByRole('option', { name: 'cpu' }).click();
+  await expect(page.locator('.card-head')).toContainText(`${seconds} s`);
 });

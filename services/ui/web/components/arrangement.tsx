@@ -15,7 +15,12 @@ function CollapseMenu() {
   const chosen = COLLAPSE.filter(({ kind }) => collapse.includes(kind)).map(({ title }) => title.toLowerCase());
   const text = chosen.length > 0 ? `Collapsed: ${chosen.join(', ')}` : 'Collapse';
   return (
-    <Popover button={<span class="clip">{text}</span>} class={chosen.length > 0 ? 'in-force' : ''} align="end">
+    <Popover
+      button={chosen.length > 0 ? 'Collapsed' : 'Collapse'}
+      label={text}
+      class={chosen.length > 0 ? 'in-force' : ''}
+      align="end"
+    >
       {() =>
         COLLAPSE.map(({ kind, title, detail }) => (
           <label class="check" key={kind}>

@@ -9,7 +9,7 @@ export interface Column<Row> {
   key(row: Row): number | string;
   cell(row: Row): ComponentChildren;
   numeric?: boolean;
-  /** Narrow screens leave the column out, unless the rows are sorted by it. */
+  /** A narrow table leaves the column out, unless the rows are sorted by it. */
   minor?: boolean;
 }
 
@@ -49,7 +49,7 @@ export function FunctionTable<Row>(props: Props<Row>) {
   const classOf = (column: Column<Row>) =>
     `${column.numeric ? 'numeric' : ''} ${column.minor && column !== by ? 'minor' : ''}`.trim();
   return (
-    <div class="table-scroll">
+    <div class="table-scroll function-table">
       <table class="functions">
         <caption class="visually-hidden">{caption}</caption>
         <thead>

@@ -2,6 +2,8 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 
 const LEAST_HEIGHT = 260;
+/** The least distance of a panel from the edges of the window. */
+const MARGIN = 8;
 
 interface Props {
   /** The content of the button. */
@@ -23,8 +25,12 @@ export function Popover({ button, label, class: name = '', align = 'start', chil
     const element = panel.current;
     if (!open || !element) return;
     // A long panel scrolls instead of ending below the window.
-    const room = window.innerHeight - element.getBoundingClientRect().top - 8;
+    const room = window.innerHeight - element.getBoundingClientRect().top - MARGIN;
     if (room > LEAST_HEIGHT) element.style.maxHeight = `${room}px`;
+    // A button that has wrapped to another row may lack room on the side of its panel.
+    const { left, right } = element.getBoundingClientRect();
+    const shift = Math.max(0, MARGIN - left) || Math.min(0, document.documentElement.clientWidth - MARGIN - right);
+    element.style.translate = `${shift}px`;
   }, [open]);
   useEffect(() => {
     if (!open) return;

@@ -11,7 +11,7 @@ export interface ProfileType {
   title: string;
   description: string;
   unit: Unit;
-  /** Values add up over time, so that a sum divided by its time is a rate. Others are states: memory in use, goroutines. */
+  /** Values add up over time, so that a sum divided by its time is a rate. Others are levels: memory in use, goroutines. */
   cumulative: boolean;
   /** Values are time on a processor. Wall-clock time and time spent waiting are not. */
   onCpu: boolean;
@@ -91,7 +91,8 @@ const KNOWN: Record<string, Known> = {
   'exceptions:samples': { group: 'Errors', title: 'Exceptions', description: 'Exceptions thrown' },
 };
 
-const STATES = /^(inuse_|goroutine|live$)/;
+/** The sample types that the server treats as levels (`Kind::of` in `crates/flamegraph`). */
+const LEVELS = /^(inuse_|goroutine|live_|heap-live-|(live|space|objects|threads?|threadcreate)$)/;
 
 /** The name of a profile decides only if the sample type does not: agents send wall-clock time as `process_cpu`, too. */
 function isOnCpu(name: string, sample: string): boolean {
@@ -120,7 +121,7 @@ export function profileType(id: string): ProfileType {
     title: known?.title ?? (words || id),
     description: known?.description ?? `${sample} in ${unit}`,
     unit: measured,
-    cumulative: !STATES.test(sample),
+    cumulative: !LEVELS.test(sample),
     onCpu: measured.kind === 'time' && isOnCpu(name, sample),
   };
 }

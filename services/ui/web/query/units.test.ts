@@ -9,6 +9,7 @@ import {
   formatShare,
   formatValue,
   unitOf,
+  unitOfRendered,
 } from './units';
 
 const CPU = profileType('process_cpu:cpu:nanoseconds:cpu:nanoseconds');
@@ -60,9 +61,20 @@ test.each([
   ['memory:alloc_space:bytes:space:bytes', 2048, '2 KiB/s'],
   ['memory:alloc_space:kilobytes:space:kilobytes', 2048, '2 MiB/s'],
   ['memory:inuse_space:bytes:space:bytes', 4096, '4 KiB'],
+  ['memory:space:bytes:space:bytes', 4096, '4 KiB'],
   ['goroutine:goroutine:count::', 12.5, '12.5'],
 ])('%s at %d reads %s', (id, rate, shown) => {
   expect(formatRate(rate, profileType(id))).toBe(shown);
+});
+
+test.each([
+  ['cpu', 'samples', 1e9, '300 ns'],
+  ['cpu', 'samples', 1e3, '300 ms'],
+  ['cpu', 'samples', 100, '3 s'],
+  ['cycles', 'samples', 100, '300'],
+  ['wall', 'microseconds', 100, '300 µs'],
+])('300 of a rendered graph of %s in %s at the rate %d are %s', (name, units, rate, shown) => {
+  expect(formatValue(300, unitOfRendered(name, units, rate))).toBe(shown);
 });
 
 test('changes say what appeared and what went', () => {

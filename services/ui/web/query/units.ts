@@ -49,6 +49,15 @@ export function unitOf(name: string): Unit {
   return BY_ALIAS.get(lower.length > 2 ? lower.replace(/s$/, '') : lower) ?? COUNT;
 }
 
+/**
+ * The unit in the metadata of a rendered flame graph. CPU time has the unit `samples` there, with their number in a second.
+ * Samples of other kinds have the rate 100, which is only a default.
+ */
+export function unitOfRendered(name: string, units: string, sampleRate: number): Unit {
+  const isTime = units === 'samples' && sampleRate > 0 && (name === 'cpu' || sampleRate !== 100);
+  return isTime ? { kind: 'time', factor: 1e9 / sampleRate } : unitOf(units);
+}
+
 function scaled(value: number, base: number, names: readonly string[], glue: string): string {
   let size = Math.abs(value);
   let at = 0;
@@ -101,11 +110,6 @@ export function formatValue(value: number, { kind, factor, rate }: Unit): string
   const amount = value * factor;
   if (kind === 'time') return rate ? formatLoad(amount / 1e9, rate) : formatNanos(amount);
   return `${kind === 'bytes' ? formatBytes(amount) : formatCount(amount)}${rate ? '/s' : ''}`;
-}
-
-/** The value of a step for each second. A level stays as it is. */
-export function toRate(value: number, type: ProfileType, seconds: number): number {
-  return type.cumulative ? value / seconds : value;
 }
 
 /** The unit of a type's rate, or of its level if its values do not add up over time. */
