@@ -1,6 +1,7 @@
 /** `adhocprofiles.v1.AdHocProfileService`: files that people drop in. */
 
 import { type FlameGraph, fromLevels } from '../flame/graph';
+import { type Unit, unitOfRendered } from '../query/units';
 import type { Client } from './client';
 import { fields, list, number, string } from './decode';
 
@@ -16,18 +17,20 @@ export interface AdhocProfile {
   name: string;
   type: string;
   types: string[];
-  /** The unit that the server names: `nanoseconds`, `bytes`, `samples`, … */
-  unit: string;
+  unit: Unit;
   graph: FlameGraph;
 }
 
 /** The JSON text of a rendered flame graph. */
-function rendered(text: unknown): { unit: string; graph: FlameGraph } {
+function rendered(text: unknown): { unit: Unit; graph: FlameGraph } {
   const { flamebearer, metadata } = fields(JSON.parse(string(text) || '{}'));
-  const { format, units } = fields(metadata);
+  const { format, name, units, sampleRate } = fields(metadata);
   const { names, levels } = fields(flamebearer);
   const source = { names: list(names, string), levels: list(levels, (level) => list(level, number)) };
-  return { unit: string(units), graph: fromLevels(source, format === 'double' ? 'difference' : 'single') };
+  return {
+    unit: unitOfRendered(string(name), string(units), number(sampleRate)),
+    graph: fromLevels(source, format === 'double' ? 'difference' : 'single'),
+  };
 }
 
 function profile(body: unknown): AdhocProfile {

@@ -7,7 +7,7 @@ import { GraphPanel } from '../components/graph-panel';
 import { Answer, Problem } from '../components/notices';
 import { Picker } from '../components/picker';
 import { formatInstant } from '../query/time';
-import { formatValue, unitOf } from '../query/units';
+import { formatValue } from '../query/units';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
 import { defaultNodes } from '../state/look';
@@ -147,9 +147,7 @@ export function AdhocPage() {
               <>
                 <header class="card-head">
                   <h2>{against ? `${nameOf(against)} → ${nameOf(id)}` : data.name}</h2>
-                  {!data.graph.difference && (
-                    <span class="quiet">{formatValue(data.graph.total, unitOf(data.unit))}</span>
-                  )}
+                  {!data.graph.difference && <span class="quiet">{formatValue(data.graph.total, data.unit)}</span>}
                   <span class="fill" />
                   {data.types.length > 1 && (
                     <Picker
@@ -162,18 +160,13 @@ export function AdhocPage() {
                 </header>
                 <GraphPanel
                   graph={data.graph}
-                  unit={unitOf(data.unit)}
+                  unit={data.unit}
                   label={`Flame graph of ${data.name}`}
                   actions={{}}
                   tools={(focus) => (
-                    <ExportMenu
-                      graph={data.graph}
-                      unit={unitOf(data.unit)}
-                      name={data.name || 'difference'}
-                      focus={focus}
-                    />
+                    <ExportMenu graph={data.graph} unit={data.unit} name={data.name || 'difference'} focus={focus} />
                   )}
-                  table={(text) => <GraphFunctions graph={data.graph} unit={unitOf(data.unit)} search={text} />}
+                  table={(text) => <GraphFunctions graph={data.graph} unit={data.unit} search={text} />}
                 />
               </>
             )}
