@@ -194,7 +194,8 @@ test('the last hour shows its age, and advances on another page', async ({ page 
 
 test.describe('in Berlin', () => {
   test.use({ timezoneId: 'Europe/Berlin' });
-  const RANGE = { start: Date.UTC(2026, 0, 31, 13), end: Date.UTC(2026, 0, 31, 14) };
+  // The API includes the end of a range, and the UI does not.
+  const RANGE = { start: Date.UTC(2026, 0, 31, 13), end: Date.UTC(2026, 0, 31, 14) - 1 };
 
   test('typed times mean the same range in Los Angeles', async ({ page, browser }) => {
     await open(page, explore('shop'));

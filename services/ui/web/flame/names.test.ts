@@ -65,6 +65,7 @@ const NAMES: Record<string, readonly (readonly [string, string, string, string])
       'sum::{lambda#1}::operator()',
       'shop',
     ],
+    ['clock_gettime@@GLIBC_2.17', 'clock_gettime', 'clock_gettime', 'clock_gettime'],
     ['tcp_ack.isra.0', 'tcp_ack.isra.0', '', 'tcp_ack'],
     ['/usr/lib/libc.so.6+0x1234', 'libc.so.6+0x1234', 'libc.so.6+0x1234', '/usr/lib'],
     ['libc.so.6+0x1234', 'libc.so.6+0x1234', '', 'libc.so.6'],

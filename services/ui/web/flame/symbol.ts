@@ -45,9 +45,9 @@ const ANONYMOUS = /^(|<module>|<main>|<top \(required\)>|[(<]anonymous[^)>]*[)>]
 
 /** Ruby's blocks, and the module before a function of .NET or Windows. */
 const PREFIX = /^(?:(?:block|rescue|ensure)(?: \(\d+ levels\))? in |(?<module>[\w.-]+)!(?=[\w<]))/;
-/** Rust's hash, the JVM's frame type, and the marks of rbspy and of C++ compilers. */
+/** Rust's hash, the JVM's frame type, the version of an ELF symbol, and the marks of rbspy and of C++ compilers. */
 const SUFFIX =
-  /(?:::h[0-9a-f]{16}(?:\.llvm\.\d+)?|_\[\w\]| - \(unknown\)(?::\d+)?| \[[^[\]]*\]| const| volatile| &&?)$/;
+  /(?:::h[0-9a-f]{16}(?:\.llvm\.\d+)?|_\[\w\]|@@?(?:[A-Z]+_[\d.]+|plt)| - \(unknown\)(?::\d+)?| \[[^[\]]*\]| const| volatile| &&?)$/;
 
 /** These contain brackets, spaces or separators that have no such meaning there. */
 const ATOMS =
