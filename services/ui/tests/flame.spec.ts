@@ -118,6 +118,15 @@ test('keys order and collapse the graph', async ({ page }) => {
   await expect(page.getByRole('checkbox', { name: /^Libraries/ })).toBeChecked();
 });
 
+test('both sides of Compare say what is cut, and load more', async ({ page }) => {
+  await open(page, difference('shop', { nodes: '1' }).replace('diff', 'compare'));
+  // Only `main.run` is sent, with its 5 samples. The whole graph has 8 frames.
+  const note = 'Stacks with 95 % of the total end early';
+  await expect(page.locator('.truncated')).toContainText([note, note]);
+  await page.getByRole('button', { name: 'Load more frames' }).first().click();
+  await expect(page.locator('.truncated')).toHaveCount(0);
+});
+
 test('the menu of a frame gives the keyboard back to the graph', async ({ page }) => {
   await open(page, explore('shop'));
   await press(page, 'ArrowDown', 'm');

@@ -7,7 +7,7 @@ import { Segments } from './segments';
 const COLLAPSE: readonly { kind: Collapse; title: string; detail: string }[] = [
   { kind: 'direct', title: 'Direct recursion', detail: 'A function that calls itself is one frame.' },
   { kind: 'recursion', title: 'All recursion', detail: 'The frames between two calls of a function go, too.' },
-  { kind: 'libraries', title: 'Libraries', detail: 'Calls within a package count for its first frame.' },
+  { kind: 'libraries', title: 'Libraries', detail: 'Calls within a library count for its first frame.' },
 ];
 
 function CollapseMenu() {

@@ -1,12 +1,12 @@
 import type { ComponentChildren } from 'preact';
-import { useMemo, useState } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { arranged, changesStacks } from '../flame/arrange';
 import { type FlameGraph, isEmpty, nameOf, nodeAt, pathOf, TRUNCATED, truncatedBelow } from '../flame/graph';
 import { escaped, search } from '../flame/search';
 import type { Unit } from '../query/profile-type';
 import { formatShare } from '../query/units';
 import { location, set } from '../state/location';
-import { look, type View } from '../state/look';
+import { defaultNodes, loadMoreNodes, look, MOST_NODES, type View } from '../state/look';
 import { formatPath, parsePath } from '../state/path';
 import { scheme } from '../state/session';
 import { describeNode } from './describe';
@@ -32,8 +32,13 @@ interface Props {
 }
 
 function Crumbs({ path }: { path: readonly string[] }) {
+  const nav = useRef<HTMLElement>(null);
+  // The frame in focus is the last of a path that may be wider than the graph.
+  useLayoutEffect(() => {
+    if (nav.current) nav.current.scrollLeft = nav.current.scrollWidth;
+  }, [formatPath(path)]);
   return (
-    <nav class="crumbs" aria-label="Path of the frame in focus">
+    <nav ref={nav} class="crumbs" aria-label="Path of the frame in focus">
       <button type="button" aria-current={path.length === 0 ? 'true' : undefined} onClick={() => set({ focus: null })}>
         total
       </button>
@@ -48,6 +53,28 @@ function Crumbs({ path }: { path: readonly string[] }) {
         </button>
       ))}
     </nav>
+  );
+}
+
+interface TruncatedProps {
+  /** The truncated part of the frame at `path`. */
+  share: string;
+  path: string[];
+  onDetail: Props['onDetail'] | undefined;
+}
+
+function Truncated({ share, path, onDetail }: TruncatedProps) {
+  const below = onDetail && path.length > 0;
+  return (
+    <p class="truncated">
+      Stacks with {share} of {path.length > 0 ? 'this frame' : 'the total'} end early, in “other”: their deeper frames
+      are too small to be sent.{' '}
+      {(below || defaultNodes() < MOST_NODES) && (
+        <button type="button" class="link" onClick={() => (onDetail ? onDetail(path) : loadMoreNodes())}>
+          {below ? 'Load everything below this frame' : 'Load more frames'}
+        </button>
+      )}
+    </p>
   );
 }
 
@@ -100,36 +127,34 @@ export function GraphPanel(props: Props) {
           {tools?.(focus)}
         </Toolbar>
       )}
-      {!(table && view === 'table') && <Crumbs path={path} />}
-      {cut > 0 && !(table && view === 'table') && (
-        <p class="truncated">
-          {formatShare(cut, sent.value[sentFocus] ?? 0)} of {sentFocus > 0 ? 'this frame' : 'the total'} lies in frames
-          too small to be sent, drawn as “other”.{' '}
-          {onDetail && (
-            <button type="button" class="link" onClick={() => onDetail(pathOf(sent, sentFocus))}>
-              {sentFocus > 0 ? 'Load everything below this frame' : 'Load more frames'}
-            </button>
-          )}
-        </p>
-      )}
       <div class={`graph-and-table ${table ? view : 'graph'}`}>
         {table && view !== 'graph' && table(text)}
         {!(table && view === 'table') && (
-          <Flame
-            graph={graph}
-            label={label}
-            upwards={upwards}
-            colorBy={difference ? 'difference' : colorBy}
-            scheme={scheme.value}
-            relative={relative}
-            found={found}
-            focus={focus}
-            selected={selected}
-            zoom={(node) => set({ focus: formatPath(pathOf(graph, node)) })}
-            select={setSelected}
-            menu={(node, x, y) => isFunction(node) && setMenu({ name: nameOf(graph, node), x, y })}
-            describe={(node) => describeNode(graph, unit, node)}
-          />
+          <div class="graph-column">
+            <Crumbs path={path} />
+            {cut > 0 && (
+              <Truncated
+                share={formatShare(cut, sent.value[sentFocus] ?? 0)}
+                path={pathOf(sent, sentFocus)}
+                onDetail={onDetail}
+              />
+            )}
+            <Flame
+              graph={graph}
+              label={label}
+              upwards={upwards}
+              colorBy={difference ? 'difference' : colorBy}
+              scheme={scheme.value}
+              relative={relative}
+              found={found}
+              focus={focus}
+              selected={selected}
+              zoom={(node) => set({ focus: formatPath(pathOf(graph, node)) })}
+              select={setSelected}
+              menu={(node, x, y) => isFunction(node) && setMenu({ name: nameOf(graph, node), x, y })}
+              describe={(node) => describeNode(graph, unit, node)}
+            />
+          </div>
         )}
       </div>
       {shown !== undefined && (

@@ -2,22 +2,22 @@
 
 import { TRUNCATED } from './graph';
 import type { Tree } from './layout';
-import { packageOf } from './names';
+import { libraryOf } from './names';
 
 /**
  * - `direct`: `a;a;b` becomes `a;b`. Each function keeps its self value and its total.
  * - `recursion`: `a;b;a;c` also becomes `a;c`. Each function keeps its self value.
- * - `libraries`: consecutive frames of one package become the first of them.
+ * - `libraries`: consecutive frames of one library become the first of them.
  */
 export const COLLAPSES = ['direct', 'recursion', 'libraries'] as const;
 export type Collapse = (typeof COLLAPSES)[number];
 
-/** A number for the package of each name. Truncated frames are in no package. */
-function packageIds(names: readonly string[]): Int32Array {
+/** A number for the library of each name. Truncated frames are in no library. */
+function libraryIds(names: readonly string[]): Int32Array {
   const ids = new Map<string, number>();
   return Int32Array.from(names, (name, index) => {
     if (name === TRUNCATED) return index;
-    const key = packageOf(name);
+    const key = libraryOf(name);
     if (!ids.has(key)) ids.set(key, index);
     return ids.get(key) ?? index;
   });
@@ -27,11 +27,11 @@ export function collapsed(source: Tree, kinds: readonly Collapse[]): Tree {
   const { names } = source;
   const [parent, name] = [new Uint32Array(source.count), new Uint32Array(source.count)];
   name[0] = source.name[0] ?? 0;
-  const packages = kinds.includes('libraries') ? packageIds(names) : undefined;
+  const libraries = kinds.includes('libraries') ? libraryIds(names) : undefined;
   const reach = kinds.includes('recursion') ? source.count : kinds.includes('direct') ? 1 : 0;
   /** The frame on the path to `above` that takes in a call of `id`; 0 if the call has a frame of its own. */
   const hostOf = (above: number, id: number) => {
-    if (packages && packages[id] === packages[name[above] ?? 0]) return above;
+    if (libraries && libraries[id] === libraries[name[above] ?? 0]) return above;
     for (let at = above, left = reach; at > 0 && left > 0; at = parent[at] ?? 0, left -= 1) {
       if (name[at] === id) return at;
     }

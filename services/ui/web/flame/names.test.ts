@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { functionEnd, longestFitting, packageOf, shorterNames, shortName } from './names';
+import { functionEnd, libraryOf, longestFitting, packageOf, shorterNames, shortName } from './names';
 
 /** The characters that a frame of 170 pixels has room for. */
 const ROOM = 22;
@@ -16,7 +16,7 @@ test.each([
   expect(longestFitting(name, ROOM)).toBe(shown);
 });
 
-/** A name, its short name, its shortest form and its package. */
+/** A name, its short name, its shortest form and its library. */
 const NAMES: Record<string, readonly (readonly [string, string, string, string])[]> = {
   Go: [
     ['runtime.mallocgc', 'runtime.mallocgc', 'mallocgc', 'runtime'],
@@ -114,9 +114,32 @@ const NAMES: Record<string, readonly (readonly [string, string, string, string])
 
 for (const [language, names] of Object.entries(NAMES)) {
   test.each(names)(`${language}: %s is %s`, (name, short, shortest, from) => {
-    expect([shortName(name), shorterNames(name).at(-1) ?? '', packageOf(name)]).toEqual([short, shortest, from]);
+    expect([shortName(name), shorterNames(name).at(-1) ?? '', libraryOf(name)]).toEqual([short, shortest, from]);
   });
 }
+
+test.each([
+  ['com/sun/tools/javac/comp/Attr.visitApply', 'com.sun.tools.javac.comp'],
+  ['com.sun.tools.javac.comp.Attr.visitApply(int)', 'com.sun.tools.javac.comp'],
+  ['llvm::InstCombinerImpl::visitAdd(llvm::BinaryOperator&)', 'llvm::InstCombinerImpl'],
+  ['llvm::make_error<int>()', 'llvm'],
+  ['<tokio::sync::Mutex<T> as core::fmt::Debug>::fmt', 'tokio::sync'],
+  ['accept (mypy/checker.py:12)', 'mypy/checker.py'],
+  ['encoding/json.(*Decoder).Decode', 'encoding/json'],
+  ['sync.(*Mutex).Lock', 'sync'],
+])('%s has the colour of %s', (name, expected) => {
+  expect(packageOf(name)).toBe(expected);
+});
+
+test('a type that has no room keeps its beginning, if that says something', () => {
+  const name = 'llvm::ModuleInlinerWrapperPass::run(llvm::Module&)';
+  expect([29, 16, 9, 8].map((room) => longestFitting(name, room))).toEqual([
+    'ModuleInlinerWrapperPass::run',
+    'ModuleInline…run',
+    'Modul…run',
+    'run',
+  ]);
+});
 
 test('a name that has no room in any form keeps the beginning of the function', () => {
   expect(longestFitting('core::ptr::drop_in_place<alloc::vec::Vec<u8>>', 5)).toBe('drop…');
@@ -144,6 +167,6 @@ test.each([
   'a::<impl '.repeat(500) + '>'.repeat(500),
 ])('malformed name %# fits its frame', (name) => {
   expect(longestFitting(name, 3).length).toBeLessThanOrEqual(3);
-  expect(name).toContain(packageOf(name));
+  expect(name).toContain(libraryOf(name));
   expect(functionEnd(name)).toBeLessThanOrEqual(name.length);
 });

@@ -7,6 +7,8 @@ const CONSTRUCTOR = /^\.c?ctor$|^<(cl)?init>$/;
 /** The modules of these libraries say less than their functions. */
 const STANDARD = new Set(['std', 'core', 'alloc']);
 
+/** Fewer characters of a type are not worth showing. */
+const LEAST_OWNER = 6;
 /** A cache is emptied when it has this many names. */
 const MOST_CACHED = 20_000;
 
@@ -24,15 +26,15 @@ function cached<T>(compute: (name: string) => T): (name: string) => T {
 }
 
 /** The directory of a source file, or the installed package that holds it. */
-function packageOfFile(file: string): string {
+function libraryOfFile(file: string): string {
   const installed = /^.*(?:site-packages|dist-packages|node_modules|gems)\/((?:@[^/]+\/)?[^/]+)/.exec(file);
   return installed?.[1] ?? file.replace(/\/[^/]*$/, '');
 }
 
-/** The part of a name that says where the function comes from. Functions of one package have one colour. */
-export const packageOf = cached((name): string => {
+/** The library of a function: a Go package, a crate, an outer namespace, or the beginning of a Java package. */
+export const libraryOf = cached((name): string => {
   const { file, module, directory, parts, main } = parseName(name);
-  if (file) return packageOfFile(file);
+  if (file) return libraryOfFile(file);
   if (module) return module;
   const first = parts[0];
   if (!first) return name;
@@ -54,6 +56,18 @@ export const packageOf = cached((name): string => {
   return length > 1 ? owners.slice(0, length).join('.') : first.text;
 });
 
+/** A part of a library whose functions have one colour: a source file, a whole Java package, a class or a module. */
+export const packageOf = cached((name): string => {
+  const { file, directory, parts, main } = parseName(name);
+  const owners = parts.slice(0, main).map(({ text, type }) => type ?? text);
+  if (file) return file;
+  if (parts[1]?.separator === '::' && main > 0) return owners.join('::').split('::', 2).join('::');
+  const library = libraryOf(name);
+  // Only the library of a Java class is shorter than its directory.
+  if (directory) return library.startsWith(directory) ? library : directory.slice(0, -1).replaceAll('/', '.');
+  return library.includes('.') && owners.length > 2 ? owners.slice(0, -1).join('.') : library;
+});
+
 function joined(parts: readonly Part[]): string {
   const text = ({ type, text }: Part) => (type ? (parseName(type).parts.at(-1)?.text ?? text) : text);
   return parts.map((part, i) => (i > 0 ? part.separator : '') + text(part)).join('');
@@ -71,9 +85,7 @@ function shortForms(name: string): string[] {
 }
 
 /** A function with its type or module, and without path, arguments and generic parameters: `Cart.add`. */
-export function shortName(name: string): string {
-  return shortForms(name)[0] || name;
-}
+export const shortName = cached((name): string => shortForms(name)[0] || name);
 
 /** Shorter forms of a name, the longest first. Each of them names the function. */
 export const shorterNames = cached((name): readonly string[] => {
@@ -92,5 +104,11 @@ export function longestFitting(name: string, room: number): string {
   if (name.length <= room) return name;
   const shorter = shorterNames(name);
   const found = shorter.find((form) => form.length <= room);
+  if (found !== undefined && found === shorter.at(-1) && room - found.length >= LEAST_OWNER) {
+    // Many types have a `run` or an `append`, so the beginning of the type fills the room.
+    const short = shorter.at(-2) ?? '';
+    if (short.endsWith(found) && short === shortName(name))
+      return `${short.slice(0, room - found.length - 1)}…${found}`;
+  }
   return found ?? `${(shorter.at(-1) ?? name).slice(0, Math.max(1, room - 1))}…`;
 }

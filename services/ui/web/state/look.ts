@@ -39,9 +39,15 @@ export function look(defaultView: View = 'graph'): Look {
   };
 }
 
+export const MOST_NODES = 262_144;
+
 /** The frames that a page asks for. Inverting and collapsing add up many small frames, so they need more of them. */
 export function defaultNodes(): number {
-  return changesStacks(look().arrangement) ? 65_536 : 8192;
+  return Number(location.value.params.get('nodes')) || (changesStacks(look().arrangement) ? 65_536 : 8192);
+}
+
+export function loadMoreNodes() {
+  set({ nodes: String(Math.min(MOST_NODES, defaultNodes() * 8)) });
 }
 
 /** The path in focus does not exist in the other tree, so the zoom ends. */
