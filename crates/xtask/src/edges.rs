@@ -17,6 +17,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("pprof", &["codec", "model"]),
     ("symbols", &["model", "pprof"]),
     ("flamegraph", &["codec", "model", "pprof", "symbols"]),
+    ("compare", &["flamegraph", "symbols"]),
     ("formats", &["codec", "model", "pprof"]),
     ("objstore", &["clock", "model"]),
     ("wal", &["clock", "model"]),
@@ -115,6 +116,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
         &[
             "block",
             "clock",
+            "compare",
             "config",
             "flamegraph",
             "formats",

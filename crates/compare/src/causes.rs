@@ -1,0 +1,361 @@
+//! Finds the functions that explain the difference between the sides.
+//!
+//! Each round tests every key against the other stacks, takes the one with the highest likelihood, and removes its
+//! stacks. A caller of the cause has the same change in more stacks, and a callee has only a part of it, so both are
+//! less likely. The stacks that remain show the change that all functions share.
+
+use std::collections::BTreeMap;
+
+use crate::keys::{Key, Keys, Layout};
+use crate::noise::{Noise, Sums, deviance, sums_of, without};
+use crate::stacks::{Pair, ROOT, Stacks, add, excess};
+
+/// The number of nodes and keys that all rounds may visit together, and the limits for the number of rounds.
+const WORK: usize = 50_000_000;
+const MIN_ROUNDS: usize = 16;
+const MAX_ROUNDS: usize = 200;
+/// Smaller relative changes of a key are no causes, however many samples show them.
+const MIN_CHANGE: f64 = 0.01;
+/// The squared z-score by which a call must beat a whole function, which is the simpler explanation.
+const CALL_PENALTY: f64 = 4.0;
+/// Explanations whose squared z-scores differ by less are about equally likely.
+const TIE: f64 = 8.0;
+/// A cost that changed by less is considered as unchanged when two explanations tie.
+const STEADY_COST: f64 = 0.05;
+/// Two opposite changes are one move if their self values cancel to this degree.
+const MIN_CANCELLED: f64 = 0.75;
+/// The number of functions of a change whose self values are compared for that.
+const MAX_LEAVES: usize = 64;
+/// A caller with more of the baseline says too little about a change of its callees.
+const MAX_CALLER_SHARE: f64 = 0.5;
+/// Changes in several callees are attributed to their caller, unless one callee has more of the change than this.
+const MAX_CALLEE_PART: f64 = 0.8;
+
+/// A function that explains a change.
+#[derive(Debug)]
+pub(crate) struct Cause {
+    pub(crate) function: u32,
+    /// The values of the stacks that it explains.
+    pub(crate) values: Pair,
+    pub(crate) dispersion: f64,
+    /// The function that has the opposite change, if the work only moved.
+    pub(crate) moved: Option<u32>,
+    /// Other functions that may be the cause.
+    pub(crate) rivals: Vec<u32>,
+}
+
+/// The result of the search.
+#[derive(Debug)]
+pub(crate) struct Causes {
+    pub(crate) found: Vec<Cause>,
+    /// The ratio between the sides in the stacks that no cause explains.
+    pub(crate) scale: f64,
+    /// For each function, the values of its explained stacks, and the index of the cause that changed it most.
+    pub(crate) explained: Vec<(Pair, Option<usize>)>,
+    /// The dispersion of each function, and the highest squared z-score of its unexplained stacks or calls.
+    pub(crate) tests: Vec<(f64, f64)>,
+}
+
+/// A key that changed.
+#[derive(Debug, Clone, Copy)]
+struct Candidate {
+    key: usize,
+    set: Sums,
+    rest: Sums,
+    dispersion: f64,
+    /// The deviance without the penalty of the key.
+    score: f64,
+}
+
+impl Candidate {
+    fn values(&self) -> Pair {
+        [self.set[0], self.set[1]]
+    }
+
+    fn scale(&self) -> f64 {
+        self.rest[1] / self.rest[0]
+    }
+
+    fn has_grown(&self) -> bool {
+        excess(self.values(), self.scale()) > 0.0
+    }
+
+    fn is_significant(&self, noise: &Noise) -> bool {
+        excess(self.values(), self.scale()).abs() >= MIN_CHANGE * self.set[0]
+            && deviance(self.set, self.rest) >= noise.threshold * self.dispersion
+    }
+}
+
+/// The result of a round.
+#[derive(Debug)]
+struct Finding {
+    best: Candidate,
+    /// The function that is responsible, and its main caller.
+    function: u32,
+    caller: Option<u32>,
+    rivals: Vec<u32>,
+    /// The largest changes of self values in these stacks.
+    leaves: Vec<(u32, f64)>,
+}
+
+struct Search<'a> {
+    stacks: &'a Stacks,
+    keys: &'a Keys,
+    layout: &'a Layout,
+    noise: &'a Noise,
+    expected_scale: f64,
+    /// The smallest depth of each function.
+    depths: Vec<u32>,
+    /// The values of the nodes and of the keys, without the stacks that are explained.
+    own: Vec<Sums>,
+    sums: Vec<Sums>,
+    /// For each function, its largest change in one finding, and the index of that.
+    affected: Vec<(f64, Option<usize>)>,
+    findings: Vec<Finding>,
+}
+
+/// Both sides must have stacks. `expected_scale` is the ratio of the totals at equal cost.
+pub(crate) fn find(stacks: &Stacks, keys: &mut Keys, noise: &Noise, expected_scale: f64) -> Causes {
+    let layout = keys.layout(stacks);
+    let own: Vec<Sums> = stacks.own.iter().map(|own| sums_of(*own)).collect();
+    let mut search = Search {
+        stacks,
+        keys,
+        layout: &layout,
+        noise,
+        expected_scale,
+        depths: depths(stacks, keys.functions()),
+        sums: layout.sums(keys, stacks, &own),
+        own,
+        affected: vec![(0.0, None); keys.functions()],
+        findings: Vec::new(),
+    };
+    let totals: Vec<Sums> = search.functions().map(|function| search.sums[keys.total(function)]).collect();
+    for _ in 0..(WORK / (stacks.len() + keys.all.len())).clamp(MIN_ROUNDS, MAX_ROUNDS) {
+        let candidates: Vec<Candidate> = (0..keys.all.len()).filter_map(|key| search.candidate(key)).collect();
+        let Some(best) = search.choose(&candidates) else { return search.finish(&totals) };
+        search.remove(best, &candidates);
+    }
+    search.add_own_changes();
+    search.finish(&totals)
+}
+
+fn depths(stacks: &Stacks, functions: usize) -> Vec<u32> {
+    let (mut of_nodes, mut of_functions) = (vec![0u32; stacks.len()], vec![u32::MAX; functions]);
+    for node in 1..stacks.len() {
+        of_nodes[node] = of_nodes[stacks.parent[node] as usize] + 1;
+        let depth = &mut of_functions[stacks.function[node] as usize];
+        *depth = of_nodes[node].min(*depth);
+    }
+    of_functions
+}
+
+impl Search<'_> {
+    fn functions(&self) -> std::ops::Range<u32> {
+        0..self.keys.functions() as u32
+    }
+
+    fn whole(&self) -> Sums {
+        self.sums[self.keys.total(ROOT)]
+    }
+
+    /// Returns a key if its change is beyond sampling noise.
+    fn candidate(&self, key: usize) -> Option<Candidate> {
+        let (set, whole, noise) = (self.sums[key], self.whole(), self.noise);
+        let rest = without(whole, set);
+        // The factors allow for rounding errors.
+        let has_rest = rest[0] > whole[0] * 1e-9 && rest[1] > whole[1] * 1e-9;
+        if set[0] + set[1] == 0.0 || !has_rest || self.keys.all[key].function() == ROOT {
+            return None;
+        }
+        let deviance = Some(deviance(set, rest)).filter(|deviance| *deviance >= noise.threshold * noise.weight)?;
+        let penalty = if matches!(self.keys.all[key], Key::Total(_)) { 0.0 } else { CALL_PENALTY * noise.weight };
+        Some(Candidate { key, set, rest, dispersion: noise.dispersion(key, set, rest), score: deviance - penalty })
+    }
+
+    fn choose(&self, candidates: &[Candidate]) -> Option<Candidate> {
+        let best = |has_grown: bool| {
+            let all = candidates.iter().filter(move |c| c.has_grown() == has_grown && c.is_significant(self.noise));
+            let top = all.clone().map(|c| c.score).reduce(f64::max)?;
+            // Functions with the same stacks form a chain. New code begins at its top; otherwise its end does the work.
+            all.filter(|c| c.score >= top - top.abs() * 1e-9).copied().max_by_key(|c| {
+                let depth = i64::from(self.depths[self.keys.all[c.key].function() as usize]);
+                if c.values().contains(&0.0) { -depth } else { depth }
+            })
+        };
+        let (grown, shrunk) = match (best(true), best(false)) {
+            (Some(grown), Some(shrunk)) => (grown, shrunk),
+            (grown, shrunk) => return grown.or(shrunk),
+        };
+        if (grown.score - shrunk.score).abs() > TIE * grown.dispersion.max(shrunk.dispersion) {
+            return Some(if grown.score > shrunk.score { grown } else { shrunk });
+        }
+        // Shares cannot tell whether a function grew or all others shrank. The cost of an instance can, at equal load.
+        // Otherwise the smaller set of stacks is the cause.
+        let steady = self.noise.of_cost.max(STEADY_COST);
+        let rank = |c: &Candidate| ((c.scale() / self.expected_scale).ln().abs() > steady, c.set[0] + c.set[1]);
+        Some(if rank(&grown) <= rank(&shrunk) { grown } else { shrunk })
+    }
+
+    /// Records a finding and removes its stacks.
+    fn remove(&mut self, best: Candidate, candidates: &[Candidate]) {
+        let Search { keys, stacks, layout, .. } = *self;
+        for (own, _) in self.own.iter_mut().zip(layout.members(keys, stacks, best.key)).filter(|(_, is_in)| *is_in) {
+            *own = [0.0; 3];
+        }
+        let before = std::mem::replace(&mut self.sums, layout.sums(keys, stacks, &self.own));
+        let change = |key: usize| excess([0, 1].map(|side| before[key][side] - self.sums[key][side]), best.scale());
+        let has_most = |key: usize| change(key) / change(best.key) > 0.5;
+
+        let function = keys.all[best.key].function();
+        let is_caller = |key: &usize| matches!(keys.all[*key], Key::Call(from, to) if to == function && from != to);
+        let caller =
+            (0..keys.all.len()).filter(is_caller).find(|key| has_most(*key)).map(|key| keys.all[key].function());
+        let is_rival = |c: &&Candidate| {
+            c.score >= best.score - TIE * best.dispersion && c.values() != best.values() && has_most(c.key)
+        };
+        let mut rivals: Vec<&Candidate> = candidates.iter().filter(is_rival).collect();
+        rivals.sort_by(|a, b| b.score.total_cmp(&a.score));
+        let mut rivals: Vec<u32> = rivals.iter().map(|c| keys.all[c.key].function()).collect();
+        // Samples do not show whether a function is called more often or takes longer. So the caller may be the cause
+        // of a new function, of one without callees, and of one that has all its stacks.
+        let is_specific =
+            |caller: &u32| before[keys.total(*caller)][0] <= MAX_CALLER_SHARE * before[keys.total(ROOT)][0];
+        let other_end = match keys.all[best.key] {
+            Key::Call(_, callee) => Some(callee),
+            _ if best.set[0] == 0.0 || before[keys.own(function)] == best.set => caller.filter(is_specific),
+            _ => caller.filter(|caller| before[keys.total(*caller)] == best.set),
+        };
+        rivals.retain(|rival| *rival != function && Some(*rival) != other_end);
+        rivals.splice(0..0, other_end);
+
+        let leaves = self.functions().map(|function| (function, change(keys.own(function))));
+        let mut leaves: Vec<(u32, f64)> = leaves.filter(|(_, change)| *change != 0.0).collect();
+        leaves.sort_by(|a, b| b.1.abs().total_cmp(&a.1.abs()));
+        let leaves = leaves[..leaves.len().min(MAX_LEAVES)].to_vec();
+        for (function, affected) in (0..).zip(&mut self.affected) {
+            let change = change(keys.total(function)).abs();
+            if change > affected.0 {
+                *affected = (change, Some(self.findings.len()));
+            }
+        }
+        self.findings.push(Finding { best, function, caller, rivals, leaves });
+    }
+
+    /// Adds the changes of self values that the rounds did not reach. They do not overlap, so one pass finds all.
+    fn add_own_changes(&mut self) {
+        for function in self.functions() {
+            if let Some(best) = self.candidate(self.keys.own(function)).filter(|c| c.is_significant(self.noise)) {
+                self.findings.push(Finding { best, function, caller: None, rivals: Vec::new(), leaves: Vec::new() });
+            }
+        }
+    }
+
+    /// `totals` are the values of the functions before the first round.
+    fn finish(mut self, totals: &[Sums]) -> Causes {
+        let (rest, noise) = (self.whole(), self.noise);
+        let scale = rest[1] / rest[0];
+        // Each finding was tested against stacks that still had the later ones.
+        let stands = |finding: &Finding| Candidate { rest, ..finding.best }.is_significant(noise);
+        let standing: Vec<usize> = (0..self.findings.len()).filter(|i| stands(&self.findings[*i])).collect();
+        let moved = self.moved(&standing, scale);
+        // If a call moved, its callee is not the other place. The caller that it had or has there is.
+        for (a, b) in &moved {
+            let Finding { function, caller, .. } = self.findings[*b];
+            if matches!(self.keys.all[self.findings[*a].best.key], Key::Call(_, callee) if callee == function) {
+                self.findings[*b].function = caller.unwrap_or(function);
+            }
+        }
+        self.join_callees(standing.iter().copied().filter(|i| !moved.contains_key(i)), totals, scale);
+
+        let mut found: Vec<Cause> = Vec::new();
+        let (mut by_function, mut cause_of) = (BTreeMap::new(), vec![None; self.findings.len()]);
+        // A function that also has a real change is listed with that alone.
+        let (moves, changes): (Vec<usize>, Vec<usize>) = standing.iter().partition(|i| moved.contains_key(*i));
+        for i in changes.into_iter().chain(moves) {
+            let Finding { best, function, rivals, .. } = &self.findings[i];
+            let moved = moved.get(&i).map(|other| self.findings[*other].function);
+            let index = *by_function.entry(*function).or_insert_with(|| {
+                found.push(Cause { function: *function, values: [0.0; 2], dispersion: 0.0, moved, rivals: Vec::new() });
+                found.len() - 1
+            });
+            let cause = &mut found[index];
+            if cause.moved.is_some() == moved.is_some() {
+                add(&mut cause.values, best.values());
+                cause.dispersion = cause.dispersion.max(best.dispersion);
+                cause.rivals.extend(rivals);
+            }
+            cause_of[i] = Some(index);
+        }
+        // Opposite changes within a function can cancel.
+        for cause in &mut found {
+            if deviance(sums_of(cause.values), rest) < noise.threshold * cause.dispersion {
+                cause.moved.get_or_insert(ROOT);
+            }
+        }
+        let (mut explained, mut tests) = (Vec::new(), Vec::new());
+        for (function, total) in self.functions().zip(totals) {
+            let key = self.keys.total(function);
+            let [left, right, _] = without(*total, self.sums[key]);
+            explained.push(([left, right], self.affected[function as usize].1.and_then(|i| cause_of[i])));
+            let dispersion = noise.dispersion(key, *total, without(totals[0], *total));
+            tests.push((dispersion, deviance(self.sums[key], without(rest, self.sums[key])) / dispersion));
+        }
+        for (key, set) in self.sums.iter().enumerate().filter(|(_, set)| set[0] + set[1] > 0.0) {
+            if let Key::Call(caller, _) | Key::Own(caller) = self.keys.all[key] {
+                let rest = without(rest, *set);
+                let evidence = deviance(*set, rest) / noise.dispersion(key, *set, rest) - CALL_PENALTY;
+                tests[caller as usize].1 = tests[caller as usize].1.max(evidence);
+            }
+        }
+        Causes { found, scale, explained, tests }
+    }
+
+    /// Pairs the findings whose work only moved: the same functions do it, below another caller.
+    fn moved(&self, findings: &[usize], scale: f64) -> BTreeMap<usize, usize> {
+        let change = |i: usize| excess(self.findings[i].best.values(), scale);
+        let cancels = |a: usize, b: usize| {
+            let opposite = |(function, change): &(u32, f64)| {
+                let (_, other) = self.findings[b].leaves.iter().find(|(other, _)| other == function)?;
+                (change * other < 0.0).then(|| change.abs().min(other.abs()))
+            };
+            let size = |i: usize| self.findings[i].leaves.iter().map(|(_, change)| change.abs()).sum::<f64>();
+            let (smaller, larger) = (change(a).abs().min(change(b).abs()), change(a).abs().max(change(b).abs()));
+            smaller >= MIN_CANCELLED * larger
+                && self.findings[a].leaves.iter().filter_map(opposite).sum::<f64>()
+                    >= MIN_CANCELLED * size(a).max(size(b))
+        };
+        let with_leaves = findings.iter().copied().filter(|i| !self.findings[*i].leaves.is_empty());
+        let (grown, mut shrunk): (Vec<usize>, Vec<usize>) = with_leaves.partition(|i| change(*i) > 0.0);
+        let mut pairs = BTreeMap::new();
+        for a in grown {
+            if let Some(position) = shrunk.iter().position(|b| cancels(a, *b)) {
+                let b = shrunk.remove(position);
+                pairs.extend([(a, b), (b, a)]);
+            }
+        }
+        pairs
+    }
+
+    /// Attributes changes with the same direction in several callees of a function to this function.
+    fn join_callees(&mut self, findings: impl Iterator<Item = usize>, totals: &[Sums], scale: f64) {
+        let mut groups: BTreeMap<(u32, bool), Vec<(usize, f64)>> = BTreeMap::new();
+        for i in findings {
+            let Finding { best, function, caller, .. } = &self.findings[i];
+            let is_whole_function = matches!(self.keys.all[best.key], Key::Total(_));
+            let caller = if is_whole_function { caller.unwrap_or(ROOT) } else { *function };
+            let change = excess(best.values(), scale);
+            groups.entry((caller, change > 0.0)).or_default().push((i, change.abs()));
+        }
+        for ((caller, _), group) in groups {
+            let sum: f64 = group.iter().map(|(_, change)| change).sum();
+            let is_spread = group.iter().all(|(_, change)| *change <= MAX_CALLEE_PART * sum);
+            if is_spread && totals[caller as usize][0] <= MAX_CALLER_SHARE * totals[0][0] {
+                for (i, _) in group {
+                    let callee = std::mem::replace(&mut self.findings[i].function, caller);
+                    self.findings[i].rivals.insert(0, callee);
+                }
+            }
+        }
+    }
+}

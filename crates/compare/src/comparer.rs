@@ -1,0 +1,139 @@
+//! Collects the stacks of both sides.
+
+use std::sync::Arc;
+
+use flamestore_flamegraph::Tree;
+use foldhash::HashMap;
+
+use crate::comparison::Comparison;
+use crate::keys::{Keys, Layout};
+use crate::noise::{Noise, Split};
+use crate::sample_weight::{Values, sample_weight};
+use crate::spread::Spread;
+use crate::stacks::{ROOT, Stacks};
+
+/// The memory that a node and a function need at the peak of a comparison. `tests/memory.rs` checks them.
+const BYTES_PER_NODE: usize = 240;
+const BYTES_PER_FUNCTION: usize = 900;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Side {
+    /// The baseline.
+    Left = 0,
+    Right = 1,
+}
+
+/// The facts about both sides that their stacks do not show. The left side is first.
+#[derive(Debug, Clone, Copy)]
+pub struct Setting {
+    /// The divisor that turns a sum into the cost of one instance. For a rate, it is the profiled time of all instances.
+    pub profiled: [f64; 2],
+    pub instances: [f64; 2],
+    /// Whether the sides cover the same time, so that they share their variation over time.
+    pub same_time: bool,
+    /// The length of the unit in seconds, if the values are times.
+    pub unit_seconds: Option<f64>,
+}
+
+/// Joins the trees of both sides, one at a time.
+#[derive(Debug)]
+pub struct Comparer {
+    stacks: Stacks,
+    names: Vec<Arc<str>>,
+    functions: HashMap<Arc<str>, u32>,
+    keys: Keys,
+    layout: Layout,
+    values: [Vec<Values>; 2],
+    slices: [Spread; 2],
+    instances: [Spread; 2],
+    free_bytes: usize,
+    is_truncated: bool,
+}
+
+impl Comparer {
+    /// Creates a comparer that needs about `max_bytes` at most. Frames that do not fit count as their caller.
+    pub fn new(max_bytes: usize) -> Comparer {
+        Comparer {
+            stacks: Stacks::default(),
+            names: vec!["".into()],
+            functions: HashMap::default(),
+            keys: Keys::default(),
+            layout: Layout::default(),
+            values: Default::default(),
+            slices: Default::default(),
+            instances: Default::default(),
+            free_bytes: max_bytes,
+            is_truncated: false,
+        }
+    }
+
+    /// Adds the stacks of a slice of the time range. A side is the sum of its slices, and two or more show its
+    /// variation over time. `profiled` is the part of [`Setting::profiled`] in the slice.
+    pub fn add_slice(&mut self, side: Side, tree: &Tree, profiled: f64) {
+        let own = self.insert(tree);
+        for (sum, [value]) in self.stacks.own.iter_mut().zip(&own) {
+            sum[side as usize] += value;
+        }
+        self.values[side as usize].push(Values::of(tree.self_values()));
+        let sums = self.layout.sums(&self.keys, &self.stacks, &own);
+        self.slices[side as usize].add(&sums, sums[self.keys.total(ROOT)][0], profiled);
+    }
+
+    /// Adds the stacks of one instance, which the slices contain too. Two or more show the variation between instances.
+    pub fn add_instance(&mut self, side: Side, tree: &Tree, profiled: f64) {
+        let own = self.insert(tree);
+        let sums = self.layout.sums(&self.keys, &self.stacks, &own);
+        self.instances[side as usize].add(&sums, sums[self.keys.total(ROOT)][0], profiled);
+    }
+
+    pub fn finish(self, setting: Setting) -> Comparison {
+        let Comparer { stacks, names, functions, mut keys, layout, values, slices, instances, is_truncated, .. } = self;
+        drop((functions, layout));
+        let sums = keys.layout(&stacks).sums(&keys, &stacks, &stacks.own);
+        let counts = slices.each_ref().map(|slices| slices.parts() as f64);
+        let splits = [Split::new(slices, counts), Split::new(instances, setting.instances)];
+        let has_variation = splits.iter().any(Split::is_measured);
+        let weights = values.map(|values| sample_weight(&values, setting.unit_seconds, has_variation));
+        let weight = weights[0].max(weights[1]);
+        let noise = Noise::new(&stacks, &sums, weight, splits, setting.same_time);
+        Comparison::new(stacks, names, keys, sums, &noise, setting.profiled, is_truncated)
+    }
+
+    /// Adds the nodes of a tree. Returns its self values by joined node.
+    fn insert(&mut self, tree: &Tree) -> Vec<[f64; 1]> {
+        // The joined node of each node, and whether that stands for an ancestor.
+        let mut nodes = vec![(ROOT, false); tree.parents().len()];
+        for node in 1..nodes.len() {
+            let (parent, is_cut) = nodes[tree.parents()[node] as usize];
+            let is_cut = is_cut || tree.is_cut(node as u32);
+            let child = if is_cut { None } else { self.child(parent, tree.name_of(node as u32)) };
+            self.is_truncated |= child.is_none();
+            nodes[node] = (child.unwrap_or(parent), child.is_none());
+        }
+        let mut own = vec![[0.0]; self.stacks.len()];
+        for ((node, _), value) in nodes.into_iter().zip(tree.self_values()) {
+            own[node as usize][0] += (*value).max(0) as f64;
+        }
+        if self.layout.len() != self.stacks.len() {
+            self.layout = self.keys.layout(&self.stacks);
+        }
+        own
+    }
+
+    /// Returns a child. Creates it if the memory allows that.
+    fn child(&mut self, parent: u32, name: &str) -> Option<u32> {
+        let known = self.functions.get(name).copied();
+        if let Some(node) = known.and_then(|function| self.stacks.find(parent, function)) {
+            return Some(node);
+        }
+        let bytes = BYTES_PER_NODE + if known.is_some() { 0 } else { BYTES_PER_FUNCTION + 2 * name.len() };
+        self.free_bytes = self.free_bytes.checked_sub(bytes)?;
+        let function = known.unwrap_or_else(|| {
+            let (name, function) = (Arc::<str>::from(name), self.names.len() as u32);
+            self.names.push(name.clone());
+            self.functions.insert(name, function);
+            function
+        });
+        Some(self.stacks.child(parent, function))
+    }
+}

@@ -1,0 +1,267 @@
+//! Ranks all functions, and builds the rows that a caller asks for.
+
+use std::sync::Arc;
+
+use foldhash::HashMap;
+
+use crate::causes::{self, Causes};
+use crate::keys::{Key, Keys};
+use crate::moves::{self, Moves};
+use crate::noise::Noise;
+use crate::report::{Amount, Amounts, Call, Kind, Row, Verdict};
+use crate::stacks::{Pair, ROOT, Stacks, excess};
+
+/// A function changed like a cause if their changes differ by at most this part.
+const ALIKE: f64 = 0.1;
+/// A function with this part of the change of a cause follows it, even if its own change is within noise.
+const MIN_PART: f64 = 0.1;
+/// A change within noise is a near miss if its test reaches this part of the threshold.
+const NEAR_MISS: f64 = 0.6;
+/// Maximum number of other possible causes that are not folded into a cause.
+const MAX_RIVALS: usize = 2;
+/// Maximum number of folded functions, of callers and of callees in a row.
+const MAX_FOLDED: usize = 20;
+const MAX_CALLS: usize = 5;
+
+/// The result for one function.
+#[derive(Debug, Clone, Copy)]
+struct Ranked {
+    function: u32,
+    kind: Kind,
+    /// The root stands for no function.
+    related: u32,
+    change: f64,
+    noise: f64,
+    /// Higher values come first within a kind.
+    rank: f64,
+    is_folded: bool,
+}
+
+/// The explained difference between two sides.
+#[derive(Debug)]
+pub struct Comparison {
+    /// The relative change of the cost of an instance. `None` if a side is empty.
+    pub change: Option<f64>,
+    /// A `change` up to this size is noise.
+    pub noise: f64,
+    /// The relative change that all functions share. 0 if it is within noise.
+    pub common: f64,
+    /// Whether some frames did not fit into memory.
+    pub is_truncated: bool,
+    ranked: Vec<Ranked>,
+    names: Vec<Arc<str>>,
+    keys: Keys,
+    /// The values of the keys as they were stored, with all moves.
+    sums: Vec<Pair>,
+    profiled: Pair,
+    /// The ratio between the sides for code that did not change.
+    scale: f64,
+}
+
+impl Comparison {
+    pub(crate) fn new(
+        stacks: Stacks,
+        names: Vec<Arc<str>>,
+        keys: Keys,
+        sums: Vec<Pair>,
+        noise: &Noise,
+        profiled: Pair,
+        is_truncated: bool,
+    ) -> Comparison {
+        let ranked = Vec::new();
+        let mut this = Comparison {
+            change: None,
+            noise: 0.0,
+            common: 0.0,
+            is_truncated,
+            ranked,
+            names,
+            keys,
+            sums,
+            profiled,
+            scale: 1.0,
+        };
+        let [left, right] = this.total(ROOT);
+        if [left, right, profiled[0], profiled[1]].iter().all(|value| *value > 0.0) {
+            let expected = profiled[1] / profiled[0];
+            let moves = moves::undo(stacks, &this.names, &mut this.keys, &this.sums, noise, expected);
+            let causes = causes::find(&moves.stacks, &mut this.keys, noise, expected);
+            let common = causes.scale / expected - 1.0;
+            this.change = Some(right / left / expected - 1.0);
+            this.noise = noise.of_cost;
+            this.common = if common.abs() > noise.of_cost { common } else { 0.0 };
+            this.scale = causes.scale;
+            this.ranked = this.classify(&moves, &causes, noise);
+        } else {
+            let by_size = |function| Ranked { rank: this.total(function).iter().sum(), ..Ranked::unchanged(function) };
+            this.ranked = (0..this.keys.functions() as u32).map(by_size).collect();
+        }
+        let mut ranked = std::mem::take(&mut this.ranked);
+        ranked.retain(|row| row.function != ROOT && this.total(row.function) != [0.0; 2]);
+        let group = |row: &Ranked| (row.kind as u8).max(Kind::Faster as u8);
+        let name = |row: &Ranked| &this.names[row.function as usize];
+        ranked.sort_unstable_by(|a, b| {
+            group(a).cmp(&group(b)).then(b.rank.total_cmp(&a.rank)).then_with(|| name(a).cmp(name(b)))
+        });
+        Comparison { ranked, ..this }
+    }
+
+    pub fn verdict(&self) -> Verdict {
+        match self.ranked.first().map(|row| row.kind) {
+            _ if self.change.is_none() => Verdict::NoData,
+            Some(Kind::Slower | Kind::Faster) => Verdict::Changed,
+            _ if self.common > 0.0 => Verdict::GrewAlike,
+            _ if self.common < 0.0 => Verdict::ShrankAlike,
+            _ => Verdict::Unchanged,
+        }
+    }
+
+    /// Returns the number of functions on both sides.
+    pub fn functions(&self) -> usize {
+        self.ranked.len()
+    }
+
+    /// Returns the values of all stacks.
+    pub fn whole(&self) -> Amounts {
+        self.amounts(self.total(ROOT))
+    }
+
+    /// Returns the first `limit` rows, and the number of all rows. A search also finds the folded functions.
+    pub fn rows(&self, search: Option<&dyn Fn(&str) -> bool>, limit: usize) -> (Vec<Row>, usize) {
+        let is_listed =
+            |row: &&Ranked| search.map_or(!row.is_folded, |finds| finds(&self.names[row.function as usize]));
+        let listed: Vec<&Ranked> = self.ranked.iter().filter(is_listed).collect();
+        let shown = &listed[..limit.min(listed.len())];
+        // The callers, the callees and the folded functions of each row.
+        type Details = ([Vec<(u32, Pair)>; 2], Vec<u32>);
+        let mut details: HashMap<u32, Details> = shown.iter().map(|row| (row.function, Details::default())).collect();
+        for (key, values) in self.keys.all.iter().zip(&self.sums).filter(|(_, values)| **values != [0.0; 2]) {
+            let Key::Call(caller, callee) = *key else { continue };
+            for (list, function, other) in [(0, callee, caller), (1, caller, callee)] {
+                if let Some((calls, _)) = details.get_mut(&function).filter(|_| other != ROOT && other != function) {
+                    calls[list].push((other, *values));
+                }
+            }
+        }
+        for row in self.ranked.iter().filter(|row| row.is_folded) {
+            if let Some((_, folded)) = details.get_mut(&row.related) {
+                folded.push(row.function);
+            }
+        }
+        let row = |row: &&Ranked| {
+            let (calls, folded) = details.remove(&row.function).unwrap_or_default();
+            let [callers, callees] = calls.map(|calls| self.calls(calls));
+            Row {
+                name: self.name(row.function),
+                kind: row.kind,
+                related: (row.related != ROOT).then(|| self.name(row.related)),
+                change: row.change,
+                noise: row.noise,
+                total: self.amounts(self.total(row.function)),
+                own: self.amounts(self.sums[self.keys.own(row.function)]),
+                folded: folded.iter().take(MAX_FOLDED).map(|function| self.name(*function)).collect(),
+                folded_count: folded.len(),
+                callers,
+                callees,
+            }
+        };
+        (shown.iter().map(row).collect(), listed.len())
+    }
+
+    /// Returns the result for each function, by its number.
+    fn classify(&self, moves: &Moves, causes: &Causes, noise: &Noise) -> Vec<Ranked> {
+        let whole = self.total(ROOT);
+        let shown = |function: u32| moves.renamed.get(&function).copied().unwrap_or(function);
+        let noise_of = |values: Pair, dispersion: f64| {
+            (noise.threshold * dispersion * (values[0] + values[1]) / self.scale).sqrt() / whole[0]
+        };
+        let classify = |function: u32| {
+            let (total, (dispersion, evidence)) = (self.total(function), causes.tests[function as usize]);
+            let (change, limit) = (self.change_of(total), noise_of(total, dispersion));
+            let row = Ranked { change, noise: limit, rank: change.abs(), ..Ranked::unchanged(function) };
+            let has_changed =
+                || noise.dispersion_if_changed(self.keys.total(function), total, noise.threshold).is_some();
+            if let Some(other) = moves.moved.get(&function).filter(|_| has_changed()) {
+                let related = if shown(*other) == function { *other } else { shown(*other) };
+                return Ranked { kind: Kind::Moved, related, noise: limit.min(change.abs()), ..row };
+            }
+            if let (explained, Some(cause)) = causes.explained[function as usize] {
+                let (explained, cause) = (self.change_of(explained), &causes.found[cause]);
+                let part = explained / self.change_of(cause.values);
+                let is_alike = (part - 1.0).abs() <= ALIKE;
+                let rivals = cause.rivals.iter().filter(|rival| **rival != cause.function);
+                let rival = rivals.take(MAX_RIVALS).position(|rival| *rival == function);
+                if is_alike
+                    || rival.is_some()
+                    || ((change.abs() > limit || part >= MIN_PART) && explained / change >= 0.5)
+                {
+                    // The other possible causes come first, the most likely one before the other.
+                    let lead =
+                        rival.map_or(0.0, |place| (MAX_RIVALS - place) as f64 * self.change_of(cause.values).abs());
+                    let rank = explained.abs() + lead;
+                    let is_folded = is_alike && rival.is_none();
+                    return Ranked { kind: Kind::Follows, related: shown(cause.function), is_folded, rank, ..row };
+                }
+            }
+            // Near misses come first. No change is as large as their rank.
+            let rank = if evidence >= NEAR_MISS * noise.threshold { evidence * f64::from(u32::MAX) } else { row.rank };
+            Ranked { noise: limit.max(change.abs()), rank, ..row }
+        };
+        let mut ranked: Vec<Ranked> = (0..self.keys.functions() as u32).map(classify).collect();
+        for cause in &causes.found {
+            let (function, change) = (shown(cause.function), self.change_of(cause.values));
+            let (kind, related) = match cause.moved {
+                Some(other) => (Kind::Moved, shown(other)),
+                None => (if change > 0.0 { Kind::Slower } else { Kind::Faster }, cause.function),
+            };
+            ranked[function as usize] = Ranked {
+                kind,
+                related: if related == function { ROOT } else { related },
+                change,
+                noise: noise_of(cause.values, cause.dispersion).min(change.abs()),
+                rank: change.abs(),
+                ..Ranked::unchanged(function)
+            };
+        }
+        ranked
+    }
+
+    /// Returns the calls with the largest changes.
+    fn calls(&self, mut calls: Vec<(u32, Pair)>) -> Vec<Call> {
+        let size = |values: Pair| (self.change_of(values).abs(), values[0] + values[1]);
+        calls.sort_by(|a, b| size(b.1).partial_cmp(&size(a.1)).unwrap_or(std::cmp::Ordering::Equal));
+        let call = |(function, values): (u32, Pair)| {
+            let Amounts { left, right } = self.amounts(values);
+            Call { name: self.name(function), change: self.change_of(values), left, right }
+        };
+        calls.into_iter().take(MAX_CALLS).map(call).collect()
+    }
+
+    fn change_of(&self, values: Pair) -> f64 {
+        self.change.map_or(0.0, |_| excess(values, self.scale) / self.total(ROOT)[0])
+    }
+
+    fn amounts(&self, values: Pair) -> Amounts {
+        let per = |value: f64, divisor: f64| if divisor > 0.0 { value / divisor } else { 0.0 };
+        let [left, right] = [0, 1].map(|side| Amount {
+            sum: values[side] as i64,
+            cost: per(values[side], self.profiled[side]),
+            share: per(values[side], self.total(ROOT)[side]),
+        });
+        Amounts { left, right }
+    }
+
+    fn total(&self, function: u32) -> Pair {
+        self.sums[self.keys.total(function)]
+    }
+
+    fn name(&self, function: u32) -> String {
+        self.names[function as usize].to_string()
+    }
+}
+
+impl Ranked {
+    fn unchanged(function: u32) -> Ranked {
+        Ranked { function, kind: Kind::Noise, related: ROOT, change: 0.0, noise: 0.0, rank: 0.0, is_folded: false }
+    }
+}

@@ -1,0 +1,25 @@
+//! Compares two sets of profiles and names the functions that explain the difference.
+//!
+//! This crate uses no tokio, network, disk or clock, and no function is recursive. `docs/reference/comparison.md`
+//! describes the method. Its steps are:
+//!
+//! 1. [`Comparer`] joins the stacks of both sides into one tree, and records how functions vary within a side.
+//! 2. `noise` estimates how large a difference chance can cause.
+//! 3. `moves` undoes renaming and inlining, so that the same code has the same stacks on both sides.
+//! 4. `causes` finds the functions that explain the remaining difference.
+//! 5. [`Comparison`] ranks all functions and returns the rows of a [`Report`].
+
+mod causes;
+mod comparer;
+mod comparison;
+mod keys;
+mod moves;
+mod noise;
+mod report;
+mod sample_weight;
+mod spread;
+mod stacks;
+
+pub use comparer::{Comparer, Setting, Side};
+pub use comparison::Comparison;
+pub use report::{Amount, Amounts, Call, Kind, Quantity, Report, Row, SideSummary, Verdict, Warning};

@@ -1,0 +1,133 @@
+//! The response of `/api/v1/compare`. `docs/reference/comparison.md` describes its fields.
+//!
+//! Shares and changes are fractions: 0.2 means 20 %.
+
+use serde::{Deserialize, Serialize};
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Report {
+    pub profile_type: String,
+    pub unit: String,
+    pub quantity: Quantity,
+    pub left: SideSummary,
+    pub right: SideSummary,
+    /// The relative change of the cost of an instance. `None` if a side is empty.
+    pub change: Option<f64>,
+    /// A `change` up to this size is noise.
+    pub noise: f64,
+    /// The relative change that all functions share. 0 if it is within noise.
+    pub common: f64,
+    /// Whether the sides ran at the same time.
+    pub concurrent: bool,
+    pub verdict: Verdict,
+    pub warnings: Vec<Warning>,
+    /// The number of functions on both sides.
+    pub functions: usize,
+    /// The number of rows before the limit.
+    pub matched: usize,
+    pub rows: Vec<Row>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Quantity {
+    Rate,
+    Level,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct SideSummary {
+    pub sum: i64,
+    /// The rate or level of all instances together.
+    pub value: f64,
+    /// The rate or level of one instance.
+    pub cost: f64,
+    pub instances: f64,
+    pub coverage: f64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Verdict {
+    Unchanged,
+    /// Some function is slower or faster.
+    Changed,
+    GrewAlike,
+    ShrankAlike,
+    /// A side is empty.
+    NoData,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Warning {
+    LeftIncomplete,
+    RightIncomplete,
+    /// The sides were not profiled equally long, so their sums cannot be compared.
+    UnequalSides,
+    /// Some frames did not fit into memory and count as their callers.
+    Truncated,
+    /// A warning of a later version.
+    #[serde(other)]
+    Unknown,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Kind {
+    /// The function explains a growth.
+    Slower,
+    Faster,
+    /// The function was renamed or inlined, or its work is done elsewhere.
+    Moved,
+    /// The function changed because of another one.
+    Follows,
+    Noise,
+}
+
+/// One function.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Row {
+    pub name: String,
+    pub kind: Kind,
+    /// The other name or place of a moved function, or the cause that a function follows.
+    pub related: Option<String>,
+    /// The change with callees beyond the common change, relative to the whole baseline. For a cause, it is the part
+    /// that the function explains.
+    pub change: f64,
+    /// A `change` up to this size is noise.
+    pub noise: f64,
+    pub total: Amounts,
+    #[serde(rename = "self")]
+    pub own: Amounts,
+    /// Some of the callers and callees that changed alike.
+    pub folded: Vec<String>,
+    pub folded_count: usize,
+    pub callers: Vec<Call>,
+    pub callees: Vec<Call>,
+}
+
+/// The stacks in which the function of a row has a certain caller or callee.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Call {
+    pub name: String,
+    pub change: f64,
+    pub left: Amount,
+    pub right: Amount,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct Amounts {
+    pub left: Amount,
+    pub right: Amount,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct Amount {
+    pub sum: i64,
+    /// The rate or level of one instance.
+    pub cost: f64,
+    pub share: f64,
+}

@@ -1,0 +1,101 @@
+//! Estimates the value of one sample. Stored profiles do not have it, and sampling noise depends on it.
+
+/// With fewer different values in few stacks, a common divisor may be a coincidence.
+const MIN_DISTINCT: usize = 8;
+/// With this many stacks, a sampled profile has some with a single sample.
+const MIN_STACKS: usize = 100;
+/// The usual sampling period in seconds, and the range of periods that profilers use.
+const USUAL_PERIOD: f64 = 0.01;
+const PERIODS: std::ops::RangeInclusive<f64> = 0.000_099..=0.101;
+
+/// A summary of the self values of one tree.
+#[derive(Debug)]
+pub(crate) struct Values {
+    total: f64,
+    divisor: f64,
+    is_coincidence: bool,
+    smallest: f64,
+    /// `None` if there are few stacks.
+    median: Option<f64>,
+}
+
+impl Values {
+    pub(crate) fn of(values: &[i64]) -> Values {
+        let mut values: Vec<u64> = values.iter().filter(|v| **v > 0).map(|v| v.unsigned_abs()).collect();
+        values.sort_unstable();
+        Values {
+            total: values.iter().map(|value| *value as f64).sum(),
+            divisor: values.iter().fold(0, |divisor, value| gcd(*value, divisor)).max(1) as f64,
+            is_coincidence: values.chunk_by(|a, b| a == b).count() < MIN_DISTINCT && values.len() < MIN_STACKS,
+            smallest: values.first().map_or(1.0, |value| *value as f64),
+            median: (values.len() >= MIN_STACKS).then(|| values[values.len() / 2] as f64),
+        }
+    }
+
+    /// Samples of allocations and locks have different values. If the variation within a side is known, it shows their
+    /// noise, and the smallest value is enough. Otherwise the median is the safer estimate.
+    fn sample_weight(&self, unit_seconds: Option<f64>, has_variation: bool) -> f64 {
+        let Values { divisor, is_coincidence, smallest, median, .. } = *self;
+        let unequal = median.map(|median| if has_variation { smallest } else { median });
+        let Some(seconds) = unit_seconds else {
+            return unequal.unwrap_or(if is_coincidence { 1.0 } else { divisor });
+        };
+        let usual = (USUAL_PERIOD / seconds).round().max(1.0);
+        if divisor % usual == 0.0 && (is_coincidence || divisor * seconds > *PERIODS.end()) {
+            usual
+        } else if PERIODS.contains(&(divisor * seconds)) {
+            divisor
+        } else {
+            unequal.unwrap_or(usual.min(smallest))
+        }
+    }
+}
+
+/// Returns the value of one sample of a side. Its trees can have different periods; each counts by its total.
+/// `unit_seconds` is the length of the unit if the values are times.
+pub(crate) fn sample_weight(trees: &[Values], unit_seconds: Option<f64>, has_variation: bool) -> f64 {
+    let total: f64 = trees.iter().map(|tree| tree.total).sum();
+    let sum: f64 = trees.iter().map(|tree| tree.total * tree.sample_weight(unit_seconds, has_variation)).sum();
+    if total > 0.0 { sum / total } else { 1.0 }
+}
+
+fn gcd(mut a: u64, mut b: u64) -> u64 {
+    while b != 0 {
+        (a, b) = (b, a % b);
+    }
+    a
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn weight(values: impl IntoIterator<Item = i64>, unit_seconds: Option<f64>) -> f64 {
+        sample_weight(&[Values::of(&values.into_iter().collect::<Vec<_>>())], unit_seconds, false).round()
+    }
+
+    #[test]
+    fn the_period_is_the_common_divisor_of_many_times() {
+        assert_eq!(weight((2..20).map(|n| n * 52_631_578), Some(1e-9)), 52_631_578.0);
+        assert_eq!(weight((2..20).map(|n| n * 50), Some(1e-3)), 50.0);
+        assert_eq!(weight((2..20).map(|n| n * 1_000), Some(1e-6)), 1_000.0);
+    }
+
+    #[test]
+    fn slices_with_different_periods_count_by_their_totals() {
+        // 10 s in samples of 10 ms, and 30 s in samples of 50 ms.
+        let slices = [(10, 1000), (50, 600)].map(|(period, samples)| Values::of(&vec![period; samples]));
+        assert_eq!(sample_weight(&slices, Some(1e-3), true), 40.0);
+    }
+
+    #[test]
+    fn a_few_round_times_have_the_usual_period() {
+        assert_eq!(weight([1_000_000_000, 8_000_000_000], Some(1e-9)), 1e7);
+        assert_eq!(weight([100, 800], None), 1.0);
+    }
+
+    #[test]
+    fn samples_with_different_values_weigh_as_much_as_the_median_stack() {
+        assert_eq!(weight((0..201).map(|n| 524_288 + n), None), 524_388.0);
+    }
+}

@@ -1,0 +1,105 @@
+//! One call tree with the values of both sides.
+
+use flamestore_symbols::ChildIndex;
+
+/// A value of the left side and one of the right side.
+pub(crate) type Pair = [f64; 2];
+
+/// The root node, and its function. No other node has this function.
+pub(crate) const ROOT: u32 = 0;
+
+/// The columns have one entry for each node. Parents precede their children.
+#[derive(Debug)]
+pub(crate) struct Stacks {
+    pub(crate) parent: Vec<u32>,
+    pub(crate) function: Vec<u32>,
+    /// The value of the stacks that end in the node.
+    pub(crate) own: Vec<Pair>,
+    index: ChildIndex,
+}
+
+impl Default for Stacks {
+    fn default() -> Self {
+        Stacks { parent: vec![ROOT], function: vec![ROOT], own: vec![[0.0; 2]], index: ChildIndex::default() }
+    }
+}
+
+impl Stacks {
+    /// Returns the number of nodes, including the root.
+    pub(crate) fn len(&self) -> usize {
+        self.parent.len()
+    }
+
+    pub(crate) fn caller(&self, node: usize) -> u32 {
+        self.function[self.parent[node] as usize]
+    }
+
+    pub(crate) fn find(&self, parent: u32, function: u32) -> Option<u32> {
+        self.index.find(&self.parent, &self.function, parent, function)
+    }
+
+    /// Returns a child. Creates it if it does not exist.
+    pub(crate) fn child(&mut self, parent: u32, function: u32) -> u32 {
+        self.find(parent, function).unwrap_or_else(|| {
+            let node = self.len() as u32;
+            self.parent.push(parent);
+            self.function.push(function);
+            self.own.push([0.0; 2]);
+            self.index.insert(&self.parent, &self.function, node);
+            node
+        })
+    }
+
+    /// Converts the self values of the nodes to totals.
+    pub(crate) fn totals<const N: usize>(&self, own: &[[f64; N]]) -> Vec<[f64; N]> {
+        let mut totals = own.to_vec();
+        for node in (1..self.len()).rev() {
+            let value = totals[node];
+            add(&mut totals[self.parent[node] as usize], value);
+        }
+        totals
+    }
+
+    /// Returns the nodes in the order of a depth-first walk.
+    pub(crate) fn preorder(&self) -> Vec<u32> {
+        let mut sizes = vec![1u32; self.len()];
+        for node in (1..self.len()).rev() {
+            sizes[self.parent[node] as usize] += sizes[node];
+        }
+        let mut order = vec![ROOT; self.len()];
+        // The position of the next child of each node.
+        let mut next = vec![1u32; self.len()];
+        for node in 1..self.len() {
+            let position = next[self.parent[node] as usize];
+            next[self.parent[node] as usize] += sizes[node];
+            next[node] = position + 1;
+            order[position as usize] = node as u32;
+        }
+        order
+    }
+
+    /// Returns the tree with another function for each node. `None` inlines a node into its caller.
+    pub(crate) fn rewritten(&self, function_of: impl Fn(usize) -> Option<u32>) -> Stacks {
+        let mut new = Stacks::default();
+        new.own[0] = self.own[0];
+        let mut new_nodes = vec![ROOT; self.len()];
+        for node in 1..self.len() {
+            let parent = new_nodes[self.parent[node] as usize];
+            new_nodes[node] = function_of(node).map_or(parent, |function| new.child(parent, function));
+            add(&mut new.own[new_nodes[node] as usize], self.own[node]);
+        }
+        new
+    }
+}
+
+pub(crate) fn add<const N: usize>(sum: &mut [f64; N], value: [f64; N]) {
+    for (sum, value) in sum.iter_mut().zip(value) {
+        *sum += value;
+    }
+}
+
+/// Returns how much the right value exceeds the left one, if the right side is `scale` times as large as the left. The
+/// result has the scale of the left side.
+pub(crate) fn excess([left, right]: Pair, scale: f64) -> f64 {
+    right / scale - left
+}

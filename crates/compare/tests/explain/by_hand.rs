@@ -1,0 +1,192 @@
+//! Small comparisons with results that are worked out by hand. Values are samples of 10 ms.
+
+use flamestore_compare::{Comparer, Comparison, Kind, Row, Setting, Side, Verdict};
+use flamestore_flamegraph::{Tree, TreeMerger};
+
+const SETTING: Setting =
+    Setting { profiled: [10.0; 2], instances: [1.0; 2], same_time: false, unit_seconds: Some(1e-9) };
+
+/// Parses stacks such as `main;work 80, main;idle 20`.
+fn tree(stacks: &str) -> Tree {
+    let mut merger = TreeMerger::default();
+    for line in stacks.split(", ").filter(|line| !line.is_empty()) {
+        let (stack, samples) = line.rsplit_once(' ').unwrap();
+        let (callers, leaf) = stack.rsplit_once(';').unwrap();
+        let node = callers.split(';').fold(0, |node, name| merger.add_child(node, name, 0));
+        merger.add_child(node, leaf, samples.parse::<i64>().unwrap() * 10_000_000);
+    }
+    merger.finish()
+}
+
+fn compare_in(setting: Setting, left: &str, right: &str) -> Comparison {
+    let mut comparer = Comparer::new(usize::MAX);
+    comparer.add_slice(Side::Left, &tree(left), setting.profiled[0]);
+    comparer.add_slice(Side::Right, &tree(right), setting.profiled[1]);
+    comparer.finish(setting)
+}
+
+fn compare(left: &str, right: &str) -> Comparison {
+    compare_in(SETTING, left, right)
+}
+
+/// Describes the rows that are neither noise nor follow another.
+fn findings(comparison: &Comparison) -> Vec<String> {
+    let rows =
+        comparison.rows(None, usize::MAX).0.into_iter().filter(|r| !matches!(r.kind, Kind::Noise | Kind::Follows));
+    let related = |row: &Row| row.related.as_ref().map_or(String::new(), |name| format!(" ({name})"));
+    rows.map(|row| format!("{} {:?} {:+.1}%{}", row.name, row.kind, row.change * 100.0, related(&row))).collect()
+}
+
+fn row(comparison: &Comparison, name: &str) -> Row {
+    comparison.rows(Some(&|other| other == name), 1).0.remove(0)
+}
+
+#[test]
+fn a_function_without_self_time_is_the_cause_of_its_callees() {
+    let comparison = compare(
+        "main;cause;malloc 100, main;cause;copy 100, main;rest 800",
+        "main;cause;malloc 200, main;cause;copy 200, main;rest 800",
+    );
+    assert_eq!(findings(&comparison), ["cause Slower +20.0%"]);
+    assert_eq!((comparison.verdict(), comparison.common), (Verdict::Changed, 0.0));
+    let cause = row(&comparison, "cause");
+    assert_eq!((cause.total.left.share, cause.total.right.share, cause.own.right.sum), (0.2, 1.0 / 3.0, 0));
+    assert_eq!((cause.total.left.cost, cause.total.right.cost), (2e8, 4e8));
+    assert_eq!(cause.folded, ["main"]);
+    assert!(comparison.rows(None, usize::MAX).0.iter().all(|row| row.name != "main"));
+    assert_eq!(row(&comparison, "main").related.as_deref(), Some("cause"));
+}
+
+#[test]
+fn the_cost_of_an_instance_tells_which_of_two_functions_changed() {
+    assert_eq!(findings(&compare("m;a 8000, m;b 2000", "m;a 10000, m;b 2000")), ["a Slower +20.0%"]);
+    assert_eq!(findings(&compare("m;a 8000, m;b 2000", "m;a 8000, m;b 1600")), ["b Faster -4.0%"]);
+    let at_double_load = compare("m;a 8000, m;b 2000", "m;a 16000, m;b 6000");
+    assert_eq!((findings(&at_double_load), at_double_load.common), (vec!["b Slower +10.0%".to_owned()], 1.0));
+}
+
+#[test]
+fn a_shared_callee_names_the_caller_that_grew() {
+    let comparison = compare(
+        "m;a;malloc 500, m;a;x 1500, m;b;malloc 2000, m;b;y 6000",
+        "m;a;malloc 1500, m;a;x 1500, m;b;malloc 2000, m;b;y 6000",
+    );
+    assert_eq!(findings(&comparison), ["a Slower +10.0%"]);
+    let malloc = row(&comparison, "malloc");
+    let callers: Vec<_> = malloc.callers.iter().map(|call| (&*call.name, call.change)).collect();
+    assert_eq!((malloc.kind, callers), (Kind::Follows, vec![("a", 0.1), ("b", 0.0)]));
+}
+
+#[test]
+fn a_shared_callee_that_is_slower_for_all_callers_is_the_cause() {
+    let comparison = compare(
+        "m;a;malloc 500, m;a;x 1500, m;b;malloc 2000, m;b;y 6000",
+        "m;a;malloc 1000, m;a;x 1500, m;b;malloc 4000, m;b;y 6000",
+    );
+    assert_eq!(findings(&comparison), ["malloc Slower +25.0%"]);
+}
+
+#[test]
+fn independent_changes_have_their_own_rows() {
+    let comparison =
+        compare("m;a 1000, m;b 1000, m;c 1000, m;d 4000, m;e 3000", "m;a 3000, m;b 500, m;c 2000, m;d 4000, m;e 3000");
+    assert_eq!(findings(&comparison), ["a Slower +20.0%", "c Slower +10.0%", "b Faster -5.0%"]);
+}
+
+#[test]
+fn new_code_is_named_by_its_first_function() {
+    let comparison = compare("m;a 5000, m;b;malloc 5000", "m;a 5000, m;b;malloc 5000, m;a;new;helper;malloc 500");
+    assert_eq!(findings(&comparison), ["new Slower +5.0%"]);
+}
+
+#[test]
+fn recursion_counts_once() {
+    let comparison = compare("m;f;g;f;g;f 1000, m;rest 9000", "m;f;g;f;g;f 2000, m;rest 9000");
+    let f = row(&comparison, "f");
+    assert_eq!((f.total.left.share, f.change), (0.1, 0.1));
+    assert!(f.callers.iter().all(|call| call.left.share == 0.1), "{f:?}");
+}
+
+#[test]
+fn one_more_sample_is_noise() {
+    let comparison = compare("m;rare 1, m;rest 999", "m;rare 2, m;rest 998");
+    assert_eq!((comparison.verdict(), row(&comparison, "rare").kind), (Verdict::Unchanged, Kind::Noise));
+}
+
+#[test]
+fn load_makes_everything_grow_alike_and_a_longer_run_changes_nothing() {
+    let (left, right) = ("m;a 300, m;b 700", "m;a 900, m;b 2100");
+    let load = compare(left, right);
+    assert_eq!((load.verdict(), load.common, load.change), (Verdict::GrewAlike, 2.0, Some(2.0)));
+    assert_eq!(compare(right, left).verdict(), Verdict::ShrankAlike);
+    let longer = compare_in(Setting { profiled: [10.0, 30.0], ..SETTING }, left, right);
+    assert_eq!((longer.verdict(), longer.change), (Verdict::Unchanged, Some(0.0)));
+}
+
+#[test]
+fn renamed_and_inlined_code_has_moved() {
+    let before = "m;old;x 60, m;old 40, m;rest 900";
+    let renamed = compare(before, "m;new;x 60, m;new 40, m;rest 900");
+    assert_eq!(findings(&renamed), ["new Moved +10.0% (old)", "old Moved -10.0% (new)"]);
+    assert_eq!(renamed.verdict(), Verdict::Unchanged);
+    let (called, inlined) = ("m;a;f;x 60, m;a;f 40, m;a 50, m;rest 850", "m;a;x 60, m;a 90, m;rest 850");
+    assert_eq!(findings(&compare(called, inlined)), ["f Moved -10.0% (a)"]);
+    assert_eq!(findings(&compare(inlined, called)), ["f Moved +10.0% (a)"]);
+    let once = compare("m;a;f 1000, m;a 500, m;b;f 1000, m;c 7500", "m;a 1500, m;b;f 1000, m;c 7500");
+    assert_eq!(findings(&once), ["f Moved -10.0% (a)"]);
+}
+
+#[test]
+fn work_that_another_caller_took_over_has_moved() {
+    let comparison = compare(
+        "m;a;f 1500, m;a 1000, m;b;f 500, m;b 1000, m;c 6000",
+        "m;a;f 500, m;a 1000, m;b;f 1500, m;b 1000, m;c 6000",
+    );
+    assert_eq!(findings(&comparison), ["a Moved -10.0% (b)", "b Moved +10.0% (a)"]);
+}
+
+#[test]
+fn a_rename_does_not_hide_a_regression() {
+    let comparison = compare("m;old;x 600, m;old;y 400, m;rest 9000", "m;new;x 1200, m;new;y 800, m;rest 9000");
+    assert_eq!(findings(&comparison), ["new Slower +10.0% (old)", "old Moved -10.0% (new)"]);
+    let build = |hash: &str, b: u32| {
+        format!("m::h{hash};a::h{hash} 5000, m::h{hash};b::h{hash} {b}, m::h{hash};c::h{hash} 4000")
+    };
+    let rebuilt = compare(&build("0123456789abcdef", 1000), &build("fedcba9876543210", 2000));
+    assert_eq!(findings(&rebuilt)[0], "b::hfedcba9876543210 Slower +10.0% (b::h0123456789abcdef)");
+}
+
+#[test]
+fn the_largest_change_is_first_however_small_its_function() {
+    let side = |smallest: u32| {
+        (0..2000).map(|n| format!("m;f{n} {}, ", 100 + n)).collect::<String>() + &format!("m;small {smallest}")
+    };
+    let (rows, matched) = compare(&side(10), &side(100)).rows(None, 1);
+    assert_eq!((&*rows[0].name, rows[0].kind, matched), ("small", Kind::Slower, 2001));
+}
+
+#[test]
+fn a_function_that_varies_in_the_baseline_needs_a_larger_change() {
+    let kind = |baseline: [u32; 6], right: [u32; 6]| {
+        let mut comparer = Comparer::new(usize::MAX);
+        for (side, slices) in [(Side::Left, baseline), (Side::Right, right)] {
+            for job in slices {
+                comparer.add_slice(side, &tree(&format!("m;job {job}, m;a 5000, m;b 4000")), 10.0);
+            }
+        }
+        row(&comparer.finish(Setting { profiled: [60.0; 2], ..SETTING }), "job").kind
+    };
+    assert_eq!(kind([1000; 6], [1300; 6]), Kind::Slower);
+    assert_eq!(kind([200, 1800, 500, 1500, 1000, 1000], [1300; 6]), Kind::Noise);
+    // A deployment in the middle of the range is no variation.
+    assert_eq!(kind([1000; 6], [1000, 1000, 1000, 1600, 1600, 1600]), Kind::Slower);
+}
+
+#[test]
+fn an_empty_side_has_no_change() {
+    let comparison = compare("", "m;a 1, m;b 9");
+    assert_eq!((comparison.verdict(), comparison.change), (Verdict::NoData, None));
+    let rows: Vec<_> = comparison.rows(None, 9).0.into_iter().map(|row| (row.name, row.change)).collect();
+    assert_eq!(rows, [("m".to_owned(), 0.0), ("b".to_owned(), 0.0), ("a".to_owned(), 0.0)]);
+    assert_eq!(compare("", "").functions(), 0);
+}

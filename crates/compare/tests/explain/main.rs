@@ -1,0 +1,7 @@
+//! Tests comparisons: small ones that are worked out by hand, and generated changes of real programs.
+
+mod by_hand;
+mod evaluation;
+mod fleet;
+mod programs;
+mod random;
