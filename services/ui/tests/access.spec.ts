@@ -118,7 +118,7 @@ test('the demo names the limit that leaves too little history', async ({ browser
   await page.goto('');
   await page.getByRole('button', { name: 'Load demo data' }).click();
   await expect(page.getByRole('alert')).toContainText(
-    'This server rejects profiles older than 10m. The demo needs limits.reject_older_than of 30m or more.',
+    'This server rejects profiles older than 10m. The demo needs limits.reject_older_than of 36m or more.',
   );
   await page.close();
   await server.stop();

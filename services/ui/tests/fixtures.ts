@@ -62,17 +62,21 @@ export const test = base.extend<{ sound: undefined }, { server: Server }>({
   ],
 });
 
-/** Tests on a day of the demo's history: real programs, several pods, noise and a deploy. */
-export const demoTest = test.extend({
+/** Tests on a day of the demo's history: real programs, several pods, noise and a deploy. The clock stands at its end. */
+export const demoTest = test.extend<object, { end: number }>({
   server: [
     async ({ browserName: _ }, use) => {
       const server = await start([], LIMITS);
-      await fillWithDemo(server.url);
       await use(server);
       await server.stop();
     },
-    { scope: 'worker', timeout: 600_000 },
+    { scope: 'worker', timeout: 300_000 },
   ],
+  end: [async ({ server }, use) => use(await fillWithDemo(server.url)), { scope: 'worker', timeout: 600_000 }],
+  context: async ({ context, end }, use) => {
+    await context.clock.setFixedTime(end);
+    await use(context);
+  },
 });
 
 /** Waits until no part of the page is loading. */

@@ -1,37 +1,55 @@
-/** Every page in both themes and at the widths of a phone, a laptop and a large screen. */
+/** Every page with the data of the demo, in both themes and at the widths of a phone, a laptop and a large screen. */
 
-import { mkdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
+import { copyFileSync, readdirSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import AxeBuilder from '@axe-core/playwright';
 import type { APIRequestContext, Page, Request } from '@playwright/test';
-import { expect, loaded, test } from './fixtures';
-import { CPU, RECORDINGS } from './server';
+import { DEPLOY } from '../web/demo/fleet';
+import { demoTest, expect, loaded, test } from './fixtures';
+import { CPU } from './server';
 
-const QUERY = `${CPU}{service_name="checkout"}`;
+const DOCS = resolve(import.meta.dirname, '../../../docs');
 const WIDTHS = { phone: [390, 844], desktop: [1440, 900], wide: [2560, 1300] } as const;
 
-/** Uploads a recording of a real JVM, and returns the address that shows it. */
+const at = (page: string, parameters: Record<string, string>) => `${page}?${new URLSearchParams(parameters)}`;
+const cpuOf = (service: string) => `${CPU}{service_name="${service}"}`;
+const ofVersion = (version: string) => `${CPU}{service_name="${DEPLOY.service}",version="${version}"}`;
+const QUERY = cpuOf(DEPLOY.service);
+const VERSIONS = { leftQuery: ofVersion(DEPLOY.from), query: ofVersion(DEPLOY.to), against: 'same' };
+
+/** Uploads the recording of LLVM, which has the longest names, and returns the address that shows it. */
 async function uploaded(request: APIRequestContext): Promise<string> {
-  const recording = gunzipSync(readFileSync(join(RECORDINGS, 'async-profiler-4.5.jfr.gz')));
-  const data = { name: 'checkout-2026-01-31.jfr', profile: recording.toString('base64') };
+  const recording = readFileSync(new URL('../web/demo/cpp-cpu.pprof', import.meta.url));
+  const data = { name: 'llvm.pprof', profile: recording.toString('base64') };
   const answer = await request.post('adhocprofiles.v1.AdHocProfileService/Upload', { data });
   expect(answer.ok(), await answer.text()).toBe(true);
-  return `adhoc?${new URLSearchParams({ id: (await answer.json()).id })}`;
+  return at('adhoc', { id: (await answer.json()).id });
 }
 
 const PAGES: Record<string, { path: string | typeof uploaded; ready: string }> = {
   services: { path: '', ready: '.service' },
-  explore: { path: `explore?${new URLSearchParams({ query: QUERY })}`, ready: '.flame-canvas' },
-  difference: { path: `diff?${new URLSearchParams({ query: QUERY, against: '1d' })}`, ready: '.functions tbody tr' },
-  compare: { path: `compare?${new URLSearchParams({ query: QUERY, against: '1d' })}`, ready: '.flame-canvas' },
-  labels: {
-    path: `label-explorer?${new URLSearchParams({ query: QUERY, group: 'region' })}`,
-    ready: '.functions tbody tr',
-  },
+  explore: { path: at('explore', { query: QUERY, from: 'now-24h', group: 'region' }), ready: '.flame-canvas' },
+  difference: { path: at('diff', VERSIONS), ready: '.changes tbody tr' },
+  compare: { path: at('compare', { query: cpuOf('demo-javac'), against: '1d' }), ready: '.flame-canvas' },
+  labels: { path: at('label-explorer', { query: QUERY }), ready: '.small-chart canvas' },
+  values: { path: at('label-explorer', { query: QUERY, group: 'pod' }), ready: '.functions tbody tr' },
   adhoc: { path: uploaded, ready: '.flame-canvas' },
   status: { path: 'status', ready: '.facts' },
 };
+
+/** The file names of the pictures that the manual shows. */
+const IN_MANUAL = Array.from(
+  readFileSync(join(DOCS, 'operations/ui.md'), 'utf8').matchAll(/\.\.\/ui\/([\w-]+\.png)/g),
+  ([, file]) => file,
+);
+
+/** Writes a screenshot to the results of the test, and to the documentation if that shows it. */
+async function photograph(page: Page, file: string) {
+  const path = test.info().outputPath(file);
+  await page.screenshot({ path });
+  if (IN_MANUAL.includes(file)) copyFileSync(path, join(DOCS, 'ui', file));
+  if (file === 'explore-desktop-light.png') copyFileSync(path, join(DOCS, 'flame-graph.png'));
+}
 
 async function settled(page: Page) {
   await page.waitForLoadState('networkidle');
@@ -41,14 +59,15 @@ async function settled(page: Page) {
 }
 
 for (const [name, { path, ready }] of Object.entries(PAGES)) {
-  test(`${name} is readable in both themes and at every width`, async ({ page, request }) => {
+  demoTest(`${name} is readable in both themes and at every width`, async ({ page, request }) => {
     const address = typeof path === 'string' ? path : await path(request);
     for (const theme of ['light', 'dark'] as const) {
       await page.emulateMedia({ colorScheme: theme, reducedMotion: 'reduce' });
       await page.goto(address);
       await expect(page.locator(ready).first()).toBeVisible();
       await settled(page);
-      const { violations } = await new AxeBuilder({ page }).analyze();
+      // Further rows are alike, and checking hundreds of them takes long.
+      const { violations } = await new AxeBuilder({ page }).exclude('tbody tr:nth-child(n+16)').analyze();
       const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
       expect(serious.map(({ id, nodes }) => `${id}: ${nodes.map((n) => n.html).join('\n')}`)).toEqual([]);
       for (const [kind, [width, height]] of Object.entries(WIDTHS)) {
@@ -56,17 +75,39 @@ for (const [name, { path, ready }] of Object.entries(PAGES)) {
         const overflow = () =>
           page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
         await expect.poll(overflow, `${name} is wider than a ${kind}`).toBe(0);
-        const folder = process.env.SCREENSHOTS;
-        if (folder && kind !== 'wide') {
-          mkdirSync(folder, { recursive: true });
+        if (process.env.SCREENSHOTS && kind !== 'wide') {
           await settled(page);
-          await page.screenshot({ path: join(folder, `${name}-${kind}-${theme}.png`) });
+          await photograph(page, `${name}-${kind}-${theme}.png`);
         }
       }
       await page.setViewportSize({ width: 1440, height: 900 });
     }
   });
 }
+
+test('docs/ui has the pictures of the manual, and no others', () => {
+  expect(new Set(readdirSync(join(DOCS, 'ui')))).toEqual(new Set(IN_MANUAL));
+});
+
+demoTest('the function that the deploy made slower is the first row, and the only cause', async ({ page }) => {
+  const expectCause = async () => {
+    await expect(page.locator('.changes tbody tr').first().getByRole('button')).toHaveText(DEPLOY.slower);
+    await expect(page.locator('.changes tbody tr.slower')).toHaveCount(1);
+  };
+  await page.goto('');
+  await page.getByRole('link', { name: new RegExp(`^${DEPLOY.service}: .* since yesterday`) }).click();
+  await expectCause();
+  await page.goto(at('diff', VERSIONS));
+  await expectCause();
+});
+
+demoTest('noise and missing data are not shown as a slower function', async ({ page }) => {
+  for (const service of ['demo-javac', 'demo-mypy', 'demo-llvm', 'demo-flamestore']) {
+    await page.goto(at('diff', { query: cpuOf(service), against: '1d' }));
+    await expect(page.locator('.changes tbody tr').first()).toBeVisible();
+    await expect(page.locator('.changes tbody tr.slower'), service).toHaveCount(0);
+  }
+});
 
 test('the first page loads within 150 kB', async ({ page }) => {
   const requests: Request[] = [];

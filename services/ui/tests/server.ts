@@ -144,9 +144,13 @@ export async function fill(url: string, headers: Record<string, string> = {}) {
   await Promise.all([worker(), worker(), worker(), worker()]);
 }
 
-/** The history of the demo, as far back as the server accepts profiles. */
-export async function fillWithDemo(url: string) {
+/** Sends the history of the demo, and returns its end. That is a whole minute, so that each run has the same steps. */
+export async function fillWithDemo(url: string): Promise<number> {
+  const begin = Date.now();
+  const end = begin - (begin % 60_000);
+  const now = () => end + Date.now() - begin;
   const read = async (file: URL) => new Blob([new Uint8Array(await readFile(file))]);
-  const send = await prepareDemo({ client: new Client(url, () => ({})), now: Date.now, pause, read });
+  const send = await prepareDemo({ client: new Client(url, () => ({})), now, pause, read });
   await send();
+  return end;
 }

@@ -30,9 +30,9 @@ export const DEPLOY = {
   service: 'demo-prometheus',
   from: '1.7.2',
   to: '1.8.0',
-  minutesAgo: 24,
+  minutesAgo: 30,
   slower: 'github.com/prometheus/prometheus/scrape.(*scrapeLoop).append',
-  factor: 2,
+  factor: 4,
 } as const;
 
 /** 19 Hz is a usual rate of profilers that are always on. */

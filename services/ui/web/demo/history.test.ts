@@ -50,7 +50,7 @@ describe('the history of the demo', { timeout: 120_000 }, () => {
   });
 
   it('makes one function in the middle of the stacks slower with the deploy', async () => {
-    const recent = cpuOf(DEPLOY.service).filter(({ start }) => start > END - 45 * MINUTE);
+    const recent = cpuOf(DEPLOY.service).filter(({ start }) => start > END - 50 * MINUTE);
     const againstRest = async (version: string) => {
       const stacks = await stacksOf(recent.filter(({ labels }) => labels.version === version));
       const inside = stacks.filter(({ frames }) => frames.includes(DEPLOY.slower));
@@ -58,7 +58,7 @@ describe('the history of the demo', { timeout: 120_000 }, () => {
       return sum(inside) / (sum(stacks) - sum(inside));
     };
     const factor = (await againstRest(DEPLOY.to)) / (await againstRest(DEPLOY.from));
-    expect(Math.abs(factor - 2)).toBeLessThan(0.15);
+    expect(Math.abs(factor - 4)).toBeLessThan(0.3);
   });
 
   it('follows the daily curve at every sampling rate', async () => {

@@ -87,7 +87,8 @@ function* turnsOf(pod: Pod, length: number): Generator<{ age: number; duration: 
 /** Older profiles have fewer samples of a larger value, so that a day loads quickly. */
 function thinning(age: number, source: Source): number {
   if (age < RECENT) return 1;
-  const perProfile = age < DAY - OLD_INTERVAL ? 16 : 1;
+  // The usual baselines, the hour before and yesterday's, keep the number of samples in each profile.
+  const perProfile = age < 2 * HOUR + OLD_INTERVAL || age > DAY - 2 * OLD_INTERVAL ? 1 : 16;
   return perProfile * (source.kind === 'rate' ? OLD_INTERVAL / MINUTE : 1);
 }
 

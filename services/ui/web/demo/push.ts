@@ -58,8 +58,8 @@ export type Push = (progress?: (share: number) => void) => Promise<void>;
 
 /** Prepares as much history as the server accepts. */
 export async function prepareDemo({ client, now, pause, read }: Surroundings): Promise<Push> {
-  const { length, bytesPerMs } = await allowance(client);
   const end = Math.floor(now() / 1000) * 1000;
+  const { length, bytesPerMs } = await allowance(client);
   const uploads = await history({ end, length }, SEED, async (url) => decode(await read(url)));
   const remaining = new Set(uploads);
 
