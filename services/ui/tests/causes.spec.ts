@@ -33,8 +33,10 @@ test('a version that ran three times as long did not change', async ({ page, ser
   );
   await page.goto(versions('longer', HOUR));
   await expect(page.locator('.verdict h2')).toHaveText('0 %');
-  await expect(page.locator('.side-amount')).toHaveText(['1 core', '1 core']);
-  await expect(page.locator('.incomplete').first()).toHaveText('Baseline incomplete: 25 % of its range has data');
+  await expect(page.locator('.side-amount')).toHaveText([
+    '1 core · data for 25 % of the range',
+    '1 core · data for 75 % of the range',
+  ]);
   await expect(page.locator('main .grew')).toHaveCount(0);
 });
 
@@ -43,7 +45,7 @@ test('a slower canary beside nine pods reads +20 %', async ({ page, server }) =>
   await send(server, others, steady('canary.cpu{version=2,pod=new}', 1.2, T0, 10 * MINUTE));
   await page.goto(`${versions('canary', 10 * MINUTE)}&values=absolute`);
   await expect(page.locator('.verdict h2.grew')).toHaveText('+20 %');
-  await expect(page.locator('.side-amount')).toHaveText(['9 cores 9 instances, 1 core each', '1.2 cores']);
+  await expect(page.locator('.side-amount')).toHaveText(['9 cores · 9 instances, 1 core each', '1.2 cores']);
   expect(await cells(rows(page).filter({ hasText: /^work/ }))).toMatchObject({
     Baseline: '0.75 cores',
     Comparison: '0.9 cores',
@@ -56,12 +58,13 @@ test('a slower canary beside nine pods reads +20 %', async ({ page, server }) =>
 test('the cause is the first row, although its own code did not change', async ({ page, server }) => {
   await page.goto(await deploy(server, 'cause', ...CAUSE));
   expect(await cells(rows(page).first())).toMatchObject({
-    Function: expect.stringMatching(/^cause\+20 % of the total/),
-    'Change with callees': '+13.3 pp',
+    Function: expect.stringMatching(/^causeadds 20 % of an instance/),
+    Change: '+13.3 pp',
     Baseline: '20 %',
     Comparison: '33.3 %',
   });
   await expect(page.locator('.changes .grew')).toHaveCount(1);
+  await expect(page.locator('.verdict .mean')).toHaveText('cause adds 20 %');
   await page.getByRole('button', { name: 'Grew' }).click();
   await expect(rows(page).first()).toContainText(/^cause/);
   await expect(rows(page).filter({ hasText: /^rest/ })).toHaveCount(0);

@@ -12,13 +12,13 @@ for (const seconds of [10, 60]) {
     for (const length of [3 * HOUR, HOUR, 15 * MINUTE, MINUTE]) {
       await page.goto(address('explore', T0, length, { query: query(service) }));
       await expect(page.locator('.mean')).toHaveText(
-        length > HOUR ? '1 core on average · 33.3 % of the range has data' : '1 core on average',
+        length > HOUR ? '1 core on average · data for 33.3 % of the range' : '1 core on average',
       );
       for (const place of [0.01, 0.11, 0.12, 0.3]) await expect(await pointAt(page, place)).toHaveText(/UTC\s1 core$/);
       await expect(await pointAt(page, 0.99)).toHaveText(length > HOUR ? /no profiles$/ : /UTC\s1 core$/);
     }
     // The profile that begins at the end of the minute belongs to the next one.
-    await expect(page.locator('[data-total]')).toHaveText('1 min');
+    await expect(page.locator('[data-total]')).toHaveText('1 min in total');
   });
 }
 
@@ -32,8 +32,7 @@ test('ten pods with 100 MiB each hold 1000 MiB on every page', async ({ page, se
   const heap = { query: query('heap', '', HEAP) };
 
   await at('explore', { ...heap, view: 'both' });
-  await expect(page.locator('[data-total]')).toHaveText('1000 MiB');
-  await expect(page.locator('.mean')).toHaveText('on average · 10 instances, 100 MiB each');
+  await expect(page.locator('.mean')).toHaveText('1000 MiB on average · 10 instances, 100 MiB each');
   await expect(await pointAt(page, 0.5)).toHaveText(/UTC\s1000 MiB$/);
   await expect(page.locator('.functions tbody tr', { hasText: 'cache' })).toContainText('750 MiB');
   await page.getByLabel('Group by').selectOption('zone');
@@ -143,7 +142,7 @@ test('small charts show all labels and profile types at once, and lead to each',
   await expect(page.locator('.functions tbody tr')).toHaveCount(2);
   await page.goBack();
   await chart('Memory in use').getByRole('link').click();
-  await expect(page.locator('[data-total]')).toHaveText('100 MiB');
+  await expect(page.locator('.mean')).toHaveText('100 MiB on average');
 });
 
 test('the links of a label value keep the stack filters', async ({ page, server }) => {

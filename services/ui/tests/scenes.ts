@@ -4,7 +4,7 @@ import type { Locator, Page } from '@playwright/test';
 import { test as base, expect, loaded } from './fixtures';
 import { CPU, push, type Server, start } from './server';
 
-export const HEAP = 'memory:inuse_space:bytes:space:bytes';
+export const HEAP = 'memory:inuse_space:bytes::';
 export const [MINUTE, HOUR, DAY] = [60, 3600, 86400];
 /** A whole hour three days ago, in seconds. */
 export const T0 = Math.floor(Date.now() / 1000 / HOUR) * HOUR - 3 * DAY;

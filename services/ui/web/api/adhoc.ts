@@ -76,7 +76,13 @@ export class Adhoc {
     return profile(await this.ask('Get', { id, maxNodes, ...(type && { profileType: type }) }, signal));
   }
 
-  async diff(leftId: string, rightId: string, type: string, signal?: AbortSignal): Promise<AdhocProfile> {
-    return profile(await this.ask('Diff', { leftId, rightId, ...(type && { profileType: type }) }, signal));
+  async diff(
+    leftId: string,
+    rightId: string,
+    type: string,
+    maxNodes: number,
+    signal?: AbortSignal,
+  ): Promise<AdhocProfile> {
+    return profile(await this.ask('Diff', { leftId, rightId, maxNodes, ...(type && { profileType: type }) }, signal));
   }
 }

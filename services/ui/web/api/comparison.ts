@@ -49,9 +49,7 @@ export interface Comparison {
   left: Summary;
   right: Summary;
   verdict: (typeof VERDICTS)[number];
-  /** The change that all functions share: 1 if everything doubled. */
-  common: number;
-  /** The sides ran at the same time, so load hardly explains `common`. */
+  /** The sides ran at the same time, so load hardly explains a change of all functions. */
   concurrent: boolean;
   /** Small functions are missing, because a side exceeded the memory of a query. */
   truncated: boolean;
@@ -106,7 +104,6 @@ export function readComparison(value: unknown): Comparison {
     left: readSide(answer.left),
     right: readSide(answer.right),
     verdict: VERDICTS.find((verdict) => verdict === answer.verdict) ?? 'changed',
-    common: number(answer.common),
     concurrent: answer.concurrent === true,
     truncated: list(answer.warnings, string).includes('truncated'),
     matched: number(answer.matched),

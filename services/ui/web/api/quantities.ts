@@ -23,6 +23,9 @@ export interface SeriesSummary extends Summary {
   profiles: number;
   firstTime: number;
   lastTime: number;
+  /** The highest value of the steps, and their standard deviation. */
+  highest: number;
+  deviation: number;
 }
 
 /** A step that has data. */
@@ -32,6 +35,8 @@ export interface Point {
   value: number;
   instances: number;
   annotations: Annotation[];
+  /** The id of the profile that adds most to the step; empty unless exemplars were asked for. */
+  profile: string;
 }
 
 export interface Series {
@@ -71,6 +76,8 @@ export function readSummary(value: unknown): SeriesSummary {
     profiles: number(s.profiles),
     firstTime: number(s.firstTime),
     lastTime: number(s.lastTime),
+    highest: number(s.highest),
+    deviation: number(s.deviation),
   };
 }
 
@@ -81,6 +88,7 @@ function readPoint(value: unknown): Point {
     value: number(p.value),
     instances: number(p.instances),
     annotations: list(p.annotations, fields).map(({ key, value }) => ({ key: string(key), value: string(value) })),
+    profile: string(fields(p.exemplar).profileId),
   };
 }
 

@@ -1,7 +1,7 @@
 /** `querier.v1.QuerierService`: what can be read, in the shapes that the pages use. */
 
 import { type FlameGraph, fromLevels, type Levels, weighted } from '../flame/graph';
-import { MINUTE, type Range } from '../query/time';
+import type { Range } from '../query/time';
 import type { Answer, Client } from './client';
 import { type Comparison, readComparison } from './comparison';
 import { fields, type Labels, labels, list, number, string } from './decode';
@@ -12,9 +12,6 @@ const QUERIER = 'querier.v1.QuerierService/';
 
 /** The file names that profilers write for an unknown file. */
 const NO_FILE = new Set(['', 'Unknown', '<unknown>', '??']);
-
-/** A profile that began this long before a step is still looked for in it. */
-const LONGEST_PROFILE = 5 * MINUTE;
 
 export interface Selection {
   type: string;
@@ -46,6 +43,17 @@ export interface Exemplar {
   value: number;
   time: number;
   labels: Labels;
+}
+
+export interface QuantityOptions {
+  /** Milliseconds. Without a step the answer has summaries and no points. */
+  step?: number;
+  /** The label that tells series apart. */
+  group?: string;
+  /** So many values of the label are listed, and `pointsLimit` of them with their points. */
+  limit?: number;
+  pointsLimit?: number;
+  exemplars?: boolean;
 }
 
 export interface MergedGraph extends FlameGraph {
@@ -219,42 +227,15 @@ export class Querier {
     return readComparison((await this.client.call('api/v1/compare', message, signal)).body);
   }
 
-  /** `step` is in milliseconds. Without it the answer has summaries and no points. */
-  async quantities(
-    selection: Selection,
-    options: { step?: number; group?: string; limit?: number | undefined },
-    signal?: AbortSignal,
-  ): Promise<Quantities> {
-    const { step, group, limit } = options;
+  async quantities(selection: Selection, options: QuantityOptions, signal?: AbortSignal): Promise<Quantities> {
+    const { step, group, ...others } = options;
     const message = {
       ...select(selection),
+      ...others,
       ...(step && { step: step / 1000 }),
-      ...(group && { groupBy: [group], limit }),
+      ...(group && { groupBy: [group] }),
     };
     return readQuantities(selection.type, (await this.ask('SelectQuantities', message, signal)).body);
-  }
-
-  /** The id of the profile that adds most to the step at `start`: one that began in it, or one that reaches into it. */
-  async profileAt(selection: Selection, start: number, signal?: AbortSignal): Promise<string | undefined> {
-    const { step } = selection.range;
-    const range = { start, end: start + step, step };
-    const message = {
-      ...selectMerge({ ...selection, range }),
-      // A step of this call includes its end and not its start.
-      start: start - 1 - Math.floor(LONGEST_PROFILE / step) * step,
-      step: step / 1000,
-      exemplarType: 'EXEMPLAR_TYPE_INDIVIDUAL',
-    };
-    const { body } = await this.ask('SelectSeries', message, signal);
-    const points = list(fields(body).series, fields).flatMap((series) => list(series.points, fields));
-    const latest = points.flatMap((point) => list(point.exemplars, exemplar).slice(0, 1)).slice(-2);
-    const parts = await Promise.all(
-      latest.map(async ({ profile }) => {
-        const { total } = await this.quantities({ ...selection, range, profiles: [profile] }, {}, signal);
-        return { profile, part: total.summary.mean * total.summary.coverage };
-      }),
-    );
-    return parts.filter(({ part }) => part > 0).sort((a, b) => b.part - a.part)[0]?.profile;
   }
 
   async heatmap(selection: Selection, spans: boolean, signal?: AbortSignal): Promise<HeatmapSlot[]> {

@@ -2,7 +2,6 @@ import { useEffect, useState } from 'preact/hooks';
 import type { Comparison, FunctionChange } from '../api/comparison';
 import type { Selection } from '../api/querier';
 import { shortName } from '../flame/names';
-import { formatChange } from '../query/units';
 import { countOf } from '../state/chart';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
@@ -13,6 +12,7 @@ import { FunctionName } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { Answer } from './notices';
 import { Segments } from './segments';
+import { formatEffect } from './verdict';
 
 export const MOST_CHANGES = 300;
 /** New and gone functions are often small, so their lists are picked from more rows. */
@@ -43,7 +43,7 @@ export function describeChange(row: FunctionChange, name: (name: string) => stri
     return related ? `moved ${total.right.share > total.left.share ? 'from' : 'to'} ${name(related)}` : 'moved';
   return [
     ...(total.left.share === 0 ? ['new'] : total.right.share === 0 ? ['gone'] : []),
-    `${formatChange(1, Math.max(Number.MIN_VALUE, 1 + change))} of the total`,
+    `${formatEffect(change)} of an instance`,
     ...(foldedCount > 0 ? [`${countOf(foldedCount, 'function')} changed alike`] : []),
   ].join(' · ');
 }
@@ -68,7 +68,7 @@ function ChangeTable({ comparison, overTime, fits }: TableProps & { fits(row: Fu
   const { type, rows, matched } = comparison;
   const self = changeColumn<FunctionChange>(
     'self',
-    'Change, self',
+    'Change of self',
     type,
     (row) => row.self,
     () => 'quiet',
@@ -94,7 +94,7 @@ function ChangeTable({ comparison, overTime, fits }: TableProps & { fits(row: Fu
         </>
       ),
     },
-    changeColumn('change', 'Change with callees', type, (row) => row.total, toneOf),
+    changeColumn('change', 'Change', type, (row) => row.total, toneOf),
     ...sideColumns<FunctionChange>(type, (row) => row.total),
     ...(look('both').view === 'table' ? [{ ...self, minor: true }] : []),
   ];
@@ -145,6 +145,7 @@ export function Changes({ left, right, search: typed, comparison, overTime }: Pr
           options={FILTERS.map(({ id, title }) => [id, title])}
           onPick={(id) => set({ only: id === 'all' ? null : id })}
         />
+        <span class="quiet">with callees</span>
         {params.has('sort') && (
           <button type="button" class="link" onClick={() => set({ sort: null }, 'replace')}>
             Causes first

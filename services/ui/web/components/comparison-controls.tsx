@@ -1,12 +1,12 @@
 import type { Summary } from '../api/quantities';
 import type { Selection } from '../api/querier';
-import { formatSelector } from '../query/selector';
+import { formatMatcher } from '../query/selector';
 import type { Range } from '../query/time';
 import type { Loaded } from '../state/load';
 import { set } from '../state/location';
 import { type Choice, writeQuery } from '../state/selection';
 import type { Services } from '../state/services';
-import { PREVIOUS, SAME, type Sides, setSide } from '../state/sides';
+import { PREVIOUS, SAME, type Side, type Sides, setSide } from '../state/sides';
 import { Baseline } from './baseline';
 import { ComparisonTimeline, type OfSides } from './comparison-timeline';
 import { Fold } from './fold';
@@ -24,10 +24,13 @@ interface Props {
   summaries: OfSides<Summary>;
 }
 
-function describeBaseline({ against, separate, left }: Sides): string {
-  if (separate && against === SAME) return formatSelector(left.choice.matchers);
-  const names: Record<string, string> = { [PREVIOUS]: 'the period before', '1d': 'yesterday', '7d': 'last week' };
-  return names[against] ?? 'another time';
+/** Names what a phone has folded away: the baseline's time, and the filters of each side. */
+function describeSides({ against, separate, left, right }: Sides): string {
+  const filters = ({ choice }: Side) => choice.matchers.map(formatMatcher).join(', ') || 'all';
+  const times: Record<string, string> = { [PREVIOUS]: 'the period before', '1d': 'yesterday', '7d': 'last week' };
+  const time = against === SAME ? 'the same time' : (times[against] ?? 'another time');
+  if (!separate) return `Compared with ${time}`;
+  return `${filters(right)} against ${filters(left)}${against === SAME ? '' : `, ${time}`}`;
 }
 
 /** Offers a baseline that has profiles, where the one chosen has none. */
@@ -80,17 +83,20 @@ export function ComparisonControls({ sides, services, typeId, selections, summar
         <span class="fill" />
         <RangePicker />
       </div>
-      <Fold label={`Compared with ${describeBaseline(sides)}`}>
+      <Fold label={describeSides(sides)}>
         <Baseline sides={sides} type={typeId} />
         <ComparisonTimeline sides={sides} selections={selections} summaries={summaries} typeId={typeId} />
       </Fold>
       {[...problems].map((problem) => problem && <Problem key={problem} error={new Error(problem)} />)}
       {services.error && <Problem error={services.error} retry={services.retry} />}
       {noBaseline && selections.right && <EmptyBaseline of={selections.right.range} />}
-      <p class="gaps">
-        {summaries.left && <Incomplete title="Baseline" summary={summaries.left} />}
-        {summaries.right && <Incomplete title="Comparison" summary={summaries.right} />}
-      </p>
+      {/* Two versions share one range between them, so their gaps are expected. */}
+      {sides.against !== SAME && (
+        <p class="gaps">
+          {summaries.left && <Incomplete title="Baseline" summary={summaries.left} />}
+          {summaries.right && <Incomplete title="Comparison" summary={summaries.right} />}
+        </p>
+      )}
     </>
   );
 }

@@ -50,9 +50,13 @@ function Calls({ of, row, type }: { of: 'callers' | 'callees'; row: FunctionChan
 }
 
 function Details({ row, type }: { row: FunctionChange; type: ProfileType }) {
-  const sides = ({ left, right }: FunctionChange['total']) =>
-    `${formatRate(left.cost, type)} → ${formatRate(right.cost, type)} per instance, ` +
-    `${formatShare(left.share, 1)} → ${formatShare(right.share, 1)}`;
+  const sides = ({ left, right }: FunctionChange['total']) => (
+    <>
+      {formatRate(left.cost, type)} → {formatRate(right.cost, type)} per instance
+      <br />
+      {formatShare(left.share, 1)} → {formatShare(right.share, 1)}
+    </>
+  );
   return (
     <div class="function-change">
       <p class={toneOf(row)}>{describeChange(row, String)}</p>

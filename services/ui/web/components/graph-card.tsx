@@ -12,7 +12,7 @@ import { ExportMenu } from './export-menu';
 import { Functions } from './functions';
 import { GraphPanel } from './graph-panel';
 import { Answer } from './notices';
-import { formatInstances } from './side-summary';
+import { details } from './side-summary';
 import { StackFilters } from './stack-filters';
 import { TraceFilter } from './trace-filter';
 
@@ -40,32 +40,29 @@ function Detail({ nodes }: { nodes: number }) {
   );
 }
 
-/** The mean of a selection. The heading has it already for a level. */
-function Mean({ summary, type, single }: { summary: Summary; type: ProfileType; single: boolean }) {
+function Mean({ summary, type, selection }: { summary: Summary; type: ProfileType; selection: Selection }) {
   if (summary.coverage === 0) return null;
-  const instances = formatInstances(summary.instances);
-  const parts = [
-    type.cumulative ? `${formatRate(summary.mean, type)} on average` : 'on average',
-    ...(instances === formatInstances(1) ? [] : [`${instances}, ${formatRate(summary.perInstance, type)} each`]),
-    ...(isIncomplete(summary) && !single ? [`${formatShare(summary.coverage, 1)} of the range has data`] : []),
-  ];
-  return <span class="mean">{parts.join(' · ')}</span>;
+  // One profile is not expected to cover the range.
+  const coverage = isIncomplete(summary) && !selection.profiles?.length;
+  return (
+    <div class="mean">
+      <h2>{formatRate(summary.mean, type)}</h2> on average{details(summary, type, coverage)}
+    </div>
+  );
 }
 
-/** The mean rate beside a graph of sums, which does not wait for it. */
+/** The mean rate above a graph of sums, which does not wait for it. */
 function MeanRate({ selection }: { selection: Selection }) {
   const question = `${tenant.value} mean ${JSON.stringify(selection)}`;
   const { data, error } = useLoad(question, (signal) => querier.quantities(selection, {}, signal), question);
   if (error) return <span class="warning">No average: {error.message}</span>;
-  return data ? <Mean summary={data.total.summary} type={data.type} single={isSingle(selection)} /> : null;
+  return data ? <Mean summary={data.total.summary} type={data.type} selection={selection} /> : null;
 }
-
-const isSingle = ({ profiles = [] }: Selection) => profiles.length > 0;
 
 /** The merged profile of a selection. */
 export function GraphCard({ selection, question, type, name }: Props) {
   const { params } = location.value;
-  const nodes = Number(params.get('nodes')) || defaultNodes();
+  const nodes = defaultNodes();
   const callSite = parsePath(params.get('at'));
   const answer = useLoad(`${question} ${nodes} ${callSite.join(';')}`, async (signal) => {
     const shown = { ...selection, callSite };
@@ -86,11 +83,13 @@ export function GraphCard({ selection, question, type, name }: Props) {
         {({ graph, shown }) => (
           <>
             <header class="card-head">
-              <h2 data-total={graph.total}>{formatValue(graph.total, type.unit)}</h2>
               {graph.summary ? (
-                <Mean summary={graph.summary} type={type} single={isSingle(shown)} />
+                <Mean summary={graph.summary} type={type} selection={shown} />
               ) : (
-                <MeanRate selection={shown} />
+                <>
+                  <MeanRate selection={shown} />
+                  <span data-total={graph.total}>{formatValue(graph.total, type.unit)} in total</span>
+                </>
               )}
               <span class="quiet">{formatPeriod(shown.range, utc.value)}</span>
               {graph.weightError > NOTABLE_ERROR && (

@@ -1,13 +1,11 @@
-import { highestValue, standardDeviation } from '../query/statistics';
 import { formatChange, formatRate, formatShare, formatValue } from '../query/units';
 import type { Line, SelectionChart } from '../state/chart';
 import { href } from '../state/location';
 import { type Choice, carriedParams, withLabel, writeQuery } from '../state/selection';
-import { scheme } from '../state/session';
 import { SAME } from '../state/sides';
 import { type Column, FunctionTable } from './function-table';
 import { Swatch } from './legend';
-import { seriesColor } from './timeline';
+import { colorsOf } from './timeline';
 
 function Links({ choice, name, value }: { choice: Choice; name: string; value: string }) {
   const it = { ...carriedParams(), query: writeQuery(withLabel(choice, name, '=', value)) };
@@ -37,12 +35,12 @@ interface Props {
 /** The values of a label by what they cost, with ways to look closer at each. */
 export function LabelTable({ chart, choice, drawn }: Props) {
   const { lines, rest, total, type, group } = chart;
-  const colors = new Map(lines.slice(0, drawn).map((line, i) => [line, seriesColor(i, scheme.value)]));
+  const colors = colorsOf(lines.slice(0, drawn));
   const numeric = (id: string, title: string, key: (line: Line) => number, cell: (value: number) => string) => ({
     id,
     title,
     numeric: true,
-    minor: id !== 'share' && id !== 'mean',
+    minor: id !== 'mean',
     key,
     cell: (line: Line) => cell(key(line)),
   });
@@ -57,7 +55,7 @@ export function LabelTable({ chart, choice, drawn }: Props) {
       key: (line) => line.name,
       cell: (line) => (
         <span class="row label-value">
-          <Swatch color={colors.get(line)} />
+          <Swatch color={colors[lines.indexOf(line)]} />
           {line.name}
         </span>
       ),
@@ -65,8 +63,8 @@ export function LabelTable({ chart, choice, drawn }: Props) {
     ...(type.cumulative ? [numeric('total', 'Total', (line) => line.summary.sum, sum)] : []),
     numeric('share', 'Share', (line) => line.summary.share, share),
     numeric('mean', 'Mean', (line) => line.summary.mean, rate),
-    numeric('deviation', 'Standard deviation', standardDeviation, rate),
-    numeric('most', 'Highest', (line) => highestValue(line.points), rate),
+    numeric('deviation', 'Standard deviation', (line) => line.summary.deviation, rate),
+    numeric('most', 'Highest', (line) => line.summary.highest, rate),
     numeric('each', 'Per instance', (line) => line.summary.perInstance, rate),
     numeric('off', 'Against all instances', (line) => line.summary.perInstance, againstAll),
     numeric('coverage', 'Time with data', (line) => line.summary.coverage, share),

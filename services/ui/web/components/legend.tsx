@@ -1,10 +1,8 @@
-import { highestValue } from '../query/statistics';
 import { formatRate, formatShare } from '../query/units';
 import type { Chart, Line } from '../state/chart';
 import { location, set } from '../state/location';
 import { readQuery, withLabel, writeQuery } from '../state/selection';
-import { scheme } from '../state/session';
-import { highestOf, REST_COLOR, seriesColor } from './timeline';
+import { colorsOf, highestOf, REST_COLOR } from './timeline';
 
 export function Swatch({ color }: { color: string | undefined }) {
   return (
@@ -17,14 +15,17 @@ export function Swatch({ color }: { color: string | undefined }) {
 /** The lines of a chart with their means and their shares of everything; a click narrows the page to one of them. */
 export function Legend({ chart }: { chart: Chart }) {
   const { lines, rest, type, group } = chart;
+  const colors = colorsOf(lines);
   const narrow = (value = '') => {
     const { choice } = readQuery(location.value.params.get('query'));
     set({ query: writeQuery(withLabel(choice, group, '=', value)), group: null, focus: null });
   };
-  const entry = ({ name, summary }: Line, color: string) => (
+  const entry = ({ name, summary }: Line, color: string | undefined) => (
     <>
       <Swatch color={color} />
-      <span class="clip">{name}</span>{' '}
+      <span class="clip clip-start">
+        <bdi>{name}</bdi>
+      </span>{' '}
       <span class="quiet">
         {formatRate(summary.mean, type)} · {formatShare(summary.share, 1)}
       </span>
@@ -35,14 +36,14 @@ export function Legend({ chart }: { chart: Chart }) {
       {lines.map((line, i) => (
         <li key={line.name}>
           <button type="button" onClick={() => narrow(line.labels[group])} title={`Show only ${line.name}`}>
-            {entry(line, seriesColor(i, scheme.value))}
+            {entry(line, colors[i])}
           </button>
         </li>
       ))}
       {rest && (
         <li class="rest">
           {entry(rest, REST_COLOR)}
-          {highestValue(rest.points) > highestOf(chart) && <span class="quiet"> (above the scale)</span>}
+          {rest.summary.highest > highestOf(chart) && <span class="quiet"> (above the scale)</span>}
         </li>
       )}
     </ul>

@@ -77,12 +77,14 @@ interface Props {
 export function ServiceRow(props: Props) {
   const { row, range } = props;
   const [all, setAll] = useState(false);
-  const first = row.types.filter(({ group }, i) => row.types.findIndex((type) => type.group === group) === i);
+  const ofGroups = row.types.filter(({ group }, i) => row.types.findIndex((type) => type.group === group) === i);
+  // A button for one more type is as wide as that type.
+  const first = row.types.length > ofGroups.length + 1 ? ofGroups : row.types;
   return (
     <li class="service">
       <a class="service-main" href={serviceAddress(row, range)} data-page>
         <span class="service-name">{row.service || 'without a name'}</span>
-        <Sparkline points={row.today?.points ?? []} range={range} />
+        <Sparkline series={row.today} range={range} />
         <span class="service-rate">
           <b>{row.today ? formatRate(row.today.summary.mean, row.type) : 'no profiles'}</b>
           <span class="quiet">{row.type.title}</span>

@@ -8,19 +8,20 @@ export function formatInstances(instances: number): string {
   return countOf(Number(instances.toFixed(instances < 10 ? 1 : 0)), 'instance');
 }
 
-/** The mean of one side of a comparison, with its cost for each instance if it has several. */
+/** The text after a mean: the cost for each instance if there are several, and the coverage if it is low. */
+export function details(summary: Summary, type: ProfileType, coverage = isIncomplete(summary)): string {
+  const instances = formatInstances(summary.instances);
+  const each = instances === formatInstances(1) ? '' : ` · ${instances}, ${formatRate(summary.perInstance, type)} each`;
+  return coverage ? `${each} · data for ${formatShare(summary.coverage, 1)} of the range` : each;
+}
+
+/** The mean of one side of a comparison. */
 export function SideSummary({ summary, type }: { summary: Summary; type: ProfileType }) {
   if (summary.coverage === 0) return <span class="side-amount quiet">no profiles</span>;
-  const instances = formatInstances(summary.instances);
   return (
     <span class="side-amount">
       <b>{formatRate(summary.mean, type)}</b>
-      {instances !== formatInstances(1) && (
-        <span class="quiet">
-          {' '}
-          {instances}, {formatRate(summary.perInstance, type)} each
-        </span>
-      )}
+      <span class="quiet">{details(summary, type)}</span>
     </span>
   );
 }
@@ -30,7 +31,7 @@ export function Incomplete({ title, summary }: { title: string; summary: Summary
   if (!isIncomplete(summary)) return null;
   return (
     <span class="incomplete" title="Means are taken over the time that has data.">
-      {title} incomplete: {formatShare(summary.coverage, 1)} of its range has data
+      {title} incomplete: data for {formatShare(summary.coverage, 1)} of its range
     </span>
   );
 }

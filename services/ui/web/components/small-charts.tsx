@@ -13,7 +13,7 @@ import { Legend } from './legend';
 import { Answer } from './notices';
 import { Timeline } from './timeline';
 
-const LINES = 5;
+const LINES = 10;
 /** Each chart is a query, so more than these are drawn only on request. */
 const AT_FIRST = 12;
 
@@ -32,7 +32,7 @@ function SmallChart({ title, link, selection, group = '' }: ChartProps) {
   );
   const { data } = chart;
   return (
-    <section class="card small-chart" aria-label={title}>
+    <section class={`card small-chart ${group && data?.values === 1 ? 'one-value' : ''}`} aria-label={title}>
       <header class="row spread">
         <h3>
           <a href={link} data-page>

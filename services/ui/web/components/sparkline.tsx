@@ -1,12 +1,11 @@
-import type { Point } from '../api/quantities';
-import { highestValue } from '../query/statistics';
+import type { Series } from '../api/quantities';
 import type { Range } from '../query/time';
 
 const [WIDTH, HEIGHT] = [240, 36];
 
 /** The shape of a series; the numbers stand beside it. */
-export function Sparkline({ points, range }: { points: readonly Point[]; range: Range }) {
-  const most = highestValue(points) || 1;
+export function Sparkline({ series, range }: { series: Series | undefined; range: Range }) {
+  const [points, most] = [series?.points ?? [], series?.summary.highest || 1];
   const x = (time: number) => (Math.min(1, (time - range.start) / (range.end - range.start)) * WIDTH).toFixed(1);
   const y = (value: number) => (HEIGHT - 1 - (value / most) * (HEIGHT - 4)).toFixed(1);
   // Steps without data are gaps, not zeros.

@@ -1,4 +1,3 @@
-import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Selection } from '../api/querier';
 import type { ProfileType } from '../query/profile-type';
 import { loadChart } from '../state/chart';
@@ -8,7 +7,7 @@ import { querier, tenant } from '../state/session';
 import { setSpan } from '../state/time';
 import { Heatmap } from './heatmap';
 import { Legend } from './legend';
-import { Answer, Problem } from './notices';
+import { Answer } from './notices';
 import { Segments } from './segments';
 import { Timeline } from './timeline';
 
@@ -42,27 +41,12 @@ function Distribution({ selection, question, type, of }: Omit<Props, 'labels'> &
   );
 }
 
-function Rates({ selection, question, group }: Omit<Props, 'labels' | 'type'> & { group: string }) {
+function Rates({ selection, group }: { selection: Selection; group: string }) {
   // A chosen profile is a point of the timeline, which goes on showing the others.
   const all = { ...selection, profiles: [] };
   const chart = useLoad(`${tenant.value} ${JSON.stringify(all)} by ${group}`, (signal) =>
-    loadChart(all, { group, limit: MOST_SERIES }, signal),
+    loadChart(all, { group, limit: MOST_SERIES, exemplars: true }, signal),
   );
-  const [problem, setProblem] = useState<Error>();
-  const click = useRef<AbortController>(undefined);
-  useEffect(() => {
-    setProblem(undefined);
-    return () => click.current?.abort();
-  }, [question]);
-  const open = (start: number) => {
-    click.current?.abort();
-    click.current = new AbortController();
-    const { signal } = click.current;
-    querier.profileAt(all, start, signal).then(
-      (profile) => profile && set({ profile, focus: null }),
-      (error: Error) => signal.aborted || setProblem(error),
-    );
-  };
   return (
     <Answer of={chart}>
       {(data) => (
@@ -70,10 +54,12 @@ function Rates({ selection, question, group }: Omit<Props, 'labels' | 'type'> & 
           <Timeline
             chart={data}
             onBrush={(from, to) => setSpan({ from: String(from), until: String(to) })}
-            onStep={open}
+            onStep={(start) => {
+              const profile = data.total.points.find(({ time }) => time === start)?.profile;
+              if (profile) set({ profile, focus: null });
+            }}
           />
           {data.group && <Legend chart={data} />}
-          {problem && <Problem error={problem} />}
         </>
       )}
     </Answer>
@@ -117,7 +103,7 @@ export function TimelineCard({ labels, ...props }: Props) {
         )}
       </header>
       {kind === 'rate' ? (
-        <Rates key={type.id} {...props} group={group} />
+        <Rates key={type.id} selection={props.selection} group={group} />
       ) : (
         <Distribution key={`${type.id} ${kind}`} {...props} of={kind} />
       )}

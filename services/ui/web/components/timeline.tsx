@@ -3,7 +3,6 @@ import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
 import 'uplot/dist/uPlot.min.css';
 import { describeAnnotation } from '../query/annotation';
-import { highestValue } from '../query/statistics';
 import { formatMoment, formatPeriod } from '../query/time';
 import { formatRate } from '../query/units';
 import type { Chart, Line } from '../state/chart';
@@ -35,14 +34,19 @@ const MOST_REST = 4;
 const TIP_LINES = 8;
 const NOTE = { light: '#b08900', dark: '#ffd43b' };
 
-export const SERIES_COLORS = {
-  light: ['#d9480f', '#1971c2', '#2b8a3e', '#9c36b5', '#b08900', '#0b7285', '#c2255c', '#5f3dc4', '#5c940d', '#495057'],
-  dark: ['#ff922b', '#4dabf7', '#69db7c', '#da77f2', '#ffd43b', '#3bc9db', '#f783ac', '#9775fa', '#a9e34b', '#adb5bd'],
+const SERIES_COLORS = {
+  light: ['#1971c2', '#d9480f', '#2b8a3e', '#9c36b5', '#b08900', '#0b7285', '#c2255c', '#5f3dc4', '#5c940d', '#495057'],
+  dark: ['#4dabf7', '#ff922b', '#69db7c', '#da77f2', '#ffd43b', '#3bc9db', '#f783ac', '#9775fa', '#a9e34b', '#adb5bd'],
 };
 
-export function seriesColor(i: number, scheme: 'light' | 'dark'): string {
-  const colors = SERIES_COLORS[scheme];
-  return colors[i % colors.length] ?? '#888';
+/**
+ * The colours of lines go by their names, so that a value keeps its colour when its share changes. Of two versions, the
+ * older is blue, as a baseline is. A line alone is orange.
+ */
+export function colorsOf(lines: readonly Line[]): string[] {
+  const colors = SERIES_COLORS[scheme.value];
+  const sorted = [...lines].sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+  return lines.map((line) => colors[lines.length === 1 ? 1 : sorted.indexOf(line) % colors.length] ?? REST_COLOR);
 }
 
 const allLines = ({ lines, rest }: Chart): Line[] => (rest ? [...lines, rest] : lines);
@@ -60,8 +64,8 @@ function columns(chart: Chart): uPlot.AlignedData {
 
 /** The highest value that the scale of a chart must hold. */
 export function highestOf({ lines, rest }: Chart): number {
-  const highest = Math.max(0, ...lines.map(({ points }) => highestValue(points)));
-  const others = rest ? highestValue(rest.points) : 0;
+  const highest = Math.max(0, ...lines.map(({ summary }) => summary.highest));
+  const others = rest?.summary.highest ?? 0;
   return others > MOST_REST * highest ? highest : Math.max(highest, others);
 }
 
@@ -126,7 +130,7 @@ function steps(seconds: number): uPlot.Series.PathBuilder {
 }
 
 function options(props: Props, width: number): uPlot.Options {
-  const { chart, height = 150, highest = highestOf(chart), colors } = props;
+  const { chart, height = 150, highest = highestOf(chart), colors = colorsOf(chart.lines) } = props;
   const { type, lines, rest, range } = chart;
   const notes = notesByStep(chart);
   const dark = scheme.value === 'dark';
@@ -156,14 +160,14 @@ function options(props: Props, width: number): uPlot.Options {
         ...axis,
         ...(type.unit.kind === 'bytes' && { incrs: BINARY_STEPS }),
         size: LEFT,
-        space: 32,
+        space: 20,
         values: (_, ticks) => ticks.map((tick) => formatRate(tick, type)),
       },
     ],
     series: [
       {},
       ...allLines(chart).map((line, i) => {
-        const color = line === rest ? REST_COLOR : (colors?.[i] ?? seriesColor(i, scheme.value));
+        const color = colors[i] ?? REST_COLOR;
         return {
           label: line.name,
           stroke: color,

@@ -1,5 +1,9 @@
 import type { Comparison } from '../api/comparison';
-import { formatChange, formatRate } from '../query/units';
+import { shortName } from '../flame/names';
+import { formatChange, formatRate, formatShare } from '../query/units';
+
+/** A smaller change beside that of the cause is not mentioned. */
+const NOTABLE_REMAINDER = 0.005;
 
 export interface Finding {
   text: string;
@@ -24,12 +28,21 @@ export function findingOf({ verdict, concurrent, left, rows }: Comparison): Find
   return { text: `everything ${direction} alike`, tone: concurrent ? direction : 'quiet' };
 }
 
+/** A change as a part of the cost of an instance: `adds 9.1 %` or `saves 3 %`. */
+export function formatEffect(change: number): string {
+  return `${change < 0 ? 'saves' : 'adds'} ${formatShare(Math.abs(change), 1)}`;
+}
+
 function explain(comparison: Comparison): string {
-  const { verdict, concurrent, common } = comparison;
-  if (verdict === 'changed')
-    return common === 0 ? '' : `all functions changed by ${formatChange(1, 1 + common)}, and some beyond that`;
+  const { verdict, concurrent, left, right, rows } = comparison;
+  const [cause] = rows;
+  if (verdict === 'changed' && cause) {
+    const remainder = right.perInstance / left.perInstance - 1 - cause.change;
+    const others = Math.abs(remainder) > NOTABLE_REMAINDER ? `, everything else ${formatEffect(remainder)}` : '';
+    return `${shortName(cause.name)} ${formatEffect(cause.change)}${others}`;
+  }
   const { text } = findingOf(comparison);
-  if (verdict === 'no-data' || verdict === 'unchanged') return text;
+  if (verdict === 'unchanged') return text;
   return `${text}, ${concurrent ? 'although both sides ran at the same time' : 'as with a change of load'}`;
 }
 

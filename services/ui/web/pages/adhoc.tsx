@@ -119,7 +119,7 @@ export function AdhocPage() {
   const uploads = useLoad(`${tenant.value} uploads`, (signal) => adhoc.list(signal));
   const nodes = Math.max(NODES, defaultNodes());
   const shown = useLoad(id ? `${tenant.value} upload ${id} ${against} ${type} ${nodes}` : undefined, (signal) =>
-    against ? adhoc.diff(against, id, type, signal) : adhoc.get(id, type, nodes, signal),
+    against ? adhoc.diff(against, id, type, nodes, signal) : adhoc.get(id, type, nodes, signal),
   );
   const remove = async (gone: string) => {
     await adhoc.remove(gone);

@@ -64,7 +64,7 @@ export function Labels() {
     selection && group ? `${tenant.value} labels ${group} ${JSON.stringify(selection)}` : undefined,
     (signal) => {
       if (!selection) throw new Error('Nothing is selected.');
-      return loadChart(selection, { group, limit: MOST_VALUES }, signal);
+      return loadChart(selection, { group, limit: MOST_VALUES, pointsLimit: LINES }, signal);
     },
     `${type} ${group}`,
   );

@@ -174,7 +174,7 @@ export function Services() {
           >
             {ORDERS.map(([id]) => (
               <option key={id} value={id}>
-                {id}
+                {id === 'change' ? 'notable change' : id}
               </option>
             ))}
           </select>

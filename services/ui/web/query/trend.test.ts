@@ -14,6 +14,7 @@ function hour(costs: readonly number[], instances = 1): Series {
       value: cost * instances,
       instances,
       annotations: [],
+      profile: '',
     })),
   };
 }

@@ -1,7 +1,6 @@
 /** Sorts the changes of services into those worth a look and the others. */
 
-import type { Series, SeriesSummary } from '../api/quantities';
-import { standardError } from './statistics';
+import type { Point, Series, SeriesSummary } from '../api/quantities';
 import { MINUTE } from './time';
 
 export type Trend = 'grew' | 'shrank' | 'usual' | 'silent' | 'unknown';
@@ -12,6 +11,17 @@ const LEAST_CHANGE = 0.05;
 const ERRORS = 3;
 /** A service is silent after this time without data, and after so many of its own intervals. */
 const [LEAST_SILENCE, MISSED_PROFILES] = [5 * MINUTE, 3];
+
+/**
+ * The standard error of the cost for each instance. It is estimated from the differences between neighbouring steps,
+ * so that a deploy or a daily curve within the range hardly counts as variation.
+ */
+function standardError(points: readonly Point[]): number {
+  const costs = points.map(({ value, instances }) => value / (instances || 1));
+  if (costs.length < 2) return 0;
+  const squares = costs.slice(1).reduce((sum, cost, i) => sum + (cost - (costs[i] ?? 0)) ** 2, 0);
+  return Math.sqrt(squares / (2 * (costs.length - 1)) / costs.length);
+}
 
 function isSilent({ firstTime, lastTime, profiles, instances }: SeriesSummary, until: number): boolean {
   const interval = (lastTime - firstTime) / Math.max(1, profiles / (instances || 1));

@@ -1,5 +1,5 @@
 import type { Point, Series } from '../api/quantities';
-import type { Selection } from '../api/querier';
+import type { QuantityOptions, Selection } from '../api/querier';
 import type { ProfileType } from '../query/profile-type';
 import type { Range } from '../query/time';
 import { querier } from './session';
@@ -34,11 +34,11 @@ export function countOf(count: number, noun: string): string {
 
 export async function loadChart(
   selection: Selection,
-  { group = '', limit }: { group?: string; limit?: number },
+  options: Omit<QuantityOptions, 'step'>,
   signal: AbortSignal,
 ): Promise<SelectionChart> {
-  const { range } = selection;
-  const answer = await querier.quantities(selection, { step: range.step, group, limit }, signal);
+  const [{ range }, { group = '' }] = [selection, options];
+  const answer = await querier.quantities(selection, { ...options, step: range.step }, signal);
   const { type, groups, totalGroups, rest } = answer;
   const total = { ...answer.total, name: 'total' };
   return {
