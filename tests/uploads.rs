@@ -7,9 +7,11 @@ use flamestore_tests::client::{CPU, Client};
 use flamestore_tests::{Server, gzip::gzip};
 use serde_json::json;
 
+mod durations;
 mod files;
 mod otlp;
 mod pprof;
+mod render;
 mod requests;
 mod text;
 

@@ -11,7 +11,7 @@ use crate::flamectl::run;
 const CPUPROFILE: &str = r#"{"nodes":[
     {"id":1,"callFrame":{"functionName":"(root)"},"hitCount":0,"children":[2]},
     {"id":2,"callFrame":{"functionName":"work"},"hitCount":2}],
-    "startTime":0,"endTime":2000,"samples":[2,2],"timeDeltas":[1000,1000]}"#;
+    "startTime":0,"endTime":2000,"samples":[2,2],"timeDeltas":[0,1000]}"#;
 const HEAPPROFILE: &str = r#"{"head":{"callFrame":{"functionName":"(root)"},"selfSize":0,"id":1,"children":[
     {"callFrame":{"functionName":"work"},"selfSize":2048,"id":2,"children":[]}]},"samples":[]}"#;
 const JEMALLOC: &str = "heap_v2/1\n  t*: 2: 2048 [3: 4096]\n@ 0x401136 0x401200\n  t*: 2: 2048 [3: 4096]\n";

@@ -14,9 +14,11 @@ pub const MAX_OTLP_AHEAD_NANOS: i64 = 24 * 3600 * NANOS_PER_SECOND;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Arrival {
     Push,
-    /// `from_nanos` is the time of the request in nanoseconds since the epoch.
     Ingest {
+        /// The time of the request in nanoseconds since the epoch.
         from_nanos: i64,
+        /// `until` minus `from`, for a file without a duration. 0 if the request lacks one of them.
+        duration_nanos: i64,
     },
     Otlp,
 }
@@ -40,6 +42,14 @@ impl Arrival {
         }
     }
 
+    /// Returns the duration of the request, if it has one and the file has none.
+    pub fn missing_duration_nanos(self, in_file_nanos: i64) -> Option<i64> {
+        match self {
+            Arrival::Ingest { duration_nanos: nanos @ 1.., .. } if in_file_nanos <= 0 => Some(nanos),
+            _ => None,
+        }
+    }
+
     /// Returns the time of a profile, and the reason if it is not the time in the file. The arguments are the time in
     /// the file and the current time, in nanoseconds since the epoch.
     ///
@@ -55,7 +65,7 @@ impl Arrival {
             _ => return (in_file_nanos, None),
         };
         let replacement = match self {
-            Arrival::Ingest { from_nanos } if from_nanos != 0 => from_nanos,
+            Arrival::Ingest { from_nanos, .. } if from_nanos != 0 => from_nanos,
             _ => now_nanos,
         };
         (replacement, Some(reason))
@@ -82,11 +92,14 @@ mod tests {
     #[test]
     fn a_time_in_1970_is_replaced_by_that_of_the_request() {
         let from = NOW - 7;
-        let ingest = |in_file| Arrival::Ingest { from_nanos: from }.time_nanos(in_file, NOW);
+        let ingest = |in_file| Arrival::Ingest { from_nanos: from, duration_nanos: 0 }.time_nanos(in_file, NOW);
         assert_eq!(ingest(0), (from, Some(TimeRepair::Zero)));
         assert_eq!(ingest(12_345), (from, Some(TimeRepair::TooEarly)));
         assert_eq!(ingest(from - 5), (from - 5, None));
-        assert_eq!(Arrival::Ingest { from_nanos: 0 }.time_nanos(0, NOW), (NOW, Some(TimeRepair::Zero)));
+        assert_eq!(
+            Arrival::Ingest { from_nanos: 0, duration_nanos: 0 }.time_nanos(0, NOW),
+            (NOW, Some(TimeRepair::Zero))
+        );
     }
 
     #[test]

@@ -211,6 +211,7 @@ const RESOURCE_PROFILES: [&[u8]; 2] = [b"\"resourceProfiles\"", b"\"resource_pro
 const SPEEDSCOPE: &[u8] = b"speedscope.app/file-format-schema";
 const CALL_FRAME: &[u8] = b"\"callFrame\"";
 const SELF_SIZE: &[u8] = b"\"selfSize\"";
+const SELF_TIME: &[u8] = b"\"selfTime\"";
 const HEAD: &[u8] = b"\"head\"";
 const NODES: &[u8] = b"\"nodes\"";
 const HIT_COUNT: &[u8] = b"\"hitCount\"";
@@ -220,12 +221,13 @@ const PROFILES: &[u8] = b"\"profiles\"";
 /// Detects the format of a JSON file by names in it. Returns `None` if no name is known.
 fn of_json(text: &[u8]) -> Option<Result<Format, Fault>> {
     let has = |word: &[u8]| memmem::find(text, word).is_some();
-    let is_cpu = has(CALL_FRAME) && has(NODES) || has(HIT_COUNT) && has(HEAD);
+    let is_cpu = has(CALL_FRAME) && has(NODES) || has(HEAD) && (has(HIT_COUNT) || has(SELF_TIME));
     Some(Ok(match () {
         () if RESOURCE_PROFILES.iter().any(|name| has(name)) => Format::OtlpJson,
         () if has(SPEEDSCOPE) => Format::Speedscope,
-        () if has(CALL_FRAME) && (has(SELF_SIZE) || has(HEAD)) => Format::HeapProfile,
+        () if has(SELF_SIZE) && (has(CALL_FRAME) || has(HEAD)) && !has(HIT_COUNT) => Format::HeapProfile,
         () if is_cpu => Format::CpuProfile,
+        () if has(CALL_FRAME) && has(HEAD) => Format::HeapProfile,
         () => match foreign::json(text) {
             Some(description) => return Some(Err(unsupported(description))),
             None if has(SHARED) || has(PROFILES) => Format::Speedscope,
@@ -236,7 +238,7 @@ fn of_json(text: &[u8]) -> Option<Result<Format, Fault>> {
 
 /// Returns the known names of a JSON file whose start has none, because it begins with a long list.
 fn json_names(bytes: &[u8]) -> Vec<u8> {
-    let of_formats = [SPEEDSCOPE, CALL_FRAME, SELF_SIZE, HEAD, NODES, HIT_COUNT, SHARED, PROFILES];
+    let of_formats = [SPEEDSCOPE, CALL_FRAME, SELF_SIZE, SELF_TIME, HEAD, NODES, HIT_COUNT, SHARED, PROFILES];
     let mut names: Vec<&[u8]> = [&of_formats[..], &RESOURCE_PROFILES, &foreign::json_names()].concat();
     let longest = names.iter().map(|name| name.len()).max().unwrap_or_default();
     let (mut found, mut window) = (Vec::new(), Vec::new());
@@ -316,6 +318,10 @@ mod tests {
             (br#"{"resourceProfiles":[]}"#.to_vec(), Format::OtlpJson),
             (br#"{"nodes":[{"id":1,"callFrame":{}}],"samples":[]}"#.to_vec(), Format::CpuProfile),
             (br#"{"head":{"callFrame":{},"selfSize":0}}"#.to_vec(), Format::HeapProfile),
+            (br#"{"nodes":[{"id":1,"callFrame":{"functionName":"head"}}]}"#.to_vec(), Format::CpuProfile),
+            (br#"{"head":{"callFrame":{},"hitCount":0}}"#.to_vec(), Format::CpuProfile),
+            (br#"{"head":{"functionName":"","selfTime":0}}"#.to_vec(), Format::CpuProfile),
+            (br#"{"head":{"functionName":"","selfSize":0}}"#.to_vec(), Format::HeapProfile),
             (br#"{"typeId":"CPU","head":{"functionName":"","hitCount":0}}"#.to_vec(), Format::CpuProfile),
             (
                 format!(r#"{{"samples":[1{}],"nodes":[{{"callFrame":{{}}}}]}}"#, ",2".repeat(99_999)).into(),

@@ -1,7 +1,7 @@
 //! Reads files of any format for display. Their values need neither a service nor a time.
 
 use bytes::Bytes;
-use flamestore_model::Fault;
+use flamestore_model::{Fault, Unit};
 use flamestore_pprof::Profile;
 
 use crate::app_name::AppName;
@@ -48,7 +48,9 @@ pub fn open(name: &str, file: &Bytes, max_bytes: usize) -> Result<Contents, Faul
     let upload = Upload {
         name: AppName { app: "file".to_owned(), labels: Vec::new(), labels_ignored: 0 },
         from_nanos: 0,
-        until_nanos: 0,
+        duration_nanos: 0,
+        requested_period_nanos: None,
+        unit: Unit::Count,
         period_nanos: DEFAULT_PERIOD_NANOS,
         spy_name: "",
         default_type: "cpu",
@@ -65,9 +67,11 @@ pub fn open(name: &str, file: &Bytes, max_bytes: usize) -> Result<Contents, Faul
             None => flamestore_pprof::decode(&raw.pprof, max_bytes)?,
         };
         for (column, of_type) in profile.sample_types.iter().enumerate() {
+            let is_untyped = matches!(format, Format::Folded | Format::Lines | Format::Trie | Format::Tree)
+                && profile.str(of_type.kind) == "samples";
             let name = match &event {
                 Some(event) => event.clone(),
-                None if matches!(format, Format::Folded | Format::Lines | Format::Trie | Format::Tree) => String::new(),
+                None if is_untyped => String::new(),
                 None => profile.str(of_type.kind).to_owned(),
             };
             let position = (contents.profiles.len(), column);
@@ -114,6 +118,7 @@ mod tests {
         for (file, expected) in [
             (&b"a;b 3\na 4\n"[..], vec![value("", "count", 7)]),
             (&gzip(b"a;b 3\n"), vec![value("", "count", 3)]),
+            (b"P1;T2;a 3\n", vec![value("wall", "nanoseconds", 3000)]),
             (speedscope, vec![value("cpu", "nanoseconds", 3_000_000_000)]),
             (
                 b"x 1 1.5: 7 cycles:\n\t1 main (x)\n\nx 1 2.5: faults:\n\t1 main (x)\n",

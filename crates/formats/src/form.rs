@@ -7,7 +7,6 @@ use flamestore_model::Fault;
 use flamestore_pprof::{Profile, Spy};
 use serde::Deserialize;
 
-use crate::arrival::Arrival;
 use crate::ingest::Upload;
 use crate::ingested::{Ingested, Notes, RawProfile};
 use crate::multipart::Part;
@@ -32,11 +31,11 @@ impl Form {
     ///
     /// Errors: `Unprocessable` if the part `profile` is missing or not supported.
     pub(crate) fn of(parts: &[Part], notes: &mut Notes) -> Result<Form, Fault> {
-        let mut profile = None;
+        let mut profile: Option<&Bytes> = None;
         let mut configs = None;
         for part in parts {
             match part.name.as_str() {
-                "profile" => profile = Some(&part.body),
+                "profile" => profile.replace(&part.body).into_iter().for_each(|earlier| notes.ignore_part(earlier)),
                 "sample_type_config" => {
                     let parsed = serde_json::from_slice(&part.body).map_err(|e| {
                         Fault::unprocessable(format!(
@@ -52,7 +51,7 @@ impl Form {
                     ));
                 }
                 _ => {
-                    notes.parts_ignored += 1;
+                    notes.ignore_part(&part.body);
                     continue;
                 }
             }
@@ -91,7 +90,7 @@ pub(crate) fn read(
         labels: labels.into(),
         pprof: pprof.clone(),
         spy,
-        arrival: Arrival::Ingest { from_nanos: upload.from_nanos },
+        arrival: upload.arrival(),
         decoded: Some(Box::new(profile)),
         identity,
     });

@@ -15,6 +15,7 @@ use flamestore_pprof::Mapping;
 use flamestore_pprof::encode::PprofWriter;
 
 use crate::caps::{DecodeLimits, or_unlimited, profile_too_large};
+use crate::ingested::Notes;
 
 const TYPES: [(&str, &str); 4] =
     [("alloc_objects", "count"), ("alloc_space", "bytes"), ("inuse_objects", "count"), ("inuse_space", "bytes")];
@@ -30,7 +31,12 @@ pub(crate) fn is_start(text: &[u8]) -> bool {
 /// Converts a profile to a pprof. Returns `None` if it has no samples.
 ///
 /// Errors: `Unprocessable` with the number of an invalid line, or `Invalid` if the profile exceeds a limit.
-pub(crate) fn read(text: &[u8], time_nanos: i64, caps: &DecodeLimits) -> Result<Option<Vec<u8>>, Fault> {
+pub(crate) fn read(
+    text: &[u8],
+    time_nanos: i64,
+    caps: &DecodeLimits,
+    notes: &mut Notes,
+) -> Result<Option<Vec<u8>>, Fault> {
     let text = String::from_utf8_lossy(text);
     let (heap, maps) = text.split_once(MAPPED).unwrap_or((&text, ""));
     let mut maps: Vec<Map<'_>> = maps.lines().filter_map(map_of).take(MAX_MAPPINGS).collect();
@@ -43,11 +49,13 @@ pub(crate) fn read(text: &[u8], time_nanos: i64, caps: &DecodeLimits) -> Result<
     if !is_start(first.as_bytes()) {
         return Err(Fault::unprocessable("heap profile: the first line must begin with `heap profile:` or `heap_v2/`"));
     }
-    if first.contains("@ heap/") {
-        return Err(Fault::unprocessable("this is the text form of Go's heap profile: fetch it without `?debug=1`"));
-    }
-    let mut heap =
-        Heap { writer: PprofWriter::new(), maps, between: bytes_between_samples(first), samples: 0, bytes: 0 };
+    let between = bytes_between_samples(first)?;
+    let mut totals = first.strip_prefix("heap profile:").and_then(|rest| counts_of(rest.split('@').next()?));
+    // The sampler of tcmalloc knows only objects in use, and repeats their numbers in the brackets.
+    let has_allocated =
+        between == 0 || totals.is_none_or(|[objects, bytes, all, all_bytes]| (objects, bytes) != (all, all_bytes));
+    let mut heap = Heap { writer: PprofWriter::new(), maps, between, samples: 0, bytes: 0 };
+    let mut bytes_in_use = 0i64;
     TYPES.iter().for_each(|(kind, unit)| heap.writer.sample_type(kind, unit));
     heap.writer.period("space", "bytes", heap.between);
     heap.writer.time_nanos(time_nanos);
@@ -63,8 +71,12 @@ pub(crate) fn read(text: &[u8], time_nanos: i64, caps: &DecodeLimits) -> Result<
             continue;
         }
         let line = match line.strip_prefix('t') {
-            // Skips values of single threads, which are included in the sum, and the total of all stacks.
-            Some(thread) if !thread.starts_with('*') || stack.is_none() => continue,
+            // The sum includes the values of single threads.
+            Some(thread) if !thread.starts_with('*') => continue,
+            Some(total) if stack.is_none() => {
+                totals = counts_of(total.trim_start_matches('*'));
+                continue;
+            }
             Some(sum) => sum.trim_start_matches(['*', ':', ' ']),
             None => line,
         };
@@ -76,7 +88,13 @@ pub(crate) fn read(text: &[u8], time_nanos: i64, caps: &DecodeLimits) -> Result<
                 number + 1
             ))
         })?;
-        heap.add(counts, addresses, caps)?;
+        let [objects, bytes, ..] = counts;
+        bytes_in_use = bytes_in_use.saturating_add(bytes);
+        heap.add(if has_allocated { counts } else { [objects, bytes, 0, 0] }, addresses, caps)?;
+    }
+    // The mappings are the end of a whole file.
+    if let Some([_, total, ..]) = totals.filter(|_| !text.contains(MAPPED)) {
+        notes.heap_bytes_missing += u64::try_from(total - bytes_in_use).unwrap_or(0);
     }
     Ok((heap.samples > 0).then(|| heap.writer.finish()))
 }
@@ -159,9 +177,25 @@ impl Heap<'_> {
     }
 }
 
-/// Parses the end of `… @ heap_v2/524288`.
-fn bytes_between_samples(first_line: &str) -> i64 {
-    first_line.rsplit_once("heap_v2/").and_then(|(_, number)| number.trim().parse().ok()).unwrap_or(0)
+/// Parses the end of `… @ heap_v2/524288`. Returns 0 if all allocations were recorded.
+///
+/// Errors: `Unprocessable` for other kinds of profile, whose numbers have another meaning.
+fn bytes_between_samples(first_line: &str) -> Result<i64, Fault> {
+    let kind = match first_line.rsplit_once('@') {
+        Some((_, kind)) => kind.trim(),
+        None if first_line.starts_with("heap_v2/") => first_line.trim(),
+        None => "heapprofile",
+    };
+    let (name, number) = kind.split_once('/').unwrap_or((kind, ""));
+    let why = match (name, number.parse::<u32>()) {
+        ("heapprofile", _) => return Ok(0),
+        ("heap_v2" | "heapz_v2", Ok(bytes)) => return Ok(bytes.into()),
+        ("heap", Ok(_)) => "the text form of Go's heap profile: fetch it without `?debug=1`",
+        ("growth" | "growthz", _) => "a profile of tcmalloc's heap growth, not of allocations",
+        ("fragmentation" | "fragmentationz", _) => "a profile of tcmalloc's fragmentation, not of allocations",
+        _ => "a heap profile with an unknown sampling: the first line must end with `heapprofile` or `heap_v2/BYTES`",
+    };
+    Err(Fault::unprocessable(format!("this is {why}")))
 }
 
 /// Parses `2: 2048 [3: 4096]`.
@@ -202,7 +236,7 @@ mod tests {
 
     /// Returns the addresses and values of each sample.
     fn samples(text: &str) -> Vec<(Vec<u64>, Vec<i64>)> {
-        let pprof = read(text.as_bytes(), 7, &DecodeLimits::default()).unwrap().unwrap();
+        let pprof = read(text.as_bytes(), 7, &DecodeLimits::default(), &mut Notes::default()).unwrap().unwrap();
         let profile = flamestore_pprof::decode(&pprof, 0).unwrap();
         assert_eq!((profile.time_nanos, profile.str(profile.mappings[0].filename)), (7, "/usr/bin/server"));
         let addresses =
@@ -240,16 +274,45 @@ mod tests {
     }
 
     #[test]
+    fn the_sampler_of_tcmalloc_has_only_objects_in_use() {
+        for kind in ["heap_v2", "heapz_v2"] {
+            let text = format!("heap profile: 2: 2048 [2: 2048] @ {kind}/524288\n2: 2048 [2: 2048] @ 0x401136\n{MAPS}");
+            assert_eq!(samples(&text).remove(0).1, [0, 0, 1025, 1_049_600], "{kind}");
+        }
+    }
+
+    #[test]
+    fn profiles_with_other_numbers_are_refused_by_name() {
+        for (kind, told) in
+            [("growthz", "growth"), ("fragmentationz", "fragmentation"), ("heap/1048576", "Go"), ("heap", "sampling")]
+        {
+            let text = format!("heap profile: 1: 8 [1: 8] @ {kind}\n1: 8 [1: 8] @ 0x1\n");
+            assert!(crate::testing::ingest_text("svc", "", &text).unwrap_err().message.contains(told), "{kind}");
+        }
+    }
+
+    #[test]
+    fn bytes_that_a_cut_file_lacks_are_reported() {
+        for text in [
+            "heap profile: 3: 900 [3: 900] @ heapprofile\n2: 600 [2: 600] @ 0x1\n",
+            "heap_v2/1\n  t*: 3: 900 [0: 0]\n@ 0x1\n  t*: 2: 600 [0: 0]\n@ 0x2 0x",
+        ] {
+            assert_eq!(crate::testing::ingest_text("svc", "", text).unwrap().notes.heap_bytes_missing, 300, "{text}");
+        }
+    }
+
+    #[test]
     fn the_error_has_the_number_of_the_invalid_line() {
-        let fault = read(b"heap profile: 1: 2 [0: 0]\n  what: 3\n", 0, &DecodeLimits::default()).unwrap_err();
+        let fault = read(b"heap profile: 1: 2 [0: 0]\n  what: 3\n", 0, &DecodeLimits::default(), &mut Notes::default())
+            .unwrap_err();
         assert!(fault.message.contains("line 2"), "{fault}");
-        assert!(read(b"heap_v2/1\n", 0, &DecodeLimits::default()).unwrap().is_none());
+        assert!(read(b"heap_v2/1\n", 0, &DecodeLimits::default(), &mut Notes::default()).unwrap().is_none());
     }
 
     proptest! {
         #[test]
         fn no_text_panics(text in "heap_v2/9\n([0-9a-fx]{0,3}|[:\\[\\]@*t\n -]|MAPPED_LIBRARIES:){0,40}") {
-            let _ = read(text.as_bytes(), 0, &DecodeLimits::default());
+            let _ = read(text.as_bytes(), 0, &DecodeLimits::default(), &mut Notes::default());
         }
     }
 }

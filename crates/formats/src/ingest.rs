@@ -2,10 +2,11 @@
 
 use bytes::Bytes;
 use flamestore_model::labels::names;
-use flamestore_model::{Fault, Kind, parameter, time_text};
+use flamestore_model::{Fault, Kind, Unit, parameter, time_text};
 
 use crate::app_name::AppName;
 use crate::arrival::Arrival;
+use crate::austin;
 use crate::caps::DecodeLimits;
 use crate::detect::{self, Format, TAKEN};
 use crate::folded;
@@ -15,7 +16,7 @@ use crate::inflate;
 use crate::ingested::{Ingested, Notes, RawProfile};
 use crate::jfr;
 use crate::multipart;
-use crate::perf_script::{self, Quantity};
+use crate::perf_script;
 use crate::speedscope;
 use crate::stacks::{PprofHead, Stacks};
 use crate::suffix::{self, TreeType};
@@ -39,8 +40,8 @@ pub struct IngestParams {
     /// Times in the client's notation. If `until` is empty, the current time is used, and if `from` is empty, `until`.
     pub from: String,
     pub until: String,
-    /// Sample period in nanoseconds, from `sampleRate`.
-    pub period_nanos: i64,
+    /// Sample period in nanoseconds, from `sampleRate`. `None` if it is missing, 0 or invalid.
+    pub period_nanos: Option<i64>,
     /// Whether `sampleRate` is not a number from 0 up, so that the default is used.
     pub has_invalid_rate: bool,
     pub spy_name: String,
@@ -98,7 +99,7 @@ impl IngestParams {
             name: name.unwrap_or_default(),
             from: from.unwrap_or_default(),
             until: until.unwrap_or_default(),
-            period_nanos: rate.flatten().filter(|rate| *rate > 0.0).map_or(DEFAULT_PERIOD_NANOS, period_of),
+            period_nanos: rate.flatten().filter(|rate| *rate > 0.0).map(period_of),
             has_invalid_rate: rate == Some(None),
             spy_name: spy.filter(|s: &String| !s.is_empty()).unwrap_or_else(|| "unknown".to_owned()),
             format: format.unwrap_or_default(),
@@ -135,14 +136,33 @@ pub struct IngestRequest<'a> {
 pub(crate) struct Upload<'a> {
     pub(crate) name: AppName,
     pub(crate) from_nanos: i64,
-    pub(crate) until_nanos: i64,
+    /// `until` minus `from`. 0 if the request lacks one of them.
+    pub(crate) duration_nanos: i64,
+    /// The period of the request, if it has one.
+    pub(crate) requested_period_nanos: Option<i64>,
+    /// The period of the request, or the default.
     pub(crate) period_nanos: i64,
+    /// The unit of the numbers in formats that have none.
+    pub(crate) unit: Unit,
     pub(crate) spy_name: &'a str,
     /// The type of stacks with numbers if the application name has none.
     pub(crate) default_type: &'static str,
     /// If true, sample counts are not converted to time, regardless of the name and the rate.
     pub(crate) counts_only: bool,
     pub(crate) caps: DecodeLimits,
+}
+
+/// The duration of a profile according to its file, in nanoseconds. 0 means that the file has none.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Lasted {
+    /// The profiler has written its start and its end.
+    Exactly(i64),
+    /// The samples cover this time. The program may have been idle before, between and after them.
+    AtLeast(i64),
+}
+
+impl Lasted {
+    pub(crate) const UNKNOWN: Lasted = Lasted::AtLeast(0);
 }
 
 /// Returns the format that the request declares, if any.
@@ -199,11 +219,15 @@ pub fn read(request: &IngestRequest<'_>) -> Result<Ingested, Fault> {
     if let Some((wrong, right)) = &params.misnamed {
         return Err(Fault::invalid(format!("{wrong}: /ingest has no parameter of this name: use {right}")));
     }
+    let name = AppName::parse(&params.name)?;
+    let from_nanos = time("from", &params.from, until_nanos)?;
     let upload = Upload {
-        name: AppName::parse(&params.name)?,
-        from_nanos: time("from", &params.from, until_nanos)?,
-        until_nanos,
-        period_nanos: params.period_nanos,
+        name,
+        from_nanos,
+        duration_nanos: if params.until.is_empty() { 0 } else { until_nanos.saturating_sub(from_nanos).max(0) },
+        requested_period_nanos: params.period_nanos,
+        period_nanos: params.period_nanos.unwrap_or(DEFAULT_PERIOD_NANOS),
+        unit: Unit::parse(&params.units),
         spy_name: &params.spy_name,
         default_type: suffix::of_units(&params.units),
         counts_only: false,
@@ -295,24 +319,28 @@ impl Upload<'_> {
         }
         let body = text::to_utf8(&body, max_bytes)?;
         match format {
+            Format::Folded if austin::is_start(&body) => austin::read(self, &body, out),
             Format::Folded => self.push_stacks(out, |s, notes| folded::groups(&body, s, notes)),
             Format::Lines => self.push_stacks(out, |s, _| folded::lines(&body, s)),
             Format::Speedscope => speedscope::read(self, &body, out),
-            Format::PerfScript => self.perf_script(&body, out),
+            Format::PerfScript => perf_script::read(self, &body, out),
             Format::CpuProfile => {
-                let (service, tree_type) = suffix::named(&self.name.app, self.period_nanos)
-                    .filter(|(_, tree_type)| tree_type.sample_unit == "nanoseconds")
-                    .unwrap_or((self.name.app.as_str(), suffix::cpu(self.period_nanos)));
-                let labels = self.labels_with_service(tree_type.name, service);
-                let stacks = v8::read_cpu(&body, self.period_nanos, &self.caps, &mut out.notes)?;
-                self.push_tree(&stacks, tree_type, labels, out)
+                let named = self.named_type().filter(|named| named.sample_unit == "nanoseconds");
+                let service = if named.is_some() { self.service() } else { &self.name.app };
+                let tree_type = named.unwrap_or(suffix::cpu(self.period_nanos));
+                let options = v8::CpuOptions {
+                    period_nanos: self.requested_period_nanos,
+                    keeps_idle: self.counts_only || tree_type.sample_type != "cpu",
+                };
+                let (stacks, lasted) = v8::read_cpu(&body, options, &self.caps, &mut out.notes)?;
+                self.push_tree(&stacks, tree_type, self.labels_with_service(tree_type.name, service), lasted, out)
             }
             Format::HeapProfile => {
                 let in_use = suffix::plain("memory", "inuse_space", "bytes");
                 let labels = self.labels_with_service(in_use.name, &self.name.app);
-                self.push_tree(&v8::read_heap(&body, &self.caps)?, in_use, labels, out)
+                self.push_tree(&v8::read_heap(&body, &self.caps)?, in_use, labels, Lasted::UNKNOWN, out)
             }
-            Format::HeapText => match heap_text::read(&body, self.from_nanos, &self.caps)? {
+            Format::HeapText => match heap_text::read(&body, self.from_nanos, &self.caps, &mut out.notes)? {
                 // The text has no clock: the pprof gets its time from the request.
                 Some(pprof) => form::read(self, &pprof.into(), None, crate::Identity::None, out),
                 None => Ok(()),
@@ -328,34 +356,32 @@ impl Upload<'_> {
     pub(crate) fn service_and_type(&self) -> Result<(&str, TreeType), Fault> {
         match self.counts_only {
             true => Ok((self.name.app.as_str(), suffix::plain("samples", "samples", "count"))),
-            false => suffix::split(&self.name.app, self.default_type, self.period_nanos),
+            false => suffix::split(&self.name.app, self.default_type, self.period_nanos)
+                .map(|(service, tree_type)| (service, tree_type.in_unit(self.unit))),
         }
     }
 
-    /// Converts each event type to a profile. The period of clock events is the time of a sample. For cycles, the time
-    /// is derived from the sample rate. Other events are only counted.
-    fn perf_script(&self, body: &[u8], out: &mut Ingested) -> Result<(), Fault> {
-        let (service, named) = self.service_and_type()?;
-        let is_timed = named.sample_unit == "nanoseconds";
-        let type_of = |event: &str| match Quantity::of(event) {
-            Quantity::Events if is_timed => suffix::plain("perf", "events", "count"),
-            _ => named,
-        };
-        let value = |event: &str, period: Option<i64>| match (Quantity::of(event), period) {
-            (Quantity::Clock | Quantity::Events, Some(period)) if is_timed => period,
-            _ => type_of(event).factor(),
-        };
-        let events = perf_script::read(body, &self.caps, &mut out.notes, value)?;
-        let is_alone = events.len() == 1 && !self.counts_only;
-        for event in events {
-            let tree_type = type_of(&event.name);
-            let mut labels = self.labels_with_service(tree_type.name, service);
-            if !is_alone || tree_type != named {
-                labels.push((PERF_EVENT.to_owned(), event.name));
-            }
-            self.push_tree(&event.stacks, tree_type, labels, out)?;
+    /// Returns the type in the application name, if it has one.
+    pub(crate) fn named_type(&self) -> Option<TreeType> {
+        suffix::named(&self.name.app, self.period_nanos).map(|(_, tree_type)| tree_type)
+    }
+
+    /// Returns the application name without its type, if it has one.
+    pub(crate) fn service(&self) -> &str {
+        suffix::named(&self.name.app, self.period_nanos).map_or(&self.name.app, |(service, _)| service)
+    }
+
+    /// Returns the duration to store, or 0 if neither the file nor the request has one.
+    pub(crate) fn duration_nanos(&self, lasted: Lasted) -> i64 {
+        match lasted {
+            Lasted::Exactly(nanos @ 1..) => nanos,
+            Lasted::Exactly(_) => self.duration_nanos,
+            Lasted::AtLeast(nanos) => self.duration_nanos.max(nanos),
         }
-        Ok(())
+    }
+
+    pub(crate) fn arrival(&self) -> Arrival {
+        Arrival::Ingest { from_nanos: self.from_nanos, duration_nanos: self.duration_nanos }
     }
 
     /// Returns the labels of a series with the name `profile_name`, without its service.
@@ -388,7 +414,7 @@ impl Upload<'_> {
         let mut stacks = Stacks::new(&self.caps, tree_type.factor());
         read(&mut stacks, &mut out.notes)?;
         let labels = self.labels_with_service(tree_type.name, service);
-        self.push_tree(&stacks, tree_type, labels, out)
+        self.push_tree(&stacks, tree_type, labels, Lasted::UNKNOWN, out)
     }
 
     /// Adds a profile from stacks.
@@ -397,6 +423,7 @@ impl Upload<'_> {
         stacks: &Stacks,
         tree_type: TreeType,
         mut labels: Vec<(String, String)>,
+        lasted: Lasted,
         out: &mut Ingested,
     ) -> Result<(), Fault> {
         // A profile id in the name is the span id of all samples, so it is moved there.
@@ -405,14 +432,14 @@ impl Upload<'_> {
             tree_type,
             span_id: span.as_deref(),
             time_nanos: self.from_nanos,
-            duration_nanos: self.until_nanos.saturating_sub(self.from_nanos).max(0),
+            duration_nanos: self.duration_nanos(lasted),
         };
         if let Some(pprof) = stacks.to_pprof(&head, &self.caps)? {
             out.profiles.push(RawProfile {
                 labels: labels.into(),
                 pprof,
                 spy: flamestore_pprof::Spy::Other,
-                arrival: Arrival::Ingest { from_nanos: self.from_nanos },
+                arrival: self.arrival(),
                 decoded: None,
                 identity: crate::Identity::None,
             });
@@ -484,7 +511,7 @@ mod tests {
     #[test]
     fn parameters_have_defaults_and_the_first_value_of_a_key_is_used() {
         let params = IngestParams::from_pairs([("sampleRate", "abc"), ("name", "a"), ("name", "b"), ("units", "x")]);
-        assert_eq!((params.name.as_str(), params.period_nanos, params.spy_name.as_str()), ("a", 10_000_000, "unknown"));
+        assert_eq!((params.name.as_str(), params.period_nanos, params.spy_name.as_str()), ("a", None, "unknown"));
         for (rate, period_nanos, is_invalid) in [
             ("0", 10_000_000, false),
             ("", 10_000_000, false),
@@ -496,7 +523,8 @@ mod tests {
             ("99", 10_101_010, false),
         ] {
             let params = IngestParams::from_pairs([("sample-rate", rate)]);
-            assert_eq!((params.period_nanos, params.has_invalid_rate), (period_nanos, is_invalid), "{rate}");
+            let read = (params.period_nanos.unwrap_or(DEFAULT_PERIOD_NANOS), params.has_invalid_rate);
+            assert_eq!(read, (period_nanos, is_invalid), "{rate}");
         }
     }
 
@@ -526,8 +554,42 @@ mod tests {
         let script = "x 1 2.5: 5 cpu-clock:\n\t1 main (x)\n\nx 1 3.5: 7 cycles:\n\t1 main (x)\n\n\
                       x 1 4.5: 9 page-faults:\n\t1 main (x)\n";
         let profiles: Vec<String> = ingest_text("svc", "perf", script).unwrap().profiles.iter().map(folded).collect();
-        let of_cpu = |value| format!("svc process_cpu:cpu:nanoseconds:cpu:nanoseconds x;main {value}");
-        assert_eq!(profiles, [of_cpu(5), of_cpu(10_000_000), "svc perf:events:count:: x;main 9".to_owned()]);
+        let of_events = |value| format!("svc perf:events:count:: x;main {value}");
+        let of_cpu = "svc process_cpu:cpu:nanoseconds:cpu:nanoseconds x;main 5".to_owned();
+        assert_eq!(profiles, [of_cpu, of_events(7), of_events(9)]);
+    }
+
+    fn with_parameters(pairs: &[(&str, &str)], body: &'static str) -> RawProfile {
+        let params = IngestParams::from_pairs(pairs.iter().copied());
+        let (body, caps) = (Bytes::from_static(body.as_bytes()), DecodeLimits::default());
+        let request =
+            IngestRequest { params: &params, content_type: "", content_encoding: "", body, now_nanos: NOW, caps };
+        read(&request).unwrap().profiles.remove(0)
+    }
+
+    #[test]
+    fn numbers_in_a_declared_unit_are_no_sample_counts() {
+        for (name, units, expected) in [
+            ("svc", "nanoseconds", "process_cpu:cpu:nanoseconds:cpu:nanoseconds a 3"),
+            ("svc.wall", "us", "wall:wall:nanoseconds:cpu:nanoseconds a 3000"),
+            ("svc.lock_duration", "ms", "block:delay:nanoseconds:: a 3000000"),
+            ("svc", "kB", "memory:samples:bytes:: a 3072"),
+            ("svc.alloc_objects", "bytes", "memory:alloc_objects:count:: a 3"),
+            ("svc", "samples", "process_cpu:cpu:nanoseconds:cpu:nanoseconds a 30000000"),
+        ] {
+            let profile = with_parameters(&[("name", name), ("units", units), ("sampleRate", "100")], "a 3");
+            assert_eq!(folded(&profile), format!("svc {expected}"), "{name} {units}");
+        }
+    }
+
+    #[test]
+    fn a_request_has_a_duration_only_if_it_has_both_ends() {
+        for (from, until, seconds) in
+            [("now-1m", "now-45s", 15), ("now-1m", "", 0), ("", "now", 0), ("now", "now-1m", 0)]
+        {
+            let profile = with_parameters(&[("name", "svc"), ("from", from), ("until", until)], "a 3");
+            assert_eq!(crate::testing::duration(&profile), seconds * 1_000_000_000, "{from} {until}");
+        }
     }
 
     #[test]
@@ -643,12 +705,14 @@ mod tests {
         let pprof = pprof();
         let ingested = form(&[
             ("name=\"sample_type_config\"; filename=\"c\"", config),
+            ("name=\"profile\"; filename=\"p\"", b"first"),
             ("name=\"profile\"", &pprof),
-            ("name=\"other\"", b""),
+            ("name=\"other\"", b"xy"),
         ])
         .unwrap();
         assert_eq!((ingested.profiles[0].name(), &ingested.profiles[0].pprof), ("mutex", &pprof));
-        assert_eq!((ingested.notes.parts_without_filename, ingested.notes.parts_ignored), (1, 1));
+        assert_eq!(ingested.notes.parts_without_filename, 1);
+        assert_eq!(ingested.notes.to_string(), "2 form parts that no format reads (7 bytes)");
     }
 
     #[test]

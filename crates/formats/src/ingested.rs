@@ -70,6 +70,16 @@ pub struct Notes {
     pub parts_without_filename: u64,
     /// Ignored form parts.
     pub parts_ignored: u64,
+    pub bytes_of_parts_ignored: u64,
+    /// Chunks of a recording that are incomplete or damaged, if other chunks were read.
+    pub chunks_unreadable: u64,
+    pub bytes_of_chunks_unreadable: u64,
+    /// Samples in whose stack the file ends.
+    pub samples_cut: u64,
+    /// Bytes in use that the first line of a heap profile counts, but that are in none of its stacks.
+    pub heap_bytes_missing: u64,
+    /// Time in which the profiled thread was idle, in a profile that is stored as CPU time.
+    pub idle_millis: u64,
     /// Samples without a stack or without a positive value.
     pub samples_dropped: u64,
     /// Samples that the profiler reported as lost.
@@ -87,12 +97,36 @@ pub struct Notes {
 }
 
 impl Notes {
+    pub(crate) fn ignore_part(&mut self, body: &[u8]) {
+        self.parts_ignored += 1;
+        self.bytes_of_parts_ignored += body.len() as u64;
+    }
+
+    /// Returns the number of samples, events and lines that were lost. A chunk or a form part counts once.
+    pub fn lost_items(&self) -> u64 {
+        let samples = self.samples_dropped.saturating_add(self.samples_lost).saturating_add(self.samples_cut);
+        samples.saturating_add(
+            self.lines_without_count + self.events_unreadable + self.chunks_unreadable + self.parts_ignored,
+        )
+    }
+
+    /// Returns the size of the lost chunks and form parts.
+    pub fn lost_bytes(&self) -> u64 {
+        self.bytes_of_chunks_unreadable + self.bytes_of_parts_ignored
+    }
+
     /// Adds the notes of another upload.
     pub fn add(&mut self, other: &Notes) {
         let Notes {
             lines_without_count,
             parts_without_filename,
             parts_ignored,
+            bytes_of_parts_ignored,
+            chunks_unreadable,
+            bytes_of_chunks_unreadable,
+            samples_cut,
+            heap_bytes_missing,
+            idle_millis,
             samples_dropped,
             samples_lost,
             events_unreadable,
@@ -104,6 +138,12 @@ impl Notes {
         self.lines_without_count += lines_without_count;
         self.parts_without_filename += parts_without_filename;
         self.parts_ignored += parts_ignored;
+        self.bytes_of_parts_ignored += bytes_of_parts_ignored;
+        self.chunks_unreadable += chunks_unreadable;
+        self.bytes_of_chunks_unreadable += bytes_of_chunks_unreadable;
+        self.samples_cut += samples_cut;
+        self.heap_bytes_missing += heap_bytes_missing;
+        self.idle_millis += idle_millis;
         self.samples_dropped += samples_dropped;
         self.samples_lost += samples_lost;
         self.events_unreadable += events_unreadable;
@@ -117,9 +157,16 @@ impl Notes {
 /// Lists the skipped data. Empty if nothing was skipped.
 impl fmt::Display for Notes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let chunks =
+            format!("incomplete or damaged chunks of the recording ({} bytes)", self.bytes_of_chunks_unreadable);
+        let form_parts = format!("form parts that no format reads ({} bytes)", self.bytes_of_parts_ignored);
         let parts = [
+            (self.chunks_unreadable, chunks.as_str()),
+            (self.samples_cut, "samples in which the file ends"),
+            (self.heap_bytes_missing, "bytes in use without a stack: the file is cut short"),
+            (self.idle_millis, "ms of (idle), which are no CPU time: name=app.wall keeps them"),
             (self.lines_without_count, "lines without a count"),
-            (self.parts_ignored, "form parts that no format reads"),
+            (self.parts_ignored, form_parts.as_str()),
             (self.samples_dropped, "samples without a stack or a value"),
             (self.samples_lost, "samples that the profiler says it lost"),
             (self.events_unreadable, "events that cannot be read"),

@@ -12,6 +12,7 @@ mod cursor;
 mod labels;
 mod metadata;
 mod pools;
+mod sampling;
 mod series;
 
 use bytes::Bytes;
@@ -34,11 +35,11 @@ const MAX_BROKEN_CHUNKS: u32 = 16;
 /// and counted in the notes.
 pub(crate) fn read(upload: &Upload<'_>, content_type: &str, body: &Bytes, out: &mut Ingested) -> Result<(), Fault> {
     let cap = upload.caps.max_inflated_bytes;
-    let (mut recording, mut snapshot) = (None, LabelsSnapshot::default());
+    let (mut recording, mut snapshot) = (None::<Bytes>, LabelsSnapshot::default());
     if multipart::is_multipart(content_type) {
         for part in multipart::parts(content_type, body)? {
             match part.name.as_str() {
-                "jfr" => recording = Some(inflate::inflated(&part.body, cap, "the part jfr")?),
+                "jfr" => recording.replace(part.body.clone()).iter().for_each(|earlier| out.notes.ignore_part(earlier)),
                 "labels" => {
                     let bytes = inflate::inflated(&part.body, cap, "the part labels")?;
                     snapshot = LabelsSnapshot::read(&bytes).map_err(|_| {
@@ -46,7 +47,7 @@ pub(crate) fn read(upload: &Upload<'_>, content_type: &str, body: &Bytes, out: &
                     })?;
                 }
                 _ => {
-                    out.notes.parts_ignored += 1;
+                    out.notes.ignore_part(&part.body);
                     continue;
                 }
             }
@@ -56,11 +57,12 @@ pub(crate) fn read(upload: &Upload<'_>, content_type: &str, body: &Bytes, out: &
         recording = Some(body.clone());
     }
     let recording = recording.ok_or_else(|| Fault::unprocessable("the form has no part jfr, the recording itself"))?;
+    let recording = inflate::inflated(&recording, cap, "the part jfr")?;
 
-    let mut events = Recording::new(upload.period_nanos, &upload.caps);
+    let mut events = Recording::new(upload.requested_period_nanos, &upload.caps);
     let mut rest = &recording[..];
     let (mut is_any_read, mut broken, mut first_reason) = (false, 0, None);
-    while !rest.is_empty() && broken < MAX_BROKEN_CHUNKS {
+    while !rest.is_empty() {
         match chunk::split(rest).and_then(|(chunk, tail)| Ok((events.chunk(chunk, &mut out.notes)?, tail))) {
             Ok(((), tail)) => {
                 rest = tail;
@@ -68,11 +70,13 @@ pub(crate) fn read(upload: &Upload<'_>, content_type: &str, body: &Bytes, out: &
             }
             Err(chunk::Broken::LimitExceeded(fault)) => return Err(fault),
             Err(chunk::Broken::Malformed(reason)) => {
-                // The size of an invalid chunk may be wrong, too.
-                rest = chunk::next(rest);
                 broken += 1;
+                // The size of an invalid chunk may be wrong, too.
+                let tail = if broken < MAX_BROKEN_CHUNKS { chunk::next(rest) } else { &[] };
+                out.notes.chunks_unreadable += 1;
+                out.notes.bytes_of_chunks_unreadable += (rest.len() - tail.len()) as u64;
+                rest = tail;
                 first_reason.get_or_insert(reason);
-                out.notes.events_unreadable += 1;
             }
         }
     }

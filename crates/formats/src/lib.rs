@@ -12,8 +12,10 @@ pub mod ingested;
 pub mod otlp;
 
 mod app_name;
+mod austin;
 mod folded;
 mod form;
+mod gaps;
 mod heap_text;
 mod inflate;
 mod jfr;

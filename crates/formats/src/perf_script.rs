@@ -4,11 +4,16 @@
 //! command, process, time, period and event name. One indented line per frame follows, the leaf first, and then an
 //! empty line. Time and period may be missing. Without `perf record -g`, the only frame is on the first line.
 
+mod sampling;
+
 use flamestore_model::Fault;
 
 use crate::caps::DecodeLimits;
-use crate::ingested::Notes;
+use crate::ingest::{Lasted, PERF_EVENT, Upload};
+use crate::ingested::{Ingested, Notes};
+use crate::perf_script::sampling::{Quantity, Sampling};
 use crate::stacks::{NodeId, Stacks};
+use crate::suffix::{self, TreeType};
 
 /// Maximum number of event types of one recording. Usual recordings have a few.
 const MAX_EVENTS: usize = 256;
@@ -16,15 +21,21 @@ const MAX_EVENTS: usize = 256;
 const NAMELESS: &str = "samples";
 
 /// The samples of one event type.
-pub(crate) struct Event {
-    pub(crate) name: String,
-    pub(crate) stacks: Stacks,
+struct Event<W> {
+    name: String,
+    /// Returns the value of a sample from its period.
+    value: W,
+    stacks: Stacks,
 }
 
 /// The first line of an event.
 #[derive(Debug, PartialEq, Eq)]
 struct Header<'a> {
     command: &'a str,
+    /// The thread and the processor, as far as they are printed.
+    thread: &'a str,
+    /// The time of the sample.
+    nanos: Option<i64>,
     /// The period of the sample, in the unit of the event.
     period: Option<i64>,
     event: &'a str,
@@ -32,50 +43,50 @@ struct Header<'a> {
     frame: Option<&'a str>,
 }
 
-/// The quantity that an event counts.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Quantity {
-    /// Nanoseconds of CPU time.
-    Clock,
-    /// Events that occur continuously while code runs, so that each sample represents CPU time.
-    Cycles,
-    /// Other events, such as page faults, cache misses or kernel function calls.
-    Events,
-}
-
-impl Quantity {
-    pub(crate) fn of(event: &str) -> Quantity {
-        // Ignores modifiers and the name of the processor unit, as in `cycles:u` and `cpu_core/cycles/P`.
-        let name = event.split(':').next().unwrap_or_default();
-        let name = name.split_once('/').map_or(name, |(_unit, event)| event);
-        match name.split(['/', ',']).next().unwrap_or_default() {
-            "cpu-clock" | "task-clock" => Quantity::Clock,
-            "cycles" | "cpu-cycles" | "ref-cycles" | "bus-cycles" | "instructions" | NAMELESS => Quantity::Cycles,
-            _ => Quantity::Events,
-        }
-    }
-}
-
-/// Returns whether text starts like the output of `perf script`.
+/// Returns whether text starts like the output of `perf script`. Its header may be long.
 pub(crate) fn is_start(text: &[u8]) -> bool {
-    let text = String::from_utf8_lossy(text.get(..text.len().min(4096)).unwrap_or_default());
-    text.lines()
-        .find(|line| !line.starts_with('#') && !line.trim().is_empty())
-        .is_some_and(|line| header(line).is_some())
+    let mut lines = text.split(|b| *b == b'\n').filter(|line| !line.starts_with(b"#") && !line.trim_ascii().is_empty());
+    lines.next().is_some_and(|line| header(&String::from_utf8_lossy(line.get(..4096).unwrap_or(line))).is_some())
 }
 
-/// Reads the events, grouped by type, in order of first occurrence. `value` returns the value of a sample from the name
-/// and period of its event.
+/// Converts each event type to a profile. If the application name has a type that is no time, samples are counted.
 ///
 /// Errors: `Unprocessable` with the number of a line that is neither an event nor a frame.
-pub(crate) fn read(
-    text: &[u8],
+pub(crate) fn read(upload: &Upload<'_>, text: &[u8], out: &mut Ingested) -> Result<(), Fault> {
+    let text = String::from_utf8_lossy(text);
+    let (service, named) = upload.service_and_type()?;
+    let sampling = Sampling::read(&text);
+    let weight = |event: &str| {
+        (named.sample_unit == "nanoseconds").then(|| sampling.weight(event, upload.requested_period_nanos))
+    };
+    let events = events(&text, &upload.caps, &mut out.notes, |event| {
+        let weight = weight(event);
+        move |period| weight.map_or(1, |weight| weight.of_sample(period))
+    })?;
+    let is_alone = events.len() == 1 && !upload.counts_only;
+    for event in events {
+        let tree_type: TreeType = match weight(&event.name).map(|weight| weight.quantity) {
+            Some(Quantity::Events) => suffix::plain("perf", "events", "count"),
+            Some(Quantity::OffCpuTime) => suffix::plain("off_cpu", "off_cpu", "nanoseconds"),
+            Some(Quantity::CpuTime) | None => named,
+        };
+        let mut labels = upload.labels_with_service(tree_type.name, service);
+        if !is_alone || tree_type != named {
+            labels.push((PERF_EVENT.to_owned(), sampling.name(&event.name).to_owned()));
+        }
+        upload.push_tree(&event.stacks, tree_type, labels, Lasted::AtLeast(sampling.span_nanos()), out)?;
+    }
+    Ok(())
+}
+
+/// Reads the events, grouped by type, in order of first occurrence. `values` is called once with the name of each.
+fn events<W: Fn(Option<i64>) -> i64>(
+    text: &str,
     caps: &DecodeLimits,
     notes: &mut Notes,
-    value: impl Fn(&str, Option<i64>) -> i64,
-) -> Result<Vec<Event>, Fault> {
-    let text = String::from_utf8_lossy(text);
-    let mut events: Vec<Event> = Vec::new();
+    values: impl Fn(&str) -> W,
+) -> Result<Vec<Event<W>>, Fault> {
+    let mut events: Vec<Event<W>> = Vec::new();
     let mut open: Option<Sample> = None;
     for (number, line) in text.lines().enumerate().filter(|(_, line)| !line.starts_with('#')) {
         if line.trim().is_empty() {
@@ -84,7 +95,7 @@ pub(crate) fn read(
         }
         if line.starts_with([' ', '\t'])
             && let Some(sample) = open.as_mut().filter(|sample| !sample.is_whole)
-            && !may_be_header(line)
+            && !(may_be_header(line) && header(line).is_some())
         {
             sample.lacks_addresses |= sample.frames.is_empty() && frame(line).is_none();
             match if sample.lacks_addresses { frame_without_address(line) } else { frame(line) } {
@@ -113,21 +124,37 @@ pub(crate) fn read(
                 )));
             }
             None => {
-                events.push(Event { name: header.event.to_owned(), stacks: Stacks::new(caps, 1) });
+                events.push(Event {
+                    name: header.event.to_owned(),
+                    value: values(header.event),
+                    stacks: Stacks::new(caps, 1),
+                });
                 events.len() - 1
             }
         };
         open = Some(Sample {
             event,
-            value: value(header.event, header.period),
+            value: events.get(event).map_or(0, |event| (event.value)(header.period)),
             command: header.command.to_owned(),
             frames: header.frame.and_then(frame).into_iter().collect(),
             is_whole: header.frame.is_some(),
             lacks_addresses: false,
         });
     }
-    close(&mut events, open);
+    match open {
+        // Its callers are missing, so its value would go to a wrong stack.
+        Some(sample) if !sample.is_whole && ends_in_a_frame(text) => notes.samples_cut += 1,
+        open => close(&mut events, open),
+    }
     Ok(events)
+}
+
+/// Returns whether the text ends in the middle of a frame: the frame before it has a binary, and it has none.
+fn ends_in_a_frame(text: &str) -> bool {
+    let mut lines = text.rsplit('\n');
+    let (last, before) = (lines.next().unwrap_or_default(), lines.next().unwrap_or_default());
+    let has_binary = |line: &str| line.trim_end().ends_with(')');
+    last.starts_with([' ', '\t']) && !has_binary(last) && !is_source_line(last) && has_binary(before)
 }
 
 struct Sample {
@@ -143,7 +170,7 @@ struct Sample {
 }
 
 /// Adds a sample, with its command as the root frame.
-fn close(events: &mut [Event], sample: Option<Sample>) {
+fn close<W>(events: &mut [Event<W>], sample: Option<Sample>) {
     let Some(sample) = sample else { return };
     let Some(Event { stacks, .. }) = events.get_mut(sample.event) else { return };
     let mut callers: Vec<NodeId> = Vec::with_capacity(sample.frames.len() + 1);
@@ -158,7 +185,7 @@ fn close(events: &mut [Event], sample: Option<Sample>) {
 
 /// A fast check before parsing. Most lines are frames, which seldom have a word that ends with a colon.
 fn may_be_header(line: &str) -> bool {
-    (line.contains(": ") || line.trim_end().ends_with(':')) && header(line).is_some()
+    line.contains(": ") || line.trim_end().ends_with(':')
 }
 
 /// Returns the text of a record about the recording itself, such as `PERF_RECORD_MMAP2 …`, which perf can print between
@@ -212,12 +239,23 @@ fn header(line: &str) -> Option<Header<'_>> {
     let event_word = event.and_then(|at| words.get(at));
     let rest = event_word.and_then(|word| line.get(start_of(word) + word.len()..)).map(str::trim);
     let name = event_word.map_or(NAMELESS, |word| word.trim_end_matches(':'));
+    let thread = time.and_then(|time| line.get(start_of(words.get(command_end)?)..start_of(words.get(time)?)));
     Some(Header {
         command,
+        thread: thread.unwrap_or_default().trim(),
+        nanos: time.and_then(|time| nanos(words.get(time)?)),
         period,
         event: if name.is_empty() { NAMELESS } else { name },
         frame: rest.filter(|rest| frame(rest).is_some()),
     })
+}
+
+/// Parses the time of a sample, `6544038.708352:`.
+fn nanos(time: &str) -> Option<i64> {
+    let (seconds, fraction) = time.trim_end_matches(':').split_once('.')?;
+    let scale = 10u32.pow(9u32.checked_sub(u32::try_from(fraction.len()).ok()?)?);
+    let nanos = i64::from(fraction.parse::<u32>().ok()? * scale);
+    Some(i64::from(seconds.parse::<u32>().ok()?) * 1_000_000_000 + nanos)
 }
 
 /// Returns whether the line is a source position like `  file.c:12`, which `-F +srcline` prints after a frame.
@@ -307,8 +345,9 @@ my server 12688 [003] 6544039.0: cycles:u:
     type Event = (String, Vec<(String, i64)>);
 
     fn events(text: &str) -> Result<Vec<Event>, Fault> {
-        let events =
-            read(text.as_bytes(), &DecodeLimits::default(), &mut Notes::default(), |_, period| period.unwrap_or(1))?;
+        let events = super::events(text, &DecodeLimits::default(), &mut Notes::default(), |_| {
+            |period: Option<i64>| period.unwrap_or(1)
+        })?;
         Ok(events.into_iter().map(|event| (event.name, event.stacks.folded())).collect())
     }
 
@@ -335,19 +374,22 @@ my server 12688 [003] 6544039.0: cycles:u:
                     \x20         server 12746  1540.476161:   10101010 cpu-clock:ppp:            402210 render+0x19 (/usr/bin/server)\n";
         let stacks = [("server;parse", 10_101_010), ("server;render", 10_101_010)];
         assert_eq!(events(text).unwrap(), [expected("cpu-clock:ppp", &stacks)]);
-        for (event, counted) in [
-            ("cpu-clock:ppp", Quantity::Clock),
-            ("task-clock", Quantity::Clock),
-            ("cycles:u", Quantity::Cycles),
-            ("cpu_core/cycles/", Quantity::Cycles),
-            ("cpu_core/cycles/P", Quantity::Cycles),
-            ("cpu/cpu-cycles,period=100000/u", Quantity::Cycles),
-            ("cpu/mem-loads,ldlat=30/P", Quantity::Events),
-            ("page-faults", Quantity::Events),
-            ("sched:sched_switch", Quantity::Events),
-        ] {
-            assert_eq!(Quantity::of(event), counted, "{event}");
+    }
+
+    #[test]
+    fn a_sample_in_which_the_text_ends_is_reported() {
+        let whole = "x 1 1.5: 7 cpu-clock:\n\t1 work (x)\n\t2 main (x)";
+        for (text, expected) in
+            [(format!("{whole}\n\n{whole}"), (14, 0)), (format!("{whole}\n\n{whole}\n\t3 sta"), (7, 1))]
+        {
+            let ingested = crate::testing::ingest_text("svc", "perf", &text).unwrap();
+            assert_eq!((crate::testing::sum(&ingested.profiles[0]), ingested.notes.samples_cut), expected);
         }
+    }
+
+    #[test]
+    fn the_header_may_be_long() {
+        assert!(is_start(format!("{}{TEXT}", "# cpu pmu capabilities: branches=32\n".repeat(500)).as_bytes()));
     }
 
     #[test]
@@ -391,7 +433,7 @@ my server 12688 [003] 6544039.0: cycles:u:
         let text = "server 12 1.5: PERF_RECORD_COMM: server:12/12\nserver 12 1.5: 7 cycles:\n\t1 main (x)\n\n\
                     server 12 1.6: PERF_RECORD_LOST lost 12\nserver 12 1.7: PERF_RECORD_MMAP2 12/12: [0x1(0x2) @ 0]: r-xp /x\n";
         let mut notes = Notes::default();
-        let events = read(text.as_bytes(), &DecodeLimits::default(), &mut notes, |_, _| 1).unwrap();
+        let events = super::events(text, &DecodeLimits::default(), &mut notes, |_| |_| 1).unwrap();
         assert_eq!(
             events.iter().map(|event| event.stacks.folded()).collect::<Vec<_>>(),
             [[("server;main".to_owned(), 1)]]

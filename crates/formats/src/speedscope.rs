@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use flamestore_model::{Fault, FaultId, Kind};
 
 use crate::folded::Fraction;
-use crate::ingest::Upload;
+use crate::ingest::{Lasted, Upload};
 use crate::ingested::{Ingested, Notes};
 use crate::speedscope::file::{EventKind, File, Frame, Profile};
 use crate::stacks::{NodeId, Stacks};
@@ -35,19 +35,35 @@ pub(crate) fn read(upload: &Upload<'_>, body: &[u8], out: &mut Ingested) -> Resu
             file.schema
         )));
     }
-    let mut merged: BTreeMap<Key<'_>, (Unit, Stacks)> = BTreeMap::new();
-    let mut unfolded = 0usize;
+    let mut merged: BTreeMap<Key<'_>, (&str, TreeType, Stacks)> = BTreeMap::new();
+    let exporter = file.exporter.as_deref().unwrap_or_default();
+    // dotnet-trace samples all threads, also those that wait in native code.
+    let is_wall =
+        exporter.starts_with("pyinstrument") || file.shared.frames.iter().any(|f| f.name == "UNMANAGED_CODE_TIME");
+    let (mut unfolded, mut longest_nanos) = (0usize, 0);
     for (index, profile) in file.profiles.iter().enumerate() {
         let of_profile = |fault: Fault| fault.at(format_args!("speedscope: profile {index}"));
-        let unit = Unit::parse(&profile.unit).map_err(of_profile)?;
-        let (_, tree_type) = service_and_type(upload, unit)?;
+        let mut unit = Unit::parse(&profile.unit).map_err(of_profile)?;
+        if exporter.starts_with("rbspy") {
+            unit = unit_of_rbspy(profile, unit)?;
+        }
+        let (service, mut tree_type) = service_and_type(upload, unit, is_wall)?;
+        // The converter of Austin writes both clocks into one file.
+        match profile.name.as_deref().and_then(|name| name.split_once(" time profile for ")) {
+            Some(("Wall", _)) if matches!(unit, Unit::Time(_)) => tree_type = suffix::wall(upload.period_nanos),
+            Some(("CPU", _)) if matches!(unit, Unit::Time(_)) => tree_type = suffix::cpu(upload.period_nanos),
+            _ => {}
+        }
+        if let Unit::Time(nanos) = unit {
+            longest_nanos = longest_nanos.max((length(profile) * nanos).round() as i64);
+        }
         let key = Key {
             start_nanos: (profile.start_value.0 * unit.factor(tree_type)).round() as i64,
             name: profile.name.as_deref().unwrap_or_default(),
             kind: &profile.kind,
             unit: &profile.unit,
         };
-        let (_, stacks) = merged.entry(key).or_insert_with(|| (unit, Stacks::new(&upload.caps, 1)));
+        let (.., stacks) = merged.entry(key).or_insert_with(|| (service, tree_type, Stacks::new(&upload.caps, 1)));
         let before = stacks.bytes();
         count(profile, &file.shared.frames, unit.factor(tree_type), stacks, &mut out.notes).map_err(of_profile)?;
         // Profiles share the frames of the file, so a small file can expand to a large result.
@@ -60,13 +76,33 @@ pub(crate) fn read(upload: &Upload<'_>, body: &[u8], out: &mut Ingested) -> Resu
             ));
         }
     }
-    for (key, (unit, stacks)) in &merged {
-        let (service, tree_type) = service_and_type(upload, *unit)?;
+    for (key, (service, tree_type, stacks)) in merged {
         let mut labels = upload.labels_with_service(tree_type.name, service);
         labels.push((PROFILE_NAME.to_owned(), key.name.to_owned()));
-        upload.push_tree(stacks, tree_type, labels, out)?;
+        upload.push_tree(&stacks, tree_type, labels, Lasted::AtLeast(longest_nanos), out)?;
     }
     Ok(())
+}
+
+/// Returns the time that a profile covers, in its unit. `endValue` of sampled profiles is not reliable: rbspy writes the
+/// number of processes there.
+fn length(profile: &Profile<'_>) -> f64 {
+    match profile.events.first().zip(profile.events.last()) {
+        Some((first, last)) => last.at.0.max(profile.end_value.0) - first.at.0,
+        None => profile.weights.iter().map(|weight| weight.0).sum(),
+    }
+}
+
+/// Returns the real unit of a profile of rbspy. For recordings without times, it writes one second for each sample.
+///
+/// Errors: `Unprocessable` for a file with subprocesses. Each of its profiles has the weights of all.
+fn unit_of_rbspy(profile: &Profile<'_>, declared: Unit) -> Result<Unit, Fault> {
+    if profile.weights.len() > profile.samples.len() {
+        return Err(Fault::unprocessable(
+            "speedscope: rbspy mixes up the times of subprocesses in this format: use `--format collapsed` and send sampleRate",
+        ));
+    }
+    Ok(if profile.weights.iter().all(|weight| weight.0 == 1.0) { Unit::None } else { declared })
 }
 
 /// The key by which profiles are merged and sorted.
@@ -83,20 +119,18 @@ struct Key<'a> {
 enum Unit {
     /// Time, with the unit in nanoseconds.
     Time(f64),
-    Bytes,
+    /// A size, with the unit in bytes.
+    Bytes(f64),
     /// Sample counts.
     None,
 }
 
 impl Unit {
     fn parse(name: &str) -> Result<Unit, Fault> {
-        Ok(match name.trim().to_ascii_lowercase().as_str() {
-            "nanoseconds" => Unit::Time(1.0),
-            "microseconds" => Unit::Time(1e3),
-            "milliseconds" => Unit::Time(1e6),
-            "seconds" => Unit::Time(1e9),
-            "bytes" => Unit::Bytes,
-            "none" | "" => Unit::None,
+        Ok(match flamestore_model::Unit::parse(name) {
+            flamestore_model::Unit::Time(nanos) => Unit::Time(nanos as f64),
+            flamestore_model::Unit::Bytes(bytes) => Unit::Bytes(bytes as f64),
+            _ if matches!(name.trim().to_ascii_lowercase().as_str(), "none" | "") => Unit::None,
             _ => {
                 return Err(Fault::unprocessable(format!(
                     "unknown unit {name:?}: use none, nanoseconds, microseconds, milliseconds, seconds or bytes"
@@ -108,36 +142,22 @@ impl Unit {
     /// Returns the factor for converting numbers of the file to stored values.
     fn factor(self, tree_type: TreeType) -> f64 {
         match self {
-            Unit::Time(nanos) => nanos,
-            Unit::Bytes => 1.0,
+            Unit::Time(factor) | Unit::Bytes(factor) => factor,
             Unit::None => tree_type.factor() as f64,
         }
     }
 }
 
 /// Returns the service and the profile type. The type is the suffix of the application name if it fits the unit.
-/// Otherwise it follows from the unit. The service is the name without its type suffix, if it has one.
-fn service_and_type<'u>(upload: &'u Upload<'_>, unit: Unit) -> Result<(&'u str, TreeType), Fault> {
-    let app = &upload.name.app;
-    let expected_type = match unit {
-        Unit::Time(_) => "nanoseconds",
-        Unit::Bytes => "bytes",
+/// Otherwise it follows from the unit, and from `is_wall` for times. The service is the name without its type suffix.
+fn service_and_type<'u>(upload: &'u Upload<'_>, unit: Unit, is_wall: bool) -> Result<(&'u str, TreeType), Fault> {
+    let own = match unit {
+        Unit::Time(_) if is_wall => suffix::wall(upload.period_nanos),
+        Unit::Time(_) => suffix::cpu(upload.period_nanos),
+        Unit::Bytes(_) => suffix::plain("memory", "samples", "bytes"),
         Unit::None => return upload.service_and_type().map_err(|fault| fault.as_kind(Kind::Unprocessable)),
     };
-    let named = suffix::named(app, upload.period_nanos);
-    if let Some((service, tree_type)) = named
-        && tree_type.sample_unit == expected_type
-    {
-        return Ok((service, tree_type));
-    }
-    let service = named.map_or(app.as_str(), |(service, _)| service);
-    Ok((
-        service,
-        match unit {
-            Unit::Bytes => suffix::plain("memory", "samples", "bytes"),
-            _ => suffix::cpu(upload.period_nanos),
-        },
-    ))
+    Ok((upload.service(), upload.named_type().filter(|named| named.sample_unit == own.sample_unit).unwrap_or(own)))
 }
 
 fn count(
@@ -246,7 +266,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::testing::{folded, ingest_text};
+    use crate::testing::{duration, folded, ingest_text};
 
     /// Reads a file with the frames a, b and c and these profiles. Returns the types with their stacks.
     fn read(app: &str, profiles: &str) -> Result<Vec<String>, Fault> {
@@ -292,6 +312,39 @@ mod tests {
         ] {
             let read = read(app, &sampled(unit, "[42, 7]")).unwrap();
             assert_eq!(read, [format!("{expected} a 42, a;b 7")], "{app} {unit}");
+        }
+    }
+
+    #[test]
+    fn the_clock_and_the_unit_depend_on_the_program_that_wrote_the_file() {
+        let (wall, cpu) =
+            ("svc wall:wall:nanoseconds:cpu:nanoseconds", "svc process_cpu:cpu:nanoseconds:cpu:nanoseconds");
+        let read = |app: &str, exporter: &str, leaf: &str, profile: &str| {
+            let frames = format!(r#"{{"frames": [{{"name": "a"}}, {{"name": "{leaf}"}}]}}"#);
+            let file = format!(r#"{{"exporter": "{exporter}", "shared": {frames}, "profiles": [{profile}]}}"#);
+            ingest_text(app, "speedscope", &file).map(|ingested| folded(&ingested.profiles[0]))
+        };
+        let (times, native) = (sampled("nanoseconds", "[3, 4]"), "UNMANAGED_CODE_TIME");
+        assert_eq!(read("svc", "", native, &times).unwrap(), format!("{wall} a 3, a;{native} 4"));
+        assert_eq!(read("svc.cpu", "", native, &times).unwrap(), format!("{cpu} a 3, a;{native} 4"));
+        assert_eq!(read("svc", "pyinstrument", "b", &times).unwrap(), format!("{wall} a 3, a;b 4"));
+        let of_austin = times.replace(r#""t""#, r#""Wall time profile for 42:123""#);
+        assert_eq!(read("svc.cpu", "", "b", &of_austin).unwrap(), format!("{wall} a 3, a;b 4"));
+        let counted = read("svc", "rbspy@0.4.0", "b", &sampled("seconds", "[1, 1]"));
+        assert_eq!(counted.unwrap(), format!("{cpu} a 10000000, a;b 10000000"));
+        let mixed = read("svc", "rbspy@0.4.0", "b", &sampled("seconds", "[0, 0.01, 0.01]"));
+        assert!(mixed.unwrap_err().message.contains("subprocesses"));
+    }
+
+    #[test]
+    fn the_duration_is_at_least_that_of_the_longest_thread() {
+        // The request has ten seconds.
+        for (weights, seconds) in [("[1, 2]", 10), ("[20, 40]", 60)] {
+            let profiles = [sampled("seconds", weights), sampled("seconds", "[2, 2]")].join(",");
+            let file =
+                format!(r#"{{"shared": {{"frames": [{{"name": "a"}}, {{"name": "b"}}]}}, "profiles": [{profiles}]}}"#);
+            let ingested = ingest_text("svc", "speedscope", &file).unwrap();
+            assert_eq!(duration(&ingested.profiles[0]), seconds * 1_000_000_000);
         }
     }
 

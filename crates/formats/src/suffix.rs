@@ -1,7 +1,7 @@
 //! The type suffix of an application name. For example, `svc.alloc_space` means the allocated bytes of the service
 //! `svc`.
 
-use flamestore_model::{Fault, FaultId};
+use flamestore_model::{Fault, FaultId, Unit};
 
 /// The profile type of an upload that only contains stacks with numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -12,7 +12,7 @@ pub(crate) struct TreeType {
     pub(crate) sample_unit: &'static str,
     /// Type and unit. Both are empty if there is no period.
     pub(crate) period_type: (&'static str, &'static str),
-    /// The value of one sample in the unit of `period_type`. 0 if there is no period.
+    /// The stored value of the number 1 in the upload. 0 if numbers are stored unchanged.
     pub(crate) period: i64,
 }
 
@@ -21,12 +21,20 @@ impl TreeType {
     pub(crate) fn factor(&self) -> i64 {
         self.period.max(1)
     }
+
+    /// Returns the type for numbers in a unit. If they are times or sizes like its values, they are no sample counts.
+    pub(crate) fn in_unit(self, unit: Unit) -> TreeType {
+        match (unit, self.sample_unit) {
+            (Unit::Time(period), "nanoseconds") | (Unit::Bytes(period), "bytes") => TreeType { period, ..self },
+            _ => self,
+        }
+    }
 }
 
 /// Returns the suffix for the `units` that older SDKs send.
 pub(crate) fn of_units(units: &str) -> &'static str {
     match units {
-        "bytes" => "bytes",
+        _ if matches!(Unit::parse(units), Unit::Bytes(_)) => "bytes",
         "goroutines" => "goroutines",
         "lock_samples" => "mutex_count",
         "lock_nanoseconds" => "mutex_duration",
@@ -65,11 +73,16 @@ pub(crate) fn cpu(period_nanos: i64) -> TreeType {
     timed("process_cpu", "cpu", period_nanos)
 }
 
+/// Wall-clock time.
+pub(crate) fn wall(period_nanos: i64) -> TreeType {
+    timed("wall", "wall", period_nanos)
+}
+
 /// Returns the type for a suffix.
 pub(crate) fn tree_type(suffix: &str, period_nanos: i64) -> Option<TreeType> {
     Some(match suffix {
         "cpu" | "itimer" => cpu(period_nanos),
-        "wall" | "seconds" | "milliseconds" | "microseconds" | "nanoseconds" => timed("wall", "wall", period_nanos),
+        "wall" | "seconds" | "milliseconds" | "microseconds" | "nanoseconds" => wall(period_nanos),
         "inuse_objects" => plain("memory", "inuse_objects", "count"),
         "alloc_objects" => plain("memory", "alloc_objects", "count"),
         "inuse_space" => plain("memory", "inuse_space", "bytes"),

@@ -190,15 +190,19 @@ proptest! {
         // Samples of the root, and of nodes that are not in the file.
         ids.extend([vec![1], vec![999; missing]].concat());
         deltas.extend([vec![of_root], vec![5; missing]].concat());
+        // The first sample is at the start, and each lasts until the next one.
+        deltas.insert(0, 0);
+        let end: u32 = deltas.iter().sum();
+        deltas.pop();
         let all = [vec![root], nodes.clone()].concat();
-        let cpu = json!({"nodes": all, "startTime": 0, "endTime": 1, "samples": ids, "timeDeltas": deltas});
+        let cpu = json!({"nodes": all, "startTime": 0, "endTime": end, "samples": ids, "timeDeltas": deltas});
         let ingested = read("svc", "cpuprofile", cpu.to_string().into());
         let all = total(&sent) + i64::from(of_root);
         prop_assert_eq!((stored(&ingested), ingested.notes.samples_dropped), (all * 1000, missing as u64));
         // Older versions have nested nodes, and timestamps from a start in seconds.
         let head = json!({"functionName": "(root)", "id": 1, "hitCount": 0, "children": nodes});
-        let timestamps: Vec<f64> = deltas.iter().scan(500_000.0, |now, delta| { *now += f64::from(*delta); Some(*now) }).collect();
-        let cpu = json!({"head": head, "startTime": 0.5, "endTime": 1, "samples": ids, "timestamps": timestamps});
+        let timestamps: Vec<f64> = deltas.iter().scan(1_500_000.0 - f64::from(end), |now, delta| { *now += f64::from(*delta); Some(*now) }).collect();
+        let cpu = json!({"head": head, "startTime": 0.5, "endTime": 1.5, "samples": ids, "timestamps": timestamps});
         let ingested = read("svc", "cpuprofile", cpu.to_string().into());
         prop_assert_eq!((stored(&ingested), ingested.notes.samples_dropped), (all * 1000, missing as u64));
         let heap = json!({"head": {"callFrame": frame("(root)"), "selfSize": of_root, "children": nodes}});

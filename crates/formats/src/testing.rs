@@ -73,3 +73,8 @@ pub(crate) fn sum(profile: &RawProfile) -> i64 {
     let p = flamestore_pprof::decode(&profile.pprof, 0).unwrap();
     (0..p.samples.len()).map(|row| p.values_of(row)[0]).sum()
 }
+
+/// Returns the duration of a profile in nanoseconds.
+pub(crate) fn duration(profile: &RawProfile) -> i64 {
+    flamestore_pprof::decode(&profile.pprof, 0).unwrap().duration_nanos
+}

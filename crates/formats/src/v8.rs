@@ -15,12 +15,18 @@ use serde_json::value::RawValue;
 
 use crate::caps::DecodeLimits;
 use crate::folded::Fraction;
+use crate::ingest::Lasted;
 use crate::ingested::Notes;
 use crate::number::{Index, Number};
 use crate::stacks::{NodeId, Stacks};
 use crate::v8::nested::NestedNode;
 
-const NANOS_PER_MICRO: i64 = 1_000;
+const NANOS_PER_MICRO: f64 = 1e3;
+const NANOS_PER_MILLI: f64 = 1e6;
+/// The default sampling interval of V8.
+const DEFAULT_PERIOD_NANOS: i64 = 1_000_000;
+/// The frame of samples that were taken while the thread waited for events.
+const IDLE: &str = "(idle)";
 const MICROS_PER_SECOND: f64 = 1e6;
 /// The name of the root node, which is not a function.
 const ROOT: &str = "(root)";
@@ -51,6 +57,9 @@ struct CpuProfile<'a> {
     /// Microseconds of the same clock.
     #[serde(default)]
     timestamps: Vec<Number>,
+    /// Whether start and end are rounded down to whole seconds, as `v8-profiler` writes them.
+    #[serde(skip)]
+    is_rounded: bool,
 }
 
 #[derive(Deserialize)]
@@ -61,6 +70,9 @@ struct CpuNode<'a> {
     call_frame: CallFrame<'a>,
     #[serde(default)]
     hit_count: Number,
+    /// Milliseconds, in the oldest files.
+    #[serde(default)]
+    self_time: Number,
     #[serde(default)]
     children: Vec<Index>,
     /// Older versions write this instead of `children`.
@@ -116,25 +128,72 @@ impl<'a> CpuProfile<'a> {
                 id: node.id,
                 call_frame: CallFrame { function_name: Some(Name(node.name)) },
                 hit_count: node.hit_count,
+                self_time: node.self_time,
                 children: Vec::new(),
                 parent: None,
             })
             .collect();
-        // `v8-profiler` rounds them down to whole seconds.
-        let is_exact = self.start_time.0.fract() != 0.0;
+        self.is_rounded = self.start_time.0.fract() == 0.0 && self.end_time.0.fract() == 0.0;
         self.start_time.0 *= MICROS_PER_SECOND;
         self.end_time.0 *= MICROS_PER_SECOND;
-        if self.time_deltas.is_empty()
-            && let Some(first) = self.timestamps.first()
-        {
-            let since_start = (first.0 - self.start_time.0).max(0.0);
-            let pairs = self.timestamps.iter().zip(self.timestamps.iter().skip(1));
-            let between: Vec<Number> = pairs.map(|(last, next)| Number(next.0 - last.0)).collect();
-            let estimate = between.first().map_or(since_start, |between| between.0.max(0.0));
-            self.time_deltas.push(Number(if is_exact { since_start } else { since_start.min(estimate) }));
-            self.time_deltas.extend(between);
-        }
         Ok(callers)
+    }
+
+    /// Returns the samples with their times, sorted by time. Returns none unless each sample has a time.
+    fn timed_samples(&self) -> Vec<(Index, f64)> {
+        let ids = self.samples.iter().copied();
+        let mut samples: Vec<(Index, f64)> = if self.time_deltas.len() >= self.samples.len() {
+            let times = self.time_deltas.iter().scan(self.start_time.0, |now, delta| {
+                *now += delta.0;
+                Some(*now)
+            });
+            ids.zip(times).collect()
+        } else if self.timestamps.len() >= self.samples.len() {
+            ids.zip(self.timestamps.iter().map(|time| time.0)).collect()
+        } else {
+            Vec::new()
+        };
+        samples.sort_by(|a, b| a.1.total_cmp(&b.1));
+        samples
+    }
+
+    /// Returns the nanoseconds of each node, and the duration of the profile.
+    fn values(&self, at: &ById, period_nanos: i64, notes: &mut Notes) -> (Vec<i64>, Lasted) {
+        let (start, end) = (self.start_time.0, self.end_time.0);
+        let nanos = |micros: f64| (micros * NANOS_PER_MICRO).round() as i64;
+        let mut fraction = Fraction::default();
+        let samples = self.timed_samples();
+        let Some(((_, first), (_, last))) = samples.first().zip(samples.last()) else {
+            let lasted = Lasted::Exactly(nanos(end - start));
+            if self.nodes.iter().any(|node| node.self_time.0 > 0.0) {
+                let of_node = |node: &CpuNode<'_>| fraction.whole(node.self_time.0.max(0.0) * NANOS_PER_MILLI);
+                return (self.nodes.iter().map(of_node).collect(), lasted);
+            }
+            let hits = self.hits(at, notes);
+            let all: f64 = hits.iter().map(|hits| *hits as f64).sum();
+            let of_hit = if end > start { (end - start) * NANOS_PER_MICRO / all.max(1.0) } else { period_nanos as f64 };
+            return (hits.iter().map(|hits| fraction.whole(*hits as f64 * of_hit)).collect(), lasted);
+        };
+        // Timestamps may be of another clock than start and end.
+        let has_end = !self.is_rounded && start <= *last && *last <= end;
+        let (end, lasted) = if has_end {
+            (end, Lasted::Exactly(nanos(end - start)))
+        } else {
+            let usual = match samples.len() {
+                1 => period_nanos as f64 / NANOS_PER_MICRO,
+                count => (last - first) / (count - 1) as f64,
+            };
+            (last + usual, Lasted::Exactly(nanos(last + usual - first)))
+        };
+        let mut values = vec![0i64; self.nodes.len()];
+        let ends = samples.iter().skip(1).map(|(_, time)| *time).chain([end]);
+        for ((id, time), next) in samples.iter().zip(ends) {
+            match at.get(id).and_then(|at| values.get_mut(*at)) {
+                Some(value) => *value = value.saturating_add(fraction.whole((next - time) * NANOS_PER_MICRO)),
+                None => notes.samples_dropped += 1,
+            }
+        }
+        (values, lasted)
     }
 
     /// Returns the index of each node's caller.
@@ -166,17 +225,26 @@ impl<'a> CpuProfile<'a> {
     }
 }
 
-/// Reads a CPU profile. Values are in nanoseconds. The value of a sample is the time since the previous one. If the
-/// file has no such times, the duration of the profile is divided among the samples, and without a duration, each
-/// sample counts `period_nanos`. Samples of nodes that are not in the file are dropped and noted.
+/// The parts of a request that apply to a CPU profile.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct CpuOptions {
+    /// The time of a sample in a file without any times.
+    pub(crate) period_nanos: Option<i64>,
+    /// V8 samples by the wall clock, so its idle samples belong only into a profile of that time.
+    pub(crate) keeps_idle: bool,
+}
+
+/// Reads a CPU profile. Values are in nanoseconds. A sample lasts until the next one, and the last one until the end of
+/// the profile, as in Chrome's DevTools. If samples have no times, the duration of the profile is divided among them.
+/// Samples of nodes that are not in the file are dropped and noted.
 ///
 /// Errors: `Unprocessable` if the JSON is invalid or the nodes contain a cycle.
 pub(crate) fn read_cpu(
     body: &[u8],
-    period_nanos: i64,
+    options: CpuOptions,
     caps: &DecodeLimits,
     notes: &mut Notes,
-) -> Result<Stacks, Fault> {
+) -> Result<(Stacks, Lasted), Fault> {
     let mut profile: CpuProfile<'_> =
         serde_json::from_slice(without_answer(body)).map_err(|e| wrong("cpuprofile", &e))?;
     let nested_callers = profile.head.map(|head| profile.flatten(head)).transpose()?;
@@ -185,31 +253,7 @@ pub(crate) fn read_cpu(
     }
     let at: ById = profile.nodes.iter().enumerate().map(|(at, node)| (node.id, at)).collect();
     let callers = nested_callers.unwrap_or_else(|| profile.callers(&at));
-    let mut values = vec![0i64; profile.nodes.len()];
-    let mut add = |id: Index, nanos: i64| match at.get(&id).and_then(|at| values.get_mut(*at)) {
-        Some(value) => *value = value.saturating_add(nanos.max(0)),
-        None => notes.samples_dropped += 1,
-    };
-    let mut fraction = Fraction::default();
-    if profile.samples.is_empty() || profile.time_deltas.len() < profile.samples.len() {
-        let hits = profile.hits(&at, notes);
-        let all: i64 = hits.iter().sum();
-        let nanos = match (profile.end_time.0 - profile.start_time.0) * NANOS_PER_MICRO as f64 {
-            nanos if nanos > 0.0 => nanos,
-            _ => all as f64 * period_nanos as f64,
-        };
-        for (value, hits) in values.iter_mut().zip(hits) {
-            *value = fraction.whole(nanos * hits as f64 / all.max(1) as f64);
-        }
-    } else if profile.time_deltas.iter().all(|delta| delta.0 >= 0.0) {
-        for (id, micros) in profile.samples.iter().zip(&profile.time_deltas) {
-            add(*id, fraction.whole(micros.0 * NANOS_PER_MICRO as f64));
-        }
-    } else {
-        for (id, micros) in in_order(&profile.samples, &profile.time_deltas) {
-            add(id, fraction.whole(micros * NANOS_PER_MICRO as f64));
-        }
-    }
+    let (values, lasted) = profile.values(&at, options.period_nanos.unwrap_or(DEFAULT_PERIOD_NANOS), notes);
     let mut stacks = Stacks::new(caps, 1);
     let mut frames = Vec::new();
     for (leaf, value) in values.into_iter().enumerate().filter(|(_, value)| *value > 0) {
@@ -228,26 +272,14 @@ pub(crate) fn read_cpu(
         if frames.len() > 1 {
             frames.pop_if(|root| *root == ROOT);
         }
+        if frames == [IDLE] && !options.keeps_idle {
+            notes.idle_millis = notes.idle_millis.saturating_add((value as f64 / NANOS_PER_MILLI).ceil() as u64);
+            continue;
+        }
         let node = stacks.stack(frames.iter().rev().map(|frame| frame.as_bytes()));
         stacks.add(node, value);
     }
-    Ok(stacks)
-}
-
-/// Sorts the samples by time. Returns each sample with the time since the previous one.
-fn in_order(samples: &[Index], deltas: &[Number]) -> Vec<(Index, f64)> {
-    let mut now = 0.0;
-    let mut taken: Vec<(Index, f64)> = Vec::with_capacity(samples.len());
-    for (id, delta) in samples.iter().zip(deltas) {
-        now += delta.0;
-        taken.push((*id, now));
-    }
-    taken.sort_unstable_by(|a, b| a.1.total_cmp(&b.1));
-    let mut last = 0.0;
-    for (_, time) in &mut taken {
-        (*time, last) = (*time - last, *time);
-    }
-    taken
+    Ok((stacks, lasted))
 }
 
 #[derive(Deserialize)]
@@ -302,27 +334,50 @@ mod tests {
         read(&format!("{{{},{rest}}}", nodes()))
     }
 
+    type Folded = Vec<(String, i64)>;
+
+    fn read_with(file: &str, options: CpuOptions) -> Result<(Folded, Lasted, Notes), Fault> {
+        let mut notes = Notes::default();
+        let (stacks, lasted) = read_cpu(file.as_bytes(), options, &DecodeLimits::default(), &mut notes)?;
+        Ok((stacks.folded(), lasted, notes))
+    }
+
     fn read(file: &str) -> Vec<(String, i64)> {
-        read_cpu(file.as_bytes(), 10_000_000, &DecodeLimits::default(), &mut Notes::default()).unwrap().folded()
+        read_with(file, CpuOptions::default()).unwrap().0
     }
 
     #[test]
-    fn the_value_of_a_sample_is_the_time_since_the_previous_one() {
-        let expected = [("work".to_owned(), 3_000_000), ("work;(anonymous)".to_owned(), 500_000)];
-        let times = r#""startTime":10,"endTime":3510,"samples":[2,7,2],"timeDeltas":[1000,500,2000]"#;
-        assert_eq!(cpu(times), expected);
+    fn a_sample_lasts_until_the_next_one() {
+        // The samples were taken after 1, 1.5 and 3.5 ms. Without an end, the last one has their mean distance.
+        for (end, of_work, micros) in [(4010, 1_000_000, 4000), (3510, 500_000, 3500), (0, 1_750_000, 3750)] {
+            let times = format!(r#""startTime":10,"endTime":{end},"samples":[2,7,2],"timeDeltas":[1000,500,2000]"#);
+            let (stacks, lasted, _) = read_with(&format!("{{{},{times}}}", nodes()), CpuOptions::default()).unwrap();
+            assert_eq!(stacks, [("work".to_owned(), of_work), ("work;(anonymous)".to_owned(), 2_000_000)], "{end}");
+            assert_eq!(lasted, Lasted::Exactly(micros * 1000), "{end}");
+        }
     }
 
     #[test]
     fn samples_may_stand_in_another_order_than_they_were_taken() {
         // The samples were taken after 1, 0.5, 2 and 4 ms.
-        let times = r#""startTime":0,"endTime":4000,"samples":[2,7,2,2],"timeDeltas":[1000.0,-500,1500,2000]"#;
-        assert_eq!(cpu(times), [("work".to_owned(), 3_500_000), ("work;(anonymous)".to_owned(), 500_000)]);
+        let times = r#""startTime":0,"endTime":4100,"samples":[2,7,2,2],"timeDeltas":[1000.0,-500,1500,2000]"#;
+        assert_eq!(cpu(times), [("work".to_owned(), 3_100_000), ("work;(anonymous)".to_owned(), 500_000)]);
+    }
+
+    #[test]
+    fn idle_time_is_no_cpu_time() {
+        let nodes = [(1, "(root)", "2,3"), (2, "work", ""), (3, "(idle)", "")]
+            .map(|(id, name, children)| format!(r#"{{"id":{id},{},"children":[{children}]}}"#, frame(name)));
+        let file = format!(r#"{{"nodes":[{}],"endTime":9000,"samples":[2,3],"timeDeltas":[0,2000]}}"#, nodes.join(","));
+        let (stacks, _, notes) = read_with(&file, CpuOptions::default()).unwrap();
+        assert_eq!((stacks, notes.idle_millis), (vec![("work".to_owned(), 2_000_000)], 7));
+        let (stacks, _, notes) = read_with(&file, CpuOptions { keeps_idle: true, period_nanos: None }).unwrap();
+        assert_eq!((&stacks[0], notes.idle_millis), (&("(idle)".to_owned(), 7_000_000), 0));
     }
 
     #[test]
     fn samples_without_a_function_are_those_of_the_root() {
-        let times = r#""startTime":0,"endTime":3000,"samples":[1,2],"timeDeltas":[1000,2000]"#;
+        let times = r#""startTime":0,"endTime":3000,"samples":[1,2],"timeDeltas":[0,1000]"#;
         assert_eq!(cpu(times), [("(root)".to_owned(), 1_000_000), ("work".to_owned(), 2_000_000)]);
         let heap =
             format!(r#"{{"head":{{{},"selfSize":16,"children":[{{{},"selfSize":8}}]}}}}"#, frame("(root)"), frame("a"));
@@ -332,10 +387,9 @@ mod tests {
 
     #[test]
     fn a_sample_of_a_node_that_is_not_there_is_noted() {
-        let mut notes = Notes::default();
         let file = format!(r#"{{{},"samples":[2,99],"timeDeltas":[1000,500]}}"#, nodes());
-        let stacks = read_cpu(file.as_bytes(), 1, &DecodeLimits::default(), &mut notes).unwrap();
-        assert_eq!((stacks.folded(), notes.samples_dropped), (vec![("work".to_owned(), 1_000_000)], 1));
+        let (stacks, _, notes) = read_with(&file, CpuOptions::default()).unwrap();
+        assert_eq!((stacks, notes.samples_dropped), (vec![("work".to_owned(), 500_000)], 1));
     }
 
     #[test]
@@ -352,15 +406,29 @@ mod tests {
         let values = |nanos: [i64; 2]| [("work".to_owned(), nanos[0]), ("work;(anonymous)".to_owned(), nanos[1])];
         for (times, expected) in [
             (r#""startTime":5.5,"endTime":5.503"#, [2_000_000, 1_000_000]),
-            (r#""startTime":5.5,"samples":[2,7,2],"timestamps":[5501000,5501500,5503500]"#, [3_000_000, 500_000]),
-            // The start was rounded down to a whole second.
-            (r#""startTime":5,"samples":[2,7,2],"timestamps":[5501000,5501500,5503500]"#, [2_500_000, 500_000]),
-            (r#""startTime":5,"endTime":5,"samples":[2,7,2]"#, [20_000_000, 10_000_000]),
+            (
+                r#""startTime":5.5,"endTime":5.504,"samples":[2,7,2],"timestamps":[5501000,5501500,5503500]"#,
+                [1_000_000, 2_000_000],
+            ),
+            // Start and end were rounded to whole seconds, or are of another clock.
+            (
+                r#""startTime":5,"endTime":6,"samples":[2,7,2],"timestamps":[5501000,5501500,5503500]"#,
+                [1_750_000, 2_000_000],
+            ),
+            (
+                r#""startTime":9.5,"endTime":9.6,"samples":[2,7,2],"timestamps":[1000,1500,3500]"#,
+                [1_750_000, 2_000_000],
+            ),
+            // The default interval of V8 is 1 ms.
+            (r#""startTime":5,"endTime":5,"samples":[2,7,2]"#, [2_000_000, 1_000_000]),
         ] {
             assert_eq!(read(&format!(r#"{{"typeId":"CPU",{head},{times}}}"#)), values(expected), "{times}");
         }
-        let of_samples = head.replace("hitCount", "unused");
-        assert_eq!(read(&format!(r#"{{{of_samples},"samples":[2,7,2]}}"#)), values([20_000_000, 10_000_000]));
+        let of_samples = format!(r#"{{{},"samples":[2,7,2]}}"#, head.replace("hitCount", "unused"));
+        let options = CpuOptions { period_nanos: Some(10_000_000), keeps_idle: false };
+        assert_eq!(read_with(&of_samples, options).unwrap().0, values([20_000_000, 10_000_000]));
+        let in_millis = head.replace(r#""hitCount":2"#, r#""selfTime":7.5"#).replace("hitCount", "selfTime");
+        assert_eq!(read(&format!("{{{in_millis}}}")), values([7_500_000, 1_000_000]));
     }
 
     #[test]
@@ -407,8 +475,7 @@ mod tests {
     fn invalid_files_are_rejected() {
         let circle = format!(r#"{{"nodes":[{{"id":1,{},"hitCount":1,"children":[1]}}],"endTime":5}}"#, frame("a"));
         for body in ["", "{}", "[]", &circle] {
-            let read = read_cpu(body.as_bytes(), 1, &DecodeLimits::default(), &mut Notes::default());
-            assert!(read.is_err(), "{body}");
+            assert!(read_with(body, CpuOptions::default()).is_err(), "{body}");
         }
         assert!(read_heap(b"{}", &DecodeLimits::default()).is_err());
         let deep = format!("{}{}", r#"{"head":{"children":["#, r#"{"children":["#.repeat(100_000));

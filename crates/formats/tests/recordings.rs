@@ -56,7 +56,7 @@ fn alloc_in_new_tlab(objects: i64, bytes: i64) -> [(&'static str, i64); 2] {
 /// Compares the totals of a recording. For measured times, only checks that they are not zero.
 fn compare(name: &str, of: &[(&str, i64)]) {
     let ingested = upload("", file(name)).unwrap();
-    assert_eq!(ingested.notes.events_unreadable, 0, "{name}");
+    assert_eq!((ingested.notes.events_unreadable, ingested.notes.chunks_unreadable), (0, 0), "{name}");
     let mut totals = totals(&ingested);
     if let Some(delay) = totals.remove("delay") {
         assert!(delay > 0, "{name}: {delay}");
@@ -162,13 +162,12 @@ fn valid_chunks_of_a_damaged_recording_are_read() {
     let (jdk, other) = (gunzip(&file("jdk-17")), gunzip(&file("async-profiler-2.9")));
     let cpu = |bytes: Vec<u8>| {
         let ingested = upload("", bytes).unwrap();
-        (totals(&ingested).get("cpu").copied().unwrap_or_default() / PERIOD, ingested.notes.events_unreadable)
+        (totals(&ingested).get("cpu").copied().unwrap_or_default() / PERIOD, ingested.notes.bytes_of_chunks_unreadable)
     };
     assert_eq!(cpu([&jdk[..], &other].concat()), (12 + 102, 0));
     // Invalid bytes before, between and after the chunks.
     let (count, broken) = cpu([&jdk[..], b"rubbish", &other, &[7; 500]].concat());
-    assert_eq!(count, 12 + 102);
-    assert!(broken > 0);
+    assert_eq!((count, broken), (12 + 102, 7 + 500));
     let mut damaged = jdk.clone();
     damaged[40_000..40_100].fill(0xff);
     let (count, _) = cpu([&damaged[..], &other].concat());

@@ -10,7 +10,7 @@ use flamestore_model::labels::names;
 use flamestore_model::{Discard, Fault, FaultId};
 use flamestore_pprof::{
     Dropped, NormalizeOptions, Normalized, Profile, ProfileLimits, Repairs, Spy, check, declared_bytes, decode,
-    normalize, repair,
+    normalize, repair, with_duration,
 };
 use flamestore_rpc::{DecodeReservation, ReadAttempt, RequestBudget, UploadSize};
 
@@ -66,6 +66,7 @@ impl Preparer<'_> {
         check(&profile, &caps(limits, upload.spy))?;
 
         let input = NormalizeInput {
+            missing_duration_nanos: upload.arrival.missing_duration_nanos(profile.duration_nanos),
             limits: limits.clone(),
             profile,
             labels,
@@ -141,6 +142,8 @@ struct NormalizeInput {
     labels: SeriesLabels,
     raw: Bytes,
     spy: Spy,
+    /// The duration of the request, if the file has none.
+    missing_duration_nanos: Option<i64>,
     /// If false, only the labels and totals are stored.
     keeps_stacks: bool,
 }
@@ -173,7 +176,7 @@ impl NormalizeInput {
     }
 
     fn normalize(self) -> NormalizeOutput {
-        let NormalizeInput { limits, mut profile, labels, mut raw, spy, keeps_stacks } = self;
+        let NormalizeInput { limits, mut profile, labels, mut raw, spy, missing_duration_nanos, keeps_stacks } = self;
         let mut options = NormalizeOptions {
             max_depth: clamp_to_u32(limits.max_profile_stacktrace_depth),
             max_symbol_bytes: clamp_to_u32(limits.max_profile_symbol_value_length),
@@ -181,6 +184,7 @@ impl NormalizeInput {
             go: is_go(&profile, &labels),
             spy,
         };
+        profile.duration_nanos = missing_duration_nanos.unwrap_or(profile.duration_nanos);
         let (repairs, file) = repair(&mut profile, options.max_depth);
         if let Some(file) = file {
             // The log contains the repaired file, which may exceed the limit. A replay must still accept it.
@@ -190,6 +194,14 @@ impl NormalizeInput {
                 Ok(profile) => profile,
                 Err(fault) => return NormalizeOutput { dropped: Dropped::default(), repairs, stored: Err(fault) },
             };
+        } else if let Some(nanos) = missing_duration_nanos {
+            // A replay of the log must find the duration, too.
+            let (file, bytes) = match with_duration(&raw, options.max_inflated_bytes as usize, nanos) {
+                Ok(longer) => longer,
+                Err(fault) => return NormalizeOutput { dropped: Dropped::default(), repairs, stored: Err(fault) },
+            };
+            options.max_inflated_bytes = options.max_inflated_bytes.max(clamp_to_u32(bytes as u64));
+            raw = file.into();
         }
         let normalized = normalize(profile, &options);
         let dropped = normalized.dropped;

@@ -21,6 +21,7 @@ pub mod stacks;
 pub mod tenant;
 pub mod time;
 pub mod time_text;
+pub mod unit;
 pub mod values;
 
 pub use annotation::{Annotation, Note};
@@ -39,4 +40,5 @@ pub use selector::{MatchOp, Matcher, Selector};
 pub use stacks::{FrameFilter, FramePatterns, FrameVerdict, StackFilter};
 pub use tenant::TenantId;
 pub use time::TimeRange;
+pub use unit::Unit;
 pub use values::Values;

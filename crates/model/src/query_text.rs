@@ -99,24 +99,34 @@ type Short = (&'static str, &'static str, &'static [(&'static str, &'static str)
 
 /// Short words, the profile type they mean when nothing is stored yet, and by which names the kinds of client store it.
 const SHORT_TYPES: &[Short] = &[
-    ("cpu", "process_cpu:cpu:nanoseconds:cpu:nanoseconds", &[("process_cpu", "cpu"), ("process_cpu", "samples")]),
+    (
+        "cpu",
+        "process_cpu:cpu:nanoseconds:cpu:nanoseconds",
+        &[("process_cpu", "cpu"), ("process_cpu", "samples"), ("wall", "cpu")],
+    ),
     ("wall", "wall:wall:nanoseconds:wall:nanoseconds", &[("wall", "wall")]),
-    ("inuse_objects", "memory:inuse_objects:count:space:bytes", &[("memory", "inuse_objects")]),
+    ("inuse_objects", "memory:inuse_objects:count:space:bytes", &[("memory", "inuse_objects"), ("memory", "objects")]),
     (
         "alloc_objects",
         "memory:alloc_objects:count:space:bytes",
         &[("memory", "alloc_objects"), ("memory", "alloc_in_new_tlab_objects")],
     ),
-    ("inuse_space", "memory:inuse_space:bytes:space:bytes", &[("memory", "inuse_space")]),
+    ("inuse_space", "memory:inuse_space:bytes:space:bytes", &[("memory", "inuse_space"), ("memory", "space")]),
     (
         "alloc_space",
         "memory:alloc_space:bytes:space:bytes",
-        &[("memory", "alloc_space"), ("memory", "alloc_in_new_tlab_bytes")],
+        &[("memory", "alloc_space"), ("memory", "alloc_in_new_tlab_bytes"), ("memory", "alloc_sample_bytes")],
     ),
     (
         "memory",
         "memory:inuse_space:bytes:space:bytes",
-        &[("memory", "inuse_space"), ("memory", "alloc_space"), ("memory", "alloc_in_new_tlab_bytes")],
+        &[
+            ("memory", "inuse_space"),
+            ("memory", "space"),
+            ("memory", "alloc_space"),
+            ("memory", "alloc_in_new_tlab_bytes"),
+            ("memory", "alloc_sample_bytes"),
+        ],
     ),
     (
         "goroutines",
@@ -126,6 +136,43 @@ const SHORT_TYPES: &[Short] = &[
     ("mutex", "mutex:delay:nanoseconds:contentions:count", &[("mutex", "delay"), ("mutex", "contentions")]),
     ("block", "block:delay:nanoseconds:contentions:count", &[("block", "delay"), ("block", "contentions")]),
 ];
+
+/// The other type names of older servers.
+const OLDER_TYPES: &[Short] = &[
+    ("mutex_count", "mutex:contentions:count:contentions:count", &[("mutex", "contentions")]),
+    ("mutex_duration", "mutex:delay:nanoseconds:contentions:count", &[("mutex", "delay")]),
+    ("block_count", "block:contentions:count:contentions:count", &[("block", "contentions")]),
+    ("block_duration", "block:delay:nanoseconds:contentions:count", &[("block", "delay")]),
+    // Text with these names is stored as `block`, and monitors of Java as `mutex`.
+    ("lock_count", "block:contentions:count::", &[("mutex", "contentions"), ("block", "contentions")]),
+    ("lock_duration", "block:delay:nanoseconds::", &[("mutex", "delay"), ("block", "delay")]),
+    (
+        "alloc_in_new_tlab_objects",
+        "memory:alloc_in_new_tlab_objects:count:space:bytes",
+        &[("memory", "alloc_in_new_tlab_objects")],
+    ),
+    (
+        "alloc_in_new_tlab_bytes",
+        "memory:alloc_in_new_tlab_bytes:bytes:space:bytes",
+        &[("memory", "alloc_in_new_tlab_bytes")],
+    ),
+    (
+        "alloc_outside_tlab_objects",
+        "memory:alloc_outside_tlab_objects:count:space:bytes",
+        &[("memory", "alloc_outside_tlab_objects")],
+    ),
+    (
+        "alloc_outside_tlab_bytes",
+        "memory:alloc_outside_tlab_bytes:bytes:space:bytes",
+        &[("memory", "alloc_outside_tlab_bytes")],
+    ),
+    ("live", "memory:live:count:objects:count", &[("memory", "live")]),
+    ("exceptions", "exceptions:samples:count::", &[("exceptions", "samples"), ("exception", "exception")]),
+];
+
+/// Other words for short types: the names of Go's profiles, and Java's timer.
+const SYNONYMS: [(&str, &str); 4] =
+    [("goroutine", "goroutines"), ("heap", "memory"), ("allocs", "alloc_space"), ("itimer", "cpu")];
 
 impl QueryText {
     /// Reads one selection.
@@ -157,6 +204,19 @@ impl QueryText {
             query.says(TypeWanted::Short(known_short(head)?))?;
         }
         Ok(query)
+    }
+
+    /// Returns the other meaning of a name like `checkout.cpu`, if the text has one. Without braces it is read as a
+    /// service, but may be a service and a type, as in older servers. With braces it is the other way round.
+    pub fn other_reading(text: &str) -> Option<Self> {
+        let text = text.trim();
+        let (name, braces) = text.split_at(text.find('{').unwrap_or(text.len()));
+        let (service, word) = name.trim().rsplit_once('.').filter(|_| !name.contains([':', '=', '"', '\'', '`']))?;
+        let (service, braces) = if braces.is_empty() { (service, "{}") } else { (name.trim(), braces) };
+        let mut query = Self::inside(braces).ok()?;
+        query.says(TypeWanted::Short(known_short(word).ok()?)).ok()?;
+        query.selector.matchers.push(Matcher::equal(names::SERVICE_NAME, service));
+        Some(query)
     }
 
     /// Reads a text for a request that takes only a selector. Its profile type becomes a condition. Without braces, the
@@ -264,7 +324,8 @@ fn known_short(word: &str) -> Result<String, Fault> {
 }
 
 fn short(word: &str) -> Result<&'static Short, Fault> {
-    SHORT_TYPES.iter().find(|(w, ..)| *w == word).ok_or_else(|| {
+    let word = SYNONYMS.iter().find(|(synonym, _)| *synonym == word).map_or(word, |(_, word)| word);
+    SHORT_TYPES.iter().chain(OLDER_TYPES).find(|(w, ..)| *w == word).ok_or_else(|| {
         let words: Vec<_> = SHORT_TYPES.iter().map(|(w, ..)| *w).collect();
         Fault::invalid(format!(
             "query must contain a profile-type selection: {word:?} is neither a full type id nor one of {}",
@@ -333,6 +394,13 @@ mod tests {
         let expected = (TypeWanted::Short("alloc_space".into()), r#"{pod="p", service_name="my.app"}"#.into());
         assert_eq!(read(r#"my.app.alloc_space{pod="p"}"#), expected);
         assert!(QueryText::parse("my.app{}").is_err());
+        let other = |text: &str| QueryText::other_reading(text).map(|q| (q.profile_type, q.selector.to_string()));
+        let goroutines = || TypeWanted::Short("goroutines".into());
+        assert_eq!(other("my.app.goroutine"), Some((goroutines(), r#"{service_name="my.app"}"#.into())));
+        assert_eq!(other("app.goroutines{}"), Some((goroutines(), r#"{service_name="app.goroutines"}"#.into())));
+        for text in ["app", "my.app", "\"app.cpu\"", "pod=app.cpu", r#"{service="app.cpu"}"#] {
+            assert_eq!(other(text), None, "{text}");
+        }
     }
 
     #[test]

@@ -37,4 +37,4 @@ pub use profile::{
     Dropped, Function, Group, Line, Location, MISSING, Mapping, NO_MAPPING, NormalizeOptions, Normalized, Profile,
     Sample, SampleLabel, Spy, StrRef, ValueType,
 };
-pub use repair::{CUT_FRAME, Repairs, repair};
+pub use repair::{CUT_FRAME, Repairs, repair, with_duration};

@@ -3,6 +3,10 @@
 
 use std::fmt;
 
+use flamestore_codec::gzip;
+use flamestore_codec::wire::put_number;
+use flamestore_model::Fault;
+
 use crate::decode::MAX_MAPPINGS;
 use crate::encode::encode_profile;
 use crate::profile::{Function, Line, Location, MISSING, NO_MAPPING, Profile, StrRef};
@@ -56,6 +60,18 @@ pub fn repair(profile: &mut Profile, max_depth: u32) -> (Repairs, Option<Vec<u8>
     };
     let file = (repairs != Repairs::default()).then(|| encode_profile(profile));
     (repairs, file)
+}
+
+/// Returns a file with another duration, compressed if it was, and its inflated size. The field is appended, because the
+/// last value of a field applies.
+///
+/// Errors: those of [`crate::decode()`] for a file that cannot be inflated to `max_inflated` bytes.
+pub fn with_duration(file: &[u8], max_inflated: usize, nanos: i64) -> Result<(Vec<u8>, usize), Fault> {
+    const DURATION_NANOS: u32 = 10;
+    let mut message = crate::inflate::inflate(file, max_inflated)?;
+    put_number(&mut message, DURATION_NANOS, nanos as u64);
+    let bytes = message.len();
+    Ok((if gzip::is_gzip(file) { gzip::deflate(&message) } else { message }, bytes))
 }
 
 /// Sets negative values to zero if the sample also has positive ones. Otherwise normalising would drop the whole

@@ -15,10 +15,10 @@ use crate::strings::{fixed, malformed};
 const REPAIRS: [TimeRepair; 3] = [TimeRepair::Zero, TimeRepair::TooEarly, TimeRepair::TooLate];
 
 pub(crate) fn to_wire(Upload { index, profile: upload, reception, annotations, content_id }: Upload) -> wire::Upload {
-    let (arrival, from_nanos) = match upload.arrival {
-        Arrival::Push => (wire::Arrival::Push, 0),
-        Arrival::Ingest { from_nanos } => (wire::Arrival::Ingest, from_nanos),
-        Arrival::Otlp => (wire::Arrival::Otlp, 0),
+    let (arrival, from_nanos, duration_nanos) = match upload.arrival {
+        Arrival::Push => (wire::Arrival::Push, 0, 0),
+        Arrival::Ingest { from_nanos, duration_nanos } => (wire::Arrival::Ingest, from_nanos, duration_nanos),
+        Arrival::Otlp => (wire::Arrival::Otlp, 0, 0),
     };
     let annotations = annotations.iter().flat_map(|one| [one.key.to_string(), one.value.to_string()]);
     wire::Upload {
@@ -29,6 +29,7 @@ pub(crate) fn to_wire(Upload { index, profile: upload, reception, annotations, c
         spy: upload.spy as u32,
         arrival: arrival.into(),
         from_nanos,
+        duration_nanos,
         labels: upload.labels.iter().flat_map(|(name, value)| [name.clone(), value.clone()]).collect(),
         annotations: annotations.collect(),
         content_id: content_id.map(|content| content.id.0.to_vec().into()).unwrap_or_default(),
@@ -39,7 +40,9 @@ pub(crate) fn to_wire(Upload { index, profile: upload, reception, annotations, c
 pub(crate) fn from_wire(upload: wire::Upload) -> Result<Upload, Fault> {
     let arrival = match wire::Arrival::try_from(upload.arrival) {
         Ok(wire::Arrival::Push) => Arrival::Push,
-        Ok(wire::Arrival::Ingest) => Arrival::Ingest { from_nanos: upload.from_nanos },
+        Ok(wire::Arrival::Ingest) => {
+            Arrival::Ingest { from_nanos: upload.from_nanos, duration_nanos: upload.duration_nanos }
+        }
         Ok(wire::Arrival::Otlp) => Arrival::Otlp,
         Err(_) => return Err(malformed("the kind of an upload")),
     };
@@ -173,9 +176,11 @@ mod tests {
     fn uploads_round_trip() {
         let reception = Reception { nanos: -7, profile_id: ProfileId([3; 16]) };
         let annotations = [Annotation::new("k", "v")];
-        for (arrival, spy) in
-            [(Arrival::Push, Spy::Dotnet), (Arrival::Ingest { from_nanos: 5 }, Spy::Other), (Arrival::Otlp, Spy::Rbspy)]
-        {
+        for (arrival, spy) in [
+            (Arrival::Push, Spy::Dotnet),
+            (Arrival::Ingest { from_nanos: 5, duration_nanos: 7 }, Spy::Other),
+            (Arrival::Otlp, Spy::Rbspy),
+        ] {
             let labels = [("a".to_owned(), "b".to_owned()), ("a".to_owned(), String::new())];
             let upload = RawProfile {
                 labels: labels.into(),

@@ -70,12 +70,7 @@ impl DistributorObserver for Recorder {
     }
 
     fn ignored(&self, tenant: &TenantId, notes: &Notes) {
-        self.metrics.limits.discarded(
-            Discard::Unknown,
-            tenant.as_str(),
-            notes.samples_dropped + notes.samples_lost + notes.lines_without_count,
-            0,
-        );
+        self.metrics.limits.discarded(Discard::Unknown, tenant.as_str(), notes.lost_items(), notes.lost_bytes());
         tracing::debug!(%tenant, ?notes, "parts of an upload were ignored");
     }
 }

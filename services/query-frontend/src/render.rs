@@ -1,18 +1,23 @@
 //! Handles `/pyroscope/render` and `/pyroscope/render-diff`, which return flame graphs in the JSON format of older
 //! clients and scripts.
 
+mod files;
+mod page;
+
 use std::collections::BTreeMap;
 
 use flamestore_flamegraph::series::{Aggregation, Grid, Series, SeriesOptions};
 use flamestore_flamegraph::timeline::{Timeline, render_step_seconds};
 use flamestore_flamegraph::{Diff, Flamegraph};
-use flamestore_model::{Fault, ProfileType, QueryText, Select, StackFilter, TimeRange, TypeWanted};
+use flamestore_model::{Fault, ProfileType, QueryText, Select, StackFilter, TimeRange, TypeWanted, Unit};
 use serde::Serialize;
 
 use crate::frontend::{Caller, Frontend};
 use crate::range;
 use crate::select::CheckedSelect;
 use crate::stacktraces::{MergeAnswer, MergeForm, MergeRequest};
+
+pub(crate) use files::FileFormat;
 
 /// A query text and its time range, not validated yet.
 #[derive(Debug, Clone)]
@@ -137,19 +142,6 @@ impl Frontend {
         })
     }
 
-    /// Handles `/pyroscope/render` with a DOT response. It is empty if no profile matches.
-    pub async fn render_dot(&self, caller: &Caller, selection: &Selection) -> Result<String, Fault> {
-        let merge = self.merge_request(caller, selection, MergeForm::Dot).await?;
-        self.dot(caller, merge).await
-    }
-
-    pub(crate) async fn dot(&self, caller: &Caller, merge: MergeRequest) -> Result<String, Fault> {
-        match self.select_merge_stacktraces(caller, merge).await? {
-            MergeAnswer::Dot(text) => Ok(text.unwrap_or_default()),
-            _ => Err(Fault::internal("the merge has another format than the requested DOT")),
-        }
-    }
-
     /// Handles `/pyroscope/render-diff`.
     pub async fn render_diff(&self, caller: &Caller, left: Selection, right: Selection) -> Result<Rendered, Fault> {
         let left = self.merge_request(caller, &left, MergeForm::Flamegraph).await.map_err(|f| f.at("left"))?;
@@ -182,9 +174,29 @@ impl Frontend {
         selection: &Selection,
         form: MergeForm,
     ) -> Result<MergeRequest, Fault> {
-        let query = QueryText::parse(&selection.query)?;
+        self.resolved(caller, QueryText::parse(&selection.query)?, selection, form).await
+    }
+
+    /// Resolves the profile type of the selection's query. A name like `checkout.cpu` has two meanings, and the second
+    /// one applies if only it has profiles.
+    pub(crate) async fn resolved(
+        &self,
+        caller: &Caller,
+        mut query: QueryText,
+        selection: &Selection,
+        form: MergeForm,
+    ) -> Result<MergeRequest, Fault> {
         let range = self.range_of(caller, &query, selection)?;
-        let profile_type = self.type_of(caller, &query, range).await?;
+        let mut stored = self.stored_types(caller, &query, range).await?;
+        if stored.is_empty()
+            && let Some(other) = QueryText::other_reading(&selection.query)
+        {
+            stored = self.stored_types(caller, &other, range).await?;
+            if !stored.is_empty() {
+                query = other;
+            }
+        }
+        let profile_type = query.profile_type.among(&stored)?;
         Ok(selection.merge_of(query, profile_type, form))
     }
 
@@ -288,18 +300,18 @@ impl Metadata {
     }
 
     pub(crate) fn of(name: &str, unit: &str, format: &'static str) -> Self {
-        let units = match name {
-            "inuse_objects" | "alloc_objects" | "goroutine" | "goroutines" | "samples" => "objects",
-            "cpu" => "samples",
-            _ => unit,
-        };
-        // Number of units in a second.
-        let sample_rate = match (name, unit) {
-            ("cpu", "seconds") => 1,
-            ("cpu", "milliseconds") => 1_000,
-            ("cpu", "microseconds") => 1_000_000,
-            ("cpu", _) => 1_000_000_000,
-            _ => 100,
+        const SECOND: i64 = 1_000_000_000;
+        // Clients show `samples` as time, with `sample_rate` of them in a second.
+        let (units, sample_rate) = match (name, Unit::parse(unit)) {
+            ("cpu", Unit::Time(nanos @ ..=SECOND)) => ("samples", (SECOND / nanos).unsigned_abs()),
+            (_, Unit::Time(1)) => ("nanoseconds", 100),
+            (_, Unit::Bytes(1)) => ("bytes", 100),
+            ("inuse_objects" | "alloc_objects" | "goroutine" | "goroutines" | "samples", Unit::Count) => {
+                ("objects", 100)
+            }
+            // The rate of these samples is not known.
+            (_, Unit::Count) if name == "cpu" => ("count", 100),
+            _ => (unit, 100),
         };
         Metadata { format, spy_name: "", sample_rate, units: units.to_owned(), name: name.to_owned() }
     }
@@ -324,6 +336,31 @@ impl From<Timeline> for TimelineJson {
             samples: line.samples,
             duration_delta: line.step_seconds,
             watermarks: None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_metadata_follows_from_the_unit() {
+        for (name, unit, expected) in [
+            ("cpu", "nanoseconds", ("samples", 1_000_000_000)),
+            ("cpu", "us", ("samples", 1_000_000)),
+            ("cpu", "Millisecond", ("samples", 1000)),
+            ("cpu", "s", ("samples", 1)),
+            ("cpu", "hours", ("hours", 100)),
+            ("cpu", "samples", ("count", 100)),
+            ("wall", "ns", ("nanoseconds", 100)),
+            ("space", "B", ("bytes", 100)),
+            ("space", "kilobytes", ("kilobytes", 100)),
+            ("samples", "bytes", ("bytes", 100)),
+            ("samples", "count", ("objects", 100)),
+        ] {
+            let metadata = Metadata::of(name, unit, "single");
+            assert_eq!((metadata.units.as_str(), metadata.sample_rate), expected, "{name} {unit}");
         }
     }
 }

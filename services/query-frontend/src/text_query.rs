@@ -13,7 +13,7 @@ impl Frontend {
     pub async fn run_text_query(&self, caller: &Caller, selection: &Selection) -> Result<Rendered, Fault> {
         match Question::parse(&selection.query)? {
             Question::One(query) => {
-                let merge = self.one(caller, query, selection, MergeForm::Flamegraph).await?;
+                let merge = self.resolved(caller, query, selection, MergeForm::Flamegraph).await?;
                 self.flamegraph_with_timeline(caller, merge, None, Aggregation::Sum).await
             }
             Question::Versus(left, right) => {
@@ -33,21 +33,9 @@ impl Frontend {
         form: MergeForm,
     ) -> Result<MergeRequest, Fault> {
         match Question::parse(&selection.query)? {
-            Question::One(query) => self.one(caller, query, selection, form).await,
+            Question::One(query) => self.resolved(caller, query, selection, form).await,
             Question::Versus(..) => Err(Fault::invalid("a comparison requires format=json")),
         }
-    }
-
-    async fn one(
-        &self,
-        caller: &Caller,
-        query: QueryText,
-        selection: &Selection,
-        form: MergeForm,
-    ) -> Result<MergeRequest, Fault> {
-        let range = self.range_of(caller, &query, selection)?;
-        let profile_type = self.type_of(caller, &query, range).await?;
-        Ok(selection.merge_of(query, profile_type, form))
     }
 
     /// Resolves a short type name for both sides of a comparison. If several stored types match, chooses one that both

@@ -1,36 +1,28 @@
 //! Formats values with a readable unit, and percentages.
 
-/// Units of one quantity, with their names and factors.
+use flamestore_model::Unit as SampleUnit;
+
+/// The units in which one quantity is shown.
 struct Family {
-    /// (names, label, factor), sorted by factor.
-    units: &'static [(&'static [&'static str], &'static str, f64)],
+    /// Labels and sizes, sorted by size.
+    units: &'static [(&'static str, f64)],
     /// Index of the unit for values that are smaller than the smallest unit.
     default: usize,
 }
 
-const FAMILIES: [Family; 2] = [
-    Family {
-        units: &[
-            (&["ns", "nanosecond"], "ns", 1e-9),
-            (&["us", "μs", "microsecond"], "us", 1e-6),
-            (&["ms", "millisecond"], "ms", 1e-3),
-            (&["s", "sec", "second"], "s", 1.0),
-            (&["hour", "hrs", "hr"], "hrs", 3600.0),
-        ],
-        default: 3,
-    },
-    Family {
-        units: &[
-            (&["b", "byte"], "B", 1.0),
-            (&["kb", "kbyte", "kilobyte"], "kB", 1024.0),
-            (&["mb", "mbyte", "megabyte"], "MB", 1048576.0),
-            (&["gb", "gbyte", "gigabyte"], "GB", 1073741824.0),
-            (&["tb", "tbyte", "terabyte"], "TB", 1099511627776.0),
-            (&["pb", "pbyte", "petabyte"], "PB", 1125899906842624.0),
-        ],
-        default: 0,
-    },
-];
+const TIMES: Family =
+    Family { units: &[("ns", 1e-9), ("us", 1e-6), ("ms", 1e-3), ("s", 1.0), ("hrs", 3600.0)], default: 3 };
+const SIZES: Family = Family {
+    units: &[
+        ("B", 1.0),
+        ("kB", 1024.0),
+        ("MB", 1048576.0),
+        ("GB", 1073741824.0),
+        ("TB", 1099511627776.0),
+        ("PB", 1125899906842624.0),
+    ],
+    default: 0,
+};
 
 /// The unit of all values of a graph.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -44,16 +36,18 @@ impl Unit {
     /// total has another unit and is more than 100 times as large, it is the unit of 100 times the smallest value,
     /// which is then shown as at least 0.01.
     pub(super) fn fitting(sample_unit: &str, lightest: i64, total: i64) -> Unit {
-        let Some((family, factor)) = find(sample_unit) else {
-            return Unit { factor: 1.0, label: "" };
+        let (family, factor) = match SampleUnit::parse(sample_unit) {
+            SampleUnit::Time(nanos) => (TIMES, nanos as f64 / 1e9),
+            SampleUnit::Bytes(bytes) => (SIZES, bytes as f64),
+            SampleUnit::Count => return Unit { factor: 1.0, label: "" },
         };
         let natural = |value: f64| {
-            let fits = family.units.iter().rposition(|(_, _, size)| value * factor / size >= 1.0);
+            let fits = family.units.iter().rposition(|(_, size)| value * factor / size >= 1.0);
             fits.unwrap_or(family.default)
         };
         let (small, large) = (lightest as f64, total as f64);
         let far_apart = natural(small) != natural(large) && small * 100.0 < large;
-        let (_, label, size) = family.units[natural(if far_apart { small * 100.0 } else { small })];
+        let (label, size) = family.units[natural(if far_apart { small * 100.0 } else { small })];
         Unit { factor: factor / size, label }
     }
 
@@ -65,16 +59,6 @@ impl Unit {
             number => format!("{number}{}", self.label),
         }
     }
-}
-
-fn find(unit: &str) -> Option<(&'static Family, f64)> {
-    let name = unit.to_lowercase();
-    let singular = name.strip_suffix('s').filter(|s| !s.is_empty()).unwrap_or(&name);
-    FAMILIES.iter().find_map(|family| {
-        let (_, _, factor) =
-            family.units.iter().find(|(names, ..)| names.contains(&name.as_str()) || names.contains(&singular))?;
-        Some((family, *factor))
-    })
 }
 
 /// Formats a percentage with two decimals from 1% on, and with two significant digits below. Values that round to 100%
@@ -117,6 +101,8 @@ mod tests {
         assert_eq!(label("nanoseconds", 5_000_000_000, 7_200_000_000_000, 7_200_000_000_000), "7200s");
         assert_eq!(label("bytes", 524_288, 1 << 30, 1 << 30), "1024MB");
         assert_eq!(label("bytes", 512, 2048, 512), "512B");
+        assert_eq!(label("\u{b5}s", 2000, 5000, 2500), "2.50ms");
+        assert_eq!(label("kilobytes", 2048, 4096, 3072), "3MB");
         assert_eq!(label("count", 1, 2647, 2647), "2647");
         assert_eq!(label("count", 1, 2647, 0), "0");
         assert_eq!(label("", 1, 1, 1), "1");

@@ -34,7 +34,9 @@ pub(super) struct Chunk<'a> {
     bytes: &'a [u8],
     pub(super) pools_at: usize,
     pub(super) metadata_at: usize,
-    pub(super) ticks_per_second: i64,
+    ticks_per_second: i64,
+    pub(super) start_nanos: i64,
+    pub(super) duration_nanos: i64,
 }
 
 /// Returns the first chunk and the remaining recording.
@@ -48,6 +50,11 @@ pub(super) fn split(recording: &[u8]) -> Result<(Chunk<'_>, &[u8]), Broken> {
         let bytes = header.get(at..at + 8).and_then(|b| b.first_chunk()).copied().unwrap_or_default();
         i64::from_be_bytes(bytes)
     };
+    if header.get(4..6) == Some(&[0, 0]) {
+        return Err(Broken::Malformed(
+            "it has the layout 0.9 of Oracle JDK 7 and 8 and of async-profiler 1: record with a later version",
+        ));
+    }
     if !matches!(header.get(4..6), Some([0, 1 | 2])) {
         return Err(Broken::Malformed("its version is neither 1 nor 2"));
     }
@@ -62,7 +69,14 @@ pub(super) fn split(recording: &[u8]) -> Result<(Chunk<'_>, &[u8]), Broken> {
         let offset = usize::try_from(number(at)).ok().filter(|o| (HEADER_BYTES..bytes.len()).contains(o));
         offset.ok_or(Broken::Malformed("an offset in a header points outside of the chunk"))
     };
-    let chunk = Chunk { bytes, pools_at: offset(16)?, metadata_at: offset(24)?, ticks_per_second: number(56).max(1) };
+    let chunk = Chunk {
+        bytes,
+        pools_at: offset(16)?,
+        metadata_at: offset(24)?,
+        ticks_per_second: number(56).max(1),
+        start_nanos: number(32),
+        duration_nanos: number(40).max(0),
+    };
     Ok((chunk, rest))
 }
 
@@ -75,6 +89,12 @@ pub(super) fn next(recording: &[u8]) -> &[u8] {
 impl<'a> Chunk<'a> {
     pub(super) fn len(&self) -> usize {
         self.bytes.len()
+    }
+
+    /// Converts ticks of the chunk's clock.
+    pub(super) fn nanos(&self, ticks: i64) -> i64 {
+        let nanos = i128::from(ticks) * 1_000_000_000 / i128::from(self.ticks_per_second);
+        i64::try_from(nanos).unwrap_or(i64::MAX)
     }
 
     /// Returns the type of the event at an offset, and a cursor over its fields.

@@ -27,6 +27,8 @@ const METADATA_EVENT: i64 = 0;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub(super) enum Slot {
+    StartTime,
+    SampledThread,
     StackTrace,
     State,
     Duration,
@@ -58,6 +60,8 @@ const SLOTS: usize = Slot::Frames as usize + 1;
 
 fn slot(name: &str) -> Option<Slot> {
     Some(match name {
+        "startTime" => Slot::StartTime,
+        "sampledThread" => Slot::SampledThread,
         "stackTrace" => Slot::StackTrace,
         "state" => Slot::State,
         "duration" => Slot::Duration,

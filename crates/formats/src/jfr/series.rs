@@ -3,23 +3,22 @@
 use std::borrow::Cow;
 
 use flamestore_model::labels::names;
-use flamestore_model::{Fault, FaultId, time_text};
+use flamestore_model::{Fault, FaultId};
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
 use flamestore_pprof::{CUT_FRAME, Mapping, Spy};
 use hashbrown::HashMap;
 
-use crate::arrival::Arrival;
 use crate::caps::{DecodeLimits, TruncatedStack, or_unlimited, profile_too_large};
-use crate::ingest::Upload;
+use crate::ingest::{DEFAULT_PERIOD_NANOS, Lasted, PERF_EVENT, Upload};
 use crate::ingested::{Ingested, Notes, RawProfile};
 use crate::jfr::chunk::{Broken, Chunk};
 use crate::jfr::labels::LabelsSnapshot;
 use crate::jfr::metadata::{Record, Slot, Types};
 use crate::jfr::pools::Pools;
+use crate::jfr::sampling::{EXECUTION_SAMPLE, Sampling, Settings, WALL_CLOCK_SAMPLE, Weight};
 
 type Map<K, V> = HashMap<K, V, foldhash::fast::RandomState>;
 
-const NANOS_PER_SECOND: i64 = 1_000_000_000;
 /// Approximate memory of objects without their texts, for the size limit.
 const SERIES_BYTES: usize = 4096;
 const SAMPLE_BYTES: usize = 160;
@@ -27,17 +26,10 @@ const STACK_BYTES: usize = 96;
 const LOCATION_BYTES: usize = 128;
 const NAME_BYTES: usize = 96;
 const KNOWN_BYTES: usize = 32;
-/// Maximum length of the name of the sampled event.
-const MAX_ACTIVE_EVENT_BYTES: usize = 1024;
 const SPAN_NAME: &str = "span_name";
 const JFR_EVENT: &str = "jfr_event";
 /// Available since JDK 25. If these events exist, CPU time is computed from them only.
 const CPU_TIME_SAMPLE: &str = "jdk.CPUTimeSample";
-const EXECUTION_SAMPLE: &str = "jdk.ExecutionSample";
-const WALL_CLOCK_SAMPLE: &str = "profiler.WallClockSample";
-const ACTIVE_SETTING: &str = "jdk.ActiveSetting";
-/// Maximum plausible time between two samples.
-const MAX_INTERVAL_NANOS: i64 = 3600 * NANOS_PER_SECOND;
 
 /// The profile type of an event type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -52,6 +44,8 @@ enum ProfileKind {
     Live,
     Malloc,
     MethodTrace,
+    MethodCalls,
+    PerfEvents,
 }
 
 /// Names and units of a profile type.
@@ -90,6 +84,8 @@ impl ProfileKind {
             }
             ProfileKind::Live => ("memory", &[("live", "count")], ("objects", "count")),
             ProfileKind::MethodTrace => ("method", &[("calls", "count"), ("duration", "nanoseconds")], ("", "")),
+            ProfileKind::MethodCalls => ("method", &[("calls", "count")], ("", "")),
+            ProfileKind::PerfEvents => ("perf", &[("events", "count")], ("", "")),
             ProfileKind::Malloc => ("memory", &[("malloc_objects", "count"), ("malloc_bytes", "bytes")], ("", "")),
         };
         Shape { name, columns, period_type }
@@ -104,7 +100,6 @@ enum Event {
     CpuTimeSample,
     CpuTimeSamplesLost,
     WallClockSample,
-    ActiveSetting,
     /// Counts one, and the amount in a field.
     Amount(ProfileKind, Slot),
     /// Counts one, and its duration in ticks.
@@ -120,7 +115,6 @@ impl Event {
             CPU_TIME_SAMPLE => Event::CpuTimeSample,
             "jdk.CPUTimeSamplesLost" => Event::CpuTimeSamplesLost,
             WALL_CLOCK_SAMPLE => Event::WallClockSample,
-            ACTIVE_SETTING => Event::ActiveSetting,
             "jdk.ObjectAllocationInNewTLAB" => Event::Amount(ProfileKind::AllocInNewTlab, Slot::TlabSize),
             "jdk.ObjectAllocationOutsideTLAB" => Event::Amount(ProfileKind::AllocOutsideTlab, Slot::AllocationSize),
             "jdk.ObjectAllocationSample" => Event::Amount(ProfileKind::AllocSample, Slot::Weight),
@@ -143,21 +137,15 @@ struct Correlation {
     trace_id: (i64, i64),
 }
 
-/// Time between two samples of a thread in nanoseconds.
-#[derive(Debug, Clone, Copy)]
-struct Intervals {
-    cpu: i64,
-    /// The interval of wall-clock samples that are recorded together with CPU samples.
-    wall: i64,
-}
-
 /// The aggregated events of all chunks of a recording.
 pub(super) struct Recording<'c> {
     caps: &'c DecodeLimits,
-    /// Sample intervals from the recording, or from the request if the recording has none.
-    intervals: Intervals,
-    /// The event that the profiler samples, according to the settings read so far.
-    active_event: String,
+    /// The period of the request, for a recording without an interval.
+    period_nanos: Option<i64>,
+    /// The sampling of the last chunk that has settings.
+    sampling: Sampling,
+    /// Start and end of each chunk.
+    spans: Vec<(i64, i64)>,
     series: Vec<Series>,
     by_key: Map<(ProfileKind, String), usize>,
     /// The frame names of all chunks.
@@ -167,11 +155,12 @@ pub(super) struct Recording<'c> {
 }
 
 impl<'c> Recording<'c> {
-    pub(super) fn new(period_nanos: i64, caps: &'c DecodeLimits) -> Self {
+    pub(super) fn new(period_nanos: Option<i64>, caps: &'c DecodeLimits) -> Self {
         Recording {
             caps,
-            intervals: Intervals { cpu: period_nanos, wall: period_nanos },
-            active_event: String::new(),
+            period_nanos,
+            sampling: Settings::default().sampling(period_nanos.unwrap_or(DEFAULT_PERIOD_NANOS)),
+            spans: Vec::new(),
             series: Vec::new(),
             by_key: Map::default(),
             names: Vec::new(),
@@ -181,21 +170,26 @@ impl<'c> Recording<'c> {
     }
 
     /// Aggregates the events of a chunk. `notes` counts invalid events, samples without a stack and samples that the
-    /// profiler reported as lost.
+    /// profiler reported as lost. Nothing of a malformed chunk is kept.
     pub(super) fn chunk<'a>(&mut self, chunk: Chunk<'a>, notes: &mut Notes) -> Result<(), Broken> {
+        chunk.events().try_for_each(|event| event.map(drop))?;
         let mut types = Types::read(&chunk)?;
         let pools = Pools::read(&chunk, &mut types)?;
         let mut kinds: Map<i64, Option<Event>> = Map::default();
         // Caches names and stacks of this chunk by key.
         let mut cache = ChunkCache {
             pools: &pools,
-            ticks_per_second: chunk.ticks_per_second,
+            chunk,
             has_cpu_time: has_event(&chunk, &types, CPU_TIME_SAMPLE),
             methods: Map::default(),
             stacks: Map::default(),
         };
         let mut record = Record::default();
-        self.settings(&chunk, &mut types, &pools, &mut record);
+        if let Some(settings) = Settings::read(&chunk, &mut types, &pools) {
+            self.sampling = settings.sampling(self.period_nanos.unwrap_or(DEFAULT_PERIOD_NANOS));
+        }
+        self.sampling.observe(&chunk, &mut types, self.period_nanos);
+        self.spans.push((chunk.start_nanos, chunk.start_nanos.saturating_add(chunk.duration_nanos)));
         for event in chunk.events() {
             let (id, mut cursor) = event?;
             let kind = match kinds.get(&id) {
@@ -219,36 +213,6 @@ impl<'c> Recording<'c> {
         Ok(())
     }
 
-    /// Reads the sampling intervals, which may follow the samples. They also apply to the next chunks.
-    fn settings<'a>(&mut self, chunk: &Chunk<'a>, types: &mut Types, pools: &Pools<'a>, record: &mut Record<'a>) {
-        if !types.has_name(ACTIVE_SETTING) {
-            return;
-        }
-        for (id, mut cursor) in chunk.events().map_while(Result::ok) {
-            if types.name(id) != Some(ACTIVE_SETTING) || types.value(id, &mut cursor, record).is_err() {
-                continue;
-            }
-            let of_wall = match types.name(record.number(Slot::Id)) {
-                Some(EXECUTION_SAMPLE) => false,
-                Some(WALL_CLOCK_SAMPLE) => true,
-                _ => continue,
-            };
-            let name = pools.resolve(record.text(Slot::Name)).unwrap_or_default();
-            let slot = match &*name {
-                "wall" => &mut self.intervals.wall,
-                "interval" | "period" if of_wall => &mut self.intervals.wall,
-                "interval" | "period" => &mut self.intervals.cpu,
-                _ => continue,
-            };
-            // Values like `everyChunk` are not intervals.
-            let value = pools.resolve(record.text(Slot::Value)).unwrap_or_default();
-            let nanos = value.trim().parse().ok().or_else(|| time_text::parse_duration(&value));
-            if let Some(nanos) = nanos.filter(|nanos| (1..=MAX_INTERVAL_NANOS).contains(nanos)) {
-                *slot = nanos;
-            }
-        }
-    }
-
     fn event<'a>(
         &mut self,
         kind: Event,
@@ -257,27 +221,10 @@ impl<'c> Recording<'c> {
         notes: &mut Notes,
     ) -> Result<(), Broken> {
         let has_stack = match kind {
-            Event::ActiveSetting => {
-                let name = cache.pools.resolve(record.text(Slot::Name));
-                if name.as_deref() == Some("event") {
-                    let value = cache.pools.resolve(record.text(Slot::Value)).unwrap_or_default();
-                    if value.len() <= MAX_ACTIVE_EVENT_BYTES {
-                        self.active_event = value.into_owned();
-                    }
-                }
-                true
-            }
-            Event::ExecutionSample => {
-                let state = cache.pools.state(record.number(Slot::State));
-                // CPU time must not be counted twice.
-                let is_cpu = state != "STATE_SLEEPING" && !cache.has_cpu_time;
-                let cpu = !is_cpu || self.count(ProfileKind::Cpu, [self.intervals.cpu, 0], cache, record)?;
-                let is_wall = self.active_event == "wall";
-                (!is_wall || self.count(ProfileKind::Wall, [self.intervals.cpu, 0], cache, record)?) && cpu
-            }
+            Event::ExecutionSample => self.execution_sample(cache, record)?,
             Event::CpuTimeSample if record.number(Slot::Failed) != 0 => false,
             Event::CpuTimeSample => {
-                let time = cache.nanos(record.number(Slot::SamplingPeriod));
+                let time = cache.chunk.nanos(record.number(Slot::SamplingPeriod));
                 self.count(ProfileKind::Cpu, [time, 0], cache, record)?
             }
             Event::CpuTimeSamplesLost => {
@@ -287,23 +234,60 @@ impl<'c> Recording<'c> {
             Event::WallClockSample => {
                 // Consecutive idle samples are one event, which may contain their total time. If there are many
                 // threads, each is sampled less often than once per interval.
-                let estimate = record.number(Slot::Samples).max(1).saturating_mul(self.intervals.wall);
-                let time = estimate.max(cache.nanos(record.number(Slot::TimeSpan)));
-                let state = cache.pools.state(record.number(Slot::State));
-                if state == "STATE_RUNNABLE" && self.active_event == "wall" {
-                    self.count(ProfileKind::Cpu, [time, 0], cache, record)?;
-                }
-                self.count(ProfileKind::Wall, [time, 0], cache, record)?
+                let estimate = record.number(Slot::Samples).max(1).saturating_mul(self.sampling.wall_nanos);
+                let time = estimate.max(cache.chunk.nanos(record.number(Slot::TimeSpan)));
+                self.wall_clock_sample(time, cache, record)?
             }
             Event::Amount(profile_kind, slot) => self.count(profile_kind, [1, record.number(slot)], cache, record)?,
             Event::Lasting(profile_kind) => {
-                let time = cache.nanos(record.number(Slot::Duration));
+                let time = cache.chunk.nanos(record.number(Slot::Duration));
                 self.count(profile_kind, [1, time], cache, record)?
             }
             Event::Single(profile_kind) => self.count(profile_kind, [1, 0], cache, record)?,
         };
         notes.samples_dropped += u64::from(!has_stack);
         Ok(())
+    }
+
+    fn execution_sample(&mut self, cache: &mut ChunkCache<'_, '_>, record: &Record<'_>) -> Result<bool, Broken> {
+        let state = cache.pools.state(record.number(Slot::State));
+        // Before version 4, and with `nobatch`, async-profiler writes wall-clock samples as execution samples. Only they
+        // have a state if another event is sampled, too.
+        if self.sampling.has_wall_clock && (state != "STATE_DEFAULT" || self.sampling.event == "wall") {
+            return self.wall_clock_sample(self.sampling.wall_nanos, cache, record);
+        }
+        let (profile_kind, value) = match self.sampling.execution {
+            // CPU time must not be counted twice.
+            Weight::Nanos(_) if state == "STATE_SLEEPING" || cache.has_cpu_time => return Ok(true),
+            Weight::Nanos(nanos) => (ProfileKind::Cpu, nanos),
+            Weight::Calls(calls) => (ProfileKind::MethodCalls, calls),
+            Weight::Events(events) => (ProfileKind::PerfEvents, events),
+        };
+        self.count(profile_kind, [value, 0], cache, record)
+    }
+
+    /// Adds wall-clock time. If that is the sampled event, the time of running threads is CPU time, too.
+    fn wall_clock_sample(
+        &mut self,
+        nanos: i64,
+        cache: &mut ChunkCache<'_, '_>,
+        record: &Record<'_>,
+    ) -> Result<bool, Broken> {
+        if self.sampling.event == "wall" && cache.pools.state(record.number(Slot::State)) != "STATE_SLEEPING" {
+            self.count(ProfileKind::Cpu, [nanos, 0], cache, record)?;
+        }
+        self.count(ProfileKind::Wall, [nanos, 0], cache, record)
+    }
+
+    /// Returns the time that the chunks cover. With `jfrsync`, those of the JDK and of async-profiler overlap.
+    fn covered_nanos(&mut self) -> i64 {
+        self.spans.sort_unstable();
+        let (mut covered, mut latest) = (0i64, i64::MIN);
+        for (start, end) in &self.spans {
+            covered = covered.saturating_add(end.saturating_sub(latest.max(*start)).max(0));
+            latest = latest.max(*end);
+        }
+        covered
     }
 
     /// Adds an event to the values of its stack. Returns false if it has no stack.
@@ -348,18 +332,21 @@ impl<'c> Recording<'c> {
     /// Returns the series of a profile type for the active event.
     fn series(&mut self, profile_kind: ProfileKind) -> Result<usize, Broken> {
         // Most events belong to one of the recently added series.
-        let is_it = |s: &Series| s.profile_kind == profile_kind && s.event == self.active_event;
+        let is_it = |s: &Series| s.profile_kind == profile_kind && s.event == self.sampling.event;
         if let Some(at) = self.series.iter().rev().take(4).position(is_it) {
             return Ok(self.series.len() - 1 - at);
         }
-        if let Some(at) = self.by_key.get(&(profile_kind, self.active_event.clone())) {
+        if let Some(at) = self.by_key.get(&(profile_kind, self.sampling.event.clone())) {
             return Ok(*at);
         }
-        self.spend(SERIES_BYTES + self.active_event.len())?;
+        self.spend(SERIES_BYTES + self.sampling.event.len())?;
         let at = self.series.len();
-        self.by_key.insert((profile_kind, self.active_event.clone()), at);
-        let period = if profile_kind == ProfileKind::Wall { self.intervals.wall } else { self.intervals.cpu };
-        self.series.push(Series::new(profile_kind, self.active_event.clone(), period));
+        self.by_key.insert((profile_kind, self.sampling.event.clone()), at);
+        let period = match self.sampling.execution {
+            Weight::Nanos(nanos) if profile_kind != ProfileKind::Wall => nanos,
+            _ => self.sampling.wall_nanos,
+        };
+        self.series.push(Series::new(profile_kind, self.sampling.event.clone(), period));
         Ok(at)
     }
 
@@ -465,14 +452,20 @@ impl<'c> Recording<'c> {
         snapshot: &LabelsSnapshot,
         out: &mut Ingested,
     ) -> Result<(), Fault> {
+        let duration_nanos = upload.duration_nanos(Lasted::Exactly(self.covered_nanos()));
         let mut built = 0usize;
         for series in std::mem::take(&mut self.series).into_iter().filter(|series| !series.samples.is_empty()) {
             let mut labels = upload.labels_with_service(series.profile_kind.shape().name, &upload.name.app);
             if !series.event.is_empty() {
                 labels.push((JFR_EVENT.to_owned(), series.event.clone()));
             }
+            if series.profile_kind == ProfileKind::PerfEvents {
+                labels.push((PERF_EVENT.to_owned(), series.event.clone()));
+            }
             let max_bytes = or_unlimited(self.caps.max_profile_bytes);
-            let pprof = series.finish(upload, snapshot, max_bytes).filter(|pprof| pprof.len() <= max_bytes);
+            let pprof = series
+                .finish(upload.from_nanos, duration_nanos, snapshot, max_bytes)
+                .filter(|pprof| pprof.len() <= max_bytes);
             let Some(pprof) = pprof else { return Err(profile_too_large(self.caps)) };
             built += pprof.len();
             if built > self.caps.max_inflated_bytes {
@@ -482,7 +475,7 @@ impl<'c> Recording<'c> {
                 labels: labels.into(),
                 pprof: pprof.into(),
                 spy: Spy::Other,
-                arrival: Arrival::Ingest { from_nanos: upload.from_nanos },
+                arrival: upload.arrival(),
                 decoded: None,
                 identity: crate::Identity::Clock,
             });
@@ -494,19 +487,12 @@ impl<'c> Recording<'c> {
 /// Cached lookups in the pools of a chunk.
 struct ChunkCache<'p, 'a> {
     pools: &'p Pools<'a>,
-    ticks_per_second: i64,
+    chunk: Chunk<'a>,
     /// Whether the chunk has events with their CPU time.
     has_cpu_time: bool,
     /// Index of the frame name by method key. `None` if the method is unknown.
     methods: Map<i64, Option<u32>>,
     stacks: Map<(usize, i64), Option<u32>>,
-}
-
-impl ChunkCache<'_, '_> {
-    fn nanos(&self, ticks: i64) -> i64 {
-        let nanos = i128::from(ticks) * i128::from(NANOS_PER_SECOND) / i128::from(self.ticks_per_second);
-        i64::try_from(nanos).unwrap_or(i64::MAX)
-    }
 }
 
 /// Returns whether a chunk has an event with this name.
@@ -593,9 +579,15 @@ impl Series {
     }
 
     /// Returns the pprof, or `None` if it would exceed `max_bytes`.
-    fn finish(mut self, upload: &Upload<'_>, snapshot: &LabelsSnapshot, max_bytes: usize) -> Option<Vec<u8>> {
-        self.writer.time_nanos(upload.from_nanos);
-        self.writer.duration_nanos(upload.until_nanos.saturating_sub(upload.from_nanos).max(0));
+    fn finish(
+        mut self,
+        time_nanos: i64,
+        duration_nanos: i64,
+        snapshot: &LabelsSnapshot,
+        max_bytes: usize,
+    ) -> Option<Vec<u8>> {
+        self.writer.time_nanos(time_nanos);
+        self.writer.duration_nanos(duration_nanos);
         let columns = self.profile_kind.shape().columns.len();
         let mut bytes = 0usize;
         for counts in &self.samples {

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::protobuf::write::{bytes, number, varint};
-use crate::testing::{folded, ingest};
+use crate::testing::{duration, folded, ingest};
 
 const EXECUTION_SAMPLE: u64 = 100;
 const WALL_CLOCK_SAMPLE: u64 = 101;
@@ -141,7 +141,15 @@ fn metadata() -> Vec<u8> {
 /// method.
 fn pools() -> Vec<u8> {
     let symbols = [numbers(&[21, 3, 1]), text("a/B"), varint(2), text("main"), varint(3), text("run")].concat();
-    let states = [numbers(&[25, 2, 1]), text("STATE_RUNNABLE"), varint(2), text("STATE_SLEEPING")].concat();
+    let states = [
+        numbers(&[25, 3, 0]),
+        text("STATE_DEFAULT"),
+        varint(1),
+        text("STATE_RUNNABLE"),
+        varint(2),
+        text("STATE_SLEEPING"),
+    ]
+    .concat();
     let pools = [
         numbers(&[0, 0, 0, 0, 5]),
         symbols,
@@ -268,6 +276,85 @@ fn sampling_intervals_may_follow_the_samples() {
 }
 
 #[test]
+fn the_interval_of_async_profiler_is_in_the_unit_of_its_event_and_0_is_the_default() {
+    let (events, calls) = ("svc.app perf:events:count::", "svc.app method:calls:count::");
+    for (version, event, interval, of_type, value) in [
+        ("4.1", "cpu", "0", CPU, 10_000_000),
+        ("4.1", "ctimer", "1000000", CPU, 1_000_000),
+        ("4.1", "page-faults", "200", events, 200),
+        ("4.1", "page-faults", "0", events, 1),
+        ("4.1", "cycles", "0", events, 1_000_000),
+        ("4.1", "cache-misses", "0", events, 1000),
+        ("4.1", "r4d2", "0", events, 1000),
+        ("4.1", "cpu/event=0xd2,umask=4/", "0", events, 1000),
+        ("4.1", "context-switches", "0", events, 2),
+        ("2.9", "context-switches", "0", events, 1),
+        ("4.1", "uprobe:/lib/libc.so.6+0x114790", "0", events, 1),
+        ("4.1", "G1CollectedHeap::humongous_obj_allocate", "0", events, 1),
+        ("4.1", "java.util.Properties.getProperty", "0", calls, 1),
+        ("4.1", "Calls.hit", "10", calls, 10),
+    ] {
+        let settings =
+            [setting(OTHER, "version", version), active_event(event), setting(EXECUTION_SAMPLE, "interval", interval)];
+        // Only the first chunk has the settings.
+        let recording = [chunk(&settings), chunk(&[execution_sample(2, 0)])].concat();
+        let ingested = read_bytes(recording).unwrap();
+        let [profile] = &ingested.profiles[..] else { panic!("{event}: {ingested:?}") };
+        assert_eq!(folded(profile), format!("{of_type} a/B.main {value}"), "{event}");
+        assert_eq!(profile.label("perf_event"), (of_type == events).then_some(event));
+    }
+}
+
+#[test]
+fn wall_clock_samples_have_their_own_interval() {
+    let wall = |stack: &str, nanos: i64| format!("svc.app wall:wall:nanoseconds:wall:nanoseconds {stack} {nanos}");
+    let interval = |name: &str, value: &str| setting(EXECUTION_SAMPLE, name, value);
+    for (value, nanos) in [("0", 50_000_000), ("20000000", 20_000_000)] {
+        for sample in [wall_clock_sample(1, 0), execution_sample(1, 2)] {
+            let events = [active_event("wall"), interval("interval", value), sample];
+            assert_eq!(read_events(&events), [wall("a/B.main;a/B.run", nanos)]);
+        }
+    }
+    // Version 3 writes the samples of both clocks as execution samples.
+    let settings = [active_event("cpu"), interval("interval", "0"), interval("wall", "0")].concat();
+    let events = [settings, execution_sample(1, 0), execution_sample(2, 1), execution_sample(2, 2)];
+    assert_eq!(read_events(&events), [format!("{CPU} a/B.main;a/B.run 10000000"), wall("a/B.main", 100_000_000)]);
+}
+
+#[test]
+fn without_settings_the_usual_distance_of_samples_is_their_time() {
+    let samples = [100, 120, 140, 900, 920].map(|millis| event(EXECUTION_SAMPLE, &numbers(&[millis, 2, 1, 0, 0])));
+    assert_eq!(read_events(&samples), [format!("{CPU} a/B.main 100000000")]);
+    let with_settings = [samples.concat(), setting(EXECUTION_SAMPLE, "period", "5 ms")];
+    assert_eq!(read_events(&with_settings), [format!("{CPU} a/B.main 25000000")]);
+}
+
+#[test]
+fn the_settings_of_a_recording_do_not_apply_to_the_next_one() {
+    let faults = chunk(&[active_event("page-faults"), execution_sample(2, 0)]);
+    let of_jdk = chunk(&[setting(EXECUTION_SAMPLE, "period", "20 ms"), execution_sample(2, 1)]);
+    let profiles: Vec<String> = read_bytes([faults, of_jdk].concat()).unwrap().profiles.iter().map(folded).collect();
+    assert_eq!(profiles, ["svc.app perf:events:count:: a/B.main 1".to_owned(), format!("{CPU} a/B.main 20000000")]);
+}
+
+#[test]
+fn the_duration_is_the_time_that_the_chunks_cover() {
+    const SECOND: i64 = 1_000_000_000;
+    let lasting = |(start, seconds): &(i64, i64)| {
+        let mut chunk = chunk(&[execution_sample(1, 1)]);
+        chunk[32..48].copy_from_slice(&[(start * SECOND).to_be_bytes(), (seconds * SECOND).to_be_bytes()].concat());
+        chunk
+    };
+    // The request has ten seconds.
+    for (spans, seconds) in
+        [(&[(100, 60), (160, 5)][..], 65), (&[(100, 60), (500, 1), (90, 20)], 71), (&[(100, 0)], 10)]
+    {
+        let ingested = read_bytes(spans.iter().flat_map(lasting).collect()).unwrap();
+        assert_eq!(duration(&ingested.profiles[0]), seconds * SECOND, "{spans:?}");
+    }
+}
+
+#[test]
 fn native_locks_and_traced_methods_are_read() {
     let events = [event(NATIVE_LOCK, &numbers(&[250, 2])), event(METHOD_TRACE, &numbers(&[3, 2]))];
     assert_eq!(
@@ -293,7 +380,11 @@ fn all_chunks_are_read_and_an_invalid_later_one_is_counted() {
     let two = [one.clone(), one.clone()].concat();
     assert_eq!(read_bytes(two.clone()).unwrap().profiles.len(), 1);
     let ingested = read_bytes(two[..two.len() - 3].to_vec()).unwrap();
-    assert_eq!((ingested.profiles.len(), ingested.notes.events_unreadable), (1, 1));
+    let told = format!("1 incomplete or damaged chunks of the recording ({} bytes)", one.len() - 3);
+    assert_eq!((ingested.profiles.len(), ingested.notes.to_string()), (1, told));
+    // The rest of a file with too many damaged chunks is counted, too.
+    let ingested = read_bytes([one, b"FLR\0".repeat(100)].concat()).unwrap();
+    assert_eq!(ingested.notes.bytes_of_chunks_unreadable, 400);
 }
 
 #[test]
@@ -312,7 +403,7 @@ fn an_invalid_chunk_does_not_affect_others() {
                 ingested.profiles.iter().map(folded).collect::<Vec<_>>(),
                 [format!("{CPU} a/B.main;a/B.run {value}")]
             );
-            assert!(ingested.notes.events_unreadable > 0);
+            assert_eq!(ingested.notes.bytes_of_chunks_unreadable, broken.len() as u64);
         }
         assert!(read_bytes(broken).is_err());
     }
@@ -324,6 +415,9 @@ fn an_invalid_recording_is_unprocessable() {
     for bytes in [b"text".to_vec(), vec![b'x'; 100], whole[..whole.len() - 1].to_vec()] {
         assert_eq!(read_bytes(bytes).unwrap_err().kind, flamestore_model::Kind::Unprocessable);
     }
+    let mut old = whole.clone();
+    old[4..8].copy_from_slice(&[0, 0, 0, 9]);
+    assert!(read_bytes(old).unwrap_err().message.contains("async-profiler 1"));
     let mut not_compressed = whole;
     not_compressed[67] = 0;
     assert!(read_bytes(not_compressed).unwrap_err().message.contains("compressed"));

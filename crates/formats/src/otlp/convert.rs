@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use flamestore_model::labels::names;
-use flamestore_model::{Fault, FaultId};
+use flamestore_model::{Fault, FaultId, Unit};
 use flamestore_pprof::decode::MAX_SAMPLE_TYPES;
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
 use flamestore_pprof::{CUT_FRAME, Spy};
@@ -18,8 +18,8 @@ use crate::otlp::revision::Revision;
 use crate::otlp::{Origin, Reader, broken, text_bytes};
 use crate::protobuf::{Fields, Value};
 
-/// The duration of a profile that does not contain one.
-const DEFAULT_DURATION_NANOS: i64 = 10_000_000_000;
+/// The period types of CPU time: that of OpenTelemetry, and the timers of async-profiler.
+const CPU_CLOCKS: [&str; 4] = ["cpu", "itimer", "ctimer", "perf_events"];
 const BUILD_ID: &[u8] = b"process.executable.build_id.gnu";
 /// The attribute with the frame type of a location.
 const FRAME_TYPE: &[u8] = b"profile.frame.type";
@@ -152,20 +152,30 @@ impl Types {
                 "OTLP: a profile has no sample_type, so the meaning of its values is unknown",
             ));
         }
-        let period_type = match head.period_type {
+        let mut period_type: (String, String) = match head.period_type {
             (0, 0) => Default::default(),
             indexes => pair(indexes)?,
         };
-        let is = |pair: &(String, String), kind: &str, unit: &str| pair.0 == kind && pair.1 == unit;
         let has_period = head.period != 0 && !period_type.0.is_empty();
-        let of_cpu = has_period && is(&period_type, "cpu", "nanoseconds");
-        let has_time = columns.iter().any(|c| is(c, "cpu", "nanoseconds"));
-        let timed = columns.iter().position(|c| of_cpu && !has_time && is(c, "samples", "count"));
-        if let Some(column) = timed.and_then(|at| columns.get_mut(at)) {
-            *column = ("cpu".to_owned(), "nanoseconds".to_owned());
+        let period_nanos = match Unit::parse(&period_type.1) {
+            Unit::Time(nanos) if has_period => Some(head.period.saturating_mul(nanos)),
+            _ => None,
+        };
+        let of_cpu = period_nanos.is_some() && CPU_CLOCKS.contains(&period_type.0.as_str());
+        let has_time =
+            columns.iter().any(|(kind, unit)| *kind == period_type.0 && matches!(Unit::parse(unit), Unit::Time(_)));
+        // async-profiler calls its counts like their clock.
+        let counts_periods = |(kind, unit): &(String, String)| {
+            unit == "count" && (of_cpu && kind == "samples" || *kind == period_type.0 && (of_cpu || kind == "wall"))
+        };
+        let timed = columns.iter().position(counts_periods).filter(|_| period_nanos.is_some() && !has_time);
+        let mut period = head.period;
+        if let Some((column, nanos)) = timed.and_then(|at| columns.get_mut(at)).zip(period_nanos) {
+            *column = (if of_cpu { "cpu" } else { "wall" }.to_owned(), "nanoseconds".to_owned());
+            (period_type, period) = (column.clone(), nanos);
         }
         let name = match &columns[..] {
-            _ if timed.is_some() => "process_cpu".to_owned(),
+            _ if timed.is_some() && of_cpu => "process_cpu".to_owned(),
             // A profile with both count and time exists only up to 1.7.
             [_, _, ..] if of_cpu => "process_cpu".to_owned(),
             _ if has_period => period_type.0.clone(),
@@ -175,7 +185,7 @@ impl Types {
         if name.is_empty() {
             return Err(Fault::of(FaultId::OtlpMalformed, "OTLP: the sample_type of a profile has no name"));
         }
-        Ok(Types { name, columns, period_type, period: head.period, timed })
+        Ok(Types { name, columns, period_type, period, timed })
     }
 
     /// Writes the values of a sample to `out`, one per column.
@@ -248,7 +258,7 @@ impl<'d, 'a> Builder<'d, 'a> {
             writer.period(&types.period_type.0, &types.period_type.1, types.period);
         }
         writer.time_nanos(head.time_nanos);
-        writer.duration_nanos(if head.duration_nanos > 0 { head.duration_nanos } else { DEFAULT_DURATION_NANOS });
+        writer.duration_nanos(head.duration_nanos.max(0));
         Builder {
             dictionary,
             writer,

@@ -8,7 +8,7 @@ use crate::testing::folded;
 
 const NOW: i64 = 1_795_000_205_000_000_000;
 const TIME: u64 = 1_795_000_200_000_000_000;
-const STRINGS: [&str; 12] = [
+const STRINGS: [&str; 16] = [
     "",
     "samples",
     "count",
@@ -21,6 +21,10 @@ const STRINGS: [&str; 12] = [
     "space",
     "bytes",
     "service.name",
+    "ms",
+    "itimer",
+    "ns",
+    "wall",
 ];
 
 fn read_export(body: &[u8]) -> Export {
@@ -109,6 +113,23 @@ fn counts_with_a_cpu_period_become_time() {
     assert_eq!(stacks(&export), [CPU]);
     let decoded = flamestore_pprof::decode(&export.ingested.profiles[0].pprof, 0).unwrap();
     assert_eq!((decoded.time_nanos, decoded.duration_nanos, decoded.period), (TIME as i64, 5_000_000_000, 1000));
+}
+
+#[test]
+fn the_period_may_have_any_unit_of_time_and_the_name_of_a_timer() {
+    let index = |text: &str| STRINGS.iter().position(|known| *known == text).unwrap() as u64;
+    let cpu = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
+    for (kind, clock, unit, of_type, value) in [
+        ("samples", "cpu", "ms", cpu, 60_000_000),
+        ("itimer", "itimer", "ns", cpu, 60),
+        ("wall", "wall", "ns", "wall:wall:nanoseconds:wall:nanoseconds", 60),
+        ("samples", "cpu", "count", "cpu:samples:count:cpu:count", 3),
+    ] {
+        let types = [value_type(1, index(kind), index("count")), value_type(5, index(clock), index(unit))].concat();
+        let export = read_export(&of_profile([types, bytes(2, sample(2, 3)), number(6, 20)].concat()));
+        assert_eq!(stacks(&export), [format!("svc {of_type} main {value}")]);
+        assert_eq!(crate::testing::duration(&export.ingested.profiles[0]), 0, "a missing duration is not invented");
+    }
 }
 
 #[test]

@@ -16,6 +16,9 @@ pub(super) const MAX_PROFILES: usize = 10_000;
 pub(super) struct File<'a> {
     #[serde(rename = "$schema", borrow, default)]
     pub(super) schema: Cow<'a, str>,
+    /// The program that wrote the file.
+    #[serde(borrow, default)]
+    pub(super) exporter: Option<Cow<'a, str>>,
     #[serde(borrow, default)]
     pub(super) shared: Shared<'a>,
     #[serde(borrow, default, deserialize_with = "profiles")]

@@ -20,6 +20,8 @@ pub(super) struct NestedNode<'a> {
     pub(super) name: Cow<'a, str>,
     pub(super) id: Index,
     pub(super) hit_count: Number,
+    /// Milliseconds, in the oldest CPU profiles.
+    pub(super) self_time: Number,
     /// Size of the objects that the function itself allocated.
     pub(super) bytes: Number,
     /// Index of the parent node.
@@ -39,6 +41,8 @@ struct JsonNode<'a> {
     id: Index,
     #[serde(default, alias = "selfSamplesCount")]
     hit_count: Number,
+    #[serde(default)]
+    self_time: Number,
     #[serde(default)]
     self_size: Number,
     #[serde(borrow, default)]
@@ -71,6 +75,7 @@ pub(super) fn nodes(head: &RawValue) -> Result<Vec<NestedNode<'_>>, Fault> {
             name: name.unwrap_or(Cow::Borrowed(ANONYMOUS)),
             id: node.id,
             hit_count: node.hit_count,
+            self_time: node.self_time,
             bytes: node.self_size,
             caller,
             depth,
