@@ -12,9 +12,12 @@ mod delete;
 mod diff;
 mod exits;
 mod fake;
+mod fleet;
 mod generated;
 mod push;
+mod quantities;
 mod query;
+mod regressions;
 
 /// The exit code and the output of `flamectl`.
 #[derive(Debug)]

@@ -66,6 +66,6 @@ fn a_selector_can_be_compared_with_an_earlier_time() {
     ran.failed(7, "left: there are no profiles of");
     run(&server, &["diff", "demo"]).failed(2, "both sides are the same");
     run(&server, &["diff", "demo", "nobody"]).failed(7, "right: there are no profiles of");
-    let ran = run(&server, &["diff", "demo", "demo", "--left-from", "now-50m"]);
+    let ran = run(&server, &["diff", "demo", "demo", "--left-from", "now-50m", "-o", "sums"]);
     assert!(ran.text().contains("not of the same length"), "{ran:?}");
 }

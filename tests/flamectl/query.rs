@@ -19,7 +19,7 @@ fn started() -> Server {
 #[test]
 fn every_output_format_shows_the_profile() {
     let server = started();
-    let query = |form: &str| run(&server, &["query", "demo", "-o", form]);
+    let query = |form: &str| run(&server, &["query", "demo", "--sums", "-o", form]);
 
     let table = query("table");
     let row = table.text().lines().find(|l| l.ends_with("  decode")).expect("a row of decode");
@@ -104,6 +104,13 @@ fn watch_prints_a_new_table_each_time_without_a_terminal() {
 }
 
 #[test]
+fn a_short_table_has_the_largest_self_values() {
+    let server = started();
+    let ran = run(&server, &["query", "demo", "--limit", "1"]);
+    assert!(ran.text().contains("60.00%  decode\n… and 4 more"), "{ran:?}");
+}
+
+#[test]
 fn colours_can_be_enabled() {
     let server = started();
     let ran = run(&server, &["query", "demo", "--color", "always"]);
@@ -126,7 +133,9 @@ fn function_tables_work_with_servers_that_do_not_support_them() {
             true => answer("200 OK", &pprof),
             false => answer(status, body),
         });
-        let json = run_at(&old, &["query", id, "-o", "json"], b"").json();
+        let ran = run_at(&old, &["query", id, "-o", "json"], b"");
+        assert!(ran.err.contains("the values are sums"), "{ran:?}");
+        let json = ran.json();
         assert_eq!(json["functions"][0], json!({"name": "work", "self": 30_000_000, "total": 30_000_000}));
         assert_eq!(json["functions"][1], json!({"name": "main", "self": 10_000_000, "total": 40_000_000}));
     }

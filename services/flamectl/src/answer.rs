@@ -4,13 +4,15 @@ use flamestore_flamegraph::tree::OTHER;
 use flamestore_flamegraph::{FunctionTable, Tree};
 
 use crate::merged::Selection;
-use crate::units::Measure;
+use crate::quantity::{Quantity, Values};
 
 /// Merged stacks with their query.
 #[derive(Debug)]
 pub(crate) struct Stacks {
     pub(crate) selection: Selection,
     pub(crate) tree: Tree,
+    /// `None` if the values are plain sums.
+    pub(crate) quantity: Option<Quantity>,
 }
 
 /// Functions with exact values, and their query.
@@ -18,16 +20,19 @@ pub(crate) struct Stacks {
 pub(crate) struct Functions {
     pub(crate) selection: Selection,
     pub(crate) table: FunctionTable,
+    /// `None` if the values are plain sums.
+    pub(crate) quantity: Option<Quantity>,
 }
 
 impl Stacks {
-    pub(crate) fn measure(&self) -> Measure {
-        self.selection.measure()
+    pub(crate) fn values(&self) -> Values<'_> {
+        Values { profile_type: &self.selection.profile_type, quantity: self.quantity, whole: self.tree.total() }
     }
+}
 
-    /// Returns the sum of all stacks.
-    pub(crate) fn total(&self) -> i64 {
-        self.tree.total()
+impl Functions {
+    pub(crate) fn values(&self) -> Values<'_> {
+        Values { profile_type: &self.selection.profile_type, quantity: self.quantity, whole: self.table.total }
     }
 }
 
@@ -117,13 +122,17 @@ pub(crate) mod tests {
         ]);
         let profile_type = ProfileType::parse("process_cpu:cpu:nanoseconds:cpu:nanoseconds").unwrap();
         let range = Range { from_ms: 1_795_000_000_000, until_ms: 1_795_003_600_000 };
-        Stacks { selection: Selection { profile_type, labels: r#"{service_name="checkout"}"#.into(), range }, tree }
+        Stacks {
+            selection: Selection { profile_type, labels: r#"{service_name="checkout"}"#.into(), range },
+            tree,
+            quantity: None,
+        }
     }
 
     /// The function table of the same sample data.
     pub(crate) fn functions() -> Functions {
-        let Stacks { selection, tree } = stacks();
-        Functions { selection, table: FunctionTable::of(&tree) }
+        let Stacks { selection, tree, quantity } = stacks();
+        Functions { selection, table: FunctionTable::of(&tree), quantity }
     }
 
     #[test]

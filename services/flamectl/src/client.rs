@@ -14,6 +14,7 @@ use flate2::read::MultiGzDecoder;
 use http::header::{ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, LOCATION};
 use http::{HeaderMap, Response, StatusCode};
 use prost::Message;
+use serde::de::DeserializeOwned;
 use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
 use ureq::{Agent, Body, RequestBuilder, SendBody};
 
@@ -207,6 +208,16 @@ impl Client {
         let post = self.with_headers(self.agent.post(format!("{}{path}", self.url)));
         let mut response = self.succeeded(post.send_empty())?;
         response.body_mut().read_to_string().map_err(|e| self.unreachable(&e))
+    }
+
+    /// Sends JSON and returns the JSON of the response.
+    pub(crate) fn post_json<A: DeserializeOwned>(&self, path: &str, request: &serde_json::Value) -> Result<A, Failure> {
+        let post = self.with_headers(self.agent.post(format!("{}{path}", self.url)));
+        let response = self.succeeded(post.header(CONTENT_TYPE, "application/json").send(request.to_string()))?;
+        let mut bytes = Vec::new();
+        let mut body = response.into_body().into_with_config().limit(MAX_ANSWER_BYTES).reader();
+        body.read_to_end(&mut bytes).map_err(|e| self.broken_off(&e))?;
+        serde_json::from_slice(&bytes).map_err(Failure::bad_answer)
     }
 
     /// Returns the failure for an incomplete response.

@@ -4,12 +4,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, ColorChoice, ValueEnum};
+use flamestore_compare::Warning;
 use flamestore_model::query_text::sides;
 
 use crate::answer::Functions;
 use crate::client::Client;
 use crate::failure::{Exit, Failure};
-use crate::merged::Selection;
+use crate::merged::{Selection, Weights};
 use crate::output::Output;
 use crate::paint::Paint;
 use crate::selector::Wanted;
@@ -19,13 +20,14 @@ use crate::{profile_type, query, selector};
 
 mod changes;
 mod condition;
+mod explained;
 mod json;
+mod sums;
 mod table;
 mod verdict;
 
 use changes::Changes;
 use condition::Condition;
-use verdict::Verdict;
 
 /// Compare two selections, or a selection with its past.
 ///
@@ -67,7 +69,7 @@ pub(crate) struct Diff {
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     right_until: Option<String>,
 
-    /// Exit with 1 if this condition is true, such as 'total>10%' or 'main.work self>5pp'. Can be repeated.
+    /// Exit with 1 if this condition is true, such as 'regression>5%' or 'main.work self>5pp'. Can be repeated.
     ///
     /// The grammar is at the end of this help.
     #[arg(long, value_name = "CONDITION", value_parser = Condition::parse)]
@@ -89,9 +91,11 @@ pub(crate) struct Diff {
 /// The forms of a comparison.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Form {
-    /// Every function with both sides and the change.
+    /// The functions that explain the difference, with their shares and their cost per instance.
     Table,
-    /// The same for scripts, with the result of each condition.
+    /// The plain sums of each function on both sides, and their change.
+    Sums,
+    /// Both for scripts, with the result of each condition.
     Json,
 }
 
@@ -132,22 +136,57 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     if left.profile_type != right.profile_type {
         return Err(Failure::usage(format!("{} cannot be compared with {}", left.profile_type, right.profile_type)));
     }
-    let left = query::functions(client, left, 0).map_err(|e| e.at("left"))?;
-    let right = query::functions(client, right, 0).map_err(|e| e.at("right"))?;
-    let compared = Compared::of(left, right);
-    let verdicts = verdict::judge(&args.fail_if, &compared.changes, compared.measure())?;
-    match args.output {
-        Form::Table => {
-            let paint = if args.file.is_some() { Paint::OFF } else { Paint::for_stdout(color) };
-            table::write(&mut out, &compared, &verdicts, args.limit, paint)?;
+    let report = match explained::fetch(client, &left, &right, args.limit) {
+        Ok(report) if report.change.is_none() => {
+            Err(Failure::nothing("a side has no profiles before the end of its range"))
         }
-        Form::Json => json::write(&mut out, &compared, &verdicts)?,
+        Err(failure) if !failure.is_answer() => return Err(failure),
+        report => report,
+    };
+    // The requests for sums also report an empty side or an invalid query.
+    let needs_sums = report.is_err() || args.output != Form::Table || args.fail_if.iter().any(Condition::compares_sums);
+    let compared = if needs_sums {
+        let sums =
+            |side: &Selection, name: &str| query::functions(client, side, Weights::Equal).map_err(|e| e.at(name));
+        Compared::of(sums(&left, "left")?, sums(&right, "right")?)
+    } else {
+        Compared { left, right, changes: Changes::default() }
+    };
+    let verdicts = verdict::judge(&args.fail_if, &compared.changes, report.as_ref(), compared.measure())?;
+    match &report {
+        Ok(report) if report.warnings.contains(&Warning::UnequalSides) => args.warn_of_unequal_sums(),
+        Err(failure) if args.output != Form::Sums => {
+            eprintln!("flamectl: the server does not explain this comparison, so the values are plain sums: {failure}");
+        }
+        _ => {}
+    }
+    let paint = if args.file.is_some() { Paint::OFF } else { Paint::for_stdout(color) };
+    match (args.output, &report) {
+        (Form::Json, report) => json::write(&mut out, &compared, report.as_ref().ok(), &verdicts)?,
+        (Form::Table, Ok(report)) => {
+            table::write(&mut out, [&compared.left, &compared.right], report, args.limit, paint)?
+        }
+        (Form::Table | Form::Sums, _) => sums::write(&mut out, &compared, args.limit, paint)?,
+    }
+    if args.output != Form::Json {
+        verdict::write(&mut out, &verdicts, paint)?;
     }
     out.finish()?;
-    Ok(if verdicts.iter().any(Verdict::holds) { Exit::Tripped } else { Exit::Done })
+    Ok(if verdicts.iter().any(|verdict| verdict.holds) { Exit::Tripped } else { Exit::Done })
 }
 
 impl Diff {
+    /// Names the conditions and the output that compare sums of sides that were not profiled equally long.
+    fn warn_of_unequal_sums(&self) {
+        const WHY: &str = "compares sums, but the sides differ in instances or profiled time";
+        for condition in self.fail_if.iter().filter(|c| c.compares_sums() && c.unit != condition::Unit::Points) {
+            eprintln!("flamectl: warning: '{condition}' {WHY}: use 'regression>5%', 'cost>5%' or shares (pp)");
+        }
+        if self.output == Form::Sums {
+            eprintln!("flamectl: warning: -o sums {WHY}");
+        }
+    }
+
     /// Parses the selectors of both sides.
     fn sides(&self) -> Result<(Wanted, Wanted), Failure> {
         let read = |text: &str| selector::read(Some(text), self.profile_type.as_deref());
@@ -192,6 +231,7 @@ pub(crate) mod tests {
     use clap::Parser;
 
     use super::*;
+    use flamestore_compare::{Amount, Comparer, Quantity, Report, Setting, Side, SideSummary};
     use flamestore_flamegraph::FunctionTable;
 
     use crate::answer::tests::{functions, tree};
@@ -211,6 +251,41 @@ pub(crate) mod tests {
         ]));
         right.selection.range = Range { from_ms: 1_795_010_000_000, until_ms: 1_795_013_600_000 };
         Compared::of(left, right)
+    }
+
+    /// A report in which a function is slower, and another one was renamed. Each side has one core for 100 s.
+    pub(crate) fn report() -> Report {
+        let mut comparer = Comparer::new(usize::MAX);
+        for (side, price, name) in [(Side::Left, 10, "shop.Old"), (Side::Right, 20, "shop.New")] {
+            let seconds = [
+                ("main;shop.Price;malloc", price),
+                ("main;shop.Price;copy", price),
+                (&format!("main;{name}"), 10),
+                ("main;shop.Serve;malloc", 70),
+            ];
+            let lines = seconds.map(|(stack, seconds)| format!("{stack} {seconds}000000000"));
+            comparer.add_slice(side, &tree(&lines.each_ref().map(String::as_str)), 100.0);
+        }
+        let setting = Setting { profiled: [100.0; 2], instances: [1.0; 2], same_time: false, unit_seconds: Some(1e-9) };
+        let comparison = comparer.finish(setting);
+        let side = |Amount { sum, cost, .. }| SideSummary { sum, value: cost, cost, instances: 1.0, coverage: 1.0 };
+        let (rows, matched) = comparison.rows(None, 100);
+        Report {
+            profile_type: functions().selection.profile_type.to_string(),
+            unit: "nanoseconds".to_owned(),
+            quantity: Quantity::Rate,
+            left: side(comparison.whole().left),
+            right: side(comparison.whole().right),
+            change: comparison.change,
+            noise: comparison.noise,
+            common: comparison.common,
+            concurrent: false,
+            verdict: comparison.verdict(),
+            warnings: Vec::new(),
+            functions: comparison.functions(),
+            matched,
+            rows,
+        }
     }
 
     fn ranges(words: &[&str]) -> Result<(Range, Range), Failure> {

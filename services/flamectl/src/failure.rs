@@ -70,6 +70,12 @@ impl Failure {
         Failure::new(Exit::File, format!("{path}: {error}"))
     }
 
+    /// Whether the server answered with an error. An older server, or a cluster in an upgrade, does that for a newer
+    /// kind of request.
+    pub(crate) fn is_answer(&self) -> bool {
+        matches!(self.exit, Exit::Refused | Exit::ServerFailed)
+    }
+
     /// Adds a prefix to the message.
     #[must_use]
     pub(crate) fn at(mut self, place: impl fmt::Display) -> Self {

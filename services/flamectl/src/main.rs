@@ -19,6 +19,7 @@ mod paint;
 mod profile_type;
 mod progress;
 mod push;
+mod quantity;
 mod query;
 mod reference;
 mod selector;

@@ -10,10 +10,12 @@ use flamestore_proto::querier::v1::{
     ProfileFormat, SelectMergeProfileRequest, SelectMergeStacktracesRequest, SelectMergeStacktracesResponse,
 };
 
+use crate::answer::{Functions, Stacks};
 use crate::client::Client;
 use crate::failure::{Exit, Failure};
 use crate::profile_type;
 use crate::progress;
+use crate::quantity::Quantity;
 use crate::selector::Wanted;
 use crate::shown;
 use crate::times::Range;
@@ -21,6 +23,15 @@ use crate::units::Measure;
 
 const STACKTRACES: &str = "querier.v1.QuerierService/SelectMergeStacktraces";
 const PROFILE: &str = "querier.v1.QuerierService/SelectMergeProfile";
+
+/// How profiles are merged.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Weights {
+    /// By the time that each stands for, which gives rates and levels.
+    Time,
+    /// As plain sums.
+    Equal,
+}
 
 /// The selection to merge.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -43,24 +54,27 @@ impl Selection {
         Measure::of(&self.profile_type.sample_unit)
     }
 
-    /// Returns the `limit` functions with the largest self values, or all functions if `limit` is 0. The values are
-    /// exact.
+    /// Returns all functions with exact values.
     ///
-    /// If the server does not support function tables or returns too few functions, computes the table from the
-    /// complete stacks.
-    pub(crate) fn functions(&self, client: &Client, limit: usize) -> Result<FunctionTable, Failure> {
-        let max_nodes = i64::try_from(limit).ok().filter(|n| *n > 0);
-        let listed = match self.stacktraces(client, max_nodes, ProfileFormat::Functions) {
-            Ok(answer) => answer.functions.map(table_of),
-            // The server may reject only the format. If it rejects the query itself, the next request fails too.
-            Err(failure) if failure.exit == Exit::Refused => None,
-            Err(failure) => return Err(failure),
-        };
-        let wanted = |table: &FunctionTable| if limit == 0 { table.functions } else { limit.min(table.functions) };
-        match listed {
-            Some(table) if table.rows.len() >= wanted(&table) => Ok(table),
-            _ => Ok(FunctionTable::of(&self.whole(client)?)),
+    /// If the server does not support function tables or limits their size, computes the table from the complete stacks.
+    pub(crate) fn functions(&self, client: &Client, wanted: Weights) -> Result<Functions, Failure> {
+        let (mut max_nodes, mut quantity) = (None, None);
+        // The first response says how many functions there are.
+        for _ in 0..2 {
+            let answer = match self.weighted(client, max_nodes, ProfileFormat::Functions, wanted) {
+                Ok(answer) => answer,
+                // The server may reject only the format. If it rejects the query itself, the next request fails too.
+                Err(failure) if failure.exit == Exit::Refused => break,
+                Err(failure) => return Err(failure),
+            };
+            quantity = answer.quantity.map(Quantity::of);
+            let Some(table) = answer.functions.map(table_of) else { break };
+            if table.rows.len() >= table.functions {
+                return Ok(Functions { selection: self.clone(), table, quantity });
+            }
+            max_nodes = i64::try_from(table.functions.saturating_mul(2)).ok();
         }
+        Ok(Functions { selection: self.clone(), table: FunctionTable::of(&self.whole(client)?), quantity })
     }
 
     /// Returns all stacks. The server truncates them only if it is configured to truncate merged profiles.
@@ -75,14 +89,15 @@ impl Selection {
 
     /// Returns a tree with at most `max_nodes` nodes. The default is that of the server. Truncated nodes are merged
     /// into `other`.
-    pub(crate) fn cut(&self, client: &Client, max_nodes: Option<i64>) -> Result<Tree, Failure> {
-        let answer = self.stacktraces(client, max_nodes, ProfileFormat::Tree)?;
-        Tree::from_bytes(&answer.tree).map_err(Failure::bad_answer)
+    pub(crate) fn cut(&self, client: &Client, max_nodes: Option<i64>, wanted: Weights) -> Result<Stacks, Failure> {
+        let answer = self.weighted(client, max_nodes, ProfileFormat::Tree, wanted)?;
+        let tree = Tree::from_bytes(&answer.tree).map_err(Failure::bad_answer)?;
+        Ok(Stacks { selection: self.clone(), tree, quantity: answer.quantity.map(Quantity::of) })
     }
 
     /// Returns the call graph of the server in DOT.
     pub(crate) fn dot(&self, client: &Client, max_nodes: Option<i64>) -> Result<String, Failure> {
-        Ok(self.stacktraces(client, max_nodes, ProfileFormat::Dot)?.dot)
+        Ok(self.stacktraces(client, max_nodes, ProfileFormat::Dot, false)?.dot)
     }
 
     /// Streams an uncompressed pprof.
@@ -103,11 +118,31 @@ impl Selection {
         shown::nothing(client, &format!("{}{}", self.profile_type, self.labels), self.range)
     }
 
+    /// Asks for the wanted values, and for plain sums if the server cannot weight the profiles.
+    fn weighted(
+        &self,
+        client: &Client,
+        max_nodes: Option<i64>,
+        format: ProfileFormat,
+        wanted: Weights,
+    ) -> Result<SelectMergeStacktracesResponse, Failure> {
+        if wanted == Weights::Time {
+            match self.stacktraces(client, max_nodes, format, true) {
+                // A weighted range excludes its end, which may have the only profile.
+                Ok(answer) if answer.quantity.is_some_and(|quantity| Quantity::of(quantity).mean == 0.0) => {}
+                Err(failure) if failure.is_answer() => {}
+                answer => return answer,
+            }
+        }
+        self.stacktraces(client, max_nodes, format, false)
+    }
+
     fn stacktraces(
         &self,
         client: &Client,
         max_nodes: Option<i64>,
         format: ProfileFormat,
+        weighted: bool,
     ) -> Result<SelectMergeStacktracesResponse, Failure> {
         let request = SelectMergeStacktracesRequest {
             profile_type_id: self.profile_type.to_string(),
@@ -116,6 +151,7 @@ impl Selection {
             end: self.range.until_ms,
             max_nodes,
             format: format.into(),
+            weighted,
             ..SelectMergeStacktracesRequest::default()
         };
         client.call(STACKTRACES, &request)

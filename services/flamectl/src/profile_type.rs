@@ -16,6 +16,9 @@ pub(crate) const HELP: &str = "Profile type: a word such as cpu, wall, alloc_spa
 /// Default profile type.
 const DEFAULT: &str = "cpu";
 
+/// The longest usual duration of a profile, in milliseconds.
+const MAX_PROFILE_MS: i64 = 300_000;
+
 /// Common aliases of sample types. The first sample type that is stored is used.
 const SAYINGS: &[(&str, &[&str])] = &[
     ("memory", &["inuse_space", "alloc_space", "alloc_in_new_tlab_bytes"]),
@@ -33,6 +36,22 @@ pub(crate) fn resolve(client: &Client, word: Option<&str>, labels: &str, range: 
     if let Some(id) = word.filter(|w| w.contains(':')) {
         return ProfileType::parse(id).map_err(Failure::usage);
     }
+    let mut stored = stored(client, labels, range)?;
+    if stored.is_empty() {
+        // A short range can lie within a profile that starts before it.
+        let before = Range { from_ms: range.from_ms.saturating_sub(MAX_PROFILE_MS).max(1), until_ms: range.from_ms };
+        stored = self::stored(client, labels, before).unwrap_or_default();
+    }
+    match (word, stored.as_slice()) {
+        (_, []) => Err(shown::nothing(client, labels, range)),
+        (Some(word), stored) => choose(word, stored),
+        (None, [one]) => Ok(one.clone()),
+        (None, stored) => choose(DEFAULT, stored),
+    }
+}
+
+/// Returns the types of the profiles that start in a range.
+fn stored(client: &Client, labels: &str, range: Range) -> Result<Vec<ProfileType>, Failure> {
     let request = SeriesRequest {
         matchers: vec![labels.to_owned()],
         label_names: vec![names::PROFILE_TYPE.to_owned()],
@@ -42,13 +61,7 @@ pub(crate) fn resolve(client: &Client, word: Option<&str>, labels: &str, range: 
     let answer: SeriesResponse = client.call("querier.v1.QuerierService/Series", &request)?;
     let pairs = answer.labels_set.iter().flat_map(|set| &set.labels);
     let ids = pairs.filter(|pair| pair.name == names::PROFILE_TYPE).map(|pair| pair.value.as_str());
-    let stored: Vec<ProfileType> = ids.filter_map(|id| ProfileType::parse(id).ok()).collect();
-    match (word, stored.as_slice()) {
-        (_, []) => Err(shown::nothing(client, labels, range)),
-        (Some(word), stored) => choose(word, stored),
-        (None, [one]) => Ok(one.clone()),
-        (None, stored) => choose(DEFAULT, stored),
-    }
+    Ok(ids.filter_map(|id| ProfileType::parse(id).ok()).collect())
 }
 
 /// Finds a type by its sample type, by an alias, or by its name if only one type has that name.

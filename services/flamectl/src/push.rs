@@ -140,7 +140,7 @@ fn push_one(client: &Client, args: &Push, loaded: Loaded<'_>, bar: &ProgressBar)
         return Err(Failure::nothing(format!("nothing was stored: {why}")));
     }
     let left_out = if kept.left_out.is_empty() { String::new() } else { format!("; left out: {}", kept.left_out) };
-    let length = Measure::Bytes.show(i64::try_from(file_length).unwrap_or(i64::MAX));
+    let length = Measure::BYTES.show(i64::try_from(file_length).unwrap_or(i64::MAX));
     Ok(format!("stored ({}, {length}){left_out}", format.word()))
 }
 

@@ -4,17 +4,17 @@ use std::io::{Read, Write};
 use std::path::PathBuf;
 
 use clap::{Args, ColorChoice, ValueEnum};
-use flamestore_flamegraph::Tree;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 
 use crate::answer::{Functions, Stacks};
 use crate::client::Client;
 use crate::failure::{Exit, Failure};
-use crate::merged::Selection;
+use crate::merged::{Selection, Weights};
 use crate::output::Output;
 use crate::paint::Paint;
 use crate::progress;
+use crate::quantity::Quantity;
 use crate::times::{self, RangeArgs};
 use crate::{profile_type, selector};
 
@@ -33,7 +33,8 @@ const EMPTY_PPROF_BYTES: usize = 5;
 
 /// Show which functions use the most time or memory.
 ///
-/// Merges all selected profiles of the time range.
+/// Merges all selected profiles of the time range. Tables, trees and flame graphs show means over the time with data: a
+/// rate such as cores, or a level such as memory in use.
 #[derive(Debug, Args)]
 pub(crate) struct Query {
     #[arg(help = selector::HELP)]
@@ -59,6 +60,10 @@ pub(crate) struct Query {
     /// supported with table and json, which have exact values for all functions.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i64).range(1..))]
     max_nodes: Option<i64>,
+
+    /// Show the sums of the profiles instead of rates and levels. collapsed, pprof and dot always have sums.
+    #[arg(long)]
+    sums: bool,
 
     /// Write to a file instead of standard output.
     #[arg(long, short, value_name = "FILE")]
@@ -98,6 +103,12 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
         _ => Output::open(file)?,
     };
     let selection = Selection::of(client, wanted, range)?;
+    let weights = if args.sums { Weights::Equal } else { Weights::Time };
+    let cut = |max_nodes: Option<i64>| {
+        let stacks = stacks(client, selection.cut(client, max_nodes, weights)?)?;
+        note_sums(weights, stacks.quantity);
+        Ok::<Stacks, Failure>(stacks)
+    };
     match args.output {
         Form::Pprof => pprof(client, &selection, args.max_nodes, &mut out)?,
         Form::Dot => {
@@ -107,23 +118,25 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
             }
             out.write_all(dot.as_bytes())?;
         }
-        Form::Table => table::write(&mut out, &functions(client, selection, args.limit)?, args.limit, paint)?,
-        Form::Json => json::write(&mut out, &functions(client, selection, 0)?)?,
-        Form::Tree => {
-            let max_nodes = Some(args.max_nodes.unwrap_or(TREE_NODES));
-            let tree = selection.cut(client, max_nodes)?;
-            tree::write(&mut out, &stacks(client, selection, tree)?, paint)?;
+        Form::Table => {
+            let functions = functions(client, &selection, weights)?;
+            note_sums(weights, functions.quantity);
+            table::write(&mut out, &functions, args.limit, paint)?;
         }
-        Form::Svg => {
-            let tree = selection.cut(client, args.max_nodes)?;
-            svg::write(&mut out, &stacks(client, selection, tree)?)?;
+        Form::Json => {
+            let sums = functions(client, &selection, Weights::Equal)?;
+            let means = (!args.sums).then(|| selection.functions(client, weights)).transpose()?;
+            note_sums(weights, means.as_ref().and_then(|means| means.quantity));
+            json::write(&mut out, &sums, means.as_ref())?;
         }
+        Form::Tree => tree::write(&mut out, &cut(Some(args.max_nodes.unwrap_or(TREE_NODES)))?, paint)?,
+        Form::Svg => svg::write(&mut out, &cut(args.max_nodes)?)?,
         Form::Collapsed => {
-            let tree = match args.max_nodes {
-                None => selection.whole(client)?,
-                max_nodes => selection.cut(client, max_nodes)?,
+            let found = match args.max_nodes {
+                None => Stacks { selection: selection.clone(), tree: selection.whole(client)?, quantity: None },
+                max_nodes => selection.cut(client, max_nodes, Weights::Equal)?,
             };
-            collapsed::write(&mut out, &stacks(client, selection, tree)?.tree)?;
+            collapsed::write(&mut out, &stacks(client, found)?.tree)?;
         }
     }
     out.finish()?;
@@ -131,13 +144,22 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
 }
 
 /// Returns the functions of a selection. Fails if there are none.
-pub(crate) fn functions(client: &Client, selection: Selection, limit: usize) -> Result<Functions, Failure> {
-    let table = selection.functions(client, limit)?;
-    if table.rows.is_empty() { Err(selection.nothing(client)) } else { Ok(Functions { selection, table }) }
+pub(crate) fn functions(client: &Client, selection: &Selection, weights: Weights) -> Result<Functions, Failure> {
+    let functions = selection.functions(client, weights)?;
+    if functions.table.rows.is_empty() { Err(selection.nothing(client)) } else { Ok(functions) }
 }
 
-fn stacks(client: &Client, selection: Selection, tree: Tree) -> Result<Stacks, Failure> {
-    if tree.is_empty() { Err(selection.nothing(client)) } else { Ok(Stacks { selection, tree }) }
+fn stacks(client: &Client, found: Stacks) -> Result<Stacks, Failure> {
+    if found.tree.is_empty() { Err(found.selection.nothing(client)) } else { Ok(found) }
+}
+
+/// Says so if the values are sums although rates or levels were wanted.
+pub(crate) fn note_sums(wanted: Weights, quantity: Option<Quantity>) {
+    if wanted == Weights::Time && quantity.is_none() {
+        eprintln!(
+            "flamectl: the server returns no rates and levels for this query, so the values are sums of all profiles"
+        );
+    }
 }
 
 /// Streams a pprof to the output.

@@ -1,17 +1,17 @@
 //! Formats and parses values with units, such as `1.21 s`, `3.4 MiB` and `12.3 k`.
 
+use flamestore_model::Unit;
+
 /// The dimension of the values of a profile.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) enum Measure {
     /// Time, with the number of seconds per unit.
     Time(f64),
-    Bytes,
+    /// Bytes, with their number per unit.
+    Bytes(f64),
     Count,
 }
 
-/// Units of time in profiles, in seconds.
-const TIMES: [(&str, f64); 4] =
-    [("nanoseconds", 1e-9), ("microseconds", 1e-6), ("milliseconds", 1e-3), ("seconds", 1.0)];
 const SHOWN_TIMES: [(&str, f64); 6] =
     [("h", 3600.0), ("min", 60.0), ("s", 1.0), ("ms", 1e-3), ("µs", 1e-6), ("ns", 1e-9)];
 const SHOWN_BYTES: [(&str, f64); 4] =
@@ -29,32 +29,41 @@ const WRITTEN: &[(&str, Measure, f64)] = &[
     ("s", Measure::Time(1.0), 1.0),
     ("min", Measure::Time(1.0), 60.0),
     ("h", Measure::Time(1.0), 3600.0),
-    ("B", Measure::Bytes, 1.0),
-    ("kB", Measure::Bytes, 1e3),
-    ("MB", Measure::Bytes, 1e6),
-    ("GB", Measure::Bytes, 1e9),
-    ("KiB", Measure::Bytes, 1024.0),
-    ("MiB", Measure::Bytes, 1_048_576.0),
-    ("GiB", Measure::Bytes, 1_073_741_824.0),
+    ("B", Measure::BYTES, 1.0),
+    ("kB", Measure::BYTES, 1e3),
+    ("MB", Measure::BYTES, 1e6),
+    ("GB", Measure::BYTES, 1e9),
+    ("KiB", Measure::BYTES, 1024.0),
+    ("MiB", Measure::BYTES, 1_048_576.0),
+    ("GiB", Measure::BYTES, 1_073_741_824.0),
 ];
 
 impl Measure {
+    pub(crate) const BYTES: Measure = Measure::Bytes(1.0);
+
     /// Returns the dimension of a sample unit.
     pub(crate) fn of(unit: &str) -> Measure {
-        match TIMES.iter().find(|(name, _)| *name == unit) {
-            Some((_, seconds)) => Measure::Time(*seconds),
-            None if unit == "bytes" => Measure::Bytes,
-            None => Measure::Count,
+        match Unit::parse(unit) {
+            Unit::Time(nanos) => Measure::Time(nanos as f64 / 1e9),
+            Unit::Bytes(bytes) => Measure::Bytes(bytes as f64),
+            Unit::Count => Measure::Count,
         }
     }
 
-    /// Formats a value with three digits and a unit.
+    /// Formats a value with three digits and a unit. Small counts are exact.
     pub(crate) fn show(self, value: i64) -> String {
-        let value = value as f64;
+        match self {
+            Measure::Count if (value as f64).abs() < EXACT_BELOW => value.to_string(),
+            _ => self.show_mean(value as f64),
+        }
+    }
+
+    /// Like [`Measure::show`], for a value that need not be whole.
+    pub(crate) fn show_mean(self, value: f64) -> String {
         match self {
             Measure::Time(seconds) => scaled(value * seconds, &SHOWN_TIMES, "s"),
-            Measure::Bytes => scaled(value, &SHOWN_BYTES, "B"),
-            Measure::Count if value.abs() < EXACT_BELOW => format!("{value}"),
+            Measure::Bytes(bytes) => scaled(value * bytes, &SHOWN_BYTES, "B"),
+            Measure::Count if value.abs() < EXACT_BELOW => number(value),
             Measure::Count => scaled(value, &SHOWN_COUNTS, ""),
         }
     }
@@ -69,9 +78,9 @@ impl Measure {
         };
         match (self, measure) {
             (Measure::Time(seconds), Measure::Time(_)) => Ok(number * size / seconds),
-            (Measure::Bytes, Measure::Bytes) => Ok(number * size),
+            (Measure::Bytes(bytes), Measure::Bytes(_)) => Ok(number * size / bytes),
             (Measure::Time(_), _) => Err(format!("the profile measures time, but {unit:?} is not a unit of time")),
-            (Measure::Bytes, _) => Err(format!("the profile measures bytes, but {unit:?} is not a unit of bytes")),
+            (Measure::Bytes(_), _) => Err(format!("the profile measures bytes, but {unit:?} is not a unit of bytes")),
             (Measure::Count, _) => Err(format!("the profile has counts: omit the unit {unit:?}")),
         }
     }
@@ -98,6 +107,15 @@ fn scaled(value: f64, units: &[(&str, f64)], plain: &str) -> String {
             None => three_digits(value),
         },
         None => format!("{value:.0} {plain}").trim_end().to_owned(),
+    }
+}
+
+/// Formats a number with three significant digits, and at most six decimals.
+pub(crate) fn number(value: f64) -> String {
+    match value.abs() * 1.0005 {
+        0.0 => "0".to_owned(),
+        size if size >= 1.0 => three_digits(value),
+        size => format!("{value:.*}", (2.0 - size.log10().floor()).min(6.0) as usize),
     }
 }
 
@@ -144,6 +162,27 @@ mod tests {
         for (value, shown) in [(0, "0"), (9_999, "9999"), (12_345, "12.3 k"), (5_000_000, "5.00 M")] {
             assert_eq!(Measure::of("count").show(value), shown, "{value}");
         }
+    }
+
+    #[test]
+    fn each_unit_of_pprof_is_time_bytes_or_a_count() {
+        for (unit, shown) in [
+            ("ns", "3.00 ns"),
+            ("us", "3.00 µs"),
+            ("Microseconds", "3.00 µs"),
+            ("ms", "3.00 ms"),
+            ("sec", "3.00 s"),
+            ("minutes", "3.00 min"),
+            ("hours", "3.00 h"),
+            ("byte", "3 B"),
+            ("kB", "3.00 KiB"),
+            ("megabytes", "3.00 MiB"),
+            ("GB", "3.00 GiB"),
+            ("cycles", "3"),
+        ] {
+            assert_eq!(Measure::of(unit).show(3), shown, "{unit}");
+        }
+        assert_eq!(Measure::of("kilobytes").read(2.0, "MiB"), Ok(2048.0));
     }
 
     #[test]

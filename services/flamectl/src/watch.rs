@@ -9,7 +9,7 @@ use clap::{Args, ColorChoice};
 use crate::answer::Functions;
 use crate::client::Client;
 use crate::failure::{Exit, Failure};
-use crate::merged::Selection;
+use crate::merged::{Selection, Weights};
 use crate::output::Output;
 use crate::paint::Paint;
 use crate::query::{self, table};
@@ -48,6 +48,16 @@ pub(crate) struct Watch {
     /// Exit after this many tables. Default: unlimited.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     count: Option<u64>,
+
+    /// Show the sums of the profiles instead of rates and levels.
+    #[arg(long)]
+    sums: bool,
+}
+
+impl Watch {
+    fn weights(&self) -> Weights {
+        if self.sums { Weights::Equal } else { Weights::Time }
+    }
 }
 
 pub(crate) fn run(client: &Client, args: &Watch, color: ColorChoice) -> Result<Exit, Failure> {
@@ -57,8 +67,12 @@ pub(crate) fn run(client: &Client, args: &Watch, color: ColorChoice) -> Result<E
     let mut shown = 0;
     loop {
         let mut screen: Vec<u8> = Vec::new();
+        let mut found = None;
         match look(client, &wanted, args) {
-            Ok(answer) => table::write(&mut screen, &answer, args.limit, paint)?,
+            Ok(answer) => {
+                table::write(&mut screen, &answer, args.limit, paint)?;
+                found = Some(answer.quantity);
+            }
             // Temporary errors are shown and retried; errors in the query end the command.
             Err(failure) if is_passing(failure.exit) => writeln!(screen, "{}", paint.bad(&failure.message))?,
             Err(failure) => return Err(failure),
@@ -71,6 +85,9 @@ pub(crate) fn run(client: &Client, args: &Watch, color: ColorChoice) -> Result<E
         }
         out.write_all(&screen)?;
         out.finish()?;
+        if let Some(quantity) = found {
+            query::note_sums(args.weights(), quantity);
+        }
         shown += 1;
         if args.count.is_some_and(|count| shown >= count) {
             return Ok(Exit::Done);
@@ -84,7 +101,7 @@ fn look(client: &Client, wanted: &Wanted, args: &Watch) -> Result<Functions, Fai
     let until_now = Range { from_ms: now_ms, until_ms: now_ms };
     let range = Range { from_ms: until_now.back_by(args.window).from_ms, until_ms: now_ms };
     let selection = Selection::of(client, wanted.clone(), range.back_by(wanted.back))?;
-    query::functions(client, selection, args.limit)
+    query::functions(client, &selection, args.weights())
 }
 
 fn is_passing(exit: Exit) -> bool {

@@ -59,7 +59,7 @@ pub(crate) fn run(store: &Store, args: &Export) -> Result<Exit, Failure> {
     }
     let bytes = found.iter().map(|f| f.meta.stats.bytes).sum();
     let mut out = Output::open(None)?;
-    writeln!(out, "{}: {} blocks, {}", args.to.display(), found.len(), Measure::Bytes.show(signed(bytes)))?;
+    writeln!(out, "{}: {} blocks, {}", args.to.display(), found.len(), Measure::BYTES.show(signed(bytes)))?;
     out.finish()?;
     Ok(Exit::Done)
 }

@@ -68,7 +68,7 @@ pub(crate) fn run(store: &Store, args: &Inspect) -> Result<Exit, Failure> {
 fn describe(out: &mut impl Write, found: &Found, files: &[(String, Option<ParquetLayout>)]) -> Result<(), Failure> {
     let meta = &found.meta;
     let time = |nanos: i64| times::shown(nanos.div_euclid(NANOS_PER_MILLI));
-    let (bytes, marks) = (Measure::Bytes.show(signed(meta.stats.bytes)), marks(&found.row));
+    let (bytes, marks) = (Measure::BYTES.show(signed(meta.stats.bytes)), marks(&found.row));
     writeln!(out, "block     {} of tenant {}, format version {}", meta.ulid, meta.tenant, meta.version)?;
     writeln!(out, "state     {}", if marks.is_empty() { found.row.state.as_str() } else { &marks })?;
     match meta.sources.as_slice() {
@@ -107,7 +107,7 @@ fn describe(out: &mut impl Write, found: &Found, files: &[(String, Option<Parque
 
     for (path, inside) in files {
         let size = meta.files.iter().find(|f| f.path == *path).map_or(0, |f| f.size);
-        let shown = Measure::Bytes.show(signed(size));
+        let shown = Measure::BYTES.show(signed(size));
         let share = percent(signed(size), signed(meta.stats.bytes));
         writeln!(out)?;
         let Some(inside) = inside else {

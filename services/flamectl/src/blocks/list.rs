@@ -144,7 +144,7 @@ fn table(out: &mut impl Write, rows: &[Row]) -> Result<(), Failure> {
     let live = rows.iter().filter(|row| row.state == State::Live);
     let bytes: u64 = live.clone().filter_map(|row| row.bytes).sum();
     let profiles: u64 = live.clone().filter_map(|row| row.profiles).sum();
-    let (bytes, profiles) = (Measure::Bytes.show(signed(bytes)), Measure::Count.show(signed(profiles)));
+    let (bytes, profiles) = (Measure::BYTES.show(signed(bytes)), Measure::Count.show(signed(profiles)));
     writeln!(out, "{} live blocks, {profiles} profiles, {bytes}", live.count())?;
     Ok(())
 }
@@ -159,7 +159,7 @@ fn cells(row: &Row) -> [String; 9] {
         time(row.min_time_ms),
         time(row.max_time_ms),
         number(row.profiles, Measure::Count),
-        number(row.bytes, Measure::Bytes),
+        number(row.bytes, Measure::BYTES),
         services(&row.services),
         marks(row),
     ]

@@ -117,7 +117,7 @@ fn finish(mut report: Report, found: &[Found], damaged: usize) -> Result<Exit, F
             write_json(&mut report.out, &page)?;
         }
         Form::Table => {
-            let (blocks, bytes) = (found.len(), Measure::Bytes.show(signed(bytes)));
+            let (blocks, bytes) = (found.len(), Measure::BYTES.show(signed(bytes)));
             let (places, unchecked) = (report.damages.len(), report.unchecked.len());
             write!(report.out, "{blocks} blocks, {bytes}: ")?;
             match (places, unchecked) {

@@ -40,7 +40,7 @@ pub(crate) struct Change {
 }
 
 /// The changes of all functions.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Changes {
     pub(crate) whole: Pair,
     /// Sorted by the change of the self value, then by the change of the total, then by name. The largest change is

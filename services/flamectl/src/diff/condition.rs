@@ -8,6 +8,15 @@ use crate::units::is_written;
 pub(crate) const HELP: &str = "\
 Conditions of --fail-if:
 
+  --fail-if 'regression>5%'  is the condition for most builds. It compares instances, whatever their number and time, and
+                             ignores noise and code that was renamed or inlined. It is one of three:
+
+    slower>N%      the slower functions together add more than N % to the cost of the baseline. Load does not count.
+    cost>N%        the cost of an instance grew by more than N % and beyond noise, also if load is the reason
+    regression>N%  slower>N% is true, or the sides ran at the same time and cost>N% is true
+
+The other conditions compare plain sums, including noise. If the sides were not profiled equally long, use only pp.
+
   CONDITION = VALUE (> | >= | < | <=) NUMBER [UNIT]
   VALUE     = total              the complete profile
             | FUNCTION self      the function without its callees
@@ -23,7 +32,7 @@ Conditions of --fail-if:
 
   --fail-if 'total>10%'             the profile grew by more than 10 %
   --fail-if 'main.work self>5pp'    the share of main.work itself grew by more than 5 percentage points
-  --fail-if '* self>2pp'            the share of any function itself grew by more than 2 percentage points
+  --fail-if '* total>2pp'           the share of any function with its callees grew by more than 2 percentage points
   --fail-if 'cache.Get total<-50%'  cache.Get and its callees lost more than half of their value
 
 A function that is on neither side has not changed. A warning names it.";
@@ -46,6 +55,15 @@ pub(crate) enum What {
     /// The value of a function.
     Function(String, Column),
     AnyFunction(Column),
+    /// A result of the explained comparison. All other values are plain sums.
+    Finding(Finding),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Finding {
+    Slower,
+    Cost,
+    Regression,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -86,7 +104,8 @@ impl Condition {
     /// Parses a condition. Function names can contain `<`, `>` and spaces, so the last comparison operator and the last
     /// word before it are used.
     pub(crate) fn parse(text: &str) -> Result<Condition, String> {
-        let wrong = |why: &str| format!("{why}: write 'total>10%', 'main.work self>5pp' or '* total>=100ms'");
+        let wrong =
+            |why: &str| format!("{why}: write 'total>10%', 'regression>5%', 'main.work self>5pp' or '* total>=100ms'");
         let at = text.rfind(['<', '>']).ok_or_else(|| wrong("it has no < or >"))?;
         let (what, rest) = text.split_at(at);
         let (is, amount) = match (rest.strip_prefix(">="), rest.strip_prefix("<=")) {
@@ -109,14 +128,25 @@ impl Condition {
         if what == What::Whole && unit == Unit::Points {
             return Err(wrong("the share of the total is always 100 %"));
         }
+        if matches!(what, What::Finding(_)) && unit != Unit::Percent {
+            return Err(wrong("its limit must be in %"));
+        }
         Ok(Condition { text: text.trim().to_owned(), what, is, number, unit })
+    }
+
+    pub(crate) fn compares_sums(&self) -> bool {
+        !matches!(self.what, What::Finding(_))
     }
 }
 
 impl What {
     fn parse(text: &str) -> Option<What> {
-        if text == "total" {
-            return Some(What::Whole);
+        match text {
+            "total" => return Some(What::Whole),
+            "slower" => return Some(What::Finding(Finding::Slower)),
+            "cost" => return Some(What::Finding(Finding::Cost)),
+            "regression" => return Some(What::Finding(Finding::Regression)),
+            _ => {}
         }
         let (name, column) = text.rsplit_once(char::is_whitespace)?;
         let column = match column {
@@ -163,6 +193,8 @@ mod tests {
             read("* total<=100ms"),
             (What::AnyFunction(Column::Total), Comparison::AtMost, 100.0, Unit::Amount("ms".into()))
         );
+        assert_eq!(read("regression>5%").0, What::Finding(Finding::Regression));
+        assert_eq!(read("cost self>5%").0, function("cost", Column::Own));
         assert_eq!(read("a b self>7").0, function("a b", Column::Own));
     }
 
@@ -179,6 +211,8 @@ mod tests {
             "main.work>5%",
             "total>5pp",
             " self>1",
+            "regression>5",
+            "cost>5pp",
         ] {
             assert!(Condition::parse(text).is_err(), "{text}");
         }

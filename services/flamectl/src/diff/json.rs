@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use flamestore_compare::Report;
 use serde_json::{Value, json};
 
 use crate::diff::Compared;
@@ -10,8 +11,14 @@ use crate::diff::verdict::Verdict;
 use crate::merged::Selection;
 
 /// Writes an object with both selections and their totals, the functions of both sides, and the conditions. The
-/// functions with the largest changes are first. The values have the unit in `unit`.
-pub(crate) fn write(out: &mut dyn Write, compared: &Compared, verdicts: &[Verdict]) -> io::Result<()> {
+/// functions with the largest changes are first. The values are sums in the unit in `unit`. The explained comparison
+/// is added if there is one.
+pub(crate) fn write(
+    out: &mut dyn Write,
+    compared: &Compared,
+    report: Option<&Report>,
+    verdicts: &[Verdict],
+) -> io::Result<()> {
     let whole = compared.changes.whole;
     let side = |selection: &Selection, total: i64| {
         json!({
@@ -29,13 +36,10 @@ pub(crate) fn write(out: &mut dyn Write, compared: &Compared, verdicts: &[Verdic
         .collect();
     let conditions: Vec<Value> = verdicts
         .iter()
-        .map(|v| {
-            let names: Vec<&str> = v.found.iter().map(|(name, _)| name.as_str()).collect();
-            json!({"condition": v.condition, "holds": v.holds(), "for": names, "known": v.unknown.is_none()})
-        })
+        .map(|v| json!({"condition": v.condition, "holds": v.holds, "for": v.found, "known": v.is_known}))
         .collect();
     let profile_type = &compared.right.profile_type;
-    let object = json!({
+    let mut object = json!({
         "profileType": profile_type.to_string(),
         "unit": profile_type.sample_unit,
         "left": side(&compared.left, whole.left),
@@ -43,6 +47,9 @@ pub(crate) fn write(out: &mut dyn Write, compared: &Compared, verdicts: &[Verdic
         "functions": functions,
         "conditions": conditions,
     });
+    if let Some(report) = report {
+        object["comparison"] = serde_json::to_value(report)?;
+    }
     serde_json::to_writer_pretty(&mut *out, &object)?;
     writeln!(out)
 }
@@ -55,7 +62,7 @@ fn pair(pair: Pair) -> Value {
 mod tests {
     use super::*;
     use crate::diff::condition::Condition;
-    use crate::diff::tests::compared;
+    use crate::diff::tests::{compared, report};
     use crate::diff::verdict::judge;
     use crate::golden;
 
@@ -63,9 +70,9 @@ mod tests {
     fn the_json_is_as_it_was() {
         let compared = compared();
         let conditions = [Condition::parse("* self>20pp").unwrap(), Condition::parse("total>50%").unwrap()];
-        let verdicts = judge(&conditions, &compared.changes, compared.measure()).unwrap();
+        let verdicts = judge(&conditions, &compared.changes, Ok(&report()), compared.measure()).unwrap();
         let mut out = Vec::new();
-        write(&mut out, &compared, &verdicts).unwrap();
+        write(&mut out, &compared, None, &verdicts).unwrap();
         golden::check("diff.json", &String::from_utf8(out).unwrap());
     }
 }

@@ -1,94 +1,126 @@
-//! Writes a comparison as a table.
+//! Writes the explained comparison as a table.
 
 use std::io::{self, Write};
 
-use crate::diff::Compared;
-use crate::diff::changes::Pair;
-use crate::diff::verdict::{Verdict, signed_percent};
-use crate::paint::Paint;
+use flamestore_compare::{Kind, Quantity, Report, Row, Verdict, Warning};
 
-/// Writes both selections, the `limit` functions with the largest changes, and the results of the conditions. If
-/// `limit` is 0, writes all changed functions.
+use crate::merged::Selection;
+use crate::paint::Paint;
+use crate::quantity::{Gauge, gaps, instances};
+
+/// Maximum number of rows within noise in a table with a limit.
+const MAX_NOISE_ROWS: usize = 5;
+/// Maximum number of callers, and of callees, below a cause.
+const MAX_CALLS: usize = 3;
+/// A caller or callee is listed if it has at least this part of the change.
+const MIN_CALL_PART: f64 = 0.1;
+
+/// Writes both sides, the result, and the first `limit` functions. If `limit` is 0, writes all rows.
 pub(crate) fn write(
     out: &mut dyn Write,
-    compared: &Compared,
-    verdicts: &[Verdict],
+    [left, right]: [&Selection; 2],
+    report: &Report,
     limit: usize,
     paint: Paint,
 ) -> io::Result<()> {
-    let (measure, changes) = (compared.measure(), &compared.changes);
-    let (left, right) = (&compared.left, &compared.right);
-    let whole = changes.whole;
+    let gauge = Gauge::of(&right.profile_type, report.quantity == Quantity::Rate);
     writeln!(out, "{}", right.profile_type)?;
-    writeln!(out, "left  {} {}, total {}", left.labels, left.range, measure.show(whole.left))?;
-    writeln!(
-        out,
-        "right {} {}, total {} ({})",
-        right.labels,
-        right.range,
-        measure.show(whole.right),
-        shown(whole, paint, 0)
-    )?;
-    if left.range.seconds() != right.range.seconds() {
-        writeln!(out, "{}", paint.bad("The sides are not of the same length: compare shares, not values."))?;
+    for (name, selection, side) in [("left ", left, report.left), ("right", right, report.right)] {
+        let (cost, instances, gaps) = (gauge.show(side.cost), instances(side.instances), gaps(side.coverage));
+        writeln!(out, "{name} {} {}, {cost} per instance, {instances}{gaps}", selection.labels, selection.range)?;
+    }
+    writeln!(out, "{}", result(report))?;
+    if report.warnings.contains(&Warning::Truncated) {
+        writeln!(
+            out,
+            "{}",
+            paint.bad("The stacks exceed the memory of a query: some functions count as their callers.")
+        )?;
     }
     writeln!(out)?;
-    let columns = ["SELF LEFT", "SELF RIGHT", "CHANGE", "TOTAL LEFT", "TOTAL RIGHT", "CHANGE"];
-    let head = columns.map(|c| format!("{c:>11}")).join(" ") + "  FUNCTION";
+    let head =
+        format!("{:>8} {:7} {:>7} {:>7} {:>14} {:>14}  FUNCTION", "CHANGE", "", "LEFT %", "RIGHT %", "LEFT", "RIGHT");
     writeln!(out, "{}", paint.head(&head))?;
-    let changed: Vec<_> = changes.rows.iter().filter(|r| r.own.change() != 0 || r.total.change() != 0).collect();
-    let count = if limit == 0 { changed.len() } else { limit.min(changed.len()) };
-    for row in changed.iter().take(count) {
-        for pair in [row.own, row.total] {
-            let [left, right] = [pair.left, pair.right].map(|v| measure.show(v));
-            write!(out, "{left:>11} {right:>11} {} ", shown(pair, paint, 11))?;
-        }
-        writeln!(out, " {}", row.name)?;
-    }
-    if count < changed.len() {
-        let left = format!("… and {} more; --limit 0 shows all", changed.len() - count);
-        writeln!(out, "{}", paint.faint(&left))?;
-    }
-    if !verdicts.is_empty() {
-        writeln!(out)?;
-    }
-    for verdict in verdicts {
-        let word = match (verdict.holds(), &verdict.unknown) {
-            (true, _) => paint.bad("FAIL"),
-            (false, Some(_)) => paint.bad("warn"),
-            (false, None) => paint.good("ok  "),
+    let findings = report.rows.iter().take_while(|row| row.kind != Kind::Noise).count();
+    let count = if limit == 0 { usize::MAX } else { limit.min(findings + MAX_NOISE_ROWS) }.min(report.rows.len());
+    for row in &report.rows[..count] {
+        let (word, colour): (&str, fn(Paint, &str) -> String) = match row.kind {
+            Kind::Slower => ("slower", Paint::bad),
+            Kind::Faster => ("faster", Paint::good),
+            Kind::Moved => ("moved", Paint::faint),
+            Kind::Follows => ("follows", Paint::faint),
+            Kind::Noise => ("noise", Paint::faint),
         };
-        writeln!(out, "{word} {}: {}", verdict.condition, verdict.says(measure))?;
+        let change = colour(paint, &format!("{:>8} {word:7}", signed(row.change, 2)));
+        let [left, right] = [row.total.left, row.total.right];
+        write!(out, "{change} {:>6.2}% {:>6.2}% ", left.share * 100.0, right.share * 100.0)?;
+        writeln!(out, "{:>14} {:>14}  {}{}", gauge.show(left.cost), gauge.show(right.cost), row.name, relation(row))?;
+        for detail in details(row) {
+            writeln!(out, "{}", paint.faint(&format!("{:9}{detail}", "")))?;
+        }
+    }
+    if count < report.matched {
+        let noise = if findings <= count && count < report.rows.len() { " within noise" } else { "" };
+        let hint = if limit == 0 { "-o sums" } else { "--limit 0" };
+        writeln!(out, "{}", paint.faint(&format!("… and {} more{noise}; {hint} shows all", report.matched - count)))?;
     }
     Ok(())
 }
 
-/// Formats the change in percent. Increases are red and decreases are green.
-fn shown(pair: Pair, paint: Paint, width: usize) -> String {
-    let text = format!("{:>width$}", signed_percent(pair));
-    match pair.change() {
-        change if change > 0 => paint.bad(&text),
-        change if change < 0 => paint.good(&text),
-        _ => text,
+/// Formats a fraction in percent, with its sign unless it rounds to 0.
+pub(super) fn signed(fraction: f64, digits: usize) -> String {
+    let text = format!("{:+.digits$}%", fraction * 100.0);
+    if text.contains(|c| ('1'..='9').contains(&c)) { text } else { text[1..].to_owned() }
+}
+
+fn result(report: &Report) -> String {
+    let count = |kind: Kind| report.rows.iter().filter(|row| row.kind == kind).count();
+    let alike = format!("everything {} alike", if report.common > 0.0 { "grew" } else { "shrank" });
+    let (slower, faster) = (count(Kind::Slower), count(Kind::Faster));
+    let functions = format!("{slower} function{} slower, {faster} faster", if slower == 1 { "" } else { "s" });
+    let why = match report.verdict {
+        Verdict::Unchanged | Verdict::NoData => "no function changed beyond noise".to_owned(),
+        Verdict::GrewAlike | Verdict::ShrankAlike => alike,
+        Verdict::Changed if report.common == 0.0 => functions,
+        Verdict::Changed => format!("{functions}; besides, {alike} by {}", signed(report.common, 1)),
+    };
+    let change = signed(report.change.unwrap_or(0.0), 1);
+    format!("cost per instance {change} (noise ±{:.1}%): {why}", report.noise * 100.0)
+}
+
+/// Returns the text after the name of a function.
+fn relation(row: &Row) -> String {
+    match (row.kind, &row.related) {
+        (Kind::Follows, Some(cause)) => format!("  (because of {cause})"),
+        (Kind::Moved, Some(other)) if row.change < 0.0 => format!("  (now in {other})"),
+        (_, Some(other)) => format!("  (was in {other})"),
+        (Kind::Slower, None) if row.total.left.sum == 0 => "  (new)".to_owned(),
+        (_, None) => String::new(),
     }
+}
+
+/// Returns the lines below a cause: the callers and callees that have its change.
+fn details(row: &Row) -> Vec<String> {
+    if !matches!(row.kind, Kind::Slower | Kind::Faster) {
+        return Vec::new();
+    }
+    let lines = [("called by", &row.callers), ("calls", &row.callees)].into_iter().flat_map(|(word, calls)| {
+        let calls = calls.iter().filter(|call| call.change / row.change >= MIN_CALL_PART).take(MAX_CALLS);
+        calls.map(move |call| format!("{:>7} {word} {}", signed(call.change, 2), call.name))
+    });
+    lines.collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::diff::condition::Condition;
-    use crate::diff::tests::compared;
-    use crate::diff::verdict::judge;
+    use crate::diff::tests::{compared, report};
     use crate::golden;
 
     #[test]
-    fn the_table_is_as_it_was() {
-        let compared = compared();
-        let conditions: Vec<_> =
-            ["total>10%", "main.work self>0", "main.typo self>1%"].map(|c| Condition::parse(c).unwrap()).into();
-        let verdicts = judge(&conditions, &compared.changes, compared.measure()).unwrap();
-        let mut out = Vec::new();
-        write(&mut out, &compared, &verdicts, 0, Paint::OFF).unwrap();
+    fn the_table_shows_causes_before_moves_and_noise() {
+        let (compared, mut out) = (compared(), Vec::new());
+        write(&mut out, [&compared.left, &compared.right], &report(), 30, Paint::OFF).unwrap();
         golden::check("diff.table", &String::from_utf8(out).unwrap());
     }
 }

@@ -1,61 +1,50 @@
 //! Evaluates conditions.
 
+use std::io::{self, Write};
+
+use flamestore_compare::Report;
+
 use crate::diff::changes::{Change, Changes, Pair};
-use crate::diff::condition::{Column, Condition, Unit, What};
+use crate::diff::condition::{Column, Condition, Finding, Unit, What};
+use crate::diff::explained;
+use crate::diff::table::signed;
 use crate::failure::Failure;
+use crate::paint::Paint;
 use crate::units::{Measure, percent};
 
-/// Maximum number of functions in the result of a condition for any function.
+/// Maximum number of functions in the text of a result.
 const MAX_NAMED: usize = 5;
+
+/// Two percentages that differ by less are equal.
+const ROUNDING: f64 = 1e-6;
 
 /// The result of a condition.
 #[derive(Debug, PartialEq)]
 pub(crate) struct Verdict {
     pub(crate) condition: String,
+    pub(crate) holds: bool,
     /// Functions for which the condition is true, the largest change first. `total` means the whole profile.
-    pub(crate) found: Vec<(String, Pair)>,
-    /// The tested value if the condition is false. `None` if the condition applies to any function, or to one that
-    /// neither side has.
-    pub(crate) missed: Option<Pair>,
-    /// The function of the condition, if neither side has it.
-    pub(crate) unknown: Option<String>,
-    /// The totals of both sides if the condition compares shares.
-    pub(crate) shares_of: Option<Pair>,
+    pub(crate) found: Vec<String>,
+    /// False if neither side has the function of the condition.
+    pub(crate) is_known: bool,
+    /// The text after the condition in a table.
+    pub(crate) says: String,
 }
 
-impl Verdict {
-    pub(crate) fn holds(&self) -> bool {
-        !self.found.is_empty()
+/// Writes a line for each result, after an empty line.
+pub(crate) fn write(out: &mut dyn Write, verdicts: &[Verdict], paint: Paint) -> io::Result<()> {
+    if !verdicts.is_empty() {
+        writeln!(out)?;
     }
-
-    /// Returns the text after the condition in the table.
-    pub(crate) fn says(&self, measure: Measure) -> String {
-        let pair = |p: &Pair| match self.shares_of {
-            None => format!("{} to {}, {}", measure.show(p.left), measure.show(p.right), signed_percent(*p)),
-            Some(whole) => {
-                let [left, right] = [percent(p.left, whole.left), percent(p.right, whole.right)];
-                format!("{left:.2}% to {right:.2}% of the whole, {:+.2}pp", p.change_points(whole))
-            }
+    for verdict in verdicts {
+        let word = match (verdict.holds, verdict.is_known) {
+            (true, _) => paint.bad("FAIL"),
+            (false, false) => paint.bad("warn"),
+            (false, true) => paint.good("ok  "),
         };
-        if let Some(name) = &self.unknown {
-            return format!("neither side knows {name}");
-        }
-        match (self.found.as_slice(), &self.missed) {
-            ([], Some(missed)) => pair(missed),
-            ([], None) => "no function".to_owned(),
-            ([(_, one)], _) if !self.is_of_any() => pair(one),
-            (found, _) => {
-                let named: Vec<String> =
-                    found.iter().take(MAX_NAMED).map(|(name, p)| format!("{name} ({})", pair(p))).collect();
-                let more = found.len().saturating_sub(MAX_NAMED);
-                named.join(", ") + &if more > 0 { format!(" and {more} more") } else { String::new() }
-            }
-        }
+        writeln!(out, "{word} {}: {}", verdict.condition, verdict.says)?;
     }
-
-    fn is_of_any(&self) -> bool {
-        self.condition.starts_with('*')
-    }
+    Ok(())
 }
 
 /// Formats a change such as `+12.5%`. Returns `new` if the left value is 0, and `=` if the values are equal.
@@ -67,12 +56,71 @@ pub(crate) fn signed_percent(pair: Pair) -> String {
     }
 }
 
-/// Evaluates all conditions. Fails if a unit does not match the profile.
-pub(crate) fn judge(conditions: &[Condition], changes: &Changes, measure: Measure) -> Result<Vec<Verdict>, Failure> {
-    conditions.iter().map(|condition| judge_one(condition, changes, measure)).collect()
+/// Evaluates all conditions. Fails if a unit does not match the profile, or if a condition needs a report and there is
+/// none.
+pub(crate) fn judge(
+    conditions: &[Condition],
+    changes: &Changes,
+    report: Result<&Report, &Failure>,
+    measure: Measure,
+) -> Result<Vec<Verdict>, Failure> {
+    let judge = |condition: &Condition| match (&condition.what, report) {
+        (What::Finding(finding), Ok(report)) => Ok(judge_finding(condition, *finding, report)),
+        (What::Finding(_), Err(failure)) => {
+            let message = format!("--fail-if {:?} needs /api/v1/compare: {failure}", condition.to_string());
+            Err(Failure::new(failure.exit, message))
+        }
+        (What::Whole, _) => judge_sums(condition, vec![("total", changes.whole)], changes, measure),
+        (What::Function(name, column), _) => {
+            let change = changes.find(name);
+            let pair = change.map_or(Pair::default(), |change| pair_of(change, *column));
+            let verdict = judge_sums(condition, vec![(name, pair)], changes, measure)?;
+            let unknown = || format!("neither side knows {name}");
+            Ok(if change.is_some() { verdict } else { Verdict { is_known: false, says: unknown(), ..verdict } })
+        }
+        (What::AnyFunction(column), _) => {
+            let all = changes.rows.iter().map(|change| (change.name.as_str(), pair_of(change, *column)));
+            judge_sums(condition, all.collect(), changes, measure)
+        }
+    };
+    conditions.iter().map(judge).collect()
 }
 
-fn judge_one(condition: &Condition, changes: &Changes, measure: Measure) -> Result<Verdict, Failure> {
+fn pair_of(change: &Change, column: Column) -> Pair {
+    match column {
+        Column::Own => change.own,
+        Column::Total => change.total,
+    }
+}
+
+fn judge_finding(condition: &Condition, finding: Finding, report: &Report) -> Verdict {
+    let (slower, cost) = (explained::slower(report).map(|(_, change)| change).sum::<f64>(), explained::cost(report));
+    let is_of_cost =
+        finding == Finding::Cost || (finding == Finding::Regression && report.concurrent && cost > slower + ROUNDING);
+    let change = signed(report.change.unwrap_or(0.0), 1);
+    let of_cost = format!("cost per instance {change}{}", if cost == 0.0 { ", within noise" } else { "" });
+    let named: Vec<String> =
+        explained::slower(report).map(|(name, change)| format!("{name} (+{change:.2}%)")).collect();
+    let says = match (is_of_cost, named.is_empty()) {
+        (true, true) => of_cost,
+        (true, false) => format!("{of_cost}; slower: {}", listed(&named)),
+        (false, true) if cost > 0.0 => format!("no function is slower; {of_cost}, which may be load"),
+        (false, true) => "no function is slower".to_owned(),
+        (false, false) => listed(&named),
+    };
+    let holds = condition.is.holds(if is_of_cost { cost } else { slower }, condition.number);
+    let whole = is_of_cost.then_some("total");
+    let found = whole.into_iter().chain(explained::slower(report).map(|(name, _)| name)).filter(|_| holds);
+    Verdict { condition: condition.to_string(), holds, found: found.map(str::to_owned).collect(), is_known: true, says }
+}
+
+/// Evaluates a condition that is true if it is true for any of the `tested` sums.
+fn judge_sums(
+    condition: &Condition,
+    mut tested: Vec<(&str, Pair)>,
+    changes: &Changes,
+    measure: Measure,
+) -> Result<Verdict, Failure> {
     let limit = match &condition.unit {
         Unit::Percent | Unit::Points => condition.number,
         Unit::Amount(unit) => measure
@@ -87,44 +135,58 @@ fn judge_one(condition: &Condition, changes: &Changes, measure: Measure) -> Resu
         };
         condition.is.holds(change, limit)
     };
-    let shares_of = (condition.unit == Unit::Points).then_some(changes.whole);
-    let column = |change: &Change, column: Column| match column {
-        Column::Own => change.own,
-        Column::Total => change.total,
-    };
-    let mut verdict =
-        Verdict { condition: condition.to_string(), found: Vec::new(), missed: None, unknown: None, shares_of };
-    let mut look = |name: &str, pair: Pair| match holds(pair) {
-        true => verdict.found.push((name.to_owned(), pair)),
-        false => verdict.missed = Some(pair),
-    };
-    match &condition.what {
-        What::Whole => look("total", changes.whole),
-        What::Function(name, wanted) => {
-            look(name, changes.find(name).map_or(Pair::default(), |change| column(change, *wanted)));
-            if changes.find(name).is_none() {
-                verdict.unknown = Some(name.clone());
-            }
+    let show = |pair: Pair| match (&condition.unit, changes.whole) {
+        (Unit::Points, whole) => {
+            let [left, right] = [percent(pair.left, whole.left), percent(pair.right, whole.right)];
+            format!("{left:.2}% to {right:.2}% of the whole, {:+.2}pp", pair.change_points(whole))
         }
-        What::AnyFunction(wanted) => {
-            let any = changes.rows.iter().map(|change| (change.name.clone(), column(change, *wanted)));
-            verdict.found = any.filter(|(_, pair)| holds(*pair)).collect();
-            verdict.found.sort_by_key(|(_, pair)| std::cmp::Reverse(pair.change().unsigned_abs()));
-        }
-    }
-    Ok(verdict)
+        _ => format!("{} to {}, {}", measure.show(pair.left), measure.show(pair.right), signed_percent(pair)),
+    };
+    let only = tested.first().filter(|_| !matches!(condition.what, What::AnyFunction(_))).map(|(_, pair)| *pair);
+    tested.retain(|(_, pair)| holds(*pair));
+    tested.sort_by_key(|(_, pair)| std::cmp::Reverse(pair.change().unsigned_abs()));
+    let says = match only {
+        Some(pair) => show(pair),
+        None if tested.is_empty() => "no function".to_owned(),
+        None => listed(&tested.iter().map(|(name, pair)| format!("{name} ({})", show(*pair))).collect::<Vec<_>>()),
+    };
+    let found: Vec<String> = tested.into_iter().map(|(name, _)| name.to_owned()).collect();
+    Ok(Verdict { condition: condition.to_string(), holds: !found.is_empty(), found, is_known: true, says })
+}
+
+/// Joins the first texts, and counts the others.
+fn listed(texts: &[String]) -> String {
+    let (named, more) = texts.split_at(texts.len().min(MAX_NAMED));
+    named.join(", ") + &if more.is_empty() { String::new() } else { format!(" and {} more", more.len()) }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::diff::tests::compared;
+    use crate::diff::tests::{compared, report};
 
     const NANOS: Measure = Measure::Time(1e-9);
 
+    fn judge_in(text: &str, report: &Report) -> Result<Verdict, Failure> {
+        Ok(super::judge(&[Condition::parse(text).unwrap()], &compared().changes, Ok(report), NANOS)?.remove(0))
+    }
+
     fn judge(text: &str) -> Verdict {
-        let condition = Condition::parse(text).unwrap();
-        judge_one(&condition, &compared().changes, NANOS).unwrap()
+        judge_in(text, &report()).unwrap()
+    }
+
+    #[test]
+    fn growth_that_no_function_explains_is_a_regression_only_at_the_same_time() {
+        // A function adds 20 %.
+        assert!(judge("regression>19%").holds && judge("slower>19%").holds && !judge("regression>21%").holds);
+        assert_eq!(judge("regression>19%").says, "shop.Price (+20.00%)");
+        let holds = |change: f64, concurrent: bool| {
+            let report = Report { change: Some(change), noise: 0.1, concurrent, rows: Vec::new(), ..report() };
+            ["regression>5%", "cost>5%", "slower>5%"].map(|text| judge_in(text, &report).unwrap().holds)
+        };
+        assert_eq!(holds(0.2, true), [true, true, false]);
+        assert_eq!(holds(0.2, false), [false, true, false]);
+        assert_eq!(holds(0.08, true), [false; 3]);
     }
 
     #[test]
@@ -146,17 +208,17 @@ mod tests {
             ("* self>40pp", false),
             ("* self>20pp", true),
         ] {
-            assert_eq!(judge(text).holds(), holds, "{text}");
+            assert_eq!(judge(text).holds, holds, "{text}");
         }
     }
 
     #[test]
     fn a_verdict_says_what_it_saw() {
-        assert_eq!(judge("total>26%").says(NANOS), "1.00 s to 1.26 s, +26.0%");
-        assert_eq!(judge("main.fresh self>1%").says(NANOS), "0 s to 20.0 ms, new");
-        assert_eq!(judge("* self>40pp").says(NANOS), "no function");
+        assert_eq!(judge("total>26%").says, "1.00 s to 1.26 s, +26.0%");
+        assert_eq!(judge("main.fresh self>1%").says, "0 s to 20.0 ms, new");
+        assert_eq!(judge("* self>40pp").says, "no function");
         assert_eq!(
-            judge("* self>20pp").says(NANOS),
+            judge("* self>20pp").says,
             "encoding/json.(*Decoder).Decode (45.00% to 71.43% of the whole, +26.43pp)"
         );
     }
@@ -164,14 +226,13 @@ mod tests {
     #[test]
     fn a_function_that_neither_side_knows_trips_nothing_and_is_named() {
         let verdict = judge("main.typo self>5%");
-        assert!(!verdict.holds());
-        assert_eq!(verdict.says(NANOS), "neither side knows main.typo");
+        assert!(!verdict.holds);
+        assert_eq!(verdict.says, "neither side knows main.typo");
     }
 
     #[test]
     fn an_amount_must_fit_the_profile() {
-        let condition = Condition::parse("total>5MiB").unwrap();
-        let failure = judge_one(&condition, &compared().changes, NANOS).unwrap_err();
+        let failure = judge_in("total>5MiB", &report()).unwrap_err();
         assert!(failure.message.contains("measures time"), "{failure}");
     }
 }

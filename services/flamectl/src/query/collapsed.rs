@@ -3,23 +3,13 @@
 use std::io::{self, Write};
 
 use flamestore_flamegraph::Tree;
-
-use crate::answer::{Order, walk};
+use flamestore_flamegraph::collapsed::Lines;
 
 /// Writes a line for each stack with a self value, sorted by name.
 ///
 /// Replaces `;` and line breaks in names by `:` and spaces, because they are separators of the format.
 pub(crate) fn write(out: &mut dyn Write, tree: &Tree) -> io::Result<()> {
-    let mut stack: Vec<String> = Vec::new();
-    for step in walk(tree, &[], Order::ByName).into_iter().skip(1) {
-        stack.truncate(step.depth - 1);
-        stack.push(tree.name_of(step.node).replace(';', ":").replace(['\n', '\r'], " "));
-        match tree.self_values().get(step.node as usize) {
-            Some(value) if *value != 0 => writeln!(out, "{} {value}", stack.join(";"))?,
-            _ => {}
-        }
-    }
-    Ok(())
+    Lines::of(tree).try_for_each(|line| out.write_all(line.as_bytes()))
 }
 
 #[cfg(test)]

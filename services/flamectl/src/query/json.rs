@@ -1,22 +1,31 @@
 //! Writes functions as JSON.
 
+use std::collections::HashMap;
 use std::io::{self, Write};
 
+use flamestore_flamegraph::FunctionTableRow;
 use serde_json::json;
 
 use crate::answer::Functions;
 
 /// Writes an object with the selection, the total, and the self value and total of each function. The largest self
-/// value is first. The values have the unit in `unit`.
-pub(crate) fn write(out: &mut dyn Write, answer: &Functions) -> io::Result<()> {
-    let functions: Vec<_> = answer
-        .table
-        .rows
-        .iter()
-        .map(|row| json!({"name": row.name, "self": row.self_value, "total": row.total}))
-        .collect();
+/// value is first. The values are sums in the unit in `unit`. If `means` has rates or levels, they are added.
+pub(crate) fn write(out: &mut dyn Write, answer: &Functions, means: Option<&Functions>) -> io::Result<()> {
+    let means = means.and_then(|means| Some((means.quantity?, &means.table)));
+    let weighted: HashMap<&str, _> =
+        means.iter().flat_map(|(_, table)| &table.rows).map(|row| (&*row.name, row)).collect();
+    let function = |row: &FunctionTableRow| {
+        let mut function = json!({"name": row.name, "self": row.self_value, "total": row.total});
+        if let Some((quantity, table)) = means {
+            let (own, total) = weighted.get(&*row.name).map_or((0, 0), |row| (row.self_value, row.total));
+            function["selfMean"] = quantity.part(own, table.total).into();
+            function["totalMean"] = quantity.part(total, table.total).into();
+        }
+        function
+    };
+    let functions: Vec<_> = answer.table.rows.iter().map(function).collect();
     let selection = &answer.selection;
-    let object = json!({
+    let mut object = json!({
         "profileType": selection.profile_type.to_string(),
         "selector": selection.labels,
         "fromMs": selection.range.from_ms,
@@ -25,6 +34,15 @@ pub(crate) fn write(out: &mut dyn Write, answer: &Functions) -> io::Result<()> {
         "total": answer.table.total,
         "functions": functions,
     });
+    if let Some((quantity, _)) = means {
+        object["quantity"] = json!({
+            "kind": if quantity.is_rate { "rate" } else { "level" },
+            "mean": quantity.mean,
+            "perInstance": quantity.per_instance,
+            "instances": quantity.instances,
+            "coverage": quantity.coverage,
+        });
+    }
     serde_json::to_writer_pretty(&mut *out, &object)?;
     writeln!(out)
 }
@@ -38,7 +56,7 @@ mod tests {
     #[test]
     fn the_json_form_is_as_it_was() {
         let mut out = Vec::new();
-        write(&mut out, &functions()).unwrap();
+        write(&mut out, &functions(), None).unwrap();
         golden::check("query.json", &String::from_utf8(out).unwrap());
     }
 }

@@ -26,7 +26,8 @@ const MIN_LETTERS: usize = 3;
 
 /// Writes the image. The colour of a box depends only on the package, so it is the same in all images.
 pub(crate) fn write(out: &mut dyn Write, answer: &Stacks) -> io::Result<()> {
-    let (tree, measure, whole) = (&answer.tree, answer.measure(), answer.total());
+    let (tree, shown) = (&answer.tree, answer.values());
+    let whole = shown.whole;
     let totals = tree.totals();
     let scale = (WIDTH - 2.0 * MARGIN) / whole.max(1) as f64;
     let mut boxes = String::new();
@@ -48,8 +49,7 @@ pub(crate) fn write(out: &mut dyn Write, answer: &Stacks) -> io::Result<()> {
         deepest = deepest.max(step.depth);
         let name = if step.depth == 0 { "total" } else { tree.name_of(step.node) };
         let place = Place { x: MARGIN + left as f64 * scale, y: HEAD + step.depth as f64 * ROW, width };
-        let says =
-            format!("{name}: {} ({:.2} %), self {}", measure.show(total), percent(total, whole), measure.show(own));
+        let says = format!("{name}: {} ({:.2} %), self {}", shown.show(total), percent(total, whole), shown.show(own));
         let color = if step.depth == 0 || name == OTHER { "#d8d8d8".to_owned() } else { color(package(name)) };
         place.draw(&mut boxes, name, &says, &color);
     }
@@ -63,11 +63,11 @@ pub(crate) fn write(out: &mut dyn Write, answer: &Stacks) -> io::Result<()> {
          <style>rect{{stroke:#fff;stroke-width:.5}}g:hover rect{{stroke:#000;stroke-width:1}}text{{pointer-events:none}}</style>\n\
          <rect width=\"100%\" height=\"100%\" fill=\"#fff\"/>\n\
          <text x=\"{MARGIN}\" y=\"22\" font-size=\"15\" font-weight=\"bold\">{}</text>\n\
-         <text x=\"{MARGIN}\" y=\"42\">{}, {}, total {}</text>\n",
+         <text x=\"{MARGIN}\" y=\"42\">{}, {}, {}</text>\n",
         escape(&selection.labels),
         escape(&selection.profile_type.to_string()),
         selection.range,
-        measure.show(whole),
+        escape(&shown.summary()),
     )?;
     out.write_all(boxes.as_bytes())?;
     writeln!(out, "</svg>")

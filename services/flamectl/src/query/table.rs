@@ -8,18 +8,18 @@ use crate::units::percent;
 
 /// Writes the selection and the `limit` functions with the largest self values. If `limit` is 0, writes all functions.
 pub(crate) fn write(out: &mut dyn Write, answer: &Functions, limit: usize, paint: Paint) -> io::Result<()> {
-    let Functions { selection, table } = answer;
-    let (measure, whole) = (selection.measure(), table.total);
+    let (Functions { selection, table, .. }, values) = (answer, answer.values());
+    let (whole, width) = (table.total, values.width());
     writeln!(out, "{} {}", selection.profile_type, selection.labels)?;
-    writeln!(out, "{}, total {}, {} functions", selection.range, measure.show(whole), table.functions)?;
+    writeln!(out, "{}, {}, {} functions", selection.range, values.summary(), table.functions)?;
     writeln!(out)?;
-    let head = format!("{:>10} {:>7} {:>10} {:>7}  {}", "SELF", "SELF %", "TOTAL", "TOTAL %", "FUNCTION");
+    let head = format!("{:>width$} {:>7} {:>width$} {:>7}  {}", "SELF", "SELF %", "TOTAL", "TOTAL %", "FUNCTION");
     writeln!(out, "{}", paint.head(&head))?;
     let shown = if limit == 0 { table.rows.len() } else { limit.min(table.rows.len()) };
     for row in table.rows.iter().take(shown) {
         let (own, total) = (percent(row.self_value, whole), percent(row.total, whole));
-        let own = paint.heat(own, &format!("{:>10} {own:>6.2}%", measure.show(row.self_value)));
-        writeln!(out, "{own} {:>10} {total:>6.2}%  {}", measure.show(row.total), row.name)?;
+        let own = paint.heat(own, &format!("{:>width$} {own:>6.2}%", values.show(row.self_value)));
+        writeln!(out, "{own} {:>width$} {total:>6.2}%  {}", values.show(row.total), row.name)?;
     }
     if shown < table.functions {
         let left = format!("… and {} more; --limit 0 shows all", table.functions - shown);

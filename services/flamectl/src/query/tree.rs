@@ -8,17 +8,22 @@ use crate::units::percent;
 
 /// Writes a line for each node. Callees are below their caller, and those with the largest totals are first.
 pub(crate) fn write(out: &mut dyn Write, answer: &Stacks, paint: Paint) -> io::Result<()> {
-    let (tree, measure, whole) = (&answer.tree, answer.measure(), answer.total());
+    let (tree, shown) = (&answer.tree, answer.values());
+    let (whole, width) = (shown.whole, shown.width());
     let totals = tree.totals();
     let value = |values: &[i64], node: u32| values.get(node as usize).copied().unwrap_or(0);
-    writeln!(out, "{}", paint.head(&format!("{:>10} {:>7} {:>10}  {}", "TOTAL", "TOTAL %", "SELF", "FUNCTION")))?;
+    writeln!(
+        out,
+        "{}",
+        paint.head(&format!("{:>width$} {:>7} {:>width$}  {}", "TOTAL", "TOTAL %", "SELF", "FUNCTION"))
+    )?;
     // Text for each depth: a vertical line if more siblings follow, and spaces otherwise.
     let mut rails: Vec<&str> = Vec::new();
     for step in walk(tree, &totals, Order::ByTotal) {
         let (total, own) = (value(&totals, step.node), value(tree.self_values(), step.node));
         let share = percent(total, whole);
-        let total = paint.heat(share, &format!("{:>10} {share:>6.2}%", measure.show(total)));
-        write!(out, "{total} {:>10}  ", measure.show(own))?;
+        let total = paint.heat(share, &format!("{:>width$} {share:>6.2}%", shown.show(total)));
+        write!(out, "{total} {:>width$}  ", shown.show(own))?;
         if step.depth == 0 {
             writeln!(out, "total")?;
             continue;

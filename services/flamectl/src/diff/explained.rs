@@ -1,0 +1,37 @@
+//! Asks the server for the comparison that explains the difference.
+
+use flamestore_compare::{Kind, Report};
+use serde_json::{Value, json};
+
+use crate::client::Client;
+use crate::failure::Failure;
+use crate::merged::Selection;
+
+/// The server returns no more rows.
+const MAX_ROWS: usize = 10_000;
+/// The number of rows for conditions. Causes come first, and the largest of them first.
+const MIN_ROWS: usize = 500;
+
+/// Returns at least the first `limit` rows, or as many as possible if `limit` is 0.
+pub(crate) fn fetch(client: &Client, left: &Selection, right: &Selection, limit: usize) -> Result<Report, Failure> {
+    let side = |selection: &Selection| -> Value {
+        json!({
+            "profileTypeID": selection.profile_type.to_string(),
+            "labelSelector": selection.labels,
+            "start": selection.range.from_ms,
+            "end": selection.range.until_ms,
+        })
+    };
+    let limit = if limit == 0 { MAX_ROWS } else { limit.clamp(MIN_ROWS, MAX_ROWS) };
+    client.post_json("/api/v1/compare", &json!({"left": side(left), "right": side(right), "limit": limit}))
+}
+
+/// Returns the functions that explain a growth, with their changes in percent of the baseline.
+pub(crate) fn slower(report: &Report) -> impl Iterator<Item = (&str, f64)> {
+    report.rows.iter().filter(|row| row.kind == Kind::Slower).map(|row| (row.name.as_str(), row.change * 100.0))
+}
+
+/// Returns the change of the cost of an instance in percent, or 0 if it is within noise.
+pub(crate) fn cost(report: &Report) -> f64 {
+    report.change.filter(|change| change.abs() > report.noise).unwrap_or(0.0) * 100.0
+}

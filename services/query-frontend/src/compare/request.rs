@@ -1,0 +1,175 @@
+//! The route of comparisons, and the validation of its requests.
+
+use std::collections::HashSet;
+use std::sync::{Arc, LazyLock};
+
+use axum::Router;
+use axum::extract::{Request, State};
+use axum::response::{IntoResponse, Response};
+use axum::routing::post;
+use flamestore_model::Fault;
+use flamestore_proto::querier::v1::SelectMergeStacktracesRequest;
+use flamestore_query::blocking;
+use flamestore_rpc::json::{MessageIndex, Schema, Unknown};
+use flamestore_rpc::{RequestBudget, plain_response, read_body};
+use prost::Message;
+use regex::{Regex, RegexBuilder};
+use serde::Deserialize;
+use serde_json::value::RawValue;
+
+use crate::frontend::{Caller, Frontend};
+use crate::grpc::merge_request;
+use crate::stacktraces::MergeRequest;
+
+const MAX_BODY_BYTES: usize = 4 << 20;
+const DEFAULT_ROWS: usize = 100;
+const MAX_ROWS: usize = 10_000;
+const MAX_FUNCTIONS: usize = 1_000;
+/// A search with a longer text, or with a larger compiled expression, is only literal.
+const MAX_PATTERN_BYTES: usize = 1 << 10;
+const MAX_REGEX_BYTES: usize = 256 << 10;
+
+/// The reader for a side, which is a protobuf message in JSON.
+static SIDE: LazyLock<Option<(Schema, MessageIndex)>> = LazyLock::new(|| {
+    let (schema, _) = Schema::from_descriptor_sets(&[flamestore_proto::DESCRIPTOR_SET]).ok()?;
+    let message = schema.find("querier.v1.SelectMergeStacktracesRequest")?;
+    Some((schema, message))
+});
+
+pub(crate) fn routes(frontend: Arc<Frontend>) -> Router {
+    Router::new().route("/api/v1/compare", post(compare)).with_state(frontend)
+}
+
+async fn compare(State(frontend): State<Arc<Frontend>>, request: Request) -> Response {
+    let (parts, body) = request.into_parts();
+    let answer = async {
+        let caller = Caller::of(&parts.extensions)?;
+        let body = read_body(&parts.headers, body, MAX_BODY_BYTES, &RequestBudget::of(&parts.extensions)).await?;
+        let request = blocking(move || CompareRequest::parse(&body)).await??;
+        frontend.explain(&caller, request).await
+    };
+    match answer.await {
+        Ok(report) => axum::Json(report).into_response(),
+        Err(fault) => plain_response(fault).into_response(),
+    }
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Body<'a> {
+    #[serde(borrow)]
+    left: &'a RawValue,
+    #[serde(borrow)]
+    right: &'a RawValue,
+    limit: Option<usize>,
+    search: Option<String>,
+    functions: Option<Vec<String>>,
+}
+
+/// Two selections with the same profile type, and the rows to return.
+#[derive(Debug)]
+pub(super) struct CompareRequest {
+    pub(super) left: MergeRequest,
+    pub(super) right: MergeRequest,
+    pub(super) limit: usize,
+    pub(super) search: Search,
+}
+
+impl CompareRequest {
+    fn parse(json: &[u8]) -> Result<CompareRequest, Fault> {
+        let body: Body<'_> = serde_json::from_slice(json)
+            .map_err(|e| Fault::invalid(format!("the body must be a JSON object with left and right: {e}")))?;
+        let left = side(body.left).map_err(|f| f.at("left"))?;
+        let right = side(body.right).map_err(|f| f.at("right"))?;
+        let (of_left, of_right) = (&left.wanted.profile_type, &right.wanted.profile_type);
+        if of_left != of_right {
+            return Err(Fault::invalid(format!("profile types must match: left is {of_left}, right is {of_right}")));
+        }
+        let limit = body.limit.unwrap_or(DEFAULT_ROWS);
+        if limit > MAX_ROWS {
+            return Err(Fault::invalid(format!("limit is {limit} but must be at most {MAX_ROWS}")));
+        }
+        let names = body.functions.unwrap_or_default();
+        if names.len() > MAX_FUNCTIONS {
+            let count = names.len();
+            return Err(Fault::invalid(format!(
+                "functions has {count} names, but at most {MAX_FUNCTIONS} are allowed"
+            )));
+        }
+        Ok(CompareRequest { left, right, limit, search: Search::new(&body.search.unwrap_or_default(), names) })
+    }
+}
+
+fn side(json: &RawValue) -> Result<MergeRequest, Fault> {
+    let (schema, message) = SIDE.as_ref().ok_or_else(|| Fault::internal("the schema of the API is invalid"))?;
+    let mut bytes = Vec::new();
+    schema.read(*message, json.get().as_bytes(), Unknown::Refuse, &mut bytes)?;
+    let side = SelectMergeStacktracesRequest::decode(bytes.as_slice());
+    merge_request(&side.map_err(|e| Fault::invalid("the selection cannot be read").caused_by(e))?)
+}
+
+/// The functions that a request asks for.
+#[derive(Debug)]
+pub(super) struct Search {
+    /// In lower case.
+    text: String,
+    regex: Option<Regex>,
+    names: HashSet<String>,
+}
+
+impl Search {
+    fn new(text: &str, names: Vec<String>) -> Search {
+        let build = || RegexBuilder::new(text).case_insensitive(true).size_limit(MAX_REGEX_BYTES).build().ok();
+        let regex = (text.len() <= MAX_PATTERN_BYTES).then(build).flatten();
+        Search { text: text.to_lowercase(), regex, names: names.into_iter().collect() }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.text.is_empty() && self.names.is_empty()
+    }
+
+    /// A pasted name can be a regular expression that does not match the name, so the text is also searched literally.
+    pub(super) fn finds(&self, name: &str) -> bool {
+        (self.names.is_empty() || self.names.contains(name))
+            && (self.regex.as_ref().is_some_and(|regex| regex.is_match(name))
+                || name.to_lowercase().contains(&self.text))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[test]
+    fn a_search_finds_pasted_names_and_regular_expressions() {
+        let name = "com.shop.Cart.add(java.lang.String)";
+        for text in [name, "cart.ADD(", "^com.*add", ""] {
+            assert!(Search::new(text, Vec::new()).finds(name), "{text}");
+        }
+        assert!(!Search::new("remove(", Vec::new()).finds(name));
+        assert!(!Search::new("", vec!["com.shop.Cart.add".to_owned()]).finds(name));
+    }
+
+    #[test]
+    fn errors_name_the_invalid_field() {
+        let side = |id: &str| json!({"profileTypeID": id, "labelSelector": "{}", "start": "1", "end": 2});
+        let parse = |field: &str, value: Value| {
+            let mut body = json!({"left": side("a:b:c:d:e"), "right": side("a:b:c:d:e")});
+            body[field] = value;
+            CompareRequest::parse(body.to_string().as_bytes())
+        };
+        assert_eq!(parse("limit", json!(7)).unwrap().limit, 7);
+        for (field, value, words) in [
+            ("limit", json!(10_001), "at most 10000"),
+            ("limt", json!(1), "unknown field `limt`"),
+            ("right", side("x:b:c:d:e"), "profile types must match"),
+            ("left", json!({"selector": "{}"}), "left"),
+            ("functions", json!(vec!["f"; 1001]), "1001 names"),
+        ] {
+            let fault = parse(field, value).unwrap_err();
+            assert!(fault.message.contains(words), "{fault}");
+        }
+    }
+}
