@@ -18,6 +18,7 @@ mod native;
 mod otel_variables;
 mod otlp;
 mod protocols;
+mod quantities;
 mod queue;
 mod reading;
 mod reads;

@@ -11,7 +11,7 @@ use serde_json::Value;
 mod datafusion;
 mod duckdb;
 mod golden;
-mod lived;
+pub(crate) mod lived;
 mod parquet_java;
 mod reader;
 mod spark;

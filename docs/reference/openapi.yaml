@@ -81,8 +81,27 @@ paths:
         - { $ref: "#/components/parameters/format" }
       responses:
         "200":
-          description: The flame graph as JSON, a call graph in DOT, or a gzipped pprof.
-          content: { application/json: { schema: { $ref: "#/components/schemas/Rendered" } }, text/plain: {}, application/octet-stream: {} }
+          description: The flame graph as JSON or as a page, a call graph in DOT, collapsed stacks, or a gzipped pprof.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Rendered" } }, text/html: {}, text/plain: {}, application/octet-stream: {} }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/compare:
+    post:
+      operationId: compare
+      tags: [query]
+      summary: Compare two selections, and name the functions that explain their difference
+      description: "[comparison.md](comparison.md) describes the fields and the method."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example:
+              left: { profileTypeID: "process_cpu:cpu:nanoseconds:cpu:nanoseconds", labelSelector: '{version="1.4"}', start: 1700000000000, end: 1700003600000 }
+              right: { profileTypeID: "process_cpu:cpu:nanoseconds:cpu:nanoseconds", labelSelector: '{version="1.5"}', start: 1700000000000, end: 1700003600000 }
+              limit: 20
+      responses:
+        "200":
+          description: Both sides, the change of the cost of an instance, and the ranked functions.
+          content: { application/json: {} }
         default: { $ref: "#/components/responses/Error" }
   /pyroscope/render:
     x-aliases: [/render]
@@ -96,12 +115,13 @@ paths:
         - { $ref: "#/components/parameters/until" }
         - { $ref: "#/components/parameters/maxNodes" }
         - { $ref: "#/components/parameters/format" }
+        - { name: name, in: query, schema: { type: string }, description: "The name of query in older servers." }
         - { name: groupBy, in: query, schema: { type: string }, example: service_name, description: "A label; adds a timeline for each of its values." }
         - { name: aggregation, in: query, schema: { enum: [sum, avg], default: sum }, description: "Aggregation within a step." }
       responses:
         "200":
-          description: The flame graph as JSON, a call graph in DOT, or a gzipped pprof.
-          content: { application/json: { schema: { $ref: "#/components/schemas/Rendered" } }, text/plain: {}, application/octet-stream: {} }
+          description: The flame graph as JSON or as a page, a call graph in DOT, collapsed stacks, or a gzipped pprof.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Rendered" } }, text/html: {}, text/plain: {}, application/octet-stream: {} }
         default: { $ref: "#/components/responses/Error" }
   /pyroscope/render-diff:
     x-aliases: [/render-diff]
@@ -583,6 +603,22 @@ paths:
           description: Success.
           content: { application/json: { schema: { $ref: "#/components/schemas/querier.v1.SelectSeriesResponse" } } }
         default: { $ref: "#/components/responses/Error" }
+  /querier.v1.QuerierService/SelectQuantities:
+    post:
+      operationId: QuerierService_SelectQuantities
+      tags: [query]
+      summary: Get rates or levels, as described in quantities.md
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/querier.v1.SelectQuantitiesRequest" }
+            example: { profileTypeID: "process_cpu:cpu:nanoseconds:cpu:nanoseconds", labelSelector: "{}", start: 1700000000000, end: 1700003600000, step: 60 }
+      responses:
+        "200":
+          description: Success.
+          content: { application/json: { schema: { $ref: "#/components/schemas/querier.v1.SelectQuantitiesResponse" } } }
+        default: { $ref: "#/components/responses/Error" }
   /querier.v1.QuerierService/SelectHeatmap:
     post:
       operationId: QuerierService_SelectHeatmap
@@ -963,7 +999,7 @@ components:
     from: { name: from, in: query, schema: { type: string }, example: now-1h, description: "Unix time, RFC 3339 or a relative time. The default is an hour before until." }
     until: { name: until, in: query, schema: { type: string, default: now }, example: now, description: "Unix time, RFC 3339 or a relative time." }
     maxNodes: { name: max-nodes, in: query, schema: { type: integer }, example: 1024, description: "Smaller nodes are merged into other." }
-    format: { name: format, in: query, schema: { enum: [json, dot, pprof], default: json }, example: json, description: "Format of the response." }
+    format: { name: format, in: query, schema: { enum: [json, dot, pprof, collapsed, html], default: json }, example: json, description: "Format of the response." }
     id: { name: id, in: path, required: true, schema: { type: string }, example: 01KAJ939G0V1D0K20BV89T4VFT, description: "An id from the corresponding list." }
     idempotencyKey: { name: Idempotency-Key, in: header, schema: { type: string }, description: "Any text. A retry with the same key and content is stored once; see durability.md." }
   headers:
@@ -1403,6 +1439,36 @@ components:
       type: object
       properties:
         profileTypes: { type: array, items: { $ref: "#/components/schemas/types.v1.ProfileType" } }
+    querier.v1.QuantityPoint:
+      type: object
+      properties:
+        timestamp: { type: [string, integer], format: int64 }
+        value: { type: number }
+        instances: { type: number }
+        annotations: { type: array, items: { $ref: "#/components/schemas/types.v1.ProfileAnnotation" } }
+        exemplar: { $ref: "#/components/schemas/types.v1.Exemplar" }
+    querier.v1.QuantitySeries:
+      type: object
+      properties:
+        labels: { type: array, items: { $ref: "#/components/schemas/types.v1.LabelPair" } }
+        summary: { $ref: "#/components/schemas/querier.v1.QuantitySummary" }
+        points: { type: array, items: { $ref: "#/components/schemas/querier.v1.QuantityPoint" } }
+    querier.v1.QuantitySummary:
+      type: object
+      properties:
+        mean: { type: number }
+        perInstance: { type: number }
+        instances: { type: number }
+        coverage: { type: number }
+        coveredSeconds: { type: number }
+        profiledSeconds: { type: number }
+        share: { type: number }
+        sum: { type: number }
+        profiles: { type: [string, integer], format: int64 }
+        firstTime: { type: [string, integer], format: int64 }
+        lastTime: { type: [string, integer], format: int64 }
+        highest: { type: number }
+        deviation: { type: number }
     querier.v1.QueryImpact:
       type: object
       properties:
@@ -1499,6 +1565,7 @@ components:
         traceIdSelector: { type: array, items: { type: string } }
         spanSelector: { type: array, items: { type: string } }
         sandwichFunction: { type: string }
+        weighted: { type: boolean }
     querier.v1.SelectMergeStacktracesResponse:
       type: object
       properties:
@@ -1509,6 +1576,31 @@ components:
         pprof: { $ref: "#/components/schemas/querier.v1.PprofProfile" }
         functions: { $ref: "#/components/schemas/querier.v1.FunctionTable" }
         sandwich: { $ref: "#/components/schemas/querier.v1.Sandwich" }
+        quantity: { $ref: "#/components/schemas/querier.v1.TreeQuantity" }
+    querier.v1.SelectQuantitiesRequest:
+      type: object
+      properties:
+        profileTypeID: { type: string }
+        labelSelector: { type: string }
+        start: { type: [string, integer], format: int64 }
+        end: { type: [string, integer], format: int64 }
+        groupBy: { type: array, items: { type: string } }
+        step: { type: number }
+        limit: { type: integer }
+        pointsLimit: { type: integer }
+        exemplars: { type: boolean }
+        stackTraceSelector: { $ref: "#/components/schemas/types.v1.StackTraceSelector" }
+        profileIdSelector: { type: array, items: { type: string } }
+        spanSelector: { type: array, items: { type: string } }
+        traceIdSelector: { type: array, items: { type: string } }
+    querier.v1.SelectQuantitiesResponse:
+      type: object
+      properties:
+        kind: { enum: [QUANTITY_KIND_UNSPECIFIED, QUANTITY_KIND_RATE, QUANTITY_KIND_LEVEL] }
+        total: { $ref: "#/components/schemas/querier.v1.QuantitySeries" }
+        groups: { type: array, items: { $ref: "#/components/schemas/querier.v1.QuantitySeries" } }
+        totalGroups: { type: [string, integer], format: int64 }
+        rest: { $ref: "#/components/schemas/querier.v1.QuantitySeries" }
     querier.v1.SelectSeriesRequest:
       type: object
       properties:
@@ -1537,6 +1629,14 @@ components:
       type: object
       properties:
         labelsSet: { type: array, items: { $ref: "#/components/schemas/types.v1.Labels" } }
+    querier.v1.TreeQuantity:
+      type: object
+      properties:
+        kind: { enum: [QUANTITY_KIND_UNSPECIFIED, QUANTITY_KIND_RATE, QUANTITY_KIND_LEVEL] }
+        summary: { $ref: "#/components/schemas/querier.v1.QuantitySummary" }
+        scale: { type: number }
+        scalePerInstance: { type: number }
+        weightError: { type: number }
     settings.v1.DeleteRecordingRuleRequest:
       type: object
       properties:

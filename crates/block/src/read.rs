@@ -44,7 +44,7 @@ pub use verify::{BlockDamage, CHUNK_BYTES, MAX_PARALLEL_CHUNKS};
 
 use crate::meta::{DatasetMeta, Meta};
 use batches::{Keeps, batches, read_all};
-use pick::Matching;
+use pick::{Detail, Matching};
 use symbols::StackNames;
 
 /// Loads something for each dataset of a batch.
@@ -115,7 +115,7 @@ impl Block {
                 });
                 found = whole.map(|piece| rows[piece.row].range).chain(found).reduce(TimeRange::span);
             }
-            let profiles = self.pick(&matching, filter, true).await?.into_iter().flat_map(|picked| picked.profiles);
+            let profiles = self.pick(&matching, filter, Detail::Profiles).await?.into_iter().flat_map(|picked| picked.profiles);
             let times = profiles.map(|p| TimeRange { from_nanos: p.time_nanos, to_nanos: p.time_nanos });
             found = times.chain(found).reduce(TimeRange::span);
         }
@@ -123,13 +123,14 @@ impl Block {
     }
 
     /// The times and totals of the matching profiles, sorted by time. Totals include only matching samples. Profiles
-    /// without a matching sample are skipped.
+    /// without a matching sample are skipped, unless the query is timed.
     pub async fn points(&self, query: &TreeQuery) -> Result<Vec<SeriesPoints>, Fault> {
+        let detail = if query.timed { Detail::Durations } else { Detail::Profiles };
         let filter = &Filter::new(&query.select);
         let mut found = Vec::new();
         for batch in self.candidate_batches(filter, Keeps::Profiles) {
             let matching = self.matching(&batch, filter).await?;
-            let picked = self.pick(&matching, filter, true).await?;
+            let picked = self.pick(&matching, filter, detail).await?;
             let mut sums = None;
             if !query.stacks.wants_all() || filter.looks_at_samples() {
                 sums = Some(self.profile_sums(&matching, &picked, filter, &query.stacks).await?.into_iter());
@@ -140,8 +141,9 @@ impl Block {
                     let (mut points, mut notes) = (Vec::with_capacity(series.profiles), Vec::new());
                     for profile in profiles.by_ref().take(series.profiles) {
                         let total = sums.as_mut().map_or(Some(profile.total), |sums| sums.next().flatten());
-                        let (Some(total), time_nanos) = (total, profile.time_nanos) else { continue };
-                        points.push(Point { time_nanos, total, profile_id: profile.profile_id });
+                        let Some(total) = total.or(query.timed.then_some(0)) else { continue };
+                        let (time_nanos, duration_nanos) = (profile.time_nanos, profile.duration_nanos);
+                        points.push(Point { time_nanos, duration_nanos, total, profile_id: profile.profile_id });
                         notes.extend(profile.annotations.into_iter().map(|annotation| Note { time_nanos, annotation }));
                     }
                     if !points.is_empty() {
@@ -159,7 +161,7 @@ impl Block {
         let mut found = Vec::new();
         for batch in self.candidate_batches(filter, Keeps::Profiles) {
             let matching = self.matching(&batch, filter).await?;
-            let picked = self.pick(&matching, filter, true).await?;
+            let picked = self.pick(&matching, filter, Detail::Profiles).await?;
             let mut sums = self.span_sums(&picked, filter).await?.into_iter();
             for (of, picked) in matching.iter().zip(&picked) {
                 let mut profiles = picked.profiles.iter();

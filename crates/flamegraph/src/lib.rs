@@ -10,6 +10,7 @@ pub mod merge;
 pub mod tree;
 
 mod children;
+pub mod collapsed;
 pub mod columns;
 pub mod diff;
 pub mod function_diff;
@@ -26,6 +27,7 @@ pub mod profile_merge;
 
 pub mod group;
 pub mod heatmap;
+pub mod quantity;
 pub mod series;
 pub mod timeline;
 

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use flamestore_model::{Annotation, ProfileId, SeriesPoints, TimeRange};
+use flamestore_model::{Annotation, Point, ProfileId, SeriesPoints, TimeRange};
 
 use crate::group::{LabelList, ProfileCells, key_of, windows};
 
@@ -52,7 +52,7 @@ impl Grid {
 pub enum Aggregation {
     #[default]
     Sum,
-    /// The mean of the profile values, not over time.
+    /// The mean of the totals of whole profiles, not over time.
     Average,
 }
 
@@ -124,18 +124,36 @@ impl SeriesSum {
         for s in series {
             let group = groups.entry(key_of(&s.labels, &options.group_by)).or_default();
             for point in &s.points {
-                let slot = group.slots.entry(grid.point_of(point.time_nanos)).or_default();
-                slot.sum += i128::from(point.total);
-                slot.count += 1;
+                group.slots.entry(grid.point_of(point.time_nanos)).or_default().sum += i128::from(point.total);
             }
             for note in &s.notes {
                 if let Some(slot) = group.slots.get_mut(&grid.point_of(note.time_nanos)) {
-                    slot.annotate(&note.annotation);
+                    annotate(&mut slot.annotations, &note.annotation);
                 }
             }
         }
-        if options.exemplars {
+        if options.aggregation == Aggregation::Average {
+            self.count_profiles(series);
+        }
+        if self.options.exemplars {
             self.choose_exemplars(series);
+        }
+    }
+
+    /// A profile that sample labels split into several series of a group counts once.
+    fn count_profiles(&mut self, series: &[SeriesPoints]) {
+        let mut members: BTreeMap<LabelList, Vec<&SeriesPoints>> = BTreeMap::new();
+        for s in series {
+            members.entry(key_of(&s.labels, &self.options.group_by)).or_default().push(s);
+        }
+        for (labels, members) in members {
+            let group = self.groups.entry(labels).or_default();
+            let mut profiles: Vec<&Point> = members.iter().flat_map(|s| &s.points).collect();
+            profiles.sort_unstable_by_key(|point| (point.time_nanos, point.profile_id));
+            profiles.dedup_by_key(|point| (point.time_nanos, point.profile_id));
+            for profile in profiles {
+                group.slots.entry(self.grid.point_of(profile.time_nanos)).or_default().count += 1;
+            }
         }
     }
 
@@ -185,18 +203,17 @@ struct Group {
 #[derive(Debug, Default)]
 struct Slot {
     sum: i128,
+    /// Number of profiles. Only averages need it.
     count: u64,
     annotations: BTreeSet<Annotation>,
 }
 
-impl Slot {
-    /// Adds an annotation. The result does not depend on the order of profiles.
-    fn annotate(&mut self, annotation: &Annotation) {
-        if !self.annotations.contains(annotation) {
-            self.annotations.insert(annotation.clone());
-            if self.annotations.len() > MAX_POINT_ANNOTATIONS {
-                self.annotations.pop_last();
-            }
+/// Adds an annotation to those of a point. The result does not depend on the order of profiles.
+pub(crate) fn annotate(annotations: &mut BTreeSet<Annotation>, annotation: &Annotation) {
+    if !annotations.contains(annotation) {
+        annotations.insert(annotation.clone());
+        if annotations.len() > MAX_POINT_ANNOTATIONS {
+            annotations.pop_last();
         }
     }
 }

@@ -12,6 +12,8 @@ mod grids;
 mod laws;
 #[path = "answers/profiles.rs"]
 mod profiles;
+#[path = "answers/quantities.rs"]
+mod quantities;
 #[path = "answers/runs.rs"]
 mod runs;
 #[path = "answers/trees.rs"]

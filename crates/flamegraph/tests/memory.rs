@@ -16,6 +16,7 @@ const PROFILES: usize = 200_000;
 fn profiles_are_grouped_in_small_parts() {
     let point = |i: usize| Point {
         time_nanos: i as i64 * 1_000_000,
+        duration_nanos: 0,
         total: i as i64 % 1713,
         profile_id: ProfileId::v7(0, (i as u128) << 50 | 7),
     };

@@ -47,7 +47,7 @@ impl DatasetHead {
     }
 
     /// The times and totals of the matching profiles, in order of arrival. Totals include only matching samples.
-    /// Profiles without a matching sample are skipped.
+    /// Profiles without a matching sample are skipped, unless the query is timed.
     pub fn points(&self, query: &TreeQuery) -> Vec<SeriesPoints> {
         let filter = Filter::new(&query.select);
         let symbols = self.symbols();
@@ -72,8 +72,14 @@ impl DatasetHead {
             .filter_map(|series| {
                 let (mut points, mut notes) = (Vec::new(), Vec::new());
                 for row in series.rows.iter().filter(|row| row.matches(&filter)) {
-                    let Some(total) = total(row) else { continue };
-                    points.push(Point { time_nanos: row.time_nanos, total, profile_id: row.profile_id });
+                    let Some(total) = total(row).or(query.timed.then_some(0)) else { continue };
+                    let duration_nanos = if query.timed { row.duration_nanos } else { 0 };
+                    points.push(Point {
+                        time_nanos: row.time_nanos,
+                        duration_nanos,
+                        total,
+                        profile_id: row.profile_id,
+                    });
                     let note =
                         |annotation: &Annotation| Note { time_nanos: row.time_nanos, annotation: annotation.clone() };
                     notes.extend(self.annotations.get(row.annotations).iter().map(note));

@@ -54,12 +54,15 @@ pub struct TreeQuery {
     pub stacks: StackFilter,
     /// If set, points need only these labels of their series. Series that differ only in other labels may be merged.
     pub group_by: Option<Vec<String>>,
+    /// Points tell when the programs were profiled: they have durations, and a profile without a matching sample has a
+    /// point with the total 0.
+    pub timed: bool,
 }
 
 impl TreeQuery {
     /// All stacks of what is selected.
     pub fn whole(select: Select) -> Self {
-        TreeQuery { select, stacks: StackFilter::default(), group_by: None }
+        TreeQuery { select, stacks: StackFilter::default(), group_by: None, timed: false }
     }
 
     /// The labels that the points of a series get.
@@ -77,6 +80,8 @@ impl TreeQuery {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Point {
     pub time_nanos: i64,
+    /// 0 if the profile has none, or if the query is not [timed](TreeQuery::timed).
+    pub duration_nanos: i64,
     /// Sum of the sample values.
     pub total: i64,
     pub profile_id: ProfileId,

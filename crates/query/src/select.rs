@@ -201,7 +201,7 @@ impl Gather for PointTable {
     }
 
     fn canonical_query(query: &TreeQuery) -> Option<String> {
-        Some(canonical_query(&format!("points {:?}", query.group_by), query))
+        Some(canonical_query(&format!("points {:?} {}", query.group_by, query.timed), query))
     }
 
     fn empty() -> Self {

@@ -129,6 +129,10 @@ fn points_to_wire(series: &[SeriesPoints]) -> wire::PointsResult {
     let series = series.iter().map(|one| wire::PointSeries {
         labels: Some(table.labels(&one.labels)),
         times: one.points.iter().map(|p| p.time_nanos).collect(),
+        durations: match one.points.iter().any(|p| p.duration_nanos != 0) {
+            true => one.points.iter().map(|p| p.duration_nanos).collect(),
+            false => Vec::new(),
+        },
         totals: one.points.iter().map(|p| p.total).collect(),
         profile_ids: one.points.iter().flat_map(|p| p.profile_id.0).collect::<Vec<u8>>().into(),
         note_times: one.notes.iter().map(|note| note.time_nanos).collect(),
@@ -149,16 +153,22 @@ fn points_from_wire(result: wire::PointsResult) -> Result<Vec<SeriesPoints>, Fau
         let ids = profile_ids(&one.profile_ids)?;
         equal_lengths(&[one.times.len(), one.totals.len(), ids.len()])?;
         equal_lengths(&[one.note_times.len() * 2, one.notes.len()])?;
-        let points = one.times.iter().zip(&one.totals).zip(ids);
+        if !one.durations.is_empty() {
+            equal_lengths(&[one.times.len(), one.durations.len()])?;
+        }
+        let point = |(at, profile_id): (usize, ProfileId)| Point {
+            time_nanos: one.times[at],
+            duration_nanos: one.durations.get(at).copied().unwrap_or(0),
+            total: one.totals[at],
+            profile_id,
+        };
         let note = |(time_nanos, texts): (&i64, &[u32])| {
             let [key, value] = [texts[0], texts[1]].map(|id| strings::get(&strings, id));
             Ok(Note { time_nanos: *time_nanos, annotation: Annotation::new(key?, value?) })
         };
         Ok(SeriesPoints {
             labels: strings::labels(&strings, one.labels)?,
-            points: points
-                .map(|((time_nanos, total), profile_id)| Point { time_nanos: *time_nanos, total: *total, profile_id })
-                .collect(),
+            points: ids.into_iter().enumerate().map(point).collect(),
             notes: one.note_times.iter().zip(one.notes.chunks_exact(2)).map(note).collect::<Result<_, Fault>>()?,
         })
     });
@@ -319,7 +329,9 @@ mod tests {
     fn answers_round_trip() {
         let labels = Labels::from_pairs([("a", "b"), ("c", ""), ("service_name", "b")]);
         let (id, range) = (ProfileId([9; 16]), TimeRange { from_nanos: -1, to_nanos: i64::MAX });
-        let points = vec![Point { time_nanos: -3, total: i64::MAX, profile_id: id }; 2];
+        let points = [0, 15]
+            .map(|duration_nanos| Point { time_nanos: -3, duration_nanos, total: i64::MAX, profile_id: id })
+            .to_vec();
         let notes = vec![Note { time_nanos: 4, annotation: Annotation::new("k", "v") }];
         let observed = vec![Observation { time_nanos: 1, value: 2, profile_id: id, span_id: u64::MAX, trace_id: 1 }];
         let cost = Cost { parts: 1, symbol_bytes: 7, ..Cost::default() };

@@ -71,6 +71,11 @@ impl Peer for GrpcPeer {
     }
 
     async fn read(&self, tenant: &TenantId, scope: &Scope, query: &Query) -> Result<ReceivedAnswer, Fault> {
+        if self.member.protocol < query::min_protocol(query) {
+            let message =
+                format!("{} runs an older version without rates and levels: finish the upgrade", self.member.id);
+            return Err(Fault::of(FaultId::PartUnreachable, message));
+        }
         let request = wire::ReadRequest {
             tenant: tenant.as_str().into(),
             query: Some(query::to_wire(query)),

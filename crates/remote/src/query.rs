@@ -13,9 +13,16 @@ use crate::strings::{fixed, malformed};
 
 const OPERATORS: [MatchOp; 4] = [MatchOp::Equal, MatchOp::NotEqual, MatchOp::Regex, MatchOp::NotRegex];
 
+/// The oldest protocol that has the kind of a query.
+pub(crate) fn min_protocol(query: &Query) -> u32 {
+    if matches!(query, Query::Points(query) if query.timed) { 2 } else { 0 }
+}
+
 pub fn to_wire(query: &Query) -> wire::Query {
     let kind = match query {
         Query::Labels(_) => Kind::Labels,
+        // This is a kind and not a field, because older versions refuse unknown kinds but ignore unknown fields.
+        Query::Points(query) if query.timed => Kind::TimedPoints,
         Query::Points(_) => Kind::Points,
         Query::Spans(_) => Kind::Spans,
         Query::Tree(_) => Kind::Tree,
@@ -72,6 +79,7 @@ pub fn from_wire(query: Option<wire::Query>) -> Result<Query, Fault> {
             select,
             stacks: StackFilter { call_site, frames },
             group_by: some_labels.then_some(label_names),
+            timed: kind == Kind::TimedPoints,
         })
     };
     Ok(match kind {
@@ -83,7 +91,7 @@ pub fn from_wire(query: Option<wire::Query>) -> Result<Query, Fault> {
             };
             Query::Labels(LabelQuery { select, wanted })
         }
-        Kind::Points => Query::Points(tree(query, select)?),
+        Kind::Points | Kind::TimedPoints => Query::Points(tree(query, select)?),
         Kind::Spans => Query::Spans(select),
         Kind::Tree => Query::Tree(tree(query, select)?),
         Kind::Profile => Query::Profile(tree(query, select)?),
@@ -193,6 +201,7 @@ mod tests {
             FramePatterns { include: vec!["f".into()], exclude_regex: vec!["g.*".into()], ..Default::default() };
         TreeQuery {
             group_by: Some(vec!["pod".into()]),
+            timed: false,
             select,
             stacks: StackFilter { call_site: vec!["main".into()], frames: FrameFilter::new(patterns).unwrap() },
         }
@@ -206,6 +215,7 @@ mod tests {
             Query::Labels(LabelQuery { select: select.clone(), wanted: LabelsWanted::Of(vec!["a".into()]) }),
             Query::Labels(LabelQuery { select: select.clone(), wanted: LabelsWanted::All }),
             Query::Points(query()),
+            Query::Points(TreeQuery { timed: true, ..query() }),
             Query::Spans(select.clone()),
             Query::Tree(query()),
             Query::Profile(query()),

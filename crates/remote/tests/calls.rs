@@ -8,10 +8,10 @@ use async_trait::async_trait;
 use flamestore_api::{Answer, Query, QueryResult, Reader, Scope};
 use flamestore_clock::SystemClock;
 use flamestore_memory::Budget;
-use flamestore_model::{Fault, FaultId, LabelSet, TenantId};
+use flamestore_model::{Fault, FaultId, LabelSet, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_query::QueryQueue;
 use flamestore_remote::{LocalRoles, Outcome, Peers, StoreServer, TcpNetwork, Timeouts};
-use flamestore_ring::Member;
+use flamestore_ring::{Member, PROTOCOL};
 use flamestore_rpc::{DecodeBudget, RequestBudget};
 use flamestore_telemetry::traces::Traces;
 use tokio::net::TcpListener;
@@ -105,6 +105,19 @@ async fn a_member_whose_address_was_reused_is_unreachable() {
     assert_eq!(replaced.flush(None).await.unwrap_err().id, FaultId::PartUnreachable);
     assert!(matches!(replaced.upload(&tenant, Vec::new(), &RequestBudget::default()).await, Outcome::NotSent(_)));
     assert!(peers.is_avoided(&member("replaced", address)) && !peers.is_avoided(&member("querier", address)));
+}
+
+#[tokio::test]
+async fn a_member_of_an_older_version_is_not_asked_for_durations() {
+    let address = serve(Arc::new(Labels(Vec::new()))).await;
+    let read = async |protocol, timed| {
+        let query = TreeQuery { timed, ..TreeQuery::whole(Select::everything(TimeRange::from_millis(0, 1))) };
+        let peer = peers(Budget::unlimited()).of(&Member { protocol, ..member("querier", address) });
+        peer.read(&TenantId::anonymous(), &Scope::Everything, &Query::Points(query)).await
+    };
+    let fault = read(1, true).await.unwrap_err();
+    assert!(flamestore_remote::is_unreachable(&fault) && fault.message.contains("older version"), "{fault}");
+    assert!(read(1, false).await.is_ok() && read(PROTOCOL, true).await.is_ok());
 }
 
 #[tokio::test]

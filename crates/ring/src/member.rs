@@ -36,7 +36,8 @@ impl fmt::Display for MemberState {
 }
 
 /// The calls that members of this version serve. 0: those of version 0.1. 1: also probes, lookups and repeated uploads.
-pub const PROTOCOL: u32 = 1;
+/// 2: also points with durations.
+pub const PROTOCOL: u32 = 2;
 
 /// A process of the cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -63,12 +63,17 @@ impl Frontend {
 impl Admitted<'_> {
     /// An error for one tenant fails the whole query, because an incomplete result would look exact.
     pub(crate) async fn read(&self, query: Query) -> Result<Answer<QueryResult>, Fault> {
+        self.read_tenants(&self.caller.tenants, query).await
+    }
+
+    /// Like [`Admitted::read`], for some tenants of the caller.
+    pub(crate) async fn read_tenants(&self, tenants: &[TenantId], query: Query) -> Result<Answer<QueryResult>, Fault> {
         let Admitted { frontend, caller, .. } = self;
         let max_calls = match query {
             Query::Labels(_) | Query::Cost { .. } | Query::Bounds { .. } => MAX_FAN_OUT,
             Query::Points(_) | Query::Spans(_) | Query::Tree(_) | Query::Profile(_) => MAX_MERGES,
         };
-        let calls: Vec<_> = caller.tenants.iter().map(|tenant| frontend.read_visible(tenant, query.clone())).collect();
+        let calls: Vec<_> = tenants.iter().map(|tenant| frontend.read_visible(tenant, query.clone())).collect();
         let mut answers = stream::iter(calls).buffered(max_calls);
         let mut merger = Merger::new(&query, frontend.context.config.querier.max_query_bytes);
         let mut merged = Answer::whole(());

@@ -1,6 +1,7 @@
 //! `querier.v1.QuerierService`: converts requests and responses between protobuf messages and the types of this crate.
 
 mod functions;
+mod quantities;
 
 use std::sync::Arc;
 
@@ -133,8 +134,15 @@ impl QuerierService for QuerierRpc {
     ) -> Answer<wire::SelectMergeStacktracesResponse> {
         let answer = async {
             let caller = caller(&request)?;
-            let merged = self.0.select_merge_stacktraces(&caller, merge_request(request.get_ref())?).await?;
+            let merge = merge_request(request.get_ref())?;
             let mut out = wire::SelectMergeStacktracesResponse::default();
+            let merged = if request.get_ref().weighted {
+                let (merged, quantity) = self.0.select_weighted_stacktraces(&caller, merge).await?;
+                out.quantity = Some(quantities::of_tree(quantity));
+                merged
+            } else {
+                self.0.select_merge_stacktraces(&caller, merge).await?
+            };
             match merged {
                 MergeAnswer::Flamegraph(graph) => out.flamegraph = Some(flamegraph(graph)),
                 MergeAnswer::Tree(bytes) => out.tree = bytes.into(),
@@ -250,6 +258,17 @@ impl QuerierService for QuerierRpc {
         done(answer.await)
     }
 
+    async fn select_quantities(
+        &self,
+        request: Request<wire::SelectQuantitiesRequest>,
+    ) -> Answer<wire::SelectQuantitiesResponse> {
+        let answer = async {
+            let caller = caller(&request)?;
+            self.0.select_quantities(&caller, quantities::request(request.get_ref())?).await.map(quantities::response)
+        };
+        done(answer.await)
+    }
+
     async fn select_heatmap(
         &self,
         request: Request<wire::SelectHeatmapRequest>,
@@ -269,6 +288,9 @@ impl QuerierService for QuerierRpc {
             let side = |side: Option<wire::SelectMergeStacktracesRequest>, name: &'static str| {
                 let side =
                     side.ok_or_else(|| Fault::invalid(format!("{name} is missing: a diff requires two selections")))?;
+                if side.weighted {
+                    return Err(Fault::invalid("the sides of a diff cannot be weighted").at(name));
+                }
                 merge_request(&side).map_err(|f| f.at(name))
             };
             let form = diff_form(&r)?;
@@ -365,7 +387,7 @@ fn stack_selector(selector: Option<&types::StackTraceSelector>) -> Result<(Stack
     Ok((StackFilter { call_site, frames }, go_pgo))
 }
 
-fn merge_request(r: &wire::SelectMergeStacktracesRequest) -> Result<MergeRequest, Fault> {
+pub(crate) fn merge_request(r: &wire::SelectMergeStacktracesRequest) -> Result<MergeRequest, Fault> {
     let (stacks, go_pgo) = stack_selector(r.stack_trace_selector.as_ref())?;
     let fields = SelectFields {
         profile_type_id: &r.profile_type_id,

@@ -14,9 +14,11 @@ pub mod range;
 pub mod select;
 
 pub mod analyze;
+mod compare;
 pub mod diff;
 pub mod export;
 pub mod heatmap;
+pub mod quantities;
 pub mod series;
 pub mod stacktraces;
 mod steps;

@@ -48,6 +48,7 @@ impl CheckedSelect {
     pub fn over(&self, range: TimeRange) -> TreeQuery {
         TreeQuery {
             group_by: None,
+            timed: false,
             select: Select {
                 profile_type: Some(self.profile_type.clone()),
                 selector: self.selector.clone(),

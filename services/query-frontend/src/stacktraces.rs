@@ -8,6 +8,7 @@ use flamestore_model::{Fault, FaultId, MatchOp, Matcher, Select, TimeRange};
 use flamestore_query::blocking;
 
 use crate::frontend::{Caller, Frontend};
+use crate::quantities::{TreeQuantity, WeightedTree};
 use crate::range;
 use crate::select::CheckedSelect;
 
@@ -71,35 +72,9 @@ impl Frontend {
         let max_nodes = range::max_nodes(request.max_nodes, &limits)?;
         let range = request.range(&limits, self.now_ms())?;
         match &request.form {
-            MergeForm::Flamegraph => {
-                let mut tree = self.tree(caller, &request.wanted, range).await?;
-                blocking(move || {
-                    tree.truncate(max_nodes);
-                    MergeAnswer::Flamegraph(tree.flamegraph())
-                })
-                .await
-            }
-            MergeForm::Tree => {
-                let mut tree = self.tree(caller, &request.wanted, range).await?;
-                blocking(move || {
-                    tree.truncate(max_nodes);
-                    MergeAnswer::Tree(tree.to_bytes())
-                })
-                .await
-            }
-            MergeForm::Functions => {
+            MergeForm::Flamegraph | MergeForm::Tree | MergeForm::Functions | MergeForm::Sandwich(_) => {
                 let tree = self.tree(caller, &request.wanted, range).await?;
-                blocking(move || {
-                    let mut table = FunctionTable::of(&tree);
-                    table.truncate(max_nodes);
-                    MergeAnswer::Functions(table)
-                })
-                .await
-            }
-            MergeForm::Sandwich(function) => {
-                let tree = self.tree(caller, &request.wanted, range).await?;
-                let function = function.clone();
-                blocking(move || MergeAnswer::Sandwich(Sandwich::of(&tree, &function, max_nodes))).await
+                blocking(move || convert(tree, &request.form, max_nodes)).await
             }
             MergeForm::Dot => {
                 let nodes = request.max_nodes.map_or(DEFAULT_DOT_NODES, |_| max_nodes);
@@ -119,6 +94,22 @@ impl Frontend {
                 .await?
             }
         }
+    }
+
+    /// Handles `SelectMergeStacktraces` with `weighted`.
+    pub async fn select_weighted_stacktraces(
+        &self,
+        caller: &Caller,
+        request: MergeRequest,
+    ) -> Result<(MergeAnswer, TreeQuantity), Fault> {
+        if matches!(request.form, MergeForm::Dot | MergeForm::Pprof) {
+            return Err(Fault::invalid("DOT and pprof cannot be weighted: use another format, or omit weighted"));
+        }
+        let limits = self.limits(caller);
+        let max_nodes = range::max_nodes(request.max_nodes, &limits)?;
+        let range = request.range(&limits, self.now_ms())?;
+        let WeightedTree { tree, quantity } = self.weighted_tree(caller, &request.wanted, range).await?;
+        blocking(move || (convert(tree, &request.form, max_nodes), quantity)).await
     }
 
     /// Handles `SelectMergeProfile`. Truncates the profile only if the request has a limit.
@@ -186,6 +177,26 @@ impl Frontend {
     ) -> Result<ProfileMerge, Fault> {
         let Some(range) = range else { return Ok(ProfileMerge::default()) };
         Ok(self.read(caller, Query::Profile(wanted.over(range))).await?.profile()?.value)
+    }
+}
+
+/// Truncates a tree and converts it. The formats that need locations instead of a tree get a flame graph.
+fn convert(mut tree: Tree, form: &MergeForm, max_nodes: usize) -> MergeAnswer {
+    match form {
+        MergeForm::Functions => {
+            let mut table = FunctionTable::of(&tree);
+            table.truncate(max_nodes);
+            MergeAnswer::Functions(table)
+        }
+        MergeForm::Sandwich(function) => MergeAnswer::Sandwich(Sandwich::of(&tree, function, max_nodes)),
+        MergeForm::Tree => {
+            tree.truncate(max_nodes);
+            MergeAnswer::Tree(tree.to_bytes())
+        }
+        MergeForm::Flamegraph | MergeForm::Dot | MergeForm::Pprof => {
+            tree.truncate(max_nodes);
+            MergeAnswer::Flamegraph(tree.flamegraph())
+        }
     }
 }
 

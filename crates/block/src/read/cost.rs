@@ -6,6 +6,7 @@ use futures::future::BoxFuture;
 use crate::layout::Table;
 use crate::read::Block;
 use crate::read::batches::Keeps;
+use crate::read::pick::Detail;
 use crate::read::sums::row_count;
 
 impl Block {
@@ -43,9 +44,9 @@ impl Block {
     /// replace them.
     async fn exact_costs(&self, batch: &[usize], filter: &Filter<'_>) -> Result<Vec<Cost>, Fault> {
         let mut matching = self.matching(batch, filter).await?;
-        let all = self.pick(&matching, filter, false).await?;
+        let all = self.pick(&matching, filter, Detail::Samples).await?;
         let totals = self.roll_up(&mut matching, filter).await?;
-        let rest = self.pick(&matching, filter, false).await?;
+        let rest = self.pick(&matching, filter, Detail::Samples).await?;
         let mut costs = Vec::with_capacity(batch.len());
         for ((all, totals), rest) in all.iter().zip(totals).zip(rest) {
             let mut profile_bytes = self.share(Table::Samples, row_count(&rest.samples))?;

@@ -5,7 +5,7 @@ use flamestore_model::{Fault, Filter, Label, LabelQuery, LabelSet, LabelsWanted,
 
 use crate::meta::DatasetMeta;
 use crate::read::batches::Keeps;
-use crate::read::pick::Matching;
+use crate::read::pick::{Detail, Matching};
 use crate::read::{Block, hidden};
 
 impl Block {
@@ -32,7 +32,8 @@ impl Block {
                     query.wanted.each(certain.map(|piece| rows.labels(piece.row)), &mut found);
                 }
             }
-            let picked = self.pick(&matching, filter, filter.looks_at_samples()).await?;
+            let detail = if filter.looks_at_samples() { Detail::Profiles } else { Detail::Samples };
+            let picked = self.pick(&matching, filter, detail).await?;
             let mut sums = Vec::new();
             if filter.looks_at_samples() {
                 sums = self.profile_sums(&matching, &picked, filter, &StackFilter::default()).await?;

@@ -13,6 +13,17 @@ use crate::read::sums::row_count;
 use crate::read::{Block, annotations, blocking, hidden};
 use crate::refusal::corrupt;
 
+/// How much a caller needs to know about the matching profiles.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Detail {
+    /// Only the rows of their samples.
+    Samples,
+    /// Each profile, without its duration.
+    Profiles,
+    /// Each profile, with its duration.
+    Durations,
+}
+
 /// The matching series and profiles of a dataset.
 #[derive(Debug, Default)]
 pub(crate) struct Picked {
@@ -34,6 +45,8 @@ pub(crate) struct PickedSeries {
 #[derive(Debug)]
 pub(crate) struct PickedProfile {
     pub(crate) time_nanos: i64,
+    /// 0 unless durations were requested.
+    pub(crate) duration_nanos: i64,
     pub(crate) total: i64,
     pub(crate) profile_id: ProfileId,
     pub(crate) annotations: Vec<Annotation>,
@@ -85,13 +98,14 @@ impl Block {
         Ok(found)
     }
 
-    /// Finds the matching profiles in the pieces of each dataset. If `profiles` is set, the result lists every profile.
+    /// Finds the matching profiles in the pieces of each dataset.
     pub(crate) async fn pick(
         &self,
         datasets: &[Matching],
         filter: &Filter<'_>,
-        profiles: bool,
+        detail: Detail,
     ) -> Result<Vec<Picked>, Fault> {
+        let profiles = detail != Detail::Samples;
         let decide = |rows: &SeriesRows, piece: &Piece| {
             let deleted = hidden::times(&self.hidden, rows, piece.row);
             // Profiles are read only if the series may match partly.
@@ -106,7 +120,7 @@ impl Block {
             let mut columns = if ranges.is_empty() {
                 FilterColumns::default()
             } else {
-                self.read_columns(ranges, filter, profiles).await?
+                self.read_columns(ranges, filter, detail).await?
             };
             for pieces in batch {
                 picked.push(columns.pick(pieces, filter, profiles)?);
@@ -115,18 +129,19 @@ impl Block {
         Ok(picked)
     }
 
-    /// Reads the columns that decide whether a profile matches. If `points` is set, also those that are needed for
-    /// points.
+    /// Reads the columns that decide whether a profile matches, and those of the requested detail.
     async fn read_columns(
         &self,
         ranges: Vec<Range<u64>>,
         filter: &Filter<'_>,
-        points: bool,
+        detail: Detail,
     ) -> Result<FilterColumns, Fault> {
+        let (points, durations) = (detail != Detail::Samples, detail == Detail::Durations);
         let ids = points || filter.looks_at_ids();
         let mut paths = vec!["time", "sample_count"];
         paths.extend(ids.then_some("profile_id"));
         paths.extend(points.then_some("total_value"));
+        paths.extend(durations.then_some("duration_nanos"));
         paths.extend(points.then_some(annotations::PATHS).into_iter().flatten());
         let columns = self.columns(Table::Profiles, &paths, &ranges).await?;
         blocking(move || {
@@ -143,6 +158,7 @@ impl Block {
                 samples: columns.u32s("sample_count", &ranges)?,
                 ids: ids_of,
                 totals: if points { columns.i64s("total_value", &ranges)? } else { Vec::new() },
+                durations: if durations { columns.i64s("duration_nanos", &ranges)? } else { Vec::new() },
                 annotations: if points { annotations::of(&columns, &ranges)? } else { Vec::new() },
                 next: 0,
             })
@@ -158,6 +174,7 @@ struct FilterColumns {
     samples: Vec<i32>,
     ids: Vec<ProfileId>,
     totals: Vec<i64>,
+    durations: Vec<i64>,
     /// Empty if the file has none.
     annotations: Vec<Vec<Annotation>>,
     next: usize,
@@ -208,6 +225,7 @@ impl FilterColumns {
                 if profiles {
                     picked.profiles.push(PickedProfile {
                         time_nanos: self.times[i],
+                        duration_nanos: self.durations.get(i).copied().unwrap_or(0),
                         total: self.totals[i],
                         profile_id: self.ids[i],
                         annotations: self.annotations.get_mut(i).map(std::mem::take).unwrap_or_default(),

@@ -11,7 +11,7 @@ use futures::FutureExt;
 
 use crate::layout::Table;
 use crate::read::batches::{batches, read_all};
-use crate::read::pick::{Matching, Picked};
+use crate::read::pick::{Detail, Matching, Picked};
 use crate::read::rollup::joined;
 use crate::read::samples::{Ids, SampleBatch};
 use crate::read::{Block, blocking};
@@ -55,7 +55,7 @@ impl Block {
         let (matching, ()) = futures::join!(self.matching(batch, filter), self.footers_ahead(first, filter));
         let mut matching = matching?;
         let totals = self.roll_up(&mut matching, filter).await?;
-        let picked = self.pick(&matching, filter, false).await?;
+        let picked = self.pick(&matching, filter, Detail::Samples).await?;
         let reads = batch.iter().zip(totals).zip(picked).map(|((&dataset, totals), picked)| {
             let samples = (!picked.samples.is_empty()).then(|| (Table::Samples, joined(picked.samples)));
             let totals = totals.into_iter().map(|(resolution, rows)| (Table::RollUpSamples(resolution), rows));

@@ -89,8 +89,9 @@ pub(crate) fn points(datasets: &[Dataset], query: &TreeQuery) -> BTreeMap<Labels
             let values: Vec<i64> =
                 samples(&query.select, p).filter(|(stack, _)| wanted(*stack)).map(|(_, v)| v).collect();
             let total = values.iter().fold(0i64, |sum, v| sum.saturating_add(*v));
-            (!filtered || !values.is_empty()).then_some(Point {
+            (!filtered || query.timed || !values.is_empty()).then_some(Point {
                 time_nanos: p.time_nanos,
+                duration_nanos: if query.timed { p.duration_nanos } else { 0 },
                 total,
                 profile_id: p.profile_id,
             })

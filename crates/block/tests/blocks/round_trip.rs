@@ -37,6 +37,10 @@ pub(crate) async fn same_answers(block: &Block, datasets: &[Dataset], query: &Tr
     let points = block.points(query).await.unwrap();
     let points: BTreeMap<Labels, _> = points.into_iter().map(|s| (s.labels, s.points)).collect();
     assert_eq!(points, naive::points(datasets, query), "points of {query:?}");
+    let timed = TreeQuery { timed: true, ..query.clone() };
+    let points = Box::pin(block.points(&timed)).await.unwrap();
+    let points: BTreeMap<Labels, _> = points.into_iter().map(|s| (s.labels, s.points)).collect();
+    assert_eq!(points, naive::points(datasets, &timed), "points of {timed:?}");
 
     let spans = block.spans(&query.select).await.unwrap();
     let spans: BTreeMap<Labels, _> = spans.into_iter().map(|s| (s.labels, s.observed)).collect();

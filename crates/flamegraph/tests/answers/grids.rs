@@ -16,6 +16,7 @@ const T0: i64 = 1_763_697_600_000;
 fn series(labels: &[(&str, &str)], points: &[(i64, i64)]) -> SeriesPoints {
     let point = |(ms, total): &(i64, i64)| Point {
         time_nanos: (T0 + ms) * 1_000_000,
+        duration_nanos: 0,
         total: *total,
         profile_id: ProfileId::v7((T0 + ms) as u64, 1),
     };

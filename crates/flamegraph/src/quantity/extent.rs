@@ -1,0 +1,89 @@
+//! Half-open ranges of time, and their division into steps.
+
+use flamestore_model::TimeRange;
+
+pub(super) const MILLISECOND: i64 = 1_000_000;
+pub(super) const SECOND: i64 = 1_000_000_000;
+
+/// `from ≤ t < until`, in nanoseconds since the epoch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Extent {
+    pub(super) from: i64,
+    pub(super) until: i64,
+}
+
+impl Extent {
+    pub(super) fn of(range: TimeRange) -> Self {
+        Extent { from: range.from_nanos, until: range.to_nanos.saturating_add(1) }
+    }
+
+    pub(super) fn nanos(self) -> i64 {
+        self.until.saturating_sub(self.from)
+    }
+
+    pub(super) fn seconds(self) -> f64 {
+        self.nanos() as f64 / SECOND as f64
+    }
+
+    pub(super) fn contains(self, time: i64) -> bool {
+        self.from <= time && time < self.until
+    }
+
+    /// The time that both have. `None` if there is none.
+    pub(super) fn cut(self, other: Extent) -> Option<Extent> {
+        let common = Extent { from: self.from.max(other.from), until: self.until.min(other.until) };
+        (common.from < common.until).then_some(common)
+    }
+
+    /// The parts of this extent that are in `union`, a result of [`unite`].
+    pub(super) fn within(self, union: &[Extent]) -> impl Iterator<Item = Extent> {
+        union[union.partition_point(|other| other.until <= self.from)..].iter().map_while(move |other| self.cut(*other))
+    }
+}
+
+/// Sorts extents, and joins those that touch or overlap.
+pub(super) fn unite(extents: &mut Vec<Extent>) {
+    extents.sort_unstable();
+    extents.dedup_by(|next, last| {
+        let touches = next.from <= last.until;
+        if touches {
+            last.until = last.until.max(next.until);
+        }
+        touches
+    });
+}
+
+/// A range in steps of equal length. The last step ends with the range.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Steps {
+    pub(super) range: Extent,
+    nanos: i64,
+}
+
+impl Steps {
+    /// Without a length, the range is one step.
+    pub(super) fn new(range: Extent, step_ms: Option<i64>) -> Self {
+        Steps { range, nanos: step_ms.map_or(i64::MAX, |ms| ms.max(1).saturating_mul(MILLISECOND)) }
+    }
+
+    pub(super) fn count(self) -> usize {
+        self.index_of(self.range.until.saturating_sub(1)) + 1
+    }
+
+    /// The step of a time in the range.
+    pub(super) fn index_of(self, time: i64) -> usize {
+        usize::try_from(time.saturating_sub(self.range.from) / self.nanos).unwrap_or(0)
+    }
+
+    pub(super) fn start_of(self, index: usize) -> i64 {
+        self.range.from.saturating_add(self.nanos.saturating_mul(index as i64))
+    }
+
+    /// The steps that an extent in the range overlaps, each with the seconds of the overlap.
+    pub(super) fn overlaps(self, extent: Extent) -> impl Iterator<Item = (usize, f64)> {
+        (self.index_of(extent.from)..=self.index_of(extent.until.saturating_sub(1))).filter_map(move |index| {
+            let step = Extent { from: self.start_of(index), until: self.start_of(index + 1) };
+            Some((index, step.cut(extent)?.seconds()))
+        })
+    }
+}

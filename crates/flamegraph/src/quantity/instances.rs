@@ -1,0 +1,93 @@
+//! Finds the instances of a service. Sample labels split the profile of one process into several series, so series that
+//! share a profile are one instance.
+
+use flamestore_model::labels::names;
+use flamestore_model::{Labels, Point, SeriesPoints};
+use foldhash::fast::RandomState;
+use hashbrown::HashMap;
+
+/// The part of a profile that is in one series.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Part<'a> {
+    pub(super) time: i64,
+    pub(super) point: &'a Point,
+    /// Index in [`Service::series`].
+    pub(super) series: u32,
+    /// The same number for all series of an instance.
+    pub(super) instance: u32,
+}
+
+impl Part<'_> {
+    pub(super) fn is_same_profile(&self, other: &Part<'_>) -> bool {
+        self.time == other.time && self.point.profile_id == other.point.profile_id
+    }
+}
+
+/// The profiles of one service.
+pub(super) struct Service<'a> {
+    pub(super) series: Vec<&'a Labels>,
+    /// Sorted by instance, time and profile id.
+    pub(super) parts: Vec<Part<'a>>,
+}
+
+/// Divides series by service, in the order of the names.
+pub(super) fn by_service(all: &[SeriesPoints]) -> Vec<Vec<&SeriesPoints>> {
+    let mut named: Vec<_> = all.iter().map(|series| (series.labels.get(names::SERVICE_NAME), series)).collect();
+    named.sort_by_key(|(name, _)| *name);
+    named.chunk_by(|a, b| a.0 == b.0).map(|same| same.iter().map(|(_, series)| *series).collect()).collect()
+}
+
+impl<'a> Service<'a> {
+    /// A series may occur several times, each time with other profiles.
+    pub(super) fn of(found: &[&'a SeriesPoints]) -> Self {
+        let mut numbers: HashMap<&Labels, u32, RandomState> = HashMap::default();
+        let mut series = Vec::new();
+        let mut parts = Vec::with_capacity(found.iter().map(|one| one.points.len()).sum());
+        for one in found {
+            let number = *numbers.entry(&one.labels).or_insert_with(|| {
+                series.push(&one.labels);
+                series.len() as u32 - 1
+            });
+            let part = |point: &'a Point| Part { time: point.time_nanos, point, series: number, instance: number };
+            parts.extend(one.points.iter().map(part));
+        }
+        parts.sort_by(|a, b| a.time.cmp(&b.time).then_with(|| a.point.profile_id.cmp(&b.point.profile_id)));
+
+        let mut sets = DisjointSets((0..series.len() as u32).collect());
+        for pair in parts.windows(2).filter(|pair| pair[0].is_same_profile(&pair[1])) {
+            sets.join(pair[0].series, pair[1].series);
+        }
+        // Sampling rules put some profiles of a process into a series with one more label.
+        for (number, labels) in (0u32..).zip(&series).filter(|(_, labels)| labels.get(names::SAMPLED).is_some()) {
+            let mut plain = labels.to_builder();
+            plain.remove(names::SAMPLED);
+            if let Some(other) = numbers.get(&plain.build()) {
+                sets.join(number, *other);
+            }
+        }
+        for part in &mut parts {
+            part.instance = sets.find(part.series);
+        }
+        parts.sort_by_key(|part| part.instance);
+        Service { series, parts }
+    }
+}
+
+/// Union-find: the parent of each element.
+struct DisjointSets(Vec<u32>);
+
+impl DisjointSets {
+    fn find(&mut self, mut element: u32) -> u32 {
+        while self.0[element as usize] != element {
+            let grandparent = self.0[self.0[element as usize] as usize];
+            self.0[element as usize] = grandparent;
+            element = grandparent;
+        }
+        element
+    }
+
+    fn join(&mut self, a: u32, b: u32) {
+        let (a, b) = (self.find(a), self.find(b));
+        self.0[a.max(b) as usize] = a.min(b);
+    }
+}

@@ -1,0 +1,237 @@
+//! Integrates the readings of a selection over time, in total and by group.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use flamestore_model::{Annotation, Fault, SeriesPoints, TimeRange};
+
+use super::extent::{Extent, MILLISECOND, SECOND, Steps};
+use super::instances::{Part, Service, by_service};
+use super::readings::{self, Reading};
+use super::totals::{Presence, Totals};
+use super::weights::{TreePlan, Weights};
+use super::{Kind, Quantities, QuantityOptions, QuantitySeries, StepExemplar, gaps};
+use crate::budget;
+use crate::group::{LabelList, key_of};
+use crate::series::annotate;
+
+/// The longest interval between profiles that every window recognises: five minutes, with some delay.
+const MAX_INTERVAL: i64 = 310 * SECOND;
+/// Long windows recognise intervals up to this fraction of their length.
+const WINDOW_FRACTION: i64 = 32;
+/// Memory for each point of the service that is being added. Sorting needs the parts twice.
+const BYTES_PER_POINT: usize = 2 * size_of::<Part<'_>>() + size_of::<Reading<'_>>();
+
+fn max_interval(window: Extent) -> i64 {
+    MAX_INTERVAL.max(window.nanos() / WINDOW_FRACTION)
+}
+
+/// The range of the profiles that [`QuantitySum::add`] needs for a window. Those outside of the window reach into it, or
+/// show the intervals and gaps of their instances.
+pub fn read_range(window: TimeRange) -> TimeRange {
+    let interval = max_interval(Extent::of(window));
+    TimeRange {
+        from_nanos: window.from_nanos.saturating_sub(3 * interval),
+        to_nanos: window.to_nanos.saturating_add(2 * interval),
+    }
+}
+
+/// Computes the quantities of a range. The range can be added in several windows.
+#[derive(Debug)]
+pub struct QuantitySum {
+    kind: Kind,
+    steps: Steps,
+    options: QuantityOptions,
+    max_bytes: usize,
+    total: Totals,
+    /// The index in `groups` by labels.
+    numbers: BTreeMap<LabelList, usize>,
+    groups: Vec<Totals>,
+    /// Memory of `numbers` and `groups`.
+    bytes: usize,
+    annotations: BTreeMap<usize, BTreeSet<Annotation>>,
+    weights: Option<Weights>,
+}
+
+impl QuantitySum {
+    /// The caller must limit the number of steps. `max_bytes` limits the memory of the groups.
+    pub fn new(kind: Kind, range: TimeRange, options: QuantityOptions, max_bytes: usize) -> Self {
+        let steps = Steps::new(Extent::of(range), options.step_ms);
+        let total = Totals::new(steps, options.exemplars);
+        let (numbers, groups, annotations) = Default::default();
+        QuantitySum { kind, steps, options, max_bytes, total, numbers, groups, bytes: 0, annotations, weights: None }
+    }
+
+    /// Also collects what [`QuantitySum::tree_plan`] needs.
+    #[must_use]
+    pub fn with_weights(self) -> Self {
+        QuantitySum { weights: Some(Weights::new(self.steps.range)), ..self }
+    }
+
+    /// Checks that adding the profiles needs no more memory than allowed. Otherwise a shorter window may help.
+    pub fn check(&self, series: &[SeriesPoints]) -> Result<(), Fault> {
+        let points = |service: &Vec<&SeriesPoints>| service.iter().map(|one| one.points.len()).sum::<usize>();
+        let most = by_service(series).iter().map(points).max().unwrap_or(0);
+        budget::within(most.saturating_mul(BYTES_PER_POINT), self.max_bytes)
+    }
+
+    /// Adds a window of the range. `series` has all timed points of one tenant in [`read_range`], with all labels.
+    ///
+    /// # Errors
+    /// The groups need more memory than allowed.
+    pub fn add(&mut self, window: TimeRange, series: &[SeriesPoints]) -> Result<(), Fault> {
+        let (read, max_interval) = (Extent::of(read_range(window)), max_interval(Extent::of(window)));
+        let Some(window) = Extent::of(window).cut(self.steps.range) else { return Ok(()) };
+        for found in by_service(series) {
+            let service = Service::of(&found);
+            let mut instances = readings::of_service(&service, self.kind, read, max_interval);
+            let covered = gaps::fill(&mut instances);
+            if let Some(weights) = &mut self.weights {
+                weights.add(window, &service.series, instances.iter().flatten(), &covered);
+                budget::within(weights.bytes(), self.max_bytes)?;
+            }
+            let covered: Vec<Extent> = window.within(&covered).collect();
+            let mut group_of = vec![None; service.series.len()];
+            for readings in &instances {
+                let presence = presence(readings, &covered);
+                if !presence.alive.is_empty() {
+                    let groups = self.groups_of(readings, &service, &mut group_of)?;
+                    self.add_instance(&presence, &groups)?;
+                    self.add_readings(readings, &group_of, window, &covered);
+                }
+            }
+        }
+        for note in series.iter().flat_map(|one| &one.notes).filter(|note| window.contains(note.time_nanos)) {
+            annotate(self.annotations.entry(self.steps.index_of(note.time_nanos)).or_default(), &note.annotation);
+        }
+        Ok(())
+    }
+
+    /// Returns the groups of an instance, and enters the group of each of its series. A series that has no profile in the
+    /// range belongs to no group.
+    fn groups_of(
+        &mut self,
+        readings: &[Reading<'_>],
+        service: &Service<'_>,
+        group_of: &mut [Option<usize>],
+    ) -> Result<BTreeSet<usize>, Fault> {
+        let mut found = BTreeSet::new();
+        if self.options.group_by.is_empty() {
+            return Ok(found);
+        }
+        let range = self.steps.range;
+        for part in readings.iter().filter(|reading| reading.held.cut(range).is_some()).flat_map(|r| r.parts) {
+            let series = part.series as usize;
+            if group_of[series].is_none() {
+                let group = self.group(key_of(service.series[series], &self.options.group_by))?;
+                group_of[series] = Some(group);
+                found.insert(group);
+            }
+        }
+        Ok(found)
+    }
+
+    fn group(&mut self, labels: LabelList) -> Result<usize, Fault> {
+        if let Some(number) = self.numbers.get(&labels) {
+            return Ok(*number);
+        }
+        let totals = Totals::new(self.steps, self.options.exemplars);
+        let texts = labels.iter().map(|pair| size_of_val(pair) + pair.0.len() + pair.1.len());
+        self.bytes += totals.bytes() + texts.sum::<usize>();
+        budget::within(self.bytes, self.max_bytes)?;
+        self.numbers.insert(labels, self.groups.len());
+        self.groups.push(totals);
+        Ok(self.groups.len() - 1)
+    }
+
+    /// An instance counts in each of its groups for all its time: a sample label that a profile lacks has the value 0.
+    fn add_instance(&mut self, presence: &Presence, groups: &BTreeSet<usize>) -> Result<(), Fault> {
+        self.total.add_instance(presence);
+        for group in groups {
+            let group = &mut self.groups[*group];
+            self.bytes -= group.bytes();
+            group.add_instance(presence);
+            self.bytes += group.bytes();
+            budget::within(self.bytes, self.max_bytes)?;
+        }
+        Ok(())
+    }
+
+    fn add_readings(
+        &mut self,
+        readings: &[Reading<'_>],
+        group_of: &[Option<usize>],
+        window: Extent,
+        covered: &[Extent],
+    ) {
+        let mut by_group: Vec<(usize, i64)> = Vec::new();
+        for reading in readings.iter().filter(|reading| reading.held.cut(window).is_some()) {
+            let Part { time, point, .. } = reading.parts[0];
+            let add = |to: &mut Totals, total: i64| {
+                let profile =
+                    StepExemplar { profile_id: point.profile_id, time_ms: time.div_euclid(MILLISECOND), total };
+                reading.held.within(covered).for_each(|extent| to.add(extent, total as f64 * reading.factor, profile));
+                if window.contains(time) {
+                    to.count(total);
+                }
+            };
+            add(&mut self.total, reading.parts.iter().map(|part| part.point.total).fold(0, i64::saturating_add));
+            by_group.clear();
+            by_group.extend(reading.parts.iter().filter_map(|p| Some((group_of[p.series as usize]?, p.point.total))));
+            by_group.sort_unstable();
+            for parts in by_group.chunk_by(|a, b| a.0 == b.0) {
+                add(&mut self.groups[parts[0].0], parts.iter().map(|part| part.1).fold(0, i64::saturating_add));
+            }
+        }
+    }
+
+    /// The reads for a flame graph with the weights of the added profiles. It has no parts without
+    /// [`QuantitySum::with_weights`].
+    pub fn tree_plan(&self) -> TreePlan {
+        self.weights.as_ref().map(Weights::plan).unwrap_or_default()
+    }
+
+    pub fn finish(self) -> Quantities {
+        let QuantitySum { kind, steps, options, total, numbers, groups, mut annotations, .. } = self;
+        let (whole, has_steps) = (total.amount(), options.step_ms.is_some());
+        let mut groups: Vec<Option<Totals>> = groups.into_iter().map(Some).collect();
+        let take = |(labels, number): (LabelList, usize)| {
+            let totals = groups[number].take().filter(Totals::has_data)?;
+            // Rounding errors must not decide the order of equal groups.
+            Some((totals.amount() as f32, labels, totals))
+        };
+        let mut groups: Vec<_> = numbers.into_iter().filter_map(take).collect();
+        // Groups are already sorted by labels, and this sort is stable.
+        groups.sort_by(|a, b| b.0.total_cmp(&a.0));
+        let total_groups = groups.len();
+        let rest = (options.limit > 0 && total_groups > options.limit).then(|| {
+            let mut rest = Totals::new(steps, false);
+            groups.drain(options.limit..).for_each(|(_, _, group)| rest.merge(&group, &total));
+            rest.finish(whole, has_steps)
+        });
+        let listed = |(at, (_, labels, totals)): (usize, (f32, LabelList, Totals))| {
+            let QuantitySeries { summary, points, .. } = totals.finish(whole, has_steps);
+            let has_points = options.points_limit == 0 || at < options.points_limit;
+            QuantitySeries { labels, summary, points: if has_points { points } else { Vec::new() } }
+        };
+        let groups = groups.into_iter().enumerate().map(listed).collect();
+        let mut total = total.finish(whole, has_steps);
+        for point in &mut total.points {
+            let step = steps.index_of(point.time_ms.saturating_mul(MILLISECOND));
+            point.annotations.extend(annotations.remove(&step).unwrap_or_default());
+        }
+        Quantities { kind, total, groups, total_groups, rest }
+    }
+}
+
+fn presence(readings: &[Reading<'_>], covered: &[Extent]) -> Presence {
+    let push = |to: &mut Vec<(Extent, f64)>, extent: Extent, instances: f64| match to.last_mut() {
+        Some((last, count)) if last.until == extent.from && *count == instances => last.until = extent.until,
+        _ => to.push((extent, instances)),
+    };
+    let mut presence = Presence::default();
+    for reading in readings {
+        reading.held.within(covered).for_each(|extent| push(&mut presence.alive, extent, reading.instances));
+        reading.measured.within(covered).for_each(|extent| push(&mut presence.profiled, extent, reading.instances));
+    }
+    presence
+}

@@ -1,0 +1,157 @@
+//! The integrals of one group over the steps of a range, and the means that follow from them.
+
+use super::extent::{Extent, MILLISECOND, Steps, unite};
+use super::{QuantityPoint, QuantitySeries, StepExemplar, Summary};
+
+/// The integrals of one step.
+#[derive(Debug, Clone, Copy, Default)]
+struct Cell {
+    /// The rate or level, times seconds.
+    amount: f64,
+    /// The seconds in which instances were alive, summed over the instances.
+    alive: f64,
+    /// The part of `alive` for which they have profiles.
+    profiled: f64,
+}
+
+/// The times of one instance within a range. Each extent has a number of instances.
+#[derive(Debug, Default)]
+pub(super) struct Presence {
+    pub(super) alive: Vec<(Extent, f64)>,
+    pub(super) profiled: Vec<(Extent, f64)>,
+}
+
+#[derive(Debug)]
+pub(super) struct Totals {
+    steps: Steps,
+    cells: Vec<Cell>,
+    /// The exemplar of each step with its amount. Empty if none are requested.
+    exemplars: Vec<Option<(f64, StepExemplar)>>,
+    /// The time in which any instance is alive.
+    covered: Vec<Extent>,
+    sum: f64,
+    profiles: u64,
+}
+
+impl Totals {
+    pub(super) fn new(steps: Steps, exemplars: bool) -> Self {
+        let exemplars = if exemplars { vec![None; steps.count()] } else { Vec::new() };
+        let cells = vec![Cell::default(); steps.count()];
+        Totals { steps, cells, exemplars, covered: Vec::new(), sum: 0.0, profiles: 0 }
+    }
+
+    pub(super) fn bytes(&self) -> usize {
+        size_of::<Self>() + size_of_val(&*self.cells) + size_of_val(&*self.exemplars) + size_of_val(&*self.covered)
+    }
+
+    pub(super) fn has_data(&self) -> bool {
+        self.cells.iter().any(|cell| cell.profiled > 0.0)
+    }
+
+    pub(super) fn amount(&self) -> f64 {
+        self.cells.iter().map(|cell| cell.amount).sum()
+    }
+
+    /// Counts a profile that starts in the range.
+    pub(super) fn count(&mut self, total: i64) {
+        self.sum += total as f64;
+        self.profiles += 1;
+    }
+
+    /// Adds a rate or level that holds for an extent.
+    pub(super) fn add(&mut self, extent: Extent, value: f64, profile: StepExemplar) {
+        for (step, seconds) in self.steps.overlaps(extent) {
+            let amount = value * seconds;
+            self.cells[step].amount += amount;
+            if let Some(best) = self.exemplars.get_mut(step)
+                && best.is_none_or(|(most, known)| (amount, known.profile_id) > (most, profile.profile_id))
+            {
+                *best = Some((amount, profile));
+            }
+        }
+    }
+
+    pub(super) fn add_instance(&mut self, presence: &Presence) {
+        for (extent, instances) in &presence.alive {
+            self.steps.overlaps(*extent).for_each(|(step, seconds)| self.cells[step].alive += instances * seconds);
+            self.cover(*extent);
+        }
+        for (extent, instances) in &presence.profiled {
+            self.steps.overlaps(*extent).for_each(|(step, seconds)| self.cells[step].profiled += instances * seconds);
+        }
+    }
+
+    fn cover(&mut self, extent: Extent) {
+        if self.covered.len() == self.covered.capacity() {
+            unite(&mut self.covered);
+            self.covered.reserve(self.covered.len());
+        }
+        self.covered.push(extent);
+    }
+
+    /// Adds another group of `all`. An instance can be in both groups, so counts are limited to those of `all`.
+    pub(super) fn merge(&mut self, other: &Totals, all: &Totals) {
+        for ((cell, other), all) in self.cells.iter_mut().zip(&other.cells).zip(&all.cells) {
+            cell.amount += other.amount;
+            cell.alive = all.alive.min(cell.alive + other.alive);
+            cell.profiled = all.profiled.min(cell.profiled + other.profiled);
+        }
+        other.covered.iter().for_each(|extent| self.cover(*extent));
+        self.sum += other.sum;
+        self.profiles = all.profiles.min(self.profiles + other.profiles);
+    }
+
+    /// Returns the series without labels. `whole_amount` is the amount of the whole selection.
+    pub(super) fn finish(mut self, whole_amount: f64, has_steps: bool) -> QuantitySeries {
+        unite(&mut self.covered);
+        let (Some(first), Some(last)) = (self.covered.first(), self.covered.last()) else {
+            return QuantitySeries::default();
+        };
+        let points = if has_steps { self.points() } else { Vec::new() };
+        let (amount, covered_seconds) = (self.amount(), self.covered.iter().map(|extent| extent.seconds()).sum());
+        let alive = self.cells.iter().map(|cell| cell.alive).sum();
+        let profiled_seconds = self.cells.iter().map(|cell| cell.profiled).sum();
+        let summary = Summary {
+            mean: ratio(amount, covered_seconds),
+            per_instance: ratio(amount, alive),
+            instances: ratio(alive, covered_seconds),
+            coverage: (ratio(covered_seconds, self.steps.range.seconds()) * ratio(profiled_seconds, alive)).min(1.0),
+            covered_seconds,
+            profiled_seconds,
+            share: ratio(amount, whole_amount),
+            sum: self.sum,
+            profiles: self.profiles,
+            first_ms: first.from.div_euclid(MILLISECOND),
+            last_ms: last.until.div_euclid(MILLISECOND),
+            highest: points.iter().map(|point| point.value).fold(0.0, f64::max),
+            deviation: deviation(&points),
+        };
+        QuantitySeries { labels: Vec::new(), summary, points }
+    }
+
+    fn points(&self) -> Vec<QuantityPoint> {
+        let mut covered = vec![0.0; self.cells.len()];
+        for (step, seconds) in self.covered.iter().flat_map(|extent| self.steps.overlaps(*extent)) {
+            covered[step] += seconds;
+        }
+        let point = |(step, cell): (usize, &Cell)| QuantityPoint {
+            time_ms: self.steps.start_of(step).div_euclid(MILLISECOND),
+            value: ratio(cell.amount, covered[step]),
+            instances: ratio(cell.alive, covered[step]),
+            annotations: Vec::new(),
+            exemplar: self.exemplars.get(step).copied().flatten().map(|(_, exemplar)| exemplar),
+        };
+        self.cells.iter().enumerate().filter(|(_, cell)| cell.profiled > 0.0).map(point).collect()
+    }
+}
+
+/// Divides, with 0 for a division by 0.
+pub(super) fn ratio(a: f64, b: f64) -> f64 {
+    if b > 0.0 { a / b } else { 0.0 }
+}
+
+fn deviation(points: &[QuantityPoint]) -> f64 {
+    let count = points.len() as f64;
+    let mean = ratio(points.iter().map(|point| point.value).sum(), count);
+    ratio(points.iter().map(|point| (point.value - mean).powi(2)).sum(), count).sqrt()
+}

@@ -1,0 +1,471 @@
+//! Tests rates and levels with loads whose right value is known.
+
+use std::collections::BTreeMap;
+
+use flamestore_flamegraph::TreeMerger;
+use flamestore_flamegraph::quantity::{Kind, Quantities, QuantityOptions, QuantitySeries, QuantitySum, read_range};
+use flamestore_model::{FaultId, Labels, Point, ProfileId, ProfileType, SeriesPoints, TimeRange};
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+
+const T0_MS: i64 = 1_763_697_600_000;
+const MAX_BYTES: usize = 256 << 20;
+
+/// Stored profiles. Times are milliseconds after `T0_MS`.
+#[derive(Default)]
+struct Store {
+    series: BTreeMap<Labels, Vec<Point>>,
+    profiles: u128,
+}
+
+impl Store {
+    /// Adds a profile of a pod. Each part has the value of the sample label `pool` and a total.
+    fn split(&mut self, pod: &str, time_ms: i64, duration_ms: i64, parts: &[(&str, i64)]) {
+        self.profiles += 1;
+        for (pool, total) in parts {
+            let labels = Labels::from_pairs([("service_name", "shop"), ("pod", pod), ("pool", pool)]);
+            self.series.entry(labels).or_default().push(Point {
+                time_nanos: (T0_MS + time_ms) * 1_000_000,
+                duration_nanos: duration_ms * 1_000_000,
+                total: *total,
+                profile_id: ProfileId(self.profiles.to_be_bytes()),
+            });
+        }
+    }
+
+    /// Adds profiles that start at the given seconds.
+    fn pod(&mut self, pod: &str, starts: impl IntoIterator<Item = i64>, duration: i64, total: i64) {
+        starts.into_iter().for_each(|start| self.split(pod, start * 1000, duration * 1000, &[("", total)]));
+    }
+
+    fn read(&self, range: TimeRange) -> Vec<SeriesPoints> {
+        let series = self.series.iter().map(|(labels, points)| SeriesPoints {
+            labels: labels.clone(),
+            points: points.iter().rev().filter(|point| range.contains(point.time_nanos)).copied().collect(),
+            notes: Vec::new(),
+        });
+        series.filter(|series| !series.points.is_empty()).collect()
+    }
+
+    /// Adds the windows between consecutive limits, as the query-frontend does.
+    fn sum(&self, kind: Kind, limits_ms: &[i64], options: QuantityOptions) -> QuantitySum {
+        let whole = range(limits_ms[0], limits_ms[limits_ms.len() - 1]);
+        let mut sum = QuantitySum::new(kind, whole, options, MAX_BYTES).with_weights();
+        for window in limits_ms.windows(2).filter(|pair| pair[0] < pair[1]).map(|pair| range(pair[0], pair[1])) {
+            sum.add(window, &self.read(read_range(window))).unwrap();
+        }
+        sum
+    }
+
+    /// All arguments are in seconds.
+    fn ask(&self, kind: Kind, [from, until]: [i64; 2], step: i64, group_by: &[&str]) -> Quantities {
+        let group_by = group_by.iter().map(ToString::to_string).collect();
+        let options = QuantityOptions { step_ms: Some(step * 1000), group_by, ..QuantityOptions::default() };
+        self.sum(kind, &[from * 1000, until * 1000], options).finish()
+    }
+
+    /// Runs the plan of a flame graph in which each pod has its own function. Returns the share of each, the number of
+    /// merges, and the error that the plan reports.
+    fn shares(&self, kind: Kind, [from, until]: [i64; 2]) -> (Vec<f64>, usize, f64) {
+        let plan = self.sum(kind, &[from * 1000, until * 1000], QuantityOptions::default()).tree_plan();
+        let mut values: BTreeMap<String, i64> = BTreeMap::new();
+        for part in &plan.parts {
+            let mut merger = TreeMerger::default();
+            for series in self.read(part.range) {
+                if part.matcher.as_ref().is_none_or(|matcher| matcher.matches(&series.labels)) {
+                    merger.add_child(
+                        0,
+                        series.labels.get("pod").unwrap_or("none"),
+                        series.points.iter().map(|p| p.total).sum(),
+                    );
+                }
+            }
+            let mut tree = merger.finish();
+            part.weigh(&mut tree);
+            for node in 1..=tree.len() {
+                *values.entry(tree.name_of(node as u32).to_owned()).or_default() += tree.self_values()[node];
+            }
+        }
+        let total: i64 = values.values().sum();
+        (values.values().map(|value| *value as f64 / total as f64).collect(), plan.parts.len(), plan.error)
+    }
+}
+
+fn range(from_ms: i64, until_ms: i64) -> TimeRange {
+    TimeRange { from_nanos: (T0_MS + from_ms) * 1_000_000, to_nanos: (T0_MS + until_ms) * 1_000_000 - 1 }
+}
+
+fn every(interval: i64, from: i64, until: i64) -> impl Iterator<Item = i64> + Clone {
+    (from..until).step_by(interval as usize)
+}
+
+/// The second at which each step starts, and its value.
+fn points(series: &QuantitySeries) -> Vec<(i64, f64)> {
+    series.points.iter().map(|point| ((point.time_ms - T0_MS) / 1000, rounded(point.value))).collect()
+}
+
+fn rounded(value: f64) -> f64 {
+    (value * 1e6).round() / 1e6
+}
+
+#[track_caller]
+fn assert_close<const N: usize>(found: [f64; N], wanted: [f64; N]) {
+    assert_eq!(found.map(rounded), wanted.map(rounded));
+}
+
+#[derive(Debug, Clone, Copy)]
+enum Profiler {
+    Continuous,
+    /// It runs for half of each interval.
+    Pausing,
+    WithoutDuration,
+    Snapshots,
+}
+
+/// A pod and the pods that replace it.
+#[derive(Debug, Clone)]
+struct Replica {
+    interval_ms: i64,
+    /// The start, as a part of the interval.
+    phase: f64,
+    /// The rate or level.
+    load: i64,
+    /// Number of profiles after which the pod is replaced.
+    life: usize,
+    /// Number of consecutive profiles that are lost once.
+    lost: i64,
+    has_sample_labels: bool,
+}
+
+/// A service with a constant load. Times are multiples of the longest interval, and the data ends at 50.
+#[derive(Debug, Clone)]
+struct Fleet {
+    profiler: Profiler,
+    replicas: Vec<Replica>,
+    /// The start and the length of the time in which no profile arrives.
+    outage: (f64, f64),
+}
+
+impl Fleet {
+    fn ms(&self, time: f64) -> i64 {
+        (time * self.replicas.iter().map(|replica| replica.interval_ms).max().unwrap() as f64) as i64
+    }
+
+    fn store(&self) -> Store {
+        let mut store = Store::default();
+        let outage = self.ms(self.outage.0)..self.ms(self.outage.0 + self.outage.1);
+        for (number, replica) in self.replicas.iter().enumerate() {
+            let Replica { interval_ms, load, .. } = *replica;
+            let lost = self.ms(38.0)..self.ms(38.0) + replica.lost * interval_ms;
+            // If a pod ends where profiles are missing, no one can tell when, or how often it sent.
+            let edges = [outage.start, outage.end, lost.start, lost.end, self.ms(50.0)];
+            let may_be_replaced = |time: i64| edges.iter().all(|edge| (time - edge).abs() > self.ms(4.0));
+            let (duration_ms, total) = match self.profiler {
+                Profiler::Continuous => (interval_ms, load * interval_ms / 1000),
+                Profiler::Pausing => (interval_ms / 2, load * interval_ms / 2000),
+                Profiler::WithoutDuration => (0, load * interval_ms / 1000),
+                Profiler::Snapshots => (0, load),
+            };
+            let (mut generation, mut age) = (0, 0);
+            let times = every(interval_ms, (replica.phase * interval_ms as f64) as i64, self.ms(50.0));
+            for (at, time) in times.enumerate() {
+                if age >= replica.life && may_be_replaced(time) {
+                    (generation, age) = (generation + 1, 0);
+                }
+                age += 1;
+                let parts = [("", total - total / 3), (["a", "b", "c"][at % 3], total / 3)];
+                let parts = if replica.has_sample_labels { &parts[..] } else { &[("", total)] };
+                if !outage.contains(&time) && !lost.contains(&time) {
+                    store.split(&format!("pod-{number}-{generation}"), time, duration_ms, parts);
+                }
+            }
+        }
+        store
+    }
+}
+
+fn fleets() -> impl Strategy<Value = Fleet> {
+    let interval_ms =
+        || prop_oneof![1..=300i64, prop::sample::select(&[1, 10, 15, 60, 300][..])].prop_map(|s| s * 1000);
+    let profilers = [Profiler::Continuous, Profiler::Pausing, Profiler::WithoutDuration, Profiler::Snapshots];
+    let replica = (interval_ms(), 0.0..1.0, 1..20i64, 4..80usize, 0..=2i64, any::<bool>()).prop_map(
+        |(interval_ms, phase, load, life, lost, has_sample_labels)| Replica {
+            interval_ms,
+            phase,
+            load: load * 1_000_000,
+            life,
+            lost,
+            has_sample_labels,
+        },
+    );
+    let parts = (prop::sample::select(profilers.to_vec()), prop::collection::vec(replica, 1..8), any::<bool>());
+    (parts, (8.0..18.0, 0.0..12.0)).prop_map(|((profiler, mut replicas, same_interval), outage)| {
+        if same_interval {
+            let interval_ms = replicas[0].interval_ms;
+            replicas.iter_mut().for_each(|replica| replica.interval_ms = interval_ms);
+        }
+        Fleet { profiler, replicas, outage }
+    })
+}
+
+proptest! {
+    // PROPTEST_RNG_SEED and PROPTEST_CASES select other cases.
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+    #[test]
+    fn a_constant_load_reads_the_same_at_every_zoom(
+        fleet in fleets(),
+        views in prop::collection::vec((-3.0..51.0, -5.0..4.2f64, 1..300i64, 0.0..1.0), 6),
+    ) {
+        let store = fleet.store();
+        let kind = if matches!(fleet.profiler, Profiler::Snapshots) { Kind::Level } else { Kind::Rate };
+        let load: i64 = fleet.replicas.iter().map(|replica| replica.load).sum();
+        let is_near = |found: f64, wanted: f64| (found / wanted - 1.0).abs() <= 0.01;
+        for (from, log_length, steps, split) in views {
+            let (from_ms, length_ms) = (fleet.ms(from), fleet.ms(log_length.exp()).max(1));
+            let limits = [from_ms, from_ms + (length_ms as f64 * split) as i64, from_ms + length_ms];
+            let options = QuantityOptions { step_ms: Some(length_ms / steps + 1), ..QuantityOptions::default() };
+            let QuantitySeries { summary, points, .. } = store.sum(kind, &limits, options).finish().total;
+            if from_ms >= fleet.ms(1.0) && from_ms < fleet.ms(fleet.outage.0) {
+                prop_assert!(!points.is_empty(), "no data in {limits:?}");
+            }
+            for point in &points {
+                prop_assert!(is_near(point.value, load as f64), "not {load} in {limits:?}: {point:?}");
+            }
+            if !points.is_empty() {
+                let per_instance = load as f64 / fleet.replicas.len() as f64;
+                prop_assert!(is_near(summary.mean, load as f64), "not {load} in {limits:?}: {summary:?}");
+                prop_assert!(is_near(summary.per_instance, per_instance), "in {limits:?}: {summary:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn any_times_and_values_give_finite_numbers(
+        profiles in prop::collection::vec(
+            (0..3usize, prop_oneof![any::<i64>(), -9..9i64], prop_oneof![any::<i64>(), -2..9i64], 0..=i64::MAX),
+            0..30,
+        ),
+        (from, to) in prop_oneof![any::<(i64, i64)>(), (-9..9i64, -9..9i64)],
+        kind in prop::sample::select(&[Kind::Rate, Kind::Level][..]),
+    ) {
+        let series = profiles.iter().map(|&(pod, time_nanos, duration_nanos, total)| SeriesPoints {
+            labels: Labels::from_pairs([("pod", pod.to_string())]),
+            points: vec![Point { time_nanos, duration_nanos, total, profile_id: ProfileId([total as u8 % 4; 16]) }],
+            notes: Vec::new(),
+        });
+        let range = TimeRange { from_nanos: from.min(to), to_nanos: from.max(to) };
+        let group_by = vec!["pod".to_owned()];
+        let options = QuantityOptions { step_ms: Some(1 << 40), group_by, limit: 1, points_limit: 0, exemplars: true };
+        let mut sum = QuantitySum::new(kind, range, options, MAX_BYTES).with_weights();
+        sum.add(range, &series.collect::<Vec<_>>()).unwrap();
+        let text = format!("{:?} {:?}", sum.tree_plan(), sum.finish());
+        prop_assert!(!text.contains("NaN") && !text.contains("inf"), "{text}");
+    }
+}
+
+#[test]
+fn a_profile_is_spread_over_its_own_duration() {
+    let mut store = Store::default();
+    store.pod("a", [0, 15, 45], 15, 15);
+    store.pod("a", [30], 15, 150);
+    let total = |range, step| store.ask(Kind::Rate, range, step, &[]).total;
+    assert_eq!(points(&total([0, 60], 15)), [(0, 1.0), (15, 1.0), (30, 10.0), (45, 1.0)]);
+    assert_eq!(points(&total([20, 65], 20)), [(20, 5.5), (40, 3.25)], "the step at 60 has no data");
+    assert_eq!(points(&total([44, 46], 1)), [(44, 10.0), (45, 1.0)]);
+    let summary = total([0, 120], 15).summary;
+    assert_close([summary.mean, summary.coverage, summary.highest], [3.25, 0.5, 10.0]);
+    assert_close([summary.deviation], [(3.0 * 2.25f64.powi(2) + 6.75f64.powi(2)).sqrt() / 2.0]);
+    assert_eq!((summary.sum, summary.profiles, summary.last_ms - T0_MS), (195.0, 4, 60_000));
+}
+
+#[test]
+fn the_exemplar_of_a_step_contributes_most_to_it() {
+    let mut store = Store::default();
+    store.pod("a", [0], 15, 15);
+    store.pod("a", [15], 15, 150);
+    let options = QuantityOptions { step_ms: Some(8000), exemplars: true, ..QuantityOptions::default() };
+    let total = store.sum(Kind::Rate, &[0, 30_000], options).finish().total;
+    let totals: Vec<i64> = total.points.iter().map(|point| point.exemplar.unwrap().total).collect();
+    assert_eq!(totals, [15, 150, 150, 150]);
+}
+
+#[test]
+fn sides_of_different_length_and_size_have_the_same_cost_for_each_instance() {
+    let mut store = Store::default();
+    store.pod("v1", every(15, 0, 900), 15, 150);
+    store.pod("v2", every(15, 900, 3600), 15, 150);
+    store.pod("canary", every(15, 0, 3600), 15, 180);
+    let found = store.ask(Kind::Rate, [0, 3600], 60, &["pod"]);
+    let row = |at: usize| {
+        let summary = found.groups[at].summary;
+        [summary.per_instance, summary.coverage, summary.share, summary.profiled_seconds]
+    };
+    assert_close(row(0), [12.0, 1.0, 12.0 / 22.0, 3600.0]);
+    assert_close(row(1), [10.0, 0.75, 7.5 / 22.0, 2700.0]);
+    assert_close(row(2), [10.0, 0.25, 2.5 / 22.0, 900.0]);
+    assert_close([found.total.summary.mean, found.total.summary.instances], [22.0, 2.0]);
+}
+
+#[test]
+fn a_pod_that_ends_no_longer_counts() {
+    let mut store = Store::default();
+    store.pod("stays", every(15, 0, 3600), 0, 100);
+    store.pod("ends", every(15, 0, 1200), 0, 100);
+    store.pod("returns", every(15, 0, 1200).chain(every(15, 2400, 3600)), 0, 100);
+    let total = store.ask(Kind::Level, [0, 3600], 1200, &[]).total;
+    assert_eq!(points(&total), [(0, 300.0), (1200, 100.0), (2400, 200.0)]);
+    assert_close([total.summary.per_instance, total.summary.coverage], [100.0, 1.0]);
+}
+
+#[test]
+fn pods_of_a_rolling_deploy_start_and_end_one_after_another() {
+    let mut store = Store::default();
+    (0..4).for_each(|pod| store.pod(&pod.to_string(), every(60, pod * 50, pod * 50 + 600), 60, 60));
+    let values = |range| points(&store.ask(Kind::Rate, range, 50, &[]).total).iter().map(|p| p.1).collect::<Vec<_>>();
+    assert_eq!(values([0, 200]), [1.0, 2.0, 3.0, 4.0]);
+    assert_eq!(values([550, 750]), [4.0, 3.0, 2.0, 1.0]);
+}
+
+#[test]
+fn two_uploads_are_no_schedule() {
+    let mut store = Store::default();
+    store.pod("a", [0, 200], 10, 10);
+    assert_eq!(points(&store.ask(Kind::Rate, [0, 400], 10, &[]).total), [(0, 1.0), (200, 1.0)]);
+}
+
+#[test]
+fn a_gap_of_one_pod_reduces_the_coverage_and_not_the_total() {
+    let mut store = Store::default();
+    store.pod("a", every(15, 0, 900), 15, 15);
+    store.pod("b", every(15, 0, 300).chain(every(15, 600, 900)), 15, 30);
+    let found = store.ask(Kind::Rate, [0, 900], 300, &["pod"]);
+    assert_eq!(points(&found.total), [(0, 3.0), (300, 3.0), (600, 3.0)]);
+    assert_close([found.total.summary.coverage, found.groups[0].summary.coverage], [5.0 / 6.0, 2.0 / 3.0]);
+    assert_eq!(points(&found.groups[0]), [(0, 2.0), (600, 2.0)], "the pod itself has no points in its gap");
+}
+
+#[test]
+fn the_idle_time_of_a_pod_that_works_in_bursts_is_not_filled() {
+    let mut store = Store::default();
+    store.pod("steady", every(10, 0, 1200), 10, 10);
+    store.pod("bursts", every(10, 0, 1200).filter(|time| time % 200 < 20), 10, 100);
+    assert_close([store.ask(Kind::Rate, [0, 1200], 60, &[]).total.summary.mean], [2.0]);
+}
+
+#[test]
+fn a_sample_label_that_a_profile_lacks_has_the_value_zero() {
+    let mut store = Store::default();
+    store.split("a", 0, 0, &[("x", 10), ("y", 20)]);
+    store.split("a", 15_000, 0, &[("x", 10)]);
+    store.split("a", 30_000, 0, &[("y", 40)]);
+    let found = store.ask(Kind::Level, [0, 45], 15, &["pool"]);
+    assert_eq!(points(&found.total), [(0, 30.0), (15, 10.0), (30, 40.0)]);
+    assert_eq!(points(&found.groups[0]), [(0, 20.0), (15, 0.0), (30, 40.0)]);
+    assert_close([found.total.summary.instances, found.groups[0].summary.mean], [1.0, 20.0]);
+}
+
+#[test]
+fn processes_with_equal_labels_add_their_rates_and_share_a_level() {
+    let with_duration = |duration| {
+        let mut store = Store::default();
+        for phase in [0, 0, 1, 2, 3] {
+            store.pod("", every(15, phase, 3600), duration, 30);
+        }
+        store
+    };
+    let mean = |duration, kind| with_duration(duration).ask(kind, [600, 1200], 60, &[]).total.summary.mean;
+    assert_close([mean(15, Kind::Rate), mean(0, Kind::Rate), mean(15, Kind::Level)], [10.0, 10.0, 30.0]);
+}
+
+#[test]
+fn irregular_arrival_and_a_new_interval_do_not_change_a_value() {
+    let (mut cpu, mut memory) = (Store::default(), Store::default());
+    for at in 0..100 {
+        let time_ms = at * 10_000 + at * 7919 % 3000;
+        cpu.split("a", time_ms, 10_000, &[("", 10)]);
+        memory.split("a", time_ms, 0, &[("", 1)]);
+    }
+    cpu.pod("a", every(60, 1000, 2000), 60, 60);
+    memory.pod("a", every(60, 1000, 2000), 0, 1);
+    for (store, kind) in [(cpu, Kind::Rate), (memory, Kind::Level)] {
+        let found = points(&store.ask(kind, [0, 2000], 2, &[]).total);
+        assert_eq!(found, every(2, 0, 2000).map(|time| (time, 1.0)).collect::<Vec<_>>(), "{kind:?}");
+    }
+}
+
+#[test]
+fn a_limit_reports_the_groups_that_it_cuts() {
+    let mut store = Store::default();
+    (0..2000).for_each(|pod| store.pod(&format!("pod-{pod:04}"), [0, 15], 15, 15));
+    let group_by = vec!["pod".to_owned()];
+    let options = QuantityOptions { step_ms: Some(15_000), group_by, limit: 10, points_limit: 3, exemplars: false };
+    let found = store.sum(Kind::Rate, &[0, 30_000], options.clone()).finish();
+    let rest = found.rest.unwrap();
+    assert_eq!((found.groups.len(), found.total_groups), (10, 2000));
+    assert_eq!(found.groups[9].labels, [("pod".to_owned(), "pod-0009".to_owned())]);
+    assert_eq!([2, 3].map(|at| found.groups[at].points.len()), [2, 0]);
+    assert_close([found.groups[9].summary.share, rest.summary.share, rest.summary.instances], [0.0005, 0.995, 1990.0]);
+    assert_eq!(points(&rest), [(0, 1990.0), (15, 1990.0)]);
+
+    let (window, series) = (range(0, 30_000), store.read(range(0, 30_000)));
+    let mut small = QuantitySum::new(Kind::Rate, window, options, 100_000);
+    assert_eq!(small.check(&series).unwrap_err().id, FaultId::MergeTooLarge);
+    assert_eq!(small.add(window, &series).unwrap_err().id, FaultId::MergeTooLarge);
+}
+
+#[test]
+fn a_flame_graph_of_equal_pods_is_one_merge() {
+    let mut store = Store::default();
+    (0..4).for_each(|pod| store.pod(&pod.to_string(), every(15, pod * 4, 7200), 0, 100));
+    let (shares, merges, error) = store.shares(Kind::Level, [1000, 4600]);
+    assert!(shares.iter().all(|share| (share - 0.25).abs() <= error), "{shares:?} ± {error}");
+    assert!(merges == 1 && error < 0.005, "{merges} merges, error {error}");
+}
+
+#[test]
+fn a_flame_graph_weights_pods_by_their_intervals() {
+    let mut store = Store::default();
+    for (pod, interval) in [("", 10), ("a.(1)|", 60), ("ax1", 10), ("b", 300)] {
+        store.pod(pod, every(interval, 0, 7200), 0, 100);
+    }
+    for range in [[0, 3600], [1000, 1400], [1234, 1235]] {
+        let (shares, _, error) = store.shares(Kind::Level, range);
+        assert_close([shares[0], shares[1], shares[2], shares[3]], [0.25; 4]);
+        assert!(error < 0.01, "{range:?}: {error}");
+    }
+}
+
+#[test]
+fn a_flame_graph_has_the_part_of_a_profile_that_is_in_the_range() {
+    let mut store = Store::default();
+    for (pod, start) in [("a", 0), ("b", 60), ("c", 120), ("d", 180)] {
+        store.pod(pod, [start], 60, 60);
+    }
+    let (shares, merges, error) = store.shares(Kind::Rate, [50, 150]);
+    assert_close([shares[0], shares[1], shares[2], error], [0.1, 0.6, 0.3, 0.0]);
+    assert_eq!((shares.len(), merges), (3, 3));
+    assert_eq!(store.shares(Kind::Rate, [60, 120]).0, [1.0], "the profile at the end of the range is excluded");
+}
+
+#[test]
+fn a_flame_graph_reports_weights_that_it_cannot_apply() {
+    let mut store = Store::default();
+    store.pod("a", every(10, 0, 1800).chain(every(60, 1800, 3600)), 0, 100);
+    // The first half has 6 of 7 profiles.
+    let (_, _, error) = store.shares(Kind::Level, [0, 3600]);
+    assert!((error - (6.0 / 7.0 - 0.5)).abs() < 0.02, "{error}");
+}
+
+#[test]
+fn snapshots_are_levels() {
+    let kind = |id| Kind::of(&ProfileType::parse(id).unwrap());
+    for id in
+        ["memory:inuse_space:bytes::", "goroutines:goroutine:count::", "memory:live:count::", "memory:space:bytes::"]
+    {
+        assert_eq!(kind(id), Kind::Level, "{id}");
+    }
+    for id in ["memory:alloc_space:bytes:space:bytes", "process_cpu:cpu:nanoseconds::", "mutex:delay:nanoseconds::"] {
+        assert_eq!(kind(id), Kind::Rate, "{id}");
+    }
+}

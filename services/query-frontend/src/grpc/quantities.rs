@@ -1,0 +1,99 @@
+//! Converts requests for quantities and their results.
+
+use flamestore_flamegraph::quantity::{Kind, Quantities, QuantityOptions, QuantityPoint, QuantitySeries, Summary};
+use flamestore_model::Fault;
+use flamestore_model::time_text::millis;
+use flamestore_proto::querier::v1 as wire;
+use flamestore_proto::types::v1 as types;
+
+use super::{annotation, pairs, stack_selector};
+use crate::quantities::{QuantitiesRequest, TreeQuantity};
+use crate::select::SelectFields;
+use crate::series::step_ms;
+
+pub(super) fn request(r: &wire::SelectQuantitiesRequest) -> Result<QuantitiesRequest, Fault> {
+    let fields = SelectFields {
+        profile_type_id: &r.profile_type_id,
+        label_selector: &r.label_selector,
+        profile_ids: &r.profile_id_selector,
+        span_ids: &r.span_selector,
+        trace_ids: &r.trace_id_selector,
+        stacks: stack_selector(r.stack_trace_selector.as_ref())?.0,
+    };
+    let options = QuantityOptions {
+        step_ms: if r.step == 0.0 { None } else { step_ms(r.step)? },
+        group_by: r.group_by.clone(),
+        limit: r.limit as usize,
+        points_limit: r.points_limit as usize,
+        exemplars: r.exemplars,
+    };
+    Ok(QuantitiesRequest { wanted: fields.read()?, start_ms: millis(r.start), end_ms: millis(r.end), options })
+}
+
+pub(super) fn response(found: Quantities) -> wire::SelectQuantitiesResponse {
+    wire::SelectQuantitiesResponse {
+        kind: kind(found.kind).into(),
+        total: Some(series(found.total)),
+        groups: found.groups.into_iter().map(series).collect(),
+        total_groups: i64::try_from(found.total_groups).unwrap_or(i64::MAX),
+        rest: found.rest.map(series),
+    }
+}
+
+pub(super) fn of_tree(quantity: TreeQuantity) -> wire::TreeQuantity {
+    wire::TreeQuantity {
+        kind: kind(quantity.kind).into(),
+        summary: Some(summary(quantity.summary)),
+        scale: quantity.scale,
+        scale_per_instance: quantity.scale_per_instance,
+        weight_error: quantity.weight_error,
+    }
+}
+
+fn kind(kind: Kind) -> wire::QuantityKind {
+    match kind {
+        Kind::Rate => wire::QuantityKind::Rate,
+        Kind::Level => wire::QuantityKind::Level,
+    }
+}
+
+fn series(series: QuantitySeries) -> wire::QuantitySeries {
+    wire::QuantitySeries {
+        labels: pairs(series.labels),
+        summary: Some(summary(series.summary)),
+        points: series.points.into_iter().map(point).collect(),
+    }
+}
+
+fn point(point: QuantityPoint) -> wire::QuantityPoint {
+    wire::QuantityPoint {
+        timestamp: point.time_ms,
+        value: point.value,
+        instances: point.instances,
+        annotations: point.annotations.into_iter().map(annotation).collect(),
+        exemplar: point.exemplar.map(|exemplar| types::Exemplar {
+            timestamp: exemplar.time_ms,
+            profile_id: exemplar.profile_id.to_string(),
+            value: exemplar.total,
+            ..types::Exemplar::default()
+        }),
+    }
+}
+
+fn summary(summary: Summary) -> wire::QuantitySummary {
+    wire::QuantitySummary {
+        mean: summary.mean,
+        per_instance: summary.per_instance,
+        instances: summary.instances,
+        coverage: summary.coverage,
+        covered_seconds: summary.covered_seconds,
+        profiled_seconds: summary.profiled_seconds,
+        share: summary.share,
+        sum: summary.sum,
+        profiles: i64::try_from(summary.profiles).unwrap_or(i64::MAX),
+        first_time: summary.first_ms,
+        last_time: summary.last_ms,
+        highest: summary.highest,
+        deviation: summary.deviation,
+    }
+}
