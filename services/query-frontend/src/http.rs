@@ -13,12 +13,11 @@ use flamestore_flamegraph::series::Aggregation;
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, QueryText, Select, parameter, time_text};
 use flamestore_rpc::plain_response;
-use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
+use http::header::CONTENT_TYPE;
 
 use crate::frontend::{Caller, Frontend};
 use crate::range;
-use crate::render::{RenderRequest, Selection};
-use crate::stacktraces::MergeForm;
+use crate::render::{FileFormat, RenderRequest, Selection};
 
 /// Returns the routes. They need the tenant that the RPC layer attaches to the request.
 pub fn routes(frontend: Arc<Frontend>) -> Router {
@@ -123,14 +122,13 @@ async fn render(
     RawQuery(query): RawQuery,
 ) -> Response {
     let answer = async {
-        let known = ["query", "from", "until", "max-nodes", "format", "groupBy", "aggregation"];
+        let known = ["query", "from", "until", "max-nodes", "format", "groupBy", "aggregation", "name"];
         let parameters = Parameters::read(query, &known)?;
-        let selection = parameters.selection(frontend.now_ms())?;
-        match parameters.word("format").as_deref() {
-            None | Some("json") => {}
-            Some("dot") => return Ok(dot(frontend.render_dot(&caller, &selection).await?)),
-            Some("pprof") => return pprof(&frontend, &caller, &selection).await,
-            Some(other) => return Err(Fault::invalid(format!("unknown format {other:?}: use json, dot or pprof"))),
+        // Older servers call the query `name`.
+        let text = if parameters.get("query").is_none() && parameters.get("name").is_some() { "name" } else { "query" };
+        let selection = parameters.selection_of([text, "from", "until"], frontend.now_ms())?;
+        if let Some(format) = FileFormat::parse(parameters.word("format").as_deref())? {
+            return frontend.render_file(&caller, &selection, format).await;
         }
         let aggregation = match parameters.word("aggregation").as_deref() {
             None | Some("sum") => Aggregation::Sum,
@@ -153,25 +151,12 @@ async fn query(
     let answer = async {
         let parameters = Parameters::read(query, &["query", "from", "until", "max-nodes", "format"])?;
         let selection = parameters.selection(frontend.now_ms())?;
-        match parameters.word("format").as_deref() {
-            None | Some("json") => json(&frontend.run_text_query(&caller, &selection).await?),
-            Some("dot") => {
-                let merge = frontend.single_selection(&caller, &selection, MergeForm::Dot).await?;
-                Ok(dot(frontend.dot(&caller, merge).await?))
-            }
-            Some("pprof") => pprof(&frontend, &caller, &selection).await,
-            Some(other) => Err(Fault::invalid(format!("unknown format {other:?}: use json, dot or pprof"))),
+        match FileFormat::parse(parameters.word("format").as_deref())? {
+            None => json(&frontend.run_text_query(&caller, &selection).await?),
+            Some(format) => frontend.render_file(&caller, &selection, format).await,
         }
     };
     answer.await.unwrap_or_else(refused)
-}
-
-/// Streams a merged profile as a file.
-async fn pprof(frontend: &Frontend, caller: &Caller, selection: &Selection) -> Result<Response, Fault> {
-    let merge = frontend.single_selection(caller, selection, MergeForm::Pprof).await?;
-    let file = "attachment; filename=\"profile.pb.gz\"";
-    let headers = [(CONTENT_TYPE, "application/octet-stream"), (CONTENT_DISPOSITION, file)];
-    Ok((headers, frontend.export(caller, merge).await?).into_response())
 }
 
 async fn render_diff(
@@ -248,10 +233,6 @@ fn select(frontend: &Frontend, caller: &Caller, parameters: &Parameters) -> Resu
     let selector = parameters.get("query").map(QueryText::selector_of).transpose()?.unwrap_or_default();
     let range = range::checked(from_ms, until_ms, &frontend.limits(caller), now_ms)?;
     Ok(range.map(|range| Select { selector, ..Select::everything(range) }))
-}
-
-fn dot(text: String) -> Response {
-    ([(CONTENT_TYPE, "text/plain; charset=utf-8")], text).into_response()
 }
 
 fn json<T: serde::Serialize>(value: &T) -> Result<Response, Fault> {

@@ -45,6 +45,7 @@ impl Component for FrontendRole {
         let (overrides, clock, rng) = (context.overrides.clone(), context.clock.clone(), context.rng.clone());
         let frontend = Arc::new(Frontend { context: context.clone(), queriers: QuerierPool::new(context.clone()) });
         public.add_http(crate::http::routes(frontend.clone()));
+        public.add_http(crate::compare::routes(frontend.clone()));
         public.add_http(adhoc::routes(bucket.clone()));
         // Other roles serve these endpoints too, and a path can have only one handler.
         if !config.target.runs(Role::Distributor) {
