@@ -52,7 +52,8 @@ enum CacheEntry {
 
 /// The result of a cache lookup.
 pub(crate) enum CachedPart<P> {
-    Cached(Arc<P>),
+    /// The result and its size in bytes.
+    Cached(Arc<P>, usize),
     /// The result was computed before and was too large for the cache.
     TooLarge,
     Missing,
@@ -112,7 +113,7 @@ impl PartCache {
     pub(crate) fn get<P: Send + Sync + 'static>(&self, key: &Key) -> CachedPart<P> {
         match self.parts.as_ref().and_then(|parts| parts.get(key)) {
             None => CachedPart::Missing,
-            Some(entry) => entry.part().map_or(CachedPart::TooLarge, CachedPart::Cached),
+            Some(entry) => entry.part().map_or(CachedPart::TooLarge, |(part, bytes)| CachedPart::Cached(part, bytes)),
         }
     }
 
@@ -120,7 +121,7 @@ impl PartCache {
     pub(crate) async fn get_or_compute<P: Send + Sync + 'static>(&self, key: &Key) -> CachedOrCompute<'_, P> {
         let Some(parts) = &self.parts else { return CachedOrCompute::TooLarge };
         match parts.get_value_or_guard_async(key).await {
-            Ok(entry) => entry.part().map_or(CachedOrCompute::TooLarge, CachedOrCompute::Cached),
+            Ok(entry) => entry.part().map_or(CachedOrCompute::TooLarge, |(part, _)| CachedOrCompute::Cached(part)),
             Err(guard) => CachedOrCompute::Compute(ComputePermit { guard, results: self }),
         }
     }
@@ -144,9 +145,9 @@ impl Release for PartCache {
 }
 
 impl CacheEntry {
-    fn part<P: Send + Sync + 'static>(self) -> Option<Arc<P>> {
+    fn part<P: Send + Sync + 'static>(self) -> Option<(Arc<P>, usize)> {
         match self {
-            CacheEntry::Part { part, .. } => part.downcast().ok(),
+            CacheEntry::Part { part, bytes } => Some((part.downcast().ok()?, bytes)),
             CacheEntry::TooLarge => None,
         }
     }

@@ -4,6 +4,7 @@ mod bounds;
 mod cost;
 mod gather;
 mod groups;
+mod label_hash;
 mod labels;
 pub(crate) mod memory;
 mod trees;
@@ -18,10 +19,12 @@ use flamestore_head::DatasetHead;
 use flamestore_model::{Fault, FaultId, Label, Labels, Note, Point, Select, SeriesPoints, TenantId, TreeQuery};
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
+use hashbrown::hash_map::Entry;
 
 use crate::blocking;
 use crate::read_context::ReadContext;
 use crate::results::canonical_query;
+use crate::select::label_hash::LabelHasher;
 use crate::select::memory::{Bounds, Costs};
 use crate::select::trees::TreeSum;
 use crate::snapshot::ReadSnapshot;
@@ -86,7 +89,7 @@ impl ReadContext {
     ) -> Result<Answer<Vec<ObservedSeries>>, Fault> {
         let found: Answer<SpanTable> = self.gather(tenant, snapshot, select).await?;
         let series = |(labels, observed)| ObservedSeries { labels, observed };
-        Ok(found.map(|table| table.0.by_labels.into_iter().map(series).collect()))
+        Ok(found.map(|table| table.0.by_labels.into_values().map(series).collect()))
     }
 
     pub(crate) async fn tree(
@@ -124,45 +127,59 @@ impl ReadContext {
 /// The rows of each series.
 #[derive(Clone)]
 struct Rows<T> {
-    by_labels: HashMap<Labels, Vec<T>, RandomState>,
+    /// By the hash of the labels.
+    by_labels: HashMap<u128, (Labels, Vec<T>), RandomState>,
     count: usize,
     /// Number of labels of all series.
     label_count: usize,
+    hasher: LabelHasher,
 }
 
 impl<T: Clone> Rows<T> {
     fn none() -> Self {
-        Rows { by_labels: HashMap::default(), count: 0, label_count: 0 }
+        Rows { by_labels: HashMap::default(), count: 0, label_count: 0, hasher: LabelHasher::default() }
     }
 
-    fn add(&mut self, found: impl IntoIterator<Item = (Labels, Vec<T>)>) {
-        for (labels, mut rows) in found {
-            self.count += rows.len();
-            let known = self.by_labels.entry(labels).or_insert_with_key(|labels| {
+    fn insert(&mut self, labels: Labels, rows: Vec<T>) {
+        let hash = self.hasher.hash(labels.iter());
+        self.append(hash, labels, rows);
+    }
+
+    fn append(&mut self, hash: u128, labels: Labels, mut rows: Vec<T>) {
+        self.count += rows.len();
+        match self.by_labels.entry(hash) {
+            Entry::Occupied(known) => known.into_mut().1.append(&mut rows),
+            Entry::Vacant(new) => {
                 self.label_count += labels.len();
-                Vec::new()
-            });
-            known.append(&mut rows);
-        }
-    }
-
-    fn add_copy(&mut self, other: &Self) {
-        self.count += other.count;
-        for (labels, rows) in &other.by_labels {
-            match self.by_labels.get_mut(labels) {
-                Some(known) => known.extend_from_slice(rows),
-                None => {
-                    self.label_count += labels.len();
-                    self.by_labels.insert(labels.clone(), rows.clone());
-                }
+                new.insert((labels, rows));
             }
         }
     }
 
+    fn add(&mut self, other: Self) {
+        other.by_labels.into_iter().for_each(|(hash, (labels, rows))| self.append(hash, labels, rows));
+    }
+
+    fn add_copy(&mut self, other: &Self) {
+        for (hash, (labels, rows)) in &other.by_labels {
+            match self.by_labels.get_mut(hash) {
+                Some((_, known)) => {
+                    self.count += rows.len();
+                    known.extend_from_slice(rows);
+                }
+                None => self.append(*hash, labels.clone(), rows.clone()),
+            }
+        }
+    }
+
+    fn shrink_to_fit(&mut self) {
+        self.by_labels.values_mut().for_each(|(_, rows)| rows.shrink_to_fit());
+    }
+
     /// Heap size without the text of labels, which is shared with heads and the block cache.
     fn bytes(&self) -> usize {
-        let series = self.by_labels.len() * size_of::<(Labels, Vec<T>)>() + self.label_count * size_of::<Label>();
-        self.count * size_of::<T>() + series
+        let series = self.by_labels.len() * size_of::<(u128, Labels, Vec<T>)>();
+        self.count * size_of::<T>() + series + self.label_count * size_of::<Label>()
     }
 }
 
@@ -175,16 +192,16 @@ impl PointTable {
     fn insert(&mut self, found: Vec<SeriesPoints>) {
         for SeriesPoints { labels, points, notes } in found {
             if !notes.is_empty() {
-                self.notes.add([(labels.clone(), notes)]);
+                self.notes.insert(labels.clone(), notes);
             }
-            self.points.add([(labels, points)]);
+            self.points.insert(labels, points);
         }
     }
 
     fn into_series(self) -> Vec<SeriesPoints> {
         let mut notes = self.notes.by_labels;
-        let series = |(labels, points)| {
-            let notes = notes.remove(&labels).unwrap_or_default();
+        let series = |(hash, (labels, points))| {
+            let notes = notes.remove(&hash).map(|(_, notes)| notes).unwrap_or_default();
             SeriesPoints { labels, points, notes }
         };
         self.points.by_labels.into_iter().map(series).collect()
@@ -221,8 +238,8 @@ impl Gather for PointTable {
     fn add(&mut self, part: Arc<Self>) {
         match Arc::try_unwrap(part) {
             Ok(part) => {
-                self.points.add(part.points.by_labels);
-                self.notes.add(part.notes.by_labels);
+                self.points.add(part.points);
+                self.notes.add(part.notes);
             }
             Err(shared) => {
                 self.points.add_copy(&shared.points);
@@ -232,14 +249,15 @@ impl Gather for PointTable {
     }
 
     fn into_part(mut self) -> Self {
-        self.points.by_labels.values_mut().for_each(Vec::shrink_to_fit);
-        self.notes.by_labels.values_mut().for_each(Vec::shrink_to_fit);
+        self.points.shrink_to_fit();
+        self.notes.shrink_to_fit();
         self
     }
 
     fn part_bytes(part: &Self) -> usize {
-        let labels = part.points.by_labels.keys().map(Labels::text_bytes).sum::<usize>();
-        let texts = part.notes.by_labels.values().flatten().map(|note| note.annotation.text_bytes()).sum::<usize>();
+        let labels = part.points.by_labels.values().map(|(labels, _)| labels.text_bytes()).sum::<usize>();
+        let notes = part.notes.by_labels.values().flat_map(|(_, notes)| notes);
+        let texts = notes.map(|note| note.annotation.text_bytes()).sum::<usize>();
         part.bytes() + labels + texts
     }
 
@@ -253,7 +271,7 @@ struct SpanTable(Rows<Observation>);
 
 impl SpanTable {
     fn insert(&mut self, found: Vec<ObservedSeries>) {
-        self.0.add(found.into_iter().map(|s| (s.labels, s.observed)));
+        found.into_iter().for_each(|series| self.0.insert(series.labels, series.observed));
     }
 }
 
@@ -281,7 +299,7 @@ impl Gather for SpanTable {
     }
 
     fn add(&mut self, part: Arc<Self>) {
-        self.0.add(Arc::unwrap_or_clone(part).0.by_labels);
+        self.0.add(Arc::unwrap_or_clone(part).0);
     }
 
     fn into_part(self) -> Self {

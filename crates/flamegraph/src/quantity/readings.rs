@@ -142,6 +142,10 @@ impl Schedule<'_, '_> {
         if pauses.iter().any(|pause| *pause <= -duration / 2) {
             return duration;
         }
+        // This is the usual case, and needs no median.
+        if let Some(distance) = self.distance(at).filter(|distance| is_on_time(*distance, duration)) {
+            return distance;
+        }
         let pause = median(pauses).unwrap_or(0).max(0);
         let interval = duration.saturating_add(pause);
         let alike = pauses.iter().filter(|other| other.abs_diff(pause) <= (interval / 10).unsigned_abs()).count();

@@ -147,9 +147,9 @@ impl<G: Gather> BlockQuery<G> {
         let mut value = None;
         if !cached.is_empty() {
             // The merge starts with a copy of the largest result and adds the smaller ones, which is cheapest.
-            cached.sort_by_key(|part| std::cmp::Reverse(G::part_bytes(part)));
+            cached.sort_by_key(|(_, bytes)| std::cmp::Reverse(*bytes));
             let bounds = self.bounds.clone();
-            let add = move || cached.into_iter().try_fold(G::empty(), |sum, part| merged(sum, part, &bounds));
+            let add = move || cached.into_iter().try_fold(G::empty(), |sum, (part, _)| merged(sum, part, &bounds));
             value = Some(blocking(add).await??);
         }
         self.merge_groups(missing, value).await
@@ -169,11 +169,11 @@ impl<G: Gather> BlockQuery<G> {
         found
     }
 
-    fn split_cached(&self, group: BlockGroup, cached: &mut Vec<Arc<G::Part>>, missing: &mut Vec<BlockGroup>) {
+    fn split_cached(&self, group: BlockGroup, cached: &mut Vec<(Arc<G::Part>, usize)>, missing: &mut Vec<BlockGroup>) {
         match self.key(&group).map(|key| self.results.get(&key)) {
-            Some(CachedPart::Cached(part)) => {
+            Some(CachedPart::Cached(part, bytes)) => {
                 self.account.record_cached_blocks(group.blocks.len() as u64);
-                cached.push(part);
+                cached.push((part, bytes));
             }
             Some(CachedPart::TooLarge) if !group.parts.is_empty() => {
                 group.parts.into_iter().for_each(|part| self.split_cached(part, cached, missing));

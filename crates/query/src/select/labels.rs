@@ -1,18 +1,17 @@
 //! Label queries: the distinct sets of the requested labels, cached per block.
 
-use std::hash::BuildHasher;
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use flamestore_api::Answer;
 use flamestore_block::Block;
 use flamestore_head::DatasetHead;
 use flamestore_model::{Fault, Label, LabelQuery, LabelSet, Select, TenantId, TreeQuery};
-use foldhash::fast::RandomState;
 use hashbrown::HashTable;
 
 use crate::read_context::ReadContext;
 use crate::results::canonical_query;
 use crate::select::Gather;
+use crate::select::label_hash::LabelHasher;
 use crate::snapshot::ReadSnapshot;
 
 impl ReadContext {
@@ -30,25 +29,29 @@ impl ReadContext {
 /// Memory of a shared set without its labels.
 const SET_BYTES: usize = size_of::<LabelSet>() + 2 * size_of::<usize>();
 
-/// All tables use the same seed, so that merging them needs no new hashes.
-static HASHER: LazyLock<RandomState> = LazyLock::new(RandomState::default);
-
 /// Distinct sets of labels with their hashes.
 #[derive(Clone, Default)]
 struct LabelTable {
-    sets: HashTable<(u64, Arc<LabelSet>)>,
+    sets: HashTable<(u128, Arc<LabelSet>)>,
+    label_count: usize,
+    text_bytes: usize,
+    hasher: LabelHasher,
 }
 
 impl LabelTable {
     fn insert(&mut self, set: LabelSet) {
-        let hash = HASHER.hash_one(&set);
-        if !self.has(hash, &set) {
-            self.sets.insert_unique(hash, (hash, Arc::new(set)), |(hash, _)| *hash);
-        }
+        let hash = self.hasher.hash(set.iter());
+        self.insert_new(hash, || Arc::new(set));
     }
 
-    fn has(&self, hash: u64, set: &LabelSet) -> bool {
-        self.sets.find(hash, |(known, other)| *known == hash && **other == *set).is_some()
+    fn insert_new(&mut self, hash: u128, set: impl FnOnce() -> Arc<LabelSet>) {
+        let entry = self.sets.entry(hash as u64, |(known, _)| *known == hash, |(hash, _)| *hash as u64);
+        entry.or_insert_with(|| {
+            let set = set();
+            self.label_count += set.len();
+            self.text_bytes += set.iter().map(|label| label.name.len() + label.value.len()).sum::<usize>();
+            (hash, set)
+        });
     }
 }
 
@@ -84,29 +87,20 @@ impl Gather for LabelTable {
             return;
         }
         for (hash, set) in &part.sets {
-            if !self.has(*hash, set) {
-                self.sets.insert_unique(*hash, (*hash, set.clone()), |(hash, _)| *hash);
-            }
+            self.insert_new(*hash, || set.clone());
         }
     }
 
     fn into_part(mut self) -> Self {
-        self.sets.shrink_to_fit(|(hash, _)| *hash);
+        self.sets.shrink_to_fit(|(hash, _)| *hash as u64);
         self
     }
 
     fn part_bytes(part: &Self) -> usize {
-        let texts = part
-            .sets
-            .iter()
-            .flat_map(|(_, set)| &**set)
-            .map(|label| label.name.len() + label.value.len())
-            .sum::<usize>();
-        part.bytes() + texts
+        part.bytes() + part.text_bytes
     }
 
     fn bytes(&self) -> usize {
-        let labels = self.sets.iter().map(|(_, set)| set.len()).sum::<usize>();
-        self.sets.allocation_size() + self.sets.len() * SET_BYTES + labels * size_of::<Label>()
+        self.sets.allocation_size() + self.sets.len() * SET_BYTES + self.label_count * size_of::<Label>()
     }
 }

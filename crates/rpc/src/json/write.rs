@@ -292,6 +292,10 @@ fn put_unsigned(out: &mut Vec<u8>, mut number: u64) {
 
 fn put_real(out: &mut Vec<u8>, number: f64) {
     let size = number.abs();
+    // Most values are whole numbers, which are exact in this range and much cheaper to print as integers.
+    if (1.0..9e15).contains(&size) && number as i64 as f64 == number {
+        return put_signed(out, number as i64);
+    }
     // Writing to a vector cannot fail.
     let _ = match number {
         n if n.is_nan() => out.write_all(b"\"NaN\""),
