@@ -89,6 +89,7 @@ test('a click on a function keeps the baseline and shows which caller grew', asy
     Baseline: '0.3 cores',
     Comparison: '0.3 cores',
   });
+  await expect(callers.locator('.grew')).toHaveText(['+0.2 cores']);
   await page.goBack();
   await expect(page.locator('.verdict h2')).toHaveText('+20 %');
 });
@@ -117,6 +118,15 @@ test('the smallest of 2,001 functions is first when it grows tenfold, and the se
   await expect(rows(page).first()).toContainText(/^small/);
   await page.getByLabel('Search functions').fill('f1999');
   await expect(rows(page)).toHaveText([/^f1999within noise/]);
+});
+
+test('an empty baseline shows no changes, and offers one that has profiles', async ({ page, server }) => {
+  await deploy(server, 'first', ...CAUSE);
+  await page.goto(address('diff', T0, 10 * MINUTE, { query: query('first') }));
+  await expect(page.getByRole('heading', { name: 'Nothing to compare' })).toBeVisible();
+  await expect(rows(page)).toHaveCount(0);
+  await page.getByRole('button', { name: /^Compare the two halves/ }).click();
+  await expect(page.locator('.verdict h2')).toHaveText('+20 %');
 });
 
 test('a phone shows the cause on its first screen, and the baseline on request', async ({ page, server }) => {

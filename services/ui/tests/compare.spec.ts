@@ -76,13 +76,14 @@ test('functions are sorted out by how they changed', async ({ page }) => {
   const rows = page.locator('.functions tbody tr');
   await expect(rows.first()).toContainText('applyDiscounts');
   await page.getByRole('button', { name: 'Grew' }).click();
-  await expect(rows).toHaveCount(1);
+  await expect(rows.filter({ hasText: 'within noise' })).toHaveCount(0);
+  await expect(page.locator('.changes .slower')).toHaveText([/^shop\/price\.applyDiscounts/]);
   // The shares of the other functions fell, but their cost did not.
   await page.getByRole('button', { name: 'Shrank' }).click();
   await expect(rows).toHaveCount(0);
   const reversed = { query: QUERY, leftFrom: 'now-1h', from: 'now-25h', until: 'now-24h', only: 'shrank' };
   await page.goto(`diff?${new URLSearchParams(reversed)}`);
-  await expect(rows).toHaveText([/applyDiscounts.*−[\d.]+ pp/]);
+  await expect(page.locator('.changes .faster')).toHaveText([/^shop\/price\.applyDiscounts.*−[\d.]+ pp/]);
 });
 
 test('zoom and search hold for both sides of a comparison', async ({ page }) => {

@@ -56,7 +56,7 @@ test('the mean over one minute leaves out the minute before', async ({ page, ser
     Highest: '9 cores',
     'Standard deviation': '0 cores',
     'Per instance': '1 core',
-    'Time with data': '100 %',
+    Coverage: '100 %',
   });
   await page.goto(address('', T0 + MINUTE, MINUTE, { find: 'nine' }));
   await expect(page.locator('.service-rate b')).toHaveText('9 cores');

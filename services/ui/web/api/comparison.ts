@@ -33,8 +33,6 @@ export interface FunctionChange {
   related: string;
   /** The change beyond that of all functions, as a part of the whole cost of the baseline. */
   change: number;
-  /** The largest `change` that is noise. */
-  noise: number;
   total: Amounts;
   self: Amounts;
   /** Some of the callers and callees that changed alike and have no row. */
@@ -87,7 +85,6 @@ function readRow(value: unknown): FunctionChange {
     kind: KINDS.find((kind) => kind === row.kind) ?? 'noise',
     related: string(row.related),
     change: number(row.change),
-    noise: number(row.noise),
     total: readAmounts(row.total),
     self: readAmounts(row.self),
     folded: list(row.folded, string),

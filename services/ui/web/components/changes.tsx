@@ -19,7 +19,7 @@ export const MOST_CHANGES = 300;
 const MOST_FOR_NEW = 3000;
 const TYPING_MS = 250;
 
-const isChange = ({ kind }: FunctionChange) => kind !== 'noise' && kind !== 'moved';
+export const isChange = ({ kind }: FunctionChange) => kind !== 'noise' && kind !== 'moved';
 
 const FILTERS = [
   { id: 'all', title: 'All', fits: () => true },
@@ -44,7 +44,7 @@ export function describeChange(row: FunctionChange, name: (name: string) => stri
   return [
     ...(total.left.share === 0 ? ['new'] : total.right.share === 0 ? ['gone'] : []),
     `${formatEffect(change)} of an instance`,
-    ...(foldedCount > 0 ? [`${countOf(foldedCount, 'function')} changed alike`] : []),
+    ...(foldedCount > 0 ? [`${foldedCount} more alike`] : []),
   ].join(' · ');
 }
 
@@ -145,7 +145,7 @@ export function Changes({ left, right, search: typed, comparison, overTime }: Pr
           options={FILTERS.map(({ id, title }) => [id, title])}
           onPick={(id) => set({ only: id === 'all' ? null : id })}
         />
-        <span class="quiet">with callees</span>
+        <span class="quiet with-callees">with callees</span>
         {params.has('sort') && (
           <button type="button" class="link" onClick={() => set({ sort: null }, 'replace')}>
             Causes first

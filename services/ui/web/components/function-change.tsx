@@ -7,11 +7,14 @@ import { useLoad } from '../state/load';
 import { set } from '../state/location';
 import { querier, tenant } from '../state/session';
 import { changeColumn, sideColumns } from './change-columns';
-import { describeChange, toneOf } from './changes';
+import { describeChange, isChange, toneOf } from './changes';
 import { Facts } from './facts';
 import { FunctionName } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { Answer } from './notices';
+
+/** A caller or callee has a colour if it accounts for more than this part of the function's change. */
+const NOTABLE_PART = 0.1;
 
 function Open({ name }: { name: string }) {
   return (
@@ -23,7 +26,8 @@ function Open({ name }: { name: string }) {
 
 function Calls({ of, row, type }: { of: 'callers' | 'callees'; row: FunctionChange; type: ProfileType }) {
   const title = of === 'callers' ? 'Callers' : 'Callees';
-  const tone = ({ change }: Call) => (Math.abs(change) <= row.noise ? 'quiet' : change > 0 ? 'grew' : 'shrank');
+  const least = isChange(row) ? NOTABLE_PART * Math.abs(row.change) : Number.POSITIVE_INFINITY;
+  const tone = ({ change }: Call) => (Math.abs(change) <= least ? 'quiet' : change > 0 ? 'grew' : 'shrank');
   const columns: Column<Call>[] = [
     { id: 'name', title: 'Function', key: (call) => call.name, cell: (call) => <Open name={call.name} /> },
     changeColumn('change', 'Change', type, (call) => call, tone),

@@ -40,7 +40,7 @@ export function LabelTable({ chart, choice, drawn }: Props) {
     id,
     title,
     numeric: true,
-    minor: id !== 'mean',
+    minor: id !== 'share',
     key,
     cell: (line: Line) => cell(key(line)),
   });
@@ -66,8 +66,8 @@ export function LabelTable({ chart, choice, drawn }: Props) {
     numeric('deviation', 'Standard deviation', (line) => line.summary.deviation, rate),
     numeric('most', 'Highest', (line) => line.summary.highest, rate),
     numeric('each', 'Per instance', (line) => line.summary.perInstance, rate),
-    numeric('off', 'Against all instances', (line) => line.summary.perInstance, againstAll),
-    numeric('coverage', 'Time with data', (line) => line.summary.coverage, share),
+    numeric('off', 'Against all', (line) => line.summary.perInstance, againstAll),
+    numeric('coverage', 'Coverage', (line) => line.summary.coverage, share),
     {
       id: 'open',
       title: 'Open',

@@ -59,7 +59,7 @@ function Change({ row, range, finding }: Props) {
         <b class={tone}>{text}</b> <span class="quiet">since yesterday</span>
       </span>
       {notes.map((note) => (
-        <span key={note} class="quiet clip">
+        <span key={note} class="quiet service-note">
           {note}
         </span>
       ))}

@@ -38,7 +38,7 @@ function explain(comparison: Comparison): string {
   const [cause] = rows;
   if (verdict === 'changed' && cause) {
     const remainder = right.perInstance / left.perInstance - 1 - cause.change;
-    const others = Math.abs(remainder) > NOTABLE_REMAINDER ? `, everything else ${formatEffect(remainder)}` : '';
+    const others = Math.abs(remainder) > NOTABLE_REMAINDER ? `, everything else ${formatChange(1, 1 + remainder)}` : '';
     return `${shortName(cause.name)} ${formatEffect(cause.change)}${others}`;
   }
   const { text } = findingOf(comparison);

@@ -92,39 +92,49 @@ export function Difference() {
       {before && after && fn === null && (
         <section class="card" aria-label="Difference">
           <Answer of={answer}>
-            {({ comparison, graph, sums, left, right }) => (
-              <>
-                <Verdict comparison={comparison} />
-                <GraphPanel
-                  graph={graph}
-                  unit={rateUnit(comparison.type)}
-                  label={`Difference of ${comparison.type.title}`}
-                  defaultView="both"
-                  actions={{
-                    sandwich: (name) => set({ fn: name }),
-                    keep: (name) => set({ keep: [...params.getAll('keep'), name], focus: null }),
-                    hide: (name) => set({ hide: [...params.getAll('hide'), name], focus: null }),
-                  }}
-                  table={(text) => (
-                    <Changes left={left} right={right} comparison={comparison} search={text} overTime={overTime} />
-                  )}
-                  tools={(focus) => (
-                    <>
-                      <Values />
-                      <ExportMenu
-                        graph={graph}
-                        sums={async () => sums}
-                        selection={right}
-                        baseline={left}
-                        unit={comparison.type.unit}
-                        name={`${choice.service || 'all'}-difference`}
-                        focus={focus}
-                      />
-                    </>
-                  )}
-                />
-              </>
-            )}
+            {({ comparison, graph, sums, left, right }) =>
+              comparison.left.coverage === 0 || comparison.right.coverage === 0 ? (
+                <div class="empty">
+                  <h2>Nothing to compare</h2>
+                  <p>
+                    The {comparison.right.coverage === 0 ? 'comparison' : 'baseline'} needs profiles. Choose another
+                    time, or remove a filter.
+                  </p>
+                </div>
+              ) : (
+                <>
+                  <Verdict comparison={comparison} />
+                  <GraphPanel
+                    graph={graph}
+                    unit={rateUnit(comparison.type)}
+                    label={`Difference of ${comparison.type.title}`}
+                    defaultView="both"
+                    actions={{
+                      sandwich: (name) => set({ fn: name }),
+                      keep: (name) => set({ keep: [...params.getAll('keep'), name], focus: null }),
+                      hide: (name) => set({ hide: [...params.getAll('hide'), name], focus: null }),
+                    }}
+                    table={(text) => (
+                      <Changes left={left} right={right} comparison={comparison} search={text} overTime={overTime} />
+                    )}
+                    tools={(focus) => (
+                      <>
+                        <Values />
+                        <ExportMenu
+                          graph={graph}
+                          sums={async () => sums}
+                          selection={right}
+                          baseline={left}
+                          unit={comparison.type.unit}
+                          name={`${choice.service || 'all'}-difference`}
+                          focus={focus}
+                        />
+                      </>
+                    )}
+                  />
+                </>
+              )
+            }
           </Answer>
         </section>
       )}

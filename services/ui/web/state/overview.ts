@@ -8,7 +8,7 @@ import type { Services } from './services';
 import { querier } from './session';
 
 /** A sparkline has one step for so many steps of a timeline. */
-const COARSER = 3;
+const COARSER = 4;
 
 export interface ServiceRow {
   service: string;
