@@ -115,7 +115,8 @@ impl Block {
                 });
                 found = whole.map(|piece| rows[piece.row].range).chain(found).reduce(TimeRange::span);
             }
-            let profiles = self.pick(&matching, filter, Detail::Profiles).await?.into_iter().flat_map(|picked| picked.profiles);
+            let profiles =
+                self.pick(&matching, filter, Detail::Profiles).await?.into_iter().flat_map(|picked| picked.profiles);
             let times = profiles.map(|p| TimeRange { from_nanos: p.time_nanos, to_nanos: p.time_nanos });
             found = times.chain(found).reduce(TimeRange::span);
         }
