@@ -21,7 +21,8 @@ type client struct {
 }
 
 func newClient(tenant string) client {
-	transport := &http.Transport{MaxIdleConnsPerHost: 1024, DisableCompression: true}
+	// Servers close idle connections after two minutes. A request at that moment would fail, so the client closes them first.
+	transport := &http.Transport{MaxIdleConnsPerHost: 1024, IdleConnTimeout: 90 * time.Second, DisableCompression: true}
 	return client{&http.Client{Transport: transport, Timeout: 90 * time.Second}, tenant}
 }
 

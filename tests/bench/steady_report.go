@@ -39,6 +39,9 @@ func (r *steadyReport) progress(elapsed time.Duration) {
 		pushed.profiles-r.pushed.profiles, pushed.refused-r.pushed.refused,
 		figure(quantile(pushed.latencies[len(r.pushed.latencies):], 0.95)),
 		figure((cpuMS-r.cpuMS)/milliseconds(now.Sub(r.at))), figure(s.sumOverProcesses((*process).residentMiB)))
+	if pushed.refused > r.pushed.refused {
+		text += fmt.Sprintf("; last refusal: %v", pushed.lastRefusal)
+	}
 	r.at, r.cpuMS, r.pushed = now, cpuMS, pushed
 	if s.isFlamestore {
 		// An overloaded server may fail to answer, which must not end the run.
@@ -65,6 +68,7 @@ func (r *steadyReport) summary() {
 	for _, name := range steadyQueries {
 		b.say("%s: %v", name, r.latenciesOf(name))
 	}
+	b.say("all queries: %v", slices.Concat(r.latenciesOf("services"), r.latenciesOf("sparklines"), r.latenciesOf("flame graph")))
 	b.say("wrong or failed answers: %d", r.wrong)
 
 	seconds := max(b.clock.now().Sub(r.plan.begin), r.duration).Seconds()
