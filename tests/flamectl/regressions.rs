@@ -90,6 +90,18 @@ fn a_canary_within_the_differences_between_pods_is_noise() {
 }
 
 #[test]
+fn differences_between_pods_do_not_hide_that_each_of_them_grew() {
+    let fleet = Fleet::start();
+    for (pod, samples) in [2000, 6000, 10_000].into_iter().enumerate() {
+        fleet.push(&format!("app.cpu{{version=1,pod={pod}}}"), 0..3, &format!("main;work {samples}\n"));
+        let more = format!("main;work {}\n", samples * 6 / 5);
+        fleet.push(&format!("app.cpu{{version=same,pod={pod}}}"), 3..6, &more);
+        fleet.push(&format!("app.cpu{{version=others,pod=new-{pod}}}"), 3..6, &more);
+    }
+    assert_eq!(["same", "others"].map(|version| diff(&fleet, version, "cost>19%").code), [Some(1), Some(0)]);
+}
+
+#[test]
 fn the_endpoint_compares_levels_searches_and_filters() {
     let fleet = Fleet::start();
     for pod in 0..3 {

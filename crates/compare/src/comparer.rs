@@ -31,6 +31,8 @@ pub struct Setting {
     pub instances: [f64; 2],
     /// Whether the sides cover the same time, so that they share their variation over time.
     pub same_time: bool,
+    /// Whether the sides have the same instances, so that the differences in their load cancel.
+    pub same_instances: bool,
     /// The length of the unit in seconds, if the values are times.
     pub unit_seconds: Option<f64>,
 }
@@ -95,7 +97,7 @@ impl Comparer {
         let has_variation = splits.iter().any(Split::is_measured);
         let weights = values.map(|values| sample_weight(&values, setting.unit_seconds, has_variation));
         let weight = weights[0].max(weights[1]);
-        let noise = Noise::new(&stacks, &sums, weight, splits, setting.same_time);
+        let noise = Noise::new(&stacks, &sums, weight, splits, [setting.same_time, setting.same_instances]);
         Comparison::new(stacks, names, keys, sums, &noise, setting.profiled, is_truncated)
     }
 

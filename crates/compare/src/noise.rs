@@ -116,13 +116,17 @@ pub(crate) struct Noise {
 }
 
 impl Noise {
-    /// `keys` are the values of all keys.
-    pub(crate) fn new(stacks: &Stacks, keys: &[Pair], weight: f64, splits: [Split; 2], same_time: bool) -> Noise {
+    /// `keys` are the values of all keys. `is_shared` says for each split whether both sides have the same parts.
+    pub(crate) fn new(stacks: &Stacks, keys: &[Pair], weight: f64, splits: [Split; 2], is_shared: [bool; 2]) -> Noise {
         let whole = stacks.totals(&stacks.own)[0];
         let tests = keys.iter().filter(|[left, right]| left + right >= MIN_TESTED_SAMPLES * weight).count();
-        let [times, instances] = &splits;
         let sampling = 1.96 * (weight / whole[0] + weight / whole[1]).sqrt();
-        let of_cost = sampling.max(instances.cost_noise()).max(if same_time { 0.0 } else { times.cost_noise() });
+        let of_cost = splits
+            .iter()
+            .zip(is_shared)
+            .filter(|(_, is_shared)| !is_shared)
+            .map(|(split, _)| split.cost_noise())
+            .fold(sampling, f64::max);
         Noise { weight, threshold: threshold(tests), of_cost, scatter: scatter(stacks, weight), whole, splits }
     }
 

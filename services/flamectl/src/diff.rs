@@ -266,7 +266,13 @@ pub(crate) mod tests {
             let lines = seconds.map(|(stack, seconds)| format!("{stack} {seconds}000000000"));
             comparer.add_slice(side, &tree(&lines.each_ref().map(String::as_str)), 100.0);
         }
-        let setting = Setting { profiled: [100.0; 2], instances: [1.0; 2], same_time: false, unit_seconds: Some(1e-9) };
+        let setting = Setting {
+            profiled: [100.0; 2],
+            instances: [1.0; 2],
+            same_time: false,
+            same_instances: false,
+            unit_seconds: Some(1e-9),
+        };
         let comparison = comparer.finish(setting);
         let side = |Amount { sum, cost, .. }| SideSummary { sum, value: cost, cost, instances: 1.0, coverage: 1.0 };
         let (rows, matched) = comparison.rows(None, 100);

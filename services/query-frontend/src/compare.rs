@@ -73,7 +73,8 @@ fn report(comparer: Comparer, sums: [f64; 2], sides: [Parts; 2], request: &Compa
     let shared = left.last_ms.min(right.last_ms).saturating_sub(left.first_ms.max(right.first_ms)) as f64;
     let comparison = comparer.finish(Setting {
         profiled,
-        instances: sides.map(|side| side.instances),
+        instances: sides.each_ref().map(|side| side.instances),
+        same_instances: sides[0].has_instances_of(&sides[1]),
         same_time: shared >= MIN_SAME_TIME * lengths[0].max(lengths[1]),
         unit_seconds: match Unit::parse(&profile_type.sample_unit) {
             Unit::Time(nanos) => Some(nanos as f64 / 1e9),

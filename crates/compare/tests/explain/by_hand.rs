@@ -3,8 +3,13 @@
 use flamestore_compare::{Comparer, Comparison, Kind, Row, Setting, Side, Verdict};
 use flamestore_flamegraph::{Tree, TreeMerger};
 
-const SETTING: Setting =
-    Setting { profiled: [10.0; 2], instances: [1.0; 2], same_time: false, unit_seconds: Some(1e-9) };
+const SETTING: Setting = Setting {
+    profiled: [10.0; 2],
+    instances: [1.0; 2],
+    same_time: false,
+    same_instances: false,
+    unit_seconds: Some(1e-9),
+};
 
 /// Parses stacks such as `main;work 80, main;idle 20`.
 fn tree(stacks: &str) -> Tree {

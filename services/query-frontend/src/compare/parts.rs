@@ -33,6 +33,8 @@ const INSTANCE_LABELS: [&str; 10] = [
 ];
 /// The values of a label are no instances if their profiled times add up to more than this multiple of the side's.
 const MAX_OVERLAP: f64 = 1.2;
+/// Sides have the same instances if they share this part of them.
+const MIN_SAME_INSTANCES: f64 = 0.8;
 
 /// A side of a comparison.
 #[derive(Debug, Default)]
@@ -40,8 +42,18 @@ pub(super) struct Parts {
     pub(super) summary: Summary,
     /// The number of instances, or of the groups of instances that `parts` has some of.
     pub(super) instances: f64,
+    /// The label values of these.
+    names: BTreeSet<String>,
     /// The slices, which cover the side, and then single instances.
     pub(super) parts: Vec<Part>,
+}
+
+impl Parts {
+    /// Whether both sides have mostly the same instances.
+    pub(super) fn has_instances_of(&self, other: &Parts) -> bool {
+        let shared = self.names.intersection(&other.names).count();
+        shared > 0 && shared as f64 >= MIN_SAME_INSTANCES * self.names.len().max(other.names.len()) as f64
+    }
 }
 
 #[derive(Debug, Clone)]
@@ -84,7 +96,8 @@ impl Frontend {
             query.select.selector.matchers.extend(group.labels.iter().map(|(name, value)| Matcher::equal(name, value)));
             parts.push(Part { query, cost: group.summary.per_instance, is_slice: false });
         }
-        Ok(Parts { summary, instances: if count > 0 { groups.len() as f64 } else { summary.instances }, parts })
+        let names = groups.iter().flat_map(|group| &group.labels).map(|(_, value)| value.clone()).collect();
+        Ok(Parts { summary, names, instances: if count > 0 { groups.len() as f64 } else { summary.instances }, parts })
     }
 }
 
