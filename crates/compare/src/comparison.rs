@@ -8,7 +8,7 @@ use crate::causes::{self, Causes};
 use crate::keys::{Key, Keys};
 use crate::moves::{self, Moves};
 use crate::noise::Noise;
-use crate::report::{Amount, Amounts, Call, Kind, Row, Verdict};
+use crate::report::{Amount, Amounts, Call, Conclusion, Row, RowKind};
 use crate::stacks::{Pair, ROOT, Stacks, excess};
 
 /// A function changed like a cause if their changes differ by at most this part.
@@ -27,7 +27,7 @@ const MAX_CALLS: usize = 5;
 #[derive(Debug, Clone, Copy)]
 struct Ranked {
     function: u32,
-    kind: Kind,
+    kind: RowKind,
     /// The root stands for no function.
     related: u32,
     change: f64,
@@ -98,7 +98,7 @@ impl Comparison {
         }
         let mut ranked = std::mem::take(&mut this.ranked);
         ranked.retain(|row| row.function != ROOT && this.total(row.function) != [0.0; 2]);
-        let group = |row: &Ranked| (row.kind as u8).max(Kind::Faster as u8);
+        let group = |row: &Ranked| (row.kind as u8).max(RowKind::Faster as u8);
         let name = |row: &Ranked| &this.names[row.function as usize];
         ranked.sort_unstable_by(|a, b| {
             group(a).cmp(&group(b)).then(b.rank.total_cmp(&a.rank)).then_with(|| name(a).cmp(name(b)))
@@ -106,13 +106,13 @@ impl Comparison {
         Comparison { ranked, ..this }
     }
 
-    pub fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> Conclusion {
         match self.ranked.first().map(|row| row.kind) {
-            _ if self.change.is_none() => Verdict::NoData,
-            Some(Kind::Slower | Kind::Faster) => Verdict::Changed,
-            _ if self.common > 0.0 => Verdict::GrewAlike,
-            _ if self.common < 0.0 => Verdict::ShrankAlike,
-            _ => Verdict::Unchanged,
+            _ if self.change.is_none() => Conclusion::NoData,
+            Some(RowKind::Slower | RowKind::Faster) => Conclusion::Changed,
+            _ if self.common > 0.0 => Conclusion::GrewAlike,
+            _ if self.common < 0.0 => Conclusion::ShrankAlike,
+            _ => Conclusion::Unchanged,
         }
     }
 
@@ -183,7 +183,7 @@ impl Comparison {
                 || noise.dispersion_if_changed(self.keys.total(function), total, noise.threshold).is_some();
             if let Some(other) = moves.moved.get(&function).filter(|_| has_changed()) {
                 let related = if shown(*other) == function { *other } else { shown(*other) };
-                return Ranked { kind: Kind::Moved, related, noise: limit.min(change.abs()), ..row };
+                return Ranked { kind: RowKind::Moved, related, noise: limit.min(change.abs()), ..row };
             }
             if let (explained, Some(cause)) = causes.explained[function as usize] {
                 let (explained, cause) = (self.change_of(explained), &causes.found[cause]);
@@ -200,7 +200,7 @@ impl Comparison {
                         rival.map_or(0.0, |place| (MAX_RIVALS - place) as f64 * self.change_of(cause.values).abs());
                     let rank = explained.abs() + lead;
                     let is_folded = is_alike && rival.is_none();
-                    return Ranked { kind: Kind::Follows, related: shown(cause.function), is_folded, rank, ..row };
+                    return Ranked { kind: RowKind::Follows, related: shown(cause.function), is_folded, rank, ..row };
                 }
             }
             // Near misses come first. No change is as large as their rank.
@@ -211,8 +211,8 @@ impl Comparison {
         for cause in &causes.found {
             let (function, change) = (shown(cause.function), self.change_of(cause.values));
             let (kind, related) = match cause.moved {
-                Some(other) => (Kind::Moved, shown(other)),
-                None => (if change > 0.0 { Kind::Slower } else { Kind::Faster }, cause.function),
+                Some(other) => (RowKind::Moved, shown(other)),
+                None => (if change > 0.0 { RowKind::Slower } else { RowKind::Faster }, cause.function),
             };
             ranked[function as usize] = Ranked {
                 kind,
@@ -262,6 +262,6 @@ impl Comparison {
 
 impl Ranked {
     fn unchanged(function: u32) -> Ranked {
-        Ranked { function, kind: Kind::Noise, related: ROOT, change: 0.0, noise: 0.0, rank: 0.0, is_folded: false }
+        Ranked { function, kind: RowKind::Noise, related: ROOT, change: 0.0, noise: 0.0, rank: 0.0, is_folded: false }
     }
 }

@@ -22,4 +22,4 @@ mod stacks;
 
 pub use comparer::{Comparer, Setting, Side};
 pub use comparison::Comparison;
-pub use report::{Amount, Amounts, Call, Kind, Quantity, Report, Row, SideSummary, Verdict, Warning};
+pub use report::{Amount, Amounts, Call, Conclusion, Quantity, Report, Row, RowKind, SideSummary, Warning};

@@ -20,7 +20,7 @@ pub struct Report {
     pub common: f64,
     /// Whether the sides ran at the same time.
     pub concurrent: bool,
-    pub verdict: Verdict,
+    pub verdict: Conclusion,
     pub warnings: Vec<Warning>,
     /// The number of functions on both sides.
     pub functions: usize,
@@ -49,7 +49,7 @@ pub struct SideSummary {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Verdict {
+pub enum Conclusion {
     Unchanged,
     /// Some function is slower or faster.
     Changed,
@@ -75,7 +75,7 @@ pub enum Warning {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Kind {
+pub enum RowKind {
     /// The function explains a growth.
     Slower,
     Faster,
@@ -91,7 +91,7 @@ pub enum Kind {
 #[serde(rename_all = "camelCase")]
 pub struct Row {
     pub name: String,
-    pub kind: Kind,
+    pub kind: RowKind,
     /// The other name or place of a moved function, or the cause that a function follows.
     pub related: Option<String>,
     /// The change with callees beyond the common change, relative to the whole baseline. For a cause, it is the part

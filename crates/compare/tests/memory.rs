@@ -1,6 +1,6 @@
 //! Tests the memory of large comparisons. This program counts allocations, so it has only one test.
 
-use flamestore_compare::{Comparer, Kind, Setting, Side};
+use flamestore_compare::{Comparer, RowKind, Setting, Side};
 use flamestore_flamegraph::{Tree, TreeMerger};
 use peak_alloc::PeakAlloc;
 
@@ -21,7 +21,7 @@ fn tree(nodes: u32, width: u32, prefix: &str, functions: u32, factor: i64) -> Tr
 }
 
 /// Returns the first row, whether frames were cut, and the peak of the memory.
-fn compare(left: &Tree, right: &Tree, max_bytes: usize) -> ((String, Kind), bool, usize) {
+fn compare(left: &Tree, right: &Tree, max_bytes: usize) -> ((String, RowKind), bool, usize) {
     let before = HEAP.current_usage();
     HEAP.reset_peak_usage();
     let mut comparer = Comparer::new(max_bytes);
@@ -43,7 +43,7 @@ fn compare(left: &Tree, right: &Tree, max_bytes: usize) -> ((String, Kind), bool
 fn a_comparison_stays_within_its_memory() {
     let [left, right] = [1, 2].map(|factor| tree(1_000_000, 4, "f", 20_000, factor));
     let (first, is_truncated, bytes) = compare(&left, &right, 256 << 20);
-    assert_eq!((first, is_truncated), (("f7".to_owned(), Kind::Slower), false));
+    assert_eq!((first, is_truncated), (("f7".to_owned(), RowKind::Slower), false));
     assert!(bytes < 256 << 20, "a million nodes need {bytes} bytes");
 
     // All functions renamed, many functions and few, and one very deep stack.

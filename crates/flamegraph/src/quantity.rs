@@ -24,20 +24,20 @@ pub use weights::{TreePart, TreePlan};
 
 /// How the values of a profile type relate to time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
+pub enum QuantityKind {
     /// A profile has the amount of its duration, such as CPU time. Values are in the sample unit per second.
     Rate,
     /// A profile is a snapshot, such as memory in use. Values are in the sample unit.
     Level,
 }
 
-impl Kind {
+impl QuantityKind {
     pub fn of(profile_type: &ProfileType) -> Self {
         let name = profile_type.sample_type.as_str();
         // `space` and `objects` are the names of memory in use in heap profiles of Node.js and gperftools.
         let is_level = matches!(name, "live" | "space" | "objects" | "thread" | "threads" | "threadcreate")
             || ["inuse_", "goroutine", "live_", "heap-live-"].iter().any(|prefix| name.starts_with(prefix));
-        if is_level { Kind::Level } else { Kind::Rate }
+        if is_level { QuantityKind::Level } else { QuantityKind::Rate }
     }
 }
 
@@ -56,7 +56,7 @@ pub struct QuantityOptions {
 /// The quantities of a selection.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Quantities {
-    pub kind: Kind,
+    pub kind: QuantityKind,
     pub total: QuantitySeries,
     /// Sorted by share (descending), then by labels.
     pub groups: Vec<QuantitySeries>,

@@ -6,7 +6,7 @@ mod request;
 use flamestore_api::Query;
 use flamestore_compare::{Amount, Comparer, Quantity, Report, Setting, Side, SideSummary, Warning};
 use flamestore_flamegraph::Tree;
-use flamestore_flamegraph::quantity::{Kind, Summary};
+use flamestore_flamegraph::quantity::{QuantityKind, Summary};
 use flamestore_model::{Fault, Unit};
 use flamestore_query::blocking;
 
@@ -100,9 +100,9 @@ fn report(comparer: Comparer, sums: [f64; 2], sides: [Parts; 2], request: &Compa
     Report {
         profile_type: profile_type.to_string(),
         unit: profile_type.sample_unit.clone(),
-        quantity: match Kind::of(profile_type) {
-            Kind::Rate => Quantity::Rate,
-            Kind::Level => Quantity::Level,
+        quantity: match QuantityKind::of(profile_type) {
+            QuantityKind::Rate => Quantity::Rate,
+            QuantityKind::Level => Quantity::Level,
         },
         left: summary(left, comparison.whole().left),
         right: summary(right, comparison.whole().right),

@@ -2,7 +2,7 @@
 
 use flamestore_api::{Answer, Query, QueryResult};
 use flamestore_flamegraph::Tree;
-use flamestore_flamegraph::quantity::{Kind, Quantities, QuantityOptions, QuantitySum, Summary, read_range};
+use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySum, Summary, read_range};
 use flamestore_model::{Fault, TimeRange, TreeQuery};
 use flamestore_query::{Merger, blocking};
 
@@ -38,7 +38,7 @@ pub struct WeightedTree {
 /// The meaning of the values of a [`WeightedTree`].
 #[derive(Debug, Clone, Copy)]
 pub struct TreeQuantity {
-    pub kind: Kind,
+    pub kind: QuantityKind,
     pub summary: Summary,
     /// A value times this factor is a rate or a level.
     pub scale: f64,
@@ -70,7 +70,7 @@ impl Frontend {
             let message = format!("step {step_ms} ms results in more than {MAX_STEPS} points: increase the step");
             return Err(Fault::invalid(message));
         }
-        let mut sum = QuantitySum::new(Kind::of(&wanted.profile_type), asked, options, self.max_query_bytes());
+        let mut sum = QuantitySum::new(QuantityKind::of(&wanted.profile_type), asked, options, self.max_query_bytes());
         // Other queries wait until this one needs no more memory.
         let querier = self.admit(caller).await?;
         if let Some(range) = readable {
@@ -86,7 +86,7 @@ impl Frontend {
         wanted: &CheckedSelect,
         range: Option<TimeRange>,
     ) -> Result<WeightedTree, Fault> {
-        let kind = Kind::of(&wanted.profile_type);
+        let kind = QuantityKind::of(&wanted.profile_type);
         let Some(range) = range.map(without_end) else {
             return Ok(WeightedTree::new(Tree::default(), kind, Summary::default(), 0.0));
         };
@@ -115,7 +115,7 @@ impl Frontend {
 }
 
 impl WeightedTree {
-    fn new(tree: Tree, kind: Kind, summary: Summary, weight_error: f64) -> Self {
+    fn new(tree: Tree, kind: QuantityKind, summary: Summary, weight_error: f64) -> Self {
         let total = tree.total();
         let scale_to = |value: f64| if total > 0 { value / total as f64 } else { 0.0 };
         let (scale, scale_per_instance) = (scale_to(summary.mean), scale_to(summary.per_instance));

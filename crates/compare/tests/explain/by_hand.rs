@@ -1,6 +1,6 @@
 //! Small comparisons with results that are worked out by hand. Values are samples of 10 ms.
 
-use flamestore_compare::{Comparer, Comparison, Kind, Row, Setting, Side, Verdict};
+use flamestore_compare::{Comparer, Comparison, Conclusion, Row, RowKind, Setting, Side};
 use flamestore_flamegraph::{Tree, TreeMerger};
 
 const SETTING: Setting = Setting {
@@ -36,8 +36,11 @@ fn compare(left: &str, right: &str) -> Comparison {
 
 /// Describes the rows that are neither noise nor follow another.
 fn findings(comparison: &Comparison) -> Vec<String> {
-    let rows =
-        comparison.rows(None, usize::MAX).0.into_iter().filter(|r| !matches!(r.kind, Kind::Noise | Kind::Follows));
+    let rows = comparison
+        .rows(None, usize::MAX)
+        .0
+        .into_iter()
+        .filter(|r| !matches!(r.kind, RowKind::Noise | RowKind::Follows));
     let related = |row: &Row| row.related.as_ref().map_or(String::new(), |name| format!(" ({name})"));
     rows.map(|row| format!("{} {:?} {:+.1}%{}", row.name, row.kind, row.change * 100.0, related(&row))).collect()
 }
@@ -53,7 +56,7 @@ fn a_function_without_self_time_is_the_cause_of_its_callees() {
         "main;cause;malloc 200, main;cause;copy 200, main;rest 800",
     );
     assert_eq!(findings(&comparison), ["cause Slower +20.0%"]);
-    assert_eq!((comparison.verdict(), comparison.common), (Verdict::Changed, 0.0));
+    assert_eq!((comparison.verdict(), comparison.common), (Conclusion::Changed, 0.0));
     let cause = row(&comparison, "cause");
     assert_eq!((cause.total.left.share, cause.total.right.share, cause.own.right.sum), (0.2, 1.0 / 3.0, 0));
     assert_eq!((cause.total.left.cost, cause.total.right.cost), (2e8, 4e8));
@@ -79,7 +82,7 @@ fn a_shared_callee_names_the_caller_that_grew() {
     assert_eq!(findings(&comparison), ["a Slower +10.0%"]);
     let malloc = row(&comparison, "malloc");
     let callers: Vec<_> = malloc.callers.iter().map(|call| (&*call.name, call.change)).collect();
-    assert_eq!((malloc.kind, callers), (Kind::Follows, vec![("a", 0.1), ("b", 0.0)]));
+    assert_eq!((malloc.kind, callers), (RowKind::Follows, vec![("a", 0.1), ("b", 0.0)]));
 }
 
 #[test]
@@ -115,17 +118,17 @@ fn recursion_counts_once() {
 #[test]
 fn one_more_sample_is_noise() {
     let comparison = compare("m;rare 1, m;rest 999", "m;rare 2, m;rest 998");
-    assert_eq!((comparison.verdict(), row(&comparison, "rare").kind), (Verdict::Unchanged, Kind::Noise));
+    assert_eq!((comparison.verdict(), row(&comparison, "rare").kind), (Conclusion::Unchanged, RowKind::Noise));
 }
 
 #[test]
 fn load_makes_everything_grow_alike_and_a_longer_run_changes_nothing() {
     let (left, right) = ("m;a 300, m;b 700", "m;a 900, m;b 2100");
     let load = compare(left, right);
-    assert_eq!((load.verdict(), load.common, load.change), (Verdict::GrewAlike, 2.0, Some(2.0)));
-    assert_eq!(compare(right, left).verdict(), Verdict::ShrankAlike);
+    assert_eq!((load.verdict(), load.common, load.change), (Conclusion::GrewAlike, 2.0, Some(2.0)));
+    assert_eq!(compare(right, left).verdict(), Conclusion::ShrankAlike);
     let longer = compare_in(Setting { profiled: [10.0, 30.0], ..SETTING }, left, right);
-    assert_eq!((longer.verdict(), longer.change), (Verdict::Unchanged, Some(0.0)));
+    assert_eq!((longer.verdict(), longer.change), (Conclusion::Unchanged, Some(0.0)));
 }
 
 #[test]
@@ -133,7 +136,7 @@ fn renamed_and_inlined_code_has_moved() {
     let before = "m;old;x 60, m;old 40, m;rest 900";
     let renamed = compare(before, "m;new;x 60, m;new 40, m;rest 900");
     assert_eq!(findings(&renamed), ["new Moved +10.0% (old)", "old Moved -10.0% (new)"]);
-    assert_eq!(renamed.verdict(), Verdict::Unchanged);
+    assert_eq!(renamed.verdict(), Conclusion::Unchanged);
     let (called, inlined) = ("m;a;f;x 60, m;a;f 40, m;a 50, m;rest 850", "m;a;x 60, m;a 90, m;rest 850");
     assert_eq!(findings(&compare(called, inlined)), ["f Moved -10.0% (a)"]);
     assert_eq!(findings(&compare(inlined, called)), ["f Moved +10.0% (a)"]);
@@ -167,7 +170,7 @@ fn the_largest_change_is_first_however_small_its_function() {
         (0..2000).map(|n| format!("m;f{n} {}, ", 100 + n)).collect::<String>() + &format!("m;small {smallest}")
     };
     let (rows, matched) = compare(&side(10), &side(100)).rows(None, 1);
-    assert_eq!((&*rows[0].name, rows[0].kind, matched), ("small", Kind::Slower, 2001));
+    assert_eq!((&*rows[0].name, rows[0].kind, matched), ("small", RowKind::Slower, 2001));
 }
 
 #[test]
@@ -181,16 +184,16 @@ fn a_function_that_varies_in_the_baseline_needs_a_larger_change() {
         }
         row(&comparer.finish(Setting { profiled: [60.0; 2], ..SETTING }), "job").kind
     };
-    assert_eq!(kind([1000; 6], [1300; 6]), Kind::Slower);
-    assert_eq!(kind([200, 1800, 500, 1500, 1000, 1000], [1300; 6]), Kind::Noise);
+    assert_eq!(kind([1000; 6], [1300; 6]), RowKind::Slower);
+    assert_eq!(kind([200, 1800, 500, 1500, 1000, 1000], [1300; 6]), RowKind::Noise);
     // A deployment in the middle of the range is no variation.
-    assert_eq!(kind([1000; 6], [1000, 1000, 1000, 1600, 1600, 1600]), Kind::Slower);
+    assert_eq!(kind([1000; 6], [1000, 1000, 1000, 1600, 1600, 1600]), RowKind::Slower);
 }
 
 #[test]
 fn an_empty_side_has_no_change() {
     let comparison = compare("", "m;a 1, m;b 9");
-    assert_eq!((comparison.verdict(), comparison.change), (Verdict::NoData, None));
+    assert_eq!((comparison.verdict(), comparison.change), (Conclusion::NoData, None));
     let rows: Vec<_> = comparison.rows(None, 9).0.into_iter().map(|row| (row.name, row.change)).collect();
     assert_eq!(rows, [("m".to_owned(), 0.0), ("b".to_owned(), 0.0), ("a".to_owned(), 0.0)]);
     assert_eq!(compare("", "").functions(), 0);

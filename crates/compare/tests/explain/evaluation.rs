@@ -2,7 +2,7 @@
 //!
 //! `COMPARE_SEED` selects other cases. With `--nocapture`, the tests print their figures and each miss.
 
-use flamestore_compare::{Kind, Row};
+use flamestore_compare::{Row, RowKind};
 
 use crate::fleet::{Fleet, compare};
 use crate::programs::{Original, originals};
@@ -26,7 +26,7 @@ fn regressions(causes: fn(&Original) -> &[usize], mut random: Random) -> Vec<(St
         let left = Fleet::random(&mut random);
         let right = Fleet { pods: 1 + random.below(10), load: left.load * random.between(0.7, 1.5), ..left };
         let (rows, _) = compare([(&original.program, left), (&program, right)], &mut random).rows(None, 3);
-        if rows[0].name != cause || rows[0].kind != Kind::Slower {
+        if rows[0].name != cause || rows[0].kind != RowKind::Slower {
             let rows: Vec<_> =
                 rows.iter().map(|row| format!("{} {:?} {:.4}", row.name, row.kind, row.change)).collect();
             println!("case {case}: {cause} {cost:.4}, {} and {} pods: {rows:?}", left.pods, right.pods);
@@ -39,7 +39,7 @@ fn regressions(causes: fn(&Original) -> &[usize], mut random: Random) -> Vec<(St
 #[test]
 fn the_cause_of_a_regression_is_in_the_first_rows() {
     let cases = regressions(|original| &original.distinct, random(0));
-    let first = cases.iter().filter(|(cause, rows)| rows[0].name == *cause && rows[0].kind == Kind::Slower).count();
+    let first = cases.iter().filter(|(cause, rows)| rows[0].name == *cause && rows[0].kind == RowKind::Slower).count();
     let three = cases.iter().filter(|(cause, rows)| rows.iter().any(|row| row.name == *cause)).count();
     println!("figures: first row {first}, first three rows {three}");
     assert!(first >= 45 && three >= 49, "first row {first}, first three rows {three}");
@@ -77,7 +77,7 @@ fn harmless_changes_show_no_slower_function() {
             _ => [(same(), Fleet { seconds: 30.0, ..fleet }), (same(), Fleet { seconds: 30.0, ..fleet })],
         };
         let (rows, _) = compare([(&before, left), (&after, right)], &mut random).rows(None, usize::MAX);
-        if let Some(row) = rows.iter().find(|row| row.kind == Kind::Slower) {
+        if let Some(row) = rows.iter().find(|row| row.kind == RowKind::Slower) {
             let changed = &program.names[function];
             println!("case {case}: {changed}, {left:?}: {} {:.4} ± {:.4}", row.name, row.change, row.noise);
             alarms += 1;

@@ -3,7 +3,7 @@
 //! A reading holds until the next profile of its instance, unless that one is overdue. Whether it is overdue depends
 //! only on the profiles nearby, so that the result is the same for every range and after a change of the interval.
 
-use super::Kind;
+use super::QuantityKind;
 use super::extent::{Extent, SECOND};
 use super::instances::{Part, Service};
 
@@ -44,7 +44,7 @@ struct Tick<'a> {
 /// consecutive. The service has all its profiles that start in `read`.
 pub(super) fn of_service<'a>(
     service: &'a Service<'a>,
-    kind: Kind,
+    kind: QuantityKind,
     read: Extent,
     max_interval: i64,
 ) -> Vec<Vec<Reading<'a>>> {
@@ -57,7 +57,7 @@ pub(super) fn of_service<'a>(
         let mut readings = Vec::with_capacity(ticks.len());
         for (at, tick) in ticks.iter().enumerate() {
             let nanos = match kind {
-                Kind::Rate if tick.duration > 0 => schedule.length_with_duration(at),
+                QuantityKind::Rate if tick.duration > 0 => schedule.length_with_duration(at),
                 _ => {
                     let own = (tick.duration > 0).then_some(tick.duration.min(max_interval));
                     schedule.length_without_duration(at, of_others.or(own).unwrap_or(DEFAULT_INTERVAL))
@@ -80,16 +80,16 @@ fn ticks<'a>(instance: &'a [Part<'a>]) -> Vec<Tick<'a>> {
 
 impl<'a> Tick<'a> {
     /// `nanos` is the time that the longest profile stands for.
-    fn readings(&self, kind: Kind, nanos: i64) -> impl Iterator<Item = Reading<'a>> {
+    fn readings(&self, kind: QuantityKind, nanos: i64) -> impl Iterator<Item = Reading<'a>> {
         let (from, longest, all) = (self.time, self.duration, self.parts);
         let profiles = move || all.chunk_by(Part::is_same_profile);
         let share = 1.0 / profiles().count() as f64;
         let per_second = |nanos: i64| SECOND as f64 / nanos as f64;
         profiles().filter_map(move |parts| {
             let (nanos, factor, instances) = match (kind, parts[0].point.duration_nanos) {
-                (Kind::Level, _) => (nanos, share, share),
-                (Kind::Rate, ..=0) => (nanos, per_second(nanos), 1.0),
-                (Kind::Rate, duration) => {
+                (QuantityKind::Level, _) => (nanos, share, share),
+                (QuantityKind::Rate, ..=0) => (nanos, per_second(nanos), 1.0),
+                (QuantityKind::Rate, duration) => {
                     (if duration == longest { nanos } else { duration }, per_second(duration), 1.0)
                 }
             };

@@ -9,7 +9,7 @@ use super::instances::{Part, Service, by_service};
 use super::readings::{self, Reading};
 use super::totals::{Presence, Totals};
 use super::weights::{TreePlan, Weights};
-use super::{Kind, Quantities, QuantityOptions, QuantitySeries, StepExemplar, gaps};
+use super::{Quantities, QuantityKind, QuantityOptions, QuantitySeries, StepExemplar, gaps};
 use crate::budget;
 use crate::group::{LabelList, key_of};
 use crate::series::annotate;
@@ -38,7 +38,7 @@ pub fn read_range(window: TimeRange) -> TimeRange {
 /// Computes the quantities of a range. The range can be added in several windows.
 #[derive(Debug)]
 pub struct QuantitySum {
-    kind: Kind,
+    kind: QuantityKind,
     steps: Steps,
     options: QuantityOptions,
     max_bytes: usize,
@@ -54,7 +54,7 @@ pub struct QuantitySum {
 
 impl QuantitySum {
     /// The caller must limit the number of steps. `max_bytes` limits the memory of the groups.
-    pub fn new(kind: Kind, range: TimeRange, options: QuantityOptions, max_bytes: usize) -> Self {
+    pub fn new(kind: QuantityKind, range: TimeRange, options: QuantityOptions, max_bytes: usize) -> Self {
         let steps = Steps::new(Extent::of(range), options.step_ms);
         let total = Totals::new(steps, options.exemplars);
         let (numbers, groups, annotations) = Default::default();

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use flamestore_flamegraph::TreeMerger;
-use flamestore_flamegraph::quantity::{Kind, Quantities, QuantityOptions, QuantitySeries, QuantitySum, read_range};
+use flamestore_flamegraph::quantity::{
+    Quantities, QuantityKind, QuantityOptions, QuantitySeries, QuantitySum, read_range,
+};
 use flamestore_model::{FaultId, Labels, Point, ProfileId, ProfileType, SeriesPoints, TimeRange};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -48,7 +50,7 @@ impl Store {
     }
 
     /// Adds the windows between consecutive limits, as the query-frontend does.
-    fn sum(&self, kind: Kind, limits_ms: &[i64], options: QuantityOptions) -> QuantitySum {
+    fn sum(&self, kind: QuantityKind, limits_ms: &[i64], options: QuantityOptions) -> QuantitySum {
         let whole = range(limits_ms[0], limits_ms[limits_ms.len() - 1]);
         let mut sum = QuantitySum::new(kind, whole, options, MAX_BYTES).with_weights();
         for window in limits_ms.windows(2).filter(|pair| pair[0] < pair[1]).map(|pair| range(pair[0], pair[1])) {
@@ -58,7 +60,7 @@ impl Store {
     }
 
     /// All arguments are in seconds.
-    fn ask(&self, kind: Kind, [from, until]: [i64; 2], step: i64, group_by: &[&str]) -> Quantities {
+    fn ask(&self, kind: QuantityKind, [from, until]: [i64; 2], step: i64, group_by: &[&str]) -> Quantities {
         let group_by = group_by.iter().map(ToString::to_string).collect();
         let options = QuantityOptions { step_ms: Some(step * 1000), group_by, ..QuantityOptions::default() };
         self.sum(kind, &[from * 1000, until * 1000], options).finish()
@@ -66,7 +68,7 @@ impl Store {
 
     /// Runs the plan of a flame graph in which each pod has its own function. Returns the share of each, the number of
     /// merges, and the error that the plan reports.
-    fn shares(&self, kind: Kind, [from, until]: [i64; 2]) -> (Vec<f64>, usize, f64) {
+    fn shares(&self, kind: QuantityKind, [from, until]: [i64; 2]) -> (Vec<f64>, usize, f64) {
         let plan = self.sum(kind, &[from * 1000, until * 1000], QuantityOptions::default()).tree_plan();
         let mut values: BTreeMap<String, i64> = BTreeMap::new();
         for part in &plan.parts {
@@ -218,7 +220,7 @@ proptest! {
         views in prop::collection::vec((-3.0..51.0, -5.0..4.2f64, 1..300i64, 0.0..1.0), 6),
     ) {
         let store = fleet.store();
-        let kind = if matches!(fleet.profiler, Profiler::Snapshots) { Kind::Level } else { Kind::Rate };
+        let kind = if matches!(fleet.profiler, Profiler::Snapshots) { QuantityKind::Level } else { QuantityKind::Rate };
         let load: i64 = fleet.replicas.iter().map(|replica| replica.load).sum();
         let is_near = |found: f64, wanted: f64| (found / wanted - 1.0).abs() <= 0.01;
         for (from, log_length, steps, split) in views {
@@ -247,7 +249,7 @@ proptest! {
             0..30,
         ),
         (from, to) in prop_oneof![any::<(i64, i64)>(), (-9..9i64, -9..9i64)],
-        kind in prop::sample::select(&[Kind::Rate, Kind::Level][..]),
+        kind in prop::sample::select(&[QuantityKind::Rate, QuantityKind::Level][..]),
     ) {
         let series = profiles.iter().map(|&(pod, time_nanos, duration_nanos, total)| SeriesPoints {
             labels: Labels::from_pairs([("pod", pod.to_string())]),
@@ -269,7 +271,7 @@ fn a_profile_is_spread_over_its_own_duration() {
     let mut store = Store::default();
     store.pod("a", [0, 15, 45], 15, 15);
     store.pod("a", [30], 15, 150);
-    let total = |range, step| store.ask(Kind::Rate, range, step, &[]).total;
+    let total = |range, step| store.ask(QuantityKind::Rate, range, step, &[]).total;
     assert_eq!(points(&total([0, 60], 15)), [(0, 1.0), (15, 1.0), (30, 10.0), (45, 1.0)]);
     assert_eq!(points(&total([20, 65], 20)), [(20, 5.5), (40, 3.25)], "the step at 60 has no data");
     assert_eq!(points(&total([44, 46], 1)), [(44, 10.0), (45, 1.0)]);
@@ -285,7 +287,7 @@ fn the_exemplar_of_a_step_contributes_most_to_it() {
     store.pod("a", [0], 15, 15);
     store.pod("a", [15], 15, 150);
     let options = QuantityOptions { step_ms: Some(8000), exemplars: true, ..QuantityOptions::default() };
-    let total = store.sum(Kind::Rate, &[0, 30_000], options).finish().total;
+    let total = store.sum(QuantityKind::Rate, &[0, 30_000], options).finish().total;
     let totals: Vec<i64> = total.points.iter().map(|point| point.exemplar.unwrap().total).collect();
     assert_eq!(totals, [15, 150, 150, 150]);
 }
@@ -296,7 +298,7 @@ fn sides_of_different_length_and_size_have_the_same_cost_for_each_instance() {
     store.pod("v1", every(15, 0, 900), 15, 150);
     store.pod("v2", every(15, 900, 3600), 15, 150);
     store.pod("canary", every(15, 0, 3600), 15, 180);
-    let found = store.ask(Kind::Rate, [0, 3600], 60, &["pod"]);
+    let found = store.ask(QuantityKind::Rate, [0, 3600], 60, &["pod"]);
     let row = |at: usize| {
         let summary = found.groups[at].summary;
         [summary.per_instance, summary.coverage, summary.share, summary.profiled_seconds]
@@ -313,7 +315,7 @@ fn a_pod_that_ends_no_longer_counts() {
     store.pod("stays", every(15, 0, 3600), 0, 100);
     store.pod("ends", every(15, 0, 1200), 0, 100);
     store.pod("returns", every(15, 0, 1200).chain(every(15, 2400, 3600)), 0, 100);
-    let total = store.ask(Kind::Level, [0, 3600], 1200, &[]).total;
+    let total = store.ask(QuantityKind::Level, [0, 3600], 1200, &[]).total;
     assert_eq!(points(&total), [(0, 300.0), (1200, 100.0), (2400, 200.0)]);
     assert_close([total.summary.per_instance, total.summary.coverage], [100.0, 1.0]);
 }
@@ -322,7 +324,8 @@ fn a_pod_that_ends_no_longer_counts() {
 fn pods_of_a_rolling_deploy_start_and_end_one_after_another() {
     let mut store = Store::default();
     (0..4).for_each(|pod| store.pod(&pod.to_string(), every(60, pod * 50, pod * 50 + 600), 60, 60));
-    let values = |range| points(&store.ask(Kind::Rate, range, 50, &[]).total).iter().map(|p| p.1).collect::<Vec<_>>();
+    let values =
+        |range| points(&store.ask(QuantityKind::Rate, range, 50, &[]).total).iter().map(|p| p.1).collect::<Vec<_>>();
     assert_eq!(values([0, 200]), [1.0, 2.0, 3.0, 4.0]);
     assert_eq!(values([550, 750]), [4.0, 3.0, 2.0, 1.0]);
 }
@@ -331,7 +334,7 @@ fn pods_of_a_rolling_deploy_start_and_end_one_after_another() {
 fn two_uploads_are_no_schedule() {
     let mut store = Store::default();
     store.pod("a", [0, 200], 10, 10);
-    assert_eq!(points(&store.ask(Kind::Rate, [0, 400], 10, &[]).total), [(0, 1.0), (200, 1.0)]);
+    assert_eq!(points(&store.ask(QuantityKind::Rate, [0, 400], 10, &[]).total), [(0, 1.0), (200, 1.0)]);
 }
 
 #[test]
@@ -339,7 +342,7 @@ fn a_gap_of_one_pod_reduces_the_coverage_and_not_the_total() {
     let mut store = Store::default();
     store.pod("a", every(15, 0, 900), 15, 15);
     store.pod("b", every(15, 0, 300).chain(every(15, 600, 900)), 15, 30);
-    let found = store.ask(Kind::Rate, [0, 900], 300, &["pod"]);
+    let found = store.ask(QuantityKind::Rate, [0, 900], 300, &["pod"]);
     assert_eq!(points(&found.total), [(0, 3.0), (300, 3.0), (600, 3.0)]);
     assert_close([found.total.summary.coverage, found.groups[0].summary.coverage], [5.0 / 6.0, 2.0 / 3.0]);
     assert_eq!(points(&found.groups[0]), [(0, 2.0), (600, 2.0)], "the pod itself has no points in its gap");
@@ -350,7 +353,7 @@ fn the_idle_time_of_a_pod_that_works_in_bursts_is_not_filled() {
     let mut store = Store::default();
     store.pod("steady", every(10, 0, 1200), 10, 10);
     store.pod("bursts", every(10, 0, 1200).filter(|time| time % 200 < 20), 10, 100);
-    assert_close([store.ask(Kind::Rate, [0, 1200], 60, &[]).total.summary.mean], [2.0]);
+    assert_close([store.ask(QuantityKind::Rate, [0, 1200], 60, &[]).total.summary.mean], [2.0]);
 }
 
 #[test]
@@ -359,7 +362,7 @@ fn a_sample_label_that_a_profile_lacks_has_the_value_zero() {
     store.split("a", 0, 0, &[("x", 10), ("y", 20)]);
     store.split("a", 15_000, 0, &[("x", 10)]);
     store.split("a", 30_000, 0, &[("y", 40)]);
-    let found = store.ask(Kind::Level, [0, 45], 15, &["pool"]);
+    let found = store.ask(QuantityKind::Level, [0, 45], 15, &["pool"]);
     assert_eq!(points(&found.total), [(0, 30.0), (15, 10.0), (30, 40.0)]);
     assert_eq!(points(&found.groups[0]), [(0, 20.0), (15, 0.0), (30, 40.0)]);
     assert_close([found.total.summary.instances, found.groups[0].summary.mean], [1.0, 20.0]);
@@ -375,7 +378,10 @@ fn processes_with_equal_labels_add_their_rates_and_share_a_level() {
         store
     };
     let mean = |duration, kind| with_duration(duration).ask(kind, [600, 1200], 60, &[]).total.summary.mean;
-    assert_close([mean(15, Kind::Rate), mean(0, Kind::Rate), mean(15, Kind::Level)], [10.0, 10.0, 30.0]);
+    assert_close(
+        [mean(15, QuantityKind::Rate), mean(0, QuantityKind::Rate), mean(15, QuantityKind::Level)],
+        [10.0, 10.0, 30.0],
+    );
 }
 
 #[test]
@@ -388,7 +394,7 @@ fn irregular_arrival_and_a_new_interval_do_not_change_a_value() {
     }
     cpu.pod("a", every(60, 1000, 2000), 60, 60);
     memory.pod("a", every(60, 1000, 2000), 0, 1);
-    for (store, kind) in [(cpu, Kind::Rate), (memory, Kind::Level)] {
+    for (store, kind) in [(cpu, QuantityKind::Rate), (memory, QuantityKind::Level)] {
         let found = points(&store.ask(kind, [0, 2000], 2, &[]).total);
         assert_eq!(found, every(2, 0, 2000).map(|time| (time, 1.0)).collect::<Vec<_>>(), "{kind:?}");
     }
@@ -400,7 +406,7 @@ fn a_limit_reports_the_groups_that_it_cuts() {
     (0..2000).for_each(|pod| store.pod(&format!("pod-{pod:04}"), [0, 15], 15, 15));
     let group_by = vec!["pod".to_owned()];
     let options = QuantityOptions { step_ms: Some(15_000), group_by, limit: 10, points_limit: 3, exemplars: false };
-    let found = store.sum(Kind::Rate, &[0, 30_000], options.clone()).finish();
+    let found = store.sum(QuantityKind::Rate, &[0, 30_000], options.clone()).finish();
     let rest = found.rest.unwrap();
     assert_eq!((found.groups.len(), found.total_groups), (10, 2000));
     assert_eq!(found.groups[9].labels, [("pod".to_owned(), "pod-0009".to_owned())]);
@@ -409,7 +415,7 @@ fn a_limit_reports_the_groups_that_it_cuts() {
     assert_eq!(points(&rest), [(0, 1990.0), (15, 1990.0)]);
 
     let (window, series) = (range(0, 30_000), store.read(range(0, 30_000)));
-    let mut small = QuantitySum::new(Kind::Rate, window, options, 100_000);
+    let mut small = QuantitySum::new(QuantityKind::Rate, window, options, 100_000);
     assert_eq!(small.check(&series).unwrap_err().id, FaultId::MergeTooLarge);
     assert_eq!(small.add(window, &series).unwrap_err().id, FaultId::MergeTooLarge);
 }
@@ -418,7 +424,7 @@ fn a_limit_reports_the_groups_that_it_cuts() {
 fn a_flame_graph_of_equal_pods_is_one_merge() {
     let mut store = Store::default();
     (0..4).for_each(|pod| store.pod(&pod.to_string(), every(15, pod * 4, 7200), 0, 100));
-    let (shares, merges, error) = store.shares(Kind::Level, [1000, 4600]);
+    let (shares, merges, error) = store.shares(QuantityKind::Level, [1000, 4600]);
     assert!(shares.iter().all(|share| (share - 0.25).abs() <= error), "{shares:?} ± {error}");
     assert!(merges == 1 && error < 0.005, "{merges} merges, error {error}");
 }
@@ -430,7 +436,7 @@ fn a_flame_graph_weights_pods_by_their_intervals() {
         store.pod(pod, every(interval, 0, 7200), 0, 100);
     }
     for range in [[0, 3600], [1000, 1400], [1234, 1235]] {
-        let (shares, _, error) = store.shares(Kind::Level, range);
+        let (shares, _, error) = store.shares(QuantityKind::Level, range);
         assert_close([shares[0], shares[1], shares[2], shares[3]], [0.25; 4]);
         assert!(error < 0.01, "{range:?}: {error}");
     }
@@ -442,10 +448,10 @@ fn a_flame_graph_has_the_part_of_a_profile_that_is_in_the_range() {
     for (pod, start) in [("a", 0), ("b", 60), ("c", 120), ("d", 180)] {
         store.pod(pod, [start], 60, 60);
     }
-    let (shares, merges, error) = store.shares(Kind::Rate, [50, 150]);
+    let (shares, merges, error) = store.shares(QuantityKind::Rate, [50, 150]);
     assert_close([shares[0], shares[1], shares[2], error], [0.1, 0.6, 0.3, 0.0]);
     assert_eq!((shares.len(), merges), (3, 3));
-    assert_eq!(store.shares(Kind::Rate, [60, 120]).0, [1.0], "the profile at the end of the range is excluded");
+    assert_eq!(store.shares(QuantityKind::Rate, [60, 120]).0, [1.0], "the profile at the end of the range is excluded");
 }
 
 #[test]
@@ -453,19 +459,19 @@ fn a_flame_graph_reports_weights_that_it_cannot_apply() {
     let mut store = Store::default();
     store.pod("a", every(10, 0, 1800).chain(every(60, 1800, 3600)), 0, 100);
     // The first half has 6 of 7 profiles.
-    let (_, _, error) = store.shares(Kind::Level, [0, 3600]);
+    let (_, _, error) = store.shares(QuantityKind::Level, [0, 3600]);
     assert!((error - (6.0 / 7.0 - 0.5)).abs() < 0.02, "{error}");
 }
 
 #[test]
 fn snapshots_are_levels() {
-    let kind = |id| Kind::of(&ProfileType::parse(id).unwrap());
+    let kind = |id| QuantityKind::of(&ProfileType::parse(id).unwrap());
     for id in
         ["memory:inuse_space:bytes::", "goroutines:goroutine:count::", "memory:live:count::", "memory:space:bytes::"]
     {
-        assert_eq!(kind(id), Kind::Level, "{id}");
+        assert_eq!(kind(id), QuantityKind::Level, "{id}");
     }
     for id in ["memory:alloc_space:bytes:space:bytes", "process_cpu:cpu:nanoseconds::", "mutex:delay:nanoseconds::"] {
-        assert_eq!(kind(id), Kind::Rate, "{id}");
+        assert_eq!(kind(id), QuantityKind::Rate, "{id}");
     }
 }

@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use flamestore_compare::{Kind, Quantity, Report, Row, Verdict, Warning};
+use flamestore_compare::{Conclusion, Quantity, Report, Row, RowKind, Warning};
 
 use crate::merged::Selection;
 use crate::paint::Paint;
@@ -41,15 +41,15 @@ pub(crate) fn write(
     let head =
         format!("{:>8} {:7} {:>7} {:>7} {:>14} {:>14}  FUNCTION", "CHANGE", "", "LEFT %", "RIGHT %", "LEFT", "RIGHT");
     writeln!(out, "{}", paint.head(&head))?;
-    let findings = report.rows.iter().take_while(|row| row.kind != Kind::Noise).count();
+    let findings = report.rows.iter().take_while(|row| row.kind != RowKind::Noise).count();
     let count = if limit == 0 { usize::MAX } else { limit.min(findings + MAX_NOISE_ROWS) }.min(report.rows.len());
     for row in &report.rows[..count] {
         let (word, colour): (&str, fn(Paint, &str) -> String) = match row.kind {
-            Kind::Slower => ("slower", Paint::bad),
-            Kind::Faster => ("faster", Paint::good),
-            Kind::Moved => ("moved", Paint::faint),
-            Kind::Follows => ("follows", Paint::faint),
-            Kind::Noise => ("noise", Paint::faint),
+            RowKind::Slower => ("slower", Paint::bad),
+            RowKind::Faster => ("faster", Paint::good),
+            RowKind::Moved => ("moved", Paint::faint),
+            RowKind::Follows => ("follows", Paint::faint),
+            RowKind::Noise => ("noise", Paint::faint),
         };
         let change = colour(paint, &format!("{:>8} {word:7}", signed(row.change, 2)));
         let [left, right] = [row.total.left, row.total.right];
@@ -74,15 +74,15 @@ pub(super) fn signed(fraction: f64, digits: usize) -> String {
 }
 
 fn result(report: &Report) -> String {
-    let count = |kind: Kind| report.rows.iter().filter(|row| row.kind == kind).count();
+    let count = |kind: RowKind| report.rows.iter().filter(|row| row.kind == kind).count();
     let alike = format!("everything {} alike", if report.common > 0.0 { "grew" } else { "shrank" });
-    let (slower, faster) = (count(Kind::Slower), count(Kind::Faster));
+    let (slower, faster) = (count(RowKind::Slower), count(RowKind::Faster));
     let functions = format!("{slower} function{} slower, {faster} faster", if slower == 1 { "" } else { "s" });
     let why = match report.verdict {
-        Verdict::Unchanged | Verdict::NoData => "no function changed beyond noise".to_owned(),
-        Verdict::GrewAlike | Verdict::ShrankAlike => alike,
-        Verdict::Changed if report.common == 0.0 => functions,
-        Verdict::Changed => format!("{functions}; besides, {alike} by {}", signed(report.common, 1)),
+        Conclusion::Unchanged | Conclusion::NoData => "no function changed beyond noise".to_owned(),
+        Conclusion::GrewAlike | Conclusion::ShrankAlike => alike,
+        Conclusion::Changed if report.common == 0.0 => functions,
+        Conclusion::Changed => format!("{functions}; besides, {alike} by {}", signed(report.common, 1)),
     };
     let change = signed(report.change.unwrap_or(0.0), 1);
     format!("cost per instance {change} (noise ±{:.1}%): {why}", report.noise * 100.0)
@@ -91,17 +91,17 @@ fn result(report: &Report) -> String {
 /// Returns the text after the name of a function.
 fn relation(row: &Row) -> String {
     match (row.kind, &row.related) {
-        (Kind::Follows, Some(cause)) => format!("  (because of {cause})"),
-        (Kind::Moved, Some(other)) if row.change < 0.0 => format!("  (now in {other})"),
+        (RowKind::Follows, Some(cause)) => format!("  (because of {cause})"),
+        (RowKind::Moved, Some(other)) if row.change < 0.0 => format!("  (now in {other})"),
         (_, Some(other)) => format!("  (was in {other})"),
-        (Kind::Slower, None) if row.total.left.sum == 0 => "  (new)".to_owned(),
+        (RowKind::Slower, None) if row.total.left.sum == 0 => "  (new)".to_owned(),
         (_, None) => String::new(),
     }
 }
 
 /// Returns the lines below a cause: the callers and callees that have its change.
 fn details(row: &Row) -> Vec<String> {
-    if !matches!(row.kind, Kind::Slower | Kind::Faster) {
+    if !matches!(row.kind, RowKind::Slower | RowKind::Faster) {
         return Vec::new();
     }
     let lines = [("called by", &row.callers), ("calls", &row.callees)].into_iter().flat_map(|(word, calls)| {

@@ -1,6 +1,8 @@
 //! Converts requests for quantities and their results.
 
-use flamestore_flamegraph::quantity::{Kind, Quantities, QuantityOptions, QuantityPoint, QuantitySeries, Summary};
+use flamestore_flamegraph::quantity::{
+    Quantities, QuantityKind, QuantityOptions, QuantityPoint, QuantitySeries, Summary,
+};
 use flamestore_model::Fault;
 use flamestore_model::time_text::millis;
 use flamestore_proto::querier::v1 as wire;
@@ -50,10 +52,10 @@ pub(super) fn of_tree(quantity: TreeQuantity) -> wire::TreeQuantity {
     }
 }
 
-fn kind(kind: Kind) -> wire::QuantityKind {
+fn kind(kind: QuantityKind) -> wire::QuantityKind {
     match kind {
-        Kind::Rate => wire::QuantityKind::Rate,
-        Kind::Level => wire::QuantityKind::Level,
+        QuantityKind::Rate => wire::QuantityKind::Rate,
+        QuantityKind::Level => wire::QuantityKind::Level,
     }
 }
 
