@@ -7,7 +7,7 @@ use flamestore_model::Reads;
 use http::{Extensions, HeaderMap, HeaderValue};
 use parking_lot::Mutex;
 
-use crate::header_text::header_text;
+use crate::escape::header_text;
 
 /// `true` on partial responses. Complete ones do not have this header.
 const PARTIAL_HEADER: &str = "x-flamestore-partial";

@@ -15,7 +15,7 @@ use flamestore_clock::Clock;
 use flamestore_config::Role;
 use flamestore_model::{Fault, Kind};
 use flamestore_ring::{Cluster, Member, TOKENS};
-use flamestore_rpc::plain_response;
+use flamestore_rpc::{html_text, plain_response};
 use http::header::{ACCEPT, CONTENT_SECURITY_POLICY};
 use http::{HeaderMap, HeaderValue};
 use serde_json::{Value, json};
@@ -163,13 +163,13 @@ impl Page {
                 html,
                 "<tr{}><td>{}<td>{}{}<td>{}<td>{}<td>{}<td>{}<td>{}<td>{}",
                 if *healthy { "" } else { " class=bad" },
-                escape(&member.id),
+                html_text(&member.id),
                 member.state,
                 if *healthy { "" } else { ", unhealthy" },
                 roles.join(", "),
-                escape(&member.zone),
-                escape(&member.grpc_address),
-                escape(&member.version),
+                html_text(&member.zone),
+                html_text(&member.grpc_address),
+                html_text(&member.version),
                 if is_known { span(now - member.started_ms) } else { String::new() },
                 if is_known { format!("{} ago", span(now - member.heartbeat_ms)) } else { "unknown".into() },
             );
@@ -184,9 +184,9 @@ impl Page {
     }
 
     fn confirmation(&self, member: &Member) -> String {
-        let id = escape(&member.id);
+        let id = html_text(&member.id);
         let mut html = head(self.title);
-        let _ = write!(html, "<p>Remove <b>{id}</b> ({}) from all members' tables?", escape(&member.grpc_address));
+        let _ = write!(html, "<p>Remove <b>{id}</b> ({}) from all members' tables?", html_text(&member.grpc_address));
         if self.cluster.is_healthy(member) {
             html.push_str(" It is alive and comes back with its next heartbeat.");
         } else if member.has(Role::Ingester) {
@@ -216,10 +216,6 @@ fn span(millis: i64) -> String {
         seconds @ ..172_800 => format!("{} h", seconds / 3600),
         seconds => format!("{} d", seconds / 86_400),
     }
-}
-
-fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
 #[cfg(test)]

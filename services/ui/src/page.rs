@@ -3,6 +3,7 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use axum::response::{Html, IntoResponse, Response};
+use flamestore_rpc::html_text;
 use http::header::{
     CACHE_CONTROL, CONTENT_SECURITY_POLICY, ETAG, REFERRER_POLICY, X_CONTENT_TYPE_OPTIONS, X_FRAME_OPTIONS,
 };
@@ -36,7 +37,7 @@ impl Page {
         let html = index.map_or(UNBUILT.into(), |asset| String::from_utf8_lossy(&asset.bytes).into_owned());
         let html = match base_url.trim_end_matches('/') {
             "" => html,
-            base => html.replace(BASE, &format!("<base href=\"{}/\" />", escape(base))),
+            base => html.replace(BASE, &format!("<base href=\"{}/\" />", html_text(base))),
         };
         let mut hasher = DefaultHasher::new();
         html.hash(&mut hasher);
@@ -57,10 +58,6 @@ impl Page {
         }
         (common, Html(self.html.clone())).into_response()
     }
-}
-
-fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('"', "&quot;").replace('<', "&lt;")
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use std::fmt::Write;
 
 use flamestore_flamegraph::Flamegraph;
 use flamestore_model::ProfileType;
+use flamestore_rpc::html_text;
 
 /// The content security policy of the page.
 pub(super) const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'";
@@ -53,8 +54,7 @@ pub(super) fn of(graph: &Flamegraph, query: &str, profile_type: &ProfileType) ->
 }
 
 fn escaped(text: &str) -> String {
-    let text: String = text.chars().take(MAX_NAME_CHARS).collect();
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
+    html_text(&text.chars().take(MAX_NAME_CHARS).collect::<String>())
 }
 
 #[cfg(test)]
