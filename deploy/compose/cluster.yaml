@@ -1,5 +1,6 @@
 # Each role as its own process, with an S3 server, Grafana and Prometheus:
 #
+#     deploy/compose/create-credentials    # once; without it, the server checks no credentials
 #     docker compose --file deploy/compose/cluster.yaml up --detach --build
 #
 # Push to http://localhost:4040 (distributor), query http://localhost:4041 (query-frontend), and open Grafana at http://localhost:3000.
@@ -25,60 +26,67 @@ services:
     build:
       context: ../..
       dockerfile: deploy/docker/Dockerfile
-    command: [-target=distributor, -config.file=/etc/flamestore/cluster.yaml, -config.expand-env]
+    command: -target=distributor -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:-}
     ports:
       - "${FLAMESTORE_LISTEN:-127.0.0.1}:4040:4040"
     volumes:
       - ./cluster-config.yaml:/etc/flamestore/cluster.yaml:ro
+      - &credentials ${FLAMESTORE_AUTH_DIR:-./no-credentials}:/etc/flamestore-auth:ro
       - distributor:/data
 
   # Each ingester needs its own volume: the volume has the log of profiles that are not in blocks yet.
   ingester-1:
     <<: *flamestore
     hostname: ingester-1
-    command: [-target=ingester, -config.file=/etc/flamestore/cluster.yaml, -config.expand-env]
+    command: -target=ingester -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:-}
     volumes:
       - ./cluster-config.yaml:/etc/flamestore/cluster.yaml:ro
+      - *credentials
       - ingester-1:/data
 
   ingester-2:
     <<: *flamestore
     hostname: ingester-2
-    command: [-target=ingester, -config.file=/etc/flamestore/cluster.yaml, -config.expand-env]
+    command: -target=ingester -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:-}
     volumes:
       - ./cluster-config.yaml:/etc/flamestore/cluster.yaml:ro
+      - *credentials
       - ingester-2:/data
 
   querier:
     <<: *flamestore
-    command: [-target=querier, -config.file=/etc/flamestore/cluster.yaml, -config.expand-env]
+    command: -target=querier -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:-}
     volumes:
       - ./cluster-config.yaml:/etc/flamestore/cluster.yaml:ro
+      - *credentials
       - querier:/data
 
   query-frontend:
     <<: *flamestore
-    command: [-target=query-frontend, -config.file=/etc/flamestore/cluster.yaml, -config.expand-env]
+    command: -target=query-frontend -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:-}
     ports:
       - "${FLAMESTORE_LISTEN:-127.0.0.1}:4041:4040"
     volumes:
       - ./cluster-config.yaml:/etc/flamestore/cluster.yaml:ro
+      - *credentials
       - query-frontend:/data
 
   store-gateway:
     <<: *flamestore
     hostname: store-gateway
-    command: [-target=store-gateway, -config.file=/etc/flamestore/cluster.yaml, -config.expand-env]
+    command: -target=store-gateway -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:-}
     volumes:
       - ./cluster-config.yaml:/etc/flamestore/cluster.yaml:ro
+      - *credentials
       - store-gateway:/data
 
   compactor:
     <<: *flamestore
     hostname: compactor
-    command: [-target=compactor, -config.file=/etc/flamestore/cluster.yaml, -config.expand-env]
+    command: -target=compactor -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:-}
     volumes:
       - ./cluster-config.yaml:/etc/flamestore/cluster.yaml:ro
+      - *credentials
       - compactor:/data
 
   s3:
@@ -103,6 +111,7 @@ services:
     volumes:
       - ../prometheus/cluster.yaml:/etc/prometheus/prometheus.yaml:ro
       - ../prometheus/rules:/etc/prometheus/rules:ro
+      - ${FLAMESTORE_AUTH_DIR:-./no-credentials}/monitor:/etc/prometheus/token:ro
       - prometheus:/prometheus
     restart: unless-stopped
 
@@ -113,6 +122,7 @@ services:
       GF_AUTH_ANONYMOUS_ENABLED: "true"
       GF_AUTH_ANONYMOUS_ORG_ROLE: Editor
       FLAMESTORE_URL: http://query-frontend:4040
+      FLAMESTORE_TOKEN: ${FLAMESTORE_GRAFANA_TOKEN:-}
       PROMETHEUS_URL: http://prometheus:9090
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /var/lib/grafana-dashboards/profiling.json
     ports:

@@ -1,5 +1,6 @@
 # Flamestore as a single process, with Grafana and Prometheus:
 #
+#     deploy/compose/create-credentials    # once; without it, the server checks no credentials
 #     docker compose --file deploy/compose/compose.yaml up --detach --build
 #
 # Push to http://localhost:4040, and open Grafana at http://localhost:3000. With FLAMESTORE_LISTEN=0.0.0.0, other machines can reach
@@ -12,9 +13,11 @@ services:
     build:
       context: ../..
       dockerfile: deploy/docker/Dockerfile
+    command: -config.file=/etc/pyroscope/config.yaml ${FLAMESTORE_AUTH_FLAGS:-}
     ports:
       - "${FLAMESTORE_LISTEN:-127.0.0.1}:4040:4040"
     volumes:
+      - ${FLAMESTORE_AUTH_DIR:-./no-credentials}:/etc/flamestore-auth:ro
       - flamestore:/data
     read_only: true
     cap_drop: [ALL]
@@ -34,6 +37,7 @@ services:
     volumes:
       - ../prometheus/single.yaml:/etc/prometheus/prometheus.yaml:ro
       - ../prometheus/rules:/etc/prometheus/rules:ro
+      - ${FLAMESTORE_AUTH_DIR:-./no-credentials}/monitor:/etc/prometheus/token:ro
       - prometheus:/prometheus
     restart: unless-stopped
 
@@ -44,6 +48,7 @@ services:
       GF_AUTH_ANONYMOUS_ENABLED: "true"
       GF_AUTH_ANONYMOUS_ORG_ROLE: Editor
       FLAMESTORE_URL: http://flamestore:4040
+      FLAMESTORE_TOKEN: ${FLAMESTORE_GRAFANA_TOKEN:-}
       PROMETHEUS_URL: http://prometheus:9090
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /var/lib/grafana-dashboards/profiling.json
     ports:

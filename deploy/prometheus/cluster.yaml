@@ -8,6 +8,9 @@ rule_files:
 
 scrape_configs:
   - job_name: flamestore
+    # The file is empty if the server checks no credentials.
+    authorization:
+      credentials_file: token
     static_configs:
       - targets: [distributor:4040]
         labels: { component: distributor }

@@ -8,5 +8,8 @@ rule_files:
 
 scrape_configs:
   - job_name: flamestore
+    # The file is empty if the server checks no credentials.
+    authorization:
+      credentials_file: token
     static_configs:
       - targets: [flamestore:4040]

@@ -175,6 +175,39 @@ architecture:
         replicaCount: 1
         terminationGracePeriodSeconds: 120
 
+# README.md describes credentials and TLS.
+auth:
+  # Requires a credential for each request. Creates the credentials writer, grafana, monitor and admin, and the secret of the cluster.
+  enabled: false
+  # A Secret with the keys writer, grafana, monitor, admin and cluster. Default: the chart creates one. Argo CD needs this value.
+  existingSecret: ""
+  # With multi-tenancy, the tenants of writer and grafana. Default: all.
+  tenants: []
+  # These three are sections of the credentials file (docs/operations/security.md).
+  credentials: []
+  issuers: []
+  anonymous: {}
+  # The secret between pods: disabled, accept, send or require. A running cluster takes one step with each upgrade.
+  cluster: require
+
+tls:
+  enabled: false
+  # A Secret with the keys tls.crt, tls.key and ca.crt. Default: cert-manager issues the certificate.
+  existingSecret: ""
+  # An issuer of cert-manager: {kind: ClusterIssuer, name: internal}. Default: a new CA for this release.
+  issuerRef: {}
+  # Names for cert-manager besides those of the Services.
+  dnsNames: []
+  # The name in the certificate that pods and Prometheus verify. Default: FULLNAME.NAMESPACE.svc.
+  serverName: ""
+  # TLS on the public port and the OTLP ports: disabled, accept (plain HTTP too) or require.
+  public: require
+  # TLS between pods: disabled, accept, send or require. A running cluster takes one step with each upgrade.
+  cluster: require
+
+# Lets an upgrade skip steps of auth.cluster and tls.cluster. Pushes and queries can then fail until all pods are replaced.
+allowClusterSplit: false
+
 # README.md has the settings that ingress-nginx needs.
 ingress:
   enabled: false
@@ -199,7 +232,7 @@ httpRoute:
   hostnames: []
   timeouts: {}
 
-# Restricts the ports for gRPC and gossip, which have no authentication, to the pods of this release.
+# Restricts the ports for gRPC and gossip to the pods of this release.
 networkPolicy:
   enabled: true
   # Peers with access to the public port, in the syntax of `from` in a NetworkPolicy. Default: all.

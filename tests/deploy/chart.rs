@@ -76,7 +76,7 @@ fn all_supported_kubernetes_versions_accept_the_chart() {
 fn controllers_accept_the_custom_resources() {
     let rendered = cases().into_iter().map(|(_, rendered)| rendered);
     if let Some(found) = check("manifests", rendered) {
-        assert_eq!(found.trim(), "6", "routes, monitors and rules");
+        assert_eq!(found.trim(), "7", "routes, monitors and rules");
     }
 }
 
@@ -93,6 +93,12 @@ fn unsafe_and_unknown_values_are_rejected() {
         ("minio.enabled=true", "this chart brings no object store"),
         ("pyroscope.image.repository=grafana/pyroscope", "is the image of Grafana Pyroscope"),
         ("pyroscope.persistence.existingClaim=a,architecture.microservices.enabled=true", "belongs to one pod"),
+        ("auth.existingSecret=a", "auth.existingSecret has no effect without auth.enabled"),
+        ("tls.issuerRef.name=a", "tls.issuerRef has no effect without tls.enabled"),
+        ("auth.enabled=true,auth.tenants={a}", "requires pyroscope.structuredConfig.multitenancy_enabled"),
+        ("auth.enabled=true,pyroscope.structuredConfig.auth.file=a", "move the entries of auth.file"),
+        ("auth.enabled=true,auth.credentials[0].name=a,auth.credentials[1].name=a", "has the name a twice"),
+        ("auth.enable=true", "additional properties 'enable' not allowed"),
         ("pyroscope.replicas=2", "additional properties 'replicas' not allowed"),
         ("pyroscope.components.ingestor.replicaCount=2", "additional properties 'ingestor' not allowed"),
     ] {

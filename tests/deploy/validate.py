@@ -1,6 +1,6 @@
 """Validates a file of manifests: validate.py FILE VERSION... Prints the number of objects, or exits with the errors.
 
-Custom resources, which no schema of Kubernetes describes, are checked by `checks/manifests`.
+Custom resources, which no schema of Kubernetes describes, are checked by `checks/manifests`, except those of cert-manager.
 """
 
 import sys
@@ -8,7 +8,7 @@ import sys
 import kubernetes_validate
 import yaml
 
-CUSTOM = {"ServiceMonitor", "PrometheusRule", "HTTPRoute"}
+CUSTOM = {"ServiceMonitor", "PrometheusRule", "HTTPRoute", "Certificate", "Issuer"}
 
 
 def main(path: str, versions: list[str]) -> None:

@@ -132,6 +132,15 @@ groups:
           summary: "Profiles of tenant {{ $labels.tenant }} are refused: {{ $labels.reason }}"
           description: "At least 1 % of its profiles have been refused for 15 minutes."
           runbook: docs/operations/runbook.md#flamestorepushesrefused
+      - alert: FlamestorePushesUnauthorized
+        expr: sum by (credential, reason) (rate(flamestore_auth_refused_total{role="writer"}[5m])) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Pushes with the credential {{ $labels.credential }} are refused: {{ $labels.reason }}"
+          description: "These profiles are lost, and most SDKs do not report it. The log of the server names the client."
+          runbook: docs/operations/runbook.md#flamestorepushesunauthorized
       - alert: FlamestorePushesSlow
         expr: |
           histogram_quantile(0.99, sum by (instance, le) (
@@ -184,6 +193,15 @@ groups:
           summary: "{{ $labels.instance }} refuses the file with the limits of tenants"
           description: "The last good one stays in force."
           runbook: docs/operations/runbook.md#flamestoreconfigurationrefused
+      - alert: FlamestoreSecretsNotReloaded
+        expr: flamestore_auth_last_reload_successful == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot reload {{ $labels.source }}"
+          description: "The last valid version stays in use, so removed secrets still work. The process would not start again."
+          runbook: docs/operations/runbook.md#flamestoresecretsnotreloaded
       - alert: FlamestorePanicked
         expr: increase(pyroscope_panic_total{job=~".*flamestore.*"}[15m]) > 0
         for: 0m

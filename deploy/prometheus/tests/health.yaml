@@ -337,6 +337,58 @@ tests:
               description: The last good one stays in force.
               runbook: docs/operations/runbook.md#flamestoreconfigurationrefused
 
+  - name: FlamestorePushesUnauthorized
+    interval: 1m
+    input_series:
+      - series: 'flamestore_auth_refused_total{instance="a:4040", credential="team-a", reason="expired", role="writer"}'
+        values: '0x60 4+4x60'
+      - series: 'flamestore_auth_refused_total{instance="b:4040", credential="team-a", reason="expired", role="writer"}'
+        values: '0x60 4+4x60'
+      # Neither a single refused push nor refused queries fire the alert.
+      - series: 'flamestore_auth_refused_total{instance="a:4040", credential="unknown", reason="missing", role="writer"}'
+        values: '0x50 1x70'
+      - series: 'flamestore_auth_refused_total{instance="a:4040", credential="unknown", reason="missing", role="reader"}'
+        values: '0+4x120'
+    alert_rule_test:
+      - alertname: FlamestorePushesUnauthorized
+        eval_time: 54m
+      - alertname: FlamestorePushesUnauthorized
+        eval_time: 1h10m
+      - alertname: FlamestorePushesUnauthorized
+        eval_time: 1h30m
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              credential: team-a
+              reason: expired
+            exp_annotations:
+              summary: "Pushes with the credential team-a are refused: expired"
+              description: These profiles are lost, and most SDKs do not report it. The log of the server names the client.
+              runbook: docs/operations/runbook.md#flamestorepushesunauthorized
+
+  - name: FlamestoreSecretsNotReloaded
+    interval: 1m
+    input_series:
+      # A file that is replaced in two steps is invalid for a moment.
+      - series: 'flamestore_auth_last_reload_successful{instance="flamestore:4040", source="http_tls"}'
+        values: '1x53 0x1 1x65'
+      - series: 'flamestore_auth_last_reload_successful{instance="flamestore:4040", source="credentials"}'
+        values: '1x60 0x60'
+    alert_rule_test:
+      - alertname: FlamestoreSecretsNotReloaded
+        eval_time: 55m
+      - alertname: FlamestoreSecretsNotReloaded
+        eval_time: 1h30m
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: flamestore:4040
+              source: credentials
+            exp_annotations:
+              summary: flamestore:4040 cannot reload credentials
+              description: The last valid version stays in use, so removed secrets still work. The process would not start again.
+              runbook: docs/operations/runbook.md#flamestoresecretsnotreloaded
+
   - name: FlamestorePanicked
     interval: 1m
     input_series:

@@ -6,9 +6,15 @@ The pod template of a component. Call with (dict "root" $ "component" "ingester"
 {{- $component := .component }}
 {{- $s := .settings }}
 {{- $cluster := include "flamestore.isCluster" $root }}
+{{- $https := eq (include "flamestore.scheme" $root) "https" }}
 metadata:
   annotations:
     checksum/config: {{ include "flamestore.config" $root | sha256sum }}
+    {{- range $value, $stage := include "flamestore.stages" $root | fromYaml }}
+    {{- if ne $stage "disabled" }}
+    flamestore/{{ $value }}: {{ $stage }}
+    {{- end }}
+    {{- end }}
     {{- with $s.podAnnotations }}
     {{- include "flamestore.strings" . | nindent 4 }}
     {{- end }}
@@ -61,12 +67,19 @@ spec:
         - -memberlist.join=dns+{{ include "flamestore.fullname" $root }}-memberlist.{{ $root.Release.Namespace }}.svc{{ $s.cluster_domain }}:{{ $s.memberlist.port }}
         - -ingester.availability-zone=$(AVAILABILITY_ZONE)
         {{- end }}
+        {{- with include "flamestore.securityFlags" $root | trim }}
+        {{- . | nindent 8 }}
+        {{- end }}
         {{- range $flag, $value := $s.extraArgs }}
         - {{ printf "-%s=%s" $flag (tpl (include "flamestore.text" $value) $root) | quote }}
         {{- end }}
       env:
         - name: FLAMESTORE_URL
-          value: http://127.0.0.1:{{ $s.service.port }}{{ include "flamestore.prefix" $root }}
+          value: {{ ternary "https://localhost" "http://127.0.0.1" $https }}:{{ $s.service.port }}{{ include "flamestore.prefix" $root }}
+        {{- if $https }}
+        - name: FLAMESTORE_TLS_CA
+          value: /etc/flamestore-tls/ca.crt
+        {{- end }}
         {{- if $cluster }}
         # Kubernetes copies this label from the node since 1.35; before, the value is empty.
         - name: AVAILABILITY_ZONE
@@ -100,11 +113,17 @@ spec:
         httpGet:
           path: {{ include "flamestore.prefix" $root }}/ready
           port: {{ $s.service.port_name }}
+          {{- if $https }}
+          scheme: HTTPS
+          {{- end }}
         {{- toYaml $s.startupProbe | nindent 8 }}
       readinessProbe:
         httpGet:
           path: {{ include "flamestore.prefix" $root }}/ready
           port: {{ $s.service.port_name }}
+          {{- if $https }}
+          scheme: HTTPS
+          {{- end }}
         {{- toYaml $s.readinessProbe | nindent 8 }}
       # A process that is not ready, for example while the bucket refuses writes, is not helped by a restart.
       livenessProbe:
@@ -124,6 +143,13 @@ spec:
           readOnly: true
         - name: data
           mountPath: /data
+        {{- range $name := list "auth" "tls" }}
+        {{- if (get $root.Values $name).enabled }}
+        - name: flamestore-{{ $name }}
+          mountPath: /etc/flamestore-{{ $name }}
+          readOnly: true
+        {{- end }}
+        {{- end }}
         {{- with $s.extraVolumeMounts }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -144,6 +170,20 @@ spec:
     - name: data
       persistentVolumeClaim:
         claimName: {{ $s.persistence.existingClaim }}
+    {{- end }}
+    {{- if $root.Values.auth.enabled }}
+    - name: flamestore-auth
+      projected:
+        sources:
+          - secret:
+              name: {{ include "flamestore.tokensSecret" $root }}
+          - secret:
+              name: {{ include "flamestore.fullname" $root }}-auth-file
+    {{- end }}
+    {{- if $root.Values.tls.enabled }}
+    - name: flamestore-tls
+      secret:
+        secretName: {{ include "flamestore.tlsSecret" $root }}
     {{- end }}
     {{- with $s.extraVolumes }}
     {{- tpl (toYaml .) $root | nindent 4 }}

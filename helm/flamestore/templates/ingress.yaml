@@ -1,6 +1,10 @@
 {{- include "flamestore.defaults" . }}
 {{- if .Values.ingress.enabled }}
 {{- $routes := include "flamestore.routes" . | fromYamlArray }}
+{{- $annotations := deepCopy .Values.ingress.annotations }}
+{{- if eq (include "flamestore.scheme" .) "https" }}
+{{- $annotations = merge $annotations (dict "nginx.ingress.kubernetes.io/backend-protocol" "HTTPS") }}
+{{- end }}
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
@@ -11,7 +15,7 @@ metadata:
     {{- with .Values.ingress.labels }}
     {{- include "flamestore.strings" . | nindent 4 }}
     {{- end }}
-  {{- with .Values.ingress.annotations }}
+  {{- with $annotations }}
   annotations:
     {{- include "flamestore.strings" . | nindent 4 }}
   {{- end }}

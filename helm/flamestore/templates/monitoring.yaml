@@ -39,6 +39,21 @@ spec:
   endpoints:
     - port: {{ .Values.pyroscope.service.port_name }}
       path: {{ include "flamestore.prefix" . }}/metrics
+      {{- if .Values.auth.enabled }}
+      authorization:
+        credentials:
+          name: {{ include "flamestore.tokensSecret" . }}
+          key: monitor
+      {{- end }}
+      {{- if eq (include "flamestore.scheme" .) "https" }}
+      scheme: https
+      tlsConfig:
+        serverName: {{ include "flamestore.tlsServerName" . }}
+        ca:
+          secret:
+            name: {{ include "flamestore.tlsSecret" . }}
+            key: ca.crt
+      {{- end }}
       {{- with $monitor.interval }}
       interval: {{ . }}
       {{- end }}

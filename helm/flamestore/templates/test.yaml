@@ -1,6 +1,6 @@
 {{- include "flamestore.defaults" . }}
 {{- $s := .Values.pyroscope }}
-{{- $url := printf "http://%%s.%s.svc:%d%s" .Release.Namespace (int $s.service.port) (include "flamestore.prefix" .) }}
+{{- $https := eq (include "flamestore.scheme" .) "https" }}
 # Pushes a profile of the service helm-test as an SDK would, and queries it as Grafana would.
 apiVersion: v1
 kind: Pod
@@ -44,13 +44,14 @@ spec:
         {{- toYaml $s.securityContext | nindent 8 }}
       command: [/usr/bin/flamectl, push, /profile/stacks, --service=helm-test, --format=folded]
       env:
-        - name: FLAMESTORE_URL
-          value: {{ printf $url (include "flamestore.serviceOf" (dict "root" . "role" "distributor")) }}
-        - name: FLAMESTORE_TENANT
-          value: helm-test
+        {{- include "flamestore.clientEnv" (dict "root" . "role" "distributor" "credential" "writer") | nindent 8 }}
       volumeMounts:
         - name: profile
           mountPath: /profile
+        {{- if $https }}
+        - name: tls
+          mountPath: /tls
+        {{- end }}
   containers:
     - name: query
       image: {{ include "flamestore.image" (dict "root" . "settings" $s) }}
@@ -59,10 +60,12 @@ spec:
         {{- toYaml $s.securityContext | nindent 8 }}
       command: [/usr/bin/flamectl, query, helm-test]
       env:
-        - name: FLAMESTORE_URL
-          value: {{ printf $url (include "flamestore.serviceOf" (dict "root" . "role" "query-frontend")) }}
-        - name: FLAMESTORE_TENANT
-          value: helm-test
+        {{- include "flamestore.clientEnv" (dict "root" . "role" "query-frontend" "credential" "grafana") | nindent 8 }}
+      {{- if $https }}
+      volumeMounts:
+        - name: tls
+          mountPath: /tls
+      {{- end }}
   volumes:
     - name: profile
       downwardAPI:
@@ -70,3 +73,10 @@ spec:
           - path: stacks
             fieldRef:
               fieldPath: metadata.annotations['flamestore/stacks']
+    {{- if $https }}
+    - name: tls
+      secret:
+        secretName: {{ include "flamestore.tlsSecret" . }}
+        items:
+          - { key: ca.crt, path: ca.crt }
+    {{- end }}

@@ -4,11 +4,13 @@
 {{- include "flamestore.check" (dict "root" $ "settings" $settings) }}
 {{- $_ := set $settings "kind" (default "StatefulSet" $settings.kind) }}
 {{- $stateful := eq $settings.kind "StatefulSet" }}
+{{- $name := include "flamestore.componentName" (dict "root" $ "component" $component) }}
+{{- include "flamestore.checkStages" (dict "root" $ "kind" $settings.kind "name" $name) }}
 ---
 apiVersion: apps/v1
 kind: {{ $settings.kind }}
 metadata:
-  name: {{ include "flamestore.componentName" (dict "root" $ "component" $component) }}
+  name: {{ $name }}
   namespace: {{ $.Release.Namespace }}
   labels:
     {{- include "flamestore.labels" $ | nindent 4 }}
@@ -23,7 +25,7 @@ spec:
       {{- include "flamestore.selectorLabels" $ | nindent 6 }}
       app.kubernetes.io/component: {{ $component }}
   {{- if $stateful }}
-  serviceName: {{ include "flamestore.componentName" (dict "root" $ "component" $component) }}-headless
+  serviceName: {{ $name }}-headless
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate

@@ -7,6 +7,11 @@ datasources:
     access: proxy
     url: ${FLAMESTORE_URL}
     isDefault: true
+    # A server without credentials ignores this login.
+    basicAuth: true
+    basicAuthUser: grafana
+    secureJsonData:
+      basicAuthPassword: ${FLAMESTORE_TOKEN}
     jsonData:
       minStep: 15s
   - name: Prometheus
