@@ -108,3 +108,34 @@ fn only_the_tenant_of_a_file_can_delete_it() {
     let ids: Vec<_> = listed["profiles"].as_array().expect("a list").iter().map(|p| &p["id"]).collect();
     assert_eq!(ids, [&kept["id"]]);
 }
+
+#[test]
+fn concurrent_uploads_do_not_exceed_the_limit() {
+    let server = Server::start(&["-ad-hoc-profiles.max-profiles=3"]);
+    let client = server.client();
+    let mut statuses: Vec<u16> = std::thread::scope(|scope| {
+        let uploads: Vec<_> = (0..12).map(|_| scope.spawn(|| upload(&client, "a.folded", b"main 1\n").0)).collect();
+        uploads.into_iter().map(|upload| upload.join().expect("an upload")).collect()
+    });
+    statuses.sort_unstable();
+    assert_eq!(statuses, [&[200; 3][..], &[429; 9]].concat());
+    assert_eq!(client.call(&format!("{SERVICE}/List"), &json!({}))["profiles"].as_array().map(Vec::len), Some(3));
+}
+
+#[test]
+fn files_beyond_a_lowered_limit_can_be_read_and_deleted() {
+    let mut server = Server::start(&[]);
+    let ids = ["a.folded", "b.folded"].map(|name| upload(&server.client(), name, b"main 1\n").1["id"].clone());
+    server.stop();
+    server.set_flags(vec!["-ad-hoc-profiles.max-profiles=1".into()]);
+    server.start_again();
+    let client = server.client();
+    assert_eq!(client.call(&format!("{SERVICE}/List"), &json!({}))["profiles"].as_array().map(Vec::len), Some(2));
+    for id in ids {
+        assert_eq!(upload(&client, "c.folded", b"main 1\n").0, 429);
+        assert_eq!(client.call(&format!("{SERVICE}/Get"), &json!({ "id": id }))["id"], id);
+        let path = format!("/api/v1/adhoc/{}", id.as_str().expect("an id"));
+        assert_eq!(client.delete(&path).expect("an answer").0, 204);
+    }
+    assert_eq!(upload(&client, "c.folded", b"main 1\n").0, 200);
+}

@@ -92,6 +92,24 @@ fn blocks_to_delete(deletion: &Deletion, snapshot: &Snapshot) -> usize {
     deletion.replaced.iter().filter(|b| snapshot.is_dead(**b)).count()
 }
 
+/// Fails if the tenant cannot have another request. `max_requests` is 0 if only unfinished requests are limited.
+fn check_room(stored: &[Deletion], max_requests: u64) -> Result<(), Fault> {
+    if stored.iter().filter(|d| !d.blocks.is_empty()).count() >= MAX_OPEN_DELETIONS {
+        return Err(Fault::new(
+            Kind::Limited,
+            format!(
+                "{MAX_OPEN_DELETIONS} deletions of this tenant are under way: wait until compaction has done some, or \
+                 delete with fewer requests"
+            ),
+        ));
+    }
+    if max_requests > 0 && stored.len() as u64 >= max_requests {
+        let found = format_args!("there are {} requests to delete profiles", stored.len());
+        return Err(Fault::over(FaultId::TooManyDeletions, found, max_requests));
+    }
+    Ok(())
+}
+
 impl DeletionReceipt {
     fn of(deletion: &Deletion, snapshot: &Snapshot, bucket_keeps_deleted: Option<bool>) -> Self {
         let state = DeletionState::of(deletion, snapshot);
@@ -170,21 +188,14 @@ impl Admin {
             blocks: overlapping,
             replaced: Vec::new(),
         };
+        let max_requests = self.parts.overrides.of(tenant).max_deletion_requests;
         let mut is_outdated = false;
         let edited = self
             .edit(&index, &view, |snapshot| {
                 if snapshot.deletions.iter().any(|d| d.id == deletion.id) {
                     return Ok(());
                 }
-                if snapshot.deletions.iter().filter(|d| !d.blocks.is_empty()).count() >= MAX_OPEN_DELETIONS {
-                    return Err(Fault::new(
-                        Kind::Limited,
-                        format!(
-                            "{MAX_OPEN_DELETIONS} deletions of this tenant are under way: wait until compaction has \
-                             done some, or delete with fewer requests"
-                        ),
-                    ));
-                }
+                check_room(&snapshot.deletions, max_requests)?;
                 view.list_in(snapshot);
                 is_outdated = deletion.blocks.iter().any(|block| snapshot.block(*block).is_none());
                 if is_outdated {

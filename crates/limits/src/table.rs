@@ -282,6 +282,20 @@ limits! {
     recording_rules: ProvisionedRules = ProvisionedRules::default(), None, ENFORCED;
     /// Maximum recording rules created through the API; 0 = unlimited.
     max_recording_rules: u64 = 25, Some("recording-rules.max-rules-per-tenant"), ENFORCED;
+    /// Maximum size of a recording rule created through the API, in bytes of JSON; 0 = unlimited.
+    max_recording_rule_size_bytes: u64 = 65_536, Some("recording-rules.max-rule-size-bytes"), ENFORCED;
+    /// Maximum settings of user interfaces; 0 = unlimited.
+    max_settings: u64 = 1000, Some("tenant-settings.max-settings"), ENFORCED;
+    /// Maximum size of a setting, in bytes of its name and value; 0 = unlimited.
+    max_setting_size_bytes: u64 = 65_536, Some("tenant-settings.max-setting-size-bytes"), ENFORCED;
+    /// Maximum bytes that changes of the settings write in an hour; the same for recording rules. 0 = unlimited.
+    max_settings_bytes_per_hour: u64 = 268_435_456, Some("tenant-settings.max-bytes-per-hour"), ENFORCED;
+    /// Maximum stored ad hoc profiles; 0 = unlimited.
+    max_adhoc_profiles: u64 = 1000, Some("ad-hoc-profiles.max-profiles"), ENFORCED;
+    /// Maximum total size of the ad hoc profiles in the bucket, in bytes; 0 = unlimited.
+    max_adhoc_storage_bytes: u64 = 1_073_741_824, Some("ad-hoc-profiles.max-storage-bytes"), ENFORCED;
+    /// Maximum stored requests to delete profiles. A finished request is stored for 30 days. 0 = unlimited.
+    max_deletion_requests: u64 = 1000, Some("compactor.max-deletion-requests"), ENFORCED;
     /// Symbolising of native frames on the server.
     symbolizer: Symbolizer = Symbolizer::default(), None, Effect::None("native frames are shown by address");
 }

@@ -7,7 +7,7 @@
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use bytes::Bytes;
-use flamestore_model::{Fault, Kind, TenantId};
+use flamestore_model::{Fault, FaultId, Kind, TenantId};
 use flamestore_objstore::{Bucket, Put, sealed};
 use futures::TryStreamExt;
 use serde::de::DeserializeOwned;
@@ -22,6 +22,8 @@ const KEEP_VERSIONS: usize = 8;
 const KEEP_MS: i64 = 3_600_000;
 /// Maximum number of attempts if other processes change the document concurrently.
 const MAX_TRIES: usize = 32;
+/// Minimum size of a version for a [`WriteLimit`], which so bounds the number of versions too.
+const MIN_COUNTED_BYTES: u64 = 64 << 10;
 
 #[derive(Serialize, Deserialize)]
 struct Stored<T> {
@@ -35,7 +37,8 @@ struct Stored<T> {
 pub struct EditLocks([Mutex<()>; 32]);
 
 impl EditLocks {
-    fn of(&self, tenant: &TenantId) -> &Mutex<()> {
+    /// Returns the lock of a tenant.
+    pub fn of(&self, tenant: &TenantId) -> &Mutex<()> {
         let hash = BuildHasherDefault::<DefaultHasher>::default().hash_one(tenant);
         &self.0[hash as usize % self.0.len()]
     }
@@ -52,11 +55,20 @@ pub struct Document<'a> {
     pub what: &'static str,
 }
 
+/// The bound of the versions of a document. They stay in the bucket for an hour, and each has the whole content.
+#[derive(Debug, Clone, Copy)]
+pub struct WriteLimit {
+    /// 0 means no limit.
+    pub bytes_per_hour: u64,
+    pub now_ms: i64,
+}
+
 /// A version of a document. Number 0 is the object without a number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Version {
     number: u64,
     modified_ms: i64,
+    bytes: u64,
 }
 
 impl Document<'_> {
@@ -82,7 +94,7 @@ impl Document<'_> {
                 Some(rest) => rest.strip_prefix('.').filter(|n| n.len() == 20).and_then(|n| n.parse().ok()),
                 None => None,
             };
-            found.extend(number.map(|number| Version { number, modified_ms: object.modified_ms }));
+            found.extend(number.map(|number| Version { number, modified_ms: object.modified_ms, bytes: object.bytes }));
         }
         found.sort_unstable();
         Ok(found)
@@ -121,7 +133,19 @@ impl Document<'_> {
 
     /// Changes the document. After a conflict, calls `change` again with the newer content. Writes nothing if `change`
     /// fails or leaves the content unchanged.
-    pub async fn edit<T, R>(&self, mut change: impl FnMut(&mut T) -> Result<R, Fault>) -> Result<R, Fault>
+    pub async fn edit<T, R>(&self, change: impl FnMut(&mut T) -> Result<R, Fault>) -> Result<R, Fault>
+    where
+        T: Serialize + DeserializeOwned + Default + Clone + PartialEq,
+    {
+        self.edit_within(WriteLimit { bytes_per_hour: 0, now_ms: 0 }, change).await
+    }
+
+    /// Like [`Document::edit`], but fails if the versions of the last hour have reached the limit.
+    pub async fn edit_within<T, R>(
+        &self,
+        limit: WriteLimit,
+        mut change: impl FnMut(&mut T) -> Result<R, Fault>,
+    ) -> Result<R, Fault>
     where
         T: Serialize + DeserializeOwned + Default + Clone + PartialEq,
     {
@@ -133,6 +157,7 @@ impl Document<'_> {
             if value == before {
                 return Ok(answer);
             }
+            self.check(limit, &versions)?;
             let next = versions.last().map_or(0, |newest| newest.number) + 1;
             let json = serde_json::to_vec(&Stored { version: VERSION, value });
             let json =
@@ -149,6 +174,16 @@ impl Document<'_> {
             }
         }
         Err(self.busy())
+    }
+
+    fn check(&self, limit: WriteLimit, versions: &[Version]) -> Result<(), Fault> {
+        let recent = versions.iter().filter(|version| version.modified_ms > limit.now_ms - KEEP_MS);
+        let written: u64 = recent.map(|version| version.bytes.max(MIN_COUNTED_BYTES)).sum();
+        if limit.bytes_per_hour > 0 && written >= limit.bytes_per_hour {
+            let found = format_args!("the changes of {} in the last hour count as {written} bytes", self.what);
+            return Err(Fault::over(FaultId::TooManyChanges, found, limit.bytes_per_hour));
+        }
+        Ok(())
     }
 
     /// Deletes old versions. The next change deletes those that could not be deleted.
@@ -288,6 +323,23 @@ mod tests {
         let refused = document.edit(|_: &mut Map| Err::<(), _>(Fault::invalid("no"))).await;
         assert_eq!(refused.unwrap_err().kind, Kind::Invalid);
         assert_eq!(set(&document, "a", "b").await.unwrap_err().kind, Kind::Unavailable);
+    }
+
+    #[tokio::test]
+    async fn the_bytes_written_in_an_hour_are_limited() {
+        let (bucket, locks, tenant) = (Bucket::in_memory(), EditLocks::default(), tenant());
+        let document = document(&bucket, &locks, &tenant);
+        set(&document, "large", &"x".repeat(100 << 10)).await.unwrap();
+        let written_ms = document.versions().await.unwrap()[0].modified_ms;
+        let add = async |key: &str, now_ms| {
+            let limit = WriteLimit { bytes_per_hour: 200 << 10, now_ms };
+            document.edit_within(limit, |map: &mut Map| Ok(map.insert(key.to_owned(), String::new()))).await
+        };
+        add("second", written_ms).await.unwrap();
+        assert_eq!(add("third", written_ms).await.unwrap_err().id, FaultId::TooManyChanges);
+        add("second", written_ms).await.expect("an unchanged document is not written");
+        assert_eq!(document.read::<Map>().await.unwrap().len(), 2);
+        add("third", written_ms + KEEP_MS).await.expect("the first version no longer counts");
     }
 
     #[tokio::test]

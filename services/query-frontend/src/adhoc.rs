@@ -6,6 +6,7 @@
 mod file;
 mod http;
 mod id;
+mod quota;
 mod rendered;
 
 use std::sync::Arc;
@@ -17,29 +18,35 @@ use flamestore_clock::{Clock, Rng};
 use flamestore_flamegraph::Diff;
 use flamestore_limits::Overrides;
 use flamestore_model::{Fault, FaultId, Kind, TenantId};
-use flamestore_objstore::{Bucket, sealed};
+use flamestore_objstore::{Bucket, Object, sealed};
 use flamestore_proto::adhocprofiles::v1 as wire;
 use flamestore_proto::adhocprofiles::v1::ad_hoc_profile_service_server::AdHocProfileService;
 use flamestore_query::blocking;
 use flamestore_rpc::{ReadAttempt, RequestBudget, UploadSize, to_status};
+use flamestore_storage::document::EditLocks;
 use futures::TryStreamExt;
 use serde::{Deserialize, Serialize};
 use tonic::{Request, Response, Status};
 
 use crate::adhoc::file::{DeclaredUnit, Opened};
 pub use crate::adhoc::http::routes;
+use crate::adhoc::quota::Usage;
 use crate::range;
 use crate::render::{Metadata, Rendered};
 use crate::settings::tenant_of;
 
 /// Size limit of an uploaded file, in bytes.
 pub const MAX_FILE_BYTES: usize = 32 << 20;
-/// Maximum number of files in a list. Older files are omitted.
+/// Maximum number of files in a list, unless `max_adhoc_profiles` is larger. Older files are omitted.
 pub const MAX_LISTED: usize = 1_000;
 
 /// The service for uploaded files of all tenants. Cheap to clone.
 #[derive(Clone)]
-pub struct AdHocRpc(Arc<AdHocParts>);
+pub struct AdHocRpc {
+    parts: Arc<AdHocParts>,
+    /// A tenant's lock is held from the check of its limits to the end of the PUT.
+    locks: Arc<EditLocks>,
+}
 
 /// Dependencies of ad hoc profiles.
 pub struct AdHocParts {
@@ -81,24 +88,33 @@ fn decode_base64(text: &str) -> Result<Vec<u8>, Fault> {
 
 impl AdHocRpc {
     pub fn new(parts: AdHocParts) -> Self {
-        AdHocRpc(Arc::new(parts))
+        AdHocRpc { parts: Arc::new(parts), locks: Arc::default() }
     }
 
     async fn load(&self, tenant: &TenantId, id: &str) -> Result<Stored, Fault> {
         let key = key(tenant, id)?;
-        let object = self.0.bucket.get(&key).await.map_err(|fault| match fault.kind {
+        let object = self.parts.bucket.get(&key).await.map_err(|fault| match fault.kind {
             Kind::NotFound => not_found(id),
             _ => fault,
         })?;
         sealed::open(&object).map_err(|e| {
             let fault = Fault::corrupt(format!("cannot read the uploaded profile {id}")).caused_by(e);
-            self.0.bucket.damaged(&key, &fault);
+            self.parts.bucket.damaged(&key, &fault);
             fault
         })
     }
 
+    async fn objects(&self, tenant: &TenantId) -> Result<Vec<Object>, Fault> {
+        self.parts.bucket.list(&folder(tenant)).try_collect().await
+    }
+
+    /// Fails if the limits of the tenant leave no room for another object of this size.
+    async fn check_room(&self, tenant: &TenantId, bytes: usize) -> Result<(), Fault> {
+        Usage::of(&self.objects(tenant).await?).check_room(bytes as u64, &self.parts.overrides.of(tenant))
+    }
+
     fn max_nodes(&self, tenant: &TenantId, asked: Option<i64>) -> Result<usize, Fault> {
-        range::max_nodes(asked, &self.0.overrides.of(tenant))
+        range::max_nodes(asked, &self.parts.overrides.of(tenant))
     }
 
     async fn upload(
@@ -108,14 +124,15 @@ impl AdHocRpc {
         request_budget: &RequestBudget,
     ) -> Result<wire::AdHocProfilesGetResponse, Fault> {
         let max_nodes = self.max_nodes(tenant, request.max_nodes)?;
-        let stored =
-            Arc::new(Stored { name: request.name, uploaded_at_ms: self.0.clock.now_millis(), file: request.profile });
+        let now_ms = self.parts.clock.now_millis();
+        let stored = Arc::new(Stored { name: request.name, uploaded_at_ms: now_ms, file: request.profile });
         let file = stored.file(request_budget).await?;
         if file.len() > MAX_FILE_BYTES {
             return Err(Fault::new(Kind::TooLarge, format!("the file is larger than {MAX_FILE_BYTES} bytes")));
         }
-        let now_ms = stored.uploaded_at_ms;
-        let id = id::make(now_ms, self.0.rng.next_u128(), &stored.name);
+        // This first check saves the work of parsing.
+        self.check_room(tenant, stored.name.len() + stored.file.len()).await?;
+        let id = id::make(now_ms, self.parts.rng.next_u128(), &stored.name);
         // A file that cannot be displayed is not stored.
         let (declared_bytes, same) = (file::declared_bytes(&file), stored.clone());
         let open = move |cap| file::open(&same.name, &file, None, cap).and_then(|opened| render(opened, max_nodes));
@@ -123,7 +140,10 @@ impl AdHocRpc {
         let same = stored.clone();
         let object = blocking(move || serde_json::to_vec(&*same)).await?;
         let object = object.map_err(|e| Fault::internal("cannot encode the upload as JSON").caused_by(e))?;
-        self.0.bucket.put_create(&key(tenant, &id)?, sealed::seal(object).into()).await?;
+        let object = sealed::seal(object);
+        let _one_at_a_time = self.locks.of(tenant).lock().await;
+        self.check_room(tenant, object.len()).await?;
+        self.parts.bucket.put_create(&key(tenant, &id)?, object.into()).await?;
         Ok(wire::AdHocProfilesGetResponse {
             id,
             name: stored.name.clone(),
@@ -162,7 +182,7 @@ impl AdHocRpc {
 
     /// Lists the uploaded files, the newest first.
     async fn list(&self, tenant: &TenantId) -> Result<Vec<wire::AdHocProfilesProfileMetadata>, Fault> {
-        let objects: Vec<_> = self.0.bucket.list(&folder(tenant)).try_collect().await?;
+        let objects = self.objects(tenant).await?;
         let mut found: Vec<_> = objects
             .iter()
             .filter_map(|object| {
@@ -172,7 +192,7 @@ impl AdHocRpc {
             })
             .collect();
         found.sort_unstable_by(|a, b| b.id.cmp(&a.id));
-        found.truncate(MAX_LISTED);
+        found.truncate(MAX_LISTED.max(self.parts.overrides.of(tenant).max_adhoc_profiles as usize));
         Ok(found)
     }
 

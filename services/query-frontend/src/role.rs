@@ -14,7 +14,7 @@ use flamestore_proto::settings::v1::settings_service_server::SettingsServiceServ
 use flamestore_proto::vcs::v1::vcs_service_server::VcsServiceServer;
 use flamestore_proto::version::v1::version_server::VersionServer;
 use flamestore_ring::Role;
-use flamestore_rpc::served;
+use flamestore_rpc::{Access, served};
 use flamestore_server::{Component, Context, Endpoints, RoleSpec, debuginfo};
 
 use crate::about::VersionRpc;
@@ -33,6 +33,16 @@ pub const ROLE: RoleSpec = RoleSpec {
     member_id: None,
     build: |context| Box::pin(async { Ok(Arc::new(FrontendRole { bucket: context.bucket()?, context }) as _) }),
 };
+
+const SETTINGS: &[(&str, Access)] = &[("Get", Access::Read), ("Set", Access::Edit), ("Delete", Access::Edit)];
+const ADHOC: &[(&str, Access)] =
+    &[("Get", Access::Read), ("List", Access::Read), ("Diff", Access::Read), ("Upload", Access::Edit)];
+const RULES: &[(&str, Access)] = &[
+    ("GetRecordingRule", Access::Read),
+    ("ListRecordingRules", Access::Read),
+    ("UpsertRecordingRule", Access::Edit),
+    ("DeleteRecordingRule", Access::Edit),
+];
 
 struct FrontendRole {
     context: Arc<Context>,
@@ -54,19 +64,25 @@ impl Component for FrontendRole {
         if !config.target.runs(Role::Compactor) {
             public.add_http(Admin::of(context)?.routes());
         }
-        let adhoc = adhoc::AdHocParts { bucket: bucket.clone(), overrides: overrides.clone(), clock, rng: rng.clone() };
+        let settings = SettingsRpc::new(bucket.clone(), overrides.clone(), clock.clone());
+        let adhoc = adhoc::AdHocParts {
+            bucket: bucket.clone(),
+            overrides: overrides.clone(),
+            clock: clock.clone(),
+            rng: rng.clone(),
+        };
         let about = VersionRpc { recording_rules: config.recording_rules_enabled };
         public
             .grpc
-            .add_service(served!(QuerierServiceServer::new(QuerierRpc(frontend))))
-            .add_service(served!(SettingsServiceServer::new(SettingsRpc::new(bucket.clone()))))
-            .add_service(served!(AdHocProfileServiceServer::new(AdHocRpc::new(adhoc))))
-            .add_service(served!(VcsServiceServer::new(VcsRpc)))
-            .add_service(served!(VersionServer::new(about)))
-            .add_service(served!(FeatureFlagsServiceServer::new(about)));
+            .add(served!(QuerierServiceServer::new(QuerierRpc(frontend))), Access::Read)
+            .add_methods(served!(SettingsServiceServer::new(settings)), SETTINGS)
+            .add_methods(served!(AdHocProfileServiceServer::new(AdHocRpc::new(adhoc))), ADHOC)
+            .add(served!(VcsServiceServer::new(VcsRpc)), Access::Read)
+            .add(served!(VersionServer::new(about)), Access::Any)
+            .add(served!(FeatureFlagsServiceServer::new(about)), Access::Any);
         if about.recording_rules {
-            let rules = RulesRpc::new(rules::RuleParts { bucket, overrides, rng });
-            public.grpc.add_service(served!(RecordingRulesServiceServer::new(rules)));
+            let rules = RulesRpc::new(rules::RuleParts { bucket, overrides, clock, rng });
+            public.grpc.add_methods(served!(RecordingRulesServiceServer::new(rules)), RULES);
         }
         Ok(())
     }

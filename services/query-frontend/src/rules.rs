@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use flamestore_clock::Rng;
+use flamestore_clock::{Clock, Rng};
 use flamestore_limits::recording_rule::{
     ExternalLabel, FunctionFilter, MetricType, RecordingRule, StacktraceFilter, id_of, is_id,
 };
@@ -20,10 +20,7 @@ use flamestore_rpc::to_status;
 use flamestore_storage::document::{Document, EditLocks};
 use tonic::{Request, Response, Status};
 
-use crate::settings::tenant_of;
-
-/// Maximum size of a rule, in bytes of JSON.
-pub const MAX_RULE_BYTES: usize = 64 << 10;
+use crate::settings::{tenant_of, write_limit};
 
 /// The service for the rules of all tenants. Cheap to clone.
 #[derive(Clone)]
@@ -33,6 +30,7 @@ pub struct RulesRpc(Arc<Store>);
 pub struct RuleParts {
     pub bucket: Bucket,
     pub overrides: Arc<Overrides>,
+    pub clock: Arc<dyn Clock>,
     pub rng: Arc<dyn Rng>,
 }
 
@@ -83,15 +81,17 @@ impl Store {
     async fn upsert(&self, tenant: &TenantId, rule: RecordingRule) -> Result<RecordingRule, Fault> {
         rule.check().map_err(|wrong| Fault::invalid(format!("invalid request: {wrong}")))?;
         let size = serde_json::to_vec(&rule).map_or(usize::MAX, |json| json.len());
-        if size > MAX_RULE_BYTES {
-            return Err(Fault::new(Kind::TooLarge, format!("the rule is larger than {MAX_RULE_BYTES} bytes")));
-        }
         let limits = self.parts.overrides.of(tenant);
+        let max_bytes = limits.max_recording_rule_size_bytes;
+        if max_bytes > 0 && size as u64 > max_bytes {
+            let advice = "shorten it, or raise limits.max_recording_rule_size_bytes";
+            return Err(Fault::new(Kind::TooLarge, format!("the rule has {size} bytes; limit {max_bytes}: {advice}")));
+        }
         if limits.recording_rules.iter().any(|p| p.id == rule.id) {
             return Err(read_only(&rule.id));
         }
         let change = |all: &mut Vec<RecordingRule>| self.insert_or_replace(all, rule.clone(), &limits);
-        self.document(tenant).edit(change).await
+        self.document(tenant).edit_within(write_limit(&limits, &*self.parts.clock), change).await
     }
 
     /// Adds a rule, or replaces its previous version.
@@ -245,7 +245,7 @@ impl RecordingRulesService for RulesRpc {
 
 #[cfg(test)]
 mod tests {
-    use flamestore_clock::SeededRng;
+    use flamestore_clock::{ManualClock, SeededRng};
 
     use super::*;
 
@@ -254,6 +254,7 @@ mod tests {
         RulesRpc::new(RuleParts {
             bucket: bucket.clone(),
             overrides: Arc::new(Overrides::new(limits)),
+            clock: ManualClock::at_nanos(0),
             rng: Arc::new(SeededRng::new(1)),
         })
     }

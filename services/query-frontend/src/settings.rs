@@ -5,19 +5,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use flamestore_clock::Clock;
+use flamestore_limits::{Limits, Overrides};
 use flamestore_model::{Fault, Kind, TenantId};
 use flamestore_objstore::Bucket;
 use flamestore_proto::settings::v1 as wire;
 use flamestore_proto::settings::v1::settings_service_server::SettingsService;
 use flamestore_rpc::{Tenants, to_status};
-use flamestore_storage::document::{Document, EditLocks};
+use flamestore_storage::document::{Document, EditLocks, WriteLimit};
 use serde::{Deserialize, Serialize};
 use tonic::{Request, Response, Status};
-
-/// Maximum number of settings of a tenant.
-pub const MAX_SETTINGS: usize = 1_000;
-/// Maximum size of a setting, in bytes of its name and value.
-pub const MAX_SETTING_BYTES: usize = 64 << 10;
 
 /// The service for the settings of all tenants. Cheap to clone.
 #[derive(Clone)]
@@ -25,6 +22,8 @@ pub struct SettingsRpc(Arc<Store>);
 
 struct Store {
     bucket: Bucket,
+    overrides: Arc<Overrides>,
+    clock: Arc<dyn Clock>,
     locks: EditLocks,
 }
 
@@ -37,8 +36,8 @@ struct Stored {
 type ByName = BTreeMap<String, Stored>;
 
 impl SettingsRpc {
-    pub fn new(bucket: Bucket) -> Self {
-        SettingsRpc(Arc::new(Store { bucket, locks: EditLocks::default() }))
+    pub fn new(bucket: Bucket, overrides: Arc<Overrides>, clock: Arc<dyn Clock>) -> Self {
+        SettingsRpc(Arc::new(Store { bucket, overrides, clock, locks: EditLocks::default() }))
     }
 }
 
@@ -55,8 +54,13 @@ impl Store {
         if setting.name.is_empty() {
             return Err(Fault::invalid("the setting has no name"));
         }
-        if setting.name.len() + setting.value.len() > MAX_SETTING_BYTES {
-            return Err(Fault::invalid(format!("the setting is larger than {MAX_SETTING_BYTES} bytes")));
+        let limits = self.overrides.of(tenant);
+        let (max_settings, max_bytes) = (limits.max_settings, limits.max_setting_size_bytes);
+        let size = setting.name.len() + setting.value.len();
+        if max_bytes > 0 && size as u64 > max_bytes {
+            return Err(Fault::invalid(format!(
+                "the setting has {size} bytes; limit {max_bytes}: shorten it, or raise limits.max_setting_size_bytes"
+            )));
         }
         let change = |all: &mut ByName| {
             match all.get(&setting.name) {
@@ -66,9 +70,10 @@ impl Store {
                         format!("conflicting update of the setting {:?}: read it again before you write", setting.name),
                     ));
                 }
-                None if all.len() >= MAX_SETTINGS => {
+                None if max_settings > 0 && all.len() as u64 >= max_settings => {
                     return Err(Fault::invalid(format!(
-                        "there are {MAX_SETTINGS} settings already: delete some first"
+                        "there are {} settings; limit {max_settings}: delete some first, or raise limits.max_settings",
+                        all.len()
                     )));
                 }
                 _ => {}
@@ -77,7 +82,7 @@ impl Store {
             all.insert(setting.name.clone(), stored);
             Ok(())
         };
-        self.document(tenant).edit(change).await?;
+        self.document(tenant).edit_within(write_limit(&limits, &*self.clock), change).await?;
         Ok(setting)
     }
 
@@ -91,6 +96,11 @@ impl Store {
         };
         self.document(tenant).edit(change).await
     }
+}
+
+/// The limit for changes that add or replace an entry of a document. Deletions have none.
+pub(crate) fn write_limit(limits: &Limits, clock: &dyn Clock) -> WriteLimit {
+    WriteLimit { bytes_per_hour: limits.max_settings_bytes_per_hour, now_ms: clock.now_millis() }
 }
 
 /// The single tenant of a request.
@@ -144,7 +154,13 @@ impl SettingsService for SettingsRpc {
 
 #[cfg(test)]
 mod tests {
+    use flamestore_clock::ManualClock;
+
     use super::*;
+
+    fn service_with(bucket: &Bucket, limits: Limits) -> SettingsRpc {
+        SettingsRpc::new(bucket.clone(), Arc::new(Overrides::new(limits)), ManualClock::at_nanos(0))
+    }
 
     fn setting(name: &str, value: &str, modified_at: i64) -> wire::Setting {
         wire::Setting { name: name.into(), value: value.into(), modified_at }
@@ -153,13 +169,13 @@ mod tests {
     #[tokio::test]
     async fn the_newest_write_wins_for_each_tenant() {
         let bucket = Bucket::in_memory();
-        let service = SettingsRpc::new(bucket.clone());
+        let service = service_with(&bucket, Limits::default());
         let (a, b) = (TenantId::parse("a").unwrap(), TenantId::parse("b").unwrap());
         service.0.set(&a, setting("x", "1", 10)).await.unwrap();
         service.0.set(&a, setting("x", "2", 10)).await.unwrap();
         assert_eq!(service.0.set(&a, setting("x", "3", 9)).await.unwrap_err().kind, Kind::Conflict);
         assert_eq!(service.0.set(&a, setting("", "3", 9)).await.unwrap_err().kind, Kind::Invalid);
-        let again = SettingsRpc::new(bucket);
+        let again = service_with(&bucket, Limits::default());
         assert_eq!(again.0.read(&a).await.unwrap()["x"], Stored { value: "2".into(), modified_at_ms: 10 });
         assert!(again.0.read(&b).await.unwrap().is_empty());
         let (one, other) =
@@ -175,5 +191,21 @@ mod tests {
         again.0.delete(&a, "x").await.unwrap();
         again.0.delete(&a, "x").await.unwrap();
         assert!(again.0.read(&a).await.unwrap().is_empty());
+    }
+
+    #[tokio::test]
+    async fn settings_beyond_lowered_limits_can_be_read_and_deleted() {
+        let (bucket, tenant) = (Bucket::in_memory(), TenantId::parse("a").unwrap());
+        let unlimited = Limits { max_settings: 0, max_setting_size_bytes: 0, ..Limits::default() };
+        let before = service_with(&bucket, unlimited).0;
+        for name in ["x", "y", "z"] {
+            before.set(&tenant, setting(name, &"v".repeat(70_000), 1)).await.unwrap();
+        }
+        let lowered = Limits { max_settings: 1, max_settings_bytes_per_hour: 1, ..Limits::default() };
+        let after = service_with(&bucket, lowered).0;
+        assert!(after.set(&tenant, setting("new", "v", 1)).await.is_err());
+        assert_eq!(after.read(&tenant).await.unwrap(), before.read(&tenant).await.unwrap());
+        after.delete(&tenant, "x").await.unwrap();
+        assert_eq!(after.read(&tenant).await.unwrap().into_keys().collect::<Vec<_>>(), ["y", "z"]);
     }
 }

@@ -54,7 +54,7 @@ table! {
     UnreadableUpload = "unreadable-upload", Unprocessable, Some(Discard::MalformedProfile), [],
         "The body of an upload does not have the declared format.", "send a complete file of that format";
     TooLarge = "too-large", TooLarge, None, [],
-        "A message or a file exceeds a fixed limit.", "send smaller requests";
+        "A message or a file exceeds a size limit.", "send smaller requests";
     NoTenant = "no-tenant", Unauthenticated, None, ["multitenancy_enabled"],
         "The request has no tenant, an invalid one, or several where only one is allowed.",
         "send one tenant in the header X-Scope-OrgID, with letters, digits and !-_.*'()";
@@ -140,6 +140,14 @@ table! {
         "A push would exceed the maximum number of active series of the tenant.", "use fewer label values";
     TooManyRules = "too-many-rules", Limited, None, ["limits.max_recording_rules"],
         "The tenant has the maximum number of recording rules.", "delete a rule first";
+    TooManyChanges = "too-many-changes", Limited, None, ["limits.max_settings_bytes_per_hour"],
+        "The tenant changes its settings or its recording rules too often.", "retry within an hour";
+    TooManyAdHocProfiles = "too-many-adhoc-profiles", Limited, None, ["limits.max_adhoc_profiles"],
+        "The tenant has the maximum number of ad hoc profiles.", "delete one first";
+    AdHocStorageFull = "adhoc-storage-full", Limited, None, ["limits.max_adhoc_storage_bytes"],
+        "An upload would exceed the total size of the ad hoc profiles of the tenant.", "delete some first";
+    TooManyDeletions = "too-many-deletions", Limited, None, ["limits.max_deletion_requests"],
+        "The tenant has the maximum number of stored requests to delete profiles.", "wait until old requests expire";
 
     // Overload and absence.
     Starting = "starting", Unavailable, None, [],
