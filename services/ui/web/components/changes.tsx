@@ -8,7 +8,7 @@ import { location, set } from '../state/location';
 import { look } from '../state/look';
 import { querier, tenant } from '../state/session';
 import { changeColumn, sideColumns } from './change-columns';
-import { FunctionName } from './function-name';
+import { FunctionLink } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { Answer } from './notices';
 import { Segments } from './segments';
@@ -80,9 +80,7 @@ function ChangeTable({ comparison, overTime, fits }: TableProps & { fits(row: Fu
       key: (row) => row.name,
       cell: (row) => (
         <>
-          <button type="button" class="link" onClick={() => set({ fn: row.name })}>
-            <FunctionName name={row.name} />
-          </button>
+          <FunctionLink name={row.name} />
           <span class="change-note">
             <span class="clip" title={describeChange(row, String)}>
               {describeChange(row, shortName)}

@@ -9,27 +9,19 @@ import { querier, tenant } from '../state/session';
 import { changeColumn, sideColumns } from './change-columns';
 import { describeChange, isChange, toneOf } from './changes';
 import { Facts } from './facts';
-import { FunctionName } from './function-name';
+import { FunctionLink } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { Answer } from './notices';
 
 /** A caller or callee has a colour if it accounts for more than this part of the function's change. */
 const NOTABLE_PART = 0.1;
 
-function Open({ name }: { name: string }) {
-  return (
-    <button type="button" class="link" onClick={() => set({ fn: name })}>
-      <FunctionName name={name} />
-    </button>
-  );
-}
-
 function Calls({ of, row, type }: { of: 'callers' | 'callees'; row: FunctionChange; type: ProfileType }) {
   const title = of === 'callers' ? 'Callers' : 'Callees';
   const least = isChange(row) ? NOTABLE_PART * Math.abs(row.change) : Number.POSITIVE_INFINITY;
   const tone = ({ change }: Call) => (Math.abs(change) <= least ? 'quiet' : change > 0 ? 'grew' : 'shrank');
   const columns: Column<Call>[] = [
-    { id: 'name', title: 'Function', key: (call) => call.name, cell: (call) => <Open name={call.name} /> },
+    { id: 'name', title: 'Function', key: (call) => call.name, cell: (call) => <FunctionLink name={call.name} /> },
     changeColumn('change', 'Change', type, (call) => call, tone),
     ...sideColumns<Call>(type, (call) => call),
   ];
@@ -80,7 +72,7 @@ function Details({ row, type }: { row: FunctionChange; type: ProfileType }) {
           <ul class="folded">
             {row.folded.map((name) => (
               <li key={name}>
-                <Open name={name} />
+                <FunctionLink name={name} />
               </li>
             ))}
             {row.foldedCount > row.folded.length && <li class="quiet">{row.foldedCount - row.folded.length} more</li>}

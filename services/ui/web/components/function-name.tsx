@@ -1,4 +1,5 @@
 import { functionEnd } from '../flame/names';
+import { set } from '../state/location';
 
 /** A whole name on one line. If it lacks room, the arguments are cut first, and then the beginning of the path. */
 export function FunctionName({ name }: { name: string }) {
@@ -10,5 +11,14 @@ export function FunctionName({ name }: { name: string }) {
       </span>
       {end < name.length && <span class="name-tail">{name.slice(end)}</span>}
     </span>
+  );
+}
+
+/** A name that opens the details of its function. */
+export function FunctionLink({ name }: { name: string }) {
+  return (
+    <button type="button" class="link" onClick={() => set({ fn: name })}>
+      <FunctionName name={name} />
+    </button>
   );
 }

@@ -2,9 +2,8 @@ import type { FunctionRow, Selection } from '../api/querier';
 import type { Unit } from '../query/profile-type';
 import { formatShare, formatValue } from '../query/units';
 import { useLoad } from '../state/load';
-import { set } from '../state/location';
 import { querier } from '../state/session';
-import { FunctionName } from './function-name';
+import { FunctionLink } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { Answer } from './notices';
 
@@ -54,11 +53,7 @@ export function Functions({ selection, unit, question, search }: Props) {
                 id: 'name',
                 title: 'Function',
                 key: (row) => row.name,
-                cell: (row) => (
-                  <button type="button" class="link" onClick={() => set({ fn: row.name })}>
-                    <FunctionName name={row.name} />
-                  </button>
-                ),
+                cell: (row) => <FunctionLink name={row.name} />,
               },
               amount('self', 'Self'),
               amount('total', 'Total'),
