@@ -1,6 +1,14 @@
 /** Tests share one filled server, and fail on anything that a browser complains about. */
 
-import { type BrowserContext, test as base, expect, type Page } from '@playwright/test';
+import AxeBuilder from '@axe-core/playwright';
+import {
+  type BrowserContext,
+  test as base,
+  expect,
+  type Page,
+  type PlaywrightWorkerOptions,
+  type WorkerFixture,
+} from '@playwright/test';
 import { fill, fillWithDemo, type Server, start } from './server';
 
 export { expect };
@@ -29,28 +37,39 @@ export function watch(context: BrowserContext, url: string, allowed: readonly nu
   return problems;
 }
 
-/** Profiles of any age are taken. Those of `search` are sampled, in name: nearly all are kept. */
-const LIMITS = `
+/** The server takes profiles of any age, at any rate. */
+export const WIDE_LIMITS = `
 limits:
   reject_older_than: 0s
   ingestion_rate_mb: 1000
   ingestion_burst_size_mb: 1000
+`;
+
+/** Profiles of `search` are sampled, in name: nearly all are kept. */
+const LIMITS = `${WIDE_LIMITS}
   distributor_usage_groups:
     batch: '{service_name="search"}'
   distributor_sampling:
     usage_groups: { batch: { probability: 0.999999999 } }
 `;
 
-export const test = base.extend<{ sound: undefined }, { server: Server }>({
-  server: [
+type ServerFixture = [WorkerFixture<Server, PlaywrightWorkerOptions>, { scope: 'worker'; timeout: number }];
+
+/** The fixture of a server that the tests of a worker share. */
+export function sharedServer(configuration: string, prepare?: (url: string) => Promise<void>): ServerFixture {
+  return [
     async ({ browserName: _ }, use) => {
-      const server = await start([], LIMITS);
-      await fill(server.url);
+      const server = await start([], configuration);
+      await prepare?.(server.url);
       await use(server);
       await server.stop();
     },
     { scope: 'worker', timeout: 300_000 },
-  ],
+  ];
+}
+
+export const test = base.extend<{ sound: undefined }, { server: Server }>({
+  server: sharedServer(LIMITS, fill),
   baseURL: async ({ server }, use) => use(server.url),
   sound: [
     async ({ context, server }, use) => {
@@ -64,14 +83,7 @@ export const test = base.extend<{ sound: undefined }, { server: Server }>({
 
 /** Tests on a day of the demo's history: real programs, several pods, noise and a deploy. The clock stands at its end. */
 export const demoTest = test.extend<object, { end: number }>({
-  server: [
-    async ({ browserName: _ }, use) => {
-      const server = await start([], LIMITS);
-      await use(server);
-      await server.stop();
-    },
-    { scope: 'worker', timeout: 300_000 },
-  ],
+  server: sharedServer(LIMITS),
   end: [async ({ server }, use) => use(await fillWithDemo(server.url)), { scope: 'worker', timeout: 600_000 }],
   context: async ({ context, end }, use) => {
     await context.clock.setFixedTime(end);
@@ -82,6 +94,14 @@ export const demoTest = test.extend<object, { end: number }>({
 /** Waits until no part of the page is loading. */
 export async function loaded(page: Page) {
   await expect(page.locator('[aria-busy="true"], .answer.stale')).toHaveCount(0);
+}
+
+/** The serious problems of accessibility on a page. */
+export async function barriers(page: Page): Promise<string[]> {
+  // Further rows are alike, and checking hundreds of them takes long.
+  const { violations } = await new AxeBuilder({ page }).exclude('tbody tr:nth-child(n+16)').analyze();
+  const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
+  return serious.map(({ id, nodes }) => `${id}: ${nodes.map((n) => n.html).join('\n')}`);
 }
 
 /** The body of the next call of a method. */

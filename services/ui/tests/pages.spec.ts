@@ -2,10 +2,9 @@
 
 import { copyFileSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import AxeBuilder from '@axe-core/playwright';
 import type { APIRequestContext, Page, Request } from '@playwright/test';
 import { DEPLOY } from '../web/demo/fleet';
-import { demoTest, expect, loaded, test } from './fixtures';
+import { barriers, demoTest, expect, loaded, test } from './fixtures';
 import { CPU } from './server';
 
 const DOCS = resolve(import.meta.dirname, '../../../docs');
@@ -66,10 +65,7 @@ for (const [name, { path, ready }] of Object.entries(PAGES)) {
       await page.goto(address);
       await expect(page.locator(ready).first()).toBeVisible();
       await settled(page);
-      // Further rows are alike, and checking hundreds of them takes long.
-      const { violations } = await new AxeBuilder({ page }).exclude('tbody tr:nth-child(n+16)').analyze();
-      const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
-      expect(serious.map(({ id, nodes }) => `${id}: ${nodes.map((n) => n.html).join('\n')}`)).toEqual([]);
+      expect(await barriers(page)).toEqual([]);
       for (const [kind, [width, height]] of Object.entries(WIDTHS)) {
         await page.setViewportSize({ width, height });
         const overflow = () =>

@@ -1,33 +1,18 @@
 /** Tests that push their own profiles, whose rates and levels are worked out by hand. */
 
 import type { Locator, Page } from '@playwright/test';
-import { test as base, expect, loaded } from './fixtures';
-import { CPU, push, type Server, start } from './server';
+import { test as base, expect, loaded, sharedServer, WIDE_LIMITS } from './fixtures';
+import { CPU, push, type Server } from './server';
 
 export const HEAP = 'memory:inuse_space:bytes::';
 export const [MINUTE, HOUR, DAY] = [60, 3600, 86400];
 /** A whole hour three days ago, in seconds. */
 export const T0 = Math.floor(Date.now() / 1000 / HOUR) * HOUR - 3 * DAY;
 
-const LIMITS = `
-limits:
-  reject_older_than: 0s
-  ingestion_rate_mb: 1000
-  ingestion_burst_size_mb: 1000
-`;
 const PUSHES_AT_ONCE = 32;
 
 /** The tests share a server that starts empty. Each uses services or times of its own. */
-export const test = base.extend<object, { server: Server }>({
-  server: [
-    async ({ browserName: _ }, use) => {
-      const server = await start([], LIMITS);
-      await use(server);
-      await server.stop();
-    },
-    { scope: 'worker', timeout: 300_000 },
-  ],
-});
+export const test = base.extend<object, { server: Server }>({ server: sharedServer(WIDE_LIMITS) });
 
 export interface Profile {
   /** As `/ingest` takes it: `shop.cpu{pod=a}`. */
