@@ -22,7 +22,8 @@ async function proxy(
     if (!path.startsWith(prefix)) {
       outgoing.writeHead(404).end();
     } else if (authorization && api && incoming.headers.authorization !== authorization) {
-      outgoing.writeHead(401, { 'Content-Type': 'text/plain' }).end('who are you?');
+      const challenge = `${authorization.split(' ')[0]} realm="proxy"`;
+      outgoing.writeHead(401, { 'Content-Type': 'text/plain', 'WWW-Authenticate': challenge }).end('who are you?');
     } else {
       const forwarded = ask(
         new URL(path.slice(prefix.length) || '/', target),
@@ -41,12 +42,17 @@ async function proxy(
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}${prefix}/`, server };
 }
 
-test('a login is asked for, kept in the browser, and in no address', async ({ browser, server }) => {
+test('the login of a proxy is asked for, and is in no address and no storage', async ({ browser, server }) => {
   const front = await proxy(server.url, { authorization: 'Bearer s3cret' });
   const context = await browser.newContext({ baseURL: front.url });
   const problems = watch(context, front.url, [401]);
   const page = await context.newPage();
   await page.goto('');
+  // Earlier versions stored the header.
+  await page.evaluate(() => localStorage.setItem('flamestore', '{"theme":"dark","authorization":"Bearer s3cret"}'));
+  await page.reload();
+  await expect(page.locator('html')).toHaveAttribute('data-theme', 'dark');
+  expect(await page.evaluate(() => localStorage.getItem('flamestore'))).toBe('{"theme":"dark"}');
   await page.getByLabel('Log in with').selectOption('bearer');
   await page.getByRole('textbox', { name: 'Token' }).fill('wrong');
   await page.getByRole('button', { name: 'Continue' }).click();
@@ -55,10 +61,19 @@ test('a login is asked for, kept in the browser, and in no address', async ({ br
   await page.getByRole('button', { name: 'Continue' }).click();
   await expect(page.locator('.service').first()).toBeVisible();
   expect(page.url()).not.toContain('s3cret');
-  await page.reload();
-  await expect(page.locator('.service').first()).toBeVisible();
+  expect(JSON.stringify(await context.storageState())).not.toContain('s3cret');
   expect(problems).toEqual([]);
   await context.close();
+  front.server.close();
+});
+
+test('the browser answers the Basic challenge of a proxy', async ({ browser, server }) => {
+  const front = await proxy(server.url, { authorization: `Basic ${btoa('ann:s3cret')}` });
+  const page = await browser.newPage({ httpCredentials: { username: 'ann', password: 's3cret' } });
+  await page.goto(front.url);
+  await expect(page.locator('.service').first()).toBeVisible();
+  await expect(page.getByRole('dialog')).toHaveCount(0);
+  await page.close();
   front.server.close();
 });
 

@@ -1,16 +1,18 @@
 import { useEffect } from 'preact/hooks';
 import { Header } from './components/header';
-import { Login } from './components/login';
+import { TenantDialog } from './components/tenant-dialog';
 import { AdhocPage } from './pages/adhoc';
 import { Bench } from './pages/bench';
 import { Compare } from './pages/compare';
 import { Difference } from './pages/diff';
 import { Explore } from './pages/explore';
 import { Labels } from './pages/labels';
+import { LoginPage } from './pages/login';
+import { NoReader, NoTenant } from './pages/no-access';
 import { Services } from './pages/services';
 import { StatusPage } from './pages/status';
 import { href, location, type Page } from './state/location';
-import { askLogin } from './state/session';
+import { askLogin, identity, mayOpen, tenant, tenantAllowed } from './state/session';
 
 const TITLES: Partial<Record<Page, string>> = {
   '': 'Services',
@@ -20,7 +22,11 @@ const TITLES: Partial<Record<Page, string>> = {
 };
 
 function Content() {
-  switch (location.value.page) {
+  const { page } = location.value;
+  if (!mayOpen(page)) return <NoReader />;
+  // Status has parts that need no tenant.
+  if (!tenantAllowed.value && page !== 'status') return <NoTenant />;
+  switch (page) {
     case '':
       return <Services />;
     case 'explore':
@@ -52,7 +58,11 @@ function Content() {
 }
 
 export function App() {
-  const title = TITLES[location.value.page];
+  const { page } = location.value;
+  const { authEnabled, method } = identity.value;
+  const allowed = mayOpen(page) && (tenantAllowed.value || !tenant.value);
+  const login = authEnabled && !method && (askLogin.value || !allowed);
+  const title = login ? 'Log in' : TITLES[page];
   useEffect(() => {
     document.title = title ? `${title} · Flamestore` : 'Flamestore';
   }, [title]);
@@ -61,11 +71,11 @@ export function App() {
       <button type="button" class="skip" onClick={() => document.getElementById('content')?.focus()}>
         To the content
       </button>
-      <Header />
+      <Header login={login} />
       <main id="content" tabIndex={-1}>
-        <Content />
+        {login ? <LoginPage optional={allowed} /> : <Content />}
       </main>
-      {askLogin.value && <Login />}
+      {askLogin.value && !authEnabled && <TenantDialog />}
     </>
   );
 }

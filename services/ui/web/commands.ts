@@ -1,17 +1,42 @@
-/** Commands for a shell that ask what a page asks. They name the tenant, and never a login. */
+/** Commands for a shell that ask what a page asks. They name the tenant, and read secrets from the environment. */
 
 import { type Selection, selectMerge } from './api/querier';
-import { tenant } from './state/session';
+import { identity, tenant } from './state/session';
 
-function quoted(text: string): string {
+export function quoted(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
-const server = () => new URL('./', document.baseURI).href.replace(/\/$/, '');
+export const server = () => new URL('./', document.baseURI).href.replace(/\/$/, '');
+
+/** The options of curl for the credential, and the variables that the user must set for curl and for flamectl. */
+export function credential(): { options: string; curl: string; flamectl: string } | undefined {
+  const { method, name } = identity.value;
+  if (!method) return undefined;
+  if (method === 'certificate') {
+    const variables = 'FLAMESTORE_TLS_CERT and FLAMESTORE_TLS_KEY';
+    return {
+      options: '--cert "$FLAMESTORE_TLS_CERT" --key "$FLAMESTORE_TLS_KEY"',
+      curl: variables,
+      flamectl: variables,
+    };
+  }
+  const flamectl = 'FLAMESTORE_TOKEN, or FLAMESTORE_BASIC_AUTH to name:password';
+  // Basic takes the password and the token of a credential. A header comes from a proxy, and usually has a JWT.
+  return method === 'session'
+    ? {
+        options: `-u ${quoted(name)}:"$FLAMESTORE_SECRET"`,
+        curl: 'FLAMESTORE_SECRET to your password or token',
+        flamectl,
+      }
+    : { options: '-H "Authorization: Bearer $FLAMESTORE_TOKEN"', curl: 'FLAMESTORE_TOKEN', flamectl };
+}
 
 function call(method: string, body: object): string {
+  const login = credential();
   return [
     `curl -s ${quoted(`${server()}/querier.v1.QuerierService/${method}`)}`,
+    ...(login ? [login.options] : []),
     ...(tenant.value ? [`-H ${quoted(`X-Scope-OrgID: ${tenant.value}`)}`] : []),
     "-H 'Content-Type: application/json'",
     `-d ${quoted(JSON.stringify(body))}`,

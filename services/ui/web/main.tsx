@@ -1,7 +1,9 @@
 import { effect } from '@preact/signals';
 import { render } from 'preact';
 import { App } from './app';
+import { Problem } from './components/notices';
 import { interceptLinks } from './state/location';
+import { startSession } from './state/login';
 import { scheme } from './state/session';
 import { keepZonesInAddress, refreshByClock, refreshByNavigation } from './state/time';
 import './style/tokens.css';
@@ -14,6 +16,7 @@ import './style/services.css';
 import './style/comparison.css';
 import './style/adhoc.css';
 import './style/status.css';
+import './style/login.css';
 
 effect(() => {
   document.documentElement.dataset.theme = scheme.value;
@@ -23,4 +26,15 @@ keepZonesInAddress();
 refreshByNavigation();
 refreshByClock();
 const root = document.getElementById('app');
-if (root) render(<App />, root);
+if (root) {
+  startSession().then(
+    () => render(<App />, root),
+    (error: Error) =>
+      render(
+        <main>
+          <Problem error={error} retry={() => window.location.reload()} />
+        </main>,
+        root,
+      ),
+  );
+}

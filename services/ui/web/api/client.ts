@@ -27,7 +27,8 @@ export class Client {
     /** The address of the server; ends with a slash. */
     readonly base: string,
     private readonly credentials: () => Credentials,
-    private readonly onUnauthorized: () => void = () => {},
+    /** Is told of each 401 and 403. */
+    private readonly onRefused: (status: number) => void = () => {},
   ) {}
 
   async call(method: string, message: unknown, signal?: AbortSignal): Promise<Answer> {
@@ -66,7 +67,7 @@ export class Client {
       );
     }
     if (response.ok) return response;
-    if (response.status === 401) this.onUnauthorized();
+    if (response.status === 401 || response.status === 403) this.onRefused(response.status);
     throw await failure(response);
   }
 }

@@ -81,30 +81,31 @@ function shares(answer: unknown): Map<string, number> {
   return new Map(list(fields(answer).shards, fields).map(({ id, share }) => [string(id), number(share)]));
 }
 
+/** Returns `null` if this port lacks the page: the process has no such role, or only its admin port has the page. */
+async function optional<T>(answer: Promise<T>): Promise<T | null> {
+  try {
+    return await answer;
+  } catch (e) {
+    if (e instanceof ApiError && e.status === 404) return null;
+    throw e;
+  }
+}
+
 export class Status {
   constructor(private readonly client: Client) {}
-
-  /** `undefined` if this process has no such page, because it lacks the role. */
-  private async optional(path: string, signal?: AbortSignal): Promise<unknown> {
-    try {
-      return await this.client.json(path, signal);
-    } catch (e) {
-      if (e instanceof ApiError && e.status === 404) return undefined;
-      throw e;
-    }
-  }
 
   async build(signal?: AbortSignal): Promise<Build> {
     const data = fields(fields(await this.client.json('api/v1/status/buildinfo', signal)).data);
     return { version: string(data.version), revision: string(data.revision), branch: string(data.branch) };
   }
 
-  async metrics(signal?: AbortSignal): Promise<Reading> {
-    return { samples: parseMetrics(await this.client.text('metrics', signal)), at: Date.now() };
+  async metrics(signal?: AbortSignal): Promise<Reading | null> {
+    const text = await optional(this.client.text('metrics', signal));
+    return text === null ? null : { samples: parseMetrics(text), at: Date.now() };
   }
 
-  changedSettings(signal?: AbortSignal): Promise<string> {
-    return this.client.text('api/v1/status/config/diff', signal);
+  changedSettings(signal?: AbortSignal): Promise<string | null> {
+    return optional(this.client.text('api/v1/status/config/diff', signal));
   }
 
   async limits(signal?: AbortSignal): Promise<[string, string][]> {
@@ -115,9 +116,9 @@ export class Status {
     ]);
   }
 
-  async blocks(signal?: AbortSignal): Promise<Block[] | undefined> {
-    const answer = await this.optional('api/v1/blocks', signal);
-    if (answer === undefined) return undefined;
+  async blocks(signal?: AbortSignal): Promise<Block[] | null> {
+    const answer = await optional(this.client.json('api/v1/blocks', signal));
+    if (answer === null) return null;
     return list(fields(answer).blocks, (one) => {
       const b = fields(one);
       return {
@@ -133,9 +134,9 @@ export class Status {
     });
   }
 
-  async retention(signal?: AbortSignal): Promise<Retention | undefined> {
-    const answer = await this.optional('api/v1/retention/plan', signal);
-    if (answer === undefined) return undefined;
+  async retention(signal?: AbortSignal): Promise<Retention | null> {
+    const answer = await optional(this.client.json('api/v1/retention/plan', signal));
+    if (answer === null) return null;
     const plan = fields(answer);
     return {
       enabled: plan.enabled !== false,
@@ -147,12 +148,13 @@ export class Status {
     };
   }
 
-  async members(signal?: AbortSignal): Promise<{ now: number; members: Member[] }> {
+  async members(signal?: AbortSignal): Promise<{ now: number; members: Member[] } | null> {
     const ask = (path: string) => this.client.json(`${path}?format=json`, signal);
-    const [answer, ...rings] = await Promise.all([
-      ask('memberlist'),
-      ...Object.entries(RINGS).map(async ([role, path]) => [role, shares(await ask(path))] as const),
-    ]);
+    const answer = await optional(ask('memberlist'));
+    if (answer === null) return null;
+    const rings = await Promise.all(
+      Object.entries(RINGS).map(async ([role, path]) => [role, shares(await ask(path))] as const),
+    );
     const byRole = new Map(rings);
     const members = list(fields(answer).shards, (one): Member => {
       const m = fields(one);

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { Selection } from '../api/querier';
+import { credential, curl, flamectl } from '../commands';
 import { arranged } from '../flame/arrange';
 import type { FlameGraph } from '../flame/graph';
 import type { Unit } from '../query/profile-type';
@@ -70,8 +71,9 @@ export function ExportMenu(props: Props) {
     });
   const copied = (what: 'curl' | 'flamectl') =>
     act(async () => {
-      const commands = await import('../commands');
-      return selection && (await copy(commands[what](selection, baseline))) ? 'Copied' : 'Could not copy';
+      if (!selection || !(await copy({ curl, flamectl }[what](selection, baseline)))) return 'Could not copy';
+      const variables = credential()?.[what];
+      return variables ? `Copied. Set ${variables}.` : 'Copied';
     });
   return (
     <Popover button="Export" align="end">

@@ -1,6 +1,7 @@
 import { useEffect, useRef } from 'preact/hooks';
 import { href, location, type Page } from '../state/location';
-import { askLogin, preferences, setPreferences, type Theme, tenant } from '../state/session';
+import { mayOpen, preferences, setPreferences, type Theme } from '../state/session';
+import { Account } from './account';
 import { Icon } from './icon';
 
 const PAGES: readonly [Page, string][] = [
@@ -28,7 +29,9 @@ function carried(page: Page): URLSearchParams {
   return next;
 }
 
-export function Header() {
+/** Above the login page, the header has no pages and no account. */
+export function Header({ login }: { login: boolean }) {
+  const pages = login ? [] : PAGES.filter(([page]) => mayOpen(page));
   const theme = THEMES[preferences.value.theme];
   const { page: current } = location.value;
   const nav = useRef<HTMLElement>(null);
@@ -44,18 +47,15 @@ export function Header() {
         <img src="./icon.svg" alt="" width="22" height="22" />
         Flamestore
       </a>
-      <nav aria-label="Pages" ref={nav}>
-        {PAGES.map(([page, title]) => (
+      <nav aria-label="Pages" ref={nav} hidden={pages.length === 0}>
+        {pages.map(([page, title]) => (
           <a key={page} href={href(page, carried(page))} data-page aria-current={current === page ? 'page' : undefined}>
             {title}
           </a>
         ))}
       </nav>
       <span class="fill" />
-      <button type="button" class="control" title="Tenant and login" onClick={() => (askLogin.value = true)}>
-        <Icon name="person" />
-        <span class="clip">{tenant.value || 'Tenant'}</span>
-      </button>
+      {!login && <Account />}
       <button
         type="button"
         class="control icon"

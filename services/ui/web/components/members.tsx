@@ -21,37 +21,40 @@ export function Members({ status }: { status: Status }) {
     await status.forget(member.id);
     found.retry();
   };
+  if (found.data === null) return null;
   return (
     <Card title="Members" wide>
       <Answer of={found}>
-        {({ now, members }) => (
-          <Table
-            caption="Processes of the cluster"
-            head={['Member', 'State', 'Roles and ring shares', 'Zone', 'Version', 'Up for', 'Heartbeat', '']}
-            rows={members.map((member) => [
-              <span key="id" class="wrap">
-                <strong>{member.id}</strong> <span class="quiet">{member.address}</span>
-              </span>,
-              <span key="state" class={`badge ${member.healthy ? 'good' : 'bad'}`}>
-                {member.healthy ? member.state.toLowerCase() : 'unhealthy'}
-              </span>,
-              <span key="roles" class="wrap">
-                {member.roles
-                  .map(({ name, share }) => (share === undefined ? name : `${name} ${formatShare(share, 1)}`))
-                  .join(', ')}
-              </span>,
-              member.zone || '–',
-              member.version,
-              roughly(now - member.startedAt),
-              `${roughly(now - member.heartbeatAt)} ago`,
-              members.length > 1 && (
-                <Confirm action="Forget" label={`Forget ${member.id}`} run={() => forget(member)}>
-                  {consequences(member)}
-                </Confirm>
-              ),
-            ])}
-          />
-        )}
+        {(table) =>
+          table && (
+            <Table
+              caption="Processes of the cluster"
+              head={['Member', 'State', 'Roles and ring shares', 'Zone', 'Version', 'Up for', 'Heartbeat', '']}
+              rows={table.members.map((member) => [
+                <span key="id" class="wrap">
+                  <strong>{member.id}</strong> <span class="quiet">{member.address}</span>
+                </span>,
+                <span key="state" class={`badge ${member.healthy ? 'good' : 'bad'}`}>
+                  {member.healthy ? member.state.toLowerCase() : 'unhealthy'}
+                </span>,
+                <span key="roles" class="wrap">
+                  {member.roles
+                    .map(({ name, share }) => (share === undefined ? name : `${name} ${formatShare(share, 1)}`))
+                    .join(', ')}
+                </span>,
+                member.zone || '–',
+                member.version,
+                roughly(table.now - member.startedAt),
+                `${roughly(table.now - member.heartbeatAt)} ago`,
+                table.members.length > 1 && (
+                  <Confirm action="Forget" label={`Forget ${member.id}`} run={() => forget(member)}>
+                    {consequences(member)}
+                  </Confirm>
+                ),
+              ])}
+            />
+          )
+        }
       </Answer>
     </Card>
   );

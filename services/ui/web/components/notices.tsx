@@ -2,11 +2,13 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { ApiError } from '../api/client';
 import type { Loaded } from '../state/load';
+import { identity } from '../state/session';
 
 /** Advice for the user about an error. */
 function advice(error: Error): string {
   if (!(error instanceof ApiError)) return '';
-  if (error.status === 401) return 'Log in, or choose a tenant, with the button at the top right.';
+  if (error.status === 401 && !identity.value.method)
+    return 'Log in, or choose a tenant, with the button at the top right.';
   if (error.status === 429 || error.status === 503) return 'The server is busy. Try again in a moment.';
   if (error.status === 504) return 'Try a shorter time range, or more filters.';
   return '';

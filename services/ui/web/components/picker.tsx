@@ -97,7 +97,7 @@ export function OptionList({ label, options, value, placeholder = 'Search', free
           </>
         ))}
       </div>
-      {shown.length === 0 && <p class="quiet pad">{loading ? 'Loading…' : 'Nothing fits.'}</p>}
+      {shown.length === 0 && <p class="quiet pad">{loading ? 'Loading…' : free ? 'Type a value.' : 'Nothing fits.'}</p>}
       {fitting.length > MOST_SHOWN && (
         <p class="quiet pad">{fitting.length - MOST_SHOWN} more: type to narrow the list.</p>
       )}
@@ -105,7 +105,7 @@ export function OptionList({ label, options, value, placeholder = 'Search', free
   );
 }
 
-interface Props extends Omit<ListProps, 'placeholder'> {
+interface Props extends ListProps {
   /** The text of the button; default: the title of the chosen option. */
   text?: string | undefined;
   prefix?: string;

@@ -45,16 +45,19 @@ function useRate(reading: Reading, name: string): string {
   return `${formatCount(grown / ((reading.at - earlier.at) / 1000))}/s`;
 }
 
+export function buildFacts({ version, revision, branch }: Build): (readonly [string, string])[] {
+  const source = [revision, branch].filter((part) => part && part !== 'unknown').join(' on ');
+  return [['Version', version], ...(source ? [['Revision', source] as const] : [])];
+}
+
 export function ServerFacts({ build, reading }: { build: Build; reading: Reading }) {
   const { samples } = reading;
   const rate = useRate(reading, RECEIVED);
   const started = sum(samples, 'process_start_time_seconds') * 1000;
-  const revision = [build.revision, build.branch].filter((part) => part && part !== 'unknown').join(' on ');
   return (
     <Facts
       of={[
-        ['Version', build.version],
-        ...(revision ? [['Revision', revision] as const] : []),
+        ...buildFacts(build),
         ['Up since', formatInstant(started, utc.value)],
         ['Memory', formatBytes(sum(samples, 'process_resident_memory_bytes'))],
         ['Profiles coming in', rate],

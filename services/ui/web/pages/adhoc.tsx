@@ -11,7 +11,7 @@ import { formatValue } from '../query/units';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
 import { defaultNodes } from '../state/look';
-import { client, tenant, utc } from '../state/session';
+import { client, may, tenant, utc } from '../state/session';
 
 const NODES = 16384;
 const MOST_BYTES = 32 * 1024 * 1024;
@@ -102,9 +102,11 @@ function Uploads({ uploads, id, against, remove }: UploadsProps) {
               Compare
             </button>
           )}
-          <Confirm action="Delete" label={`Delete ${one.name}`} run={() => remove(one.id)}>
-            {one.name} is deleted for everybody who has a link to it.
-          </Confirm>
+          {may('editor') && (
+            <Confirm action="Delete" label={`Delete ${one.name}`} run={() => remove(one.id)}>
+              {one.name} is deleted for everybody who has a link to it.
+            </Confirm>
+          )}
         </li>
       ))}
     </ul>
@@ -131,13 +133,17 @@ export function AdhocPage() {
   return (
     <div class="adhoc">
       <aside class="card">
-        <Drop
-          adhoc={adhoc}
-          onDone={(uploaded) => {
-            uploads.retry();
-            set({ id: uploaded, with: null, type: null, focus: null });
-          }}
-        />
+        {may('editor') ? (
+          <Drop
+            adhoc={adhoc}
+            onDone={(uploaded) => {
+              uploads.retry();
+              set({ id: uploaded, with: null, type: null, focus: null });
+            }}
+          />
+        ) : (
+          <p class="quiet pad">Uploads need the role editor.</p>
+        )}
         <Answer of={uploads}>{(data) => <Uploads uploads={data} id={id} against={against} remove={remove} />}</Answer>
       </aside>
       <section class="card" aria-label="Flame graph">
@@ -174,7 +180,10 @@ export function AdhocPage() {
         ) : (
           <div class="empty">
             <h1>Look into a file</h1>
-            <p>Drop a profile, or choose one that was uploaded before. Two of them can be compared.</p>
+            <p>
+              {may('editor') ? 'Drop a profile, or choose one' : 'Choose a profile'} that was uploaded before. Two of
+              them can be compared.
+            </p>
           </div>
         )}
       </section>

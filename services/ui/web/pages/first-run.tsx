@@ -1,48 +1,12 @@
 import { useRef, useState } from 'preact/hooks';
-import { CopyButton } from '../components/frame-actions';
 import { Problem } from '../components/notices';
 import { RangePicker } from '../components/range-picker';
+import { SendProfiles } from '../components/send-profiles';
 import type { Push } from '../demo/push';
 import { formatInstant } from '../query/time';
 import { useLoad } from '../state/load';
-import { client, querier, tenant, utc } from '../state/session';
+import { client, may, querier, tenant, utc } from '../state/session';
 import { refresh, setSpan } from '../state/time';
-
-/** What to paste to send profiles to this server, and to the tenant that is chosen. */
-function commands(): { title: string; text: string }[] {
-  const server = new URL('./', document.baseURI).href.replace(/\/$/, '');
-  const id = tenant.value;
-  return [
-    {
-      title: 'Try it with curl',
-      text: `printf 'main;work 30\\nmain;idle 5\\n' | curl -sS --data-binary @-${id && ` -H 'X-Scope-OrgID: ${id}'`} "${server}/ingest?name=demo.cpu&format=folded&from=$(($(date +%s) - 10))&until=$(date +%s)"`,
-    },
-    {
-      title: 'A Go service, with github.com/grafana/pyroscope-go',
-      text: `pyroscope.Start(pyroscope.Config{ApplicationName: "my-service", ServerAddress: "${server}"${id && `, TenantID: "${id}"`}})`,
-    },
-    {
-      title: 'A Python service, with pyroscope-io',
-      text: `import pyroscope\npyroscope.configure(application_name="my-service", server_address="${server}"${id && `, tenant_id="${id}"`})`,
-    },
-    {
-      title: 'Everything on a Linux machine, with Grafana Alloy',
-      text: [
-        'discovery.process "all" { }',
-        'pyroscope.ebpf "all" {',
-        '  targets    = discovery.process.all.targets',
-        '  forward_to = [pyroscope.write.flamestore.receiver]',
-        '}',
-        'pyroscope.write "flamestore" {',
-        '  endpoint {',
-        `    url = "${server}"`,
-        ...(id ? [`    headers = {"X-Scope-OrgID" = "${id}"}`] : []),
-        '  }',
-        '}',
-      ].join('\n'),
-    },
-  ];
-}
 
 async function recording(url: URL): Promise<Blob> {
   const answer = await fetch(url);
@@ -118,18 +82,11 @@ export function FirstRun() {
     <div class="first-run">
       <h1>No profiles yet</h1>
       <p>
-        Point an SDK, Grafana Alloy or an OpenTelemetry collector to this server, or look around with demo data first.
+        Point an SDK, Grafana Alloy or an OpenTelemetry collector to this server
+        {may('writer') && ', or look around with demo data first'}.
       </p>
-      <Demo key={tenant.value} />
-      <h2>Send profiles</h2>
-      {commands().map(({ title, text }) => (
-        <section key={title}>
-          <h3>
-            {title} <CopyButton text={text} />
-          </h3>
-          <pre>{text}</pre>
-        </section>
-      ))}
+      {may('writer') && <Demo key={tenant.value} />}
+      <SendProfiles />
       <button type="button" onClick={refresh}>
         Look again
       </button>

@@ -1,20 +1,22 @@
-/** The state that this browser keeps and no address has: login, theme. The tenant is in both. */
+/** The state that no address has: identity and preferences. The tenant is in both. No secret is stored. */
 
 import { computed, signal } from '@preact/signals';
 import { Client } from '../api/client';
 import { Querier } from '../api/querier';
+import { chooseTenant, hasTenant, type Role, UNRESTRICTED } from '../api/session';
 import type { Scheme } from '../flame/colors';
-import { base, location } from './location';
+import { base, location, type Page } from './location';
 
 export type Theme = 'auto' | 'light' | 'dark';
 
 interface Preferences {
   theme: Theme;
   utc: boolean;
+  /** The credential to which the preferences below belong. */
+  user: string;
   tenant: string;
   /** Tenants that were chosen before, the last one first. */
   tenants: string[];
-  authorization: string;
   /** An address with `{trace}`, `{span}` or `{profile}` in it. */
   traceLink: string;
   /** The address of a Grafana, and the UID of its Pyroscope data source. */
@@ -23,12 +25,13 @@ interface Preferences {
 }
 
 const KEY = 'flamestore';
+const MOST_TENANTS = 20;
 const DEFAULTS: Preferences = {
   theme: 'auto',
   utc: false,
+  user: '',
   tenant: '',
   tenants: [],
-  authorization: '',
   traceLink: '',
   grafana: '',
   grafanaSource: '',
@@ -36,7 +39,10 @@ const DEFAULTS: Preferences = {
 
 function load(): Preferences {
   try {
-    return { ...DEFAULTS, ...(JSON.parse(localStorage.getItem(KEY) ?? '{}') as Partial<Preferences>) };
+    // Earlier versions stored an Authorization header.
+    const { authorization, ...stored } = JSON.parse(localStorage.getItem(KEY) ?? '{}');
+    if (authorization !== undefined) localStorage.setItem(KEY, JSON.stringify(stored));
+    return { ...DEFAULTS, ...(stored as Partial<Preferences>) };
   } catch {
     return DEFAULTS;
   }
@@ -53,10 +59,37 @@ export function setPreferences(changes: Partial<Preferences>) {
   }
 }
 
+export function rememberTenant(tenant: string) {
+  const recent = new Set([tenant, ...preferences.value.tenants].filter(Boolean));
+  setPreferences({ tenant, tenants: [...recent].slice(0, MOST_TENANTS) });
+}
+
+/** Removes all preferences but theme and time zone. */
+export function forgetUser() {
+  const { theme, utc } = preferences.value;
+  setPreferences({ ...DEFAULTS, theme, utc });
+}
+
+/** Is set before the first page is shown. */
+export const identity = signal(UNRESTRICTED);
+
+/** Decides whether the UI offers an action. The server checks it again. */
+export const may = (role: Role) => identity.value.roles.includes(role);
+
+export const mayOpen = (page: Page) => may('reader') || (page === 'status' && may('monitor'));
+
 export const utc = computed(() =>
   location.value.params.has('utc') ? location.value.params.get('utc') === '1' : preferences.value.utc,
 );
-export const tenant = computed(() => location.value.params.get('tenant') ?? preferences.value.tenant);
+export const tenant = computed(() =>
+  chooseTenant(identity.value, location.value.params.get('tenant'), preferences.value.tenant),
+);
+
+/** Whether the credential has the chosen tenant, if the server needs one. */
+export const tenantAllowed = computed(() => {
+  const { authEnabled, multitenancy } = identity.value;
+  return !authEnabled || !multitenancy || hasTenant(identity.value, tenant.value);
+});
 
 const prefersDark = window.matchMedia('(prefers-color-scheme: dark)');
 const systemDark = signal(prefersDark.matches);
@@ -69,14 +102,20 @@ export const scheme = computed<Scheme>(() => {
   return theme === 'auto' ? (systemDark.value ? 'dark' : 'light') : theme;
 });
 
-/** Whether the server asked who is there. */
+/** Shows the login page, or the dialog for tenant and login if the server has no credentials. */
 export const askLogin = signal(false);
+
+/** The `Authorization` header for a proxy in front of the server. It ends with the page. */
+export const proxyAuthorization = signal('');
+
+/** The last 401 or 403. */
+export const refusal = signal<{ status: number } | undefined>(undefined);
 
 export const client = new Client(
   base,
-  () => ({ tenant: tenant.value, authorization: preferences.value.authorization }),
-  () => {
-    askLogin.value = true;
+  () => ({ tenant: tenant.value, authorization: proxyAuthorization.value }),
+  (status) => {
+    refusal.value = { status };
   },
 );
 export const querier = new Querier(client);

@@ -1,9 +1,16 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { set } from '../state/location';
-import { askLogin, client, preferences, setPreferences, tenant } from '../state/session';
+import { loadIdentity } from '../state/login';
+import {
+  askLogin,
+  client,
+  preferences,
+  proxyAuthorization,
+  rememberTenant,
+  setPreferences,
+  tenant,
+} from '../state/session';
 import { refresh } from '../state/time';
-
-const MOST_TENANTS = 20;
 
 type Way = 'none' | 'basic' | 'bearer';
 
@@ -22,9 +29,9 @@ function basic(user: string, secret: string): string {
   return `Basic ${btoa(String.fromCharCode(...bytes))}`;
 }
 
-/** Tenant and login. They are kept in this browser; a login never stands in an address. */
-export function Login() {
-  const before = read(preferences.value.authorization);
+/** The tenant, and the login of a proxy, for a server without credentials. The login stays in memory only. */
+export function TenantDialog() {
+  const before = read(proxyAuthorization.value);
   const [way, setWay] = useState<Way>(before.way);
   const [name, setName] = useState(tenant.value);
   const [user, setUser] = useState(before.user);
@@ -38,13 +45,13 @@ export function Login() {
   };
   const submit = async (event: Event) => {
     event.preventDefault();
-    const authorization = { none: '', basic: basic(user, secret), bearer: `Bearer ${secret.trim()}` }[way];
-    setPreferences({ authorization, tenant: name.trim() });
+    proxyAuthorization.value = { none: '', basic: basic(user, secret), bearer: `Bearer ${secret.trim()}` }[way];
+    setPreferences({ tenant: name.trim() });
     set({ tenant: name.trim() });
     try {
+      await loadIdentity();
       await client.call('querier.v1.QuerierService/GetProfileStats', {});
-      const known = [name.trim(), ...preferences.value.tenants].filter(Boolean);
-      setPreferences({ tenants: [...new Set(known)].slice(0, MOST_TENANTS) });
+      rememberTenant(name.trim());
       close();
       refresh();
     } catch (e) {
@@ -98,6 +105,7 @@ export function Login() {
             />
           </label>
         )}
+        {way !== 'none' && <p class="quiet">The login is not stored: it lasts until the page is loaded again.</p>}
         {problem && (
           <p class="field-error" role="alert">
             {problem}

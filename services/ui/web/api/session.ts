@@ -1,0 +1,89 @@
+/** `api/v1/session`: the identity of this browser, its login and its logout. */
+
+import { ApiError, type Client } from './client';
+import { fields, list, string } from './decode';
+
+const PATH = 'api/v1/session';
+const ROLES = ['writer', 'reader', 'editor', 'manager', 'monitor', 'admin'] as const;
+
+export type Role = (typeof ROLES)[number];
+
+export interface Identity {
+  /** Whether the server checks credentials. */
+  authEnabled: boolean;
+  /** The name of the credential; empty without one. */
+  name: string;
+  /** `session`, `header` or `certificate`; empty without a credential. */
+  method: string;
+  /** With the roles that these include: an editor is also a reader. */
+  roles: readonly string[];
+  multitenancy: boolean;
+  tenants: readonly string[];
+  allTenants: boolean;
+}
+
+/** A server without credentials allows everything. A proxy in front of it may ask for a tenant or a login. */
+export const UNRESTRICTED: Identity = {
+  authEnabled: false,
+  name: '',
+  method: '',
+  roles: ROLES,
+  multitenancy: true,
+  tenants: [],
+  allTenants: true,
+};
+
+function identityOf(body: unknown): Identity {
+  const answer = fields(body);
+  if (answer.authEnabled !== true) return UNRESTRICTED;
+  return {
+    authEnabled: true,
+    name: string(answer.name),
+    method: string(answer.method),
+    roles: list(answer.roles, string),
+    multitenancy: answer.multitenancy === true,
+    tenants: list(answer.tenants, string),
+    allTenants: answer.allTenants === true,
+  };
+}
+
+/** Whether the identity has `tenant`, or each tenant of `a|b`. */
+export function hasTenant({ allTenants, tenants }: Identity, tenant: string): boolean {
+  const names = tenant.split('|').filter(Boolean);
+  return names.length > 0 && (allTenants || names.every((name) => tenants.includes(name)));
+}
+
+/** The tenant of a page. That of its address is never replaced by another one, even if the identity lacks it. */
+export function chooseTenant(identity: Identity, ofAddress: string | null, remembered: string): string {
+  if (!identity.multitenancy) return '';
+  if (!identity.authEnabled) return ofAddress ?? remembered;
+  return ofAddress || (hasTenant(identity, remembered) ? remembered : (identity.tenants[0] ?? ''));
+}
+
+export class Sessions {
+  constructor(private readonly client: Client) {}
+
+  /** Returns `undefined` if the route is missing: an older server lacks it, and a proxy may not pass it. */
+  async identity(): Promise<Identity | undefined> {
+    try {
+      return identityOf(await this.client.json(PATH));
+    } catch (e) {
+      if (e instanceof ApiError && (e.status === 0 || e.status === 503)) throw e;
+      return undefined;
+    }
+  }
+
+  /** Exchanges a secret for a cookie that scripts cannot read. A secret without a name is a token. */
+  async logIn(name: string, secret: string): Promise<void> {
+    await this.client.call(PATH, { name, secret: name ? secret : secret.trim() });
+    if ((await this.identity())?.method !== 'session') {
+      throw new Error(
+        'The login is right, but the session did not start. Allow cookies for this site, and check that no proxy removes them or adds an Authorization header.',
+      );
+    }
+  }
+
+  async logOut(): Promise<void> {
+    await this.client.fetch(PATH, { method: 'DELETE' });
+  }
+}

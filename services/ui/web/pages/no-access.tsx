@@ -1,0 +1,42 @@
+/** The pages that take the place of one that the credential cannot see. */
+
+import { TenantPicker } from '../components/account';
+import { SendProfiles } from '../components/send-profiles';
+import { href } from '../state/location';
+import { identity, may, tenant } from '../state/session';
+
+export function NoReader() {
+  const { name } = identity.value;
+  return (
+    <div class="first-run">
+      <h1>This credential cannot read profiles</h1>
+      <p>
+        <strong>{name}</strong> {may('writer') ? 'may send profiles, but not read them' : 'may not read profiles'}. Log
+        in with a credential that has the role reader.
+      </p>
+      {may('monitor') && (
+        <p>
+          <a href={href('status')} data-page>
+            Status of the server
+          </a>
+        </p>
+      )}
+      {may('writer') && <SendProfiles />}
+    </div>
+  );
+}
+
+export function NoTenant() {
+  return (
+    <div class="empty">
+      <h1>{tenant.value ? 'No access to this tenant' : 'Choose a tenant'}</h1>
+      <p>
+        <strong>{identity.value.name || 'Everybody'}</strong>{' '}
+        {tenant.value
+          ? `may not read the tenant ${tenant.value}. Choose another one, or log in with another credential.`
+          : 'may read every tenant. Enter the name that your clients send as X-Scope-OrgID.'}
+      </p>
+      <TenantPicker />
+    </div>
+  );
+}

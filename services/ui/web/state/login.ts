@@ -1,0 +1,93 @@
+/** Login, logout and the end of a session. Each change of the identity loads the page again, which empties its memory. */
+
+import { effect } from '@preact/signals';
+import { Client } from '../api/client';
+import { fields } from '../api/decode';
+import { Sessions, UNRESTRICTED } from '../api/session';
+import { base, location, set } from './location';
+import {
+  askLogin,
+  forgetUser,
+  identity,
+  preferences,
+  proxyAuthorization,
+  refusal,
+  setPreferences,
+  tenant,
+} from './session';
+
+const sessions = new Sessions(new Client(base, () => ({ authorization: proxyAuthorization.value })));
+/** All tabs share the cookie, so each tells the others of a login or logout. */
+const tabs = new BroadcastChannel('flamestore-session');
+
+/** Whether this page was loaded because the session of the previous one ended. */
+export const sessionEnded = fields(history.state).sessionEnded === true;
+
+export async function loadIdentity() {
+  identity.value = (await sessions.identity()) ?? UNRESTRICTED;
+  const { name } = identity.value;
+  const { user } = preferences.value;
+  if (!name || name === user) return;
+  if (user) forgetUser();
+  setPreferences({ user: name });
+}
+
+let leaving = false;
+
+/** Loads the page again if the server knows this browser as somebody else now, or with other roles or tenants. */
+async function compareIdentity() {
+  const current = await sessions.identity().catch(() => undefined);
+  if (leaving || !current || JSON.stringify(current) === JSON.stringify(identity.value)) return;
+  leaving = true;
+  history.replaceState({ sessionEnded: identity.value.method === 'session' && !current.method }, '');
+  window.location.reload();
+}
+
+let checking: Promise<void> | undefined;
+
+/** The requests of a page are refused together, and share one check. */
+function check(): Promise<void> {
+  checking ??= compareIdentity().finally(() => {
+    checking = undefined;
+  });
+  return checking;
+}
+
+/** Asks the server for the identity, and follows its changes. */
+export async function startSession() {
+  await loadIdentity();
+  if (sessionEnded) history.replaceState(null, '');
+  askLogin.value = sessionEnded && identity.value.authEnabled && !identity.value.method;
+
+  refusal.subscribe(async (refused) => {
+    if (!refused) return;
+    await check();
+    if (refused.status === 401 && !identity.value.authEnabled && !leaving) askLogin.value = true;
+  });
+  tabs.addEventListener('message', check);
+  // A page also becomes visible when Back restores it from the browser's cache.
+  document.addEventListener('visibilitychange', () => {
+    if (!document.hidden && identity.value.authEnabled) void check();
+  });
+  // The default tenant differs between users, so a copied address must name it.
+  effect(() => {
+    if (identity.value.method && tenant.value && !location.value.params.get('tenant'))
+      set({ tenant: tenant.value }, 'replace');
+  });
+}
+
+/** The address stays, so the user arrives where the link pointed. */
+export async function logIn(name: string, secret: string) {
+  await sessions.logIn(name, secret);
+  leaving = true;
+  tabs.postMessage('login');
+  window.location.reload();
+}
+
+export async function logOut() {
+  await sessions.logOut();
+  leaving = true;
+  forgetUser();
+  tabs.postMessage('logout');
+  window.location.replace(base);
+}
