@@ -160,14 +160,24 @@ impl<T: Clone> Rows<T> {
         other.by_labels.into_iter().for_each(|(hash, (labels, rows))| self.append(hash, labels, rows));
     }
 
-    fn add_copy(&mut self, other: &Self) {
-        for (hash, (labels, rows)) in &other.by_labels {
-            match self.by_labels.get_mut(hash) {
-                Some((_, known)) => {
-                    self.count += rows.len();
-                    known.extend_from_slice(rows);
-                }
-                None => self.append(*hash, labels.clone(), rows.clone()),
+    /// Copies the rows of the others, and puts them before its own. Each series is allocated once.
+    fn add_copies(&mut self, others: &[&Self]) {
+        for (hash, (labels, _)) in others.iter().flat_map(|other| &other.by_labels) {
+            if !self.by_labels.contains_key(hash) {
+                self.append(*hash, labels.clone(), Vec::new());
+            }
+        }
+        let mut pieces = Vec::with_capacity(others.len());
+        for (hash, (_, rows)) in &mut self.by_labels {
+            pieces.clear();
+            pieces.extend(others.iter().filter_map(|other| Some(other.by_labels.get(hash)?.1.as_slice())));
+            let count: usize = pieces.iter().map(|piece| piece.len()).sum();
+            if count > 0 {
+                let mut all = Vec::with_capacity(count + rows.len());
+                pieces.iter().for_each(|piece| all.extend_from_slice(piece));
+                all.append(rows);
+                *rows = all;
+                self.count += count;
             }
         }
     }
@@ -186,9 +196,22 @@ impl<T: Clone> Rows<T> {
 struct PointTable {
     points: Rows<Point>,
     notes: Rows<Note>,
+    /// Results of the cache that are not copied yet.
+    shared: Vec<Arc<PointTable>>,
 }
 
 impl PointTable {
+    /// Copies all shared results at once, and the oldest first, so that the points of a series are nearly sorted.
+    fn copy_shared(&mut self) {
+        let mut shared = std::mem::take(&mut self.shared);
+        if shared.is_empty() {
+            return;
+        }
+        shared.sort_by_key(|part| part.points.by_labels.values().find_map(|(_, rows)| Some(rows.first()?.time_nanos)));
+        self.points.add_copies(&shared.iter().map(|part| &part.points).collect::<Vec<_>>());
+        self.notes.add_copies(&shared.iter().map(|part| &part.notes).collect::<Vec<_>>());
+    }
+
     fn insert(&mut self, found: Vec<SeriesPoints>) {
         for SeriesPoints { labels, points, notes } in found {
             if !notes.is_empty() {
@@ -198,7 +221,8 @@ impl PointTable {
         }
     }
 
-    fn into_series(self) -> Vec<SeriesPoints> {
+    fn into_series(mut self) -> Vec<SeriesPoints> {
+        self.copy_shared();
         let mut notes = self.notes.by_labels;
         let series = |(hash, (labels, points))| {
             let notes = notes.remove(&hash).map(|(_, notes)| notes).unwrap_or_default();
@@ -222,7 +246,7 @@ impl Gather for PointTable {
     }
 
     fn empty() -> Self {
-        PointTable { points: Rows::none(), notes: Rows::none() }
+        PointTable { points: Rows::none(), notes: Rows::none(), shared: Vec::new() }
     }
 
     fn add_head(&mut self, query: &TreeQuery, head: &DatasetHead) {
@@ -241,14 +265,12 @@ impl Gather for PointTable {
                 self.points.add(part.points);
                 self.notes.add(part.notes);
             }
-            Err(shared) => {
-                self.points.add_copy(&shared.points);
-                self.notes.add_copy(&shared.notes);
-            }
+            Err(shared) => self.shared.push(shared),
         }
     }
 
     fn into_part(mut self) -> Self {
+        self.copy_shared();
         self.points.shrink_to_fit();
         self.notes.shrink_to_fit();
         self
@@ -262,7 +284,13 @@ impl Gather for PointTable {
     }
 
     fn bytes(&self) -> usize {
-        self.points.bytes() + self.notes.bytes()
+        let copy = |part: &Arc<Self>| part.points.count * size_of::<Point>() + part.notes.count * size_of::<Note>();
+        self.points.bytes() + self.notes.bytes() + self.shared.iter().map(copy).sum::<usize>()
+    }
+
+    fn complete(&mut self, bounds: &Bounds) -> Result<(), Fault> {
+        self.copy_shared();
+        self.keep_within(bounds)
     }
 }
 

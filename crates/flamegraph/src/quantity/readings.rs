@@ -33,7 +33,7 @@ pub(super) struct Reading<'a> {
 }
 
 /// The profiles of an instance that start at the same time.
-struct Tick<'a> {
+pub(super) struct Tick<'a> {
     time: i64,
     /// The longest duration. 0 if there is none.
     duration: i64,
@@ -48,14 +48,14 @@ pub(super) fn of_service<'a>(
     read: Extent,
     max_interval: i64,
 ) -> Vec<Vec<Reading<'a>>> {
-    let instances = || service.parts.chunk_by(|a, b| a.instance == b.instance).map(ticks);
+    let schedule = |parts| Schedule::new(ticks(parts), read, max_interval);
+    let schedules: Vec<Schedule<'a>> = service.parts.chunk_by(|a, b| a.instance == b.instance).map(schedule).collect();
     // An instance with a single profile probably has the interval of the others.
-    let intervals = instances().filter_map(|ticks| Schedule { ticks: &ticks, read, max_interval }.usual_distance(0));
+    let intervals = schedules.iter().filter_map(|schedule| schedule.usual_distance(0));
     let of_others = median(&mut intervals.collect::<Vec<_>>());
-    let readings = |ticks: Vec<Tick<'a>>| {
-        let schedule = Schedule { ticks: &ticks, read, max_interval };
-        let mut readings = Vec::with_capacity(ticks.len());
-        for (at, tick) in ticks.iter().enumerate() {
+    let readings = |schedule: Schedule<'a>| {
+        let mut readings = Vec::with_capacity(schedule.ticks.len());
+        for (at, tick) in schedule.ticks.iter().enumerate() {
             let nanos = match kind {
                 QuantityKind::Rate if tick.duration > 0 => schedule.length_with_duration(at),
                 _ => {
@@ -67,7 +67,7 @@ pub(super) fn of_service<'a>(
         }
         readings
     };
-    instances().map(readings).filter(|readings| !readings.is_empty()).collect()
+    schedules.into_iter().map(readings).filter(|readings| !readings.is_empty()).collect()
 }
 
 fn ticks<'a>(instance: &'a [Part<'a>]) -> Vec<Tick<'a>> {
@@ -75,7 +75,9 @@ fn ticks<'a>(instance: &'a [Part<'a>]) -> Vec<Tick<'a>> {
         let duration = parts.iter().map(|part| part.point.duration_nanos).fold(0, i64::max);
         Tick { time: parts[0].time, duration, parts }
     };
-    instance.chunk_by(|a, b| a.time == b.time).map(tick).collect()
+    let mut ticks = Vec::with_capacity(instance.len());
+    ticks.extend(instance.chunk_by(|a, b| a.time == b.time).map(tick));
+    ticks
 }
 
 impl<'a> Tick<'a> {
@@ -83,7 +85,7 @@ impl<'a> Tick<'a> {
     fn readings(&self, kind: QuantityKind, nanos: i64) -> impl Iterator<Item = Reading<'a>> {
         let (from, longest, all) = (self.time, self.duration, self.parts);
         let profiles = move || all.chunk_by(Part::is_same_profile);
-        let share = 1.0 / profiles().count() as f64;
+        let share = if kind == QuantityKind::Level { 1.0 / profiles().count() as f64 } else { 1.0 };
         let per_second = |nanos: i64| SECOND as f64 / nanos as f64;
         profiles().filter_map(move |parts| {
             let (nanos, factor, instances) = match (kind, parts[0].point.duration_nanos) {
@@ -100,13 +102,20 @@ impl<'a> Tick<'a> {
 }
 
 /// The times at which an instance was profiled.
-struct Schedule<'s, 'a> {
-    ticks: &'s [Tick<'a>],
+struct Schedule<'a> {
+    ticks: Vec<Tick<'a>>,
+    shortest_pause: i64,
     read: Extent,
     max_interval: i64,
 }
 
-impl Schedule<'_, '_> {
+impl<'a> Schedule<'a> {
+    fn new(ticks: Vec<Tick<'a>>, read: Extent, max_interval: i64) -> Self {
+        let schedule = Schedule { ticks, shortest_pause: 0, read, max_interval };
+        let shortest_pause = (0..schedule.ticks.len()).filter_map(|at| schedule.pause(at)).fold(i64::MAX, i64::min);
+        Schedule { shortest_pause, ..schedule }
+    }
+
     /// The time from the start of a profile to the start of the next one.
     fn distance(&self, at: usize) -> Option<i64> {
         Some(self.ticks.get(at + 1)?.time.saturating_sub(self.ticks[at].time))
@@ -137,15 +146,16 @@ impl Schedule<'_, '_> {
     fn length_with_duration(&self, at: usize) -> i64 {
         let duration = self.ticks[at].duration;
         let mut found = Nearby::default();
-        let pauses = self.nearby(at, &mut found, |at| self.pause(at));
         // Profiles that overlap so much are those of several processes with equal labels.
-        if pauses.iter().any(|pause| *pause <= -duration / 2) {
+        let overlaps = |pause: &i64| *pause <= -duration / 2;
+        if overlaps(&self.shortest_pause) && self.nearby(at, &mut found, |at| self.pause(at)).iter().any(overlaps) {
             return duration;
         }
         // This is the usual case, and needs no median.
         if let Some(distance) = self.distance(at).filter(|distance| is_on_time(*distance, duration)) {
             return distance;
         }
+        let pauses = self.nearby(at, &mut found, |at| self.pause(at));
         let pause = median(pauses).unwrap_or(0).max(0);
         let interval = duration.saturating_add(pause);
         let alike = pauses.iter().filter(|other| other.abs_diff(pause) <= (interval / 10).unsigned_abs()).count();

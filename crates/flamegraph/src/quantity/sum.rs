@@ -6,7 +6,7 @@ use flamestore_model::{Annotation, Fault, SeriesPoints, TimeRange};
 
 use super::extent::{Extent, MILLISECOND, SECOND, Steps};
 use super::instances::{Part, Service, by_service};
-use super::readings::{self, Reading};
+use super::readings::{self, Reading, Tick};
 use super::totals::{Presence, Totals};
 use super::weights::{TreePlan, Weights};
 use super::{Quantities, QuantityKind, QuantityOptions, QuantitySeries, StepExemplar, gaps};
@@ -18,8 +18,8 @@ use crate::series::annotate;
 const MAX_INTERVAL: i64 = 310 * SECOND;
 /// Long windows recognise intervals up to this fraction of their length.
 const WINDOW_FRACTION: i64 = 32;
-/// Memory for each point of the service that is being added. Sorting needs the parts twice.
-const BYTES_PER_POINT: usize = 2 * size_of::<Part<'_>>() + size_of::<Reading<'_>>();
+/// Memory for each point of the service that is being added: its part, its reading, and its place in a schedule.
+const BYTES_PER_POINT: usize = size_of::<Part<'_>>() + size_of::<Tick<'_>>() + size_of::<Reading<'_>>();
 
 fn max_interval(window: Extent) -> i64 {
     MAX_INTERVAL.max(window.nanos() / WINDOW_FRACTION)
@@ -69,9 +69,12 @@ impl QuantitySum {
 
     /// Checks that adding the profiles needs no more memory than allowed. Otherwise a shorter window may help.
     pub fn check(&self, series: &[SeriesPoints]) -> Result<(), Fault> {
-        let points = |service: &Vec<&SeriesPoints>| service.iter().map(|one| one.points.len()).sum::<usize>();
-        let most = by_service(series).iter().map(points).max().unwrap_or(0);
-        budget::within(most.saturating_mul(BYTES_PER_POINT), self.max_bytes)
+        let fits = |points: usize| budget::within(points.saturating_mul(BYTES_PER_POINT), self.max_bytes);
+        // Services are added one at a time. Telling them apart is only worth it if they do not fit together.
+        fits(series.iter().map(|one| one.points.len()).sum()).or_else(|_| {
+            let points = |service: &Vec<&SeriesPoints>| service.iter().map(|one| one.points.len()).sum::<usize>();
+            fits(by_service(series).iter().map(points).max().unwrap_or(0))
+        })
     }
 
     /// Adds a window of the range. `series` has all timed points of one tenant in [`read_range`], with all labels.
@@ -163,13 +166,15 @@ impl QuantitySum {
         window: Extent,
         covered: &[Extent],
     ) {
-        let mut by_group: Vec<(usize, i64)> = Vec::new();
+        let (mut by_group, mut overlaps) = (Vec::new(), Vec::new());
         for reading in readings.iter().filter(|reading| reading.held.cut(window).is_some()) {
             let Part { time, point, .. } = reading.parts[0];
+            overlaps.clear();
+            reading.held.within(covered).for_each(|extent| overlaps.extend(self.steps.overlaps(extent)));
             let add = |to: &mut Totals, total: i64| {
                 let profile =
                     StepExemplar { profile_id: point.profile_id, time_ms: time.div_euclid(MILLISECOND), total };
-                reading.held.within(covered).for_each(|extent| to.add(extent, total as f64 * reading.factor, profile));
+                to.add(&overlaps, total as f64 * reading.factor, profile);
                 if window.contains(time) {
                     to.count(total);
                 }

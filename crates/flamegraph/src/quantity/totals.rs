@@ -58,9 +58,9 @@ impl Totals {
         self.profiles += 1;
     }
 
-    /// Adds a rate or level that holds for an extent.
-    pub(super) fn add(&mut self, extent: Extent, value: f64, profile: StepExemplar) {
-        for (step, seconds) in self.steps.overlaps(extent) {
+    /// Adds a rate or level that holds for some seconds of some steps.
+    pub(super) fn add(&mut self, overlaps: &[(usize, f64)], value: f64, profile: StepExemplar) {
+        for &(step, seconds) in overlaps {
             let amount = value * seconds;
             self.cells[step].amount += amount;
             if let Some(best) = self.exemplars.get_mut(step)
