@@ -1,0 +1,298 @@
+//! The order in which the credentials of a request are checked.
+
+use std::fmt;
+use std::net::IpAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use arc_swap::ArcSwap;
+use flamestore_clock::Clock;
+use parking_lot::Mutex;
+
+use crate::credentials::{Credential, Credentials};
+use crate::error::CredentialsError;
+use crate::jwt::{Jwt, invalid};
+use crate::key_cache::FetchKeys;
+use crate::passwords::{Attempt, Passwords};
+use crate::presented::{Authorization, Presented};
+use crate::principal::{AuthMethod, Principal};
+use crate::refusal::{AuthRefusal, RefusalReason};
+use crate::secret::{MAX_TOKEN_BYTES, Secret, Verifier, sha256};
+use crate::session::SealedCookie;
+
+pub struct AuthSettings {
+    /// The credentials file.
+    pub file: PathBuf,
+    /// A further key for session cookies. Sessions work across processes and restarts without it.
+    pub session_key_file: Option<PathBuf>,
+    pub multitenancy: bool,
+    pub clock: Arc<dyn Clock>,
+    pub fetch: FetchKeys,
+}
+
+/// Checks requests against the last valid content of the credentials file.
+pub struct Authenticator {
+    settings: AuthSettings,
+    credentials: ArcSwap<Credentials>,
+    /// Keeps a slow reload from replacing the result of a later one.
+    reloading: Mutex<()>,
+    passwords: Arc<Passwords>,
+}
+
+impl fmt::Debug for Authenticator {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Authenticator").field("file", &self.settings.file).finish_non_exhaustive()
+    }
+}
+
+impl Authenticator {
+    /// Reads the credentials file and the files that it names. This blocks.
+    ///
+    /// # Errors
+    /// A file is missing or invalid.
+    pub fn load(settings: AuthSettings) -> Result<Self, CredentialsError> {
+        let credentials = ArcSwap::from_pointee(Credentials::load(&settings, &Credentials::default())?);
+        Ok(Authenticator { settings, credentials, reloading: Mutex::new(()), passwords: Passwords::new()? })
+    }
+
+    /// Reads all files again, and returns whether their content has changed. This blocks.
+    ///
+    /// # Errors
+    /// A file is missing or invalid. The previous credentials then stay in force.
+    pub fn reload(&self) -> Result<bool, CredentialsError> {
+        let _reloading = self.reloading.lock();
+        let previous = self.credentials.load_full();
+        let loaded = Credentials::load(&self.settings, &previous)?;
+        let has_changed = loaded.fingerprint != previous.fingerprint;
+        if has_changed {
+            self.credentials.store(Arc::new(loaded));
+        }
+        Ok(has_changed)
+    }
+
+    /// Returns the problems that do not make the file invalid.
+    pub fn warnings(&self) -> Vec<String> {
+        self.credentials.load().warnings.clone()
+    }
+
+    /// Identifies the sender of a request. The first of these counts: `Authorization`, `X-Id-Token`, a certificate that
+    /// the file names, the session, and anonymous access.
+    ///
+    /// # Errors
+    /// The credentials are missing or wrong, or cannot be checked now. Wrong credentials never get anonymous access.
+    pub async fn authenticate(&self, request: Presented<'_>) -> Result<Principal, AuthRefusal> {
+        let credentials = self.credentials.load_full();
+        let check = self.check(&credentials, request.address);
+        let id_token = || if credentials.issuers.is_empty() { Ok(None) } else { request.id_token() };
+        match request.authorization()? {
+            Some(Authorization::Basic { name, password }) => {
+                return Ok(check.basic(&name, &password).await?.principal());
+            }
+            Some(Authorization::Bearer(token)) => {
+                return match check.token(token) {
+                    Some(found) => Ok(found.unexpired(check.now_ms)?.principal()),
+                    None => check.bearer_jwt(token, id_token()?).await,
+                };
+            }
+            None => {}
+        }
+        if let Some(token) = id_token()? {
+            return check.id_token(token).await;
+        }
+        if let Some(credential) =
+            request.certificate_names().iter().find_map(|name| credentials.by_certificate.get(name))
+        {
+            return Ok(credential.principal(AuthMethod::Certificate, None));
+        }
+        if let Some(cookie) = request.session {
+            return check.session(cookie).await;
+        }
+        credentials.anonymous.clone().ok_or_else(|| {
+            let note = if request.certificate.is_some() { "; no credential names the client certificate" } else { "" };
+            RefusalReason::Missing.because(format!("no credentials: send a token, or a name and a password{note}"))
+        })
+    }
+
+    /// Starts a session, and returns the value of its cookie. With a token, the name may be empty.
+    ///
+    /// # Errors
+    /// The secret is wrong or expired, or cannot be checked now.
+    pub async fn login(
+        &self,
+        name: &str,
+        secret: &str,
+        address: Option<IpAddr>,
+    ) -> Result<(Principal, String), AuthRefusal> {
+        let credentials = self.credentials.load_full();
+        let (check, secret) = (self.check(&credentials, address), secret.as_bytes());
+        if secret.len() > MAX_TOKEN_BYTES {
+            return Err(RefusalReason::Malformed.because(format!("the secret has more than {MAX_TOKEN_BYTES} bytes")));
+        }
+        let found = match name {
+            "" => check.token(secret).ok_or_else(unknown_token)?.unexpired(check.now_ms)?,
+            name => check.basic(name, secret).await?,
+        };
+        let cookie = credentials.sessions.seal(&found.credential.name, &found.secret.verifier, secret, check.now_ms);
+        let cookie = cookie.ok_or_else(|| RefusalReason::Busy.because("the session cannot be started: try again"))?;
+        Ok((found.credential.principal(AuthMethod::Session, Some(found.secret)), cookie))
+    }
+
+    fn check<'a>(&'a self, credentials: &'a Credentials, address: Option<IpAddr>) -> Check<'a> {
+        Check { credentials, passwords: &self.passwords, address, now_ms: self.settings.clock.now_millis() }
+    }
+}
+
+fn unknown_token() -> AuthRefusal {
+    RefusalReason::UnknownToken.because("unknown token")
+}
+
+/// A secret that the caller knows.
+#[derive(Clone, Copy)]
+struct Found<'a> {
+    credential: &'a Credential,
+    secret: &'a Secret,
+}
+
+impl Found<'_> {
+    fn unexpired(self, now_ms: i64) -> Result<Self, AuthRefusal> {
+        if !self.secret.has_expired(now_ms) {
+            return Ok(self);
+        }
+        let name = &self.credential.name;
+        Err(RefusalReason::Expired.because(format!("this secret of the credential {name} has expired")).of(name))
+    }
+
+    fn principal(self) -> Principal {
+        let method = if self.secret.password_hash().is_some() { AuthMethod::Password } else { AuthMethod::Token };
+        self.credential.principal(method, Some(self.secret))
+    }
+}
+
+/// The check of one request, with one version of the credentials and one time.
+struct Check<'a> {
+    credentials: &'a Credentials,
+    passwords: &'a Arc<Passwords>,
+    address: Option<IpAddr>,
+    now_ms: i64,
+}
+
+impl<'a> Check<'a> {
+    /// The time of the lookup depends only on the hash, which reveals nothing about a token.
+    fn token(&self, token: &[u8]) -> Option<Found<'a>> {
+        let hash = sha256(token);
+        let credential = self.credentials.by_token.get(&hash)?;
+        let equal = credential.secrets.iter().filter(|secret| secret.verifier == Verifier::Token(hash));
+        Some(Found { credential, secret: equal.min_by_key(|secret| secret.has_expired(self.now_ms))? })
+    }
+
+    async fn basic(&self, name: &str, password: &[u8]) -> Result<Found<'a>, AuthRefusal> {
+        if let Some(found) = self.token(password).filter(|found| *found.credential.name == *name) {
+            return found.unexpired(self.now_ms);
+        }
+        let named = self.credentials.by_name.get(name);
+        let refusal = match self.password(name, password).await {
+            Ok(Some(found)) => return found.unexpired(self.now_ms),
+            Ok(None) => RefusalReason::WrongPassword.because("wrong name or password"),
+            Err(busy) => busy,
+        };
+        Err(AuthRefusal { credential: named.map(|credential| Arc::clone(&credential.name)), ..refusal })
+    }
+
+    /// A name without a password is checked against the hashes of another name, so that the time does not reveal names.
+    async fn password(&self, name: &str, password: &[u8]) -> Result<Option<Found<'a>>, AuthRefusal> {
+        let own = self.credentials.by_name.get(name).filter(|credential| credential.has_password());
+        let Some(credential) = own.or_else(|| self.passwords.pick(name, &self.credentials.with_password)) else {
+            return Ok(None);
+        };
+        let attempt = |hash| Attempt { name, password, hash, is_decoy: own.is_none(), address: self.address };
+        let hashes = credential.secrets.iter().filter_map(|secret| Some((secret, attempt(secret.password_hash()?))));
+        let mut attempts: Vec<_> = hashes.collect();
+        // The cached hash is first, so that a known password never waits for the check of another hash.
+        attempts.sort_by_cached_key(|(secret, attempt)| {
+            (secret.has_expired(self.now_ms), !self.passwords.is_known(*attempt))
+        });
+        for (secret, attempt) in attempts {
+            if self.passwords.check(attempt).await? {
+                return Ok(Some(Found { credential, secret }));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Grafana's access token may be opaque, or meant for another audience. Its ID token counts then.
+    async fn bearer_jwt(&self, token: &[u8], id_token: Option<&[u8]>) -> Result<Principal, AuthRefusal> {
+        let verified = match Jwt::parse(token) {
+            Some(jwt) => self.jwt(&jwt).await,
+            None => Err(unknown_token()),
+        };
+        match (verified, id_token) {
+            (Err(first), Some(id_token)) => self
+                .id_token(id_token)
+                .await
+                .map_err(|second| if first.kind().invites_retry() { first } else { second }),
+            (verified, _) => verified,
+        }
+    }
+
+    async fn id_token(&self, token: &[u8]) -> Result<Principal, AuthRefusal> {
+        self.jwt(&Jwt::parse(token).ok_or_else(|| invalid("X-Id-Token is not a signed JWT"))?).await
+    }
+
+    async fn jwt(&self, jwt: &Jwt<'_>) -> Result<Principal, AuthRefusal> {
+        let issuer = self.credentials.issuers.iter().find(|issuer| Some(&*issuer.name) == jwt.issuer());
+        let issuer = issuer.ok_or_else(|| invalid("`iss` is none of the issuers in the credentials file"))?;
+        issuer.verify(jwt, self.now_ms).await.map_err(|refusal| refusal.of(&issuer.name))
+    }
+
+    async fn session(&self, cookie: &str) -> Result<Principal, AuthRefusal> {
+        let ended = || RefusalReason::SessionEnded.because("the session has ended: log in again");
+        let cookie = SealedCookie::parse(cookie).ok_or_else(ended)?;
+        let credential = self.credentials.by_name.get(cookie.name.as_str()).ok_or_else(ended)?;
+        for secret in credential.secrets.iter().filter(|secret| !secret.has_expired(self.now_ms)) {
+            let Some(sent) = self.credentials.sessions.open(&cookie, &secret.verifier, self.now_ms) else { continue };
+            let is_right = match &secret.verifier {
+                Verifier::Token(hash) => sha256(&sent) == *hash,
+                Verifier::Password(hash) => {
+                    let (name, address) = (&*credential.name, self.address);
+                    self.passwords.check(Attempt { name, password: &sent, hash, is_decoy: false, address }).await?
+                }
+            };
+            if is_right {
+                return Ok(credential.principal(AuthMethod::Session, Some(secret)));
+            }
+        }
+        Err(ended().of(&credential.name))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use flamestore_clock::ManualClock;
+
+    use super::*;
+    use crate::secret::token_sha256;
+
+    #[tokio::test]
+    async fn the_hashes_in_the_file_do_not_suffice_to_make_a_session() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let (token, password) = (token_sha256("right"), bcrypt::hash("right", 4).unwrap());
+        let secrets = format!("[{{sha256: {token}}}, {{bcrypt: {password}}}]");
+        std::fs::write(&file, format!("credentials: [{{name: a, roles: [admin], secrets: {secrets}}}]")).unwrap();
+        let authenticator = Authenticator::load(AuthSettings {
+            file: file.path().into(),
+            session_key_file: None,
+            multitenancy: false,
+            clock: ManualClock::at_nanos(0),
+            fetch: Arc::new(|_| Err(String::new())),
+        })
+        .unwrap();
+        let credentials = authenticator.credentials.load_full();
+        for secret in &credentials.by_name["a"].secrets {
+            for sent in ["right", "guess", &token, &password] {
+                let cookie = credentials.sessions.seal("a", &secret.verifier, sent.as_bytes(), 0).unwrap();
+                let session = authenticator.check(&credentials, None).session(&cookie).await;
+                assert_eq!(session.is_ok(), sent == "right", "{sent}");
+            }
+        }
+    }
+}

@@ -1,0 +1,77 @@
+//! Reads the credentials file and the files that it names, and notices changes of their content.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+use ring::digest::{Context, SHA256};
+
+use crate::error::{CredentialsError, fail};
+
+const MAX_FILE_BYTES: u64 = 16 << 20;
+
+/// Reads the files of one load, and hashes their content.
+pub(crate) struct Files {
+    /// The base of relative paths in the credentials file.
+    directory: PathBuf,
+    content: Context,
+}
+
+impl Files {
+    pub(crate) fn beside(credentials: &Path) -> Self {
+        Files {
+            directory: credentials.parent().map(Path::to_owned).unwrap_or_default(),
+            content: Context::new(&SHA256),
+        }
+    }
+
+    /// Reads a file. The error does not have the path.
+    pub(crate) fn bytes(&mut self, path: &Path) -> Result<Vec<u8>, CredentialsError> {
+        let mut bytes = Vec::new();
+        if let Err(error) = File::open(path).and_then(|file| file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)) {
+            return fail(format!("the file cannot be read: {error}"));
+        }
+        let length = bytes.len() as u64;
+        if length > MAX_FILE_BYTES {
+            return fail(format!("the file has more than {MAX_FILE_BYTES} bytes"));
+        }
+        self.content.update(&length.to_be_bytes());
+        self.content.update(&bytes);
+        Ok(bytes)
+    }
+
+    /// Reads and parses a text file that the credentials file names.
+    pub(crate) fn parse<T>(
+        &mut self,
+        written: &str,
+        parse: impl FnOnce(&str) -> Result<T, CredentialsError>,
+    ) -> Result<T, CredentialsError> {
+        let path = self.directory.join(written);
+        let parsed = self.bytes(&path).and_then(|bytes| parse(&decode_text(&bytes)?));
+        // Other text may be a secret that was written in place of its path.
+        let is_path = written.starts_with(['/', '.']) || path.exists();
+        parsed.map_err(|error| if is_path { error.at(path.display()) } else { error })
+    }
+
+    /// Returns a hash of everything that was read.
+    pub(crate) fn fingerprint(self) -> Vec<u8> {
+        self.content.finish().as_ref().to_vec()
+    }
+}
+
+/// Decodes a file in UTF-8, or in UTF-16 with a byte-order mark. The result has no such mark.
+///
+/// # Errors
+/// The file has another encoding.
+pub fn decode_text(bytes: &[u8]) -> Result<String, CredentialsError> {
+    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| match bytes.as_chunks::<2>() {
+        (units, []) => char::decode_utf16(units.iter().copied().map(unit)).collect::<Result<String, _>>().ok(),
+        _ => None,
+    };
+    let text = match bytes {
+        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
+        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
+        [0xef, 0xbb, 0xbf, rest @ ..] | rest => String::from_utf8(rest.to_vec()).ok(),
+    };
+    text.filter(|text| !text.contains('\0')).map_or_else(|| fail("the file is not UTF-8 text: save it as UTF-8"), Ok)
+}

@@ -1,0 +1,112 @@
+//! The parts and claims of a signed JWT (RFC 7519).
+
+use base64::Engine;
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use serde::Deserialize;
+use serde_json::{Map, Value};
+
+use crate::jwk::Scheme;
+use crate::refusal::{AuthRefusal, RefusalReason};
+
+const MAX_JWT_BYTES: usize = 64 << 10;
+const MAX_SUBJECT_CHARS: usize = 255;
+/// The allowed difference between the clocks of the issuer and the server.
+const LEEWAY_SECONDS: f64 = 60.0;
+
+/// Keys and addresses of keys in the header are ignored: only the credentials file says which keys count.
+#[derive(Deserialize)]
+struct Header {
+    alg: String,
+    kid: Option<String>,
+    crit: Option<Value>,
+}
+
+/// A JWT whose signature has not been checked.
+pub(crate) struct Jwt<'a> {
+    pub algorithm: String,
+    pub key_id: Option<String>,
+    /// The text that the signature covers.
+    pub signed: &'a str,
+    pub signature: Vec<u8>,
+    has_critical_extensions: bool,
+    claims: Map<String, Value>,
+}
+
+pub(crate) fn invalid(why: &str) -> AuthRefusal {
+    RefusalReason::InvalidJwt.because(format!("invalid JWT: {why}"))
+}
+
+impl<'a> Jwt<'a> {
+    /// Returns `None` if the token is not a JWT.
+    pub(crate) fn parse(token: &'a [u8]) -> Option<Self> {
+        let token = str::from_utf8(token).ok().filter(|token| token.len() <= MAX_JWT_BYTES)?;
+        let (signed, signature) = token.rsplit_once('.')?;
+        let (header, claims) = signed.split_once('.')?;
+        let bytes = |part: &str| BASE64_URL_SAFE_NO_PAD.decode(part).ok();
+        let header: Header = serde_json::from_slice(&bytes(header)?).ok()?;
+        Some(Jwt {
+            algorithm: header.alg,
+            key_id: header.kid,
+            signed,
+            signature: bytes(signature)?,
+            has_critical_extensions: header.crit.is_some(),
+            claims: serde_json::from_slice(&bytes(claims)?).ok()?,
+        })
+    }
+
+    pub(crate) fn issuer(&self) -> Option<&str> {
+        self.claims.get("iss")?.as_str()
+    }
+
+    /// Returns `sub` in a form that is safe for logs.
+    pub(crate) fn subject(&self) -> Option<String> {
+        Some(self.claims.get("sub")?.as_str()?.chars().filter(|c| !c.is_control()).take(MAX_SUBJECT_CHARS).collect())
+    }
+
+    /// Checks everything that needs no key.
+    pub(crate) fn check(&self, audiences: &[String], now_ms: i64) -> Result<(), AuthRefusal> {
+        if Scheme::of(&self.algorithm).is_none() {
+            return Err(invalid("`alg` must be RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384 or EdDSA"));
+        }
+        if self.has_critical_extensions {
+            return Err(invalid("extensions in `crit` are not supported"));
+        }
+        let mut named = self.claims.get("aud").map(items).unwrap_or_default().iter().filter_map(Value::as_str);
+        if !named.any(|name| audiences.iter().any(|audience| audience == name)) {
+            return Err(invalid("`aud` has none of the audiences of its issuer"));
+        }
+        let now = now_ms as f64 / 1000.0;
+        let expires =
+            self.claims.get("exp").and_then(Value::as_f64).ok_or_else(|| invalid("`exp` must be a number"))?;
+        if now >= expires + LEEWAY_SECONDS {
+            return Err(RefusalReason::Expired.because("the JWT has expired"));
+        }
+        match self.claims.get("nbf").map(Value::as_f64) {
+            Some(None) => Err(invalid("`nbf` must be a number")),
+            Some(Some(start)) if now + LEEWAY_SECONDS < start => Err(invalid("`nbf` is in the future")),
+            _ => Ok(()),
+        }
+    }
+
+    /// Whether a claim is this value, or a list with it. `scope` and `scp` are lists with spaces as separators.
+    pub(crate) fn has(&self, claim: &str, wanted: &str) -> bool {
+        find(&self.claims, claim).map(items).unwrap_or_default().iter().any(|item| match item {
+            Value::String(text) if matches!(claim, "scope" | "scp") => text.split(' ').any(|word| word == wanted),
+            Value::String(text) => text == wanted,
+            Value::Bool(value) => wanted.parse() == Ok(*value),
+            Value::Number(number) => number.to_string() == wanted,
+            _ => false,
+        })
+    }
+}
+
+fn items(value: &Value) -> &[Value] {
+    value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice)
+}
+
+/// Finds a claim by a path with dots. Names can have dots, too, as in `kubernetes.io.namespace`.
+fn find<'a>(claims: &'a Map<String, Value>, path: &str) -> Option<&'a Value> {
+    claims.get(path).or_else(|| {
+        path.match_indices('.').find_map(|(dot, _)| find(claims.get(&path[..dot])?.as_object()?, &path[dot + 1..]))
+    })
+}

@@ -1,0 +1,102 @@
+//! Session cookies, which need no shared state and no setting.
+//!
+//! A cookie is the secret of the login, encrypted with a key that is derived from the stored hash of that secret. The
+//! secret is checked again at each request. So a reader of the credentials file cannot make a cookie, and the holder of a
+//! cookie cannot read the secret.
+//!
+//! ```text
+//! base64url( version:u8  name_length:u8  name  nonce:[u8; 12]  ChaCha20-Poly1305( end_ms:i64  length:u16  secret  padding ) )
+//! ```
+
+use std::time::Duration;
+
+use base64::Engine;
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
+use ring::hkdf::{HKDF_SHA256, Salt};
+
+use crate::error::{CredentialsError, fail};
+use crate::secret::{Verifier, random};
+
+/// The time from a login to the end of its session.
+pub const SESSION_LIFETIME: Duration = Duration::from_secs(12 * 3600);
+
+const VERSION: u8 = 1;
+/// The content is padded to a multiple of this, which hides the length of a password.
+const PADDED_BYTES: usize = 96;
+const MAX_COOKIE_BYTES: usize = 4096;
+const MIN_KEY_BYTES: usize = 16;
+
+/// Makes and opens cookies.
+pub(crate) struct Sessions {
+    /// The content of `auth.session_key_file`, or empty.
+    salt: Salt,
+}
+
+impl Default for Sessions {
+    fn default() -> Self {
+        Sessions { salt: Salt::new(HKDF_SHA256, &[]) }
+    }
+}
+
+/// A cookie that is not yet decrypted or verified.
+pub(crate) struct SealedCookie {
+    pub name: String,
+    nonce: [u8; NONCE_LEN],
+    sealed: Vec<u8>,
+}
+
+impl SealedCookie {
+    pub(crate) fn parse(value: &str) -> Option<Self> {
+        let bytes = BASE64_URL_SAFE_NO_PAD.decode(Some(value).filter(|v| v.len() <= MAX_COOKIE_BYTES)?).ok()?;
+        let [VERSION, length, rest @ ..] = bytes.as_slice() else { return None };
+        let (name, rest) = rest.split_at_checked(usize::from(*length))?;
+        let (nonce, sealed) = rest.split_first_chunk()?;
+        Some(SealedCookie { name: str::from_utf8(name).ok()?.to_owned(), nonce: *nonce, sealed: sealed.to_vec() })
+    }
+}
+
+impl Sessions {
+    pub(crate) fn with_key(key: &[u8]) -> Result<Self, CredentialsError> {
+        let key = key.strip_prefix("\u{feff}".as_bytes()).unwrap_or(key).trim_ascii();
+        if key.len() < MIN_KEY_BYTES {
+            return fail(format!("the session key must have at least {MIN_KEY_BYTES} bytes"));
+        }
+        Ok(Sessions { salt: Salt::new(HKDF_SHA256, key) })
+    }
+
+    /// Returns the cookie for a login at `now_ms`. `None` means that the system has no randomness.
+    pub(crate) fn seal(&self, name: &str, verifier: &Verifier, secret: &[u8], now_ms: i64) -> Option<String> {
+        let end_ms = now_ms.saturating_add(SESSION_LIFETIME.as_millis() as i64);
+        let mut content =
+            [&end_ms.to_be_bytes()[..], &u16::try_from(secret.len()).ok()?.to_be_bytes(), secret].concat();
+        content.resize(content.len().next_multiple_of(PADDED_BYTES), 0);
+        let nonce = random::<NONCE_LEN>().ok()?;
+        self.key(verifier)?
+            .seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::from(name), &mut content)
+            .ok()?;
+        let start = [VERSION, u8::try_from(name.len()).ok()?];
+        Some(BASE64_URL_SAFE_NO_PAD.encode([&start[..], name.as_bytes(), &nonce, &content].concat()))
+    }
+
+    /// Returns the secret in a cookie, if the cookie was made for this verifier and its session has not ended.
+    pub(crate) fn open(&self, cookie: &SealedCookie, verifier: &Verifier, now_ms: i64) -> Option<Vec<u8>> {
+        let mut sealed = cookie.sealed.clone();
+        let nonce = Nonce::assume_unique_for_key(cookie.nonce);
+        let content = self.key(verifier)?.open_in_place(nonce, Aad::from(&cookie.name), &mut sealed).ok()?;
+        let (end_ms, rest) = content.split_first_chunk()?;
+        let (length, padded) = rest.split_first_chunk()?;
+        let secret = padded.get(..usize::from(u16::from_be_bytes(*length)))?;
+        (now_ms < i64::from_be_bytes(*end_ms)).then(|| secret.to_vec())
+    }
+
+    fn key(&self, verifier: &Verifier) -> Option<LessSafeKey> {
+        let stored = match verifier {
+            Verifier::Token(hash) => hash.as_slice(),
+            Verifier::Password(hash) => hash.as_bytes(),
+        };
+        let purpose = [b"flamestore session".as_slice(), &[VERSION]];
+        let key = UnboundKey::from(self.salt.extract(stored).expand(&purpose, &CHACHA20_POLY1305).ok()?);
+        Some(LessSafeKey::new(key))
+    }
+}

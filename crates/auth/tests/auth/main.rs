@@ -1,0 +1,8 @@
+//! Tests the authenticator with real files, hashes, signatures and certificates.
+
+mod edit;
+mod file;
+mod jwt;
+mod secrets;
+mod sessions;
+mod support;
