@@ -6,5 +6,6 @@ mod partial;
 mod programs;
 mod retries;
 mod roles;
+mod security;
 mod support;
 mod takeover;

@@ -50,6 +50,11 @@ impl Member {
         self.server.start_again();
     }
 
+    /// Adds flags for all later starts. They replace earlier values.
+    pub fn add_flags(&mut self, more: &[String]) {
+        self.flags.extend_from_slice(more);
+    }
+
     /// Restarts the process with more flags. It must refuse to start. Returns its log.
     pub fn fail_to_start(&mut self, more: &[String], others: &[Member]) -> String {
         self.server.set_flags(with_join(&[&self.flags, more].concat(), others));

@@ -8,6 +8,7 @@ use std::thread;
 use std::time::Duration;
 
 use tempfile::TempDir;
+use ureq::tls::TlsConfig;
 
 use crate::cgroup::MemoryGroup;
 use crate::client::Client;
@@ -27,6 +28,7 @@ pub struct Server {
     child: Child,
     http: SocketAddr,
     grpc: SocketAddr,
+    has_tls: bool,
     starts: u32,
     /// This field is dropped after the process has ended, because a group in use cannot be removed.
     group: Option<MemoryGroup>,
@@ -58,13 +60,40 @@ impl Server {
         let environment: Vec<_> = environment.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
         let child = spawn(command(&program, group.as_ref()), dir.path(), &flags, &environment, 0);
         let unset = SocketAddr::from(([127, 0, 0, 1], 0));
-        let mut server = Server { dir, program, flags, environment, child, http: unset, grpc: unset, starts: 1, group };
+        let mut server = Server {
+            dir,
+            program,
+            flags,
+            environment,
+            child,
+            http: unset,
+            grpc: unset,
+            has_tls: false,
+            starts: 1,
+            group,
+        };
         server.wait_until_ready();
         server
     }
 
+    /// Returns a client of the HTTP port. If that has TLS, the client accepts any certificate.
     pub fn client(&self) -> Client {
-        Client::new(&format!("http://{}", self.http))
+        match self.has_tls {
+            true => Client::over_tls(
+                &format!("https://{}", self.http),
+                TlsConfig::builder().disable_verification(true).build(),
+            ),
+            false => Client::new(&format!("http://{}", self.http)),
+        }
+    }
+
+    pub fn admin(&self) -> Option<SocketAddr> {
+        logged_address(&self.log(), "admin port", "admin")
+    }
+
+    /// Returns the addresses of the separate ports for OTLP.
+    pub fn otlp(&self) -> Vec<SocketAddr> {
+        self.log().lines().filter_map(|line| logged_address(line, "listening for OTLP", "otlp")).collect()
     }
 
     pub fn http(&self) -> SocketAddr {
@@ -174,11 +203,13 @@ impl Server {
     fn wait_until_ready(&mut self) {
         for _ in 0..START_TRIES {
             let log = self.log();
-            if let (Some(http), Some(grpc)) = (listening(&log, "http"), listening(&log, "grpc")) {
-                (self.http, self.grpc) = (http, grpc);
+            let listening = |key| logged_address(&log, "listening", key);
+            if let (Some(http), Some(grpc)) = (listening("http"), listening("grpc")) {
+                (self.http, self.grpc, self.has_tls) = (http, grpc, log.contains(" http_tls=true"));
+                // The HTTP port may require a client certificate.
+                let probe = self.admin().map_or_else(|| self.client(), |admin| Client::new(&format!("http://{admin}")));
                 // Tests read the lines of the start, which are all in the log before this one.
-                if log.contains("msg=\"ready\"") && self.client().get("/ready").is_ok_and(|body| body.trim() == "ready")
-                {
+                if log.contains("msg=\"ready\"") && probe.get("/ready").is_ok_and(|body| body.trim() == "ready") {
                     return;
                 }
             }
@@ -196,9 +227,10 @@ impl Drop for Server {
     }
 }
 
-/// Returns the address for a key such as `http` in the log line with the listening addresses.
-fn listening(log: &str, key: &str) -> Option<SocketAddr> {
-    let line = log.lines().find(|l| l.contains("msg=listening") || l.contains("msg=\"listening"))?;
+/// Returns the address for a key such as `http` in the first log line with this message.
+fn logged_address(log: &str, message: &str, key: &str) -> Option<SocketAddr> {
+    let line =
+        log.lines().find(|l| l.contains(&format!("msg={message}")) || l.contains(&format!("msg=\"{message}")))?;
     let rest = line.split_once(&format!(" {key}="))?.1;
     rest.split([' ', '"']).find(|w| !w.is_empty())?.parse().ok()
 }

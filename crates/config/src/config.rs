@@ -4,10 +4,11 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use flamestore_limits::{HumanDuration, Limits};
-use serde_json::Value;
+use flamestore_limits::Limits;
 
 use crate::endpoint::Endpoint;
+use crate::read::Read;
+use crate::security::{self, AdminServerSection, AuthSection, ClusterSection, TlsSection};
 use crate::target::Targets;
 use crate::values::ConfigValues;
 
@@ -24,6 +25,10 @@ pub struct Config {
     /// Path of the UI behind a proxy, without a slash at its end.
     pub base_url: String,
     pub server: ServerSection,
+    pub admin_server: AdminServerSection,
+    pub auth: AuthSection,
+    pub tls: TlsSection,
+    pub cluster: ClusterSection,
     pub memberlist: MemberlistSection,
     pub ring: RingSection,
     pub tracing: TracingSection,
@@ -279,7 +284,7 @@ pub struct SelfProfilingSection {
 
 /// A secret that `Debug` and pages do not show.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub struct Secret(String);
+pub struct Secret(pub(crate) String);
 
 impl Secret {
     /// The secret, for use in credentials.
@@ -326,6 +331,7 @@ impl Config {
             "server.http_server_read_timeout",
             "server.http_server_write_timeout",
             "server.http_server_idle_timeout",
+            "auth.reload_period",
             "runtime_config.period",
             "runtime_config.http_client_timeout",
             "pyroscopedb.enforcement_interval",
@@ -395,6 +401,10 @@ impl Config {
                 log_requests_at_info: read.bool("server.log_request_at_info_level_enabled"),
                 max_tenant_histograms: read.size("server.max_tenant_histograms"),
             },
+            admin_server: security::admin_server(&read, &mut problems),
+            auth: security::auth(&read),
+            tls: security::tls(&read, &mut problems),
+            cluster: security::cluster(&read, &mut problems),
             memberlist: MemberlistSection {
                 node_name: read.text("memberlist.node_name"),
                 bind_addr: read.list("memberlist.bind_addr"),
@@ -549,7 +559,15 @@ impl Config {
             values: values.clone(),
         };
         problems.extend(config.missing());
+        if problems.is_empty() && !config.is_standalone() {
+            problems.extend(config.tls.between_members());
+        }
         if problems.is_empty() { Ok(config) } else { Err(problems) }
+    }
+
+    /// Whether the process has all roles and joins no cluster.
+    pub fn is_standalone(&self) -> bool {
+        self.target.is_all() && self.memberlist.join_members.is_empty()
     }
 
     /// Missing keys that the chosen backend requires.
@@ -569,61 +587,6 @@ impl Config {
     }
 }
 
-/// Typed look-ups by path. The registry guarantees that each path is there and has its kind; tests hold it to that.
-struct Read<'a> {
-    values: &'a ConfigValues,
-}
-
-impl<'a> Read<'a> {
-    fn value(&self, path: &'static str) -> &'a Value {
-        debug_assert!(self.values.get(path).is_some(), "{path} is not a key with an effect");
-        self.values.get(path).unwrap_or(&Value::Null)
-    }
-
-    fn text(&self, path: &'static str) -> String {
-        self.value(path).as_str().unwrap_or_default().to_owned()
-    }
-
-    fn secret(&self, path: &'static str) -> Secret {
-        Secret(self.text(path))
-    }
-
-    fn bool(&self, path: &'static str) -> bool {
-        self.value(path).as_bool().unwrap_or_default()
-    }
-
-    /// `auto` is the largest number. The process lowers it to what its memory and cores allow.
-    fn int(&self, path: &'static str) -> u64 {
-        let value = self.value(path);
-        value.as_u64().unwrap_or(if value == crate::kind::AUTO { u64::MAX } else { 0 })
-    }
-
-    fn size(&self, path: &'static str) -> usize {
-        usize::try_from(self.int(path)).unwrap_or(usize::MAX)
-    }
-
-    fn port(&self, path: &'static str) -> u16 {
-        u16::try_from(self.int(path)).unwrap_or_default()
-    }
-
-    fn float(&self, path: &'static str) -> f64 {
-        self.value(path).as_f64().unwrap_or_default()
-    }
-
-    fn duration(&self, path: &'static str) -> Duration {
-        self.value(path).as_str().and_then(|t| t.parse::<HumanDuration>().ok()).unwrap_or_default().0
-    }
-
-    fn list(&self, path: &'static str) -> Vec<String> {
-        let items = self.value(path).as_array();
-        items.into_iter().flatten().filter_map(|i| i.as_str().map(str::to_owned)).collect()
-    }
-
-    fn durations(&self, path: &'static str) -> Result<Vec<Duration>, String> {
-        self.list(path).iter().map(|t| Ok(t.parse::<HumanDuration>()?.0)).collect()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -633,12 +596,17 @@ mod tests {
     #[test]
     fn every_key_with_an_effect_has_a_typed_field() {
         // `from_values` names each path in its source, and nothing else in this file does.
-        let source = include_str!("config.rs");
+        let source = concat!(include_str!("config.rs"), include_str!("security.rs"));
+        // The keys of TLS are read by their section and their name.
+        let is_read = |path: &str| source.contains(&format!("\"{path}\""));
+        let is_read_in_parts = |path: &str| {
+            path.contains("tls_") && path.rsplit_once('.').is_some_and(|(block, name)| is_read(block) && is_read(name))
+        };
         for key in &registry().keys {
             let own = key.status.holds_a_value()
                 && !matches!(key.kind, KeyKind::Limit(_))
                 && not_yet::why(key.path).is_none();
-            assert!(!own || source.contains(&format!("\"{}\"", key.path)), "{} is never read", key.path);
+            assert!(!own || is_read(key.path) || is_read_in_parts(key.path), "{} is never read", key.path);
         }
         Config::from_values(ConfigValues::default(), Vec::new()).unwrap();
     }

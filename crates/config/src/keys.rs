@@ -6,6 +6,7 @@ mod ingest;
 pub(crate) mod not_yet;
 mod process;
 mod query;
+mod security;
 mod server;
 mod storage;
 
@@ -33,8 +34,16 @@ pub fn registry() -> &'static Registry {
 
 impl Registry {
     fn build() -> Registry {
-        let tables =
-            [process::KEYS, server::KEYS, cluster::KEYS, storage::KEYS, ingest::KEYS, query::KEYS, dropped::KEYS];
+        let tables = [
+            process::KEYS,
+            server::KEYS,
+            security::KEYS,
+            cluster::KEYS,
+            storage::KEYS,
+            ingest::KEYS,
+            query::KEYS,
+            dropped::KEYS,
+        ];
         let mut keys: Vec<Key> = tables.concat();
         keys.extend(SPECS.iter().map(|spec| Key {
             path: limit_path(spec.name),

@@ -10,6 +10,7 @@ mod expand;
 mod flags;
 mod kind;
 mod load;
+mod read;
 mod userinfo;
 mod values;
 mod volume;
@@ -20,6 +21,7 @@ pub mod dump;
 pub mod help;
 pub mod reference;
 pub mod runtime;
+pub mod security;
 pub mod target;
 
 pub use config::Config;

@@ -46,6 +46,11 @@ impl RuntimeFiles {
         self.places.is_empty()
     }
 
+    /// The addresses that are fetched from another machine without TLS, with their passwords masked.
+    pub fn unprotected(&self) -> Vec<String> {
+        self.places.iter().filter(|place| place.is_unprotected()).map(ToString::to_string).collect()
+    }
+
     /// Reads the files and applies their overrides if they have changed and all are valid. Blocks on the disk and on
     /// servers.
     ///

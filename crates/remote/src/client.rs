@@ -15,12 +15,13 @@ use flamestore_query::ReceivedAnswer;
 use flamestore_ring::Member;
 use flamestore_rpc::RequestBudget;
 use flamestore_telemetry::traces;
+use flamestore_trust::ClusterSecret;
 use prost::Message;
 use tonic::service::interceptor::InterceptedService;
 use tonic::{Code, ConnectError, Response, Status};
 use wire::store_client::StoreClient;
 
-use crate::network::Connection;
+use crate::network::PeerConnection;
 use crate::peer::{Outcome, Peer};
 use crate::push_queue::{Caller, PushOutcome, PushQueue};
 use crate::recipient::{self, AddRecipient};
@@ -51,7 +52,8 @@ impl Default for Timeouts {
 #[derive(Clone)]
 pub(crate) struct GrpcPeer {
     pub(crate) member: Arc<Member>,
-    pub(crate) connection: Connection,
+    pub(crate) connection: PeerConnection,
+    pub(crate) secret: Option<Arc<ClusterSecret>>,
     pub(crate) pushes: Arc<PushQueue>,
     pub(crate) timeouts: Timeouts,
     pub(crate) memory: Budget,
@@ -123,8 +125,9 @@ impl Peer for GrpcPeer {
 }
 
 impl GrpcPeer {
-    fn client(&self) -> StoreClient<InterceptedService<Connection, AddRecipient>> {
-        StoreClient::with_interceptor(self.connection.clone(), AddRecipient::new(&self.member.id))
+    fn client(&self) -> StoreClient<InterceptedService<PeerConnection, AddRecipient>> {
+        let recipient = AddRecipient::new(&self.member.id, self.secret.as_deref());
+        StoreClient::with_interceptor(self.connection.clone(), recipient)
             .max_decoding_message_size(MAX_MESSAGE_BYTES)
             .max_encoding_message_size(MAX_MESSAGE_BYTES)
     }
@@ -203,9 +206,10 @@ impl GrpcPeer {
     }
 }
 
-/// Returns whether a call failed because no connection could be opened, or because another process has the address.
+/// Returns whether a call failed because no connection could be opened, or because the process at the address refused it.
 fn was_not_received(fault: &Fault) -> bool {
-    let is_refusal = |status: &Status| [recipient::MISMATCH, Code::Unimplemented].contains(&status.code());
+    let is_refusal =
+        |status: &Status| [recipient::MISMATCH, recipient::NOT_A_MEMBER, Code::Unimplemented].contains(&status.code());
     std::iter::successors(fault.source(), |error| (*error).source())
         .any(|error| error.is::<ConnectError>() || error.downcast_ref().is_some_and(is_refusal))
 }

@@ -22,7 +22,7 @@ mod upload;
 
 pub use client::Timeouts;
 pub use local::{CompactorHandler, HandlerSlot, IngesterHandler, LocalRoles, StoreGatewayHandler};
-pub use network::{Connection, Network, TcpNetwork, not_connected};
+pub use network::{Network, PeerConnection, TcpNetwork, not_connected};
 pub use peer::{Outcome, Peer, can_try_another, is_unreachable, no_member};
 pub use peers::Peers;
 pub use server::StoreServer;

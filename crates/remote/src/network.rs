@@ -1,9 +1,15 @@
 //! Connections to other processes.
 
+use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_telemetry::Traces;
-use http::{Request, Response};
+use flamestore_trust::{ClusterSecret, MemberTls};
+use http::{Request, Response, Uri};
+use hyper_util::rt::TokioIo;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
 use tonic::ConnectError;
 use tonic::body::Body;
 use tonic::transport::Endpoint;
@@ -17,34 +23,65 @@ const KEEP_ALIVE: Duration = Duration::from_secs(5);
 const WINDOW_BYTES: u32 = 4 << 20;
 
 /// Sends requests to one address. An error that is caused by a [`ConnectError`] means that the request was not sent.
-pub type Connection = BoxCloneSyncService<Request<Body>, Response<Body>, tonic::Status>;
+pub type PeerConnection = BoxCloneSyncService<Request<Body>, Response<Body>, tonic::Status>;
 
 pub trait Network: Send + Sync {
     /// Does no I/O: the connection to `address` (`host:port`) is opened by its first request.
-    fn connect(&self, address: &str) -> Connection;
+    fn connect(&self, address: &str) -> PeerConnection;
+
+    /// The secret that members show each other.
+    fn secret(&self) -> Option<Arc<ClusterSecret>> {
+        None
+    }
 }
 
 /// HTTP/2 over TCP. Requests carry the current trace context.
-pub struct TcpNetwork(pub Traces);
+pub struct TcpNetwork {
+    pub traces: Traces,
+    pub tls: Option<Arc<MemberTls>>,
+    pub secret: Option<Arc<ClusterSecret>>,
+}
+
+impl TcpNetwork {
+    /// A network without traces, TLS and a secret.
+    pub fn plain() -> Self {
+        TcpNetwork { traces: Traces::off(), tls: None, secret: None }
+    }
+}
 
 impl Network for TcpNetwork {
-    fn connect(&self, address: &str) -> Connection {
+    fn connect(&self, address: &str) -> PeerConnection {
         let Ok(endpoint) = Endpoint::from_shared(format!("http://{address}")) else {
-            return Connection::new(service_fn(|_| async { Err(not_connected("the address is invalid")) }));
+            return PeerConnection::new(service_fn(|_| async { Err(not_connected("the address is invalid")) }));
         };
-        let channel = endpoint
+        let endpoint = endpoint
             .connect_timeout(CONNECT_TIMEOUT)
             .tcp_nodelay(true)
             .http2_keep_alive_interval(KEEP_ALIVE)
             .keep_alive_timeout(KEEP_ALIVE)
             .initial_stream_window_size(WINDOW_BYTES)
-            .initial_connection_window_size(4 * WINDOW_BYTES)
-            .connect_lazy();
-        let traced = ServiceExt::<Request<Body>>::map_err(self.0.client().layer(channel), |e| {
+            .initial_connection_window_size(4 * WINDOW_BYTES);
+        let channel = match self.tls.clone() {
+            None => endpoint.connect_lazy(),
+            Some(tls) => endpoint.connect_with_connector_lazy(service_fn(move |uri| connect_tls(tls.clone(), uri))),
+        };
+        let traced = ServiceExt::<Request<Body>>::map_err(self.traces.client().layer(channel), |e| {
             tonic::Status::from_error(e.into())
         });
-        Connection::new(traced.map_response(|response| response.map(Body::new)))
+        PeerConnection::new(traced.map_response(|response| response.map(Body::new)))
     }
+
+    fn secret(&self) -> Option<Arc<ClusterSecret>> {
+        self.secret.clone()
+    }
+}
+
+/// The TLS of `tonic` is not used, because a reconnect must use the current certificates.
+async fn connect_tls(tls: Arc<MemberTls>, uri: Uri) -> io::Result<TokioIo<impl AsyncRead + AsyncWrite + Unpin>> {
+    let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
+    let stream = TcpStream::connect((host, uri.port_u16().unwrap_or_default())).await?;
+    stream.set_nodelay(true)?;
+    Ok(TokioIo::new(tls.connect(host, stream).await?))
 }
 
 /// The error of a request that was not sent.

@@ -21,7 +21,7 @@ pub struct Peers {
     pub local: Arc<LocalRoles>,
     remote: Mutex<HashMap<String, Arc<GrpcPeer>>>,
     pub timeouts: Timeouts,
-    network: Arc<dyn Network>,
+    pub network: Arc<dyn Network>,
     clock: Arc<dyn Clock>,
 }
 
@@ -71,6 +71,7 @@ impl Peers {
         let peer = Arc::new(GrpcPeer {
             member: Arc::new(member.clone()),
             connection: self.network.connect(&member.grpc_address),
+            secret: self.network.secret(),
             pushes: Arc::default(),
             timeouts: self.timeouts,
             memory: self.local.memory.clone(),

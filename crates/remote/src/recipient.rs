@@ -1,39 +1,82 @@
-//! Every call names the member that it is meant for, because addresses are reused.
+//! Every call names the member that it is meant for, because addresses are reused. With a cluster secret, it also has a
+//! token for that member.
 
+use std::sync::Arc;
+
+use flamestore_rpc::Connection;
+use flamestore_trust::{ClusterSecret, LogLimit};
 use tonic::metadata::BinaryMetadataValue;
 use tonic::service::Interceptor;
 use tonic::{Code, Request, Status};
 
 const KEY: &str = "x-flamestore-member-bin";
+const TOKEN_KEY: &str = "x-flamestore-member-token-bin";
 /// The status of a call that reached another member. The call had no effect.
 pub(crate) const MISMATCH: Code = Code::FailedPrecondition;
+/// The status of a call without the secret of the cluster. The call had no effect.
+pub(crate) const NOT_A_MEMBER: Code = Code::Unauthenticated;
 
-/// Adds the id of the recipient to calls.
+/// Adds the id of the recipient and the token to calls.
 #[derive(Clone)]
-pub(crate) struct AddRecipient(BinaryMetadataValue);
+pub(crate) struct AddRecipient {
+    id: BinaryMetadataValue,
+    token: Option<BinaryMetadataValue>,
+}
 
 impl AddRecipient {
-    pub(crate) fn new(member: &str) -> Self {
-        AddRecipient(BinaryMetadataValue::from_bytes(member.as_bytes()))
+    pub(crate) fn new(member: &str, secret: Option<&ClusterSecret>) -> Self {
+        let token = secret.filter(|secret| secret.is_sent()).map(|secret| {
+            let mut token = BinaryMetadataValue::from_bytes(secret.token(member.as_bytes()).as_ref());
+            token.set_sensitive(true);
+            token
+        });
+        AddRecipient { id: BinaryMetadataValue::from_bytes(member.as_bytes()), token }
     }
 }
 
 impl Interceptor for AddRecipient {
     fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
-        request.metadata_mut().insert_bin(KEY, self.0.clone());
+        request.metadata_mut().insert_bin(KEY, self.id.clone());
+        if let Some(token) = &self.token {
+            request.metadata_mut().insert_bin(TOKEN_KEY, token.clone());
+        }
         Ok(request)
     }
 }
 
-/// Refuses calls for other members than the one with this id. Calls of version 0.1 name no member and are accepted.
+/// Refuses calls of strangers, and calls for other members than the one with this id. Calls of version 0.1 name no
+/// member, and are accepted unless the secret is required.
 #[derive(Clone)]
-pub(crate) struct CheckRecipient(pub(crate) String);
+pub(crate) struct CheckRecipient {
+    id: Arc<str>,
+    required_secret: Option<Arc<ClusterSecret>>,
+    log_limit: Arc<LogLimit>,
+}
+
+impl CheckRecipient {
+    pub(crate) fn new(id: &str, secret: Option<Arc<ClusterSecret>>) -> Self {
+        let required_secret = secret.filter(|secret| secret.is_required());
+        CheckRecipient { id: id.into(), required_secret, log_limit: Arc::default() }
+    }
+}
 
 impl Interceptor for CheckRecipient {
     fn call(&mut self, request: Request<()>) -> Result<Request<()>, Status> {
-        match request.metadata().get_bin(KEY) {
-            Some(named) if !named.to_bytes().is_ok_and(|named| named == self.0) => {
-                Err(Status::new(MISMATCH, format!("the address now belongs to {}", self.0)))
+        let bytes = |key| request.metadata().get_bin(key).map(|value| value.to_bytes().unwrap_or_default());
+        let named = bytes(KEY);
+        if let Some(secret) = &self.required_secret
+            && !named.as_ref().zip(bytes(TOKEN_KEY)).is_some_and(|(named, token)| secret.is_token(named, &token))
+        {
+            if self.log_limit.allows() {
+                let address =
+                    request.extensions().get::<Connection>().map(|peer| tracing::field::display(peer.address));
+                tracing::warn!(address, "refused an internal call without the secret of the cluster");
+            }
+            return Err(Status::new(NOT_A_MEMBER, "internal calls need the secret in cluster.secret_file"));
+        }
+        match named {
+            Some(named) if named != self.id.as_bytes() => {
+                Err(Status::new(MISMATCH, format!("the address now belongs to {}", self.id)))
             }
             _ => Ok(request),
         }

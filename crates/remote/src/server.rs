@@ -19,6 +19,7 @@ use tonic::{Request, Response, Status};
 use wire::store_server::{Store, StoreServer as GrpcServer};
 
 use crate::local::LocalRoles;
+use crate::network::Network;
 use crate::peer::Peer;
 use crate::recipient::CheckRecipient;
 use crate::strings::fixed;
@@ -36,11 +37,13 @@ pub struct StoreServer {
     /// Queries of other processes wait in the same queue as those of clients.
     pub queue: Arc<QueryQueue>,
     pub decode_budget: Arc<DecodeBudget>,
+    /// Has the secret that callers must show.
+    pub network: Arc<dyn Network>,
 }
 
 impl StoreServer {
     pub fn into_router(self) -> axum::Router {
-        let recipient = CheckRecipient(self.local.id.clone());
+        let recipient = CheckRecipient::new(&self.local.id, self.network.secret());
         let service = GrpcServer::new(self)
             .max_decoding_message_size(MAX_MESSAGE_BYTES)
             .max_encoding_message_size(MAX_MESSAGE_BYTES);

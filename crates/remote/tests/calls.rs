@@ -7,13 +7,14 @@ use std::time::Duration;
 use async_trait::async_trait;
 use flamestore_api::{Answer, Query, QueryResult, Reader, Scope};
 use flamestore_clock::SystemClock;
+use flamestore_config::security::{ClusterSection, SecretMode};
 use flamestore_memory::Budget;
 use flamestore_model::{Fault, FaultId, LabelSet, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_query::QueryQueue;
 use flamestore_remote::{LocalRoles, Outcome, Peers, StoreServer, TcpNetwork, Timeouts};
 use flamestore_ring::{Member, PROTOCOL};
 use flamestore_rpc::{DecodeBudget, RequestBudget};
-use flamestore_telemetry::traces::Traces;
+use flamestore_trust::ClusterSecret;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot};
 
@@ -41,11 +42,15 @@ impl Reader for Labels {
 }
 
 async fn serve(reader: Arc<dyn Reader>) -> SocketAddr {
+    serve_in(TcpNetwork::plain(), reader).await
+}
+
+async fn serve_in(network: TcpNetwork, reader: Arc<dyn Reader>) -> SocketAddr {
     let local = LocalRoles::new("querier", Budget::unlimited());
     local.querier.set(reader.clone());
     let queue = QueryQueue::new(4, 4, Arc::new(SystemClock::default()), Arc::new(()));
     let decode_budget = DecodeBudget::within(&Budget::unlimited(), 1 << 20, 1, Duration::ZERO);
-    let routes = StoreServer { local, queue, decode_budget }.into_router();
+    let routes = StoreServer { local, queue, decode_budget, network: Arc::new(network) }.into_router();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     tokio::spawn(async move { (axum::serve(listener, routes).await, reader) });
@@ -53,12 +58,23 @@ async fn serve(reader: Arc<dyn Reader>) -> SocketAddr {
 }
 
 fn peers(memory: Budget) -> Arc<Peers> {
+    peers_in(TcpNetwork::plain(), memory)
+}
+
+fn peers_in(network: TcpNetwork, memory: Budget) -> Arc<Peers> {
     Peers::new(
         LocalRoles::new("caller", memory),
         Timeouts::default(),
-        Arc::new(TcpNetwork(Traces::off())),
+        Arc::new(network),
         Arc::new(SystemClock::default()),
     )
+}
+
+fn with_secret(secret: &str, secret_mode: SecretMode) -> TcpNetwork {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, secret.repeat(16)).unwrap();
+    let secret = ClusterSecret::load(&ClusterSection { secret_file: Some(file.path().into()), secret_mode });
+    TcpNetwork { secret: secret.unwrap().map(Arc::new), ..TcpNetwork::plain() }
 }
 
 fn member(id: &str, address: SocketAddr) -> Member {
@@ -129,4 +145,21 @@ async fn an_upload_without_a_connection_counts_as_not_sent() {
         let outcome = peer.upload(&TenantId::anonymous(), Vec::new(), &RequestBudget::default()).await;
         assert!(matches!(outcome, Outcome::NotSent(_)), "{outcome:?}");
     }
+}
+
+#[tokio::test]
+async fn a_call_without_the_secret_is_refused_and_has_no_effect() {
+    let (tenant, reader) = (TenantId::anonymous(), Arc::new(Labels(Vec::new())));
+    let strict = member("querier", serve_in(with_secret("a", SecretMode::Require), reader.clone()).await);
+    let lenient = member("querier", serve_in(with_secret("a", SecretMode::Send), reader).await);
+    for stranger in [TcpNetwork::plain(), with_secret("a", SecretMode::Accept), with_secret("b", SecretMode::Require)] {
+        let peers = peers_in(stranger, Budget::unlimited());
+        let peer = peers.of(&strict);
+        let fault = peer.read(&tenant, &Scope::Everything, &QUERY).await.unwrap_err();
+        assert!(fault.message.contains("cluster.secret_file"), "{fault}");
+        assert!(matches!(peer.upload(&tenant, Vec::new(), &RequestBudget::default()).await, Outcome::NotSent(_)));
+        peers.of(&lenient).read(&tenant, &Scope::Everything, &QUERY).await.unwrap();
+    }
+    let peers = peers_in(with_secret("a", SecretMode::Send), Budget::unlimited());
+    peers.of(&strict).read(&tenant, &Scope::Everything, &QUERY).await.unwrap();
 }

@@ -5,7 +5,9 @@
 //! `memberlist` rejects a known name with a new address for some time, for example after a restart.
 
 mod delegate;
+mod envelope;
 mod join;
+mod transport;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::sync::Arc;
@@ -15,10 +17,12 @@ use async_trait::async_trait;
 use flamestore_clock::{Clock, Rng};
 use flamestore_config::config::{MemberlistSection as Settings, RingSection as RingSettings};
 use flamestore_model::Fault;
+use flamestore_trust::ClusterSecret;
+use memberlist::Memberlist;
 use memberlist::delegate::{CompositeDelegate, VoidDelegate};
 use memberlist::net::NetTransportOptions;
 use memberlist::proto::Label;
-use memberlist::tokio::{TokioSocketAddrResolver, TokioTcp, TokioTcpMemberlist};
+use memberlist::tokio::{TokioSocketAddrResolver, TokioTcp};
 use parking_lot::Mutex;
 use smol_str::SmolStr;
 use socket2::SockRef;
@@ -30,7 +34,9 @@ use crate::gossip::Gossip;
 use crate::member::Member;
 use crate::table::Table;
 use delegate::{Messages, TableDelegate};
+use envelope::Envelope;
 use join::Joining;
+use transport::EnvelopeTransport;
 
 /// Maximum size of a datagram. With the headers of UDP and IPv6 it fits the MTU of VXLAN networks, 1,450 bytes. Many
 /// networks drop the fragments of larger datagrams.
@@ -40,7 +46,7 @@ const BIND_TRIES: usize = 20;
 
 type Void = VoidDelegate<SmolStr, SocketAddr>;
 type Delegate = CompositeDelegate<SmolStr, SocketAddr, Void, Void, Void, Void, TableDelegate, Void>;
-type Nodes = TokioTcpMemberlist<SmolStr, TokioSocketAddrResolver, Delegate>;
+type Nodes = Memberlist<EnvelopeTransport, Delegate>;
 
 /// A node of the gossip protocol. Call [`Gossip::leave`] to stop it: if it is only dropped, the other members treat it
 /// as failed.
@@ -66,13 +72,14 @@ impl SwimGossip {
     pub async fn start(
         settings: &Settings,
         ring: &RingSettings,
+        secret: Option<Arc<ClusterSecret>>,
         clock: Arc<dyn Clock>,
         rng: &dyn Rng,
     ) -> Result<Arc<Self>, Fault> {
         let joining = Joining::new(settings)?;
         let table = Arc::<Table>::default();
         let messages = Arc::new(Messages::new(settings.retransmit_factor));
-        let nodes = start_nodes(settings, ring, rng, || {
+        let nodes = start_nodes(settings, ring, Arc::new(Envelope::new(secret)), rng, || {
             CompositeDelegate::new().with_node_delegate(TableDelegate::new(table.clone(), messages.clone()))
         })
         .await?;
@@ -204,6 +211,7 @@ async fn heartbeats(shared: Arc<Shared>, period: Duration, timeout: Duration, go
 async fn start_nodes(
     settings: &Settings,
     ring: &RingSettings,
+    envelope: Arc<Envelope>,
     rng: &dyn Rng,
     delegate: impl Fn() -> Delegate,
 ) -> Result<Nodes, Fault> {
@@ -230,7 +238,7 @@ async fn start_nodes(
             let port = if settings.advertise_port == 0 { settings.bind_port } else { settings.advertise_port };
             transport = transport.with_advertise_address(SocketAddr::new(advertise_ip, port));
         }
-        match Nodes::with_delegate(delegate(), transport, options.clone()).await {
+        match Nodes::with_delegate(delegate(), (transport, envelope.clone()), options.clone()).await {
             Ok(nodes) => return Ok(nodes),
             Err(error) if tries == 0 => {
                 return Err(Fault::unavailable(format!("gossip cannot start on {bind:?}: {error}")));

@@ -8,6 +8,7 @@ use flamestore_clock::{SeededRng, SystemClock};
 use flamestore_config::{Config, LoadContext, Loaded, load};
 use flamestore_model::Fault;
 use flamestore_ring::{Cluster, Gossip, Member, MemberState, Role, SwimGossip};
+use flamestore_trust::ClusterSecret;
 
 /// Maximum time to wait for a condition.
 const MAX_WAIT: Duration = Duration::from_secs(60);
@@ -47,7 +48,8 @@ fn member(id: &str, started_ms: i64) -> Member {
 
 async fn start(config: &Config) -> Result<Arc<SwimGossip>, Fault> {
     let rng = SeededRng::from_system();
-    SwimGossip::start(&config.memberlist, &config.ring, Arc::new(SystemClock::default()), &rng).await
+    let secret = ClusterSecret::load(&config.cluster)?.map(Arc::new);
+    SwimGossip::start(&config.memberlist, &config.ring, secret, Arc::new(SystemClock::default()), &rng).await
 }
 
 async fn join(id: &str, join: &[String]) -> Arc<SwimGossip> {
@@ -236,4 +238,44 @@ async fn the_records_of_a_hundred_members_arrive_in_datagrams_that_fit_the_mtu()
         let text = String::from_utf8_lossy(&datagram[..len]);
         missing.retain(|id| !text.contains(id));
     }
+}
+
+/// Starts a node with a secret and a mode, or without a secret if both are empty.
+async fn join_with_secret(id: &str, (secret, mode): (&str, &str), join: &[String]) -> Result<Arc<SwimGossip>, Fault> {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, secret.repeat(16)).unwrap();
+    let flags = [format!("-cluster.secret-file={}", file.path().display()), format!("-cluster.secret-mode={mode}")];
+    let flags: Vec<_> = flags.iter().map(String::as_str).filter(|_| !secret.is_empty()).collect();
+    let flags = [&flags[..], &["-memberlist.abort-if-join-fails", "-memberlist.max-join-retries=1"]].concat();
+    let gossip = start(&config("one", join, &flags)).await?;
+    gossip.publish(member(id, 1)).await;
+    Ok(gossip)
+}
+
+#[tokio::test]
+async fn each_stage_of_the_secret_gossips_with_the_next_one() {
+    let stages = [("", ""), ("a", "accept"), ("a", "send"), ("a", "require"), ("a", "require")];
+    for pair in stages.windows(2) {
+        for (first, second) in [(pair[0], pair[1]), (pair[1], pair[0])] {
+            let a = join_with_secret("a", first, &[]).await.unwrap();
+            let b = join_with_secret("b", second, &[a.address().to_string()]).await.unwrap();
+            // Joining uses a stream. These changes travel in packets, long before the next full sync.
+            a.publish(member("a", 2)).await;
+            b.publish(member("b", 2)).await;
+            for node in [&a, &b] {
+                let starts = async || node.members().iter().map(|member| member.started_ms).collect::<Vec<_>>();
+                until(&format!("{first:?} and {second:?}"), vec![2, 2], starts).await;
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_node_without_the_secret_cannot_join() {
+    let a = join_with_secret("a", ("a", "require"), &[]).await.unwrap();
+    for stranger in [("", ""), ("a", "accept"), ("b", "send"), ("b", "require")] {
+        let fault = join_with_secret("b", stranger, &[a.address().to_string()]).await.map(drop).unwrap_err();
+        assert!(fault.message.contains("cannot join"), "{stranger:?}: {fault}");
+    }
+    assert_eq!((ids(a.members()), a.online().await), ("a".into(), 1));
 }

@@ -3,12 +3,15 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs, UdpSocket};
 use std::time::Duration;
 
+use flamestore_config::security::AdminMode;
 use flamestore_config::{Config, Role};
 use flamestore_model::Fault;
-use flamestore_service::{ExtraPort, ListenerConfig};
+use flamestore_service::{AdminPort, ExtraPort, ListenerConfig};
 
-/// Returns the configuration of the public port, the gRPC port, and a port for each OTLP protocol that is enabled.
-pub(crate) fn config(config: &Config) -> Result<ListenerConfig, Fault> {
+use crate::trust::Trust;
+
+/// Returns the configuration of the public port, the gRPC port, and the enabled ports for OTLP and for operators.
+pub(crate) fn config(config: &Config, trust: &Trust) -> Result<ListenerConfig, Fault> {
     let server = &config.server;
     let mut extra = Vec::new();
     for (endpoint, config_key) in [
@@ -25,6 +28,9 @@ pub(crate) fn config(config: &Config) -> Result<ListenerConfig, Fault> {
         http: address(&server.http_listen_address, server.http_listen_port, "server.http-listen-address")?,
         grpc: Some(address(&server.grpc_listen_address, server.grpc_listen_port, "server.grpc-listen-address")?),
         extra,
+        admin: admin(config)?,
+        http_tls: trust.http.clone(),
+        grpc_tls: trust.grpc.clone(),
         max_connections: match server.http_listen_conn_limit {
             0 => ListenerConfig::default().max_connections,
             n => usize::try_from(n).unwrap_or(usize::MAX),
@@ -38,6 +44,21 @@ pub(crate) fn config(config: &Config) -> Result<ListenerConfig, Fault> {
         keep_alive: server.http_idle_timeout,
         drain: server.graceful_shutdown_timeout,
     })
+}
+
+fn admin(config: &Config) -> Result<Option<AdminPort>, Fault> {
+    let admin = &config.admin_server;
+    let host = match admin.http_listen_address.as_str() {
+        _ if admin.mode == AdminMode::Disabled => return Ok(None),
+        // The name may resolve to `::1` first, but most clients try this address.
+        "localhost" => "127.0.0.1",
+        host => host,
+    };
+    Ok(Some(AdminPort {
+        address: address(host, admin.http_listen_port, "admin-server.http-listen-address")?,
+        // Several processes on one machine may share a configuration that names no port.
+        is_optional: !config.values.is_given("admin_server.http_listen_port"),
+    }))
 }
 
 fn address(host: &str, port: u16, key: &str) -> Result<SocketAddr, Fault> {

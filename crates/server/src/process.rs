@@ -18,7 +18,8 @@ use crate::context::Host;
 use crate::node::Node;
 use crate::role::RoleSpec;
 use crate::runtime::Runtime;
-use crate::{membership, ports, version};
+use crate::trust::Trust;
+use crate::{membership, ports, reload, version};
 
 /// Runs until a signal or a failure. A second signal aborts the shutdown; the next start then replays the log.
 pub(crate) async fn run(config: Config, roles: &[RoleSpec], clock: Arc<dyn Clock>) -> Result<(), Fault> {
@@ -44,9 +45,13 @@ async fn serve(
     for note in &config.notes {
         tracing::info!("{note}");
     }
-    let listeners = Listeners::bind(ports::config(&config)?).await?;
+    let trust = Trust::load(&config)?;
+    // SIGHUP ends a process that has nothing to reload.
+    let reloads = config.auth.file.is_some() || !trust.is_empty();
+    let hangup = reloads.then(|| signal(SignalKind::hangup()).ok()).flatten();
+    let listeners = Listeners::bind(ports::config(&config, &trust)?).await?;
     let building = async {
-        let host = host(&config, &listeners, clock).await?;
+        let host = host(&config, &listeners, &trust, clock).await?;
         Node::new(config, roles, host).await
     };
     let Some(node) = stop.run_until_cancelled(building).await.transpose()? else { return Ok(()) };
@@ -56,11 +61,19 @@ async fn serve(
             .run(),
     );
     tokio::spawn(context.recorder.clone().count_connections(listeners.open()));
+    let sources = node.reloadable().into_iter().chain(trust.reloadable(&context.metrics)).collect();
+    tokio::spawn(reload::run(sources, context.config.auth.reload_period, context.metrics.clone(), hangup));
 
-    let (PortServices { http, grpc, extra }, traced) = (node.services()?, context.traces.server());
-    let services = PortServices { http: traced.layer(http), grpc: traced.layer(grpc), extra: traced.layer(extra) };
+    let (PortServices { http, grpc, extra, admin }, traced) = (node.services()?, context.traces.server());
+    let [http, grpc, extra, admin] = [http, grpc, extra, admin].map(|service| traced.layer(service));
+    let services = PortServices { http, grpc, extra, admin };
+    if let Some(admin) = listeners.admin_addr() {
+        tracing::info!(%admin, "admin port");
+    }
     let grpc = listeners.grpc_addr().map(|address| address.to_string()).unwrap_or_default();
-    tracing::info!(http = %listeners.http_addr(), %grpc, "listening");
+    let (http_tls, grpc_tls) = (trust.http.is_some(), trust.grpc.is_some());
+    tracing::info!(http = %listeners.http_addr(), %grpc, http_tls, grpc_tls, "listening");
+    node.warn_if_open(listeners.http_addr());
     for otlp in listeners.extra_addrs() {
         tracing::info!(%otlp, "listening for OTLP alone");
     }
@@ -78,21 +91,22 @@ async fn serve(
     stopped
 }
 
-async fn host(config: &Config, listeners: &Listeners, clock: Arc<dyn Clock>) -> Result<Host, Fault> {
+async fn host(config: &Config, listeners: &Listeners, trust: &Trust, clock: Arc<dyn Clock>) -> Result<Host, Fault> {
     let (rng, traces) = (Arc::new(SeededRng::from_system()), traces(config)?);
     let (http, mut gossip) = (listeners.http_addr(), None);
     let mut grpc = listeners.grpc_addr().unwrap_or(http);
-    if !config.target.is_all() || !config.memberlist.join_members.is_empty() {
-        let swim = SwimGossip::start(&config.memberlist, &config.ring, clock.clone(), &*rng).await?;
+    if !config.is_standalone() {
+        let swim =
+            SwimGossip::start(&config.memberlist, &config.ring, trust.secret.clone(), clock.clone(), &*rng).await?;
         grpc.set_ip(swim.address().ip());
         gossip = Some(swim as _);
     }
-    let (open_bucket, network) = (Box::new(flamestore_storage::open), Arc::new(TcpNetwork(traces.clone())));
+    let network = TcpNetwork { traces: traces.clone(), tls: trust.client.clone(), secret: trust.secret.clone() };
     Ok(Host {
         clock,
         rng,
-        open_bucket,
-        network,
+        open_bucket: Box::new(flamestore_storage::open),
+        network: Arc::new(network),
         disk: Arc::new(SystemDisk),
         gossip,
         traces,

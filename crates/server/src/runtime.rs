@@ -32,6 +32,9 @@ impl Runtime {
     ) -> Result<Self, Fault> {
         let RuntimeConfigSection { files, period, http_client_timeout } = settings;
         let files = RuntimeFiles::new(files, http_client_timeout, overrides.clone());
+        for file in files.unprotected() {
+            tracing::warn!(%file, "runtime_config.file has no TLS: anybody on the way can change limits and retention");
+        }
         metrics.limits.set_defaults(overrides.defaults().numbers());
         let mut runtime = Runtime { files, period, overrides, metrics, logged: None };
         if runtime.files.is_empty() {

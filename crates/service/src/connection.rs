@@ -2,11 +2,10 @@
 
 use std::convert::Infallible;
 use std::io;
-use std::net::SocketAddr;
 use std::pin::pin;
 
 use axum::body::Body;
-use axum::extract::ConnectInfo;
+use flamestore_rpc::Connection;
 use http::header::{CONNECTION, EXPECT, HeaderValue};
 use http::{Request, Response};
 use hyper::body::{Body as _, Incoming};
@@ -35,7 +34,7 @@ const MAX_HEADER_BYTES: u32 = 64 << 10;
 /// Serves a connection until it is closed. After `stop` it finishes the requests in progress and closes the connection.
 pub(crate) async fn serve<S>(
     mut stream: impl AsyncRead + AsyncWrite + Unpin,
-    peer: SocketAddr,
+    peer: Connection,
     service: S,
     config: &ListenerConfig,
     stop: &CancellationToken,
@@ -55,7 +54,7 @@ where
     let requests = ActiveRequests::default();
     let body_idle = config.body_idle;
     let answer = service_fn(|mut request: Request<Incoming>| {
-        request.extensions_mut().insert(ConnectInfo(peer));
+        request.extensions_mut().insert(peer.clone());
         let active = requests.start();
         let must_close = MustClose::default();
         // An unread body has to be discarded only on HTTP/1.1, where it blocks the next request. A client that waits

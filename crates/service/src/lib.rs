@@ -7,8 +7,9 @@ pub mod listeners;
 pub mod ready;
 
 mod connection;
+mod handshake;
 mod timeouts;
 mod write_timeout;
 
-pub use listeners::{DrainResult, ExtraPort, ListenerConfig, Listeners, OpenConnections, PortServices};
+pub use listeners::{AdminPort, DrainResult, ExtraPort, ListenerConfig, Listeners, OpenConnections, PortServices};
 pub use ready::{Condition, Readiness};

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use flamestore_model::Fault;
+use flamestore_trust::{LogLimit, PortTls};
 use http::{Request, Response};
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::net::TcpListener;
@@ -16,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tower::Service;
 
-use crate::connection;
+use crate::handshake::Port;
 
 /// Addresses and timeouts.
 #[derive(Debug, Clone)]
@@ -27,9 +28,14 @@ pub struct ListenerConfig {
     pub grpc: Option<SocketAddr>,
     /// Additional ports.
     pub extra: Vec<ExtraPort>,
+    pub admin: Option<AdminPort>,
+    /// TLS of the public port and the additional ports.
+    pub http_tls: Option<Arc<PortTls>>,
+    pub grpc_tls: Option<Arc<PortTls>>,
     /// Maximum number of concurrent connections on each port. Others wait until they are accepted.
     pub max_connections: usize,
-    /// Timeout for the header of a request after its first byte, and for the first byte of a connection.
+    /// Timeout for the header of a request after its first byte, for the first byte of a connection, and for a TLS
+    /// handshake.
     pub header_read: Duration,
     /// Maximum pause between two parts of a request body.
     pub body_idle: Duration,
@@ -49,6 +55,14 @@ pub struct ExtraPort {
     pub config_key: &'static str,
 }
 
+/// The port for operators. It has no TLS.
+#[derive(Debug, Clone, Copy)]
+pub struct AdminPort {
+    pub address: SocketAddr,
+    /// Whether the process starts without this port if it is in use.
+    pub is_optional: bool,
+}
+
 /// The services that the ports serve.
 #[derive(Debug, Clone)]
 pub struct PortServices<S> {
@@ -56,6 +70,7 @@ pub struct PortServices<S> {
     pub grpc: S,
     /// For all ports in [`ListenerConfig::extra`].
     pub extra: S,
+    pub admin: S,
 }
 
 impl Default for ListenerConfig {
@@ -64,6 +79,9 @@ impl Default for ListenerConfig {
             http: SocketAddr::from(([0, 0, 0, 0], 4040)),
             grpc: Some(SocketAddr::from(([0, 0, 0, 0], 9095))),
             extra: Vec::new(),
+            admin: None,
+            http_tls: None,
+            grpc_tls: None,
             max_connections: 10_000,
             header_read: Duration::from_secs(10),
             body_idle: Duration::from_secs(30),
@@ -80,6 +98,7 @@ pub struct Listeners {
     http: TcpListener,
     grpc: Option<TcpListener>,
     extra: Vec<TcpListener>,
+    admin: Option<TcpListener>,
     config: Arc<ListenerConfig>,
     open: OpenConnections,
 }
@@ -87,7 +106,7 @@ pub struct Listeners {
 /// The current numbers of open connections. Clones share the counters.
 #[derive(Debug, Clone, Default)]
 pub struct OpenConnections {
-    /// Connections of the public port and the additional ports.
+    /// Connections of all ports but the gRPC port.
     http: Arc<AtomicUsize>,
     grpc: Arc<AtomicUsize>,
 }
@@ -143,7 +162,14 @@ impl Listeners {
         for port in &config.extra {
             extra.push(bind(port.address, port.config_key)?);
         }
-        Ok(Listeners { http, grpc, extra, config: Arc::new(config), open: OpenConnections::default() })
+        let admin = match config.admin.map(|port| (bind(port.address, "admin_server"), port.is_optional)) {
+            Some((Err(fault), true)) => {
+                tracing::warn!(%fault, "starting without the admin port: set admin_server.http_listen_port");
+                None
+            }
+            bound => bound.map(|(listener, _)| listener).transpose()?,
+        };
+        Ok(Listeners { http, grpc, extra, admin, config: Arc::new(config), open: OpenConnections::default() })
     }
 
     /// Returns the bound address of the public port.
@@ -154,6 +180,11 @@ impl Listeners {
     /// Returns the bound address of the gRPC port.
     pub fn grpc_addr(&self) -> Option<SocketAddr> {
         self.grpc.as_ref().and_then(|l| l.local_addr().ok()).or(self.config.grpc)
+    }
+
+    /// Returns the bound address of the admin port.
+    pub fn admin_addr(&self) -> Option<SocketAddr> {
+        self.admin.as_ref()?.local_addr().ok()
     }
 
     /// Returns the bound addresses of [`ListenerConfig::extra`], in the same order.
@@ -176,12 +207,21 @@ impl Listeners {
         let connections = TaskTracker::new();
         let abort = CancellationToken::new();
         let open = self.open;
-        let mut ports = vec![(self.http, services.http, &open.http)];
-        ports.extend(self.grpc.map(|listener| (listener, services.grpc, &open.grpc)));
-        ports.extend(self.extra.into_iter().map(|listener| (listener, services.extra.clone(), &open.http)));
-        let accepting = ports.into_iter().map(|(listener, service, open)| {
-            let (connections, config) = (connections.clone(), self.config.clone());
-            tokio::spawn(accept(listener, service, config, connections, open.clone(), stop.clone(), abort.clone()))
+        let ListenerConfig { http_tls, grpc_tls, .. } = &*self.config;
+        let mut ports = vec![(self.http, services.http, http_tls, &open.http)];
+        ports.extend(self.grpc.map(|listener| (listener, services.grpc, grpc_tls, &open.grpc)));
+        ports.extend(self.extra.into_iter().map(|listener| (listener, services.extra.clone(), http_tls, &open.http)));
+        ports.extend(self.admin.map(|listener| (listener, services.admin, &None, &open.http)));
+        let accepting = ports.into_iter().map(|(listener, service, tls, open)| {
+            let port = Port { service, tls: tls.clone(), config: self.config.clone(), log_limit: LogLimit::default() };
+            tokio::spawn(accept(
+                listener,
+                Arc::new(port),
+                connections.clone(),
+                open.clone(),
+                stop.clone(),
+                abort.clone(),
+            ))
         });
         for task in accepting.collect::<Vec<_>>() {
             if let Err(e) = task.await {
@@ -226,8 +266,7 @@ const BACKLOG: i32 = 1024;
 
 async fn accept<S>(
     listener: TcpListener,
-    service: S,
-    config: Arc<ListenerConfig>,
+    port: Arc<Port<S>>,
     connections: TaskTracker,
     open: Arc<AtomicUsize>,
     stop: CancellationToken,
@@ -236,7 +275,7 @@ async fn accept<S>(
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
     S::Future: Send + 'static,
 {
-    let permits = Arc::new(Semaphore::new(config.max_connections));
+    let permits = Arc::new(Semaphore::new(port.config.max_connections));
     loop {
         let next = async {
             // The semaphore is never closed, so this always returns a permit.
@@ -257,11 +296,11 @@ async fn accept<S>(
         };
         // Each response is written at once, so waiting for more data would only add latency.
         let _ = stream.set_nodelay(true);
-        let (service, config, stop, abort) = (service.clone(), config.clone(), stop.clone(), abort.clone());
+        let (port, stop, abort) = (port.clone(), stop.clone(), abort.clone());
         let counted = CountedConnection::new(&open);
         connections.spawn(async move {
             tokio::select! {
-                result = connection::serve(stream, peer, service, &config, &stop) => {
+                result = port.serve(stream, peer, &stop) => {
                     if let Err(e) = result {
                         tracing::debug!(%peer, err = %e, "connection ended");
                     }

@@ -4,7 +4,6 @@ use std::fmt::Write;
 use std::sync::Arc;
 
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
 use http::StatusCode;
 use http::header::{CONTENT_TYPE, HeaderValue};
 use parking_lot::RwLock;
@@ -55,12 +54,6 @@ impl Readiness {
         let mut response = (status, text).into_response();
         response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/plain; charset=utf-8"));
         response
-    }
-
-    /// Returns a router for `GET /ready`.
-    pub fn router(&self) -> axum::Router {
-        let readiness = self.clone();
-        axum::Router::new().route("/ready", get(async move || readiness.page()))
     }
 }
 

@@ -3,12 +3,10 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use axum::routing::get;
-
 use flamestore_proto::push::v1::pusher_service_client::PusherServiceClient;
 use flamestore_proto::push::v1::pusher_service_server::{PusherService, PusherServiceServer};
 use flamestore_proto::push::v1::{PushRequest, PushResponse, RawProfileSeries, RawSample};
-use flamestore_rpc::{Router, served};
+use flamestore_rpc::{Access, HttpRoutes, Router, RpcRoutes, served};
 use flamestore_service::{DrainResult, ListenerConfig, Listeners, OpenConnections, PortServices, Readiness};
 use prost::Message;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -17,7 +15,6 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tonic::codec::CompressionEncoding;
-use tonic::service::Routes;
 use tonic::{Request, Response, Status};
 
 /// Responds at once, except to a profile of one byte. That response waits until `respond` is cancelled.
@@ -57,11 +54,17 @@ async fn start(change: impl FnOnce(&mut ListenerConfig)) -> Server {
     let (stop, respond) = (CancellationToken::new(), CancellationToken::new());
     let pusher = Pusher { received: sender, respond: respond.clone() };
     let readiness = Readiness::default();
-    let plain = readiness.router().route("/large", get(async || vec![7; LARGE]));
-    let router = Router::new(Routes::new(served!(PusherServiceServer::new(pusher)))).plain(plain).build().unwrap();
+    let plain = HttpRoutes::new().get("/ready", Access::Public, async move || readiness.page()).get(
+        "/large",
+        Access::Any,
+        async || vec![7; LARGE],
+    );
+    let rpc = RpcRoutes::of(served!(PusherServiceServer::new(pusher)), Access::Write);
+    let router = Router::new(rpc).plain(plain).build().unwrap();
     let listeners = Listeners::bind(config).await.unwrap();
     let (http, grpc, open) = (listeners.http_addr(), listeners.grpc_addr().unwrap(), listeners.open());
-    let services = PortServices { http: router.clone(), grpc: router.for_grpc_port(), extra: router };
+    let services =
+        PortServices { http: router.clone(), grpc: router.for_grpc_port(), extra: router.clone(), admin: router };
     let done = tokio::spawn(listeners.run(services, stop.clone()));
     Server { http, grpc, received, respond, stop, open, done }
 }

@@ -38,14 +38,16 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ),
     // Protocols. These crates do not know blocks.
     ("proto", &[]),
+    ("auth", &["clock", "model"]),
     ("limits", &["clock", "model"]),
     ("config", &["limits", "model"]),
     ("telemetry", &["clock", "codec", "model", "pprof"]),
-    ("ring", &["clock", "config", "model"]),
+    ("trust", &["config", "model"]),
+    ("ring", &["clock", "config", "model", "trust"]),
     // Opens the bucket of the configuration.
     ("storage", &["config", "model", "objstore"]),
-    ("rpc", &["clock", "codec", "memory", "model", "proto"]),
-    ("service", &["clock", "config", "limits", "model", "rpc", "telemetry"]),
+    ("rpc", &["auth", "clock", "codec", "memory", "model", "proto"]),
+    ("service", &["clock", "config", "limits", "model", "rpc", "telemetry", "trust"]),
     // These crates connect storage and protocols.
     ("ingest", &["api", "clock", "formats", "limits", "model", "pprof", "rpc"]),
     (
@@ -65,6 +67,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "rpc",
             "symbols",
             "telemetry",
+            "trust",
         ],
     ),
     // The web UI consists of static files.
@@ -72,6 +75,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     (
         "server",
         &[
+            "auth",
             "block",
             "clock",
             "config",
@@ -89,6 +93,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "service",
             "storage",
             "telemetry",
+            "trust",
             "ui",
             "wal",
         ],
@@ -114,6 +119,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     (
         "flamectl",
         &[
+            "auth",
             "block",
             "clock",
             "compare",

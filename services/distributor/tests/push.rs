@@ -21,7 +21,6 @@ use flamestore_pprof::encode::PprofWriter;
 use flamestore_remote::{IngesterHandler, LocalRoles, Peers, TcpNetwork, Timeouts};
 use flamestore_ring::{Cluster, Member, MemberState, Role, StaticGossip};
 use flamestore_rpc::{DecodeBudget, RequestBudget};
-use flamestore_telemetry::Traces;
 use parking_lot::Mutex;
 
 const NOW_NANOS: i64 = 1_795_000_000_000_000_000;
@@ -109,7 +108,7 @@ fn fixture(max_profiles: usize, limits: Limits) -> Fixture {
     let gossip = Arc::new(StaticGossip::new([me], clock.clone()));
     let distributor = Distributor::new(DistributorParts {
         cluster: Arc::new(Cluster::new(gossip, clock.clone(), Duration::from_secs(60))),
-        peers: Peers::new(local, Timeouts::default(), Arc::new(TcpNetwork(Traces::off())), clock.clone()),
+        peers: Peers::new(local, Timeouts::default(), Arc::new(TcpNetwork::plain()), clock.clone()),
         overrides,
         clock: clock.clone(),
         rng: Arc::new(SeededRng::new(1)),

@@ -6,6 +6,7 @@ const GO: &str = "it tunes Pyroscope's network library";
 const RING: &str = "the ring is shared by gossip only; see memberlist.*";
 const READY: &str = "an ingester is ready as soon as its log is replayed";
 const CLUSTER: &str = "this gossip setting is not configurable";
+const GOSSIP_TLS: &str = "gossip is encrypted with cluster.secret_file";
 const HTTP: &str = "this setting of the object store client is not configurable";
 const ROLL_UPS: &str = "compaction always writes five-minute and one-hour roll-ups";
 const COMPACT: &str = "compaction reads its sources directly and repeats failed jobs with the next run";
@@ -32,26 +33,11 @@ pub(super) const KEYS: &[Key] = &[
         Bool,
         "keep-alive is always enabled",
     ),
-    Key::no_effect("admin_server.mode", "admin-server.mode", Text, "admin pages are served on the HTTP port"),
-    Key::no_effect(
-        "admin_server.http_listen_address",
-        "admin-server.http-listen-address",
-        Text,
-        "admin pages are served on the HTTP port",
-    ),
-    Key::no_effect(
-        "admin_server.http_listen_port",
-        "admin-server.http-listen-port",
-        Port,
-        "admin pages are served on the HTTP port",
-    ),
     Key::no_effect("server.http_listen_network", "server.http-listen-network", Text, GO),
     Key::no_effect("server.grpc_listen_network", "server.grpc-listen-network", Text, GO),
     Key::no_effect("server.grpc_listen_conn_limit", "server.grpc-conn-limit", Int, GO),
     Key::no_effect("server.grpc_collect_max_streams_by_conn", "server.grpc-collect-max-streams-by-conn", Bool, GO),
     Key::no_effect("server.proxy_protocol_enabled", "server.proxy-protocol-enabled", Bool, GO),
-    Key::no_effect("server.tls_cipher_suites", "server.tls-cipher-suites", Text, "TLS is not supported"),
-    Key::no_effect("server.tls_min_version", "server.tls-min-version", Text, "TLS is not supported"),
     Key::no_effect(
         "server.register_instrumentation",
         "server.register-instrumentation",
@@ -170,15 +156,15 @@ pub(super) const KEYS: &[Key] = &[
         "memberlist.tls_enabled",
         "memberlist.tls-enabled",
         Bool,
-        "gossip is not encrypted: keep it inside a private network",
+        "gossip does not use TLS: set cluster.secret_file, which encrypts and authenticates it",
     ),
-    Key::no_effect("memberlist.tls_cert_path", "memberlist.tls-cert-path", Text, CLUSTER),
-    Key::no_effect("memberlist.tls_key_path", "memberlist.tls-key-path", Text, CLUSTER),
-    Key::no_effect("memberlist.tls_ca_path", "memberlist.tls-ca-path", Text, CLUSTER),
-    Key::no_effect("memberlist.tls_server_name", "memberlist.tls-server-name", Text, CLUSTER),
-    Key::no_effect("memberlist.tls_insecure_skip_verify", "memberlist.tls-insecure-skip-verify", Bool, CLUSTER),
-    Key::no_effect("memberlist.tls_cipher_suites", "memberlist.tls-cipher-suites", Text, CLUSTER),
-    Key::no_effect("memberlist.tls_min_version", "memberlist.tls-min-version", Text, CLUSTER),
+    Key::no_effect("memberlist.tls_cert_path", "memberlist.tls-cert-path", Text, GOSSIP_TLS),
+    Key::no_effect("memberlist.tls_key_path", "memberlist.tls-key-path", Text, GOSSIP_TLS),
+    Key::no_effect("memberlist.tls_ca_path", "memberlist.tls-ca-path", Text, GOSSIP_TLS),
+    Key::no_effect("memberlist.tls_server_name", "memberlist.tls-server-name", Text, GOSSIP_TLS),
+    Key::no_effect("memberlist.tls_insecure_skip_verify", "memberlist.tls-insecure-skip-verify", Bool, GOSSIP_TLS),
+    Key::no_effect("memberlist.tls_cipher_suites", "memberlist.tls-cipher-suites", Text, GOSSIP_TLS),
+    Key::no_effect("memberlist.tls_min_version", "memberlist.tls-min-version", Text, GOSSIP_TLS),
     Key::no_effect("", "memberlist.transport-debug", Bool, CLUSTER),
     Key::no_effect(
         "ingester.lifecycler.heartbeat_timeout",

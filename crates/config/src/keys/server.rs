@@ -2,8 +2,6 @@
 
 use crate::key::{Key, KeyKind::*};
 
-const TLS: &str = "TLS is not supported: terminate it in a proxy and leave this empty";
-
 pub(super) const KEYS: &[Key] = &[
     Key::active(
         "server.http_listen_address",
@@ -17,7 +15,7 @@ pub(super) const KEYS: &[Key] = &[
         "server.http-listen-port",
         Port,
         "4040",
-        "Port of the public API and the UI: HTTP/1.1 and HTTP/2, without TLS.",
+        "Port of the public API and the UI: HTTP/1.1 and HTTP/2.",
     ),
     Key::active(
         "server.http_listen_conn_limit",
@@ -126,18 +124,4 @@ pub(super) const KEYS: &[Key] = &[
         "Maximum tenants with their own histograms in /metrics, about 250 series each. Further tenants are counted as \
          `other`.",
     ),
-    Key::refused("server.http_tls_config.cert", "", Text, TLS),
-    Key::refused("server.http_tls_config.key", "", Secret, TLS),
-    Key::refused("server.http_tls_config.client_ca", "", Text, TLS),
-    Key::refused("server.http_tls_config.cert_file", "server.http-tls-cert-path", Text, TLS),
-    Key::refused("server.http_tls_config.key_file", "server.http-tls-key-path", Text, TLS),
-    Key::refused("server.http_tls_config.client_auth_type", "server.http-tls-client-auth", Text, TLS),
-    Key::refused("server.http_tls_config.client_ca_file", "server.http-tls-ca-path", Text, TLS),
-    Key::refused("server.grpc_tls_config.cert", "", Text, TLS),
-    Key::refused("server.grpc_tls_config.key", "", Secret, TLS),
-    Key::refused("server.grpc_tls_config.client_ca", "", Text, TLS),
-    Key::refused("server.grpc_tls_config.cert_file", "server.grpc-tls-cert-path", Text, TLS),
-    Key::refused("server.grpc_tls_config.key_file", "server.grpc-tls-key-path", Text, TLS),
-    Key::refused("server.grpc_tls_config.client_auth_type", "server.grpc-tls-client-auth", Text, TLS),
-    Key::refused("server.grpc_tls_config.client_ca_file", "server.grpc-tls-ca-path", Text, TLS),
 ];

@@ -3,11 +3,13 @@
 use std::fmt;
 use std::fs::File;
 use std::io::Read;
+use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use flamestore_model::Fault;
 use ureq::Agent;
+use ureq::http::Uri;
 
 use crate::userinfo::masked;
 
@@ -32,6 +34,15 @@ impl RuntimeFile {
             }
             _ => RuntimeFile::File(path),
         }
+    }
+
+    /// Whether the file comes from another machine without TLS.
+    pub(super) fn is_unprotected(&self) -> bool {
+        let RuntimeFile::Url(url, _) = self else { return false };
+        let is_loopback = |host: &str| {
+            host == "localhost" || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
+        };
+        url.starts_with("http://") && !url.parse::<Uri>().is_ok_and(|uri| uri.host().is_some_and(is_loopback))
     }
 
     /// The text.
@@ -65,6 +76,27 @@ impl fmt::Display for RuntimeFile {
         match self {
             RuntimeFile::File(path) => path.display().fmt(f),
             RuntimeFile::Url(url, _) => f.write_str(&masked(url)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_plain_http_to_another_machine_is_unprotected() {
+        for (place, is_unprotected) in [
+            ("http://limits.example/a.yaml", true),
+            ("http://localhost:pw@10.0.0.1/a.yaml", true),
+            ("http://localhost.example/a.yaml", true),
+            ("http://user:pw@localhost:80/a.yaml", false),
+            ("http://127.0.0.2/a.yaml", false),
+            ("http://[::1]:80/a.yaml", false),
+            ("https://limits.example/a.yaml", false),
+            ("/etc/a.yaml", false),
+        ] {
+            assert_eq!(RuntimeFile::of(place.into(), Duration::MAX).is_unprotected(), is_unprotected, "{place}");
         }
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use flamestore_clock::{Clock, Rng, SeededRng};
 use flamestore_objstore::{Bucket, Faulty, Verdict};
-use flamestore_remote::{Connection, Network, not_connected};
+use flamestore_remote::{Network, PeerConnection, not_connected};
 use flamestore_ring::SimulatedNetwork;
 use flamestore_rpc::ProcessService;
 use flamestore_wal::LogDisk;
@@ -193,9 +193,9 @@ impl Machine {
 pub(crate) struct Wire(pub(crate) Arc<Machine>);
 
 impl Network for Wire {
-    fn connect(&self, address: &str) -> Connection {
+    fn connect(&self, address: &str) -> PeerConnection {
         let (machine, address) = (self.0.clone(), address.to_owned());
-        Connection::new(tower::service_fn(move |request| machine.clone().call(address.clone(), request)))
+        PeerConnection::new(tower::service_fn(move |request| machine.clone().call(address.clone(), request)))
     }
 }
 

@@ -1,0 +1,18 @@
+//! Certificates and the secret of a cluster.
+//!
+//! [`PortTls`] accepts connections, [`MemberTls`] opens them to other members, and [`ClusterSecret`] authenticates
+//! internal calls and gossip. The `reload` of each reads its files again, and keeps the last good state after an error.
+
+mod client;
+mod expiry;
+mod log_limit;
+mod pem;
+mod port;
+mod protocols;
+mod reloaded;
+mod secret;
+
+pub use client::MemberTls;
+pub use log_limit::LogLimit;
+pub use port::{ClientCertificate, PortTls};
+pub use secret::ClusterSecret;
