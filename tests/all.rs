@@ -11,5 +11,6 @@ mod docs;
 mod flamectl;
 mod memory;
 mod open_format;
+mod security;
 mod ui_build;
 mod uploads;

@@ -12,10 +12,12 @@ info:
 
     `RecordingRulesService` exists only with `tenant_settings.recording_rules.enabled`.
 
+    With `auth.file`, requests need a credential. ../operations/security.md has the role of each route.
+
     `x-aliases` lists other paths with the same operations.
 servers:
   - url: http://localhost:4040
-security: [{}, { tenant: [] }]
+security: [{}, { tenant: [] }, { token: [] }, { password: [] }, { certificate: [] }, { session: [] }]
 tags:
   - { name: push, description: Ingestion. Served by distributors. }
   - { name: query, description: Queries. Served by query-frontends. }
@@ -330,11 +332,67 @@ paths:
           description: YAML.
           content: { text/plain: {} }
         default: { $ref: "#/components/responses/Error" }
+  /api/v1/status/routes:
+    get:
+      operationId: routes
+      tags: [process]
+      summary: List the routes of the process with the roles that they require
+      responses:
+        "200":
+          description: The gRPC port has the routes of `http`. The other ports are listed even if they are disabled.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  routes:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        port: { enum: [http, otlp, admin] }
+                        method: { enum: [GET, POST, DELETE, RPC] }
+                        path: { type: string }
+                        role: { type: string, description: "A role, `any` or `none`." }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/session:
+    get:
+      operationId: session
+      tags: [ui]
+      summary: Describe the caller; needs no credential
+      responses:
+        "200":
+          description: The caller.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Session" } } }
+        default: { $ref: "#/components/responses/Error" }
+    post:
+      operationId: logIn
+      tags: [ui]
+      summary: Log in with a name and a password, or with a token alone
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { type: object, required: [secret], properties: { name: { type: string }, secret: { type: string } } }
+            example: { name: alice, secret: her password }
+      responses:
+        "200":
+          description: The caller. `Set-Cookie` has the session, which lasts 12 hours.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Session" } } }
+        "400": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
+    delete:
+      operationId: logOut
+      tags: [ui]
+      summary: Log out
+      responses:
+        "204": { description: "The cookie is deleted." }
+        default: { $ref: "#/components/responses/Error" }
   /runtime_config:
     get:
       operationId: runtimeConfig
       tags: [process]
-      summary: Get the overrides of all tenants
+      summary: Get the overrides of the credential's tenants
       parameters:
         - { name: mode, in: query, schema: { enum: [diff] }, description: "Shows only differences from the defaults." }
       responses:
@@ -992,7 +1050,11 @@ components:
       type: apiKey
       in: header
       name: X-Scope-OrgID
-      description: The tenant, required with `multitenancy_enabled`. Queries accept `a|b`. It is not a credential.
+      description: The tenant, required with `multitenancy_enabled`. Queries accept `a|b`. It is not a credential, and a credential with one tenant does not need it.
+    token: { type: http, scheme: bearer, description: A token or a JWT. }
+    password: { type: http, scheme: basic, description: "The name of a credential, and its password or token." }
+    certificate: { type: mutualTLS }
+    session: { type: apiKey, in: cookie, name: flamestore_session }
   parameters:
     query: { name: query, in: query, required: true, schema: { type: string }, example: checkout, description: "Query text; see api-extensions.md." }
     selector: { name: query, in: query, schema: { type: string }, example: checkout, description: "Restricts the series; the default is all." }
@@ -1026,6 +1088,17 @@ components:
         Retry-After: { $ref: "#/components/headers/RetryAfter" }
       content: { application/json: {}, application/x-protobuf: {} }
   schemas:
+    Session:
+      type: object
+      properties:
+        authEnabled: { type: boolean, description: "Whether the server has `auth.file`. Without it, every caller has all roles." }
+        authenticated: { type: boolean }
+        method: { enum: [session, header, certificate, null] }
+        name: { type: [string, "null"] }
+        roles: { type: array, items: { type: string }, description: "With the roles that they include." }
+        tenants: { type: array, items: { type: string }, description: "Empty with `allTenants`." }
+        allTenants: { type: boolean }
+        multitenancy: { type: boolean }
     Error:
       type: object
       properties:

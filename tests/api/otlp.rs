@@ -80,13 +80,6 @@ pub(super) fn request(service: &str, now_nanos: i64) -> collector::ExportProfile
     message.transcode_to().unwrap()
 }
 
-/// Returns the addresses of the OTLP ports from the log.
-fn otlp_ports(server: &Server) -> Vec<String> {
-    let log = server.log();
-    let ports = log.lines().filter(|l| l.contains("listening for OTLP alone"));
-    ports.filter_map(|l| l.split_once(" otlp=")?.1.split([' ', '"']).next().map(str::to_owned)).collect()
-}
-
 fn export_over_grpc(address: &str, request: collector::ExportProfilesServiceRequest) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
@@ -107,11 +100,11 @@ fn otlp_ports_accept_only_otlp() {
     let log = server.log();
     assert!(log.contains("grpc.sample_rate"), "settings without effect must be logged:\n{log}");
 
-    let ports = otlp_ports(&server);
+    let ports = server.otlp();
     let [grpc, http] = &ports[..] else { panic!("two ports in:\n{log}") };
     let now = SystemClock::default().now_nanos();
     for (port, at) in [(grpc, now - 1), (http, now)] {
-        export_over_grpc(port, request("over-grpc", at));
+        export_over_grpc(&port.to_string(), request("over-grpc", at));
         let client = Client::new(&format!("http://{port}"));
         let body = request("over-http", at).encode_to_vec();
         let (status, text) = client.post(HTTP_PATH, "application/x-protobuf", &[], &body).unwrap();

@@ -1,14 +1,12 @@
-//! Compares the OpenAPI description with the routes in the code and with the responses of a server.
+//! Compares the OpenAPI description with the routes and the responses of a server.
 
 use std::collections::BTreeSet;
-use std::fs;
 
-use flamestore_tests::{Server, files, raw};
-use regex::Regex;
+use flamestore_tests::{Server, raw};
 use serde_json::Value;
 
 use super::messages::public_methods;
-use super::{read, root};
+use super::read;
 
 pub(super) const FILE: &str = "docs/reference/openapi.yaml";
 const RULES: &str = "-tenant-settings.recording-rules.enabled=true";
@@ -93,39 +91,18 @@ fn text(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-/// Returns the paths in all source files that add routes. A router cannot list its routes.
-fn paths_in_the_code() -> BTreeSet<String> {
-    let literal = Regex::new(r#""(\{prefix\})?(/[\w./{}-]*)""#).unwrap();
-    let packages = ["crates", "services"].into_iter().flat_map(|top| fs::read_dir(root().join(top)).unwrap());
-    let sources = packages.flat_map(|package| files(&package.unwrap().path().join("src")));
-    let mut paths = BTreeSet::new();
-    for source in sources.filter(|path| path.extension().is_some_and(|end| end == "rs") && !path.ends_with("tests.rs"))
-    {
-        let text = read(source);
-        let lines = text.split("#[cfg(test)]\nmod tests {").next().unwrap().lines();
-        let code: String = lines.filter(|line| !line.trim_start().starts_with("//")).collect();
-        // The RPC layer has a method of the same name, which handles a request.
-        if !code.replace("self.route(", "").contains(".route(") {
-            continue;
-        }
-        for found in literal.captures_iter(&code) {
-            paths.insert(found[2].to_owned());
-            paths.extend(found.get(1).map(|_| format!("/pyroscope{}", &found[2])));
-        }
-    }
-    // This is the prefix itself.
-    paths.remove("/pyroscope");
-    paths
-}
-
 #[test]
-fn the_description_has_exactly_the_routes_of_the_code() {
-    let mut routes = paths_in_the_code();
+fn the_description_has_exactly_the_routes_of_the_server() {
+    let server = Server::start(&[RULES]);
+    let declared: Value = serde_json::from_str(&server.client().get("/api/v1/status/routes").unwrap()).unwrap();
+    let paths = list(&declared["routes"]).iter().map(|route| text(&route["path"]));
+    // Health checks and reflection are standard services of gRPC.
+    let mut routes: BTreeSet<String> = paths.filter(|path| !path.starts_with("/grpc.")).collect();
     routes.extend(public_methods().iter().map(|m| format!("/{}/{}", m.parent_service().full_name(), m.name())));
     let described: BTreeSet<String> = Description::read().paths().iter().map(|(path, _)| (*path).to_owned()).collect();
     let (missing, surplus) =
         (Vec::from_iter(routes.difference(&described)), Vec::from_iter(described.difference(&routes)));
-    assert!(missing.is_empty() && surplus.is_empty(), "{FILE} lacks {missing:?}; the code lacks {surplus:?}");
+    assert!(missing.is_empty() && surplus.is_empty(), "{FILE} lacks {missing:?}; the server lacks {surplus:?}");
 }
 
 #[test]

@@ -5,17 +5,18 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use ureq::RequestBuilder;
+use ureq::tls::TlsConfig;
 use ureq::typestate::WithoutBody;
 
 /// The profile type of CPU time.
 pub const CPU: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
 
-/// A client of one server. It sends a tenant header if a tenant is set.
+/// A client of one server. It can send a tenant, a credential and other headers with every request.
 #[derive(Clone)]
 pub struct Client {
     url: String,
     agent: ureq::Agent,
-    tenant: Option<String>,
+    headers: BTreeMap<String, String>,
 }
 
 /// The status and the body of a response. `Err` if there was no response.
@@ -23,14 +24,34 @@ pub type Reply = Result<(u16, String), String>;
 
 impl Client {
     pub fn new(url: &str) -> Client {
+        Client::over_tls(url, TlsConfig::default())
+    }
+
+    pub fn over_tls(url: &str, tls: TlsConfig) -> Client {
         let config =
             ureq::Agent::config_builder().timeout_global(Some(Duration::from_secs(60))).http_status_as_error(false);
-        Client { url: url.to_owned(), agent: config.build().into(), tenant: None }
+        Client { url: url.to_owned(), agent: config.tls_config(tls).build().into(), headers: BTreeMap::new() }
     }
 
     #[must_use]
-    pub fn tenant(mut self, tenant: &str) -> Client {
-        self.tenant = Some(tenant.to_owned());
+    pub fn tenant(self, tenant: &str) -> Client {
+        self.with_header("X-Scope-OrgID", tenant)
+    }
+
+    #[must_use]
+    pub fn bearer(self, token: &str) -> Client {
+        self.with_header("Authorization", &format!("Bearer {token}"))
+    }
+
+    #[must_use]
+    pub fn basic(self, name: &str, secret: &str) -> Client {
+        self.with_header("Authorization", &format!("Basic {}", crate::base64(format!("{name}:{secret}").as_bytes())))
+    }
+
+    /// Sets a header for all requests.
+    #[must_use]
+    pub fn with_header(mut self, name: &str, value: &str) -> Client {
+        self.headers.insert(name.to_ascii_lowercase(), value.to_owned());
         self
     }
 
@@ -54,8 +75,8 @@ impl Client {
     }
 
     fn ask(&self, mut request: RequestBuilder<WithoutBody>) -> Reply {
-        if let Some(tenant) = &self.tenant {
-            request = request.header("X-Scope-OrgID", tenant);
+        for (name, value) in &self.headers {
+            request = request.header(name, value);
         }
         let mut response = request.call().map_err(|e| e.to_string())?;
         let body = response.body_mut().read_to_string().map_err(|e| e.to_string())?;
@@ -76,8 +97,8 @@ impl Client {
         body: &[u8],
     ) -> Result<http::Response<Vec<u8>>, String> {
         let mut request = self.agent.post(format!("{}{path}", self.url)).header("Content-Type", content_type);
-        if let Some(tenant) = &self.tenant {
-            request = request.header("X-Scope-OrgID", tenant);
+        for (name, value) in &self.headers {
+            request = request.header(name, value);
         }
         for (name, value) in headers {
             request = request.header(*name, *value);

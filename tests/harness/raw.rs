@@ -2,9 +2,13 @@
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
+use std::sync::Arc;
 use std::time::Duration;
 
 use http::Response;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
+use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 
 use crate::gzip::gunzip;
 
@@ -13,8 +17,27 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// Sends `request` on a new connection. Decodes chunks and gzip in the body of the response, but does not change the
 /// headers. Panics if the response is invalid.
 pub fn exchange(address: SocketAddr, request: &[u8]) -> Response<Vec<u8>> {
-    let mut stream = TcpStream::connect(address).expect("a connection");
+    exchange_on(connect(address), request)
+}
+
+/// Like [`exchange`], over TLS. The server's certificate must be of this CA.
+pub fn exchange_over_tls(address: SocketAddr, ca_pem: &str, request: &[u8]) -> Response<Vec<u8>> {
+    let mut roots = RootCertStore::empty();
+    roots.add(CertificateDer::from_pem_slice(ca_pem.as_bytes()).expect("PEM")).expect("a CA");
+    let config = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+    let config = config.with_safe_default_protocol_versions().expect("versions of TLS");
+    let config = config.with_root_certificates(roots).with_no_client_auth();
+    let connection = ClientConnection::new(Arc::new(config), address.ip().into()).expect("a TLS client");
+    exchange_on(StreamOwned::new(connection, connect(address)), request)
+}
+
+fn connect(address: SocketAddr) -> TcpStream {
+    let stream = TcpStream::connect(address).expect("a connection");
     stream.set_read_timeout(Some(TIMEOUT)).expect("a timeout");
+    stream
+}
+
+fn exchange_on(mut stream: impl Read + Write, request: &[u8]) -> Response<Vec<u8>> {
     stream.write_all(request).expect("the request is sent");
     let mut answer = BufReader::new(stream);
     let status = line(&mut answer);
@@ -31,6 +54,8 @@ pub fn exchange(address: SocketAddr, request: &[u8]) -> Response<Vec<u8>> {
     let has = |name: &str, value: &str| response.headers().get(name).is_some_and(|found| found == value);
     let body = if has("transfer-encoding", "chunked") {
         chunks(&mut answer)
+    } else if response.status() == 204 {
+        Vec::new()
     } else {
         let length = response.headers()["content-length"].to_str().expect("text").parse().expect("a length");
         exactly(&mut answer, length)

@@ -9,26 +9,26 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
-use axum::{Json, Router};
+use axum::{Extension, Json};
 use flamestore_block::{Meta, Ulid};
 use flamestore_compaction::expired;
 use flamestore_index::{Dead, Lost, Snapshot};
 use flamestore_model::{Fault, Kind, TenantId, time_text};
-use flamestore_rpc::{Tenants, plain_response};
+use flamestore_rpc::{Access, AuditDetail, HttpRoutes, Tenants, plain_response};
 use serde::{Deserialize, Serialize};
 
 use crate::admin::Admin;
 
 impl Admin {
     /// The routes. They require the tenant that the rpc layer reads from the request.
-    pub fn routes(self: Arc<Self>) -> Router {
-        Router::new()
-            .route("/api/v1/blocks", get(blocks))
-            .route("/api/v1/blocks/{id}/release", post(release))
-            .route("/api/v1/retention/plan", get(retention_plan))
-            .route("/api/v1/delete", get(deletions).post(delete))
-            .route("/api/v1/delete/{id}", get(deletion))
+    pub fn routes(self: Arc<Self>) -> HttpRoutes {
+        HttpRoutes::new()
+            .get("/api/v1/blocks", Access::Read, blocks)
+            .post("/api/v1/blocks/{id}/release", Access::Manage, release)
+            .get("/api/v1/retention/plan", Access::Read, retention_plan)
+            .get("/api/v1/delete", Access::Read, deletions)
+            .post("/api/v1/delete", Access::Manage, delete)
+            .get("/api/v1/delete/{id}", Access::Read, deletion)
             .with_state(self)
     }
 }
@@ -161,7 +161,11 @@ async fn delete(
         admin.delete(tenants.single()?, &parameters.query, from_ms, until_ms).await
     };
     match done.await {
-        Ok(receipt) => (StatusCode::ACCEPTED, Json(receipt)).into_response(),
+        Ok(receipt) => {
+            let (id, selector, from_ms, until_ms) = (&receipt.id, &receipt.selector, receipt.from_ms, receipt.until_ms);
+            let detail = AuditDetail(format!("deletion {id} of {selector} from {from_ms} ms until {until_ms} ms"));
+            (StatusCode::ACCEPTED, Extension(detail), Json(receipt)).into_response()
+        }
         Err(fault) => plain_response(fault).into_response(),
     }
 }

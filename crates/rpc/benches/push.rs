@@ -4,10 +4,9 @@ use axum::body::Body;
 use flamestore_proto::push::v1::pusher_service_server::{PusherService, PusherServiceServer};
 use flamestore_proto::push::v1::{PushRequest, PushResponse, RawProfileSeries, RawSample};
 use flamestore_proto::types::v1::LabelPair;
-use flamestore_rpc::{ProcessService, Router, Tenancy, served};
+use flamestore_rpc::{Access, ProcessService, Router, RpcRoutes, Tenancy, served};
 use http::Request;
 use prost::Message;
-use tonic::service::Routes;
 use tonic::{Response, Status};
 
 fn main() {
@@ -48,10 +47,11 @@ fn request(body: Vec<u8>, headers: &[(&str, &str)]) -> Request<Body> {
 
 fn push(bencher: divan::Bencher, body: Vec<u8>, headers: &[(&str, &str)]) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let front: ProcessService = Router::new(Routes::new(served!(PusherServiceServer::new(Empty), 256 << 20)))
-        .tenancy(Tenancy::new(true))
-        .build()
-        .unwrap();
+    let front: ProcessService =
+        Router::new(RpcRoutes::of(served!(PusherServiceServer::new(Empty), 256 << 20), Access::Write))
+            .tenancy(Tenancy::new(true))
+            .build()
+            .unwrap();
     bencher.with_inputs(|| request(body.clone(), headers)).bench_values(|request| {
         let response = runtime.block_on(front.answer(request));
         assert_eq!(response.status(), 200);

@@ -22,12 +22,12 @@ use tower::Service;
 
 use crate::body::{MESSAGE, PREFIX_BYTES, PrefixedMessage, declared_size, framed, read_all};
 use crate::decode_budget::RequestBudget;
+use crate::dispatch::{Inner, NoSuchService, not_found};
 use crate::encoding::{Encoding, SUPPORTED, Target};
 use crate::errors::{connect_response, empty_response, forward_metadata, to_status};
 use crate::grpc::checked;
 use crate::json::Unknown;
 use crate::methods::{Method, is_open};
-use crate::router::{Inner, NoSuchService, not_found};
 use crate::tenant::Tenants;
 
 const ACCEPT_POST: HeaderName = HeaderName::from_static("accept-post");

@@ -15,10 +15,10 @@ use tower::{Layer, Service, service_fn};
 
 use crate::body::{EndReason, LimitedMessage, MESSAGE, PREFIX_BYTES, framed};
 use crate::decode_budget::RequestBudget;
+use crate::dispatch::Inner;
 use crate::encoding::{Encoding, Target};
 use crate::errors::{name, to_status};
 use crate::methods::{Method, is_open};
-use crate::router::Inner;
 use crate::tenant::Tenants;
 
 /// Header with the encoding of messages.

@@ -1,12 +1,14 @@
-//! Serves Connect, gRPC, gRPC-web and plain HTTP on one port. Also reads the tenants of requests and converts errors.
+//! Serves Connect, gRPC, gRPC-web and plain HTTP on one port. Also checks credentials and tenants, and converts errors.
 //!
 //! A service implements only the trait that tonic generates. [`Router`] adds the other protocols and returns a
 //! [`ProcessService`] for the listeners:
 //!
 //! ```ignore
-//! let service = Router::new(Routes::new(served!(PusherServiceServer::new(pusher), caps.push)))
-//! .tenancy(Tenancy::new(config.multitenancy)) .observer(metrics) .plain(axum::Router::new().route("/ingest",
-//! named("ingest", post(ingest)))) .build()?;
+//! let service = Router::new(RpcRoutes::of(served!(PusherServiceServer::new(pusher), caps.push), Access::Write))
+//!     .plain(HttpRoutes::new().post("/ingest", Access::Write, ingest))
+//!     .tenancy(Tenancy::new(config.multitenancy))
+//!     .gate(gate)
+//!     .build()?;
 //! ```
 //!
 //! Handlers get their tenants from [`Tenants`] and return faults with [`to_status`] or [`plain_response`].
@@ -18,6 +20,7 @@ pub mod errors;
 mod internal;
 pub mod json;
 pub mod observe;
+mod plain;
 mod report;
 pub mod router;
 pub mod tenant;
@@ -25,14 +28,19 @@ pub mod tenant;
 mod accept;
 mod body;
 mod connect;
+mod dispatch;
 mod encoding;
 mod escape;
+mod gate;
 mod grpc;
 mod gzip;
 mod health;
 mod methods;
 mod origin;
 mod overdraft;
+mod paths;
+mod route_table;
+mod routes;
 mod zstandard;
 
 pub use accept::Capabilities;
@@ -40,10 +48,16 @@ pub use body::{fault_in, read_body};
 pub use body_budget::BodyBudget;
 pub use caps::BodyCaps;
 pub use decode_budget::{DecodeBudget, DecodeReservation, ReadAttempt, RequestBudget, UploadSize};
+pub use dispatch::ProcessService;
 pub use encoding::accepts_encoding;
 pub use errors::{plain_response, to_status};
 pub use escape::{header_text, html_text};
-pub use observe::{ObservedRequest, RequestObserver, named};
+pub use gate::{AccessObserver, AuditDetail, Connection, Gate, RefusedRequest, Requester, SESSION_COOKIE, challenge};
+pub use observe::{ObservedRequest, RequestObserver};
+pub use origin::OwnOrigins;
+pub use paths::PathPrefix;
 pub use report::QueryReport;
-pub use router::{ProcessService, Router};
+pub use route_table::DeclaredRoute;
+pub use router::Router;
+pub use routes::{Access, HttpRoutes, RpcRoutes, RpcService};
 pub use tenant::{TENANT_HEADER, Tenancy, Tenants};

@@ -76,6 +76,10 @@ impl Methods {
     pub(crate) fn get(&self, path: &str) -> Option<&Method> {
         self.by_path.get(path)
     }
+
+    pub(crate) fn paths(&self) -> impl Iterator<Item = &str> {
+        self.by_path.keys().map(|path| &**path)
+    }
 }
 
 /// Whether a path needs no tenant.

@@ -1,19 +1,15 @@
 //! Measures requests of all protocols.
 
 use std::any::Any;
-use std::collections::HashSet;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use axum::body::Body;
 use axum::response::Response;
-use axum::routing::MethodRouter;
 use bytes::Bytes;
 use flamestore_clock::Clock;
 use http_body::{Frame, SizeHint};
-use parking_lot::RwLock;
-use tower::util::MapResponseLayer;
 
 /// The measurements of a finished request, with the label values of `pyroscope_request_duration_seconds`.
 #[derive(Debug, Clone, Copy)]
@@ -35,8 +31,7 @@ pub struct ObservedRequest<'a> {
 
 /// Receives the measurements. The methods are called for every request, so they must be fast.
 pub trait RequestObserver: Send + Sync + 'static {
-    /// Called when a request starts. The returned value is dropped when the request ends. The route of a plain HTTP
-    /// endpoint is `other` until it has been requested once.
+    /// Called when a request starts. The returned value is dropped when the request ends.
     fn started(&self, _method: &str, _route: &str) -> Box<dyn Any + Send + Sync> {
         Box::new(())
     }
@@ -54,19 +49,6 @@ impl RequestObserver for SilentRequestObserver {
     fn finished(&self, _: &ObservedRequest<'_>) {}
 }
 
-/// Route label of a plain HTTP handler.
-#[derive(Debug, Clone)]
-struct RouteLabel(&'static str);
-
-/// Sets the label of a plain HTTP route. Use it for routes with path parameters: the default label is made from the
-/// requested path.
-pub fn named(label: &'static str, handlers: MethodRouter) -> MethodRouter {
-    handlers.layer(MapResponseLayer::new(move |mut response: Response| {
-        response.extensions_mut().insert(RouteLabel(label));
-        response
-    }))
-}
-
 /// Converts a path to a label: `/push.v1.PusherService/Push` to `push_v1_pusherservice_push`, and `/` to `root`.
 pub fn route_label(path: &str) -> String {
     let path = path.trim_matches('/');
@@ -74,40 +56,6 @@ pub fn route_label(path: &str) -> String {
         return "root".into();
     }
     path.chars().map(|c| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '_' }).collect()
-}
-
-/// Maximum number of labels that are made from paths. Further paths have the label `other`.
-const MAX_PATH_LABELS: usize = 128;
-
-/// Labels made from paths. Their number is limited because clients choose the paths.
-#[derive(Debug, Default)]
-pub(crate) struct PathLabels(RwLock<HashSet<Arc<str>>>);
-
-impl PathLabels {
-    /// Returns the label of a path that has been requested before.
-    pub(crate) fn known(&self, path: &str) -> Option<Arc<str>> {
-        self.0.read().get(route_label(path).as_str()).cloned()
-    }
-
-    pub(crate) fn of(&self, path: &str, response: &Response) -> Arc<str> {
-        if let Some(label) = response.extensions().get::<RouteLabel>() {
-            return label.0.into();
-        }
-        if response.status() == http::StatusCode::NOT_FOUND {
-            return "other".into();
-        }
-        let label = route_label(path);
-        if let Some(known) = self.0.read().get(label.as_str()) {
-            return known.clone();
-        }
-        let mut labels = self.0.write();
-        if labels.len() >= MAX_PATH_LABELS {
-            return "other".into();
-        }
-        let label: Arc<str> = label.into();
-        labels.insert(label.clone());
-        label
-    }
 }
 
 /// A request in progress. Reports its measurements on drop.
@@ -218,15 +166,5 @@ mod tests {
         ] {
             assert_eq!(route_label(path), label);
         }
-    }
-
-    #[test]
-    fn the_number_of_labels_is_limited() {
-        let labels = PathLabels::default();
-        for i in 0..1000 {
-            labels.of(&format!("/asset/{i}"), &Response::default());
-        }
-        assert_eq!(labels.0.read().len(), MAX_PATH_LABELS);
-        assert_eq!(&*labels.of("/new", &Response::default()), "other");
     }
 }

@@ -1,35 +1,69 @@
-//! Protects against cross-site request forgery. Only requests of browsers are checked, because only browsers declare
-//! the origin of a request.
+//! Protects against pages of other sites in a user's browser: cross-site request forgery and DNS rebinding.
+
+use std::net::IpAddr;
 
 use flamestore_model::{Fault, Kind};
 use http::header::{HOST, ORIGIN};
+use http::uri::Authority;
 use http::{HeaderMap, HeaderName, Uri};
 
 const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 const FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 
-/// Rejects a request with side effects if a page of another site sent it.
-///
-/// Browsers send `Sec-Fetch-Site` only to HTTPS and loopback addresses. If it is missing, `Origin` must match the
-/// requested host, which is in `Host` or, behind a proxy, in `X-Forwarded-Host`.
-pub(crate) fn checked(uri: &Uri, headers: &HeaderMap) -> Result<(), Fault> {
-    let text = |name: &HeaderName| headers.get(name).map(|value| value.to_str().unwrap_or(""));
-    let same = match (text(&FETCH_SITE), text(&ORIGIN)) {
-        (Some(site), _) => matches!(site, "same-origin" | "none"),
-        (None, None) => true,
-        (None, Some(origin)) => {
-            let asked = uri.authority().map(|authority| authority.as_str()).or(text(&HOST));
-            let forwarded = text(&FORWARDED_HOST).and_then(|hosts| hosts.split(',').next());
-            is_origin_of(origin, asked) || is_origin_of(origin, forwarded)
-        }
-    };
-    if same {
-        return Ok(());
+/// The origins under which users open this server, in addition to the requested host.
+#[derive(Debug, Clone, Default)]
+pub struct OwnOrigins {
+    /// Origins such as `https://profiles.example.org`.
+    pub origins: Vec<String>,
+    /// Whether requests for other public DNS names are refused.
+    pub checks_host: bool,
+}
+
+impl OwnOrigins {
+    /// Rejects a request for a foreign host, and one with side effects if a page of another site sent it.
+    pub(crate) fn check(&self, uri: &Uri, headers: &HeaderMap, reads: bool) -> Result<(), Fault> {
+        let host = || uri.authority().map(Authority::as_str).or_else(|| text(headers, &HOST));
+        let why = if self.checks_host && host().is_some_and(|host| !self.is_own_host(host)) {
+            "the header Host has a name that is not in auth.origins"
+        } else if !reads && !self.is_same_origin(host(), headers) {
+            "cross-site requests with side effects are not allowed: send the request without a browser"
+        } else {
+            return Ok(());
+        };
+        Err(Fault::new(Kind::Forbidden, why))
     }
-    Err(Fault::new(
-        Kind::Forbidden,
-        "cross-site requests with side effects are not allowed: send the request without a browser",
-    ))
+
+    /// Only browsers declare the origin of a request. They send `Sec-Fetch-Site` only to HTTPS and loopback addresses.
+    /// If it is missing, `Origin` must be configured or match the requested host, which is in `Host` or, behind a proxy,
+    /// in `X-Forwarded-Host`.
+    fn is_same_origin(&self, host: Option<&str>, headers: &HeaderMap) -> bool {
+        match (text(headers, &FETCH_SITE), text(headers, &ORIGIN)) {
+            (Some(site), _) => matches!(site, "same-origin" | "none"),
+            (None, None) => true,
+            (None, Some(origin)) => {
+                let forwarded = text(headers, &FORWARDED_HOST).and_then(|hosts| hosts.split(',').next());
+                let is_listed = |own: &String| own.trim_end_matches('/').eq_ignore_ascii_case(origin);
+                is_origin_of(origin, host) || is_origin_of(origin, forwarded) || self.origins.iter().any(is_listed)
+            }
+        }
+    }
+
+    /// Another site can only point a name of its own domain at this server. Such a name has a dot.
+    fn is_own_host(&self, host: &str) -> bool {
+        let Ok(authority) = host.parse::<Authority>() else { return false };
+        let name = authority.host().to_ascii_lowercase();
+        let is_listed = |own: &String| {
+            own.parse::<Uri>().is_ok_and(|own| own.host().is_some_and(|own| own.eq_ignore_ascii_case(&name)))
+        };
+        !name.contains('.')
+            || name.ends_with(".localhost")
+            || name.trim_matches(['[', ']']).parse::<IpAddr>().is_ok()
+            || self.origins.iter().any(is_listed)
+    }
+}
+
+fn text<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
+    headers.get(name).map(|value| value.to_str().unwrap_or(""))
 }
 
 fn is_origin_of(origin: &str, host: Option<&str>) -> bool {
@@ -44,8 +78,25 @@ mod tests {
     use super::*;
 
     fn passes(headers: &[(&'static str, &'static str)]) -> bool {
+        passes_with(&OwnOrigins::default(), headers)
+    }
+
+    fn passes_with(own: &OwnOrigins, headers: &[(&'static str, &'static str)]) -> bool {
         let headers = headers.iter().map(|(name, value)| ((*name).parse().unwrap(), value.parse().unwrap()));
-        checked(&Uri::from_static("/api/v1/delete"), &HeaderMap::from_iter(headers)).is_ok()
+        own.check(&Uri::from_static("/api/v1/delete"), &HeaderMap::from_iter(headers), false).is_ok()
+    }
+
+    #[test]
+    fn configured_origins_count_as_the_own_host() {
+        let own = OwnOrigins { origins: vec!["http://Profiles.example/".into()], checks_host: true };
+        assert!(passes_with(&own, &[("host", "behind:4040"), ("origin", "http://profiles.example")]));
+        assert!(!passes_with(&own, &[("host", "behind:4040"), ("origin", "http://other.example")]));
+        for host in ["localhost:4040", "a.localhost", "127.0.0.1:4040", "[::1]:4040", "profiles.example:80"] {
+            assert!(passes_with(&own, &[("host", host)]), "{host}");
+        }
+        for host in ["other.example:4040", "localhost.other.example", "127.0.0.1.other.example", "other."] {
+            assert!(!passes_with(&own, &[("host", host)]) && passes(&[("host", host)]), "{host}");
+        }
     }
 
     #[test]

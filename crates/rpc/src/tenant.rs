@@ -23,8 +23,11 @@ pub struct Tenancy {
 impl Tenancy {
     /// If tenancy is disabled, the header is ignored and all data belongs to the tenant `anonymous`.
     pub fn new(enabled: bool) -> Self {
-        let anonymous = Tenants { ids: Arc::new([TenantId::anonymous()]), several: false };
-        Tenancy { anonymous: (!enabled).then_some(anonymous) }
+        Tenancy { anonymous: (!enabled).then(|| Tenants::one(TenantId::anonymous())) }
+    }
+
+    pub(crate) fn is_enabled(&self) -> bool {
+        self.anonymous.is_none()
     }
 
     /// Returns the tenants of a request.
@@ -36,7 +39,6 @@ impl Tenancy {
         if let Some(anonymous) = &self.anonymous {
             return Ok(anonymous.clone());
         }
-        let refuse = |why: &'static str| Fault::new(Kind::Unauthenticated, why);
         let mut all = headers.get_all(TENANT_HEADER).iter();
         let first = all.next();
         if all.any(|other| Some(other) != first) {
@@ -46,8 +48,16 @@ impl Tenancy {
             Some(value) => value.to_str().map_err(|_| refuse("tenant ID contains unsupported characters"))?,
             None => "",
         };
+        self.parse(text)
+    }
+
+    /// Parses one tenant, or several with `|` between them.
+    pub(crate) fn parse(&self, text: &str) -> Result<Tenants, Fault> {
+        if let Some(anonymous) = &self.anonymous {
+            return Ok(anonymous.clone());
+        }
         if let Ok(id) = TenantId::parse(text) {
-            return Ok(Tenants { ids: Arc::new([id]), several: false });
+            return Ok(Tenants::one(id));
         }
         // Queries ignore empty names among others, but writes reject them.
         if text.split('|').all(str::is_empty) {
@@ -57,20 +67,10 @@ impl Tenancy {
         let several = ids.len() > 1 || text.split('|').any(str::is_empty);
         Ok(Tenants { ids: ids.into(), several })
     }
+}
 
-    /// Attaches the tenants or the fault to the request.
-    pub(crate) fn note(&self, parts: &HeaderMap, extensions: &mut Extensions) -> Option<Fault> {
-        match self.read(parts) {
-            Ok(tenants) => {
-                extensions.insert(tenants);
-                None
-            }
-            Err(fault) => {
-                extensions.insert(Refused(fault.message.to_string().into()));
-                Some(fault)
-            }
-        }
-    }
+fn refuse(why: &'static str) -> Fault {
+    Fault::new(Kind::Unauthenticated, why)
 }
 
 /// The tenants of a request: at least one, sorted, without duplicates.
@@ -86,6 +86,18 @@ pub struct Tenants {
 struct Refused(Arc<str>);
 
 impl Tenants {
+    pub(crate) fn one(id: TenantId) -> Self {
+        Tenants { ids: Arc::new([id]), several: false }
+    }
+
+    /// Attaches the tenants or the fault to the request.
+    pub(crate) fn attach(tenants: Result<Self, Fault>, extensions: &mut Extensions) {
+        match tenants {
+            Ok(tenants) => drop(extensions.insert(tenants)),
+            Err(fault) => drop(extensions.insert(Refused(fault.message.into()))),
+        }
+    }
+
     /// Returns the tenants that the router attached to the request.
     ///
     /// # Errors

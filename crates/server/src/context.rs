@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::num::NonZero;
 use std::sync::{Arc, OnceLock};
 
+use flamestore_auth::Authenticator;
 use flamestore_block::BlockCache;
 use flamestore_clock::{Clock, Rng};
 use flamestore_config::Config;
@@ -23,7 +24,7 @@ use crate::membership::Membership;
 use crate::memory::{self, Memory};
 use crate::metrics::Recorder;
 use crate::role::RoleSpec;
-use crate::version;
+use crate::{credentials, version};
 
 type OpenBucket = Box<dyn Fn(&Config) -> Result<Bucket, Fault> + Send + Sync>;
 
@@ -59,6 +60,8 @@ pub struct Context {
     pub is_standalone: bool,
     /// Set by the ingester of a standalone process.
     pub local_store: HandlerSlot<dyn LocalStore>,
+    /// `None` without `auth.file`.
+    pub(crate) authenticator: Option<Arc<Authenticator>>,
     pub(crate) membership: Membership,
     pub(crate) recorder: Arc<Recorder>,
     pub(crate) decode_budget: Arc<DecodeBudget>,
@@ -93,6 +96,7 @@ impl Context {
                 distributor.push_timeout,
             ),
             overrides: Arc::new(Overrides::new(config.limits.clone())),
+            authenticator: credentials::load(&config, &clock)?,
             cluster: membership.cluster.clone(),
             is_standalone: gossip.is_none(),
             local_store: HandlerSlot::default(),

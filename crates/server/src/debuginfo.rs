@@ -3,11 +3,10 @@
 
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response as Page};
-use axum::routing::post;
 use flamestore_model::{Fault, Kind};
 use flamestore_proto::debuginfo::v1alpha1 as wire;
 use flamestore_proto::debuginfo::v1alpha1::debuginfo_service_server::{DebuginfoService, DebuginfoServiceServer};
-use flamestore_rpc::{Tenants, named, plain_response, served, to_status};
+use flamestore_rpc::{Access, HttpRoutes, Tenants, plain_response, served, to_status};
 use http::StatusCode;
 use http::request::Parts;
 use tonic::{Request, Response, Status};
@@ -25,10 +24,16 @@ struct DebuginfoRpc;
 
 /// Adds the service, and the route for plain HTTP uploads, which rejects all requests.
 pub fn add_to(endpoints: &mut Endpoints) {
-    endpoints.grpc.add_service(served!(DebuginfoServiceServer::new(DebuginfoRpc)));
+    let methods = [
+        ("ShouldInitiateUpload", Access::Write),
+        ("UploadFinished", Access::Write),
+        ("ListDebuginfo", Access::Read),
+        ("DeleteDebuginfo", Access::Manage),
+    ];
+    endpoints.grpc.add_methods(served!(DebuginfoServiceServer::new(DebuginfoRpc)), &methods);
     let path = "/debuginfo.v1alpha1.DebuginfoService/Upload/{gnu_build_id}";
-    endpoints
-        .add_http(axum::Router::new().route(path, named("debuginfo_v1alpha1_DebuginfoService_Upload", post(upload))));
+    let route = HttpRoutes::new().post(path, Access::Write, upload).label("debuginfo_v1alpha1_DebuginfoService_Upload");
+    endpoints.add_http(route);
 }
 
 fn check_tenant(extensions: &http::Extensions) -> Result<(), Fault> {

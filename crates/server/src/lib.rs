@@ -3,6 +3,7 @@
 
 mod absent_writers;
 mod context;
+mod credentials;
 pub mod debuginfo;
 mod forget;
 #[cfg(feature = "failpoints")]
@@ -15,11 +16,16 @@ mod pages;
 mod ports;
 mod process;
 mod program;
+mod refusals;
+mod reload;
 mod ring_metrics;
 mod ring_pages;
 mod role;
 mod runtime;
 mod same_bucket;
+mod services;
+mod session;
+mod trust;
 mod version;
 
 pub use absent_writers::silent_member;

@@ -1,23 +1,23 @@
 //! Starts, runs and stops the roles of a process, without knowing its sockets and signals.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_config::Config;
 use flamestore_model::{Fault, Kind};
 use flamestore_objstore::self_test;
-use flamestore_remote::{StoreServer, no_member};
+use flamestore_remote::no_member;
 use flamestore_ring::{MemberState, Role};
-use flamestore_rpc::{BodyBudget, ProcessService, Router, Tenancy};
+use flamestore_rpc::ProcessService;
 use flamestore_service::{Condition, PortServices, Readiness};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use crate::context::{Context, Host};
-use crate::forget::Forgetting;
-use crate::pages::Pages;
-use crate::role::{Component, Endpoints, RoleSpec};
-use crate::{absent_writers, ring_metrics, ring_pages, same_bucket};
+use crate::reload::Reloadable;
+use crate::role::{Component, RoleSpec};
+use crate::{absent_writers, ring_metrics, same_bucket, services};
 
 /// Interval between updates of `/ready` and of gauges.
 pub(crate) const TICK: Duration = Duration::from_millis(500);
@@ -64,35 +64,19 @@ impl Node {
 
     /// Creates the service of each port.
     pub fn services(&self) -> Result<PortServices<ProcessService>, Fault> {
-        let Context { config, memory, clock, decode_budget, .. } = &*self.context;
-        let (mut public, mut otlp) = (Endpoints::default(), Endpoints::default());
-        public.add_http(self.readiness.router());
-        public.add_http(Pages::new(&self.context).routes());
-        public.add_http(flamestore_ui::routes(&config.base_url));
-        public.add_http(ring_pages::routes(&Forgetting::of(&self.context)));
-        for component in &self.components {
-            component.routes(&mut public, &mut otlp)?;
+        services::build(&self.context, &self.components, self.readiness.clone())
+    }
+
+    /// Returns the state of the node that is reloaded from files, with its name.
+    pub(crate) fn reloadable(&self) -> Vec<(&'static str, Arc<dyn Reloadable>)> {
+        self.context.authenticator.iter().map(|file| ("credentials", file.clone() as Arc<dyn Reloadable>)).collect()
+    }
+
+    /// Warns if other machines can use the port without a credential.
+    pub(crate) fn warn_if_open(&self, address: SocketAddr) {
+        if self.context.authenticator.is_none() && !address.ip().to_canonical().is_loopback() {
+            tracing::warn!(%address, "anybody who reaches this port can read and delete all profiles: set -auth.file");
         }
-        let bodies = memory.budget.part("bodies", memory.parts.bodies);
-        let bodies =
-            BodyBudget::within(&bodies, config.distributor.max_inflight_bytes, config.distributor.push_timeout);
-        let router = |Endpoints { grpc, http, http_services }| {
-            http_services
-                .into_iter()
-                .fold(Router::new(grpc.routes()), Router::plain_service)
-                .plain(http)
-                .tenancy(Tenancy::new(config.multitenancy_enabled))
-                .observer(self.context.recorder.clone())
-                .clock(clock.clone())
-                .max_timeout(config.querier.timeout)
-                .body_budget(bodies.clone())
-                .decode_budget(decode_budget.clone())
-        };
-        let (local, queue) = (self.context.peers.local.clone(), self.context.queue.clone());
-        let internal = StoreServer { local, queue, decode_budget: decode_budget.clone() };
-        let internal = (!self.context.is_standalone).then(|| internal.into_router());
-        let http = router(public).path_prefix(&config.server.path_prefix).internal(internal).build()?;
-        Ok(PortServices { grpc: http.for_grpc_port(), http, extra: router(otlp).build()? })
     }
 
     /// Runs until `stop` or a failure. Returns when all acknowledged profiles are in the bucket or in the log. `drain`

@@ -2,16 +2,14 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::body::Body;
 use axum::extract::{RawQuery, State};
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
 use flamestore_config::{ConfigValues, dump, runtime};
 use flamestore_limits::Overrides;
 use flamestore_memory::{Budget, Reservation};
 use flamestore_model::{Fault, FaultId};
-use flamestore_rpc::{Tenants, plain_response};
+use flamestore_rpc::{Access, HttpRoutes, Requester, Tenants, plain_response};
 use flamestore_telemetry::Metrics;
 use flamestore_telemetry::self_profile::{SelfProfiler, parse_seconds};
 use http::HeaderMap;
@@ -80,20 +78,29 @@ impl Pages {
         }
     }
 
-    pub(crate) fn routes(self: Arc<Self>) -> Router {
-        Router::new()
-            .route("/metrics", get(metrics))
-            .route("/config", get(|p: State<Arc<Pages>>| async move { yaml(dump::effective(&p.values)) }))
-            .route("/api/v1/status/config", get(|p: State<Arc<Pages>>| async move { yaml(dump::effective(&p.values)) }))
-            .route("/api/v1/status/config/diff", get(|p: State<Arc<Pages>>| async move { yaml(dump::diff(&p.values)) }))
-            .route("/api/v1/status/config/default", get(|| async { yaml(dump::default()) }))
-            .route("/api/v1/status/buildinfo", get(build_info))
-            .route("/version", get(|| async { version::line() + "\n" }))
-            .route("/runtime_config", get(runtime_config))
-            .route("/api/v1/tenant_limits", get(tenant_limits))
-            .route("/debug/pprof/profile", get(cpu_profile))
-            .route("/debug/pprof/heap", get(heap_profile))
-            .route("/debug/pprof/allocs", get(heap_profile))
+    /// Returns the routes for all users.
+    pub(crate) fn routes(self: Arc<Self>) -> HttpRoutes {
+        HttpRoutes::new()
+            .get("/api/v1/status/buildinfo", Access::Any, build_info)
+            .get("/version", Access::Any, || async { version::line() + "\n" })
+            .get("/api/v1/tenant_limits", Access::Read, tenant_limits)
+            .with_state(self)
+    }
+
+    /// Returns the routes that can move to the admin port.
+    pub(crate) fn operator_routes(self: Arc<Self>) -> HttpRoutes {
+        let effective = |p: State<Arc<Pages>>| async move { yaml(dump::effective(&p.values)) };
+        let diff = |p: State<Arc<Pages>>| async move { yaml(dump::diff(&p.values)) };
+        HttpRoutes::new()
+            .get("/metrics", Access::Monitor, metrics)
+            .get("/debug/pprof/profile", Access::Monitor, cpu_profile)
+            .get("/debug/pprof/heap", Access::Monitor, heap_profile)
+            .get("/debug/pprof/allocs", Access::Monitor, heap_profile)
+            .get("/config", Access::Admin, effective)
+            .get("/api/v1/status/config", Access::Admin, effective)
+            .get("/api/v1/status/config/diff", Access::Admin, diff)
+            .get("/api/v1/status/config/default", Access::Admin, || async { yaml(dump::default()) })
+            .get("/runtime_config", Access::Admin, runtime_config)
             .with_state(self)
     }
 }
@@ -121,7 +128,8 @@ async fn build_info() -> Response {
     axum::Json(json!({"status": "success", "data": data})).into_response()
 }
 
-async fn runtime_config(State(pages): State<Arc<Pages>>, RawQuery(query): RawQuery) -> Response {
+/// Returns the overrides of the caller's tenants.
+async fn runtime_config(State(pages): State<Arc<Pages>>, requester: Requester, RawQuery(query): RawQuery) -> Response {
     if !pages.has_runtime_files {
         return plain_response(Fault::new(
             flamestore_model::Kind::NotFound,
@@ -129,7 +137,10 @@ async fn runtime_config(State(pages): State<Arc<Pages>>, RawQuery(query): RawQue
         ))
         .into_response();
     }
-    yaml(runtime::to_page(&pages.overrides, query.as_deref() == Some("mode=diff")))
+    let visible = Overrides::new((**pages.overrides.defaults()).clone());
+    let own = pages.overrides.tenants().into_iter().filter(|(tenant, _)| requester.has_tenant(tenant));
+    visible.replace(own.map(|(tenant, limits)| (tenant, (*limits).clone())));
+    yaml(runtime::to_page(&visible, query.as_deref() == Some("mode=diff")))
 }
 
 /// Returns the current limits of the tenant.

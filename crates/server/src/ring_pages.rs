@@ -6,16 +6,15 @@
 use std::fmt::Write;
 use std::sync::Arc;
 
-use axum::Router;
+use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::{RawQuery, State};
 use axum::response::{Html, IntoResponse, Redirect, Response};
-use axum::routing::get;
 use flamestore_clock::Clock;
 use flamestore_config::Role;
 use flamestore_model::{Fault, Kind};
 use flamestore_ring::{Cluster, Member, TOKENS};
-use flamestore_rpc::{html_text, plain_response};
+use flamestore_rpc::{Access, AuditDetail, HttpRoutes, html_text, plain_response};
 use http::header::{ACCEPT, CONTENT_SECURITY_POLICY};
 use http::{HeaderMap, HeaderValue};
 use serde_json::{Value, json};
@@ -47,7 +46,7 @@ struct Row {
 }
 
 /// Returns the routes of all rings and of `/memberlist`.
-pub(crate) fn routes(forgetting: &Forgetting) -> Router {
+pub(crate) fn routes(forgetting: &Forgetting) -> HttpRoutes {
     let pages = [
         ("/ring", "Ingester ring", Some(Role::Ingester)),
         ("/distributor/ring", "Distributor ring", Some(Role::Distributor)),
@@ -55,10 +54,11 @@ pub(crate) fn routes(forgetting: &Forgetting) -> Router {
         ("/compactor/ring", "Compactor ring", Some(Role::Compactor)),
         ("/memberlist", "Members", None),
     ];
-    pages.into_iter().fold(Router::new(), |router, (path, title, role)| {
+    pages.into_iter().fold(HttpRoutes::new(), |routes, (path, title, role)| {
         let Forgetting { cluster, clock, .. } = forgetting.clone();
         let page = Page { cluster, clock, forgetting: forgetting.clone(), title, role };
-        router.route(path, get(show).post(forget).with_state(page))
+        routes
+            .merge(HttpRoutes::new().get(path, Access::Admin, show).post(path, Access::Admin, forget).with_state(page))
     })
 }
 
@@ -87,10 +87,11 @@ async fn forget(State(page): State<Page>, RawQuery(query): RawQuery, headers: He
         Err(fault) => return plain_response(fault).into_response(),
     }
     tracing::info!(member = id, "member forgotten on request");
+    let detail = Extension(AuditDetail(format!("forget {id}")));
     match wants_json(&query.unwrap_or_default(), &headers) {
-        true => axum::Json(page.json()).into_response(),
+        true => (detail, axum::Json(page.json())).into_response(),
         // The target is relative, because a proxy may serve the page under another path.
-        false => Redirect::to("?").into_response(),
+        false => (detail, Redirect::to("?")).into_response(),
     }
 }
 
@@ -257,7 +258,7 @@ mod tests {
         let cluster = Cluster::new(one, clock.clone(), Duration::from_secs(60));
         let pages =
             routes(&Forgetting { cluster: Arc::new(cluster), bucket: Arc::new(|| Ok(Bucket::in_memory())), clock });
-        flamestore_rpc::Router::new(tonic::service::Routes::default()).plain(pages).build().unwrap()
+        flamestore_rpc::Router::new(flamestore_rpc::RpcRoutes::default()).plain(pages).build().unwrap()
     }
 
     async fn call(pages: &ProcessService, request: http::request::Builder, body: &'static str) -> (StatusCode, String) {

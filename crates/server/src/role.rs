@@ -7,9 +7,9 @@ use flamestore_clock::Rng;
 use flamestore_config::{Config, Role};
 use flamestore_memory::MemoryUse;
 use flamestore_model::Fault;
+use flamestore_rpc::{HttpRoutes, RpcRoutes};
 use futures::future::BoxFuture;
 use tokio_util::sync::CancellationToken;
-use tonic::service::RoutesBuilder;
 
 use crate::context::Context;
 
@@ -64,14 +64,14 @@ pub trait Component: Send + Sync {
 /// The endpoints of a port.
 #[derive(Default)]
 pub struct Endpoints {
-    pub grpc: RoutesBuilder,
-    pub(crate) http: axum::Router,
+    pub grpc: RpcRoutes,
+    pub(crate) http: HttpRoutes,
     /// gRPC services whose Connect calls go to the HTTP routes.
     pub http_services: Vec<&'static str>,
 }
 
 impl Endpoints {
-    pub fn add_http(&mut self, routes: axum::Router) {
+    pub fn add_http(&mut self, routes: HttpRoutes) {
         self.http = std::mem::take(&mut self.http).merge(routes);
     }
 }

@@ -1,5 +1,6 @@
 //! All metrics of a process, one struct a component, with names that published dashboards use.
 
+pub mod auth;
 mod bounded;
 mod build;
 pub mod compactor;
@@ -49,6 +50,7 @@ pub struct Metrics {
     described: Vec<Described>,
     tenants: TenantSeries,
     pub http: http::HttpMetrics,
+    pub auth: auth::AuthMetrics,
     pub distributor: distributor::DistributorMetrics,
     pub limits: limits::LimitMetrics,
     pub head: head::HeadMetrics,
@@ -65,6 +67,7 @@ impl Metrics {
         let mut r = Registrar::default();
         build::register(&mut r, build);
         let http = http::HttpMetrics::register(&mut r);
+        let auth = auth::AuthMetrics::register(&mut r);
         let distributor = distributor::DistributorMetrics::register(&mut r);
         let limits = limits::LimitMetrics::register(&mut r);
         let head = head::HeadMetrics::register(&mut r);
@@ -82,6 +85,7 @@ impl Metrics {
             described,
             tenants,
             http,
+            auth,
             distributor,
             limits,
             head,

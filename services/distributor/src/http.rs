@@ -2,17 +2,15 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::body::{Body, Bytes};
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
-use axum::routing::post;
 use flamestore_formats::DecodeLimits;
 use flamestore_formats::ingest::{self, IngestParams, IngestRequest};
 use flamestore_ingest::{MAX_INFLATED_BYTES, too_large};
 use flamestore_limits::Limits;
 use flamestore_model::{Fault, Kind, TenantId};
-use flamestore_rpc::{RequestBudget, Tenants, fault_in, plain_response};
+use flamestore_rpc::{Access, HttpRoutes, RequestBudget, Tenants, fault_in, plain_response};
 use http::HeaderMap;
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use http_body_util::{BodyExt, LengthLimitError, Limited};
@@ -27,10 +25,10 @@ use crate::receipt::PushReceipt;
 const INFLATED_PER_PROFILE: usize = 16;
 
 /// Returns the routes. They require the tenant that the rpc layer reads from the request.
-pub fn routes(distributor: Arc<Distributor>) -> Router {
+pub fn routes(distributor: Arc<Distributor>) -> HttpRoutes {
     let paths = ["/ingest", "/ingest/", "/pyroscope/ingest", "/pyroscope/ingest/"];
-    let add = |router: Router<_>, path: &&str| router.route(path, post(ingest));
-    paths.iter().fold(Router::new(), add).with_state(distributor)
+    let add = |routes: HttpRoutes<_>, path: &&str| routes.post(path, Access::Write, ingest);
+    paths.iter().fold(HttpRoutes::new(), add).with_state(distributor)
 }
 
 async fn ingest(State(distributor): State<Arc<Distributor>>, request: Request) -> Response {

@@ -2,10 +2,8 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
-use axum::routing::post;
 use bytes::Bytes;
 use flamestore_formats::otlp::check_json;
 use flamestore_formats::to_utf8;
@@ -13,7 +11,7 @@ use flamestore_ingest::{MAX_INFLATED_BYTES, too_large};
 use flamestore_model::{Fault, Kind};
 use flamestore_rpc::errors::{error_mapping, forward_metadata};
 use flamestore_rpc::json::{MessageIndex, Schema, Unknown};
-use flamestore_rpc::{RequestBudget, Tenants, plain_response, read_body, to_status};
+use flamestore_rpc::{Access, HttpRoutes, RequestBudget, Tenants, plain_response, read_body, to_status};
 use http::header::{CONTENT_TYPE, HeaderValue};
 use http::{HeaderMap, StatusCode};
 use prost::Message;
@@ -55,14 +53,15 @@ const JSON: HeaderValue = HeaderValue::from_static("application/json");
 ///
 /// # Errors
 /// `Internal` if the descriptors of the messages cannot be read.
-pub fn routes(distributor: Arc<Distributor>) -> Result<Router, Fault> {
+pub fn routes(distributor: Arc<Distributor>) -> Result<HttpRoutes, Fault> {
     let (schema, requests) = json_schema()?;
     let handler = Arc::new(Handler { distributor, schema, requests });
-    Ok(Router::new()
-        .route("/v1development/profiles", post(export))
+    Ok(HttpRoutes::new()
+        .post("/v1development/profiles", Access::Write, export)
         // The configured address may end with a slash.
-        .route("/v1development/profiles/", post(export))
-        .route(EXPORT_PATH, post(export))
+        .post("/v1development/profiles/", Access::Write, export)
+        .post(EXPORT_PATH, Access::Write, export)
+        .error_format(|headers, fault| failure(Encoding::of(headers).unwrap_or(Encoding::Protobuf), fault))
         .with_state(handler))
 }
 

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use flamestore_memory::MemoryUse;
 use flamestore_model::Fault;
 use flamestore_ring::Role;
-use flamestore_rpc::BodyCaps;
+use flamestore_rpc::{Access, BodyCaps};
 use flamestore_server::{Component, Context, Endpoints, RoleSpec, debuginfo};
 use flamestore_telemetry::metrics::gauge;
 use tokio_util::sync::CancellationToken;
@@ -48,11 +48,11 @@ impl DistributorRole {
 impl Component for DistributorRole {
     fn routes(&self, public: &mut Endpoints, otlp_ports: &mut Endpoints) -> Result<(), Fault> {
         let (distributor, max_bytes) = (&self.distributor, BodyCaps::default().push);
-        public.grpc.add_service(PusherRpc::new(distributor.clone(), max_bytes));
+        public.grpc.add(PusherRpc::new(distributor.clone(), max_bytes), Access::Write);
         public.add_http(http::routes(distributor.clone()));
         debuginfo::add_to(public);
         for endpoints in [public, otlp_ports] {
-            endpoints.grpc.add_service(OtlpProfilesRpc::new(distributor.clone(), max_bytes));
+            endpoints.grpc.add(OtlpProfilesRpc::new(distributor.clone(), max_bytes), Access::Write);
             endpoints.add_http(otlp_http::routes(distributor.clone())?);
             endpoints.http_services.push(otlp::SERVICE);
         }

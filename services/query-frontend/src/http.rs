@@ -4,15 +4,13 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use axum::Router;
 use axum::body::Body;
 use axum::extract::{RawQuery, State};
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
 use flamestore_flamegraph::series::Aggregation;
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, QueryText, Select, parameter, time_text};
-use flamestore_rpc::plain_response;
+use flamestore_rpc::{Access, HttpRoutes, plain_response};
 use http::header::CONTENT_TYPE;
 
 use crate::frontend::{Caller, Frontend};
@@ -20,16 +18,16 @@ use crate::range;
 use crate::render::{FileFormat, RenderRequest, Selection};
 
 /// Returns the routes. They need the tenant that the RPC layer attaches to the request.
-pub fn routes(frontend: Arc<Frontend>) -> Router {
-    let mut router = Router::new();
+pub fn routes(frontend: Arc<Frontend>) -> HttpRoutes {
+    let mut router = HttpRoutes::new();
     for prefix in ["/pyroscope", ""] {
         router = router
-            .route(&format!("{prefix}/render"), get(render))
-            .route(&format!("{prefix}/render-diff"), get(render_diff))
-            .route(&format!("{prefix}/label-values"), get(label_values))
-            .route(&format!("{prefix}/labels"), get(label_names));
+            .get(&format!("{prefix}/render"), Access::Read, render)
+            .get(&format!("{prefix}/render-diff"), Access::Read, render_diff)
+            .get(&format!("{prefix}/label-values"), Access::Read, label_values)
+            .get(&format!("{prefix}/labels"), Access::Read, label_names);
     }
-    router.route("/api/v1/query", get(query)).with_state(frontend)
+    router.get("/api/v1/query", Access::Read, query).with_state(frontend)
 }
 
 /// Parameters that older user interfaces and browsers add against caching.

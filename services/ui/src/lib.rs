@@ -5,11 +5,9 @@ mod page;
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::extract::{Path, State};
 use axum::response::{Redirect, Response};
-use axum::routing::get;
-use flamestore_rpc::named;
+use flamestore_rpc::{Access, HttpRoutes};
 use http::HeaderMap;
 
 use crate::assets::Asset;
@@ -31,14 +29,17 @@ const PAGES: &[&str] = &[
 ];
 
 /// The routes of the UI. `base_url` is the path under which a reverse proxy shows the server; empty if there is none.
-pub fn routes(base_url: &str) -> Router {
+///
+/// They are public, because the login is part of the UI. They contain no data.
+pub fn routes(base_url: &str) -> HttpRoutes {
     let page = Arc::new(Page::new(Asset::find("index.html"), base_url));
-    let pages = PAGES.iter().fold(Router::new(), |router, path| router.route(path, get(show)));
+    let pages = PAGES.iter().fold(HttpRoutes::new(), |routes, path| routes.get(path, Access::Public, show));
     pages
         .with_state(page)
-        .route("/ui", get(|| async { Redirect::to("./") }))
-        .route("/icon.svg", get(|headers: HeaderMap| async move { Asset::answer("icon.svg", &headers) }))
-        .route("/assets/{name}", named("assets", get(asset)))
+        .get("/ui", Access::Public, || async { Redirect::to("./") })
+        .get("/icon.svg", Access::Public, |headers: HeaderMap| async move { Asset::answer("icon.svg", &headers) })
+        .get("/assets/{name}", Access::Public, asset)
+        .label("assets")
 }
 
 async fn show(State(page): State<Arc<Page>>, headers: HeaderMap) -> Response {

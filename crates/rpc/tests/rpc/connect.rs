@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use flamestore_proto::settings::v1::settings_service_server::SettingsServiceServer;
-use flamestore_rpc::{ProcessService, Router};
+use flamestore_rpc::{Access, HttpRoutes, ProcessService, Router, RpcRoutes};
 use http::Method;
 use http_body::Frame;
 use prost::Message;
@@ -155,10 +155,10 @@ async fn methods_without_side_effects_accept_get() {
 
 #[tokio::test]
 async fn the_timeout_of_the_server_limits_that_of_the_client() {
-    let routes = tonic::service::Routes::new(SettingsServiceServer::new(Settings));
-    let slow = || axum::routing::get(async || std::future::pending::<()>().await);
-    let brief = || axum::routing::get(async || tokio::time::sleep(Duration::from_millis(20)).await);
-    let plain = axum::Router::new().route("/slow", slow()).route("/debug/brief", brief());
+    let routes = RpcRoutes::of(SettingsServiceServer::new(Settings), Access::Edit);
+    let slow = async || std::future::pending::<()>().await;
+    let brief = async || tokio::time::sleep(Duration::from_millis(20)).await;
+    let plain = HttpRoutes::new().get("/slow", Access::Any, slow).get("/debug/brief", Access::Any, brief);
     let front = Router::new(routes).plain(plain).max_timeout(Duration::from_millis(5)).build().unwrap();
     let answer = ask(&front, Method::GET, "/slow", &[], "").await;
     assert_eq!((answer.code(), answer.header("x-flamestore-error")), ((504, "deadline_exceeded".into()), "timed-out"));
@@ -172,8 +172,8 @@ async fn the_timeout_of_the_server_limits_that_of_the_client() {
 
 #[tokio::test]
 async fn endpoints_are_served_with_and_without_the_prefix() {
-    let routes = tonic::service::Routes::new(SettingsServiceServer::new(Settings));
-    let plain = axum::Router::new().route("/", axum::routing::get(async || "home"));
+    let routes = RpcRoutes::of(SettingsServiceServer::new(Settings), Access::Edit);
+    let plain = HttpRoutes::new().get("/", Access::Any, async || "home");
     for prefix in ["/pre/fix", "pre/fix/"] {
         let front = Router::new(routes.clone()).plain(plain.clone()).path_prefix(prefix).build().unwrap();
         for path in ["/pre/fix/settings.v1.SettingsService/Set", SET] {
@@ -220,7 +220,7 @@ impl tower::Service<http::Request<tonic::body::Body>> for Trailing {
 
 #[tokio::test]
 async fn trailers_are_converted_to_prefixed_headers() {
-    let front = Router::new(tonic::service::Routes::new(Trailing)).build().unwrap();
+    let front = Router::new(RpcRoutes::of(Trailing, Access::Any)).build().unwrap();
     let answer = post_json(&front, "/version.v1.Version/Version", "{}").await;
     assert_eq!((answer.status.as_u16(), answer.text().as_str()), (200, r#"{"QuerierAPI":"1"}"#));
     assert_eq!((answer.header("x-first"), answer.header("trailer-x-scanned")), ("1", "7"));

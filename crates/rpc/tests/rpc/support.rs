@@ -3,17 +3,15 @@
 use std::sync::{Arc, Mutex};
 
 use axum::body::Body;
-use axum::routing::{get, post};
 use bytes::Bytes;
 use flamestore_model::{Fault, Kind};
 use flamestore_proto::{push, settings, types, version};
+use flamestore_rpc::{Access, HttpRoutes, RpcRoutes, plain_response, served, to_status};
 use flamestore_rpc::{
     BodyCaps, Capabilities, ObservedRequest, ProcessService, RequestObserver, Router, Tenancy, Tenants,
 };
-use flamestore_rpc::{named, plain_response, served, to_status};
 use http::{HeaderMap, Method, Request, StatusCode};
 use http_body_util::BodyExt;
-use tonic::service::Routes;
 use tonic::{Response, Status};
 
 /// Returns the number of received bytes. A label `fail` causes a fault of the named kind, and a label `panic` a panic.
@@ -125,25 +123,22 @@ pub(crate) const CAP: usize = 1 << 20;
 
 pub(crate) fn front(tenancy: bool, seen: Arc<Seen>) -> ProcessService {
     let caps = BodyCaps { push: CAP, debuginfo: CAP, other: CAP };
-    let routes = Routes::new(served!(push::v1::pusher_service_server::PusherServiceServer::new(Pusher), CAP))
-        .add_service(served!(settings::v1::settings_service_server::SettingsServiceServer::new(Settings), CAP))
-        .add_service(served!(version::v1::version_server::VersionServer::new(Version)));
-    let plain = axum::Router::new()
-        .route("/whoami", get(async |tenants: Tenants| format!("{:?}", tenants.all())))
-        .route(
-            "/fail/{kind}",
-            named(
-                "fail",
-                get(async |axum::extract::Path(name): axum::extract::Path<String>| {
-                    plain_response(Fault::new(kind(&name), "as you asked"))
-                }),
-            ),
-        )
-        .route(
-            "/page",
-            get(async || [(http::header::CONTENT_TYPE, "text/plain")].into_response_with("word ".repeat(2000))),
-        )
-        .route("/opentelemetry.proto.collector.profiles.v1development.ProfilesService/Export", post(async || "plain"));
+    let mut routes = RpcRoutes::default();
+    routes
+        .add(served!(push::v1::pusher_service_server::PusherServiceServer::new(Pusher), CAP), Access::Write)
+        .add(served!(settings::v1::settings_service_server::SettingsServiceServer::new(Settings), CAP), Access::Edit)
+        .add(served!(version::v1::version_server::VersionServer::new(Version)), Access::Any);
+    let export = "/opentelemetry.proto.collector.profiles.v1development.ProfilesService/Export";
+    let plain = HttpRoutes::new()
+        .get("/whoami", Access::Read, async |tenants: Tenants| format!("{:?}", tenants.all()))
+        .get("/fail/{kind}", Access::Any, async |axum::extract::Path(name): axum::extract::Path<String>| {
+            plain_response(Fault::new(kind(&name), "as you asked"))
+        })
+        .label("fail")
+        .get("/page", Access::Any, async || {
+            [(http::header::CONTENT_TYPE, "text/plain")].into_response_with("word ".repeat(2000))
+        })
+        .post(export, Access::Write, async || "plain");
     Router::new(routes)
         .tenancy(Tenancy::new(tenancy))
         .observer(seen)

@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use base64::Engine;
 use flamestore_proto::settings::v1::settings_service_server::SettingsServiceServer;
-use flamestore_rpc::{BodyBudget, Router};
+use flamestore_rpc::{Access, BodyBudget, Router, RpcRoutes};
 use http::Method;
 use prost::Message;
-use tonic::service::Routes;
 
 use super::support::{PUSH, SET, Settings, ask, front, post_json, pushed};
 
@@ -65,7 +64,7 @@ async fn every_kind_of_fault_is_converted_in_every_protocol() {
 
 #[tokio::test]
 async fn exhausted_memory_has_the_same_error_id_in_every_protocol() {
-    let routes = Routes::new(SettingsServiceServer::new(Settings));
+    let routes = RpcRoutes::of(SettingsServiceServer::new(Settings), Access::Edit);
     let front = Router::new(routes).body_budget(BodyBudget::new(1, Duration::from_millis(5))).build().unwrap();
     let field = [&[0x7a, 0xf4, 0x93, 0x04][..], &vec![b'x'; 0x109f4]].concat();
     let framed = [&[0][..], &(field.len() as u32).to_be_bytes(), &field].concat();

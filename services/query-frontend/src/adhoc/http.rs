@@ -1,19 +1,17 @@
 //! `DELETE /api/v1/adhoc/<id>` deletes an uploaded file. Pyroscope's `AdHocProfileService` has no such method.
 
-use axum::Router;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
-use axum::routing::delete;
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
-use flamestore_rpc::{Tenants, named, plain_response};
+use flamestore_rpc::{Access, HttpRoutes, Tenants, plain_response};
 use http::StatusCode;
 
 use crate::adhoc::{key, not_found};
 
 /// Returns the route. It needs the tenant that the RPC layer attaches to the request.
-pub fn routes(bucket: Bucket) -> Router {
-    Router::new().route("/api/v1/adhoc/{id}", named("api_v1_adhoc", delete(answer).with_state(bucket)))
+pub fn routes(bucket: Bucket) -> HttpRoutes {
+    HttpRoutes::new().delete("/api/v1/adhoc/{id}", Access::Edit, answer).label("api_v1_adhoc").with_state(bucket)
 }
 
 async fn answer(State(bucket): State<Bucket>, tenants: Tenants, Path(id): Path<String>) -> Response {

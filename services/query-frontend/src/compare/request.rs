@@ -3,15 +3,13 @@
 use std::collections::HashSet;
 use std::sync::{Arc, LazyLock};
 
-use axum::Router;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
-use axum::routing::post;
 use flamestore_model::Fault;
 use flamestore_proto::querier::v1::SelectMergeStacktracesRequest;
 use flamestore_query::blocking;
 use flamestore_rpc::json::{MessageIndex, Schema, Unknown};
-use flamestore_rpc::{RequestBudget, plain_response, read_body};
+use flamestore_rpc::{Access, HttpRoutes, RequestBudget, plain_response, read_body};
 use prost::Message;
 use regex::{Regex, RegexBuilder};
 use serde::Deserialize;
@@ -36,8 +34,8 @@ static SIDE: LazyLock<Option<(Schema, MessageIndex)>> = LazyLock::new(|| {
     Some((schema, message))
 });
 
-pub(crate) fn routes(frontend: Arc<Frontend>) -> Router {
-    Router::new().route("/api/v1/compare", post(compare)).with_state(frontend)
+pub(crate) fn routes(frontend: Arc<Frontend>) -> HttpRoutes {
+    HttpRoutes::new().post("/api/v1/compare", Access::Read, compare).with_state(frontend)
 }
 
 async fn compare(State(frontend): State<Arc<Frontend>>, request: Request) -> Response {

@@ -1,0 +1,257 @@
+//! Checks the credential, the role and the tenants of a request before its body is read. Every protocol passes here.
+
+mod audit;
+mod requester;
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use axum::body::Body;
+use flamestore_auth::{AccessRole, AuthRefusal, Authenticator, ID_TOKEN_HEADER, Presented, Principal, RefusalReason};
+use flamestore_model::{Fault, FaultId, Kind};
+use http::header::{AUTHORIZATION, CACHE_CONTROL, COOKIE, USER_AGENT, VARY, WWW_AUTHENTICATE};
+use http::request::Parts;
+use http::{HeaderMap, HeaderValue, Response};
+
+use self::audit::Audit;
+pub use self::audit::AuditDetail;
+pub use self::requester::Requester;
+use crate::errors::ERROR_HEADER;
+use crate::routes::Access;
+use crate::tenant::{TENANT_HEADER, Tenancy, Tenants};
+
+/// Name of the cookie with the session of the UI.
+pub const SESSION_COOKIE: &str = "flamestore_session";
+
+const BEARER: HeaderValue = HeaderValue::from_static("Bearer realm=\"flamestore\"");
+const BASIC: HeaderValue = HeaderValue::from_static("Basic realm=\"flamestore\", charset=\"UTF-8\"");
+/// The request headers that select the credential and the tenants.
+const VARIES: HeaderValue = HeaderValue::from_static("Authorization, Cookie, X-Id-Token, X-Scope-OrgID");
+/// The reason for a request with a valid credential whose tenant header is missing or invalid.
+const NO_TENANT: &str = "no_tenant";
+
+/// The connection of a request. The listeners attach it as an extension.
+#[derive(Debug, Clone)]
+pub struct Connection {
+    pub address: SocketAddr,
+    pub is_tls: bool,
+    /// The client's certificate in DER, after TLS has verified it.
+    pub certificate: Option<Arc<[u8]>>,
+}
+
+/// A refused request. It contains no secret.
+#[derive(Debug, Clone, Copy)]
+pub struct RefusedRequest<'a> {
+    /// The name of the credential, if it is in the file.
+    pub credential: Option<&'a str>,
+    pub reason: &'static str,
+    /// Details for the operator.
+    pub detail: Option<&'a str>,
+    pub access: Access,
+    /// The metric label of the route.
+    pub route: &'a str,
+    pub address: Option<SocketAddr>,
+    pub user_agent: Option<&'a HeaderValue>,
+}
+
+/// Receives the decisions. The methods are called for every request, so they must be fast.
+pub trait AccessObserver: Send + Sync + 'static {
+    fn admitted(&self, principal: &Principal);
+    fn refused(&self, request: &RefusedRequest<'_>);
+}
+
+/// The check of credentials, shared by all ports.
+#[derive(Clone)]
+pub struct Gate {
+    authenticator: Arc<Authenticator>,
+    observer: Arc<dyn AccessObserver>,
+}
+
+impl Gate {
+    pub fn new(authenticator: Arc<Authenticator>, observer: Arc<dyn AccessObserver>) -> Self {
+        Gate { authenticator, observer }
+    }
+
+    /// Finds the credential of a request. An ended session counts as none.
+    ///
+    /// # Errors
+    /// If the request has no valid credential, or if it cannot be checked now.
+    pub async fn identify(&self, parts: &Parts) -> Result<Principal, AuthRefusal> {
+        let connection = parts.extensions.get::<Connection>();
+        let presented = Presented {
+            headers: &parts.headers,
+            certificate: connection.and_then(|connection| connection.certificate.as_deref()),
+            session: session(&parts.headers),
+            address: connection.map(|connection| connection.address.ip()),
+        };
+        match self.authenticator.authenticate(presented).await {
+            Err(ended) if ended.reason == RefusalReason::SessionEnded => {
+                self.authenticator.authenticate(Presented { session: None, ..presented }).await.map_err(|_| ended)
+            }
+            found => found,
+        }
+    }
+
+    /// Checks the name and the secret of a login. Returns the value of the session cookie.
+    ///
+    /// # Errors
+    /// If they are wrong, or if they cannot be checked now.
+    pub async fn log_in(&self, parts: &Parts, name: &str, secret: &str) -> Result<(Principal, String), Fault> {
+        let visit = Visit::of(parts, Access::Public, "login".into());
+        let found = self.authenticator.login(name, secret, visit.address.map(|address| address.ip())).await;
+        let (principal, session) = found.map_err(|refusal| self.refuse(&visit, &refusal))?;
+        self.observer.admitted(&principal);
+        Ok((principal, session))
+    }
+
+    /// Checks a request, and attaches its tenants and its [`Requester`]. Removes its secrets, so that no handler can
+    /// log or forward them.
+    pub(crate) async fn admit(
+        &self,
+        tenancy: &Tenancy,
+        access: Access,
+        route: Arc<str>,
+        parts: &mut Parts,
+    ) -> Result<Admission<'_>, Fault> {
+        let visit = Visit::of(parts, access, route);
+        let checked = self.identify(parts).await.and_then(|principal| {
+            access.role().map_or(Ok(()), |role| principal.require(role))?;
+            let tenants = tenants(&principal, access, tenancy, &parts.headers)?;
+            Ok((principal, tenants))
+        });
+        let (principal, tenants) = checked.map_err(|refusal| self.refuse(&visit, &refusal))?;
+        self.observer.admitted(&principal);
+        for name in [AUTHORIZATION.as_str(), COOKIE.as_str(), ID_TOKEN_HEADER] {
+            parts.headers.remove(name);
+        }
+        let is_change = matches!(access, Access::Edit | Access::Manage | Access::Admin) && !parts.method.is_safe();
+        let audit = is_change.then(|| Audit::start(&principal, tenants.as_ref().ok(), parts, visit.address));
+        Tenants::attach(tenants, &mut parts.extensions);
+        parts.extensions.insert(Requester::new(Some(principal.clone()), access, tenancy.clone()));
+        Ok(Admission { gate: self, principal, visit, audit, is_cacheable: parts.method.is_safe() })
+    }
+
+    fn refuse(&self, visit: &Visit, refusal: &AuthRefusal) -> Fault {
+        let request = visit.refused(refusal.credential.as_deref(), refusal.reason.as_str());
+        self.observer.refused(&RefusedRequest { detail: refusal.detail.as_deref(), ..request });
+        refusal.fault()
+    }
+}
+
+/// The facts about a request that the log of refusals needs.
+struct Visit {
+    access: Access,
+    route: Arc<str>,
+    address: Option<SocketAddr>,
+    user_agent: Option<HeaderValue>,
+}
+
+impl Visit {
+    fn of(parts: &Parts, access: Access, route: Arc<str>) -> Self {
+        let address = parts.extensions.get::<Connection>().map(|connection| connection.address);
+        Visit { access, route, address, user_agent: parts.headers.get(USER_AGENT).cloned() }
+    }
+
+    fn refused<'a>(&'a self, credential: Option<&'a str>, reason: &'static str) -> RefusedRequest<'a> {
+        let Visit { access, route, address, user_agent } = self;
+        let user_agent = user_agent.as_ref();
+        RefusedRequest { credential, reason, detail: None, access: *access, route, address: *address, user_agent }
+    }
+}
+
+/// A request that has passed the check and is being handled.
+pub(crate) struct Admission<'a> {
+    gate: &'a Gate,
+    principal: Principal,
+    visit: Visit,
+    audit: Option<Audit>,
+    is_cacheable: bool,
+}
+
+impl Admission<'_> {
+    /// Records the result, and keeps shared caches from storing the response.
+    pub(crate) fn finish(self, response: &mut Response<Body>) {
+        if response.headers().get(ERROR_HEADER).is_some_and(|id| id == FaultId::NoTenant.as_str()) {
+            self.gate.observer.refused(&self.visit.refused(Some(self.principal.name()), NO_TENANT));
+        }
+        if let Some(audit) = self.audit {
+            audit.finish(response);
+        }
+        if self.is_cacheable {
+            let headers = response.headers_mut();
+            headers.append(CACHE_CONTROL, HeaderValue::from_static("private"));
+            headers.append(VARY, VARIES);
+        }
+    }
+}
+
+/// Returns the tenants of a request. The inner error is for a request without valid tenants. The handler reports it if
+/// it needs a tenant.
+fn tenants(
+    principal: &Principal,
+    access: Access,
+    tenancy: &Tenancy,
+    headers: &HeaderMap,
+) -> Result<Result<Tenants, Fault>, AuthRefusal> {
+    let named = tenancy.read(headers);
+    let role = match access.role() {
+        Some(role) => Some(role).filter(|role| role.has_tenants()),
+        None => any_role(principal, named.as_ref().ok()),
+    };
+    match (role, named) {
+        (Some(role), Ok(named)) => principal.require_tenants(role, named.all()).map(|()| Ok(named)),
+        (Some(role), Err(fault)) if headers.get_all(TENANT_HEADER).iter().all(HeaderValue::is_empty) => {
+            Ok(principal.only_tenant(role).map(Tenants::one).ok_or(fault))
+        }
+        (None, Ok(_)) if tenancy.is_enabled() => {
+            Ok(Err(Fault::new(Kind::Unauthenticated, "the role monitor has no tenants")))
+        }
+        (_, named) => Ok(named),
+    }
+}
+
+/// Returns the role whose tenants count on a route for any role. Every role with tenants includes one of these two.
+fn any_role(principal: &Principal, named: Option<&Tenants>) -> Option<AccessRole> {
+    let held = || [AccessRole::Reader, AccessRole::Writer].into_iter().filter(|role| principal.has(*role));
+    let covers = |role: &AccessRole| named.is_some_and(|named| principal.require_tenants(*role, named.all()).is_ok());
+    held().find(covers).or_else(|| held().next())
+}
+
+/// Returns the value of the session cookie. Browsers send the cookie with the longest path first.
+fn session(headers: &HeaderMap) -> Option<&str> {
+    // Cookies of other applications on this host can contain any bytes.
+    let cookies = headers.get_all(COOKIE).into_iter().flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    let mut cookies = cookies.filter_map(|cookie| str::from_utf8(cookie.trim_ascii()).ok());
+    cookies.find_map(|cookie| cookie.strip_prefix(SESSION_COOKIE)?.strip_prefix('=')).filter(|value| !value.is_empty())
+}
+
+/// Adds the authentication schemes to a response with status 401. `Basic` makes a browser open its own dialog.
+pub fn challenge(response: &mut Response<Body>, with_basic: bool) {
+    if response.status() == http::StatusCode::UNAUTHORIZED {
+        for scheme in with_basic.then_some(BASIC).into_iter().chain([BEARER]) {
+            response.headers_mut().append(WWW_AUTHENTICATE, scheme);
+        }
+    }
+}
+
+/// Whether a browser has sent the request. Over plain HTTP, only its name shows that.
+pub(crate) fn is_browser(headers: &HeaderMap) -> bool {
+    headers.contains_key("sec-fetch-site")
+        || headers.get(USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"Mozilla/"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_session_is_found_among_other_cookies() {
+        let found = |lines: &[&[u8]]| {
+            let lines = lines.iter().map(|line| (COOKIE, HeaderValue::from_bytes(line).unwrap()));
+            session(&HeaderMap::from_iter(lines)).map(str::to_owned)
+        };
+        assert_eq!(found(&[b"a=\xff; flamestore_session=one;flamestore_session=two"]).as_deref(), Some("one"));
+        assert_eq!(found(&[b"a=b", b"flamestore_session=one"]).as_deref(), Some("one"));
+        assert_eq!(found(&[b"flamestore_session_2=a; my_flamestore_session=b; flamestore_session="]), None);
+    }
+}

@@ -1,0 +1,71 @@
+//! Loads the file of credentials, and gives it access to the keys of JWT issuers.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use flamestore_auth::{AuthSettings, Authenticator};
+use flamestore_clock::Clock;
+use flamestore_config::Config;
+use flamestore_model::Fault;
+use ureq::tls::{RootCerts, TlsConfig};
+
+use crate::reload::Reloadable;
+use crate::version;
+
+/// Time limit for fetching the keys of an issuer.
+const KEYS_TIMEOUT: Duration = Duration::from_secs(5);
+const MAX_KEYS_BYTES: u64 = 1 << 20;
+
+/// Returns `None` without `auth.file`.
+///
+/// # Errors
+/// `Invalid` if the file or one of its secrets is missing or invalid.
+pub(crate) fn load(config: &Config, clock: &Arc<dyn Clock>) -> Result<Option<Arc<Authenticator>>, Fault> {
+    let Some(file) = config.auth.file.clone() else { return Ok(None) };
+    let settings = AuthSettings {
+        file,
+        session_key_file: config.auth.session_key_file.clone(),
+        multitenancy: config.multitenancy_enabled,
+        clock: clock.clone(),
+        fetch: Arc::new(|url: &str| fetch_keys(url).map_err(|e| e.to_string())),
+    };
+    let authenticator = Authenticator::load(settings).map_err(invalid)?;
+    log_warnings(&authenticator);
+    Ok(Some(Arc::new(authenticator)))
+}
+
+impl Reloadable for Authenticator {
+    fn reload(&self) -> Result<bool, Fault> {
+        let changed = Authenticator::reload(self).map_err(invalid)?;
+        if changed {
+            log_warnings(self);
+        }
+        Ok(changed)
+    }
+}
+
+fn invalid(error: impl std::fmt::Display) -> Fault {
+    Fault::invalid(format!("auth.file: {error}"))
+}
+
+fn log_warnings(authenticator: &Authenticator) {
+    for warning in authenticator.warnings() {
+        tracing::warn!("auth.file: {warning}");
+    }
+}
+
+/// Trusts the CAs of the system, because issuers often have a private one. A redirect cannot leave HTTPS.
+fn fetch_keys(url: &str) -> Result<Vec<u8>, ureq::Error> {
+    let config = ureq::Agent::config_builder()
+        .timeout_global(Some(KEYS_TIMEOUT))
+        .https_only(url.starts_with("https://"))
+        .tls_config(TlsConfig::builder().root_certs(RootCerts::PlatformVerifier).build())
+        .user_agent(format!("flamestore/{}", version::NUMBER));
+    ureq::Agent::from(config.build())
+        .get(url)
+        .call()?
+        .into_body()
+        .into_with_config()
+        .limit(MAX_KEYS_BYTES)
+        .read_to_vec()
+}

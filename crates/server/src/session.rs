@@ -1,0 +1,147 @@
+//! The session of the UI at `/api/v1/session`: GET describes the caller, POST logs in, and DELETE logs out.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::{Request, State};
+use axum::response::{IntoResponse, Response};
+use flamestore_auth::{AccessRole, AuthMethod, Principal, SESSION_LIFETIME, TenantScope};
+use flamestore_config::Config;
+use flamestore_model::{Fault, Kind};
+use flamestore_rpc::{
+    Access, Connection, Gate, HttpRoutes, PathPrefix, RequestBudget, SESSION_COOKIE, challenge, plain_response,
+    read_body,
+};
+use http::header::{CACHE_CONTROL, ORIGIN, SET_COOKIE};
+use http::request::Parts;
+use http::{StatusCode, Uri};
+use serde_json::{Value, json};
+
+const PATH: &str = "/api/v1/session";
+/// Anybody can send a login, so its body is small.
+const MAX_LOGIN_BYTES: usize = 8 << 10;
+
+struct Sessions {
+    gate: Option<Gate>,
+    multitenancy: bool,
+    /// The path of `api.base-url`, if it has one.
+    base_path: Option<String>,
+}
+
+pub(crate) fn routes(config: &Config, gate: Option<Gate>) -> HttpRoutes {
+    let sessions = Sessions { gate, multitenancy: config.multitenancy_enabled, base_path: base_path(&config.base_url) };
+    HttpRoutes::new()
+        .get(PATH, Access::Public, show)
+        .post(PATH, Access::Public, log_in)
+        .delete(PATH, Access::Public, log_out)
+        .with_state(Arc::new(sessions))
+}
+
+async fn show(State(sessions): State<Arc<Sessions>>, parts: Parts) -> Response {
+    let Some(gate) = &sessions.gate else { return sessions.describe(None) };
+    match gate.identify(&parts).await {
+        Err(refusal) if refusal.kind() == Kind::Unavailable => plain_response(refusal.fault()),
+        found => sessions.describe(found.ok().as_ref()),
+    }
+}
+
+async fn log_in(State(sessions): State<Arc<Sessions>>, request: Request) -> Response {
+    let (parts, body) = request.into_parts();
+    let checked = async {
+        let gate = sessions.gate.as_ref().ok_or_else(|| Fault::invalid("there is no login without auth.file"))?;
+        let body = read_body(&parts.headers, body, MAX_LOGIN_BYTES, &RequestBudget::of(&parts.extensions)).await?;
+        // The message of the parser could quote the secret.
+        let form: Value = serde_json::from_slice(&body).unwrap_or_default();
+        let secret =
+            form["secret"].as_str().ok_or_else(|| Fault::invalid("a login needs JSON with name and secret"))?;
+        gate.log_in(&parts, form["name"].as_str().unwrap_or(""), secret).await
+    };
+    match checked.await {
+        Ok((principal, session)) => {
+            let cookie = sessions.cookie(&parts, &session, SESSION_LIFETIME);
+            ([(SET_COOKIE, cookie)], sessions.describe(Some(&principal))).into_response()
+        }
+        Err(fault) => {
+            let mut response = plain_response(fault);
+            challenge(&mut response, false);
+            response
+        }
+    }
+}
+
+async fn log_out(State(sessions): State<Arc<Sessions>>, parts: Parts) -> Response {
+    (StatusCode::NO_CONTENT, [(SET_COOKIE, sessions.cookie(&parts, "", Duration::ZERO))]).into_response()
+}
+
+impl Sessions {
+    fn describe(&self, principal: Option<&Principal>) -> Response {
+        let (roles, scope) = match principal {
+            Some(principal) => (principal.roles(), principal.tenants(shown_role(principal))),
+            None if self.gate.is_none() => (AccessRole::ALL.to_vec(), TenantScope::All),
+            None if self.multitenancy => (Vec::new(), TenantScope::Only(Vec::new())),
+            None => (Vec::new(), TenantScope::All),
+        };
+        let tenants: Vec<&str> = match &scope {
+            TenantScope::Only(tenants) if self.multitenancy => tenants.iter().map(|id| id.as_str()).collect(),
+            _ => Vec::new(),
+        };
+        let method = principal.and_then(|principal| match principal.method() {
+            AuthMethod::Session => Some("session"),
+            AuthMethod::Certificate => Some("certificate"),
+            AuthMethod::Token | AuthMethod::Password | AuthMethod::Jwt => Some("header"),
+            AuthMethod::Anonymous => None,
+        });
+        let name = principal.filter(|_| method.is_some()).map(|known| known.subject().unwrap_or(known.name()));
+        let description = json!({
+            "authEnabled": self.gate.is_some(),
+            "authenticated": method.is_some(),
+            "method": method,
+            "name": name,
+            "roles": roles.into_iter().map(AccessRole::as_str).collect::<Vec<_>>(),
+            "tenants": tenants,
+            "allTenants": !self.multitenancy || matches!(scope, TenantScope::All),
+            "multitenancy": self.multitenancy,
+        });
+        ([(CACHE_CONTROL, "no-store")], Json(description)).into_response()
+    }
+
+    /// Returns the value of `Set-Cookie`. The path keeps the cookie from other applications on the same host.
+    fn cookie(&self, parts: &Parts, session: &str, lifetime: Duration) -> String {
+        let prefix = parts.extensions.get::<PathPrefix>().map(|prefix| &*prefix.0);
+        let path = self.base_path.as_deref().or(prefix).unwrap_or("/");
+        let secure = if is_https(parts) { "; Secure" } else { "" };
+        let seconds = lifetime.as_secs();
+        format!("{SESSION_COOKIE}={session}; Path={path}; Max-Age={seconds}; HttpOnly; SameSite=Strict{secure}")
+    }
+}
+
+/// Returns the role whose tenants the UI offers.
+fn shown_role(principal: &Principal) -> AccessRole {
+    if principal.has(AccessRole::Reader) { AccessRole::Reader } else { AccessRole::Writer }
+}
+
+/// Whether the browser uses HTTPS, to this server or to a proxy.
+fn is_https(parts: &Parts) -> bool {
+    let says_so = |name: &str| parts.headers.get(name).is_some_and(|value| value.as_bytes().starts_with(b"https"));
+    parts.extensions.get::<Connection>().is_some_and(|connection| connection.is_tls)
+        || says_so(ORIGIN.as_str())
+        || says_so("x-forwarded-proto")
+}
+
+/// Returns the path of a base URL, which is an absolute URL or only a path.
+fn base_path(base_url: &str) -> Option<String> {
+    let url: Uri = base_url.parse().ok()?;
+    Some(url.path().to_owned()).filter(|path| path.starts_with('/') && !path.contains(';'))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_base_url_can_be_absolute() {
+        let paths = ["/a/b", "https://example.org/a", "https://example.org", "", "/a;b"].map(base_path);
+        assert_eq!(paths.each_ref().map(Option::as_deref), [Some("/a/b"), Some("/a"), Some("/"), None, None]);
+    }
+}

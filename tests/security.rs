@@ -1,0 +1,11 @@
+//! Tests credentials, roles, tenants and TLS.
+
+mod admin_port;
+mod isolation;
+mod refusals;
+mod rotation;
+mod session;
+mod support;
+mod tls;
+mod walk;
+mod wire;
