@@ -8,6 +8,7 @@ use flamestore_tests::server::built;
 use serde_json::Value;
 
 mod blocks;
+mod credentials;
 mod delete;
 mod diff;
 mod exits;

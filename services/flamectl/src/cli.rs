@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::{Args, ColorChoice, Parser, Subcommand};
 
-use crate::{blocks, completions, delete, diff, labels, man, push, query, series, times, types, watch};
+use crate::{blocks, completions, delete, diff, labels, man, push, query, series, times, token, types, watch};
 
 /// Push, query and compare profiles.
 ///
@@ -29,7 +29,13 @@ pub(crate) struct Cli {
 #[command(next_help_heading = "Global options")]
 pub(crate) struct Connection {
     /// URL of the server, including the path prefix of a proxy.
-    #[arg(long, global = true, env = "FLAMESTORE_URL", default_value = "http://127.0.0.1:4040")]
+    #[arg(
+        long,
+        global = true,
+        env = "FLAMESTORE_URL",
+        hide_env_values = true,
+        default_value = "http://127.0.0.1:4040"
+    )]
     pub(crate) url: String,
 
     /// Tenant, sent as X-Scope-OrgID. Queries accept several: `a|b`.
@@ -55,6 +61,14 @@ pub(crate) struct Connection {
     #[arg(long, global = true, env = "FLAMESTORE_TLS_CA", value_name = "FILE")]
     pub(crate) tls_ca: Option<PathBuf>,
 
+    /// PEM file with a client certificate and its chain, for https.
+    #[arg(long, global = true, env = "FLAMESTORE_TLS_CERT", hide_env_values = true, value_name = "FILE")]
+    pub(crate) tls_cert: Option<PathBuf>,
+
+    /// PEM file with the private key of the client certificate.
+    #[arg(long, global = true, env = "FLAMESTORE_TLS_KEY", hide_env_values = true, value_name = "FILE")]
+    pub(crate) tls_key: Option<PathBuf>,
+
     /// Timeout of a request: `500ms`, `30s`, `5m`.
     #[arg(long, global = true, default_value = "1m", value_name = "DURATION", value_parser = times::parse_duration)]
     pub(crate) timeout: Duration,
@@ -71,6 +85,7 @@ pub(crate) enum Command {
     Watch(watch::Watch),
     Blocks(blocks::Blocks),
     Delete(delete::Delete),
+    Token(token::Token),
     /// Check whether the server is ready.
     ///
     /// Prints `ready` and exits with 0. If the server is not ready, prints the reason and exits with 5.

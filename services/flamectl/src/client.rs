@@ -1,33 +1,35 @@
 //! The HTTP client of all commands, with retries and error messages.
 
 mod again;
+mod refusal;
+mod target;
+mod tls;
 
 use std::cell::Cell;
 use std::io::Read;
+use std::net::IpAddr;
 use std::thread;
 use std::time::Duration;
 
-use base64::Engine;
-use base64::prelude::BASE64_STANDARD;
 use flamestore_clock::{Rng, SeededRng};
 use flate2::read::MultiGzDecoder;
 use http::header::{ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, LOCATION};
-use http::{HeaderMap, Response, StatusCode};
+use http::{HeaderMap, Response, StatusCode, Uri};
 use prost::Message;
 use serde::de::DeserializeOwned;
-use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
+use ureq::tls::TlsConfig;
 use ureq::{Agent, Body, RequestBuilder, SendBody};
 
 use crate::cli::Connection;
 use crate::client::again::Later;
+use crate::client::refusal::refusal;
+use crate::client::target::Login;
 use crate::failure::{Exit, Failure};
 
 /// Maximum size of a response. It equals the limit of the pprof decoder.
 pub(crate) const MAX_ANSWER_BYTES: u64 = 2 << 30;
 /// Maximum number of bytes that are read from an error response.
 const MAX_REFUSAL_BYTES: u64 = 64 << 10;
-/// Maximum number of characters that are shown from an error response in an unknown format.
-const MAX_REFUSAL_CHARS: usize = 500;
 
 const TENANT: &str = "X-Scope-OrgID";
 /// `Accept` header that allows UTF-8 label names in the response.
@@ -42,6 +44,7 @@ pub(crate) struct Client {
     agent: Agent,
     url: String,
     headers: Vec<(&'static str, String)>,
+    login: Option<Login>,
     rng: SeededRng,
     /// Whether a response was marked as partial.
     partial: Cell<bool>,
@@ -85,25 +88,26 @@ impl Kept {
 impl Client {
     /// Creates a client from the arguments. It connects with the first request.
     pub(crate) fn new(connection: &Connection) -> Result<Client, Failure> {
-        let url = checked_url(&connection.url)?;
+        let (url, login) = target::read(connection)?;
+        Ok(Client::with(connection, url, login, tls::config(connection)?.build()))
+    }
+
+    /// Returns a client that reaches a loopback `http://` address over TLS, or `None` for other addresses. The server's
+    /// certificate rarely has a loopback name, so the client does not verify it, and sends no token or password.
+    pub(crate) fn for_local_probe(connection: &Connection) -> Result<Option<Client>, Failure> {
+        let (url, _) = target::read(connection)?;
+        let host = url.parse::<Uri>().ok().and_then(|url| Some(url.host()?.trim_matches(['[', ']']).to_owned()));
+        let is_loopback = |host: String| host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
+        let Some(rest) = url.strip_prefix("http://").filter(|_| host.is_some_and(is_loopback)) else { return Ok(None) };
+        let tls = tls::config(connection)?.disable_verification(true).build();
+        Ok(Some(Client::with(connection, format!("https://{rest}"), None, tls)))
+    }
+
+    fn with(connection: &Connection, url: String, login: Option<Login>, tls: TlsConfig) -> Client {
         let mut headers = vec![(ACCEPT.as_str(), ACCEPTED.to_owned())];
         if let Some(tenant) = &connection.tenant {
             headers.push((TENANT, tenant.clone()));
         }
-        if let Some(token) = &connection.token {
-            headers.push((AUTHORIZATION.as_str(), format!("Bearer {token}")));
-        }
-        if let Some(pair) = &connection.basic_auth {
-            headers.push((AUTHORIZATION.as_str(), format!("Basic {}", BASE64_STANDARD.encode(pair))));
-        }
-        let roots = match &connection.tls_ca {
-            None => RootCerts::PlatformVerifier,
-            Some(path) => {
-                let name = path.display().to_string();
-                let pem = std::fs::read(path).map_err(|e| Failure::file(&name, &e))?;
-                RootCerts::new_with_certs(&certificates(&name, &pem)?)
-            }
-        };
         let config = Agent::config_builder()
             .timeout_global(Some(connection.timeout))
             .http_status_as_error(false)
@@ -112,14 +116,9 @@ impl Client {
             .max_redirects(0)
             .max_redirects_will_error(false)
             .user_agent(concat!("flamectl/", env!("CARGO_PKG_VERSION")))
-            .tls_config(TlsConfig::builder().root_certs(roots).build());
-        Ok(Client {
-            agent: config.build().into(),
-            url,
-            headers,
-            rng: SeededRng::from_system(),
-            partial: Cell::new(false),
-        })
+            .tls_config(tls);
+        let (agent, rng) = (config.build().into(), SeededRng::from_system());
+        Client { agent, url, headers, login, rng, partial: Cell::new(false) }
     }
 
     pub(crate) fn url(&self) -> &str {
@@ -229,7 +228,10 @@ impl Client {
         for (name, value) in &self.headers {
             request = request.header(*name, value);
         }
-        request
+        match &self.login {
+            Some(login) => request.header(AUTHORIZATION, &login.header),
+            None => request,
+        }
     }
 
     fn succeeded(&self, sent: Result<Response<Body>, ureq::Error>) -> Result<Response<Body>, Failure> {
@@ -253,112 +255,23 @@ impl Client {
         let mut text = Vec::new();
         // If the error response is incomplete, its first part is shown.
         let _ = body.into_with_config().limit(MAX_REFUSAL_BYTES).reader().read_to_end(&mut text);
-        Err(Refused { failure: refusal(parts.status, &text), later: Later::of(parts.status, &parts.headers) })
+        let failure = refusal(parts.status, &text, self.login.as_ref());
+        Err(Refused { failure, later: Later::of(parts.status, &parts.headers) })
     }
 
     fn unreachable(&self, error: &ureq::Error) -> Failure {
         let url = &self.url;
+        let failed = |why: String| {
+            Failure::new(Exit::Unreachable, format!("{url} cannot be reached: {why}{}", tls::advice(&why)))
+        };
         match error {
             ureq::Error::BadUri(_) | ureq::Error::Http(_) => Failure::usage(format!("{url}: {error}")),
             ureq::Error::Timeout(_) => Failure::new(
                 Exit::Unreachable,
                 format!("timeout while waiting for {url}: try again, or increase --timeout"),
             ),
-            ureq::Error::Io(error) => Failure::new(Exit::Unreachable, format!("{url} cannot be reached: {error}")),
-            error => Failure::new(Exit::Unreachable, format!("{url} cannot be reached: {error}")),
-        }
-    }
-}
-
-/// Validates the address of the server. Removes a slash at its end.
-fn checked_url(text: &str) -> Result<String, Failure> {
-    let wrong = |why: &str| Failure::usage(format!("--url {text:?} {why}: write http://host:4040 or https://host"));
-    let url: http::Uri = text.parse().map_err(|_| wrong("is no address"))?;
-    match url.scheme_str() {
-        Some("http" | "https") if url.query().is_none() => Ok(text.trim_end_matches('/').to_owned()),
-        Some("http" | "https") => Err(wrong("has a query")),
-        _ => Err(wrong("does not begin with http:// or https://")),
-    }
-}
-
-fn certificates(name: &str, pem: &[u8]) -> Result<Vec<Certificate<'static>>, Failure> {
-    let mut found = Vec::new();
-    for item in parse_pem(pem) {
-        match item {
-            Ok(PemItem::Certificate(certificate)) => found.push(certificate),
-            Ok(_) => {}
-            Err(e) => return Err(Failure::new(Exit::File, format!("{name}: {e}"))),
-        }
-    }
-    if found.is_empty() {
-        return Err(Failure::new(Exit::File, format!("{name}: the file has no certificate: use a PEM file")));
-    }
-    Ok(found)
-}
-
-/// `google.rpc.Status`, the format of OTLP errors.
-#[derive(Clone, PartialEq, Message)]
-struct RpcStatus {
-    #[prost(int32, tag = "1")]
-    code: i32,
-    #[prost(string, tag = "2")]
-    message: String,
-}
-
-/// Converts an error response to a failure.
-fn refusal(status: StatusCode, body: &[u8]) -> Failure {
-    let exit = match status {
-        StatusCode::NOT_IMPLEMENTED => Exit::Refused,
-        status if status.is_server_error() => Exit::ServerFailed,
-        _ => Exit::Refused,
-    };
-    let verb = if exit == Exit::Refused { "refused" } else { "failed" };
-    let words = sentence(body).unwrap_or_else(|| status.canonical_reason().unwrap_or("no reason given").to_owned());
-    Failure::new(exit, format!("the server {verb} ({}): {words}", status.as_u16()))
-}
-
-/// Returns the message of an error response, which can be JSON, OTLP protobuf or plain text.
-fn sentence(body: &[u8]) -> Option<String> {
-    if let Ok(json) = serde_json::from_slice::<serde_json::Value>(body) {
-        let message = json.get("message").and_then(|m| m.as_str()).filter(|m| !m.is_empty());
-        return message.map(str::to_owned);
-    }
-    match std::str::from_utf8(body) {
-        Ok(text) if !text.contains(|c: char| c.is_control() && !c.is_whitespace()) => {
-            let text: String = text.trim().chars().take(MAX_REFUSAL_CHARS).collect();
-            Some(text).filter(|t| !t.is_empty())
-        }
-        _ => RpcStatus::decode(body).ok().map(|s| s.message).filter(|m| !m.is_empty()),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_servers_own_words_are_shown_in_every_form_they_come_in() {
-        let say = |status: u16, body: &[u8]| refusal(StatusCode::from_u16(status).unwrap(), body);
-        let connect = say(400, br#"{"code":"invalid_argument","message":"no such label"}"#);
-        assert_eq!(connect, Failure::new(Exit::Refused, "the server refused (400): no such label"));
-        let otlp = RpcStatus { code: 3, message: "no dictionary".into() }.encode_to_vec();
-        assert_eq!(say(400, &otlp).message, "the server refused (400): no dictionary");
-        assert_eq!(say(404, b"404 page not found\n").message, "the server refused (404): 404 page not found");
-        assert_eq!(say(413, b"").message, "the server refused (413): Payload Too Large");
-    }
-
-    #[test]
-    fn only_what_may_pass_later_counts_as_a_failure_of_the_server() {
-        let exit = |status: u16| refusal(StatusCode::from_u16(status).unwrap(), b"x").exit;
-        assert_eq!([400, 401, 429, 501].map(exit), [Exit::Refused; 4]);
-        assert_eq!([500, 503, 504].map(exit), [Exit::ServerFailed; 3]);
-    }
-
-    #[test]
-    fn an_address_needs_its_scheme() {
-        assert_eq!(checked_url("http://a:4040/x/").unwrap(), "http://a:4040/x");
-        for text in ["a:4040", "localhost", "ftp://a", "http://a/?b=c", "", "http://a b"] {
-            assert_eq!(checked_url(text).unwrap_err().exit, Exit::Usage, "{text}");
+            ureq::Error::Io(error) => failed(error.to_string()),
+            error => failed(error.to_string()),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! `flamectl`, the command line of Flamestore. It pushes, queries and compares profiles.
 //!
 //! Each command has a file. [`query`] and [`diff`] also have a file for each output format. Only [`client`] sends
-//! requests to the server, and only [`blocks`] works without a server.
+//! requests to the server, and only [`blocks`] and [`token`] work without a server.
 
 mod answer;
 mod blocks;
@@ -27,6 +27,7 @@ mod series;
 mod shown;
 mod status;
 mod times;
+mod token;
 mod types;
 mod units;
 mod watch;
@@ -69,7 +70,8 @@ fn run(cli: Cli) -> Result<Exit, Failure> {
         Command::Watch(args) => read(&client()?, |client| watch::run(client, args, color)),
         Command::Delete(args) => delete::run(&client()?, args),
         Command::Blocks(args) => blocks::run(&cli.connection, args),
-        Command::Ready => status::ready(&client()?),
+        Command::Token(args) => token::run(cli.connection.tenant.as_deref(), args),
+        Command::Ready => status::ready(&cli.connection),
         Command::Version => status::version(&client()?),
         Command::Completions(args) => completions::run(args),
         Command::Man(args) => man::run(args),

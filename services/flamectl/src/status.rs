@@ -4,14 +4,23 @@ use std::io::Write;
 
 use serde_json::Value;
 
+use crate::cli::Connection;
 use crate::client::Client;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 
 const BUILD_INFO: &str = "/api/v1/status/buildinfo";
+/// The answer of a port with TLS to plain HTTP.
+const NEEDS_TLS: &str = "this port needs TLS";
 
-pub(crate) fn ready(client: &Client) -> Result<Exit, Failure> {
-    let text = client.get("/ready")?;
+/// The health check of a container runs this with the default URL, whether the port has TLS or not.
+pub(crate) fn ready(connection: &Connection) -> Result<Exit, Failure> {
+    let text = match Client::new(connection)?.get("/ready") {
+        Err(failure) if failure.message.contains(NEEDS_TLS) => {
+            Client::for_local_probe(connection)?.ok_or(failure)?.get("/ready")?
+        }
+        answer => answer?,
+    };
     say(text.trim())?;
     Ok(Exit::Done)
 }

@@ -1,0 +1,117 @@
+//! The address of the server and the credentials for it. They are kept apart, so that messages can show the address.
+
+use std::fmt;
+
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+use http::{HeaderValue, Uri};
+
+use crate::cli::Connection;
+use crate::failure::Failure;
+
+/// A shorter secret is not masked, because it would also match ordinary words.
+const MIN_MASKED_BYTES: usize = 6;
+
+/// The value of `Authorization`.
+pub(super) struct Login {
+    pub(super) header: String,
+    /// The options that the value came from.
+    pub(super) source: &'static str,
+    /// The secret as it was given and as it is sent.
+    secrets: [String; 2],
+}
+
+impl fmt::Debug for Login {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.source)
+    }
+}
+
+impl Login {
+    fn bearer(token: &str) -> Result<Login, Failure> {
+        let source = "--token or FLAMESTORE_TOKEN";
+        if HeaderValue::from_str(token).is_err() {
+            return Err(Failure::usage(format!("{source} must be one line without control characters")));
+        }
+        Ok(Login { header: format!("Bearer {token}"), source, secrets: [token.to_owned(), token.to_owned()] })
+    }
+
+    fn basic(pair: &str, source: &'static str) -> Login {
+        let (encoded, password) = (BASE64_STANDARD.encode(pair), pair.split_once(':').map_or(pair, |(_, rest)| rest));
+        Login { header: format!("Basic {encoded}"), source, secrets: [encoded, password.to_owned()] }
+    }
+
+    /// Removes the secret from a message. Some proxies repeat the header in their errors.
+    pub(super) fn masked(&self, message: String) -> String {
+        let secrets = self.secrets.iter().filter(|secret| secret.len() >= MIN_MASKED_BYTES);
+        secrets.fold(message, |message, secret| message.replace(secret, "********"))
+    }
+}
+
+/// Returns the URL without user, password and final slash, and the credentials. Options take precedence over the URL.
+pub(super) fn read(connection: &Connection) -> Result<(String, Option<Login>), Failure> {
+    let (url, userinfo) = split_url(&connection.url)?;
+    let login = match (given(connection.token.as_deref()), given(connection.basic_auth.as_deref())) {
+        (Some(token), _) => Some(Login::bearer(token.trim())?),
+        (None, Some(pair)) => Some(Login::basic(pair, "--basic-auth or FLAMESTORE_BASIC_AUTH")),
+        (None, None) => userinfo.map(|pair| Login::basic(&pair, "the user and password in --url")),
+    };
+    Ok((url, login))
+}
+
+/// A value that was read from a file can have a byte-order mark and a line end. An empty value counts as absent.
+fn given(value: Option<&str>) -> Option<&str> {
+    value.map(|text| text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n'])).filter(|text| !text.is_empty())
+}
+
+/// Validates a URL, and returns it apart from its `user:password`.
+fn split_url(text: &str) -> Result<(String, Option<String>), Failure> {
+    let shown = if text.contains(['@', '?']) { String::new() } else { format!(" {text:?}") };
+    let wrong = |why: &str| Failure::usage(format!("--url{shown} {why}: write http://host:4040 or https://host"));
+    let url: Uri = text.parse().map_err(|_| wrong("is no address"))?;
+    if !matches!(url.scheme_str(), Some("http" | "https")) {
+        return Err(wrong("does not begin with http:// or https://"));
+    }
+    if url.query().is_some() {
+        return Err(wrong("has a query"));
+    }
+    let text = text.trim_end_matches('/');
+    match url.authority().and_then(|authority| authority.as_str().rsplit_once('@')) {
+        Some((userinfo, _)) => {
+            let pair = if userinfo.contains(':') { userinfo.to_owned() } else { format!("{userinfo}:") };
+            Ok((text.replacen(&format!("{userinfo}@"), "", 1), Some(pair)))
+        }
+        // A slash or a hash in a password ends the host too early.
+        None if text.contains('@') && url.port().is_none() && url.authority().is_some_and(has_port_text) => {
+            Err(wrong("has a password with a character that needs --basic-auth"))
+        }
+        None => Ok((text.to_owned(), None)),
+    }
+}
+
+fn has_port_text(authority: &http::uri::Authority) -> bool {
+    authority.as_str() != authority.host()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::failure::Exit;
+
+    #[test]
+    fn an_address_needs_its_scheme() {
+        assert_eq!(split_url("http://a:4040/x/").unwrap(), ("http://a:4040/x".into(), None));
+        for text in ["a:4040", "localhost", "ftp://a", "http://a/?b=c", "", "http://a b"] {
+            assert_eq!(split_url(text).unwrap_err().exit, Exit::Usage, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_password_is_taken_out_of_the_address() {
+        assert_eq!(split_url("https://u:p@ss@a/x@y").unwrap(), ("https://a/x@y".into(), Some("u:p@ss".into())));
+        assert_eq!(split_url("http://u@a").unwrap(), ("http://a".into(), Some("u:".into())));
+        for text in ["u:hunter2@a", "http://u:hunter2@a b", "http://u:hunter2/x@a", "http://a?token=hunter2"] {
+            assert!(!split_url(text).unwrap_err().message.contains("hunter2"), "{text}");
+        }
+    }
+}
