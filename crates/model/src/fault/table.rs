@@ -58,6 +58,8 @@ table! {
     NoTenant = "no-tenant", Unauthenticated, None, ["multitenancy_enabled"],
         "The request has no tenant, an invalid one, or several where only one is allowed.",
         "send one tenant in the header X-Scope-OrgID, with letters, digits and !-_.*'()";
+    NoCredential = "no-credential", Unauthenticated, None, ["auth.file"],
+        "The request has no credential, or one that is wrong or expired.", "send a valid token, or a name and a password";
     Forbidden = "forbidden", Forbidden, None, [], "The client has no permission for this request.", "ask the operator of the server";
     NotFound = "not-found", NotFound, None, [], "The requested object does not exist.", "check the name or the id";
     Conflict = "conflict", Conflict, None, [],
