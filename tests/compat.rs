@@ -9,11 +9,15 @@ mod node;
 mod otlp;
 mod python;
 mod rust;
+mod secured;
 
+use std::fs::{self, File};
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use flamestore_tests::files;
 use flamestore_tests::run::{fetch, run};
 use serde_json::Value;
 
@@ -29,12 +33,32 @@ fn sources(path: &str) -> PathBuf {
 /// Returns the build folder of a client, below the target directory.
 pub(crate) fn built(name: &str) -> PathBuf {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("compat").join(name);
-    std::fs::create_dir_all(&dir).expect("a directory below target");
+    fs::create_dir_all(&dir).expect("a directory below target");
     dir
 }
 
 pub(crate) fn build(command: &mut Command) {
     fetch(command, BUILD_LIMIT);
+}
+
+/// Locks a build against the processes of other tests, until the file is dropped.
+fn lock_build(name: &str) -> File {
+    let file = File::create(built("locks").join(name)).expect("a lock file");
+    file.lock().expect("a lock");
+    file
+}
+
+/// Builds a client unless its sources are unchanged. Another test may be running the files that a build replaces.
+fn build_if_changed(name: &str, steps: impl FnOnce()) {
+    let _lock = lock_build(name);
+    let (mut paths, mut hasher) = (files(&sources(name)), DefaultHasher::new());
+    paths.sort();
+    paths.iter().for_each(|path| fs::read(path).expect("a source file").hash(&mut hasher));
+    let (stamp, hash) = (built(name).join("sources.hash"), hasher.finish().to_string());
+    if !fs::read_to_string(&stamp).is_ok_and(|known| known == hash) {
+        steps();
+        fs::write(stamp, hash).expect("the hash of the sources");
+    }
 }
 
 /// Runs a client. Returns its report, a line of JSON.
@@ -52,7 +76,9 @@ fn number(did: &Value, field: &str) -> i64 {
 /// Builds a Go program in a folder of `tests/compat`. `arguments` can select another `go.mod` and build tags.
 fn go_build(folder: &str, arguments: &[&str], name: &str) -> PathBuf {
     let program = built("go").join(name);
+    let _lock = lock_build(name);
     let mut command = Command::new("go");
-    build(command.args(["build", "-o"]).arg(&program).args(arguments).arg(".").current_dir(sources(folder)));
+    command.args(["build", "-buildvcs=false", "-o"]).arg(&program).args(arguments).arg(".");
+    build(command.current_dir(sources(folder)));
     program
 }

@@ -10,15 +10,21 @@ use super::{go_build, number, work};
 
 const SELECTOR: &str = r#"{service_name="compat.golang", region="eu"}"#;
 
+/// Returns the command of the workload, or `None` if a tool is missing.
+pub(super) fn workload(url: &str) -> Option<Command> {
+    tools::have("go", "go", &["version"]).then(|| {
+        let mut command = Command::new(go_build("go", &[], "sdk"));
+        command.arg(url);
+        command
+    })
+}
+
 #[test]
 #[ignore = "needs Go"]
 fn the_go_sdk_sends_all_profile_types_and_tags() {
-    if !tools::have("go", "go", &["version"]) {
-        return;
-    }
-    let program = go_build("go", &[], "sdk");
     let server = Server::start(&[]);
-    let did = work(Command::new(program).arg(server.client().url()));
+    let Some(mut command) = workload(server.client().url()) else { return };
+    let did = work(&mut command);
     let of = |field| number(&did, field);
 
     let tagged = r#"{service_name="compat.golang", phase="spin"}"#;

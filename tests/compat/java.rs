@@ -6,46 +6,54 @@ use flamestore_tests::client::CPU;
 use flamestore_tests::{Server, tools};
 
 use super::arrived::{about, check, flame, running};
-use super::{build, built, number, sources, work};
+use super::{build, build_if_changed, built, number, sources, work};
 
 const SELECTOR: &str = r#"{service_name="compat.java", region="eu"}"#;
 /// Sampling interval of allocations. The program makes larger allocations, so all of them are sampled.
 const ALLOCATION_INTERVAL: &str = "64k";
 
-#[test]
-#[ignore = "needs Java and Maven"]
-fn the_java_agent_sends_cpu_allocations_locks_and_labels() {
+/// Returns the command of the workload, or `None` if a tool is missing.
+pub(super) fn workload(url: &str) -> Option<Command> {
     let tools = [("java", "-version"), ("javac", "-version"), ("mvn", "--version")];
     if !tools.iter().all(|(tool, flag)| tools::have(tool, tool, &[flag])) {
-        return;
+        return None;
     }
     let home = built("java");
     let (agent, classes) = (home.join("agent.jar"), home.join("classes"));
-    build(
-        Command::new("mvn")
-            .args(["--batch-mode", "--quiet", "--update-snapshots", "dependency:copy-dependencies", "--file"])
-            .arg(sources("java/pom.xml"))
-            .arg(format!("-DoutputDirectory={}", home.display())),
-    );
-    build(Command::new("javac").arg("-cp").arg(&agent).arg("-d").arg(&classes).arg(sources("java/Compat.java")));
+    build_if_changed("java", || {
+        build(
+            Command::new("mvn")
+                .args(["--batch-mode", "--quiet", "--update-snapshots", "dependency:copy-dependencies", "--file"])
+                .arg(sources("java/pom.xml"))
+                .arg(format!("-DoutputDirectory={}", home.display())),
+        );
+        build(Command::new("javac").arg("-cp").arg(&agent).arg("-d").arg(&classes).arg(sources("java/Compat.java")));
+    });
+    let mut command = Command::new("java");
+    command
+        .arg(format!("-javaagent:{}", agent.display()))
+        .arg("-cp")
+        .arg(&classes)
+        // The program waits for 4000 ms at the end, which is longer than the upload interval.
+        .args(["Compat", "4000"])
+        .env("PYROSCOPE_APPLICATION_NAME", "compat.java")
+        .env("PYROSCOPE_SERVER_ADDRESS", url)
+        .env("PYROSCOPE_LABELS", "region=eu")
+        .env("PYROSCOPE_FORMAT", "jfr")
+        // A container may not have permission for the perf events of the kernel.
+        .env("PYROSCOPE_PROFILER_EVENT", "itimer")
+        .env("PYROSCOPE_PROFILER_ALLOC", ALLOCATION_INTERVAL)
+        .env("PYROSCOPE_PROFILER_LOCK", "1ms")
+        .env("PYROSCOPE_UPLOAD_INTERVAL", "2s");
+    Some(command)
+}
+
+#[test]
+#[ignore = "needs Java and Maven"]
+fn the_java_agent_sends_cpu_allocations_locks_and_labels() {
     let server = Server::start(&[]);
-    let did = work(
-        Command::new("java")
-            .arg(format!("-javaagent:{}", agent.display()))
-            .arg("-cp")
-            .arg(&classes)
-            // The program waits for 4000 ms at the end, which is longer than the upload interval.
-            .args(["Compat", "4000"])
-            .env("PYROSCOPE_APPLICATION_NAME", "compat.java")
-            .env("PYROSCOPE_SERVER_ADDRESS", server.client().url())
-            .env("PYROSCOPE_LABELS", "region=eu")
-            .env("PYROSCOPE_FORMAT", "jfr")
-            // A container may not have permission for the perf events of the kernel.
-            .env("PYROSCOPE_PROFILER_EVENT", "itimer")
-            .env("PYROSCOPE_PROFILER_ALLOC", ALLOCATION_INTERVAL)
-            .env("PYROSCOPE_PROFILER_LOCK", "1ms")
-            .env("PYROSCOPE_UPLOAD_INTERVAL", "2s"),
-    );
+    let Some(mut command) = workload(server.client().url()) else { return };
+    let did = work(&mut command);
     let of = |field| number(&did, field);
 
     let tagged = r#"{service_name="compat.java", phase="spin"}"#;

@@ -6,23 +6,33 @@ use std::process::Command;
 use flamestore_tests::{Server, tools};
 
 use super::arrived::{about, check, running};
-use super::{build, built, number, sources, work};
+use super::{build, build_if_changed, built, number, sources, work};
 
 const SELECTOR: &str = r#"{service_name="compat.nodejs", region="eu"}"#;
+
+/// Returns the command of the workload, or `None` if a tool is missing.
+pub(super) fn workload(url: &str) -> Option<Command> {
+    if !tools::have("node", "node", &["--version"]) || !tools::have("npm", "npm", &["--version"]) {
+        return None;
+    }
+    let home = built("node");
+    build_if_changed("node", || {
+        for file in ["package.json", "package-lock.json", "app.js"] {
+            fs::copy(sources("node").join(file), home.join(file)).expect("a copy");
+        }
+        build(Command::new("npm").args(["ci", "--ignore-scripts", "--no-audit", "--no-fund"]).current_dir(&home));
+    });
+    let mut command = Command::new("node");
+    command.args(["app.js", url]).current_dir(home);
+    Some(command)
+}
 
 #[test]
 #[ignore = "needs Node.js"]
 fn the_node_sdk_sends_wall_cpu_heap_and_labels() {
-    if !tools::have("node", "node", &["--version"]) || !tools::have("npm", "npm", &["--version"]) {
-        return;
-    }
-    let home = built("node");
-    for file in ["package.json", "package-lock.json", "app.js"] {
-        fs::copy(sources("node").join(file), home.join(file)).expect("a copy");
-    }
-    build(Command::new("npm").args(["ci", "--ignore-scripts", "--no-audit", "--no-fund"]).current_dir(&home));
     let server = Server::start(&[]);
-    let did = work(Command::new("node").arg("app.js").arg(server.client().url()).current_dir(&home));
+    let Some(mut command) = workload(server.client().url()) else { return };
+    let did = work(&mut command);
     let of = |field| number(&did, field);
 
     let tagged = r#"{service_name="compat.nodejs", phase="spin"}"#;

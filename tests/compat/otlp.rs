@@ -1,14 +1,17 @@
 //! Tests OTLP messages of three released versions of the generated Go types, over gRPC and HTTP, and exports of the
 //! Collector.
 
+use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::process::Command;
+use std::sync::LazyLock;
 
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::client::{CPU, Flame};
 use flamestore_tests::stores::process::Process;
-use flamestore_tests::{Server, tools, until};
+use flamestore_tests::{Client, Server, tools, until};
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::arrived::flame;
 use super::{go_build, number, work};
@@ -21,6 +24,41 @@ const REVISIONS: [(&str, &[&str]); 3] = [
     ("v0.2", &["-modfile=revisions/v0.2.mod"]),
     ("v0.4", &[]),
 ];
+
+/// Sends profiles like a Collector, for services whose names start with `name`. Returns the report.
+pub(super) fn export(address: SocketAddr, name: &str) -> Value {
+    static PROGRAM: LazyLock<PathBuf> = LazyLock::new(|| go_build("collector", &[], "collector"));
+    work(Command::new(&*PROGRAM).arg(address.to_string()).arg(name))
+}
+
+/// Starts a Collector with a configuration of the manual, which exports to `server`.
+pub(super) fn start_collector(manual: &str, server: &Server, environment: &[(&str, &str)]) -> Process {
+    static PROGRAM: LazyLock<PathBuf> = LazyLock::new(|| go_build("otelcol", &[], "otelcol"));
+    let program = &*PROGRAM;
+    Process::start(|address, dir| {
+        let (receiver, exporter) = (address.to_string(), server.http().to_string());
+        let config = replaced(manual, &[("localhost:4318", &receiver), ("localhost:4040", &exporter)]);
+        // The Collector would serve its own metrics on a fixed port.
+        std::fs::write(dir.path().join("config.yaml"), config + "  telemetry: { metrics: { level: none } }\n").unwrap();
+        let mut command = Command::new(program);
+        command.args(["--config=config.yaml", "--feature-gates=service.profilesSupport"]).current_dir(dir.path());
+        command.envs(environment.iter().copied());
+        command
+    })
+}
+
+/// Waits for the profiles of a report of [`export`], and checks their values.
+pub(super) fn check_forwarded(client: &Client, did: &Value) {
+    let now = SystemClock::default().now_millis() / 1000;
+    for service in did["services"].as_array().expect("services") {
+        let selector = format!(r#"{{service_name={service}, region="eu"}}"#);
+        let all = until("a forwarded profile", || {
+            let all = client.whole_cpu(&selector, now - 3600, now + 60)?;
+            if all.total > 0 { Ok(all) } else { Err(format!("nothing for {selector}")) }
+        });
+        assert_eq!(all.self_values["workForFlamestore"], number(did, "work_ns"), "{service}");
+    }
+}
 
 #[test]
 #[ignore = "needs Go"]
@@ -55,9 +93,8 @@ fn exports_of_the_collector_keep_their_spans() {
     if !tools::have("go", "go", &["version"]) {
         return;
     }
-    let program = go_build("collector", &[], "collector");
     let server = Server::start(&[]);
-    let did = work(Command::new(program).arg(server.http().to_string()));
+    let did = export(server.http(), "compat.collector");
     let (busy, now) = (number(&did, "work_ns"), SystemClock::default().now_nanos() / 1_000_000);
     for service in did["services"].as_array().expect("services") {
         let service = service.as_str().expect("a name");
@@ -83,26 +120,8 @@ fn a_collector_with_the_configuration_of_the_manual_forwards_profiles() {
     if !tools::have("go", "go", &["version"]) {
         return;
     }
-    let (program, client) = (go_build("otelcol", &[], "otelcol"), go_build("collector", &[], "collector-client"));
     let server = Server::start(&[]);
-    let collector = Process::start(|address, dir| {
-        let manual = snippet("docs/operations/send-profiles.md", "OpenTelemetry Collector");
-        let (receiver, exporter) = (address.to_string(), server.http().to_string());
-        let config = replaced(&manual, &[("localhost:4318", &receiver), ("localhost:4040", &exporter)]);
-        // The Collector would serve its own metrics on a fixed port.
-        std::fs::write(dir.path().join("config.yaml"), config + "  telemetry: { metrics: { level: none } }\n").unwrap();
-        let mut command = Command::new(&program);
-        command.args(["--config=config.yaml", "--feature-gates=service.profilesSupport"]).current_dir(dir.path());
-        command
-    });
-    let did = work(Command::new(client).arg(collector.addr().to_string()));
-    let now = SystemClock::default().now_millis() / 1000;
-    for service in did["services"].as_array().expect("services") {
-        let selector = format!(r#"{{service_name={service}, region="eu"}}"#);
-        let all = until("a forwarded profile", || {
-            let all = server.client().whole_cpu(&selector, now - 3600, now + 60)?;
-            if all.total > 0 { Ok(all) } else { Err(format!("nothing for {selector}")) }
-        });
-        assert_eq!(all.self_values["workForFlamestore"], number(&did, "work_ns"), "{service}");
-    }
+    let manual = snippet("docs/operations/send-profiles.md", "OpenTelemetry Collector");
+    let collector = start_collector(&manual, &server, &[]);
+    check_forwarded(&server.client(), &export(collector.addr(), "compat.collector"));
 }

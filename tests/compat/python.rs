@@ -11,14 +11,21 @@ use flamestore_tests::{Server, tools};
 use super::arrived::{about, check, running};
 use super::{built, number, sources, work};
 
+/// Returns the command of the workload, or `None` if a tool is missing.
+pub(super) fn workload(url: &str) -> Option<Command> {
+    tools::python_has("pyroscope").then(|| {
+        let mut command = Command::new(tools::python());
+        command.arg(sources("python/app.py")).arg(url);
+        command
+    })
+}
+
 #[test]
 #[ignore = "needs Python"]
 fn the_python_sdk_sends_cpu_memory_and_tags() {
-    if !tools::python_has("pyroscope") {
-        return;
-    }
     let server = Server::start(&[]);
-    let did = work(Command::new(tools::python()).arg(sources("python/app.py")).arg(server.client().url()));
+    let Some(mut command) = workload(server.client().url()) else { return };
+    let did = work(&mut command);
     let of = |field| number(&did, field);
 
     let tagged = r#"{service_name="compat.python", phase="spin"}"#;

@@ -8,12 +8,11 @@ use flamestore_tests::{Server, tools};
 use super::arrived::{check, flame, running};
 use super::{build, built, sources, work};
 
-#[test]
-#[ignore = "needs minutes to build the SDK"]
-fn the_rust_sdk_sends_cpu_and_tags() {
+/// Returns the command of the workload, or `None` if a tool is missing.
+pub(super) fn workload(url: &str) -> Option<Command> {
     let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".into());
     if !tools::have("cargo", &cargo, &["--version"]) {
-        return;
+        return None;
     }
     let home = built("rust");
     build(
@@ -25,8 +24,17 @@ fn the_rust_sdk_sends_cpu_and_tags() {
             // The client must not be built with the compiler flags of the server.
             .env_remove("RUSTFLAGS"),
     );
+    let mut command = Command::new(home.join("debug/flamestore-compat"));
+    command.arg(url);
+    Some(command)
+}
+
+#[test]
+#[ignore = "needs minutes to build the SDK"]
+fn the_rust_sdk_sends_cpu_and_tags() {
     let server = Server::start(&[]);
-    let did = work(Command::new(home.join("debug/flamestore-compat")).arg(server.client().url()));
+    let Some(mut command) = workload(server.client().url()) else { return };
+    let did = work(&mut command);
 
     let tagged = r#"{service_name="compat.rust", region="eu", phase="spin"}"#;
     check(&server, CPU, tagged, "spin_for_flamestore", running(&did));

@@ -51,7 +51,7 @@ fn the_java_snippet_has_the_tested_variables() {
     let calls: Vec<_> = variables.map(|(name, value)| format!(".env({name:?}, {value:?})")).collect();
     let differences = [
         ("checkout", "compat.java"),
-        (ADDRESS, "server.client().url()"),
+        (ADDRESS, "url"),
         ("\"512k\"", "ALLOCATION_INTERVAL"),
         ("10ms", "1ms"),
         ("15s", "2s"),

@@ -1,5 +1,6 @@
 //! Shared code for tests of the real binary: server processes, clients and object stores.
 
+pub mod certificates;
 pub mod cgroup;
 pub mod client;
 mod files;
@@ -13,6 +14,7 @@ pub mod protobuf;
 pub mod raw;
 pub mod rpc;
 pub mod run;
+pub mod secured;
 pub mod server;
 pub mod stores;
 pub mod tools;

@@ -6,7 +6,7 @@ use http::Response;
 use prost::Message;
 use serde_json::{Value, json};
 
-use super::{CPU, SAMPLE_NANOS, Shop, TENANT, text};
+use super::{CPU, SAMPLE_NANOS, Shop, TENANT, cases, text};
 
 /// Headers that Grafana's proxy adds to the request of a browser.
 const PROXIED: [&str; 5] = [
@@ -54,9 +54,7 @@ fn escaped(query: &str) -> String {
         .collect()
 }
 
-#[test]
-fn services_and_filters_are_listed() {
-    let shop = Shop::open();
+fn services_and_filters_are_listed(shop: &Shop) {
     let (start, end) = (shop.from(), shop.until());
     let all = json!({"start": start, "end": end, "labelNames": ["service_name", "__profile_type__"], "matchers": []});
     let series = shop.querier("Series", &all);
@@ -76,9 +74,7 @@ fn services_and_filters_are_listed() {
     assert_eq!(shop.querier("LabelValues", &of("nothing")), json!({}));
 }
 
-#[test]
-fn the_diff_flame_graph_accepts_times_in_milliseconds() {
-    let shop = Shop::open();
+fn the_diff_flame_graph_accepts_times_in_milliseconds(shop: &Shop) {
     let query = escaped(&format!(r#"{CPU}{{service_name="shop"}}"#));
     let (from, until, before) = (shop.from(), shop.until(), shop.from() - 3_600_000);
     let answer = shop.get(&format!(
@@ -98,9 +94,7 @@ fn the_diff_flame_graph_accepts_times_in_milliseconds() {
     assert_eq!(levels[0], json!([0, 0, 0, 0, 35 * SAMPLE_NANOS, 0, 0]));
 }
 
-#[test]
-fn a_diff_without_data_has_one_node() {
-    let shop = Shop::open();
+fn a_diff_without_data_has_one_node(shop: &Shop) {
     let query = escaped(&format!(r#"{CPU}{{service_name="nothing"}}"#));
     let (from, until) = (shop.from(), shop.until());
     let answer = shop.get(&format!(
@@ -111,9 +105,7 @@ fn a_diff_without_data_has_one_node() {
     assert_eq!(diff["flamebearer"]["levels"], json!([[0, 0, 0, 0, 0, 0, 0]]));
 }
 
-#[test]
-fn the_assistant_gets_a_dot_graph() {
-    let shop = Shop::open();
+fn the_assistant_gets_a_dot_graph(shop: &Shop) {
     let query = escaped(&format!(r#"{CPU}{{service_name="shop"}}"#));
     let (from, until) = (shop.from(), shop.until());
     let answer =
@@ -123,9 +115,7 @@ fn the_assistant_gets_a_dot_graph() {
     assert!(dot.starts_with("digraph ") && dot.contains("work"), "{dot}");
 }
 
-#[test]
-fn a_pprof_is_downloaded_unchanged() {
-    let shop = Shop::open();
+fn a_pprof_is_downloaded_unchanged(shop: &Shop) {
     let body = [
         field(1, CPU.as_bytes()),
         field(2, br#"{service_name="shop"}"#),
@@ -140,9 +130,7 @@ fn a_pprof_is_downloaded_unchanged() {
     assert!(profile.string_table.iter().any(|name| name == "work"));
 }
 
-#[test]
-fn function_details_accept_both_spellings_of_fields() {
-    let shop = Shop::open();
+fn function_details_accept_both_spellings_of_fields(shop: &Shop) {
     let answer = shop.querier(
         "SelectMergeProfile",
         &json!({
@@ -162,9 +150,7 @@ fn function_details_accept_both_spellings_of_fields() {
     );
 }
 
-#[test]
-fn unknown_formats_and_fields_are_ignored() {
-    let shop = Shop::open();
+fn unknown_formats_and_fields_are_ignored(shop: &Shop) {
     for extra in [
         json!({"format": "PROFILE_FORMAT_FROM_THE_FUTURE", "futureField": {"deep": [1, null]}}),
         json!({"format": 4711}),
@@ -182,9 +168,7 @@ fn unknown_formats_and_fields_are_ignored() {
     }
 }
 
-#[test]
-fn functions_and_sandwiches_are_returned_on_request() {
-    let shop = Shop::open();
+fn functions_and_sandwiches_are_returned_on_request(shop: &Shop) {
     for format in ["PROFILE_FORMAT_FUNCTIONS", "PROFILE_FORMAT_SANDWICH"] {
         let query = json!({
             "profileTypeID": CPU, "labelSelector": "{}", "start": shop.from(), "end": shop.until(),
@@ -197,9 +181,7 @@ fn functions_and_sandwiches_are_returned_on_request() {
     }
 }
 
-#[test]
-fn other_requests_of_the_app_succeed() {
-    let shop = Shop::open();
+fn other_requests_of_the_app_succeed(shop: &Shop) {
     let query = format!(r#"{CPU}{{service_name="shop"}}"#);
     shop.querier("AnalyzeQuery", &json!({"start": shop.from(), "end": shop.until(), "query": query}));
     assert_eq!(shop.querier("GetProfileStats", &json!({}))["dataIngested"], json!(true));
@@ -221,3 +203,15 @@ fn other_requests_of_the_app_succeed() {
         assert_eq!(answer.status(), status, "{method}: {}", text(&answer));
     }
 }
+
+cases![
+    services_and_filters_are_listed,
+    the_diff_flame_graph_accepts_times_in_milliseconds,
+    a_diff_without_data_has_one_node,
+    the_assistant_gets_a_dot_graph,
+    a_pprof_is_downloaded_unchanged,
+    function_details_accept_both_spellings_of_fields,
+    unknown_formats_and_fields_are_ignored,
+    functions_and_sandwiches_are_returned_on_request,
+    other_requests_of_the_app_succeed,
+];

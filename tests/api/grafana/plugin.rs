@@ -6,7 +6,7 @@ use flamestore_tests::protobuf::{double, field, number};
 use http::Response;
 use prost::Message;
 
-use super::{CPU, SAMPLE_NANOS, Shop, TENANT, text};
+use super::{CPU, SAMPLE_NANOS, Shop, TENANT, cases, text};
 
 const EXEMPLARS_NONE: u64 = 1;
 const EXEMPLARS_INDIVIDUAL: u64 = 2;
@@ -88,17 +88,13 @@ fn assert_is_drawable(graph: &wire::FlameGraph) {
     assert_eq!(selves, graph.total, "{graph:?}");
 }
 
-#[test]
-fn saving_the_data_source_succeeds_without_data() {
-    let shop = Shop::open();
+fn saving_the_data_source_succeeds_without_data(shop: &Shop) {
     // The bytes of the health check, with a range from 1000 to 4000 ms after the Unix epoch.
     let types: wire::ProfileTypesResponse = shop.call("ProfileTypes", &[0x08, 0xe8, 0x07, 0x10, 0xa0, 0x1f]);
     assert_eq!(types.profile_types, []);
 }
 
-#[test]
-fn editors_get_types_names_and_values() {
-    let shop = Shop::open();
+fn editors_get_types_names_and_values(shop: &Shop) {
     let hour = 3_600_000;
     let range = [number(1, (shop.at - hour) as u64), number(2, (shop.at + hour) as u64)].concat();
     let types: wire::ProfileTypesResponse = shop.call("ProfileTypes", &range);
@@ -123,9 +119,7 @@ fn editors_get_types_names_and_values() {
     }
 }
 
-#[test]
-fn a_metrics_query_returns_the_sum_of_each_step() {
-    let shop = Shop::open();
+fn a_metrics_query_returns_the_sum_of_each_step(shop: &Shop) {
     let total = (35 * SAMPLE_NANOS) as f64;
 
     let all = shop.series(EXEMPLARS_NONE, &[]).series;
@@ -147,9 +141,7 @@ fn a_metrics_query_returns_the_sum_of_each_step() {
     assert_eq!(one.total as f64, total);
 }
 
-#[test]
-fn a_profile_query_returns_a_valid_graph() {
-    let shop = Shop::open();
+fn a_profile_query_returns_a_valid_graph(shop: &Shop) {
     for selector in ["{}", r#"{service_name="shop", region=~"e.*"}"#] {
         let graph = shop.flamegraph(selector, &number(5, 16_384));
         assert_is_drawable(&graph);
@@ -165,17 +157,13 @@ fn a_profile_query_returns_a_valid_graph() {
     assert_is_drawable(&shop.flamegraph("{}", &number(5, 1 << 20)));
 }
 
-#[test]
-fn a_query_without_data_returns_one_level() {
-    let shop = Shop::open();
+fn a_query_without_data_returns_one_level(shop: &Shop) {
     let graph = shop.flamegraph(r#"{service_name="nothing"}"#, &[]);
     assert_eq!(graph.names, ["total"]);
     assert_eq!(graph.levels.iter().map(|level| level.values.clone()).collect::<Vec<_>>(), [[0, 0, 0, 0]]);
 }
 
-#[test]
-fn fields_of_newer_plugins_are_supported_or_ignored() {
-    let shop = Shop::open();
+fn fields_of_newer_plugins_are_supported_or_ignored(shop: &Shop) {
     let site = |name: &str| field(1, &field(1, name.as_bytes()));
     let below_main = shop.flamegraph("{}", &field(7, &[site("main"), site("work")].concat()));
     assert_eq!(below_main.total, 30 * SAMPLE_NANOS);
@@ -187,9 +175,7 @@ fn fields_of_newer_plugins_are_supported_or_ignored() {
     assert_eq!(of_a_trace.total, 0);
 }
 
-#[test]
-fn queries_for_spans_and_heatmaps_succeed() {
-    let shop = Shop::open();
+fn queries_for_spans_and_heatmaps_succeed(shop: &Shop) {
     let spans = [
         field(1, CPU.as_bytes()),
         field(2, b"{}"),
@@ -210,9 +196,7 @@ fn queries_for_spans_and_heatmaps_succeed() {
     }
 }
 
-#[test]
-fn errors_are_json_with_the_matching_status() {
-    let shop = Shop::open();
+fn errors_are_json_with_the_matching_status(shop: &Shop) {
     let tenant = format!("X-Scope-OrgID: {TENANT}");
     let good = shop.query(CPU, "{}");
     for (what, headers, body, status, code) in [
@@ -228,3 +212,14 @@ fn errors_are_json_with_the_matching_status() {
         assert!(error["message"].as_str().is_some_and(|message| !message.is_empty()), "{what}: {error}");
     }
 }
+
+cases![
+    saving_the_data_source_succeeds_without_data,
+    editors_get_types_names_and_values,
+    a_metrics_query_returns_the_sum_of_each_step,
+    a_profile_query_returns_a_valid_graph,
+    a_query_without_data_returns_one_level,
+    fields_of_newer_plugins_are_supported_or_ignored,
+    queries_for_spans_and_heatmaps_succeed,
+    errors_are_json_with_the_matching_status,
+];

@@ -1,5 +1,5 @@
 // Sends a small profile over HTTP like the OpenTelemetry Collector: attributes of the resource refer to the tables, and
-// identifiers in JSON are hexadecimal. Each format has a separate service, compat.collector.<format>.
+// identifiers in JSON are hexadecimal. Each format has a separate service, <name>.<format>.
 package main
 
 import (
@@ -87,17 +87,18 @@ func must(err error) {
 	}
 }
 
+// Arguments: the address and the name.
 func main() {
-	address := os.Args[1]
-	body, err := pprofileotlp.NewExportRequestFromProfiles(profiles("compat.collector.protobuf")).MarshalProto()
+	address, name := os.Args[1], os.Args[2]
+	body, err := pprofileotlp.NewExportRequestFromProfiles(profiles(name + ".protobuf")).MarshalProto()
 	must(err)
 	send(address, "application/x-protobuf", body)
-	body, err = pprofileotlp.NewExportRequestFromProfiles(profiles("compat.collector.json")).MarshalJSON()
+	body, err = pprofileotlp.NewExportRequestFromProfiles(profiles(name + ".json")).MarshalJSON()
 	must(err)
 	send(address, "application/json", body)
 	must(json.NewEncoder(os.Stdout).Encode(map[string]any{
 		"work_ns":  samples * periodNanos,
-		"services": []string{"compat.collector.protobuf", "compat.collector.json"},
+		"services": []string{name + ".protobuf", name + ".json"},
 		"span":     spanID.String(),
 		"trace":    traceID.String(),
 	}))

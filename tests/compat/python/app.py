@@ -2,6 +2,7 @@
 ..._for_flamestore in what arrives."""
 
 import json
+import os
 import sys
 import time
 
@@ -32,6 +33,8 @@ pyroscope.configure(
     upload_interval=UPLOAD_SECONDS,
     mem_enabled=True,
     mem_heap_sample_size=4096,
+    basic_auth_username=os.environ.get("PYROSCOPE_BASIC_AUTH_USER", ""),
+    basic_auth_password=os.environ.get("PYROSCOPE_BASIC_AUTH_PASSWORD", ""),
 )
 kept = allocate_for_flamestore()
 with pyroscope.tag_wrapper({"phase": "spin"}):

@@ -1,5 +1,6 @@
 //! Profiles a small workload with the Rust SDK. The test checks the CPU time of `spin_for_flamestore`.
 
+use std::env::var;
 use std::time::{Duration, Instant};
 
 use pyroscope::backend::{BackendConfig, PprofConfig, pprof_backend};
@@ -27,13 +28,17 @@ fn cpu_nanos() -> u64 {
 }
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
+    #[allow(deprecated, reason = "the test needs no post-quantum algorithms")]
+    rustls::crypto::ring::default_provider().install_default().map_err(|_| "rustls has a provider already")?;
     let url = std::env::args().nth(1).ok_or("the server's URL is missing")?;
     let backend = pprof_backend(PprofConfig { sample_rate: HERTZ }, BackendConfig::default());
-    let agent = PyroscopeAgentBuilder::new(url, "compat.rust", HERTZ, "pyroscope-rs", "2.1.5", backend)
+    let mut builder = PyroscopeAgentBuilder::new(url, "compat.rust", HERTZ, "pyroscope-rs", "2.1.5", backend)
         .tags(vec![("region", "eu")])
-        .upload_interval(Duration::from_secs(2))
-        .build()?
-        .start()?;
+        .upload_interval(Duration::from_secs(2));
+    if let (Ok(user), Ok(password)) = (var("PYROSCOPE_BASIC_AUTH_USER"), var("PYROSCOPE_BASIC_AUTH_PASSWORD")) {
+        builder = builder.basic_auth(user, password);
+    }
+    let agent = builder.build()?.start()?;
     let (add_tag, remove_tag) = agent.tag_wrapper();
     add_tag("phase".into(), "spin".into())?;
     let (began, before) = (Instant::now(), cpu_nanos());
