@@ -26,6 +26,8 @@ process.on('exit', () => {
 
 export interface Server {
   url: string;
+  /** Unix milliseconds. */
+  readyAt: number;
   /** What the server has written to its log. */
   log(): string;
   stop(): Promise<void>;
@@ -66,7 +68,7 @@ export async function start(flags: readonly string[], configuration = ''): Promi
     if (address && log.includes('msg="ready"')) {
       const url = `http://${address}/`;
       const ready = await fetch(`${url}ready`).catch(() => undefined);
-      if (ready?.ok) return { url, stop, log: () => log };
+      if (ready?.ok) return { url, readyAt: Date.now(), stop, log: () => log };
     }
     if (child.exitCode !== null) throw new Error(`the server ended instead of starting:\n${log}`);
     await pause(50);

@@ -1,5 +1,8 @@
 import { asked, expect, test } from './fixtures';
 
+// The profiles of the shared server age during a run, and a service without new ones becomes silent.
+test.beforeEach(({ context, server }) => context.clock.setFixedTime(server.readyAt));
+
 test('services are listed with their cost, and one click explores the first', async ({ page }) => {
   await page.goto('');
   const rows = page.locator('.service');
