@@ -126,6 +126,7 @@ fn health_alerts_fire_after_their_faults() {
     lose_log(&mut cluster);
     break_log_copy(&cluster);
     overflow_heads(&cluster);
+    break_credentials(&cluster);
     replace_targets(&cluster);
 
     let fired = cluster.prometheus.label_values(EVER_FIRED, "alertname").unwrap();
@@ -214,6 +215,17 @@ fn overflow_heads(cluster: &Monitored) {
     let stacks: String = (0..2000).map(|i| format!("main;function_{i} 1\n")).collect();
     until_fired(cluster, &["FlamestoreMemoryTooSmall"], || {
         assert_eq!(server.client().push_folded("shop", now_seconds(), &stacks).unwrap().0, 200);
+    });
+}
+
+fn break_credentials(cluster: &Monitored) {
+    let file = cluster.path("credentials.yaml");
+    fs::write(&file, "anonymous: {roles: [monitor]}").unwrap();
+    let server = Server::start(&[&format!("-auth.file={}", file.display()), "-auth.reload-period=1s"]);
+    scrape_only(cluster, &server);
+    fs::write(&file, "anonymous: {roles: [no_such_role]}").unwrap();
+    until_fired(cluster, &["FlamestorePushesUnauthorized", "FlamestoreSecretsNotReloaded"], || {
+        assert_eq!(server.client().push_folded("shop", now_seconds(), "main 1\n").unwrap().0, 401);
     });
 }
 

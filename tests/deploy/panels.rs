@@ -33,7 +33,7 @@ fn expand(dashboard: &Value, prometheus: &Prometheus, expr: &str) -> Result<Stri
     Ok(expr)
 }
 
-/// Sends five pushes over three protocols, of which three store a profile, and three queries.
+/// Sends five pushes over three protocols, of which three store a profile, three queries, and a request with a wrong token.
 fn send_requests(cluster: &Monitored) {
     let old = pprof(CPU, SECOND, OLD);
     for _ in 0..2 {
@@ -53,6 +53,7 @@ fn send_requests(cluster: &Monitored) {
     distributor.call("push.v1.PusherService/Push", &json!({"series": [series]}));
     assert_eq!(distributor.post("/v1development/profiles", "application/x-protobuf", &[], b"").unwrap().0, 200);
     assert_ne!(cluster.push("shop", &pprof(CPU, SECOND, -HOUR)), 200, "a profile from the future");
+    assert_eq!(cluster.client("querier").bearer("wrong").try_get("/config").unwrap().0, 401);
     let now = now_seconds();
     for _ in 0..3 {
         let flame = cluster.client("query-frontend").whole_cpu("{}", now - OLD - HOUR, now + 1).unwrap();
@@ -111,6 +112,9 @@ fn expected(cluster: &Monitored) -> BTreeMap<&'static str, RangeInclusive<f64>> 
         ("CPU", seconds),
         ("Memory", 0.8 * memory..=1.2 * memory),
         ("Members", exactly(processes)),
+        // The scrapes count too.
+        ("Requests by credential", 10.0..=1e6),
+        ("Refused requests", exactly(1.0)),
     ])
 }
 
@@ -120,7 +124,9 @@ fn the_operations_dashboard_shows_what_the_cluster_did() {
     if !has("prometheus") {
         return;
     }
-    let cluster = Monitored::start(&[], &[]);
+    let credentials = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&credentials, "anonymous: {roles: [admin]}").unwrap();
+    let cluster = Monitored::start(&[&format!("-auth.file={}", credentials.path().display())], &[]);
     send_requests(&cluster);
     let (dashboard, prometheus) = (dashboard("operations"), &cluster.prometheus);
     let sum = |panel: &Value| {

@@ -11,14 +11,19 @@ use super::{checkout, has, read};
 const CHART: &str = "helm/flamestore";
 
 #[derive(Debug, PartialEq)]
-struct Rendered(Vec<Value>);
+pub(super) struct Rendered(Vec<Value>);
 
 impl Rendered {
     fn of_chart(chart: &Path, values: &Value) -> Result<Rendered, String> {
+        Rendered::with_args(chart, values, &[])
+    }
+
+    pub(super) fn with_args(chart: &Path, values: &Value, args: &[&str]) -> Result<Rendered, String> {
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(&file, values.to_string()).unwrap();
         let mut helm = Command::new("helm");
-        let output = helm.args(["template", "flamestore"]).arg(chart).arg("--values").arg(file.path()).output();
+        let output =
+            helm.args(["template", "flamestore"]).args(args).arg(chart).arg("--values").arg(file.path()).output();
         let output = output.expect("helm runs");
         if !output.status.success() {
             return Err(String::from_utf8_lossy(&output.stderr).into_owned());
@@ -27,7 +32,7 @@ impl Rendered {
         Ok(Rendered(text.split("\n---").map(|object| serde_saphyr::from_str(object).unwrap()).collect()))
     }
 
-    fn of(values: &Value) -> Rendered {
+    pub(super) fn of(values: &Value) -> Rendered {
         Rendered::of_chart(&checkout(CHART), values).unwrap_or_else(|why| panic!("{values}: {why}"))
     }
 
@@ -41,16 +46,16 @@ impl Rendered {
         Rendered::of(&json!({"pyroscope": pyroscope, "architecture": {"microservices": {"enabled": true}}}))
     }
 
-    fn all(&self, kind: &str) -> Vec<&Value> {
+    pub(super) fn all(&self, kind: &str) -> Vec<&Value> {
         self.0.iter().filter(|object| object["kind"] == kind).collect()
     }
 
-    fn pod(&self, component: &str) -> &Value {
+    pub(super) fn pod(&self, component: &str) -> &Value {
         let mut pods = self.0.iter().map(|object| &object["spec"]["template"]);
         pods.find(|pod| pod["metadata"]["labels"]["app.kubernetes.io/component"] == component).expect(component)
     }
 
-    fn container(&self, component: &str) -> &Value {
+    pub(super) fn container(&self, component: &str) -> &Value {
         &self.pod(component)["spec"]["containers"][0]
     }
 
@@ -61,7 +66,7 @@ impl Rendered {
 }
 
 /// Returns the first example below a heading of the README of the chart.
-fn example(heading: &str) -> Value {
+pub(super) fn example(heading: &str) -> Value {
     let readme = read("helm/flamestore/README.md");
     let section = readme.split_once(&format!("## {heading}\n")).unwrap().1;
     serde_saphyr::from_str(section.split("```").nth(1).unwrap().trim_start_matches("yaml")).unwrap()

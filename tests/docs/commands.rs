@@ -60,6 +60,8 @@ fn pages() -> Vec<PathBuf> {
     let top = super::root();
     let mut pages = files(&top.join("docs/operations"));
     pages.retain(|page| page.extension().is_some_and(|e| e == "md"));
+    // Its commands need a server with credentials. `deploy::credentials` runs them.
+    pages.retain(|page| !page.ends_with("security.md"));
     pages.sort();
     pages.insert(0, top.join("README.md"));
     pages
