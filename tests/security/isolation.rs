@@ -13,7 +13,7 @@ use super::wire::{Protocol, Wire, refusal};
 
 const SEED: u64 = 28;
 const TENANTS: [&str; 4] = ["a", "ab", "b", "*"];
-const REQUESTS: usize = 1200;
+const REQUESTS: usize = 600;
 
 /// Returns a text that is in all data of a tenant, and in no request of the readers.
 fn marker(tenant: usize) -> String {

@@ -65,6 +65,8 @@ struct Route {
 impl Route {
     fn protocols(&self) -> Vec<Protocol> {
         match self.method.as_str() {
+            // OTLP over HTTP has this path, and is listed with POST.
+            "RPC" if self.path.starts_with("/opentelemetry.") => vec![Protocol::Grpc, Protocol::GrpcWeb],
             "RPC" => vec![Protocol::Grpc, Protocol::GrpcWeb, Protocol::ConnectPost, Protocol::ConnectGet],
             "GET" => vec![Protocol::Http("GET"), Protocol::Http("HEAD")],
             "POST" => vec![Protocol::Http("POST")],

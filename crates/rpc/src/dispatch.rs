@@ -103,13 +103,17 @@ impl ProcessService {
         let mut request = paths::normalised(request, self.inner.path_prefix.as_ref());
         let target = self.target(&request);
         let (protocol, watch) = (target.protocol, self.watch(&request, target.label.clone()));
-        let report = QueryReport::default();
+        let (report, is_head) = (QueryReport::default(), request.method() == http::Method::HEAD);
         request.extensions_mut().insert(report.clone());
         let mut response = match AssertUnwindSafe(self.check(target, request)).catch_unwind().await {
             Ok(response) => response,
             Err(_) => self.panicked(protocol),
         };
         report.add_headers(response.headers_mut());
+        // hyper would send the body of an error over HTTP/2, which clients treat as a protocol error.
+        if is_head {
+            *response.body_mut() = Body::empty();
+        }
         watch.follow(response)
     }
 
