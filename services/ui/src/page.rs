@@ -69,7 +69,7 @@ mod tests {
         let page = Page::new(None, "/profiles/");
         assert!(page.html.contains("<base href=\"/profiles/\" />"));
         let page = Page::new(None, "/a\"><script>");
-        assert!(page.html.contains("<base href=\"/a&quot;>&lt;script>/\" />"));
+        assert!(page.html.contains("<base href=\"/a&quot;&gt;&lt;script&gt;/\" />"));
         assert!(Page::new(None, "").html.contains(BASE));
     }
 }
