@@ -26,7 +26,8 @@ services:
     build:
       context: ../..
       dockerfile: deploy/docker/Dockerfile
-    command: -target=distributor -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:-}
+    # The default is a space, because podman-compose 1.0 does not expand an empty one.
+    command: -target=distributor -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:- }
     ports:
       - "${FLAMESTORE_LISTEN:-127.0.0.1}:4040:4040"
     volumes:
@@ -38,7 +39,7 @@ services:
   ingester-1:
     <<: *flamestore
     hostname: ingester-1
-    command: -target=ingester -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:-}
+    command: -target=ingester -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:- }
     volumes:
       - ./cluster-config.yaml:/etc/flamestore/cluster.yaml:ro
       - *credentials
@@ -47,7 +48,7 @@ services:
   ingester-2:
     <<: *flamestore
     hostname: ingester-2
-    command: -target=ingester -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:-}
+    command: -target=ingester -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:- }
     volumes:
       - ./cluster-config.yaml:/etc/flamestore/cluster.yaml:ro
       - *credentials
@@ -55,7 +56,7 @@ services:
 
   querier:
     <<: *flamestore
-    command: -target=querier -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:-}
+    command: -target=querier -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:- }
     volumes:
       - ./cluster-config.yaml:/etc/flamestore/cluster.yaml:ro
       - *credentials
@@ -63,7 +64,7 @@ services:
 
   query-frontend:
     <<: *flamestore
-    command: -target=query-frontend -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:-}
+    command: -target=query-frontend -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:- }
     ports:
       - "${FLAMESTORE_LISTEN:-127.0.0.1}:4041:4040"
     volumes:
@@ -74,7 +75,7 @@ services:
   store-gateway:
     <<: *flamestore
     hostname: store-gateway
-    command: -target=store-gateway -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:-}
+    command: -target=store-gateway -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:- }
     volumes:
       - ./cluster-config.yaml:/etc/flamestore/cluster.yaml:ro
       - *credentials
@@ -83,7 +84,7 @@ services:
   compactor:
     <<: *flamestore
     hostname: compactor
-    command: -target=compactor -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:-}
+    command: -target=compactor -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:- }
     volumes:
       - ./cluster-config.yaml:/etc/flamestore/cluster.yaml:ro
       - *credentials
@@ -122,7 +123,7 @@ services:
       GF_AUTH_ANONYMOUS_ENABLED: "true"
       GF_AUTH_ANONYMOUS_ORG_ROLE: Editor
       FLAMESTORE_URL: http://query-frontend:4040
-      FLAMESTORE_TOKEN: ${FLAMESTORE_GRAFANA_TOKEN:-}
+      FLAMESTORE_TOKEN: ${FLAMESTORE_GRAFANA_TOKEN:-none}
       PROMETHEUS_URL: http://prometheus:9090
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /var/lib/grafana-dashboards/profiling.json
     ports:

@@ -13,7 +13,8 @@ services:
     build:
       context: ../..
       dockerfile: deploy/docker/Dockerfile
-    command: -config.file=/etc/pyroscope/config.yaml ${FLAMESTORE_AUTH_FLAGS:-}
+    # The default is a space, because podman-compose 1.0 does not expand an empty one.
+    command: -config.file=/etc/pyroscope/config.yaml ${FLAMESTORE_AUTH_FLAGS:- }
     ports:
       - "${FLAMESTORE_LISTEN:-127.0.0.1}:4040:4040"
     volumes:
@@ -48,7 +49,7 @@ services:
       GF_AUTH_ANONYMOUS_ENABLED: "true"
       GF_AUTH_ANONYMOUS_ORG_ROLE: Editor
       FLAMESTORE_URL: http://flamestore:4040
-      FLAMESTORE_TOKEN: ${FLAMESTORE_GRAFANA_TOKEN:-}
+      FLAMESTORE_TOKEN: ${FLAMESTORE_GRAFANA_TOKEN:-none}
       PROMETHEUS_URL: http://prometheus:9090
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /var/lib/grafana-dashboards/profiling.json
     ports:
