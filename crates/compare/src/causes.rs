@@ -37,6 +37,8 @@ pub(crate) struct Cause {
     pub(crate) function: u32,
     /// The values of the stacks that it explains.
     pub(crate) values: Pair,
+    /// The keys of these stacks.
+    pub(crate) keys: Vec<Key>,
     pub(crate) dispersion: f64,
     /// The function that has the opposite change, if the work only moved.
     pub(crate) moved: Option<u32>,
@@ -276,12 +278,14 @@ impl Search<'_> {
             let Finding { best, function, rivals, .. } = &self.findings[i];
             let moved = moved.get(&i).map(|other| self.findings[*other].function);
             let index = *by_function.entry(*function).or_insert_with(|| {
-                found.push(Cause { function: *function, values: [0.0; 2], dispersion: 0.0, moved, rivals: Vec::new() });
+                let (keys, rivals) = (Vec::new(), Vec::new());
+                found.push(Cause { function: *function, values: [0.0; 2], keys, dispersion: 0.0, moved, rivals });
                 found.len() - 1
             });
             let cause = &mut found[index];
             if cause.moved.is_some() == moved.is_some() {
                 add(&mut cause.values, best.values());
+                cause.keys.push(self.keys.all[best.key]);
                 cause.dispersion = cause.dispersion.max(best.dispersion);
                 cause.rivals.extend(rivals);
             }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use foldhash::HashMap;
 
 use crate::causes::{self, Causes};
+use crate::explanation::Explanation;
 use crate::keys::{Key, Keys};
 use crate::moves::{self, Moves};
 use crate::noise::Noise;
@@ -48,6 +49,7 @@ pub struct Comparison {
     pub common: f64,
     /// Whether some frames did not fit into memory.
     pub is_truncated: bool,
+    pub explanation: Explanation,
     ranked: Vec<Ranked>,
     names: Vec<Arc<str>>,
     keys: Keys,
@@ -74,6 +76,7 @@ impl Comparison {
             noise: 0.0,
             common: 0.0,
             is_truncated,
+            explanation: Explanation::default(),
             ranked,
             names,
             keys,
@@ -91,6 +94,7 @@ impl Comparison {
             this.noise = noise.of_cost;
             this.common = if common.abs() > noise.of_cost { common } else { 0.0 };
             this.scale = causes.scale;
+            this.explanation = Explanation::new(&moves, &causes, &this.names);
             this.ranked = this.classify(&moves, &causes, noise);
         } else {
             let by_size = |function| Ranked { rank: this.total(function).iter().sum(), ..Ranked::unchanged(function) };

@@ -12,9 +12,11 @@
 mod causes;
 mod comparer;
 mod comparison;
+mod explanation;
 mod keys;
 mod moves;
 mod noise;
+pub mod regressions;
 mod report;
 mod sample_weight;
 mod spread;
@@ -22,4 +24,6 @@ mod stacks;
 
 pub use comparer::{Comparer, Setting, Side};
 pub use comparison::Comparison;
+pub use explanation::{CauseStacks, Explanation, StackSet};
 pub use report::{Amount, Amounts, Call, Conclusion, Quantity, Report, Row, RowKind, SideSummary, Warning};
+pub use sample_weight::sample_value;

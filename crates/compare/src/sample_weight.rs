@@ -59,6 +59,12 @@ pub(crate) fn sample_weight(trees: &[Values], unit_seconds: Option<f64>, has_var
     if total > 0.0 { sum / total } else { 1.0 }
 }
 
+/// Estimates the value of one sample from the self values of a tree. `unit_seconds` is the length of the unit if the
+/// values are times.
+pub fn sample_value(self_values: &[i64], unit_seconds: Option<f64>) -> f64 {
+    Values::of(self_values).sample_weight(unit_seconds, unit_seconds.is_some())
+}
+
 fn gcd(mut a: u64, mut b: u64) -> u64 {
     while b != 0 {
         (a, b) = (b, a % b);

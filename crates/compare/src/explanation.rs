@@ -1,0 +1,68 @@
+//! The stacks behind the causes of a comparison, for callers that follow them in other profiles.
+
+use std::sync::Arc;
+
+use crate::causes::{Cause, Causes};
+use crate::keys::Key;
+use crate::moves::Moves;
+use crate::stacks::ROOT;
+
+/// A set of stacks, by the names of its functions.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum StackSet {
+    /// The stacks that contain a function.
+    Total(Arc<str>),
+    /// The stacks that end in a function.
+    Own(Arc<str>),
+    /// The stacks in which the first function calls the second.
+    Call(Arc<str>, Arc<str>),
+}
+
+/// A function that is slower or faster.
+#[derive(Debug, Clone)]
+pub struct CauseStacks {
+    /// Its names on the left and on the right side. They differ if it was renamed.
+    pub names: [Arc<str>; 2],
+    /// The stacks that it explains, with the names of both sides.
+    pub sets: Vec<StackSet>,
+    /// The values of these stacks on both sides, without those of earlier causes.
+    pub values: [f64; 2],
+}
+
+/// The causes and the moves of a comparison.
+#[derive(Debug, Clone, Default)]
+pub struct Explanation {
+    /// The most likely cause is first.
+    pub causes: Vec<CauseStacks>,
+    /// The ratio between the sides in the stacks that no cause explains.
+    pub scale: f64,
+    /// The functions that were renamed or inlined. Each has its new name, if that is known.
+    pub moved: Vec<(Arc<str>, Option<Arc<str>>)>,
+}
+
+impl Explanation {
+    pub(crate) fn new(moves: &Moves, causes: &Causes, names: &[Arc<str>]) -> Explanation {
+        let name = |function: u32, side: usize| {
+            let renamed = moves.renamed.get(&function).filter(|_| side == 1);
+            names[*renamed.unwrap_or(&function) as usize].clone()
+        };
+        let stacks_of = |cause: &Cause| {
+            let set = |key: Key, side: usize| match key {
+                Key::Total(function) => StackSet::Total(name(function, side)),
+                Key::Own(function) => StackSet::Own(name(function, side)),
+                Key::Call(caller, callee) => StackSet::Call(name(caller, side), name(callee, side)),
+            };
+            let mut sets: Vec<StackSet> = cause.keys.iter().flat_map(|key| [set(*key, 0), set(*key, 1)]).collect();
+            sets.dedup();
+            CauseStacks { names: [0, 1].map(|side| name(cause.function, side)), sets, values: cause.values }
+        };
+        let changes = causes.found.iter().filter(|cause| cause.moved.is_none() && cause.function != ROOT);
+        let moved_work = causes.found.iter().filter(|cause| cause.moved.is_some()).map(|cause| &cause.function);
+        let with_new_name = |old: &u32| (name(*old, 0), moves.renamed.contains_key(old).then(|| name(*old, 1)));
+        Explanation {
+            causes: changes.map(stacks_of).collect(),
+            scale: causes.scale,
+            moved: moves.moved.keys().chain(moved_work).map(with_new_name).collect(),
+        }
+    }
+}

@@ -1,0 +1,300 @@
+//! Tests the causes of the difference between two sides against the noise of the service.
+//!
+//! The noise of a function has four parts: sampling, its variation over time, its variation between instances, and the
+//! scatter of all other functions between the same two sides. The last one shows how much builds differ.
+
+use std::sync::Arc;
+
+use flamestore_compare::{CauseStacks, Comparer, Explanation, Setting, Side};
+use flamestore_flamegraph::Tree;
+
+use crate::ShareEstimate;
+use crate::cell::{Cell, Key};
+use crate::fleet::{Fleet, Load, Run};
+use crate::grid::Grid;
+use crate::history::{History, HistoryScope};
+use crate::reader::Reader;
+use crate::statistics::{Share, excess_variance, variance_within};
+use crate::{HOUR, MINUTE};
+
+/// A regression makes an instance more expensive by at least this part.
+pub(crate) const MIN_CHANGE: f64 = 0.007;
+/// A regression has at least this many standard deviations.
+const MIN_SCORE: f64 = 5.0;
+/// The relative deviation that is assumed even if none is measured.
+pub(crate) const MIN_DEVIATION: f64 = 0.012;
+/// A side with fewer samples is not compared.
+pub(crate) const MIN_SAMPLES: f64 = 200.0;
+/// A side is as short as gives this many samples, because drift grows with its length.
+const WANTED_SAMPLES: f64 = 100_000.0;
+const SHORTEST_SIDE: i64 = 30 * MINUTE;
+const LONGEST_SIDE: i64 = 4 * HOUR;
+/// Maximum numbers of tested causes, and of the instances of a side that are read.
+const MAX_CAUSES: usize = 8;
+const MAX_INSTANCES: usize = 5;
+/// A cause with a larger relative change is never noise, so it does not count for the scatter.
+const GROSS_CHANGE: f64 = 0.3;
+/// The shares of the functions that show the scatter.
+const SCATTER_SHARES: std::ops::Range<f64> = 0.005..0.6;
+
+/// One side of a contrast.
+#[derive(Debug, Clone)]
+pub(crate) struct Window {
+    pub(crate) scope: HistoryScope,
+    pub(crate) load: Load,
+}
+
+/// Chooses the sides of contrasts.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Windows<'a> {
+    pub(crate) fleet: &'a Fleet,
+    /// The [`Load::value`] that has the wanted number of samples.
+    wanted: f64,
+}
+
+impl<'a> Windows<'a> {
+    pub(crate) fn new(fleet: &'a Fleet, grid: &Grid) -> Self {
+        let samples: f64 = grid.cells.iter().map(|(_, cell)| cell.samples).sum();
+        let all = fleet.load(&fleet.whole, fleet.whole.from_ms, fleet.whole.until_ms);
+        Windows { fleet, wanted: all.value * WANTED_SAMPLES / samples.max(1.0) }
+    }
+
+    /// Returns a side that begins at a time, or ends there if the direction is -1.
+    pub(crate) fn at(&self, run: &Run, time_ms: i64, direction: i64) -> Window {
+        let mut length = SHORTEST_SIDE;
+        loop {
+            let other_ms = time_ms + direction * length;
+            let window = self.of(run, time_ms.min(other_ms), time_ms.max(other_ms));
+            let covered = window.load.covered_ms as i64;
+            let is_enough = (window.load.value >= self.wanted && covered >= SHORTEST_SIDE) || covered >= LONGEST_SIDE;
+            if is_enough || !(run.from_ms..run.until_ms).contains(&other_ms) {
+                return window;
+            }
+            length += (length / SHORTEST_SIDE / 4).max(1) * SHORTEST_SIDE / 2;
+        }
+    }
+
+    pub(crate) fn of(&self, run: &Run, from_ms: i64, until_ms: i64) -> Window {
+        let scope = run.scope(from_ms, until_ms);
+        Window { load: self.fleet.load(run, scope.from_ms, scope.until_ms), scope }
+    }
+}
+
+/// A function that is slower beyond noise.
+#[derive(Debug, Clone)]
+pub(crate) struct Suspect {
+    pub(crate) function: Arc<str>,
+    /// The stacks that grew, and their shares on both sides.
+    pub(crate) keys: Vec<Key>,
+    pub(crate) levels: [f64; 2],
+    /// The relative change of the cost of an instance.
+    pub(crate) change: f64,
+    /// The shares of the whole function.
+    pub(crate) shares: [ShareEstimate; 2],
+    /// The part of the instances of the second side that have the change.
+    pub(crate) affected: f64,
+}
+
+impl Suspect {
+    pub(crate) fn rise(&self) -> f64 {
+        self.levels[1] - self.levels[0]
+    }
+
+    /// Returns the part of the rise that a share has: 0 at the old level, and 1 at the new one.
+    pub(crate) fn progress(&self, share: f64) -> f64 {
+        (share - self.levels[0]) / self.rise()
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Contrast {
+    pub(crate) windows: [Window; 2],
+    pub(crate) cells: [Arc<Cell>; 2],
+    pub(crate) suspects: Vec<Suspect>,
+    /// The functions that were renamed or inlined, with their new names.
+    pub(crate) moved: Vec<(Key, Option<Key>)>,
+}
+
+/// Returns the causes of the difference between two trees. `profiled` turns their totals into the cost of an instance.
+pub(crate) fn explain(
+    trees: [&Tree; 2],
+    profiled: [f64; 2],
+    unit_seconds: Option<f64>,
+    max_bytes: usize,
+) -> Explanation {
+    let mut comparer = Comparer::new(max_bytes);
+    comparer.add_slice(Side::Left, trees[0], profiled[0]);
+    comparer.add_slice(Side::Right, trees[1], profiled[1]);
+    let setting = Setting { profiled, instances: [1.0; 2], same_time: false, same_instances: false, unit_seconds };
+    comparer.finish(setting).explanation
+}
+
+/// Returns the keys of a cause.
+pub(crate) fn keys_of(cause: &CauseStacks) -> Vec<Key> {
+    distinct(cause.sets.iter().map(Key::of))
+}
+
+/// Returns the keys of the whole function of a cause.
+pub(crate) fn function_of(cause: &CauseStacks) -> Vec<Key> {
+    distinct(cause.names.iter().map(|name| Key::total(name)))
+}
+
+fn distinct(keys: impl Iterator<Item = Key>) -> Vec<Key> {
+    keys.collect::<std::collections::BTreeSet<_>>().into_iter().collect()
+}
+
+/// A cause under test.
+struct Trial {
+    suspect: Suspect,
+    function: Vec<Key>,
+    /// The shares of its stacks among those and the unchanged ones.
+    shares: [Share; 2],
+    /// The relative variance that is known so far.
+    variance: f64,
+}
+
+impl Trial {
+    fn stands(&self) -> bool {
+        self.shares[0].score(self.shares[1], self.variance + MIN_DEVIATION.powi(2)) >= MIN_SCORE
+    }
+}
+
+impl Contrast {
+    pub(crate) async fn read<H: History>(
+        reader: &mut Reader<'_, H>,
+        grid: &Grid,
+        windows: [Window; 2],
+    ) -> Result<Contrast, H::Error> {
+        let (left, left_cell) = reader.tree(&windows[0].scope).await?;
+        let (right, right_cell) = reader.tree(&windows[1].scope).await?;
+        let mut this = Contrast { windows, cells: [left_cell, right_cell], suspects: Vec::new(), moved: Vec::new() };
+        if !this.has_samples() {
+            return Ok(this);
+        }
+        // Profiles may cover only a part of the time, so the costs come from the timeline.
+        let profiled = [0, 1].map(|side| this.cells[side].total / this.windows[side].load.per_instance().max(1e-9));
+        let explanation = explain([&left, &right], profiled, reader.measure.unit_seconds, reader.max_bytes);
+        let moved = explanation.moved.iter().map(|(old, new)| (Key::total(old), new.as_deref().map(Key::total)));
+        this.moved = moved.filter(|(old, _)| this.cells[0].share(&[*old]).value > 0.0).collect();
+        let mut trials = this.trials([&left, &right], &explanation, grid);
+        drop((left, right));
+        if trials.is_empty() {
+            return Ok(this);
+        }
+        let before = reader.instances(&this.windows[0].scope, MAX_INSTANCES).await?;
+        let after = reader.instances(&this.windows[1].scope, MAX_INSTANCES).await?;
+        for trial in &mut trials {
+            this.add_instances(trial, [&before, &after]);
+        }
+        this.suspects = trials.into_iter().filter(Trial::stands).map(|trial| trial.suspect).collect();
+        Ok(this)
+    }
+
+    pub(crate) fn has_samples(&self) -> bool {
+        self.cells.iter().all(|cell| cell.samples >= MIN_SAMPLES)
+    }
+
+    /// Returns the change of the share of some keys.
+    pub(crate) fn rise(&self, keys: &[Key]) -> f64 {
+        self.cells[1].share(keys).value - self.cells[0].share(keys).value
+    }
+
+    /// Returns the causes that stand out from sampling, from the variation over time and from the scatter.
+    fn trials(&self, trees: [&Tree; 2], explanation: &Explanation, grid: &Grid) -> Vec<Trial> {
+        let Explanation { causes, scale, .. } = explanation;
+        let is_gross = |cause: &&CauseStacks| (cause.values[1] / scale / cause.values[0]).ln().abs() >= GROSS_CHANGE;
+        let gross: Vec<Key> = causes.iter().filter(is_gross).take(MAX_CAUSES).flat_map(keys_of).collect();
+        let without = |keys: &[Key]| [0, 1].map(|side| Cell::without(trees[side], keys, self.cells[side].sample()));
+        let lag_ms = (self.windows[1].load.centre_ms - self.windows[0].load.centre_ms).abs();
+
+        let mut candidates: Vec<Trial> = causes.iter().filter_map(|cause| self.trial(cause, *scale)).collect();
+        candidates.sort_by(|a, b| b.suspect.change.total_cmp(&a.suspect.change));
+        let mut trials: Vec<Trial> = Vec::new();
+        for mut trial in candidates.into_iter().filter(Trial::stands).take(MAX_CAUSES) {
+            trial.variance = grid.trace(&trial.suspect.keys).variance(lag_ms);
+            if !trial.stands() {
+                continue;
+            }
+            let rest = without(&[&gross[..], &trial.suspect.keys].concat());
+            trial.variance += scatter(&rest, self.concentration(trees[0], &trial.suspect.keys));
+            // A function and its caller are one cause.
+            let remains = |inner: &[Key], outer: &[Key]| {
+                let rest = Cell::without(trees[1], outer, 1.0);
+                rest.share(inner).value * rest.total / (self.cells[1].share(inner).value * self.cells[1].total)
+            };
+            let is_nested = |other: &Trial| {
+                remains(&trial.suspect.keys, &other.function).min(remains(&other.suspect.keys, &trial.function)) < 0.5
+            };
+            if trial.stands() && !trials.iter().any(is_nested) {
+                trials.push(trial);
+            }
+        }
+        trials
+    }
+
+    /// Returns `None` if a cause is too small, or if its function did not grow as a whole.
+    fn trial(&self, cause: &CauseStacks, scale: f64) -> Option<Trial> {
+        let [left, right] = [self.cells[0].total, self.cells[1].total];
+        let change = (cause.values[1] / scale - cause.values[0]) / left;
+        let part_in = |keys: &[Key]| {
+            (self.cells[1].share(keys).value * right / scale / left - self.cells[0].share(keys).value) / change
+        };
+        let (function, keys) = (function_of(cause), keys_of(cause));
+        if change < MIN_CHANGE || part_in(&function) < 0.5 {
+            return None;
+        }
+        // The stored stacks differ from those of the cause if a function between was inlined.
+        let keys = if (0.5..2.0).contains(&part_in(&keys)) { keys } else { function.clone() };
+        let levels = [0, 1].map(|side| self.cells[side].share(&keys).value);
+        let before = Share { value: cause.values[0] / left, samples: self.cells[0].samples };
+        let after = Share { value: (before.value + change) / (1.0 + change), samples: self.cells[1].samples };
+        let shares = [0, 1].map(|side| self.cells[side].share(&function).estimate(0.0));
+        let suspect = Suspect { function: cause.names[1].clone(), keys, levels, change, shares, affected: 1.0 };
+        (suspect.rise() > 0.0).then_some(Trial { suspect, function, shares: [before, after], variance: 0.0 })
+    }
+
+    /// Returns the sum of the squared parts that the leaf functions have of some stacks: 1 for a single leaf.
+    fn concentration(&self, tree: &Tree, keys: &[Key]) -> f64 {
+        let (all, rest) = (&self.cells[0], Cell::without(tree, keys, 1.0));
+        let leaves = all.shares().filter(|(key, _)| key.is_own());
+        let values = leaves.map(|(key, share)| share * all.total - rest.share(&[key]).value * rest.total);
+        (values.map(|value| value * value).sum::<f64>() / (all.total - rest.total).max(1.0).powi(2)).min(1.0)
+    }
+
+    /// Adds the variation between instances to a trial.
+    fn add_instances(&self, trial: &mut Trial, instances: [&[Arc<Cell>]; 2]) {
+        let shares = |keys: &[Key]| instances.map(|cells| cells.iter().map(|c| c.share(keys)).collect::<Vec<_>>());
+        let groups = shares(&trial.suspect.keys);
+        // A change in some instances would hide itself, so the second side counts only if the first has too few.
+        let variance = variance_within(if groups[0].len() >= 3 { &groups[..1] } else { &groups });
+        let counts = self.windows.each_ref().map(|window| window.load.instances().max(1.0));
+        trial.variance += variance * (1.0 / counts[0] + 1.0 / counts[1]);
+
+        let of_function = shares(&trial.function);
+        for side in 0..2 {
+            let between = variance_within(&of_function[side..=side]) / counts[side];
+            let variance = between.max(trial.variance.min(1.0) / 2.0 * trial.shares[0].value.min(1.0).powi(2));
+            trial.suspect.shares[side] = self.cells[side].share(&trial.function).estimate(variance);
+        }
+        // An instance is unaffected if it is near the old level and far from the new one.
+        let level = Share { value: trial.suspect.levels[1], samples: self.cells[1].samples };
+        let is_unaffected = |s: &&Share| trial.suspect.progress(s.value) < 0.25 && level.score(**s, variance) < -3.0;
+        let unaffected = groups[1].iter().filter(is_unaffected).count();
+        trial.suspect.affected = 1.0 - unaffected as f64 / (groups[1].len().max(unaffected + 1)) as f64;
+    }
+}
+
+/// Returns the relative variance of the changes of the functions in two cells. The own code of functions varies more
+/// than their totals, and counts by the concentration of the tested stacks.
+fn scatter([left, right]: &[Cell; 2], concentration: f64) -> f64 {
+    let variance = |is_wanted: fn(Key) -> bool| {
+        let keys = left.shares().filter(|(key, share)| is_wanted(*key) && SCATTER_SHARES.contains(share));
+        let mut pairs: Vec<[Share; 2]> = keys.map(|(key, _)| [left.share(&[key]), right.share(&[key])]).collect();
+        // Renamed functions have no counterpart, and a chain of functions with the same stacks counts once.
+        pairs.retain(|pair| pair[1].value > 0.0);
+        pairs.sort_by(|a, b| a[0].value.total_cmp(&b[0].value));
+        pairs.dedup();
+        excess_variance(pairs)
+    };
+    variance(Key::is_total).max(variance(Key::is_own) * concentration)
+}

@@ -1,0 +1,69 @@
+//! Finds the times at which the share of a function rose and fell.
+
+use crate::cell::Key;
+use crate::contrast::Suspect;
+use crate::fleet::usual_length;
+use crate::grid::{Point, Trace, divide};
+use crate::history::{History, HistoryScope};
+use crate::reader::Reader;
+use crate::statistics::median;
+use crate::{HOUR, MINUTE};
+
+/// A rise that is over sooner is a spike or a job, unless a rollback ends it.
+pub(crate) const MIN_DURATION: i64 = 4 * HOUR;
+/// The precision of the times.
+const PRECISION: i64 = 5 * MINUTE;
+/// The number of parts that each round of the search reads.
+const PARTS: i64 = 6;
+/// A share is back if it has less than this part of the rise.
+const BACK: f64 = 0.4;
+
+/// Returns the time within a scope at which the share of some keys went from one level to another.
+pub(crate) async fn locate<H: History>(
+    reader: &mut Reader<'_, H>,
+    mut scope: HistoryScope,
+    keys: &[Key],
+    [old, new]: [f64; 2],
+) -> Result<i64, H::Error> {
+    loop {
+        let step = usual_length(scope.length(), PARTS);
+        let parts = reader.cells(divide(&scope, step)).await?;
+        // The best time has the most evidence for the new level after it. A spike counts no more than that level.
+        let (mut best, mut evidence) = ((0.0, scope.until_ms), 0.0);
+        for (part, cell) in parts.iter().rev() {
+            evidence += cell.samples * (((cell.share(keys).value - old) / (new - old)).clamp(-0.5, 1.5) - 0.5);
+            if evidence > best.0 {
+                best = (evidence, part.from_ms);
+            }
+        }
+        let narrowed = scope.during((best.1 - step).max(scope.from_ms), (best.1 + step).min(scope.until_ms));
+        if step <= 2 * PRECISION || narrowed.length() >= scope.length() {
+            return Ok(best.1);
+        }
+        scope = narrowed;
+    }
+}
+
+/// Returns the cells between which a share fell back for good. Drift and the jobs of other functions also lower a share,
+/// so the fall must be sudden and last, or the share must stay low until the end.
+pub(crate) fn recovery(points: &[Point], suspect: &Suspect) -> Option<HistoryScope> {
+    let progress: Vec<f64> = points.iter().map(|point| suspect.progress(point.share.value)).collect();
+    let is_back = |at: &usize| {
+        let (point, later) = (points[*at], &progress[*at..]);
+        let noise = (point.share.sensitivity().max(suspect.rise()) / point.share.samples).sqrt() / suspect.rise();
+        let next = points[*at..].iter().take_while(|other| other.from_ms < point.from_ms + 2 * MIN_DURATION).count();
+        let earlier = if *at < 2 { 1.0 } else { progress[at - 2] };
+        let stays = median(later[..next].iter().copied()).is_some_and(|level| level < BACK && earlier - level > 0.5);
+        let is_sudden = earlier - later[0] > 0.5 && (later.len() > 2 || later[0] + 3.0 * noise < 1.0);
+        later[0] < BACK && ((is_sudden && stays) || (later.len() > 2 && later.iter().all(|level| *level < BACK)))
+    };
+    let at = (0..points.len()).find(is_back)?;
+    Some(HistoryScope::all(points[at.saturating_sub(1)].from_ms, points[at].until_ms))
+}
+
+/// Returns whether the level before a rise was only a dip: the share had been as high for most of the hours before.
+pub(crate) fn follows_dip(trace: &Trace, time_ms: i64, suspect: &Suspect) -> bool {
+    let length = MIN_DURATION.max(2 * trace.step);
+    let is_high = |length: i64| trace.median(time_ms - length, time_ms).is_some_and(|s| suspect.progress(s) > 0.7);
+    is_high(length) && is_high(3 * length)
+}

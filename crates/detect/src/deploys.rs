@@ -1,0 +1,183 @@
+//! Compares each new version with the one that it replaces.
+
+use crate::MINUTE;
+use crate::cell::Key;
+use crate::contrast::{Contrast, Suspect, Windows};
+use crate::course::{MIN_DURATION, locate, recovery};
+use crate::detection::{Detected, DetectedKind};
+use crate::fleet::{Fleet, Run};
+use crate::grid::Grid;
+use crate::history::{History, HistoryScope};
+use crate::reader::Reader;
+use crate::statistics::Share;
+
+/// Maximum number of deploys that are compared. The latest ones are.
+const MAX_DEPLOYS: usize = 150;
+/// A version is judged when it has run this long, or as long as its predecessor.
+pub(crate) const MIN_AGE: i64 = 5 * MINUTE;
+/// A process is still warming up at this age, so only large changes count.
+const WARM_AGE: i64 = 20 * MINUTE;
+const MIN_EARLY_CHANGE: f64 = 0.04;
+/// The number of slices of a new version that must all show a change.
+const SLICES: i64 = 3;
+
+/// The contrast between two runs of a fleet.
+#[derive(Debug)]
+pub(crate) struct Deploy {
+    old: usize,
+    new: usize,
+    pub(crate) contrast: Contrast,
+}
+
+/// Returns the deploys that have enough data, by their time.
+pub(crate) async fn compare<H: History>(
+    reader: &mut Reader<'_, H>,
+    windows: Windows<'_>,
+    grid: &Grid,
+) -> Result<Vec<Deploy>, H::Error> {
+    let (runs, mut deploys) = (&windows.fleet.runs, Vec::new());
+    for new in runs.len().saturating_sub(MAX_DEPLOYS)..runs.len() {
+        let Some(old) = windows.fleet.predecessor(&runs[new]) else { continue };
+        let after = windows.at(&runs[new], runs[new].from_ms, 1);
+        // The old version is read at the same time, as far as it still runs.
+        let until_ms = after.scope.until_ms.min(runs[old].until_ms);
+        let from_ms = windows.at(&runs[old], until_ms, -1).scope.from_ms.min(runs[new].from_ms);
+        let before = windows.of(&runs[old], from_ms, until_ms);
+        if after.load.covered_ms >= before.load.covered_ms.min(MIN_AGE as f64) {
+            deploys.push(Deploy { old, new, contrast: Contrast::read(reader, grid, [before, after]).await? });
+        }
+    }
+    Ok(deploys)
+}
+
+/// Returns the regressions that the deploys brought.
+pub(crate) async fn regressions<H: History>(
+    reader: &mut Reader<'_, H>,
+    fleet: &Fleet,
+    grid: &Grid,
+    deploys: &[Deploy],
+) -> Result<Vec<Detected>, H::Error> {
+    let mut found = Vec::new();
+    for (index, deploy) in deploys.iter().enumerate() {
+        for suspect in &deploy.contrast.suspects {
+            if !belongs_to_version(reader, fleet, grid, deploy, suspect).await? {
+                continue;
+            }
+            let (old, new) = (&fleet.runs[deploy.old], &fleet.runs[deploy.new]);
+            let (carriers, keys) = carriers(fleet, &deploys[index..], suspect);
+            let last_ms = carriers.iter().map(|run| run.until_ms).max().unwrap_or(new.until_ms);
+            let mut ended_ms = Some(last_ms).filter(|last_ms| fleet.continues_after(*last_ms));
+
+            // It can also end while its version runs. Cells show that if the version has nearly all instances.
+            let profiled = |run: &Run, from_ms, until_ms| fleet.load(run, from_ms, until_ms).profiled;
+            let mut points = keys.as_ref().map_or(Vec::new(), |keys| grid.trace(keys).points);
+            points.retain(|p| {
+                let carried: f64 = carriers.iter().map(|run| profiled(run, p.from_ms, p.until_ms)).sum();
+                carried >= 0.9 * profiled(&fleet.whole, p.from_ms, p.until_ms)
+            });
+            if let Some((scope, keys)) = recovery(&points, suspect).zip(keys) {
+                let time_ms = locate(reader, scope, &keys, [suspect.levels[1], suspect.levels[0]]).await?;
+                if time_ms - new.from_ms < MIN_DURATION {
+                    continue;
+                }
+                ended_ms = Some(time_ms);
+            }
+            let (affected, instances) = extent(fleet, &carriers, ended_ms.is_none());
+            let version = new.name();
+            found.push(Detected {
+                kind: if version.is_some() { DetectedKind::Deploy } else { DetectedKind::Step },
+                previous_version: old.name().filter(|_| version.is_some()),
+                version,
+                ended_ms,
+                ..Detected::of(suspect, &deploy.contrast, start_of(reader, fleet, new).await?, affected, instances)
+            });
+        }
+    }
+    Ok(found)
+}
+
+/// Returns whether a change came with a version, and not just at about its time.
+async fn belongs_to_version<H: History>(
+    reader: &mut Reader<'_, H>,
+    fleet: &Fleet,
+    grid: &Grid,
+    deploy: &Deploy,
+    suspect: &Suspect,
+) -> Result<bool, H::Error> {
+    let (old, new) = (&fleet.runs[deploy.old], &fleet.runs[deploy.new]);
+    let [before, after] = &deploy.contrast.windows;
+    if after.load.covered_ms < WARM_AGE as f64 && suspect.change < MIN_EARLY_CHANGE {
+        return Ok(false);
+    }
+    let [low, high] = [0, 1].map(|side| deploy.contrast.cells[side].share(&suspect.keys));
+    let lacks = |share: Share| suspect.progress(share.value) < 0.4 && high.score(share, 0.0) < -3.0;
+    let has = |share: Share| suspect.progress(share.value) > 0.6 && low.score(share, 0.0) > 3.0;
+    // A spike is only in some slices, and a step without a deploy is not in the first minutes.
+    let mut slices = after.scope.parts(SLICES);
+    slices.push(new.scope(new.from_ms, new.from_ms + (after.scope.length() / SLICES / 2).max(MIN_AGE)));
+    let slices = reader.cells(slices).await?;
+    if slices.iter().any(|(_, cell)| lacks(cell.share(&suspect.keys))) {
+        return Ok(false);
+    }
+    // The old version must not have it in its last minutes.
+    let last_ms = before.scope.until_ms;
+    let last = reader.cell(&old.scope(new.from_ms.min(last_ms - MIN_AGE), last_ms)).await?;
+    if last.total > 0.0 && has(last.share(&suspect.keys)) {
+        return Ok(false);
+    }
+    // The grid hardly shows a canary, so its later hours are read too.
+    let later = new.scope(after.scope.until_ms, after.scope.until_ms + after.scope.length());
+    let later = reader.cell(&later).await?.share(&suspect.keys);
+    if later.samples > 0.0 && suspect.progress(later.value) < 0.25 && lacks(later) {
+        return Ok(false);
+    }
+    let is_young = new.until_ms - new.from_ms < MIN_DURATION;
+    Ok(!(is_young && grid.trace(&suspect.keys).rises_daily(new.from_ms, suspect.rise())))
+}
+
+/// Returns the runs that have a regression of the first deploy. Also returns its keys, unless its code moved.
+fn carriers<'a>(fleet: &'a Fleet, deploys: &[Deploy], suspect: &Suspect) -> (Vec<&'a Run>, Option<Vec<Key>>) {
+    let first = &fleet.runs[deploys[0].new];
+    let (mut carriers, mut keys) = (vec![deploys[0].new], Some(suspect.keys.clone()));
+    for (index, run) in fleet.runs.iter().enumerate().skip(deploys[0].new + 1) {
+        let is_rollback = fleet.runs.iter().any(|old| old.version == run.version && old.from_ms < first.from_ms);
+        if is_rollback || !fleet.predecessor(run).is_some_and(|old| carriers.contains(&old)) {
+            continue;
+        }
+        // A version with too little data is assumed to have it.
+        let contrast = deploys.iter().find(|deploy| deploy.new == index).map(|deploy| &deploy.contrast);
+        if let Some((contrast, known)) = contrast.filter(|contrast| contrast.has_samples()).zip(keys.as_ref()) {
+            let function = Key::total(&suspect.function);
+            if contrast.rise(known) < -0.5 * suspect.rise() {
+                let has_moved = contrast.moved.iter().any(|(old, _)| *old == function);
+                if !has_moved && contrast.rise(&[function]) < -0.25 * suspect.rise() {
+                    continue;
+                }
+                keys = None;
+            }
+        }
+        carriers.push(index);
+    }
+    (carriers.into_iter().map(|index| &fleet.runs[index]).collect(), keys)
+}
+
+/// Returns the numbers of affected and of all instances: the latest ones, or those at the widest extent.
+fn extent(fleet: &Fleet, carriers: &[&Run], is_open: bool) -> (f64, f64) {
+    let at = |time_ms: i64| {
+        let instances = |run: &Run| fleet.load(run, time_ms, time_ms + 1).instances();
+        (carriers.iter().map(|run| instances(run)).sum::<f64>(), instances(&fleet.whole))
+    };
+    let all = fleet.whole.points.iter().map(|point| at(point.time_ms)).filter(|(affected, _)| *affected > 0.0);
+    // The last step is often incomplete.
+    let latest = all.rev().take(if is_open { 3 } else { usize::MAX });
+    latest.max_by(|a, b| (a.0 * a.0 / a.1).total_cmp(&(b.0 * b.0 / b.1))).unwrap_or((1.0, 1.0))
+}
+
+/// Returns the start of a run to the minute.
+pub(crate) async fn start_of<H: History>(reader: &Reader<'_, H>, fleet: &Fleet, run: &Run) -> Result<i64, H::Error> {
+    if fleet.step <= 2 * MINUTE {
+        return Ok(run.from_ms);
+    }
+    let scope = HistoryScope::of_version(&run.version, run.from_ms, run.from_ms + fleet.step);
+    Ok(Fleet::read(reader.history, &scope).await?.map_or(run.from_ms, |first| first.whole.from_ms))
+}

@@ -1,0 +1,160 @@
+//! The versions of a service over time, with their load.
+
+use std::collections::BTreeMap;
+
+use crate::history::{History, HistoryScope, LoadPoint, VersionSeries};
+use crate::{DAY, HOUR, MINUTE};
+
+/// Maximum number of points of a timeline.
+const MAX_POINTS: i64 = 1_990;
+/// The lengths of steps and cells in minutes. They divide a day, so that stored sums fit.
+const LENGTHS: [i64; 13] = [1, 2, 5, 10, 15, 30, 60, 120, 180, 240, 360, 720, 1440];
+/// A version that comes back after others ran for this long is deployed again.
+const MIN_ABSENCE: i64 = 15 * MINUTE;
+
+/// Returns the shortest usual length that divides a time into at most `count` parts.
+pub(crate) fn usual_length(time: i64, count: i64) -> i64 {
+    let fitting = LENGTHS.into_iter().map(|minutes| minutes * MINUTE).find(|length| length * count >= time);
+    fitting.unwrap_or((time / count / DAY + 1) * DAY)
+}
+
+pub(crate) fn floor_to(time_ms: i64, step: i64) -> i64 {
+    time_ms.div_euclid(step) * step
+}
+
+/// A time in which a version ran without a break, except for gaps of the whole service.
+#[derive(Debug, Clone)]
+pub(crate) struct Run {
+    pub(crate) version: String,
+    pub(crate) from_ms: i64,
+    pub(crate) until_ms: i64,
+    pub(crate) points: Vec<LoadPoint>,
+}
+
+impl Run {
+    pub(crate) fn scope(&self, from_ms: i64, until_ms: i64) -> HistoryScope {
+        let from_ms = from_ms.clamp(self.from_ms, self.until_ms);
+        HistoryScope::of_version(&self.version, from_ms, until_ms.clamp(from_ms, self.until_ms))
+    }
+
+    /// Returns the name of the version, unless the profiles have none.
+    pub(crate) fn name(&self) -> Option<String> {
+        Some(self.version.clone()).filter(|version| !version.is_empty())
+    }
+}
+
+/// The sums of some points.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Load {
+    /// The time that has data.
+    pub(crate) covered_ms: f64,
+    /// The integrals of the value and of the number of instances over the milliseconds.
+    pub(crate) value: f64,
+    pub(crate) profiled: f64,
+    /// The middle of the data, by its value.
+    pub(crate) centre_ms: f64,
+}
+
+impl Load {
+    pub(crate) fn instances(&self) -> f64 {
+        self.profiled / self.covered_ms.max(1.0)
+    }
+
+    pub(crate) fn per_instance(&self) -> f64 {
+        if self.profiled > 0.0 { self.value / self.profiled } else { 0.0 }
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Fleet {
+    pub(crate) step: i64,
+    /// By their start.
+    pub(crate) runs: Vec<Run>,
+    /// All versions together.
+    pub(crate) whole: Run,
+}
+
+impl Fleet {
+    /// Returns `None` if the scope has no data.
+    pub(crate) async fn read<H: History>(history: &H, scope: &HistoryScope) -> Result<Option<Fleet>, H::Error> {
+        let step = usual_length(scope.length(), MAX_POINTS);
+        let scope = scope.during(floor_to(scope.from_ms, step), scope.until_ms);
+        Ok(Fleet::of(history.timeline(&scope, step).await?, step, scope.until_ms))
+    }
+
+    fn of(mut series: Vec<VersionSeries>, step: i64, until_ms: i64) -> Option<Fleet> {
+        let mut sums: BTreeMap<i64, LoadPoint> = BTreeMap::new();
+        for VersionSeries { points, .. } in &mut series {
+            points.retain(|point| point.time_ms < until_ms && point.instances > 0.0 && point.value.is_finite());
+            points.sort_by_key(|point| point.time_ms);
+            for point in points {
+                let sum = sums.entry(point.time_ms).or_insert(LoadPoint { value: 0.0, instances: 0.0, ..*point });
+                sum.value += point.value;
+                sum.instances += point.instances;
+            }
+        }
+        let run = |version: &str, points: &[LoadPoint]| {
+            let (from_ms, until_ms) = (points.first()?.time_ms, until_ms.min(points.last()?.time_ms + step));
+            Some(Run { version: version.to_owned(), from_ms, until_ms, points: points.to_vec() })
+        };
+        let whole = run("", &sums.into_values().collect::<Vec<_>>())?;
+        let position = |point: &LoadPoint| whole.points.partition_point(|other| other.time_ms < point.time_ms) as i64;
+        let continues = |a: &LoadPoint, b: &LoadPoint| (position(b) - position(a) - 1) * step < MIN_ABSENCE;
+        let parts = series.iter().flat_map(|s| s.points.chunk_by(continues).map(move |points| (&s.version, points)));
+        let mut runs: Vec<Run> = parts.filter_map(|(version, points)| run(version, points)).collect();
+        runs.sort_by(|a, b| (a.from_ms, &a.version).cmp(&(b.from_ms, &b.version)));
+        Some(Fleet { step, runs, whole })
+    }
+
+    pub(crate) fn load(&self, run: &Run, from_ms: i64, until_ms: i64) -> Load {
+        let first = run.points.partition_point(|point| point.time_ms + self.step <= from_ms);
+        let mut load = Load::default();
+        for point in run.points[first..].iter().take_while(|point| point.time_ms < until_ms) {
+            let (start, end) = (point.time_ms.max(from_ms), (point.time_ms + self.step).min(until_ms));
+            let length = (end - start) as f64;
+            load.covered_ms += length;
+            load.value += point.value * length;
+            load.profiled += point.instances * length;
+            load.centre_ms += point.value * length * (start as f64 + length / 2.0);
+        }
+        Load { centre_ms: if load.value > 0.0 { load.centre_ms / load.value } else { from_ms as f64 }, ..load }
+    }
+
+    /// Returns the index of the run that a new one replaces: the largest just before it.
+    pub(crate) fn predecessor(&self, new: &Run) -> Option<usize> {
+        let before = self.whole.points.partition_point(|point| point.time_ms < new.from_ms);
+        let last_ms = self.whole.points[..before].last()?.time_ms + self.step;
+        let size = |index: &usize| self.load(&self.runs[*index], last_ms - HOUR / 6, last_ms).profiled;
+        let others = (0..self.runs.len()).filter(|index| self.runs[*index].version != new.version && size(index) > 0.0);
+        others.max_by(|a, b| size(a).total_cmp(&size(b)))
+    }
+
+    /// Returns whether the service has data for some minutes after a time. One late profile ends nothing.
+    pub(crate) fn continues_after(&self, time_ms: i64) -> bool {
+        self.load(&self.whole, time_ms, self.whole.until_ms).covered_ms >= (2 * MINUTE) as f64
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn series(version: &str, minutes: impl Iterator<Item = i64>) -> VersionSeries {
+        let point = |minute| LoadPoint { time_ms: minute * MINUTE, value: 6.0, instances: 2.0 };
+        VersionSeries { version: version.to_owned(), points: minutes.map(point).collect() }
+    }
+
+    #[test]
+    fn a_rollback_starts_a_run_and_a_gap_does_not() {
+        let all = vec![series("1", (0..30).chain(90..120).chain(150..160)), series("2", 118..152)];
+        let fleet = Fleet::of(all, MINUTE, DAY).unwrap();
+        let runs: Vec<_> = fleet
+            .runs
+            .iter()
+            .map(|run| (run.from_ms / MINUTE, run.until_ms / MINUTE, fleet.predecessor(run)))
+            .collect();
+        assert_eq!(runs, [(0, 120, None), (118, 152, Some(0)), (150, 160, Some(1))]);
+        let load = fleet.load(&fleet.whole, 116 * MINUTE, 120 * MINUTE);
+        assert_eq!((load.instances(), load.per_instance()), (3.0, 3.0));
+    }
+}

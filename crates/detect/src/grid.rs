@@ -1,0 +1,108 @@
+//! The shares of all functions over time, for all versions together.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use crate::cell::{Cell, Key};
+use crate::fleet::{Fleet, floor_to, usual_length};
+use crate::history::{History, HistoryScope};
+use crate::reader::Reader;
+use crate::statistics::{Share, excess_variance, median};
+use crate::{DAY, HOUR};
+
+/// Maximum numbers of cells of up to an hour, and of longer ones.
+const MAX_SHORT_CELLS: i64 = 50;
+const MAX_CELLS: i64 = 190;
+
+#[derive(Debug)]
+pub(crate) struct Grid {
+    /// The length of a cell. The first and the last one can be shorter.
+    pub(crate) step: i64,
+    /// The cells that have data.
+    pub(crate) cells: Vec<(HistoryScope, Arc<Cell>)>,
+}
+
+/// The share of some keys in a cell.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Point {
+    pub(crate) from_ms: i64,
+    pub(crate) until_ms: i64,
+    pub(crate) share: Share,
+}
+
+/// The share of some keys over time.
+#[derive(Debug)]
+pub(crate) struct Trace {
+    pub(crate) step: i64,
+    pub(crate) points: Vec<Point>,
+}
+
+/// Divides a scope at the multiples of a step.
+pub(crate) fn divide(scope: &HistoryScope, step: i64) -> Vec<HistoryScope> {
+    let starts = (floor_to(scope.from_ms, step)..scope.until_ms).step_by(step as usize);
+    starts.map(|start| scope.during(start.max(scope.from_ms), (start + step).min(scope.until_ms))).collect()
+}
+
+impl Grid {
+    pub(crate) async fn read<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet) -> Result<Grid, H::Error> {
+        let whole = HistoryScope::all(fleet.whole.from_ms, fleet.whole.until_ms);
+        let step = usual_length(whole.length(), MAX_SHORT_CELLS).min(HOUR).max(usual_length(whole.length(), MAX_CELLS));
+        let mut scopes = divide(&whole, step);
+        scopes.retain(|scope| fleet.load(&fleet.whole, scope.from_ms, scope.until_ms).covered_ms > 0.0);
+        Ok(Grid { step, cells: reader.cells(scopes).await? })
+    }
+
+    /// Returns the keys that reach a share in some cell.
+    pub(crate) fn keys(&self, min_share: f64) -> BTreeSet<Key> {
+        let all = self.cells.iter().flat_map(|(_, cell)| cell.shares());
+        all.filter(|(_, share)| *share >= min_share).map(|(key, _)| key).collect()
+    }
+
+    pub(crate) fn trace(&self, keys: &[Key]) -> Trace {
+        let point = |(scope, cell): &(HistoryScope, Arc<Cell>)| Point {
+            from_ms: scope.from_ms,
+            until_ms: scope.until_ms,
+            share: cell.share(keys),
+        };
+        Trace { step: self.step, points: self.cells.iter().map(point).collect() }
+    }
+}
+
+impl Trace {
+    /// Returns the relative variance of the difference between two times, beyond that of sampling.
+    pub(crate) fn variance(&self, lag_ms: f64) -> f64 {
+        let at = |cells: usize| {
+            excess_variance(self.points.iter().zip(self.points.iter().skip(cells)).map(|(a, b)| [a.share, b.share]))
+        };
+        // At longer lags, a single step would be in more than a fifth of the pairs.
+        let lag = lag_ms / self.step as f64;
+        let cells = (lag.round() as usize).clamp(1, (self.points.len() / 6).max(1));
+        // The variance of a random walk grows with the lag.
+        at(cells) * (lag / cells as f64).max(0.25)
+    }
+
+    /// Returns the cells that lie mostly within a time range.
+    pub(crate) fn within(&self, from_ms: i64, until_ms: i64) -> &[Point] {
+        let position = |time: i64| self.points.partition_point(|point| (point.from_ms + point.until_ms) / 2 < time);
+        &self.points[position(from_ms)..position(until_ms.max(from_ms))]
+    }
+
+    pub(crate) fn median(&self, from_ms: i64, until_ms: i64) -> Option<f64> {
+        median(self.within(from_ms, until_ms).iter().map(|point| point.share.value))
+    }
+
+    /// Returns whether the share also rose at about this time of the day before or after, and was low again between.
+    pub(crate) fn rises_daily(&self, time_ms: i64, rise: f64) -> bool {
+        let reach = self.step.max(HOUR) * 3 / 2;
+        let values = |from_ms: i64, until_ms: i64| self.within(from_ms, until_ms).iter().map(|point| point.share.value);
+        [time_ms - DAY, time_ms + DAY].into_iter().any(|other_ms| {
+            let low = values(other_ms - reach - self.step, other_ms).reduce(f64::min);
+            let high = values(other_ms - self.step / 2, other_ms + reach).reduce(f64::max);
+            // The share before the later rise must be that before the earlier one. Otherwise there are two steps.
+            let own_low = values(time_ms - reach - self.step, time_ms).reduce(f64::min);
+            let (Some(low), Some(high), Some(own_low)) = (low, high, own_low) else { return false };
+            let kept = if other_ms < time_ms { own_low - low } else { low - own_low };
+            high - low >= 0.5 * rise && kept < 0.5 * (high - low).min(rise)
+        })
+    }
+}

@@ -1,0 +1,90 @@
+//! The interface to stored profiles. Times are Unix milliseconds, and the end of a range is excluded.
+
+use flamestore_compare::Quantity;
+use flamestore_flamegraph::Tree;
+use serde::{Deserialize, Serialize};
+
+/// The stored profiles of one service and one profile type.
+pub trait History: Sync {
+    type Error: Send;
+
+    /// Returns the rate or level of each version, in at most 2,000 steps of whole minutes. Profiles without a version
+    /// have the empty one. A step without data has no point.
+    fn timeline(
+        &self,
+        scope: &HistoryScope,
+        step_ms: i64,
+    ) -> impl Future<Output = Result<Vec<VersionSeries>, Self::Error>> + Send;
+
+    /// Returns the instances, or none if no label names them.
+    fn instances(&self, scope: &HistoryScope) -> impl Future<Output = Result<Vec<InstanceSpan>, Self::Error>> + Send;
+
+    /// Returns the sum of the profiles that start in the scope.
+    fn tree(&self, scope: &HistoryScope) -> impl Future<Output = Result<Tree, Self::Error>> + Send;
+}
+
+/// A part of a history. `None` selects all versions or instances, and an empty name those without the label.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct HistoryScope {
+    pub from_ms: i64,
+    pub until_ms: i64,
+    pub version: Option<String>,
+    pub instance: Option<String>,
+}
+
+impl HistoryScope {
+    pub(crate) fn all(from_ms: i64, until_ms: i64) -> HistoryScope {
+        HistoryScope { from_ms, until_ms, version: None, instance: None }
+    }
+
+    pub(crate) fn of_version(version: &str, from_ms: i64, until_ms: i64) -> HistoryScope {
+        HistoryScope { version: Some(version.to_owned()), ..HistoryScope::all(from_ms, until_ms) }
+    }
+
+    /// Returns the same profiles in another time range.
+    pub(crate) fn during(&self, from_ms: i64, until_ms: i64) -> HistoryScope {
+        HistoryScope { from_ms, until_ms, ..self.clone() }
+    }
+
+    pub(crate) fn length(&self) -> i64 {
+        self.until_ms - self.from_ms
+    }
+
+    /// Divides the time range into equal parts.
+    pub(crate) fn parts(&self, count: i64) -> Vec<HistoryScope> {
+        let limit = |n: i64| self.from_ms + self.length() * n / count;
+        (0..count).map(|n| self.during(limit(n), limit(n + 1))).collect()
+    }
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub struct VersionSeries {
+    pub version: String,
+    pub points: Vec<LoadPoint>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct LoadPoint {
+    /// The start of the step.
+    pub time_ms: i64,
+    /// The rate or level of all instances together.
+    pub value: f64,
+    pub instances: f64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct InstanceSpan {
+    pub name: String,
+    pub first_ms: i64,
+    pub last_ms: i64,
+}
+
+/// The meaning of the values of a profile type.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Measure {
+    /// Rates are searched for steps, and levels for growth.
+    pub quantity: Quantity,
+    /// The length of the unit in seconds, if the values are times.
+    pub unit_seconds: Option<f64>,
+}

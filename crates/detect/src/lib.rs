@@ -1,0 +1,39 @@
+//! Finds regressions in the history of a service: the function, the version and the time.
+//!
+//! This crate uses no runtime, network, disk or clock. It reads through [`History`]. `docs/reference/regressions.md`
+//! describes the method. Its parts are:
+//!
+//! - `fleet` knows which versions ran when, and `grid` has the shares of all functions over time.
+//! - `deploys` and `steps` find the times at which something may have changed, and choose two sides for each.
+//! - `contrast` lets `flamestore-compare` name the causes of the difference, and tests them against the noise.
+//! - `course` follows a cause through the later data, to tell transients from regressions and to find their end.
+//! - `growth` finds levels that keep growing.
+//! - [`Screen`] and [`recheck`] are the cheap checks of continuous evaluation.
+
+mod cell;
+mod contrast;
+mod course;
+mod deploys;
+mod detection;
+mod fleet;
+mod grid;
+mod growth;
+mod history;
+mod lives;
+mod ramp;
+mod reader;
+mod recheck;
+mod screen;
+mod statistics;
+mod steps;
+
+pub use detection::{BASELINE_MS, Detected, DetectedKind, Detection, Sufficiency, detect};
+pub use flamestore_compare::Quantity;
+pub use flamestore_compare::regressions::ShareEstimate;
+pub use history::{History, HistoryScope, InstanceSpan, LoadPoint, Measure, VersionSeries};
+pub use recheck::{Recheck, recheck};
+pub use screen::Screen;
+
+const MINUTE: i64 = 60_000;
+const HOUR: i64 = 60 * MINUTE;
+const DAY: i64 = 24 * HOUR;

@@ -1,0 +1,98 @@
+//! Fits a level that is flat at first, and then grows steadily until its end.
+
+/// Minimum number of points on a ramp.
+const MIN_POINTS: usize = 6;
+/// The growth is at least this many times the deviation from the fit.
+const MIN_SCORE: f64 = 10.0;
+/// Each third of a ramp grows at least with this part of its slope. A step and a cache that fills up do not.
+const MIN_PACE: f64 = 0.5;
+/// The number of starts that are tried between two points.
+const STARTS: usize = 8;
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Ramp {
+    pub(crate) start_ms: f64,
+    end_ms: f64,
+    /// The index of the first point on the ramp.
+    pub(crate) first_cell: usize,
+    pub(crate) base: f64,
+    /// The growth in a millisecond.
+    pub(crate) slope: f64,
+    /// The standard deviation of the points from the fit.
+    pub(crate) noise: f64,
+}
+
+impl Ramp {
+    /// Returns `None` unless the level keeps growing. Each point is a time and a level.
+    pub(crate) fn fit(points: &[(f64, f64)]) -> Option<Ramp> {
+        let end_ms = points.last()?.0;
+        let at_start = |(first_cell, start_ms): (usize, f64)| {
+            let (base, slope, noise) = line(points.iter().map(|(time, level)| ((time - start_ms).max(0.0), *level)));
+            Ramp { start_ms, end_ms, first_cell, base: base.max(0.0), slope, noise }
+        };
+        let starts = (0..points.len().checked_sub(MIN_POINTS)? * STARTS).map(|n| {
+            let (earlier, later) = (points[n / STARTS].0, points[n / STARTS + 1].0);
+            (n.div_ceil(STARTS), earlier + (later - earlier) * (n % STARTS) as f64 / STARTS as f64)
+        });
+        let ramp = starts.map(at_start).min_by(|a, b| a.noise.total_cmp(&b.noise))?;
+        let rising = &points[ramp.first_cell..];
+        let third = |n: usize| &rising[n * (rising.len() - 1) / 3..=(n + 1) * (rising.len() - 1) / 3];
+        let keeps_pace =
+            |n| line(third(n).iter().map(|(time, level)| (time - end_ms, *level))).1 >= MIN_PACE * ramp.slope;
+        (ramp.growth() > MIN_SCORE * ramp.noise && (0..3).all(keeps_pace)).then_some(ramp)
+    }
+
+    pub(crate) fn duration(&self) -> f64 {
+        self.end_ms - self.start_ms
+    }
+
+    pub(crate) fn growth(&self) -> f64 {
+        self.slope * self.duration()
+    }
+}
+
+/// Returns the intercept, the slope and the deviation of the least-squares line.
+fn line(points: impl Iterator<Item = (f64, f64)> + Clone) -> (f64, f64, f64) {
+    let count = points.clone().count() as f64;
+    let (x, y) = points.clone().fold((0.0, 0.0), |mean, (x, y)| (mean.0 + x / count, mean.1 + y / count));
+    let centred = points.map(|point| (point.0 - x, point.1 - y));
+    let [xx, xy, yy] = centred.fold([0.0; 3], |[xx, xy, yy], (x, y)| [xx + x * x, xy + x * y, yy + y * y]);
+    let slope = if xx > 0.0 { xy / xx } else { 0.0 };
+    (y - slope * x, slope, ((yy - slope * xy).max(0.0) / (count - 2.0).max(1.0)).sqrt())
+}
+
+/// Returns whether a level falls gradually by a good part of a growth. Load does that, and restarts do it at once.
+pub(crate) fn gives_back(points: &[(f64, f64)], growth: f64) -> bool {
+    points.windows(4).any(|points| {
+        let fall = points[0].1 - points[3].1;
+        fall >= 0.3 * growth && points.windows(2).all(|pair| pair[0].1 - pair[1].1 >= 0.15 * fall)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn points(level: impl Fn(f64) -> f64) -> Vec<(f64, f64)> {
+        (0..20).map(|time| (f64::from(time), level(f64::from(time)))).collect()
+    }
+
+    #[test]
+    fn a_ramp_has_its_start_and_slope() {
+        let ramp = Ramp::fit(&points(|time| 50.0 + 4.0 * (time - 6.5).max(0.0))).unwrap();
+        assert_eq!((ramp.start_ms, ramp.first_cell, ramp.base.round(), ramp.growth().round()), (6.5, 7, 50.0, 50.0));
+    }
+
+    #[test]
+    fn a_step_and_a_cache_that_fills_up_are_no_ramps() {
+        assert!(Ramp::fit(&points(|time| if time < 12.0 { 50.0 } else { 90.0 })).is_none());
+        assert!(Ramp::fit(&points(|time| 1.0 - (-time / 8.0).exp())).is_none());
+        assert!(Ramp::fit(&points(|_| 50.0)).is_none());
+    }
+
+    #[test]
+    fn load_gives_memory_back_and_a_restart_does_not() {
+        assert!(gives_back(&points(|time| (time / 3.0).sin()), 2.0));
+        assert!(!gives_back(&points(|time| time % 10.0), 9.0));
+    }
+}

@@ -1,0 +1,207 @@
+//! Decides with few reads and little state when the full analysis is worth running.
+
+use flamestore_compare::Quantity;
+use serde::{Deserialize, Serialize};
+
+use crate::cell::{Cell, Key};
+use crate::contrast::{MIN_CHANGE, MIN_SAMPLES};
+use crate::fleet::{Fleet, floor_to};
+use crate::history::{History, HistoryScope, Measure};
+use crate::statistics::Share;
+use crate::{DAY, HOUR, MINUTE, deploys};
+
+/// The ages at which a new version is compared with the old one, each with the smallest rise that counts.
+const LOOKS: [(i64, f64); 5] = [
+    (deploys::MIN_AGE, 0.03),
+    (9 * MINUTE, 0.03),
+    (14 * MINUTE, 0.03),
+    (30 * MINUTE, MIN_CHANGE),
+    (2 * HOUR, MIN_CHANGE),
+];
+/// Maximum numbers of remembered versions and functions.
+const MAX_VERSIONS: usize = 16;
+const MAX_FUNCTIONS: usize = 128;
+/// The shares are read for at least this time, and at most for an hour.
+const WINDOW: i64 = 15 * MINUTE;
+/// A rise must last for this many windows. Shorter ones are spikes.
+const LASTING: u8 = 4;
+/// The weight of a window in the usual share and its deviation.
+const WEIGHT: f64 = 0.125;
+/// A rise counts if it has this many standard deviations, with at least this relative one.
+const MIN_SCORE: f64 = 4.0;
+const MIN_DEVIATION: f64 = 0.02;
+/// A level is analysed when it has grown by this factor.
+const GROWTH: f64 = 1.1;
+/// Rises and growth ask for an analysis at most this often. There is one each day anyway, for what the screen misses.
+const PAUSE: i64 = 2 * HOUR;
+/// Shares are stored as multiples of this.
+const UNIT: f64 = 1.0 / u16::MAX as f64;
+
+/// The state of the screen for one service and profile type.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Screen {
+    /// The ends of the timeline and of the trees that were read, and the time of the last analysis.
+    seen_ms: i64,
+    read_ms: i64,
+    analysed_ms: i64,
+    versions: Vec<Seen>,
+    functions: Vec<Usual>,
+    /// The lowest level of an instance since the last analysis.
+    level: u64,
+}
+
+/// A version that runs.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Seen {
+    version: String,
+    first_ms: i64,
+    /// The version that it replaced, until all looks are taken.
+    previous: Option<String>,
+    looks: usize,
+}
+
+/// The hash of a function, its usual share, the mean deviation from that, and the number of windows above it.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+struct Usual(u32, u16, u16, u8);
+
+impl Screen {
+    /// Reads the data up to a time. Returns whether [`detect`](crate::detect) should run now. An error leaves the state
+    /// as it was.
+    pub async fn advance<H: History>(
+        &mut self,
+        history: &H,
+        measure: Measure,
+        until_ms: i64,
+    ) -> Result<bool, H::Error> {
+        if until_ms <= self.seen_ms {
+            return Ok(false);
+        }
+        let from_ms = (self.seen_ms - WINDOW).max(until_ms - HOUR);
+        let Some(fleet) = Fleet::read(history, &HistoryScope::all(from_ms, until_ms)).await? else { return Ok(false) };
+        let mut next = self.clone();
+        if self.seen_ms == 0 {
+            // The daily analyses of many services are spread over the day.
+            next.analysed_ms = until_ms
+                - fleet.whole.points[0].value.to_bits().wrapping_mul(0x9e37_79b9).rem_euclid(DAY as u64 / 2) as i64;
+        }
+        let may_ask = until_ms - self.analysed_ms >= PAUSE;
+        let is_due = match measure.quantity {
+            Quantity::Rate => {
+                next.note_versions(&fleet);
+                let is_slower = next.look_at_versions(history, measure, until_ms).await?;
+                next.look_at_shares(history, measure, until_ms).await? || is_slower
+            }
+            Quantity::Level => next.has_grown(&fleet) && may_ask,
+        };
+        let is_due = is_due || until_ms - next.analysed_ms >= DAY;
+        if is_due {
+            (next.analysed_ms, next.level) = (until_ms, 0);
+        }
+        *self = Screen { seen_ms: until_ms, ..next };
+        Ok(is_due)
+    }
+
+    fn note_versions(&mut self, fleet: &Fleet) {
+        let known = std::mem::take(&mut self.versions);
+        let mut runs: Vec<_> = fleet.runs.iter().collect();
+        runs.sort_by_key(|run| (-run.until_ms, -run.from_ms));
+        for run in runs.into_iter().take(MAX_VERSIONS) {
+            let seen = known.iter().find(|seen| seen.version == run.version).cloned().unwrap_or_else(|| {
+                let previous = fleet.predecessor(run).map(|old| &fleet.runs[old].version);
+                let previous = previous.or(known.first().map(|seen| &seen.version)).cloned();
+                Seen { version: run.version.clone(), first_ms: run.from_ms, previous, looks: 0 }
+            });
+            if self.versions.iter().all(|other| other.version != seen.version) {
+                self.versions.push(seen);
+            }
+        }
+    }
+
+    /// Returns whether a function has a clearly larger share in a young version.
+    async fn look_at_versions<H: History>(
+        &mut self,
+        history: &H,
+        measure: Measure,
+        until_ms: i64,
+    ) -> Result<bool, H::Error> {
+        let mut is_slower = false;
+        for seen in &mut self.versions {
+            let looks = LOOKS.iter().filter(|(age, _)| seen.first_ms + age <= until_ms).count();
+            let Some(previous) = seen.previous.clone().filter(|_| looks > seen.looks) else { continue };
+            let before = HistoryScope::of_version(&previous, seen.first_ms - HOUR, until_ms);
+            let before = Cell::of(&history.tree(&before).await?, measure.unit_seconds);
+            let after = HistoryScope::of_version(&seen.version, seen.first_ms, until_ms);
+            let after = Cell::of(&history.tree(&after).await?, measure.unit_seconds);
+            let has_risen = |(key, share): (Key, f64)| {
+                let old = before.share(&[key]);
+                let is_large = share - old.value >= LOOKS[looks - 1].1 * (1.0 - share);
+                is_large && old.score(after.share(&[key]), MIN_DEVIATION.powi(2)) >= MIN_SCORE
+            };
+            // The full analysis also finds a baseline beyond a long gap.
+            is_slower |=
+                after.samples >= MIN_SAMPLES && (before.samples < MIN_SAMPLES || after.shares().any(has_risen));
+            seen.looks = looks;
+            seen.previous.take_if(|_| looks == LOOKS.len());
+        }
+        Ok(is_slower)
+    }
+
+    /// Returns whether a function has been above its usual share for long enough.
+    async fn look_at_shares<H: History>(
+        &mut self,
+        history: &H,
+        measure: Measure,
+        until_ms: i64,
+    ) -> Result<bool, H::Error> {
+        let until_ms = floor_to(until_ms, MINUTE);
+        if until_ms - self.read_ms < WINDOW - MINUTE {
+            return Ok(false);
+        }
+        let scope = HistoryScope::all(self.read_ms.max(until_ms - HOUR), until_ms);
+        let cell = Cell::of(&history.tree(&scope).await?, measure.unit_seconds);
+        self.read_ms = until_ms;
+        Ok(cell.samples >= MIN_SAMPLES && self.note_shares(&cell))
+    }
+
+    fn note_shares(&mut self, cell: &Cell) -> bool {
+        let mut shares: Vec<(Key, f64)> = cell.shares().filter(|(key, _)| key.is_total()).collect();
+        shares.sort_by(|a, b| b.1.total_cmp(&a.1));
+        // Of a chain of functions with the same stacks, one is enough.
+        shares.dedup_by(|a, b| a.1 == b.1);
+        shares.truncate(MAX_FUNCTIONS);
+        // A function that is not remembered had at most the smallest remembered share.
+        let is_full = self.functions.len() == MAX_FUNCTIONS;
+        let floor = self.functions.iter().map(|usual| usual.1).min().map(|least| if is_full { least } else { 0 });
+        let stored = |share: f64| (share / UNIT).round() as u16;
+        let mut has_risen = false;
+        let update = |(key, share): (Key, f64)| {
+            let hash = (key.0 >> 32) as u32;
+            let unknown = Usual(hash, floor.unwrap_or(stored(share)), 0, 0);
+            let known = self.functions.iter().find(|usual| usual.0 == hash).copied();
+            let Usual(_, usual, deviation, above) = known.unwrap_or(unknown);
+            let (usual, deviation) = (f64::from(usual) * UNIT, f64::from(deviation) * UNIT);
+            let old = Share { value: usual, samples: cell.samples / WEIGHT };
+            let is_above = share - usual >= (MIN_SCORE * deviation).max(MIN_CHANGE)
+                && old.score(cell.share(&[key]), MIN_DEVIATION.powi(2)) >= MIN_SCORE;
+            if is_above && above + 1 < LASTING {
+                Usual(hash, stored(usual), stored(deviation), above + 1)
+            } else if is_above || known.is_none() {
+                has_risen |= is_above;
+                Usual(hash, stored(share), stored(deviation), 0)
+            } else {
+                let deviation = deviation + WEIGHT * ((share - usual).abs() - deviation);
+                Usual(hash, stored(usual + 2.0 * WEIGHT * (share - usual)), stored(deviation), 0)
+            }
+        };
+        self.functions = shares.into_iter().map(update).collect();
+        has_risen
+    }
+
+    fn has_grown(&mut self, fleet: &Fleet) -> bool {
+        let level = fleet.load(&fleet.whole, fleet.whole.from_ms, fleet.whole.until_ms).per_instance() as u64;
+        self.level = if self.level == 0 { level } else { self.level.min(level) };
+        level as f64 > GROWTH * self.level as f64
+    }
+}

@@ -1,0 +1,164 @@
+//! Finds the times at which a function became slower without a deploy.
+
+use crate::cell::Key;
+use crate::contrast::{Contrast, MIN_CHANGE, MIN_DEVIATION, Suspect, Windows};
+use crate::course::{MIN_DURATION, follows_dip, locate, recovery};
+use crate::deploys::Deploy;
+use crate::detection::Detected;
+use crate::fleet::{Fleet, Run};
+use crate::grid::{Grid, Point, Trace};
+use crate::history::{History, HistoryScope};
+use crate::reader::Reader;
+use crate::statistics::Share;
+use crate::{HOUR, MINUTE};
+
+/// A rise in the grid is examined if it has this many standard deviations.
+const MIN_SCORE: f64 = 4.0;
+/// Maximum numbers of rises that are located, and of times that are compared.
+const MAX_LOCATED: usize = 40;
+const MAX_COMPARED: usize = 12;
+/// A rise that still holds is a regression at this age. Before, it may be a spike.
+pub(crate) const MIN_AGE: i64 = 45 * MINUTE;
+/// The sides leave out this time around the step, because it is not exact and a change needs time to spread.
+const MARGIN: i64 = 5 * MINUTE;
+
+/// A rise of a key within some cells.
+#[derive(Debug)]
+struct Rise {
+    key: Key,
+    scope: HistoryScope,
+    levels: [f64; 2],
+    score: f64,
+}
+
+pub(crate) async fn regressions<H: History>(
+    reader: &mut Reader<'_, H>,
+    windows: Windows<'_>,
+    grid: &Grid,
+    deploys: &[Deploy],
+) -> Result<Vec<Detected>, H::Error> {
+    let mut rises: Vec<Rise> = grid.keys(MIN_CHANGE).into_iter().flat_map(|k| rises(k, &grid.trace(&[k]))).collect();
+    rises.sort_by(|a, b| b.score.total_cmp(&a.score));
+    let (mut compared, mut located, mut found) = (Vec::<Contrast>::new(), 0, Vec::new());
+    for rise in rises {
+        let is_shown =
+            deploys.iter().any(|deploy| shows(&deploy.contrast, &rise) && is_rolling(windows, deploy, &rise));
+        if is_shown || compared.iter().any(|contrast| shows(contrast, &rise)) {
+            continue;
+        }
+        located += 1;
+        if located > MAX_LOCATED || compared.len() >= MAX_COMPARED {
+            break;
+        }
+        let time_ms = locate(reader, rise.scope.clone(), &[rise.key], rise.levels).await?;
+        let Some(run) = run_around(windows.fleet, time_ms) else { continue };
+        let sides = [windows.at(run, time_ms - MARGIN, -1), windows.at(run, time_ms + MARGIN, 1)];
+        if compared.iter().any(|contrast| contrast.windows[1].scope == sides[1].scope) {
+            continue;
+        }
+        let contrast = Contrast::read(reader, grid, sides).await?;
+        for suspect in &contrast.suspects {
+            found.extend(confirm(reader, windows.fleet, grid, &contrast, suspect).await?);
+        }
+        compared.push(contrast);
+    }
+    Ok(found)
+}
+
+/// Returns whether a contrast has seen a rise.
+fn shows(contrast: &Contrast, rise: &Rise) -> bool {
+    let [before, after] = &contrast.windows;
+    let is_near = before.scope.from_ms < rise.scope.until_ms && rise.scope.from_ms < after.scope.until_ms;
+    is_near && contrast.rise(&[rise.key]) >= 0.6 * (rise.levels[1] - rise.levels[0])
+}
+
+/// Returns whether a deploy explains a rise: it brought a regression, or moved code.
+fn is_rolling(windows: Windows<'_>, deploy: &Deploy, rise: &Rise) -> bool {
+    let start_ms = deploy.contrast.windows[1].scope.from_ms;
+    let is_near = (rise.scope.from_ms - HOUR - windows.fleet.step..rise.scope.until_ms).contains(&start_ms);
+    is_near && deploy.contrast.suspects.is_empty() && !deploy.contrast.moved.is_empty()
+}
+
+/// Returns the lasting rises of a key.
+fn rises(key: Key, trace: &Trace) -> Vec<Rise> {
+    let (points, mut all) = (&trace.points, Vec::<Rise>::new());
+    let pooled = |points: &[Point]| Share::pooled(points.iter().map(|point| point.share));
+    // Each shape is the number of cells of a side, and of the cells between the sides, which contain the step.
+    for (width, between) in [(1, 0), (1, 1), (3, 1)] {
+        let mut variance = None;
+        for first in 1..points.len().saturating_sub(between) {
+            let before = &points[first.saturating_sub(width)..first];
+            let after = &points[first + between..(first + between + width).min(points.len())];
+            let (low, high) = (pooled(before), pooled(after));
+            let size = high.value - low.value;
+            if size < 0.8 * MIN_CHANGE * (1.0 - low.value) || low.score(high, MIN_DEVIATION.powi(2)) < MIN_SCORE {
+                continue;
+            }
+            let lag_ms = (width.min(2) + between) as f64 * trace.step as f64;
+            let score =
+                low.score(high, *variance.get_or_insert_with(|| trace.variance(lag_ms)) + MIN_DEVIATION.powi(2));
+            let scope = HistoryScope::all(points[first - 1].from_ms, after[0].until_ms);
+            let length = (MIN_DURATION + trace.step).max(3 * trace.step);
+            let later = trace.median(after[0].from_ms, after[0].from_ms + length).unwrap_or(high.value);
+            let time_ms = points[first].from_ms;
+            let earlier = trace.median(time_ms - length, time_ms).unwrap_or(low.value);
+            if score >= MIN_SCORE && later - earlier.max(low.value) >= 0.5 * size && !trace.rises_daily(time_ms, size) {
+                all.push(Rise { key, scope, levels: [low.value, high.value], score });
+            }
+        }
+    }
+    // Of overlapping rises, the clearest one stays.
+    all.sort_by(|a, b| b.score.total_cmp(&a.score));
+    let mut kept: Vec<Rise> = Vec::new();
+    for rise in all {
+        if !kept.iter().any(|k| k.scope.from_ms <= rise.scope.until_ms && rise.scope.from_ms <= k.scope.until_ms) {
+            kept.push(rise);
+        }
+    }
+    kept
+}
+
+/// Returns the run with the most data on both sides of a time.
+fn run_around(fleet: &Fleet, time_ms: i64) -> Option<&Run> {
+    let size = |run: &&Run| {
+        let before = fleet.load(run, time_ms - MIN_DURATION, time_ms - MARGIN);
+        before.profiled.min(fleet.load(run, time_ms + MARGIN, time_ms + MIN_DURATION).profiled)
+    };
+    fleet.runs.iter().filter(|run| size(run) > 0.0).max_by(|a, b| size(a).total_cmp(&size(b)))
+}
+
+/// Returns the regression of a suspect, unless it is a spike, a daily job or the end of a dip.
+async fn confirm<H: History>(
+    reader: &mut Reader<'_, H>,
+    fleet: &Fleet,
+    grid: &Grid,
+    contrast: &Contrast,
+    suspect: &Suspect,
+) -> Result<Option<Detected>, H::Error> {
+    let [before, after] = &contrast.windows;
+    let (trace, end_ms) = (grid.trace(&suspect.keys), fleet.whole.until_ms);
+    // The time was found for another key, which may have risen a little earlier or later.
+    let around = after.scope.during(before.scope.from_ms, after.scope.until_ms);
+    let since_ms = locate(reader, around, &suspect.keys, suspect.levels).await?;
+    let age = fleet.load(&fleet.whole, since_ms, end_ms).covered_ms as i64;
+    if age < MIN_AGE || trace.rises_daily(since_ms, suspect.rise()) || follows_dip(&trace, since_ms, suspect) {
+        return Ok(None);
+    }
+    let mut ended_ms = None;
+    if let Some(scope) = recovery(trace.within(since_ms + grid.step / 2, end_ms), suspect) {
+        let scope = scope.during(scope.from_ms.max(since_ms), scope.until_ms);
+        ended_ms = Some(locate(reader, scope, &suspect.keys, [suspect.levels[1], suspect.levels[0]]).await?);
+    } else if age < MIN_DURATION {
+        // The grid is too coarse for the last minutes.
+        let last = reader.cell(&HistoryScope::all(end_ms - MIN_AGE / 3, end_ms)).await?;
+        ended_ms = Some(end_ms).filter(|_| suspect.progress(last.share(&suspect.keys).value) < 0.4);
+    }
+    if ended_ms.is_some_and(|ended_ms| ended_ms - since_ms < MIN_DURATION) {
+        return Ok(None);
+    }
+    let instances = fleet.load(&fleet.whole, after.scope.from_ms, after.scope.until_ms).instances();
+    let mut detected = Detected::of(suspect, contrast, since_ms, instances, instances);
+    detected.affected_instances = ((instances * suspect.affected).round() as u32).max(1);
+    detected.change /= suspect.affected;
+    Ok(Some(Detected { ended_ms, ..detected }))
+}
