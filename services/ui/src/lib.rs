@@ -19,6 +19,7 @@ const PAGES: &[&str] = &[
     "/explore",
     "/compare",
     "/diff",
+    "/regression",
     "/label-explorer",
     "/adhoc",
     "/status",

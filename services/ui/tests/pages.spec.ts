@@ -25,8 +25,17 @@ async function uploaded(request: APIRequestContext): Promise<string> {
   return at('adhoc', { id: (await answer.json()).id });
 }
 
+/** The address of the regression that the deploy brought, as an alert has it. */
+const REGRESSION = at('regression', {
+  service: DEPLOY.service,
+  type: CPU,
+  function: DEPLOY.slower,
+  version: DEPLOY.to,
+});
+
 const PAGES: Record<string, { path: string | typeof uploaded; ready: string }> = {
   services: { path: '', ready: '.service' },
+  regression: { path: REGRESSION, ready: '.flame-canvas' },
   explore: { path: at('explore', { query: QUERY, from: 'now-24h', group: 'region' }), ready: '.flame-canvas' },
   difference: { path: at('diff', VERSIONS), ready: '.changes tbody tr' },
   compare: { path: at('compare', { query: cpuOf('demo-javac'), against: '1d' }), ready: '.flame-canvas' },
@@ -95,6 +104,15 @@ demoTest('the function that the deploy made slower is the first row, and the onl
   await expectCause();
   await page.goto(at('diff', VERSIONS));
   await expectCause();
+});
+
+demoTest('the analysis of the demo finds the deploy, and nothing else', async ({ page }) => {
+  await page.goto('');
+  await page.getByRole('button', { name: 'Look for regressions' }).click();
+  await page.getByRole('option', { name: /^All services/ }).click();
+  const rows = page.getByRole('region', { name: 'Analysis' }).getByRole('link');
+  await expect(rows).toHaveCount(1);
+  await expect(rows).toContainText(`${DEPLOY.service} ${DEPLOY.from} → ${DEPLOY.to}${DEPLOY.slower}`);
 });
 
 demoTest('noise and missing data are not shown as a slower function', async ({ page }) => {

@@ -9,6 +9,7 @@ import { Explore } from './pages/explore';
 import { Labels } from './pages/labels';
 import { LoginPage } from './pages/login';
 import { NoReader, NoTenant } from './pages/no-access';
+import { RegressionPage } from './pages/regression';
 import { Services } from './pages/services';
 import { StatusPage } from './pages/status';
 import { href, location, type Page } from './state/location';
@@ -19,6 +20,7 @@ const TITLES: Partial<Record<Page, string>> = {
   explore: 'Explore',
   compare: 'Compare',
   diff: 'Difference',
+  regression: 'Regression',
 };
 
 function Content() {
@@ -35,6 +37,8 @@ function Content() {
       return <Compare />;
     case 'diff':
       return <Difference />;
+    case 'regression':
+      return <RegressionPage />;
     case 'label-explorer':
       return <Labels />;
     case 'adhoc':

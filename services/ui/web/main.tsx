@@ -14,6 +14,7 @@ import './style/charts.css';
 import './style/flame.css';
 import './style/services.css';
 import './style/comparison.css';
+import './style/regressions.css';
 import './style/adhoc.css';
 import './style/status.css';
 import './style/login.css';

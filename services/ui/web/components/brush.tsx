@@ -1,8 +1,6 @@
 import { useRef, useState } from 'preact/hooks';
-import { formatMoment, type Range } from '../query/time';
+import { formatMoment, type Period, type Range } from '../query/time';
 import { utc } from '../state/session';
-
-export type Period = Pick<Range, 'start' | 'end'>;
 
 interface Props {
   title: string;

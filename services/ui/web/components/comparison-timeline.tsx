@@ -1,7 +1,7 @@
 import type { Summary } from '../api/quantities';
 import type { Selection } from '../api/querier';
 import { type ProfileType, profileType } from '../query/profile-type';
-import { describeSpan, type Range, roughly } from '../query/time';
+import { describeSpan, type Period, type Range, roughly } from '../query/time';
 import { type Chart, loadChart } from '../state/chart';
 import { useLoad } from '../state/load';
 import { location } from '../state/location';
@@ -10,7 +10,7 @@ import { allMatchers } from '../state/selection';
 import { scheme, tenant, utc } from '../state/session';
 import { SAME, type Sides, setSide } from '../state/sides';
 import { now } from '../state/time';
-import { Brush, type Period } from './brush';
+import { Brush } from './brush';
 import { Filters } from './filters';
 import { Answer } from './notices';
 import { Popover } from './popover';
@@ -143,6 +143,7 @@ function Stretches({ sides, selections }: { sides: Sides; selections: Record<Whi
                   )}
                   <Timeline
                     chart={chart}
+                    deploysOf={right}
                     height={140}
                     highest={highest}
                     colors={colors.map((color) => COLORS[scheme.value][color] ?? '')}

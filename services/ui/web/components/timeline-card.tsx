@@ -53,6 +53,7 @@ function Rates({ selection, group }: { selection: Selection; group: string }) {
         <>
           <Timeline
             chart={data}
+            deploysOf={selection}
             onBrush={(from, to) => setSpan({ from: String(from), until: String(to) })}
             onStep={(start) => {
               const profile = data.total.points.find(({ time }) => time === start)?.profile;

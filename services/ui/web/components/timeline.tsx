@@ -2,14 +2,19 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
 import 'uplot/dist/uPlot.min.css';
+import type { Selection } from '../api/querier';
+import type { Deploy } from '../api/regressions';
 import { describeAnnotation } from '../query/annotation';
 import { formatMoment, formatPeriod } from '../query/time';
-import { formatRate } from '../query/units';
+import { formatRate, formatShare } from '../query/units';
 import type { Chart, Line } from '../state/chart';
 import { scheme, utc } from '../state/session';
+import { DeployMarks, describeDeploy, useDeploys } from './deploys';
 
 interface Props {
   chart: Chart;
+  /** The deploys of this selection are marked, if it names one service. */
+  deploysOf?: Selection;
   height?: number;
   /** The colours of the series, if they mean something. */
   colors?: readonly string[];
@@ -78,17 +83,21 @@ function notesByStep({ annotated }: Chart): Map<number, string[]> {
   return notes;
 }
 
-/** The text beside the pointer: the time of a step, its highest values and its annotations. */
-function describeStep(chart: Chart, start: number): string {
-  const { lines, rest, type, range, group } = chart;
+const formatOf = ({ shares, type }: Chart, value: number) => (shares ? formatShare(value, 1) : formatRate(value, type));
+
+/** The text beside the pointer: the time of a step, its highest values, its deploys and its annotations. */
+function describeStep(chart: Chart, start: number, deploys: readonly Deploy[]): string {
+  const { lines, rest, range, group } = chart;
   const at = ({ name, points }: Line) =>
     points.filter(({ time }) => time === start).map(({ value }) => ({ name, value }));
   const highest = lines.flatMap(at).sort((a, b) => b.value - a.value);
   const rows = [...highest.slice(0, TIP_LINES), ...(rest ? at(rest) : [])].map(
-    ({ name, value }) => `${group || lines.length > 1 ? `${name}: ` : ''}${formatRate(value, type)}`,
+    ({ name, value }) => `${group || lines.length > 1 ? `${name}: ` : ''}${formatOf(chart, value)}`,
   );
   const when = formatPeriod({ start, end: Math.min(range.end, start + range.step) }, utc.value);
-  return [when, ...(rows.length > 0 ? rows : ['no profiles']), ...(notesByStep(chart).get(start) ?? [])].join('\n');
+  const deployed = deploys.filter(({ time }) => time >= start && time < start + range.step).map(describeDeploy);
+  const notes = notesByStep(chart).get(start) ?? [];
+  return [when, ...(rows.length > 0 ? rows : ['no profiles']), ...deployed, ...notes].join('\n');
 }
 
 /** Marks steps that have annotations with a line above them. */
@@ -158,10 +167,10 @@ function options(props: Props, width: number): uPlot.Options {
       { ...axis, size: BOTTOM, space: 70, values: (_, ticks) => ticks.map(timeTick) },
       {
         ...axis,
-        ...(type.unit.kind === 'bytes' && { incrs: BINARY_STEPS }),
+        ...(type.unit.kind === 'bytes' && !chart.shares && { incrs: BINARY_STEPS }),
         size: LEFT,
         space: 20,
-        values: (_, ticks) => ticks.map((tick) => formatRate(tick, type)),
+        values: (_, ticks) => ticks.map((tick) => formatOf(chart, tick)),
       },
     ],
     series: [
@@ -186,8 +195,9 @@ function options(props: Props, width: number): uPlot.Options {
 export function Timeline(props: Props) {
   const host = useRef<HTMLDivElement>(null);
   const tip = useRef<HTMLDivElement>(null);
-  const latest = useRef(props);
-  latest.current = props;
+  const deploys = useDeploys(props.deploysOf, props.chart.range);
+  const latest = useRef({ ...props, deploys });
+  latest.current = { ...props, deploys };
   const look = `${scheme.value} ${utc.value}`;
 
   useEffect(() => {
@@ -218,7 +228,7 @@ export function Timeline(props: Props) {
       if (!line) return;
       line.hidden = start === undefined;
       if (start === undefined) return;
-      line.textContent = describeStep(props.chart, start);
+      line.textContent = describeStep(props.chart, start, latest.current.deploys);
       const left = (chart.cursor.left ?? 0) + chart.over.offsetLeft;
       const limit = element.clientWidth - line.offsetWidth;
       line.style.transform = `translateX(${Math.max(0, Math.min(limit, left + 12))}px)`;
@@ -247,11 +257,12 @@ export function Timeline(props: Props) {
         <div ref={host} role="img" aria-label={`${props.chart.type.title} over time`}>
           <div class="timeline-tip" ref={tip} hidden />
         </div>
-        {props.children && (
+        {(props.children || deploys.length > 0) && (
           <div
             class="plot"
             style={{ left: `${LEFT}px`, right: `${RIGHT}px`, top: `${topOf(props)}px`, bottom: `${BOTTOM}px` }}
           >
+            <DeployMarks deploys={deploys} range={props.chart.range} />
             {props.children}
           </div>
         )}

@@ -45,7 +45,7 @@ function Demo() {
       {error && <Problem error={error} retry={load} />}
       <p class="quiet">
         The demo stores profiles of five real programs in Go, Java, Python, C++ and Rust. A recent deploy made one
-        function of demo-prometheus slower: compare its two versions to find it.
+        function of demo-prometheus slower: “Look for regressions” finds it.
       </p>
     </>
   );

@@ -37,6 +37,7 @@ function Values({ chart, choice }: { chart: SelectionChart; choice: Choice }) {
         </header>
         <Timeline
           chart={largest}
+          deploysOf={selectionOf(choice, type.id, chart.range)}
           height={200}
           onBrush={(from, to) => setSpan({ from: String(from), until: String(to) })}
         />

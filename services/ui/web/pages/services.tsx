@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks';
 import { Answer, Problem } from '../components/notices';
 import { Picker } from '../components/picker';
 import { RangePicker } from '../components/range-picker';
+import { RegressionList } from '../components/regression-list';
 import { ServiceRow, serviceAddress } from '../components/service-row';
 import { type Finding, findingOf } from '../components/verdict';
 import { compareTypes, profileType } from '../query/profile-type';
@@ -11,6 +12,7 @@ import { countOf } from '../state/chart';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
 import { dayBefore, loadOverview, type Overview, type ServiceRow as Row } from '../state/overview';
+import { useCurrent } from '../state/regressions';
 import { useScrollRestoration } from '../state/scroll';
 import { typesOf, useServices } from '../state/services';
 import { querier, tenant } from '../state/session';
@@ -123,7 +125,7 @@ function List({ overview, find, order }: { overview: Overview; find: string; ord
   );
 }
 
-/** All services at a glance: those that changed since yesterday first, then the costliest. */
+/** The open regressions, and all services at a glance: those that changed since yesterday first, then the costliest. */
 export function Services() {
   const { params } = location.value;
   const { range, problem } = resolved.value;
@@ -144,8 +146,19 @@ export function Services() {
   );
   useScrollRestoration(overview.data !== undefined);
   const types = typesOf(services.data, '').map(profileType).sort(compareTypes);
+  const current = useCurrent();
+  const names = [...(services.data?.keys() ?? [])];
+  const regressions = <RegressionList current={current} services={names} range={range} find={find} />;
 
-  if (services.data?.size === 0 && !services.loading) return <FirstRun />;
+  if (services.data?.size === 0 && !services.loading) {
+    return (
+      <>
+        {/* A service that has stopped sending may still have an open regression. */}
+        {current.data?.regressions.some(({ state }) => state === 'open') && regressions}
+        <FirstRun />
+      </>
+    );
+  }
   return (
     <>
       <div class="controls">
@@ -184,6 +197,7 @@ export function Services() {
       </div>
       {problem && <Problem error={new Error(problem)} />}
       {services.error && <Problem error={services.error} retry={services.retry} />}
+      {regressions}
       <Answer of={overview}>{(data) => <List key={data.question} overview={data} find={find} order={order} />}</Answer>
     </>
   );

@@ -109,6 +109,8 @@ export interface Range {
   step: number;
 }
 
+export type Period = Pick<Range, 'start' | 'end'>;
+
 const STEPS = [15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21600, 43200, 86400].map((s) => s * 1000);
 const POINTS = 150;
 
@@ -168,7 +170,7 @@ export function formatInstant(ms: number, utc: boolean): string {
 }
 
 /** `2026-01-31 14:05:00 – 15:05:00 UTC` */
-export function formatPeriod({ start, end }: Pick<Range, 'start' | 'end'>, utc: boolean): string {
+export function formatPeriod({ start, end }: Period, utc: boolean): string {
   const [from, until] = [formatMoment(start, utc), formatInstant(end, utc)];
   return `${from} – ${from.slice(0, 10) === until.slice(0, 10) ? until.slice(11) : until}`;
 }

@@ -20,6 +20,8 @@ export interface Chart {
   range: Range;
   /** The label that tells the lines apart; empty if there is one for all. */
   group: string;
+  /** Values are parts of a total, from 0 to 1, instead of rates or levels. */
+  shares?: boolean;
 }
 
 export interface SelectionChart extends Chart {

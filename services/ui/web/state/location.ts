@@ -5,7 +5,7 @@ import { signal } from '@preact/signals';
 /** The address of the UI; ends with a slash. The server, or a proxy in front of it, decides. */
 export const base = new URL('./', document.baseURI).pathname;
 
-export type Page = '' | 'explore' | 'compare' | 'diff' | 'label-explorer' | 'adhoc' | 'status' | 'bench';
+export type Page = '' | 'explore' | 'compare' | 'diff' | 'regression' | 'label-explorer' | 'adhoc' | 'status' | 'bench';
 
 export interface PageLocation {
   page: Page;

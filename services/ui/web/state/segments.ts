@@ -1,13 +1,11 @@
 /** The stretches of time that the timeline of a comparison shows: one, or two if the sides lie far apart. */
 
-import { grid, type Range } from '../query/time';
+import { grid, type Period, type Range } from '../query/time';
 
 /** The time that is shown before and after a selection, as a share of its length. */
 const MARGIN = 0.5;
 /** Sides further apart than this many times their length get a stretch each. */
 const FAR = 2;
-
-type Period = Pick<Range, 'start' | 'end'>;
 
 function around({ start, end }: Period, now: number): Range {
   const margin = (end - start) * MARGIN;
@@ -32,7 +30,7 @@ export function formatSegments(segments: readonly Period[]): string {
   return segments.map(({ start, end }) => `${start}-${end}`).join(',');
 }
 
-function readSegments(text: string | null): Range[] {
+export function readSegments(text: string | null): Range[] {
   const read = [...(text ?? '').matchAll(/(\d{12,14})-(\d{12,14})/g)].map(
     ([, a, b]) => [Number(a), Number(b)] as const,
   );

@@ -3,6 +3,7 @@
 import { computed, signal } from '@preact/signals';
 import { Client } from '../api/client';
 import { Querier } from '../api/querier';
+import { Regressions } from '../api/regressions';
 import { chooseTenant, hasTenant, type Role, UNRESTRICTED } from '../api/session';
 import type { Scheme } from '../flame/colors';
 import { base, location, type Page } from './location';
@@ -119,3 +120,4 @@ export const client = new Client(
   },
 );
 export const querier = new Querier(client);
+export const regressions = new Regressions(client);

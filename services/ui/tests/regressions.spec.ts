@@ -1,0 +1,119 @@
+/** Regressions on the first page and on their own page, and deploys in timelines. */
+
+import type { Page } from '@playwright/test';
+import { barriers, test as base, expect, loaded, sharedServer, WIDE_LIMITS } from './fixtures';
+import { address, DAY, every, HOUR, MINUTE, type Profile, pointAt, query, send, T0, times } from './scenes';
+import type { Server } from './server';
+
+const test = base.extend<object, { server: Server }>({
+  server: sharedServer(`${WIDE_LIMITS}\nregressions:\n  evaluation_interval: 1s\n`),
+});
+
+const SLOWER = 'xml.<img/src=x>&Encode';
+const VERSION = '2+<b>&"';
+
+/**
+ * Four pods with one core each for two hours, then a deploy that adds `more` cores to each in one function. Its share of
+ * a core is 10 % before. `after` is the length of the new version in seconds.
+ */
+function deploy(service: string, at: number, after: number, more: number): Profile[] {
+  const stacks = (extra: number) => `main;serve;work 10800\nmain;serve;${SLOWER} ${1200 + 12000 * extra}`;
+  return times(4, (i) => [
+    ...every(2 * MINUTE, at - 2 * HOUR, 2 * HOUR, `${service}.cpu{version=1,pod=old-${i}}`, stacks(0)),
+    ...every(2 * MINUTE, at, after, `${service}.cpu{version=${VERSION},pod=new-${i}}`, stacks(more)),
+  ]);
+}
+
+/** The queries of the requests that analyse profiles. */
+function analyses(page: Page): string[] {
+  const asked: string[] = [];
+  page.on('request', (request) => {
+    const url = new URL(request.url());
+    if (url.pathname === '/api/v1/regressions') asked.push(url.searchParams.get('query') ?? '');
+  });
+  return asked;
+}
+
+const fact = (page: Page, name: string) => page.locator('.facts div', { hasText: name }).locator('dd');
+
+test('an earlier range is analysed on request only, and a finding opens with the keyboard', async ({
+  page,
+  server,
+}) => {
+  const at = T0 + DAY;
+  await send(server, deploy('shop', at, HOUR, 0.2), every(MINUTE, at, 2 * MINUTE, 'young.cpu', 'main;work 10'));
+  const asked = analyses(page);
+  await page.goto(address('', at - HOUR, 2 * HOUR));
+  await expect(page.locator('.service')).toHaveCount(2);
+  await loaded(page);
+  expect(asked).toEqual([]);
+
+  await page.getByRole('button', { name: 'Look for regressions' }).press('Enter');
+  await page.getByRole('combobox', { name: /^Service to analyse/ }).press('Enter');
+  const analysis = page.getByRole('region', { name: 'Analysis' });
+  const row = analysis.getByRole('link');
+  await expect(row).toContainText(`shop 1 → ${VERSION}${SLOWER} 10 % → 25 % of CPU time`);
+  await expect(row).toContainText('4 of 4 instances+0.8 cores');
+  await analysis.getByText('Too little data for 1 service').press('Enter');
+  await expect(analysis.getByText(/^young, CPU time: \w/)).toBeVisible();
+
+  await row.press('Enter');
+  await expect(page.getByRole('heading', { level: 1 })).toContainText(`shop ${VERSION}: ${SLOWER}`);
+  await expect(fact(page, 'Share after')).toContainText('25 % ±');
+  await expect(page.locator('.changes tbody tr').first().getByRole('button')).toHaveText(SLOWER);
+  await expect(await pointAt(page, 0.25)).toContainText('1: 10 %');
+  await expect(await pointAt(page, 0.75)).toContainText(`${VERSION}: 25 %`);
+  await expect(page.getByRole('button', { name: /^Accept/ })).toHaveCount(0);
+  const link = page.url();
+  await page.goBack();
+  await expect(row).toBeVisible();
+  expect(asked).toEqual(['']);
+
+  // A copied address analyses its own service.
+  await page.goto(link);
+  await expect(fact(page, 'Cost')).toHaveText('+0.8 cores');
+  expect(asked).toEqual(['', query('shop')]);
+  await page.goto(link.replace('function=xml', 'function=other'));
+  await expect(page.getByRole('heading', { level: 1 })).toHaveText('This regression was not found');
+});
+
+test('deploys are marked in the timelines of a service', async ({ page, server }) => {
+  const at = T0;
+  await send(server, deploy('marked', at, HOUR, 0));
+  for (const path of ['explore', 'diff']) {
+    await page.goto(address(path, at - HOUR, 2 * HOUR, { query: query('marked') }));
+    await expect(page.getByRole('list', { name: 'Deploys' }).getByRole('listitem')).toHaveText([VERSION]);
+  }
+  await page.goto(address('explore', at - HOUR, 2 * HOUR, { query: query('marked') }));
+  const mark = await page.getByRole('listitem', { name: /^Deploy of/ }).boundingBox();
+  const plot = await page.locator('.timeline .u-over').boundingBox();
+  expect(mark && plot && (mark.x - plot.x) / plot.width).toBeCloseTo(0.5, 2);
+  await expect(await pointAt(page, 0.504)).toContainText(`Deploy of ${VERSION}, after 1`);
+});
+
+test('open regressions are listed by cost, and one can be accepted and opened again', async ({ page, server }) => {
+  const at = Math.floor(Date.now() / 1000 / MINUTE) * MINUTE - 30 * MINUTE;
+  await send(server, deploy('cart', at, 30 * MINUTE, 0.2), deploy('search', at, 30 * MINUTE, 0.5));
+  const stored = async () => (await (await page.request.get('api/v1/regressions/current')).json()).regressions;
+  await expect.poll(stored).toHaveLength(2);
+  const asked = analyses(page);
+  await page.goto('');
+  const list = page.getByRole('region', { name: 'Regressions' });
+  await expect(list.getByRole('heading')).toHaveText('2 open regressions');
+  await expect(list.getByRole('link')).toHaveText([/^search.*\+2 cores/, /^cart.*\+0\.8 cores/]);
+  await page.setViewportSize({ width: 390, height: 844 });
+  expect(await barriers(page)).toEqual([]);
+  expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(390);
+
+  // The server writes the link of the alert.
+  await page.goto((await stored())[0].link);
+  await page.getByRole('button', { name: 'Accept as the new normal' }).click();
+  await expect(fact(page, 'State')).toHaveText('accepted');
+  await page.getByRole('link', { name: 'Services' }).click();
+  await expect(list.getByRole('heading')).toHaveText('1 open regression');
+  await list.getByText('1 accepted or resolved').click();
+  await list.getByRole('link', { name: /^search/ }).click();
+  await page.getByRole('button', { name: 'Open again' }).click();
+  await expect(fact(page, 'State')).toHaveText('open');
+  expect(asked).toEqual([]);
+});

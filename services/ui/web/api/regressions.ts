@@ -1,0 +1,171 @@
+/** Regressions that the server has found, and the deploys that it sees in the version label. */
+
+import { type ProfileType, profileType } from '../query/profile-type';
+import type { Period } from '../query/time';
+import { type Unit, unitOf } from '../query/units';
+import type { Client } from './client';
+import { fields, list, number, string } from './decode';
+
+const KINDS = ['deploy', 'change', 'growth'] as const;
+const STATES = ['open', 'resolved', 'accepted'] as const;
+
+/** A part of the service's total, from 0 to 1. `error` is half the width of its 95 % interval. */
+export interface Estimate {
+  share: number;
+  error: number;
+}
+
+/** One side of the comparison behind a regression. */
+export interface QueryWindow extends Period {
+  query: string;
+}
+
+/** Texts that do not apply are empty, and times 0. */
+export interface Regression {
+  id: string;
+  kind: (typeof KINDS)[number];
+  state: (typeof STATES)[number];
+  service: string;
+  type: ProfileType;
+  function: string;
+  version: string;
+  previousVersion: string;
+  versionLabel: string;
+  since: number;
+  ended: number;
+  acceptedBy: string;
+  before: Estimate;
+  after: Estimate;
+  /** The additional cost of all affected instances. */
+  cost: number;
+  /** The growth of one instance, if a level keeps growing. */
+  growthPerHour: number;
+  /** The unit of both. */
+  unit: Unit;
+  instances: { affected: number; total: number };
+  summary: string;
+  baseline: QueryWindow;
+  comparison: QueryWindow;
+}
+
+/** The stored result of the continuous evaluation. */
+export interface Current {
+  enabled: boolean;
+  /** 0 before the first evaluation. */
+  evaluatedAt: number;
+  regressions: Regression[];
+}
+
+/** The outcome for one profile type of a service. */
+export interface ServiceCheck {
+  service: string;
+  type: ProfileType;
+  /** `examined`, `insufficient`, `partial` or `skipped`. */
+  status: string;
+  reason: string;
+}
+
+export interface Report {
+  regressions: Regression[];
+  checks: ServiceCheck[];
+}
+
+export interface Deploy {
+  version: string;
+  previousVersion: string;
+  time: number;
+}
+
+/** `cores`, or a unit such as `bytes` or `seconds/s`. */
+function readUnit(name: string): Unit {
+  if (name === 'cores') return { ...unitOf('seconds'), rate: 'cores' };
+  return name.endsWith('/s') ? { ...unitOf(name.slice(0, -2)), rate: 'second' } : unitOf(name);
+}
+
+function readEstimate(value: unknown): Estimate {
+  const { share, error } = fields(value);
+  return { share: number(share), error: number(error) };
+}
+
+function readWindow(value: unknown): QueryWindow {
+  const { query, fromMs, untilMs } = fields(value);
+  return { query: string(query), start: number(fromMs), end: number(untilMs) };
+}
+
+function readRegression(value: unknown): Regression {
+  const r = fields(value);
+  const { affected, total } = fields(r.instances);
+  return {
+    id: string(r.id),
+    kind: KINDS.find((kind) => kind === r.kind) ?? 'change',
+    state: STATES.find((state) => state === r.state) ?? 'open',
+    service: string(r.service),
+    type: profileType(string(r.profileType)),
+    function: string(r.function),
+    version: string(r.version),
+    previousVersion: string(r.previousVersion),
+    versionLabel: string(r.versionLabel),
+    since: number(r.sinceMs),
+    ended: number(r.endedMs) || number(r.resolvedAtMs),
+    acceptedBy: string(r.acceptedBy),
+    before: readEstimate(r.before),
+    after: readEstimate(r.after),
+    cost: number(r.cost),
+    growthPerHour: number(r.growthPerHour),
+    unit: readUnit(string(r.costUnit)),
+    instances: { affected: number(affected), total: number(total) },
+    summary: string(r.summary),
+    baseline: readWindow(r.baseline),
+    comparison: readWindow(r.comparison),
+  };
+}
+
+function readCheck(value: unknown): ServiceCheck {
+  const c = fields(value);
+  const type = profileType(string(c.profileType));
+  return { service: string(c.service), type, status: string(c.status), reason: string(c.reason) };
+}
+
+function readDeploy(value: unknown): Deploy {
+  const { version, previousVersion, timeMs } = fields(value);
+  return { version: string(version), previousVersion: string(previousVersion), time: number(timeMs) };
+}
+
+export class Regressions {
+  constructor(private readonly client: Client) {}
+
+  private async ask(route: string, query: string, { start, end }: Period, signal: AbortSignal) {
+    const parameters = new URLSearchParams({ from: String(start), until: String(end), ...(query && { query }) });
+    return fields(await this.client.json(`api/v1/${route}?${parameters}`, signal));
+  }
+
+  /** Reads no profiles. */
+  async current(signal: AbortSignal): Promise<Current> {
+    const answer = fields(await this.client.json('api/v1/regressions/current', signal));
+    return {
+      enabled: answer.enabled === true,
+      evaluatedAt: number(answer.evaluatedAtMs),
+      regressions: list(answer.regressions, readRegression),
+    };
+  }
+
+  /** Analyses the profiles of each service that `query` selects, which takes a while. */
+  async detect(query: string, period: Period, signal: AbortSignal): Promise<Report> {
+    const answer = await this.ask('regressions', query, period, signal);
+    return { regressions: list(answer.regressions, readRegression), checks: list(answer.services, readCheck) };
+  }
+
+  /** The oldest is first. */
+  async deploys(query: string, period: Period, signal: AbortSignal): Promise<Deploy[]> {
+    const answer = await this.ask('deploys', query, period, signal);
+    return list(answer.deploys, readDeploy).sort((a, b) => a.time - b.time);
+  }
+
+  async setAccepted(id: string, accepted: boolean): Promise<void> {
+    await this.client.fetch('api/v1/regressions/accept', {
+      method: 'POST',
+      headers: { 'Content-Type': 'application/json' },
+      body: JSON.stringify({ id, undo: !accepted }),
+    });
+  }
+}

@@ -1,0 +1,48 @@
+import type { Selection } from '../api/querier';
+import type { Deploy } from '../api/regressions';
+import { formatMoment, type Period } from '../query/time';
+import { useLoad } from '../state/load';
+import { readQuery } from '../state/selection';
+import { regressions, tenant, utc } from '../state/session';
+
+/** The deploys of a selection that names one service. They only add to a chart, so a failure leaves them out. */
+export function useDeploys(selection: Selection | undefined, period: Period): Deploy[] {
+  const query = selection ? selection.type + selection.selector : '';
+  const { service } = readQuery(query).choice;
+  const { data = [] } = useLoad(
+    service ? `deploys ${period.start} ${period.end}` : undefined,
+    (signal) => regressions.deploys(query, period, signal),
+    `${tenant.value} ${query}`,
+  );
+  return data.filter(({ time }) => time >= period.start && time < period.end);
+}
+
+export function describeDeploy({ version, previousVersion }: Deploy): string {
+  return `Deploy of ${version}${previousVersion && `, after ${previousVersion}`}`;
+}
+
+/** A line for each deploy. Its version has the room up to the next line, or before the line near the end of the chart. */
+export function DeployMarks({ deploys, range }: { deploys: readonly Deploy[]; range: Period }) {
+  if (deploys.length === 0) return null;
+  const percent = (ms: number) => `${(ms / (range.end - range.start)) * 100}%`;
+  return (
+    <ul class="deploys" aria-label="Deploys">
+      {deploys.map((deploy, i) => {
+        const { time, version } = deploy;
+        const [previous, next] = [deploys[i - 1]?.time ?? range.start, deploys[i + 1]?.time ?? range.end];
+        const before = next === range.end && time - previous > 4 * (next - time);
+        const [start, end] = before ? [(previous + time) / 2, time] : [time, next];
+        return (
+          <li
+            key={`${time} ${version}`}
+            class={before ? 'before' : ''}
+            style={{ left: percent(start - range.start), width: percent(end - start) }}
+            aria-label={`${describeDeploy(deploy)}, at ${formatMoment(time, utc.value, false)}`}
+          >
+            <span class="clip">{version}</span>
+          </li>
+        );
+      })}
+    </ul>
+  );
+}

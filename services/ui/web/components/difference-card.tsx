@@ -1,0 +1,115 @@
+import type { Selection } from '../api/querier';
+import { weighted } from '../flame/graph';
+import { rateUnit } from '../query/units';
+import { useLoad } from '../state/load';
+import { location, set } from '../state/location';
+import { defaultNodes, look } from '../state/look';
+import { querier, tenant } from '../state/session';
+import { Changes, MOST_CHANGES } from './changes';
+import { ExportMenu } from './export-menu';
+import { GraphPanel } from './graph-panel';
+import { Answer } from './notices';
+import { Segments } from './segments';
+import { Verdict } from './verdict';
+
+/** `graph` has the cost for each instance on both sides, and `sums` the stored sums. */
+async function load(left: Selection, right: Selection, nodes: number, signal: AbortSignal) {
+  const [comparison, sums] = await Promise.all([
+    querier.compare(left, right, { limit: MOST_CHANGES }, signal),
+    querier.diff(left, right, nodes, signal),
+  ]);
+  const { leftTotal = 0, rightTotal = 0 } = sums.difference ?? {};
+  const graph = weighted(
+    sums,
+    comparison.left.perInstance / (leftTotal || 1),
+    comparison.right.perInstance / (rightTotal || 1),
+  );
+  return { comparison, graph, sums, left, right };
+}
+
+export function useDifference(before: Selection | undefined, after: Selection | undefined, typeId: string) {
+  const nodes = defaultNodes();
+  return useLoad(
+    before && after && `${tenant.value} diff ${nodes} ${JSON.stringify([before, after])}`,
+    (signal) => {
+      if (!before || !after) throw new Error('Nothing is selected.');
+      return load(before, after, nodes, signal);
+    },
+    typeId,
+  );
+}
+
+export function Values() {
+  return (
+    <Segments
+      label="Values"
+      value={look().relative ? 'relative' : 'absolute'}
+      options={[
+        ['relative', 'Shares'],
+        ['absolute', 'Amounts'],
+      ]}
+      onPick={(value) => set({ values: value === 'absolute' ? value : null })}
+    />
+  );
+}
+
+interface Props {
+  answer: ReturnType<typeof useDifference>;
+  service: string;
+  /** The address of a function's timeline. */
+  overTime(name: string): string;
+}
+
+/** The verdict of a comparison, the functions that changed, and the flame graph of the difference. */
+export function DifferenceCard({ answer, service, overTime }: Props) {
+  const { params } = location.value;
+  return (
+    <section class="card" aria-label="Difference">
+      <Answer of={answer}>
+        {({ comparison, graph, sums, left, right }) =>
+          comparison.left.coverage === 0 || comparison.right.coverage === 0 ? (
+            <div class="empty">
+              <h2>Nothing to compare</h2>
+              <p>
+                The {comparison.right.coverage === 0 ? 'comparison' : 'baseline'} needs profiles. Choose another time,
+                or remove a filter.
+              </p>
+            </div>
+          ) : (
+            <>
+              <Verdict comparison={comparison} />
+              <GraphPanel
+                graph={graph}
+                unit={rateUnit(comparison.type)}
+                label={`Difference of ${comparison.type.title}`}
+                defaultView="both"
+                actions={{
+                  sandwich: (name) => set({ fn: name }),
+                  keep: (name) => set({ keep: [...params.getAll('keep'), name], focus: null }),
+                  hide: (name) => set({ hide: [...params.getAll('hide'), name], focus: null }),
+                }}
+                table={(text) => (
+                  <Changes left={left} right={right} comparison={comparison} search={text} overTime={overTime} />
+                )}
+                tools={(focus) => (
+                  <>
+                    <Values />
+                    <ExportMenu
+                      graph={graph}
+                      sums={async () => sums}
+                      selection={right}
+                      baseline={left}
+                      unit={comparison.type.unit}
+                      name={`${service || 'all'}-difference`}
+                      focus={focus}
+                    />
+                  </>
+                )}
+              />
+            </>
+          )
+        }
+      </Answer>
+    </section>
+  );
+}

@@ -1,0 +1,159 @@
+import { useState } from 'preact/hooks';
+import type { Current, Regression, Report, ServiceCheck } from '../api/regressions';
+import { formatPeriod, MINUTE, type Period, roughly } from '../query/time';
+import { countOf } from '../state/chart';
+import type { Loaded } from '../state/load';
+import { type Analysis, analyse, analysis, dropAnalysis } from '../state/regressions';
+import { utc } from '../state/session';
+import { now } from '../state/time';
+import { Problem } from './notices';
+import { OptionList } from './picker';
+import { Popover } from './popover';
+import { RegressionRow } from './regression-row';
+
+const FIRST_ROWS = 5;
+const MOST_CHECKS = 100;
+
+function Rows({ of, period }: { of: readonly Regression[]; period?: Period }) {
+  const [all, setAll] = useState(false);
+  return (
+    <>
+      <ul>
+        {(all ? of : of.slice(0, FIRST_ROWS)).map((one) => (
+          <RegressionRow key={`${one.id} ${one.since}`} regression={one} period={period} />
+        ))}
+      </ul>
+      {of.length > FIRST_ROWS && (
+        <p class="regression-note">
+          <button type="button" class="link" aria-expanded={all} onClick={() => setAll(!all)}>
+            {all ? 'Show fewer' : `Show ${of.length - FIRST_ROWS} more`}
+          </button>
+        </p>
+      )}
+    </>
+  );
+}
+
+const servicesOf = (checks: readonly ServiceCheck[]) => new Set(checks.map(({ service }) => service)).size;
+
+/** The services that the analysis could not judge, each with the reason. */
+function Unjudged({ checks, title }: { checks: readonly ServiceCheck[]; title: string }) {
+  if (checks.length === 0) return null;
+  return (
+    <details class="regression-note">
+      <summary>
+        {title} {countOf(servicesOf(checks), 'service')}
+      </summary>
+      <ul>
+        {checks.slice(0, MOST_CHECKS).map(({ service, type, reason }) => (
+          <li key={`${service} ${type.id}`}>
+            <b>{service || 'without a name'}</b>, {type.title}: {reason}
+          </li>
+        ))}
+        {checks.length > MOST_CHECKS && <li>{checks.length - MOST_CHECKS} more</li>}
+      </ul>
+    </details>
+  );
+}
+
+function describeReport({ regressions, checks }: Report): string {
+  const examined = servicesOf(checks.filter(({ status }) => status === 'examined'));
+  if (regressions.length > 0) return `${countOf(regressions.length, 'regression')} found`;
+  return examined > 0 ? `No regression found in ${countOf(examined, 'service')}` : 'No service could be judged';
+}
+
+type Filter = (all: readonly Regression[]) => Regression[];
+
+function AnalysisResult({ of: { service, period, report, error }, fitting }: { of: Analysis; fitting: Filter }) {
+  const running = !report && !error;
+  const checks = report?.checks ?? [];
+  return (
+    <section class="analysis" aria-label="Analysis" aria-busy={running}>
+      <header class="regression-head">
+        <h3 aria-live="polite">
+          {report ? describeReport(report) : running ? 'Looking for regressions…' : 'The analysis failed'}
+        </h3>
+        <span class="quiet fill">
+          {service || 'All services'}, {formatPeriod(period, utc.value)}
+        </span>
+        <button type="button" onClick={dropAnalysis}>
+          {running ? 'Cancel' : 'Close'}
+        </button>
+      </header>
+      {running && <span class="progress-bar" />}
+      {error && <Problem error={error} retry={() => analyse(service, period)} />}
+      {report && <Rows of={fitting(report.regressions)} period={period} />}
+      <Unjudged title="Too little data for" checks={checks.filter(({ status }) => status === 'insufficient')} />
+      <Unjudged
+        title="The analysis is incomplete for"
+        checks={checks.filter(({ status }) => status !== 'insufficient' && status !== 'examined')}
+      />
+    </section>
+  );
+}
+
+/** The title claims that nothing is open only after an evaluation. */
+function describeCurrent({ data, error }: Loaded<Current>, open: number): [title: string, note: string] {
+  if (error) return ['Regressions', `The stored regressions are not available. ${error.message}`];
+  if (!data) return ['Regressions', ''];
+  if (!data.enabled) return ['Regressions', 'Continuous evaluation is off.'];
+  if (!data.evaluatedAt) return ['Regressions', 'The first evaluation is still to come.'];
+  const age = now.value - data.evaluatedAt;
+  const note = age < MINUTE ? 'Evaluated just now.' : `Evaluated ${roughly(age)} ago.`;
+  return [open > 0 ? countOf(open, 'open regression') : 'No open regressions', note];
+}
+
+interface Props {
+  current: Loaded<Current>;
+  services: readonly string[];
+  range: Period | undefined;
+  /** The text that the names of services must contain. */
+  find: string;
+}
+
+/** The stored regressions, the costliest first, and an analysis of the range shown on request. */
+export function RegressionList({ current, services, range, find }: Props) {
+  const stored = current.data?.regressions ?? [];
+  const fitting: Filter = (all) =>
+    all.filter(({ service }) => service.toLowerCase().includes(find.trim().toLowerCase()));
+  const open = stored.filter(({ state }) => state === 'open');
+  const closed = fitting(stored).filter(({ state }) => state !== 'open');
+  const [title, note] = describeCurrent(current, open.length);
+  const asked = analysis();
+  return (
+    <section class="card regressions" aria-label="Regressions" aria-busy={current.loading}>
+      <header class="regression-head">
+        <h2 class={open.length > 0 ? 'grew' : ''}>{title}</h2>
+        <span class="quiet fill">{note}</span>
+        {range && (
+          <Popover button="Look for regressions" align="end">
+            {(close) => (
+              <OptionList
+                label="Service to analyse in the time range shown"
+                options={[
+                  { value: '', title: 'All services', detail: 'in the time range shown' },
+                  ...services
+                    .filter(Boolean)
+                    .sort()
+                    .map((service) => ({ value: service, title: service })),
+                ]}
+                onPick={(service) => {
+                  close();
+                  void analyse(service, range);
+                }}
+              />
+            )}
+          </Popover>
+        )}
+      </header>
+      <Rows of={fitting(open)} />
+      {closed.length > 0 && (
+        <details>
+          <summary class="regression-note">{closed.length} accepted or resolved</summary>
+          <Rows of={closed} />
+        </details>
+      )}
+      {asked && <AnalysisResult of={asked} fitting={fitting} />}
+    </section>
+  );
+}
