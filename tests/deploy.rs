@@ -8,6 +8,7 @@ mod chart_upgrade;
 mod compose;
 mod credentials;
 mod dashboards;
+mod findings;
 mod installed;
 mod metrics;
 mod monitored;

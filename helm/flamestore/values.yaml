@@ -253,7 +253,7 @@ serviceMonitor:
 prometheusRule:
   enabled: false
   labels: {}
-  # URL of the web UI, for the links in alerts.
+  # URL of the web UI, for the links in alerts and dashboards.
   url: http://localhost:4040
 
 # ConfigMaps for the dashboard sidecar of Grafana.

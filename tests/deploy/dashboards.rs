@@ -29,12 +29,13 @@ pub(super) fn targets(panel: &Value) -> &Vec<Value> {
 }
 
 #[test]
-fn the_operations_dashboard_uses_only_existing_metrics() {
+fn dashboards_and_rules_use_only_existing_metrics() {
     let reference = super::metrics::reference();
     let known: BTreeSet<&str> =
         reference.lines().filter_map(|l| l.strip_prefix("| `")?.split_once('`')).map(|p| p.0).collect();
     let rules = |name: &str| fs::read_to_string(checkout(&format!("deploy/prometheus/rules/{name}.yaml"))).unwrap();
-    let texts = [dashboard("operations").to_string(), rules("services"), rules("health")];
+    let dashboards = ["operations", "profiling"].map(|name| dashboard(name).to_string());
+    let texts = [dashboards.concat(), rules("services"), rules("health"), rules("regressions")];
     let is_name = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == ':';
     let mut asked = BTreeSet::new();
     for word in texts.iter().flat_map(|text| text.split(|c| !is_name(c))) {
@@ -115,6 +116,10 @@ fn all_panels_of_the_profiling_dashboard_have_data() {
     }
     let (mut totals, mut series) = (Vec::new(), Vec::new());
     for (title, panel) in panels(&dashboard) {
+        // `findings` tests the panel that reads from Prometheus.
+        if panel["datasource"]["type"] == "prometheus" {
+            continue;
+        }
         let earlier = if panel["timeShift"].is_null() { 0 } else { DAY };
         assert!(earlier == 0 || variables.fill(&panel["timeShift"]) == "1d");
         for target in targets(panel) {

@@ -110,6 +110,6 @@ metadata:
   {{- end }}
 data:
   {{ base $path }}: |
-    {{- $.Files.Get $path | fromJson | toRawJson | nindent 4 }}
+    {{- $.Files.Get $path | replace "http://localhost:4040" $.Values.prometheusRule.url | fromJson | toRawJson | nindent 4 }}
 {{- end }}
 {{- end }}

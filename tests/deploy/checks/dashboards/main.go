@@ -13,6 +13,7 @@ import (
 	"github.com/grafana/grafana-foundation-sdk/go/grafanapyroscope"
 	"github.com/grafana/grafana-foundation-sdk/go/prometheus"
 	"github.com/grafana/grafana-foundation-sdk/go/stat"
+	"github.com/grafana/grafana-foundation-sdk/go/table"
 	"github.com/grafana/grafana-foundation-sdk/go/timeseries"
 )
 
@@ -45,6 +46,7 @@ func check(path string) (int, error) {
 func main() {
 	types := cog.NewRuntime()
 	types.RegisterPanelcfgVariant(stat.VariantConfig())
+	types.RegisterPanelcfgVariant(table.VariantConfig())
 	types.RegisterPanelcfgVariant(timeseries.VariantConfig())
 	types.RegisterDataqueryVariant(prometheus.VariantConfig())
 	pyroscope := grafanapyroscope.VariantConfig()

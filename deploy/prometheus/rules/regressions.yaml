@@ -1,0 +1,43 @@
+# Alerts for the regressions that Flamestore finds, and for failures that would hide them. Replace http://localhost:4040 with the URL of
+# your web UI.
+groups:
+  - name: flamestore-findings
+    interval: 1m
+    rules:
+      # With regressions.alertmanager_urls, Flamestore sends an alert with the same name and labels.
+      - alert: ProfileRegression
+        # A tenant has no metrics from a restart to its next evaluation. The second part keeps its alerts firing during that time.
+        expr: |
+          max by (tenant, service_name, profile_type, function, version) (flamestore_regression_share_increase)
+          or (
+            max by (tenant, service_name, profile_type, function, version) (last_over_time(flamestore_regression_share_increase[30m]))
+            and on (tenant, service_name, profile_type, function, version) ALERTS{alertname="ProfileRegression"}
+            unless on (tenant) flamestore_regressions_open
+          )
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.service_name }}{{ with $labels.version }} {{ . }}{{ end }}: {{ $labels.function }} has grown"
+          description: "The function takes a further {{ $value | humanizePercentage }} of the service's {{ $labels.profile_type }}."
+          link: 'http://localhost:4040/regression?service={{ $labels.service_name | urlquery }}&type={{ $labels.profile_type | urlquery }}&function={{ $labels.function | urlquery }}{{ with $labels.version }}&version={{ . | urlquery }}{{ end }}&tenant={{ $labels.tenant | urlquery }}'
+          runbook: docs/operations/runbook.md#profileregression
+      - alert: FlamestoreEvaluationFailing
+        expr: sum by (task) (increase(flamestore_tenant_job_runs_total{result="failure"}[15m])) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The task {{ $labels.task }} has been failing for 30 minutes"
+          description: "At least one tenant is not evaluated. The log of the query-frontend names it."
+          runbook: docs/operations/runbook.md#flamestoreevaluationfailing
+      - alert: FlamestoreAlertsNotDelivered
+        expr: |
+          sum(increase(flamestore_alertmanager_requests_total{result="failure"}[15m])) > 0
+          unless sum(increase(flamestore_alertmanager_requests_total{result="success"}[15m])) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "No Alertmanager accepts the alerts of Flamestore"
+          description: "Regressions are found and stored, but all requests to regressions.alertmanager_urls fail."
+          runbook: docs/operations/runbook.md#flamestorealertsnotdelivered
