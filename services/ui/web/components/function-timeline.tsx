@@ -52,7 +52,7 @@ export function FunctionTimeline(props: Props) {
   return (
     <section class="card" aria-label="Function over time">
       <header class="card-head">
-        <h2>The function over time{group && `, by ${group}`}</h2>
+        <h2>Function {group ? `by ${group}` : 'over time'}</h2>
         <span class="fill" />
         <Segments
           label="Chart"

@@ -16,7 +16,7 @@ export function formatAffected({ instances: { affected, total } }: Regression): 
 
 export function describeCause({ kind, version, previousVersion, growthPerHour, unit }: Regression): string {
   if (kind === 'deploy') return previousVersion ? `${previousVersion} → ${version}` : version;
-  return kind === 'growth' ? `grows by ${formatValue(growthPerHour, unit)} an hour per instance` : 'without a deploy';
+  return kind === 'growth' ? `grows by ${formatValue(growthPerHour, unit)}/h per instance` : 'without a deploy';
 }
 
 /** `period` is the range of the analysis that found it. */
