@@ -12,6 +12,7 @@ mod credentials;
 mod delete;
 mod diff;
 mod exits;
+mod exports;
 mod fake;
 mod fleet;
 mod generated;
@@ -19,6 +20,7 @@ mod push;
 mod quantities;
 mod query;
 mod regressions;
+mod rollouts;
 
 /// The exit code and the output of `flamectl`.
 #[derive(Debug)]

@@ -83,8 +83,8 @@ paths:
         - { $ref: "#/components/parameters/format" }
       responses:
         "200":
-          description: The flame graph as JSON or as a page, a call graph in DOT, collapsed stacks, or a gzipped pprof.
-          content: { application/json: { schema: { $ref: "#/components/schemas/Rendered" } }, text/html: {}, text/plain: {}, application/octet-stream: {} }
+          description: The flame graph as JSON or as a page, a call graph in DOT, collapsed stacks, a gzipped pprof, or all samples as an Arrow stream.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Rendered" } }, text/html: {}, text/plain: {}, application/octet-stream: {}, application/vnd.apache.arrow.stream: {} }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/compare:
     post:
@@ -105,6 +105,98 @@ paths:
           description: Both sides, the change of the cost of an instance, and the ranked functions.
           content: { application/json: {} }
         default: { $ref: "#/components/responses/Error" }
+  /mcp:
+    post:
+      operationId: mcp
+      tags: [query]
+      summary: Call the tools for coding agents, in the Model Context Protocol
+      description: "[agents.md](../operations/agents.md) lists the tools."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: { jsonrpc: "2.0", id: 1, method: tools/list }
+      responses:
+        "200":
+          description: The JSON-RPC response.
+          content: { application/json: {} }
+        "202":
+          description: A notification was accepted.
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/regressions:
+    get:
+      operationId: regressions
+      tags: [query]
+      summary: List the functions that got slower in a time range
+      description: "[regressions.md](../operations/regressions.md#api) describes the fields."
+      parameters:
+        - { $ref: "#/components/parameters/services" }
+        - { $ref: "#/components/parameters/from" }
+        - { $ref: "#/components/parameters/until" }
+      responses:
+        "200":
+          description: The regressions by cost, the examined services, and their deploys.
+          content: { application/json: { schema: { $ref: "#/components/schemas/RegressionReport" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/regressions/current:
+    get:
+      operationId: currentRegressions
+      tags: [query]
+      summary: List the findings of the continuous evaluation
+      responses:
+        "200":
+          description: Open, accepted and resolved findings, each by cost.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  enabled: { type: boolean }
+                  evaluatedAtMs: { type: [integer, "null"] }
+                  regressions: { type: array, items: { $ref: "#/components/schemas/Regression" } }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/regressions/accept:
+    post:
+      operationId: acceptRegressions
+      tags: [settings]
+      summary: Accept findings as the new normal
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              description: Selects the findings with all given values. It needs `id` or `service`.
+              properties:
+                id: { type: string }
+                service: { type: string }
+                profileType: { type: string }
+                function: { type: string }
+                undo: { type: boolean, description: Opens accepted findings again. }
+            example: { service: checkout, function: xml.Encode }
+      responses:
+        "200":
+          description: The selected findings.
+          content: { application/json: { schema: { type: object, properties: { regressions: { type: array, items: { $ref: "#/components/schemas/Regression" } } } } } }
+        "404": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/deploys:
+    get:
+      operationId: deploys
+      tags: [query]
+      summary: List the starts of versions in a time range
+      parameters:
+        - { $ref: "#/components/parameters/services" }
+        - { $ref: "#/components/parameters/from" }
+        - { $ref: "#/components/parameters/until" }
+      responses:
+        "200":
+          description: The deploys and rollbacks, by time.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties: { deploys: { type: array, items: { $ref: "#/components/schemas/Deploy" } }, partial: { type: boolean } }
+        default: { $ref: "#/components/responses/Error" }
   /pyroscope/render:
     x-aliases: [/render]
     get:
@@ -122,8 +214,8 @@ paths:
         - { name: aggregation, in: query, schema: { enum: [sum, avg], default: sum }, description: "Aggregation within a step." }
       responses:
         "200":
-          description: The flame graph as JSON or as a page, a call graph in DOT, collapsed stacks, or a gzipped pprof.
-          content: { application/json: { schema: { $ref: "#/components/schemas/Rendered" } }, text/html: {}, text/plain: {}, application/octet-stream: {} }
+          description: The flame graph as JSON or as a page, a call graph in DOT, collapsed stacks, a gzipped pprof, or all samples as an Arrow stream.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Rendered" } }, text/html: {}, text/plain: {}, application/octet-stream: {}, application/vnd.apache.arrow.stream: {} }
         default: { $ref: "#/components/responses/Error" }
   /pyroscope/render-diff:
     x-aliases: [/render-diff]
@@ -467,7 +559,7 @@ paths:
         "404": { $ref: "#/components/responses/Error" }
         default: { $ref: "#/components/responses/Error" }
   /:
-    x-aliases: [/explore, /compare, /diff, /label-explorer, /adhoc, /status, /bench, /comparison, /comparison-diff, /tag-explorer]
+    x-aliases: [/explore, /compare, /diff, /regression, /label-explorer, /adhoc, /status, /bench, /comparison, /comparison-diff, /tag-explorer]
     get:
       operationId: ui
       tags: [ui]
@@ -863,7 +955,7 @@ paths:
     post:
       operationId: RecordingRulesService_UpsertRecordingRule
       tags: [settings]
-      summary: Create or update a recording rule; rules are not evaluated
+      summary: Create or update a recording rule
       requestBody:
         required: true
         content:
@@ -1056,12 +1148,13 @@ components:
     certificate: { type: mutualTLS }
     session: { type: apiKey, in: cookie, name: flamestore_session }
   parameters:
+    services: { name: query, in: query, description: "A selector, with or without a profile type. The default is all services.", schema: { type: string } }
     query: { name: query, in: query, required: true, schema: { type: string }, example: checkout, description: "Query text; see api-extensions.md." }
     selector: { name: query, in: query, schema: { type: string }, example: checkout, description: "Restricts the series; the default is all." }
     from: { name: from, in: query, schema: { type: string }, example: now-1h, description: "Unix time, RFC 3339 or a relative time. The default is an hour before until." }
     until: { name: until, in: query, schema: { type: string, default: now }, example: now, description: "Unix time, RFC 3339 or a relative time." }
     maxNodes: { name: max-nodes, in: query, schema: { type: integer }, example: 1024, description: "Smaller nodes are merged into other." }
-    format: { name: format, in: query, schema: { enum: [json, dot, pprof, collapsed, html], default: json }, example: json, description: "Format of the response." }
+    format: { name: format, in: query, schema: { enum: [json, dot, pprof, collapsed, html, arrow], default: json }, example: json, description: "Format of the response." }
     id: { name: id, in: path, required: true, schema: { type: string }, example: 01KAJ939G0V1D0K20BV89T4VFT, description: "An id from the corresponding list." }
     idempotencyKey: { name: Idempotency-Key, in: header, schema: { type: string }, description: "Any text. A retry with the same key and content is stored once; see durability.md." }
   headers:
@@ -1105,6 +1198,67 @@ components:
         code: { type: string }
         message: { type: string }
         details: { type: array, items: { type: object } }
+    RegressionReport:
+      type: object
+      properties:
+        fromMs: { type: integer }
+        untilMs: { type: integer }
+        regressions: { type: array, items: { $ref: "#/components/schemas/Regression" } }
+        services:
+          type: array
+          items:
+            type: object
+            properties:
+              service: { type: string }
+              profileType: { type: string }
+              status: { type: string, enum: [examined, insufficient, partial, skipped] }
+              reason: { type: string }
+        deploys: { type: array, items: { $ref: "#/components/schemas/Deploy" } }
+        partial: { type: boolean }
+    Regression:
+      type: object
+      properties:
+        id: { type: string }
+        kind: { type: string, enum: [deploy, change, growth] }
+        service: { type: string }
+        profileType: { type: string }
+        function: { type: string }
+        version: { type: string, description: Only if a deploy brought the regression. }
+        previousVersion: { type: string }
+        versionLabel: { type: string }
+        sinceMs: { type: integer }
+        endedMs: { type: integer }
+        state: { type: string, enum: [open, resolved, accepted] }
+        before: { $ref: "#/components/schemas/Share" }
+        after: { $ref: "#/components/schemas/Share" }
+        cost: { type: number }
+        costUnit: { type: string }
+        growthPerHour: { type: number }
+        instances: { type: object, properties: { affected: { type: integer }, total: { type: integer } } }
+        summary: { type: string }
+        baseline: { $ref: "#/components/schemas/QueryWindow" }
+        comparison: { $ref: "#/components/schemas/QueryWindow" }
+        link: { type: string }
+        openedAtMs: { type: integer, description: This and the following fields are only in findings of the continuous evaluation. }
+        confirmedAtMs: { type: integer }
+        resolvedAtMs: { type: integer }
+        acceptedAtMs: { type: integer }
+        acceptedBy: { type: string }
+    Share:
+      type: object
+      properties: { share: { type: number }, error: { type: number } }
+    QueryWindow:
+      type: object
+      properties: { query: { type: string }, fromMs: { type: integer }, untilMs: { type: integer } }
+    Deploy:
+      type: object
+      properties:
+        service: { type: string }
+        version: { type: string }
+        previousVersion: { type: string }
+        versionLabel: { type: string }
+        timeMs: { type: integer }
+        lastMs: { type: integer }
     Rendered:
       type: object
       properties:

@@ -37,11 +37,13 @@ fn goldens() -> Vec<Golden> {
 }
 
 /// Limits that do not change a response, with the reason or the test for them.
-const WITHOUT_ANSWER: [(&str, &str); 5] = [
+const WITHOUT_ANSWER: [(&str, &str); 7] = [
+    ("version_labels", "regressions.rs: findings name the version"),
     ("compactor_partial_block_deletion_delay", "retention.rs: incomplete uploads are deleted at this age"),
     ("deduplicate_pushes", "cluster/retries.rs: retries count again"),
     ("fail_partial_queries", "cluster/partial.rs: needs an absent ingester"),
     ("max_query_parallelism", "has no effect yet, see the configuration reference"),
+    ("max_recording_rule_series", "recording.rs: windows with more series are not written"),
     ("split_queries_by_interval", "cluster/roles.rs: results do not change"),
 ];
 

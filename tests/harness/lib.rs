@@ -1,17 +1,20 @@
 //! Shared code for tests of the real binary: server processes, clients and object stores.
 
+pub mod alertmanager;
 pub mod certificates;
 pub mod cgroup;
 pub mod client;
 mod files;
 pub mod golden;
 pub mod gzip;
+pub mod history;
 pub mod load;
 pub mod member;
 pub mod ports;
 pub mod prometheus;
 pub mod protobuf;
 pub mod raw;
+pub mod remote_write;
 pub mod rpc;
 pub mod run;
 pub mod secured;

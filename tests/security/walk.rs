@@ -24,7 +24,7 @@ fn expected(port: &str, method: &str, path: &str) -> &'static str {
     match (method, path.strip_prefix("/pyroscope").unwrap_or(path)) {
         (_, "/ready" | "/api/v1/session" | "/" | "/ui" | "/icon.svg" | "/assets/{name}") => "none",
         ("GET", "/explore" | "/compare" | "/diff" | "/label-explorer" | "/adhoc" | "/status" | "/bench") => "none",
-        ("GET", "/comparison" | "/comparison-diff" | "/tag-explorer") => "none",
+        ("GET", "/regression" | "/comparison" | "/comparison-diff" | "/tag-explorer") => "none",
         _ if is_below(&["/grpc.health."]) => "none",
         ("GET", "/version" | "/api/v1/status/buildinfo") => "any",
         _ if is_below(&["/version.v1.", "/capabilities.v1.", "/grpc.reflection."]) => "any",
@@ -37,12 +37,15 @@ fn expected(port: &str, method: &str, path: &str) -> &'static str {
         },
         _ if is_below(&["/querier.v1.", "/vcs.v1."]) => "reader",
         ("GET", "/render" | "/render-diff" | "/labels" | "/label-values" | "/api/v1/query") => "reader",
+        ("GET", "/api/v1/regressions" | "/api/v1/deploys") => "reader",
         ("GET", "/api/v1/blocks" | "/api/v1/retention/plan" | "/api/v1/tenant_limits") => "reader",
         ("GET", "/api/v1/delete" | "/api/v1/delete/{id}") | ("POST", "/api/v1/compare") => "reader",
         _ if is_below(&["/settings.v1.", "/adhocprofiles.v1."]) => {
             if ["Get", "List", "Diff"].iter().any(|verb| name.starts_with(verb)) { "reader" } else { "editor" }
         }
-        ("DELETE", "/api/v1/adhoc/{id}") => "editor",
+        ("POST", "/mcp") => "reader",
+        ("GET", "/api/v1/regressions/current") => "reader",
+        ("DELETE", "/api/v1/adhoc/{id}") | ("POST", "/api/v1/regressions/accept") => "editor",
         ("POST", "/api/v1/delete" | "/api/v1/blocks/{id}/release") => "manager",
         _ if is_below(&["/metrics", "/debug/pprof/"]) && port == "admin" => "none",
         _ if is_below(&["/metrics", "/debug/pprof/"]) => "monitor",

@@ -8,6 +8,7 @@ use flamestore_limits::Limits;
 
 use crate::endpoint::Endpoint;
 use crate::read::Read;
+use crate::recording::{self, RecordingSection};
 use crate::security::{self, AdminServerSection, AuthSection, ClusterSection, TlsSection};
 use crate::target::Targets;
 use crate::values::ConfigValues;
@@ -19,11 +20,14 @@ pub struct Config {
     pub multitenancy_enabled: bool,
     /// Whether users may store recording rules.
     pub recording_rules_enabled: bool,
+    pub recording: RecordingSection,
     pub shutdown_delay: Duration,
     /// 0 = the memory of the container or the machine.
     pub memory_limit: u64,
     /// Path of the UI behind a proxy, without a slash at its end.
     pub base_url: String,
+    /// URL at which people open the UI, without a slash at its end. Empty if it is not known.
+    pub external_url: String,
     pub server: ServerSection,
     pub admin_server: AdminServerSection,
     pub auth: AuthSection,
@@ -38,6 +42,7 @@ pub struct Config {
     pub distributor: DistributorSection,
     pub ingester: IngesterSection,
     pub querier: QuerierSection,
+    pub regressions: RegressionsSection,
     pub limits: Limits,
     pub runtime_config: RuntimeConfigSection,
     pub self_profiling: SelfProfilingSection,
@@ -45,6 +50,16 @@ pub struct Config {
     pub notes: Vec<String>,
     /// The values by path, for the configuration pages.
     pub values: ConfigValues,
+}
+
+/// The continuous search for regressions.
+#[derive(Debug, Clone)]
+pub struct RegressionsSection {
+    pub enabled: bool,
+    pub evaluation_interval: Duration,
+    /// The URLs may have passwords.
+    pub alertmanager_urls: Vec<Secret>,
+    pub alertmanager_credentials_file: Option<PathBuf>,
 }
 
 /// Listeners and log.
@@ -370,6 +385,11 @@ impl Config {
         if (1..MIN_DISK_CACHE_BYTES).contains(&disk_cache_bytes) {
             problems.push(format!("querier.disk_cache_bytes: must be 0 or at least {MIN_DISK_CACHE_BYTES}"));
         }
+        let external_url = read.text("api.external-url").trim().trim_end_matches('/').to_owned();
+        let is_url = ["http://", "https://"].iter().any(|scheme| external_url.starts_with(scheme));
+        if !external_url.is_empty() && (!is_url || external_url.contains(['?', '#', ' '])) {
+            problems.push("api.external-url: must start with http:// or https://, and have no query".to_owned());
+        }
         let wal_dir = match read.text("ingester.wal_dir") {
             none if none.is_empty() => data_path.join("wal"),
             dir => PathBuf::from(dir),
@@ -377,10 +397,12 @@ impl Config {
         let config = Config {
             target,
             recording_rules_enabled: read.bool("tenant_settings.recording_rules.enabled"),
+            recording: recording::section(&read, &mut problems),
             multitenancy_enabled: read.bool("multitenancy_enabled"),
             shutdown_delay: read.duration("shutdown_delay"),
             memory_limit: read.int("memory_limit"),
             base_url: read.text("api.base-url").trim_end_matches('/').to_owned(),
+            external_url,
             server: ServerSection {
                 http_listen_address: read.text("server.http_listen_address"),
                 http_listen_port: read.port("server.http_listen_port"),
@@ -545,6 +567,12 @@ impl Config {
                     bytes => bytes,
                 },
             },
+            regressions: RegressionsSection {
+                enabled: read.bool("regressions.enabled"),
+                evaluation_interval: read.duration("regressions.evaluation_interval"),
+                alertmanager_urls: read.list("regressions.alertmanager_urls").into_iter().map(Secret).collect(),
+                alertmanager_credentials_file: read.file("regressions.alertmanager_credentials_file"),
+            },
             runtime_config: RuntimeConfigSection {
                 files: read.list("runtime_config.file").iter().map(PathBuf::from).collect(),
                 period: read.duration("runtime_config.period"),
@@ -558,6 +586,9 @@ impl Config {
             notes,
             values: values.clone(),
         };
+        if !(Duration::from_secs(1)..=Duration::from_secs(3600)).contains(&config.regressions.evaluation_interval) {
+            problems.push("regressions.evaluation_interval: must be between 1s and 1h".into());
+        }
         problems.extend(config.missing());
         if problems.is_empty() && !config.is_standalone() {
             problems.extend(config.tls.between_members());

@@ -90,6 +90,22 @@ impl LimitValue for String {
     }
 }
 
+/// Names, as a list or as one text with commas.
+impl LimitValue for Vec<String> {
+    const KIND: LimitKind = LimitKind::Text;
+    fn read(value: &Value) -> Result<Self, String> {
+        let texts = match value {
+            Value::Array(items) => items.iter().map(String::read).collect::<Result<Vec<_>, _>>()?,
+            other => vec![String::read(other)?],
+        };
+        let names = texts.iter().flat_map(|text| text.split(',')).map(str::trim);
+        Ok(names.filter(|name| !name.is_empty()).map(str::to_owned).collect())
+    }
+    fn show(&self) -> Value {
+        Value::String(self.join(","))
+    }
+}
+
 impl LimitValue for HumanDuration {
     const KIND: LimitKind = LimitKind::Duration;
     fn read(value: &Value) -> Result<Self, String> {

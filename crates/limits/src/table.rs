@@ -117,6 +117,19 @@ macro_rules! limits {
 const V2: Effect = Effect::None("there is only one storage layout and one write path");
 const SHARDS: Effect = Effect::None("placement follows the observed load, not a fixed number of shards");
 const ENFORCED: Effect = Effect::Enforced;
+const VERSION_LABELS: [&str; 11] = [
+    "version",
+    "service_version",
+    "service.version",
+    "app_version",
+    "app_kubernetes_io_version",
+    "app.kubernetes.io/version",
+    "release_version",
+    "service_git_ref",
+    "git_sha",
+    "git_commit",
+    "commit",
+];
 
 limits! {
     /// Ingestion rate limit of a tenant, in MiB of uncompressed pprof and label text per second.
@@ -138,6 +151,9 @@ limits! {
     deduplicate_pushes: bool = true, Some("distributor.deduplicate-pushes"), ENFORCED;
     /// Fails queries with 503 instead of returning partial results, which Grafana does not mark.
     fail_partial_queries: bool = false, Some("querier.fail-partial-queries"), ENFORCED;
+    /// Labels that name the version of a service, separated by commas. The search for regressions uses the first one
+    /// that changes.
+    version_labels: Vec<String> = VERSION_LABELS.map(str::to_owned).into(), Some("regressions.version-labels"), ENFORCED;
     /// Maximum series of one push processed concurrently.
     push_max_concurrency: u64 = 256, Some("distributor.push.max-concurrency"),
         Effect::None("the series of a push are decoded one after another and written in one batch");
@@ -284,6 +300,8 @@ limits! {
     max_recording_rules: u64 = 25, Some("recording-rules.max-rules-per-tenant"), ENFORCED;
     /// Maximum size of a recording rule created through the API, in bytes of JSON; 0 = unlimited.
     max_recording_rule_size_bytes: u64 = 65_536, Some("recording-rules.max-rule-size-bytes"), ENFORCED;
+    /// Maximum series of a recording rule in one window. A window with more is not written. 0 = unlimited.
+    max_recording_rule_series: u64 = 10_000, Some("recording-rules.max-series-per-rule"), ENFORCED;
     /// Maximum settings of user interfaces; 0 = unlimited.
     max_settings: u64 = 1000, Some("tenant-settings.max-settings"), ENFORCED;
     /// Maximum size of a setting, in bytes of its name and value; 0 = unlimited.

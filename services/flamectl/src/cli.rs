@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::{Args, ColorChoice, Parser, Subcommand};
 
-use crate::{blocks, completions, delete, diff, labels, man, push, query, series, times, token, types, watch};
+use crate::{blocks, completions, delete, diff, labels, man, pgo, push, query, regressions, series, times, token, types, watch};
 
 /// Push, query and compare profiles.
 ///
@@ -79,6 +79,8 @@ pub(crate) enum Command {
     Push(push::Push),
     Query(query::Query),
     Diff(diff::Diff),
+    Regressions(regressions::Regressions),
+    Pgo(pgo::Pgo),
     Series(series::Series),
     Labels(labels::Labels),
     Types(types::Types),
@@ -86,6 +88,11 @@ pub(crate) enum Command {
     Blocks(blocks::Blocks),
     Delete(delete::Delete),
     Token(token::Token),
+    /// Serve the tools for coding agents on standard input and output.
+    ///
+    /// Relays the Model Context Protocol to /mcp of the server, with the URL, tenant, credentials and certificates of
+    /// the global options. An agent starts this command itself.
+    Mcp,
     /// Check whether the server is ready.
     ///
     /// Prints `ready` and exits with 0. If the server is not ready, prints the reason and exits with 5.

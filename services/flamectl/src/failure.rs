@@ -17,20 +17,22 @@ pub(crate) enum Exit {
     Nothing = 7,
     Damaged = 8,
     Partial = 9,
+    TooLittleData = 10,
 }
 
 /// All exit codes and their meanings, for the help, the man page and the reference.
 pub(crate) const EXITS: &[(Exit, &str)] = &[
     (Exit::Done, "success"),
-    (Exit::Tripped, "diff: a --fail-if condition is true"),
+    (Exit::Tripped, "diff: a --fail-if condition is true; regressions --fail: there is a regression"),
     (Exit::Usage, "invalid arguments"),
     (Exit::Refused, "the server or the bucket rejected the request (HTTP 4xx, 501): change it before you try again"),
     (Exit::Unreachable, "the server or the bucket is unreachable or did not respond in time"),
     (Exit::ServerFailed, "the server failed or is not ready (HTTP 5xx): try again"),
     (Exit::File, "a local file cannot be read or written"),
-    (Exit::Nothing, "query, diff, blocks: nothing matches; push: a file has no profiles"),
+    (Exit::Nothing, "query, diff, pgo, blocks: nothing matches; push: a file has no profiles"),
     (Exit::Damaged, "blocks: the bucket has damaged objects"),
     (Exit::Partial, "the server could not read all data: the result is incomplete, and --fail-if is not evaluated"),
+    (Exit::TooLittleData, "regressions --fail: there is too little data to tell"),
 ];
 
 impl From<Exit> for ExitCode {

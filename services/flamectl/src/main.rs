@@ -13,15 +13,18 @@ mod diff;
 mod failure;
 mod labels;
 mod man;
+mod mcp;
 mod merged;
 mod output;
 mod paint;
+mod pgo;
 mod profile_type;
 mod progress;
 mod push;
 mod quantity;
 mod query;
 mod reference;
+mod regressions;
 mod selector;
 mod series;
 mod shown;
@@ -29,7 +32,6 @@ mod status;
 mod times;
 mod token;
 mod types;
-mod units;
 mod watch;
 
 #[cfg(test)]
@@ -63,7 +65,9 @@ fn run(cli: Cli) -> Result<Exit, Failure> {
     match &cli.command {
         Command::Push(args) => push::run(&client()?, args),
         Command::Query(args) => read(&client()?, |client| query::run(client, args, color)),
+        Command::Pgo(args) => read(&client()?, |client| pgo::run(client, args)),
         Command::Diff(args) => read(&client()?, |client| diff::run(client, args, color)),
+        Command::Regressions(args) => regressions::run(&client()?, args, color),
         Command::Series(args) => read(&client()?, |client| series::run(client, args)),
         Command::Labels(args) => read(&client()?, |client| labels::run(client, args)),
         Command::Types(args) => read(&client()?, |client| types::run(client, args)),
@@ -71,6 +75,7 @@ fn run(cli: Cli) -> Result<Exit, Failure> {
         Command::Delete(args) => delete::run(&client()?, args),
         Command::Blocks(args) => blocks::run(&cli.connection, args),
         Command::Token(args) => token::run(cli.connection.tenant.as_deref(), args),
+        Command::Mcp => mcp::run(&cli.connection),
         Command::Ready => status::ready(&cli.connection),
         Command::Version => status::version(&client()?),
         Command::Completions(args) => completions::run(args),

@@ -1,5 +1,7 @@
 //! Runs a query for each tenant of a caller and merges the answers.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use flamestore_api::{Answer, Query, QueryResult};
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, FaultId, Matcher, TenantId};
@@ -18,14 +20,16 @@ const STRIPPED: &str = "true";
 /// A caller that has passed the queue. It should live until its results are converted, which can need much memory.
 pub(crate) struct Admitted<'a> {
     frontend: &'a Frontend,
-    caller: &'a Caller,
+    pub(crate) caller: &'a Caller,
+    is_partial: AtomicBool,
     _permit: QueryPermit,
 }
 
 impl Frontend {
     /// Waits in the queue once for several reads.
     pub(crate) async fn admit<'a>(&'a self, caller: &'a Caller) -> Result<Admitted<'a>, Fault> {
-        Ok(Admitted { frontend: self, caller, _permit: self.context.queue.acquire(&caller.tenants).await? })
+        let _permit = self.context.queue.acquire(&caller.tenants).await?;
+        Ok(Admitted { frontend: self, caller, is_partial: AtomicBool::new(false), _permit })
     }
 
     pub(crate) async fn read(&self, caller: &Caller, query: Query) -> Result<Answer<QueryResult>, Fault> {
@@ -61,6 +65,11 @@ impl Frontend {
 }
 
 impl Admitted<'_> {
+    /// Whether any of its reads was partial.
+    pub(crate) fn is_partial(&self) -> bool {
+        self.is_partial.load(Ordering::Relaxed)
+    }
+
     /// An error for one tenant fails the whole query, because an incomplete result would look exact.
     pub(crate) async fn read(&self, query: Query) -> Result<Answer<QueryResult>, Fault> {
         self.read_tenants(&self.caller.tenants, query).await
@@ -80,6 +89,7 @@ impl Admitted<'_> {
         while let Some(answer) = answers.try_next().await? {
             merger.add(merged.add(answer))?;
         }
+        self.is_partial.fetch_or(merged.partial, Ordering::Relaxed);
         caller.report.add(merged.reads, merged.partial, &merged.missing);
         Ok(merged.map(|()| merger.finish()))
     }

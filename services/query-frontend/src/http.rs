@@ -34,14 +34,14 @@ pub fn routes(frontend: Arc<Frontend>) -> HttpRoutes {
 const WITHOUT_EFFECT: [&str; 2] = ["refreshToken", "_"];
 
 /// The parameters of a query string, by [`parameter::spelling`]. If a parameter is repeated, the first value is used.
-struct Parameters(HashMap<String, String>);
+pub(crate) struct Parameters(HashMap<String, String>);
 
 impl Parameters {
     /// Reads the parameters of an endpoint.
     ///
     /// Errors: `Invalid` for a parameter that the endpoint does not have. If it were ignored, the response would be that
     /// to another request.
-    fn read(query: Option<String>, known: &[&str]) -> Result<Self, Fault> {
+    pub(crate) fn read(query: Option<String>, known: &[&str]) -> Result<Self, Fault> {
         let is_known = |word: &str| known.iter().any(|known| parameter::spelling(known) == word);
         let mut all = HashMap::new();
         for (name, value) in form_urlencoded::parse(query.unwrap_or_default().as_bytes()) {
@@ -54,7 +54,7 @@ impl Parameters {
         Ok(Parameters(all))
     }
 
-    fn get(&self, name: &str) -> Option<&str> {
+    pub(crate) fn get(&self, name: &str) -> Option<&str> {
         self.0.get(&parameter::spelling(name)).map(String::as_str).filter(|v| !v.is_empty())
     }
 
@@ -77,7 +77,7 @@ impl Parameters {
     }
 
     /// Returns the time range. The default is the last hour.
-    fn range_ms(&self, from: &str, until: &str, now_ms: i64) -> Result<(i64, i64), Fault> {
+    pub(crate) fn range_ms(&self, from: &str, until: &str, now_ms: i64) -> Result<(i64, i64), Fault> {
         let until_ms = self.time_ms(until, now_ms)?.unwrap_or(now_ms);
         let from_ms = self.time_ms(from, now_ms)?.unwrap_or_else(|| until_ms.saturating_sub(LOOKBACK_MS));
         Ok((from_ms, until_ms))
@@ -104,7 +104,7 @@ impl Parameters {
 }
 
 /// Extracts the caller that the RPC layer attached to the request.
-struct FromCaller(Caller);
+pub(crate) struct FromCaller(pub(crate) Caller);
 
 impl<S: Sync> axum::extract::FromRequestParts<S> for FromCaller {
     type Rejection = Response;
@@ -233,12 +233,12 @@ fn select(frontend: &Frontend, caller: &Caller, parameters: &Parameters) -> Resu
     Ok(range.map(|range| Select { selector, ..Select::everything(range) }))
 }
 
-fn json<T: serde::Serialize>(value: &T) -> Result<Response, Fault> {
+pub(crate) fn json<T: serde::Serialize>(value: &T) -> Result<Response, Fault> {
     let mut body = serde_json::to_vec(value).map_err(|e| Fault::internal("cannot encode the response").caused_by(e))?;
     body.push(b'\n');
     Ok(([(CONTENT_TYPE, "application/json")], Body::from(body)).into_response())
 }
 
-fn refused(fault: Fault) -> Response {
+pub(crate) fn refused(fault: Fault) -> Response {
     plain_response(fault).into_response()
 }

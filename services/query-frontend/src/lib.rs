@@ -5,6 +5,8 @@
 
 mod fan_out;
 pub mod frontend;
+mod outbound;
+mod periodic;
 mod pool;
 mod role;
 mod split;
@@ -18,7 +20,9 @@ mod compare;
 pub mod diff;
 pub mod export;
 pub mod heatmap;
+mod instances;
 pub mod quantities;
+mod regressions;
 pub mod series;
 pub mod stacktraces;
 mod steps;
@@ -27,10 +31,12 @@ pub mod about;
 pub mod adhoc;
 pub mod grpc;
 pub mod http;
+mod mcp;
 pub mod render;
 pub mod rules;
 pub mod settings;
 pub mod text_query;
 pub mod vcs;
+mod watch;
 
 pub use role::ROLE;

@@ -53,28 +53,30 @@ impl Frontend {
         let QuantitiesRequest { wanted, start_ms, end_ms, options } = request;
         let readable = range::checked(start_ms, end_ms, &self.limits(caller), self.now_ms())?;
         // Steps and coverage refer to the requested range, also if the retention shortens it.
-        self.quantities_in(caller, &wanted, TimeRange::from_millis(start_ms, end_ms), readable, options).await
+        let asked = TimeRange::from_millis(start_ms, end_ms);
+        let last_ms = without_end(asked).to_nanos.saturating_sub(asked.from_nanos) / 1_000_000;
+        if let Some(step_ms) = options.step_ms.filter(|step_ms| last_ms / step_ms.max(&1) >= MAX_STEPS) {
+            let message = format!("step {step_ms} ms results in more than {MAX_STEPS} points: increase the step");
+            return Err(Fault::invalid(message));
+        }
+        // Other queries wait until this one needs no more memory.
+        let querier = self.admit(caller).await?;
+        self.quantities_in(&querier, &wanted, asked, readable, options).await
     }
 
-    async fn quantities_in(
+    /// Returns the quantities of `asked`, of which only `readable` is read. The caller limits the number of steps.
+    pub(crate) async fn quantities_in(
         &self,
-        caller: &Caller,
+        querier: &Admitted<'_>,
         wanted: &CheckedSelect,
         asked: TimeRange,
         readable: Option<TimeRange>,
         options: QuantityOptions,
     ) -> Result<Quantities, Fault> {
-        let asked = without_end(asked);
-        let last_ms = asked.to_nanos.saturating_sub(asked.from_nanos) / 1_000_000;
-        if let Some(step_ms) = options.step_ms.filter(|step_ms| last_ms / step_ms.max(&1) >= MAX_STEPS) {
-            let message = format!("step {step_ms} ms results in more than {MAX_STEPS} points: increase the step");
-            return Err(Fault::invalid(message));
-        }
-        let mut sum = QuantitySum::new(QuantityKind::of(&wanted.profile_type), asked, options, self.max_query_bytes());
-        // Other queries wait until this one needs no more memory.
-        let querier = self.admit(caller).await?;
+        let kind = QuantityKind::of(&wanted.profile_type);
+        let mut sum = QuantitySum::new(kind, without_end(asked), options, self.max_query_bytes());
         if let Some(range) = readable {
-            sum = integrate(&querier, caller, wanted, without_end(range), sum).await?;
+            sum = integrate(querier, querier.caller, wanted, without_end(range), sum).await?;
         }
         blocking(move || sum.finish()).await
     }
@@ -148,6 +150,6 @@ async fn integrate(
 }
 
 /// Excludes the end of a range. A range of one instant becomes its millisecond.
-fn without_end(range: TimeRange) -> TimeRange {
+pub(crate) fn without_end(range: TimeRange) -> TimeRange {
     TimeRange { to_nanos: range.to_nanos.saturating_sub(1).max(range.from_nanos.saturating_add(999_999)), ..range }
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use flamestore_admin::Admin;
 use flamestore_memory::MemoryUse;
 use flamestore_model::Fault;
@@ -16,22 +17,26 @@ use flamestore_proto::version::v1::version_server::VersionServer;
 use flamestore_ring::Role;
 use flamestore_rpc::{Access, served};
 use flamestore_server::{Component, Context, Endpoints, RoleSpec, debuginfo};
+use tokio_util::sync::CancellationToken;
 
 use crate::about::VersionRpc;
 use crate::adhoc::{self, AdHocRpc};
+use crate::export::ExportSlots;
 use crate::frontend::Frontend;
 use crate::grpc::QuerierRpc;
 use crate::pool::QuerierPool;
+use crate::rules::recorder::{Recorder, record};
 use crate::rules::{self, RulesRpc};
 use crate::settings::SettingsRpc;
 use crate::vcs::VcsRpc;
+use crate::watch::{self, Watch};
 
 pub const ROLE: RoleSpec = RoleSpec {
     role: Role::QueryFrontend,
     memory: &[MemoryUse::Queries],
     needs: Some(Role::Querier),
     member_id: None,
-    build: |context| Box::pin(async { Ok(Arc::new(FrontendRole { bucket: context.bucket()?, context }) as _) }),
+    build: |context| Box::pin(async { Ok(Arc::new(FrontendRole::new(context)?) as _) }),
 };
 
 const SETTINGS: &[(&str, Access)] = &[("Get", Access::Read), ("Set", Access::Edit), ("Delete", Access::Edit)];
@@ -47,15 +52,36 @@ const RULES: &[(&str, Access)] = &[
 struct FrontendRole {
     context: Arc<Context>,
     bucket: Bucket,
+    frontend: Arc<Frontend>,
+    watch: Arc<Watch>,
+    recorder: Option<Recorder>,
 }
 
+impl FrontendRole {
+    fn new(context: Arc<Context>) -> Result<Self, Fault> {
+        let frontend = Arc::new(Frontend {
+            context: context.clone(),
+            queriers: QuerierPool::new(context.clone()),
+            exports: ExportSlots::new(context.config.querier.max_concurrent),
+        });
+        let watch = Arc::new(Watch::new(frontend.clone())?);
+        let bucket = context.bucket()?;
+        let recorder = Recorder::new(&frontend, &bucket)?;
+        Ok(FrontendRole { bucket, context, frontend, watch, recorder })
+    }
+}
+
+#[async_trait]
 impl Component for FrontendRole {
     fn routes(&self, public: &mut Endpoints, _: &mut Endpoints) -> Result<(), Fault> {
         let (context, bucket, config) = (&self.context, self.bucket.clone(), &self.context.config);
         let (overrides, clock, rng) = (context.overrides.clone(), context.clock.clone(), context.rng.clone());
-        let frontend = Arc::new(Frontend { context: context.clone(), queriers: QuerierPool::new(context.clone()) });
+        let frontend = self.frontend.clone();
         public.add_http(crate::http::routes(frontend.clone()));
         public.add_http(crate::compare::routes(frontend.clone()));
+        public.add_http(crate::regressions::routes(frontend.clone()));
+        public.add_http(watch::routes(self.watch.clone()));
+        public.add_http(crate::mcp::routes(frontend.clone()));
         public.add_http(adhoc::routes(bucket.clone()));
         // Other roles serve these endpoints too, and a path can have only one handler.
         if !config.target.runs(Role::Distributor) {
@@ -84,6 +110,12 @@ impl Component for FrontendRole {
             let rules = RulesRpc::new(rules::RuleParts { bucket, overrides, clock, rng });
             public.grpc.add_methods(served!(RecordingRulesServiceServer::new(rules)), RULES);
         }
+        Ok(())
+    }
+
+    async fn run(&self, stop: CancellationToken) -> Result<(), Fault> {
+        let jobs = async { tokio::join!(self.watch.work(), record(&self.context, self.recorder.as_ref())) };
+        stop.run_until_cancelled(jobs).await;
         Ok(())
     }
 }

@@ -16,7 +16,7 @@ pub(super) const KEYS: &[Key] = &[
         "tenant-settings.recording-rules.enabled",
         Bool,
         "false",
-        "Enables the API that stores and lists recording rules. Rules are not evaluated.",
+        "Enables the API for recording rules, and the evaluation of the rules that it has stored.",
     ),
     Key::active(
         "shutdown_delay",
@@ -39,6 +39,13 @@ pub(super) const KEYS: &[Key] = &[
         Text,
         "",
         "Path under which a reverse proxy serves the UI. Changes links, not routes.",
+    ),
+    Key::ours(
+        "api.external-url",
+        "api.external-url",
+        Text,
+        "",
+        "URL at which people open the UI, such as `https://profiles.example.org`. Links in alerts start with it.",
     ),
     Key::active(
         "runtime_config.file",

@@ -1,11 +1,12 @@
 //! Divides a side into the parts that show its variation: slices of its time range, and some of its instances.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries, Summary};
-use flamestore_model::{Fault, LabelSet, Matcher, TimeRange, TreeQuery};
+use flamestore_model::{Fault, Matcher, TimeRange, TreeQuery};
 
 use crate::frontend::{Caller, Frontend};
+use crate::instances::{instance_label, splits_processes};
 use crate::quantities::QuantitiesRequest;
 use crate::stacktraces::MergeRequest;
 
@@ -16,23 +17,6 @@ const INSTANCES: usize = 6;
 const STEPS: i64 = 600;
 /// Slices begin at whole days, hours or minutes if they are long enough, so that stored sums and cached results fit.
 const ALIGNMENTS_MS: [i64; 3] = [86_400_000, 3_600_000, 60_000];
-/// Maximum number of values of a label that may name instances.
-const MAX_VALUES: usize = 10_000;
-/// The usual labels that name an instance, the most specific first.
-const INSTANCE_LABELS: [&str; 10] = [
-    "pod",
-    "k8s.pod.name",
-    "k8s_pod_name",
-    "service.instance.id",
-    "service_instance_id",
-    "instance",
-    "__session_id__",
-    "hostname",
-    "host.name",
-    "host",
-];
-/// The values of a label are no instances if their profiled times add up to more than this multiple of the side's.
-const MAX_OVERLAP: f64 = 1.2;
 /// Sides have the same instances if they share this part of them.
 const MIN_SAME_INSTANCES: f64 = 0.8;
 
@@ -70,7 +54,7 @@ impl Frontend {
         let [start_ms, end_ms] = [range.from_nanos, range.to_nanos].map(|nanos| nanos.div_euclid(1_000_000));
         let end_ms = end_ms.max(start_ms + 1);
         let every_name = Caller { utf8_names: true, ..caller.clone() };
-        let label = instance_label(&self.label_sets(&every_name, side.wanted.over(range).select, &[]).await?);
+        let label = instance_label(&self.label_sets(&every_name, side.wanted.over(range).select, &[]).await?, &[]);
         let step_ms = (end_ms - start_ms) / STEPS + 1;
         let group_by = label.into_iter().collect();
         let options = QuantityOptions { step_ms: Some(step_ms), group_by, points_limit: 1, ..Default::default() };
@@ -101,18 +85,6 @@ impl Frontend {
     }
 }
 
-/// Returns the label that most likely names instances: a usual one, or else the one with the most values.
-fn instance_label(series: &[LabelSet]) -> Option<String> {
-    let mut values: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    for label in series.iter().flatten() {
-        values.entry(&label.name).or_default().insert(&label.value);
-    }
-    values.retain(|_, values| (2..=MAX_VALUES).contains(&values.len()));
-    let public = values.iter().filter(|(name, _)| !name.starts_with("__"));
-    let with_most_values = public.max_by_key(|(_, values)| values.len()).map(|(name, _)| *name);
-    INSTANCE_LABELS.into_iter().find(|name| values.contains_key(name)).or(with_most_values).map(str::to_owned)
-}
-
 /// Returns the limits of the slices. These divide the time that has data, and together they cover the range.
 fn slice_limits(start_ms: i64, end_ms: i64, summary: &Summary) -> Vec<i64> {
     let count = i64::try_from(summary.profiles).unwrap_or(SLICES).clamp(1, SLICES);
@@ -134,7 +106,7 @@ fn instances(quantities: &Quantities) -> Vec<&QuantitySeries> {
     let is_long = |group: &&QuantitySeries| seconds(group) * quantities.groups.len() as f64 >= sum / 2.0;
     let mut groups: Vec<_> =
         quantities.groups.iter().filter(|group| !group.labels.is_empty()).filter(is_long).collect();
-    if groups.len() < 2 || sum > MAX_OVERLAP * seconds(&quantities.total) {
+    if groups.len() < 2 || splits_processes(quantities) {
         return Vec::new();
     }
     groups.sort_by(|a, b| a.labels.cmp(&b.labels));
@@ -143,20 +115,7 @@ fn instances(quantities: &Quantities) -> Vec<&QuantitySeries> {
 
 #[cfg(test)]
 mod tests {
-    use flamestore_model::Label;
-
     use super::*;
-
-    #[test]
-    fn a_usual_label_names_the_instances_before_the_one_with_most_values() {
-        let series = |names: [&str; 2]| -> Vec<LabelSet> {
-            let label = |name: &str, value: u32| Label { name: name.into(), value: value.to_string().into() };
-            (0..6).map(|n| vec![label(names[0], n), label(names[1], n % 3), label("env", 0)]).collect()
-        };
-        assert_eq!(instance_label(&series(["route", "pod"])).as_deref(), Some("pod"));
-        assert_eq!(instance_label(&series(["replica", "zone"])).as_deref(), Some("replica"));
-        assert_eq!(instance_label(&series(["route", "pod"])[..1]), None);
-    }
 
     #[test]
     fn slices_divide_the_time_with_data_and_cover_the_range() {

@@ -1,0 +1,169 @@
+//! The response of `/api/v1/regressions`. `docs/operations/regressions.md` describes its fields.
+
+use std::cmp::Ordering;
+
+use serde::{Deserialize, Serialize};
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RegressionReport {
+    pub from_ms: i64,
+    pub until_ms: i64,
+    pub regressions: Vec<Regression>,
+    /// One entry for each service and profile type that was to be examined.
+    pub services: Vec<ServiceCheck>,
+    pub deploys: Vec<DeployMark>,
+    /// Whether regressions may be missing because data could not be read, or because the time ran out.
+    pub partial: bool,
+}
+
+impl RegressionReport {
+    /// Adds the report about other services.
+    pub fn extend(&mut self, other: RegressionReport) {
+        self.regressions.extend(other.regressions);
+        self.services.extend(other.services);
+        self.deploys.extend(other.deploys);
+        self.partial |= other.partial;
+    }
+
+    /// Sorts regressions by cost, services by name and deploys by time.
+    pub fn sort(&mut self) {
+        self.regressions.sort_by(Regression::cmp_by_cost);
+        self.services.sort_by(|a, b| (&a.service, &a.profile_type).cmp(&(&b.service, &b.profile_type)));
+        self.deploys.sort_by(|a, b| (a.time_ms, &a.service).cmp(&(b.time_ms, &b.service)));
+    }
+}
+
+/// The unit of a cost in CPU time.
+pub const CORES: &str = "cores";
+/// The unit of a cost in memory.
+pub const BYTES: &str = "bytes";
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Regression {
+    /// Depends only on the service, the profile type, the function and the version.
+    pub id: String,
+    pub kind: RegressionKind,
+    pub service: String,
+    pub profile_type: String,
+    pub function: String,
+    /// The version that brought the regression. `None` if no deploy did.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub previous_version: Option<String>,
+    /// The label that names the versions of the service.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version_label: Option<String>,
+    pub since_ms: i64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ended_ms: Option<i64>,
+    pub state: RegressionState,
+    pub before: ShareEstimate,
+    pub after: ShareEstimate,
+    /// The increase in all affected instances together.
+    pub cost: f64,
+    pub cost_unit: String,
+    /// The growth in one instance, in `cost_unit`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub growth_per_hour: Option<f64>,
+    pub instances: InstanceCount,
+    /// One sentence for people.
+    pub summary: String,
+    pub baseline: QueryWindow,
+    pub comparison: QueryWindow,
+    pub link: String,
+}
+
+impl Regression {
+    /// Orders the more expensive one first. Costs in cores come before other units.
+    pub fn cmp_by_cost(&self, other: &Regression) -> Ordering {
+        let [own, others] = [self, other].map(|one| (one.cost_unit != CORES, one.cost_unit != BYTES, &one.cost_unit));
+        own.cmp(&others).then(other.cost.total_cmp(&self.cost)).then_with(|| self.id.cmp(&other.id))
+    }
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RegressionKind {
+    /// A version needs more than the one before it.
+    Deploy,
+    /// A function needs more since some time, without a deploy.
+    #[default]
+    Change,
+    /// Memory in use keeps growing.
+    Growth,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RegressionState {
+    #[default]
+    Open,
+    Resolved,
+    /// A user has accepted the regression as the new normal.
+    Accepted,
+}
+
+/// The part of a service's total that a function has with its callees, from 0 to 1.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+pub struct ShareEstimate {
+    pub share: f64,
+    /// Half the width of the 95 % confidence interval.
+    pub error: f64,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InstanceCount {
+    pub affected: u32,
+    pub total: u32,
+}
+
+/// A side of a comparison.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct QueryWindow {
+    /// A profile type and a selector.
+    pub query: String,
+    pub from_ms: i64,
+    pub until_ms: i64,
+}
+
+/// The outcome of the search in one profile type of a service.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ServiceCheck {
+    pub service: String,
+    pub profile_type: String,
+    pub status: CheckStatus,
+    /// Explains each status but `Examined`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum CheckStatus {
+    Examined,
+    /// There is too little data for a statement.
+    Insufficient,
+    /// Some data could not be read.
+    Partial,
+    /// The time ran out, or a query failed.
+    Skipped,
+}
+
+/// The start of a version, or its return after a rollback.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DeployMark {
+    pub service: String,
+    pub version: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub previous_version: Option<String>,
+    pub version_label: String,
+    pub time_ms: i64,
+    /// The end of the version's data that follows, within the range.
+    pub last_ms: i64,
+}

@@ -1,0 +1,199 @@
+//! `flamectl regressions`: lists what got slower, and can fail a rollout.
+
+use std::io::Write;
+use std::thread;
+use std::time::Duration;
+
+use clap::{Args, ColorChoice, Subcommand, ValueEnum};
+use flamestore_clock::{Clock, SystemClock};
+use flamestore_compare::regressions::{Regression, RegressionKind, RegressionReport};
+use flamestore_model::labels::names;
+use flamestore_model::{Matcher, QueryText, Selector};
+use form_urlencoded::Serializer;
+use serde::Deserialize;
+use serde_json::json;
+
+use crate::client::Client;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::paint::Paint;
+use crate::series::write_json;
+use crate::times::{self, Range, RangeArgs};
+
+mod gate;
+mod table;
+
+use gate::Gate;
+
+const PATH: &str = "/api/v1/regressions";
+/// `--wait` asks about this many times, with pauses within the limits below.
+const POLLS: u32 = 30;
+const MIN_PAUSE: Duration = Duration::from_millis(200);
+const MAX_PAUSE: Duration = Duration::from_secs(60);
+
+/// List the functions that got slower, or fail a rollout because of them.
+///
+/// A Flamestore server compares new versions with old ones, finds changes without a deploy, and finds memory that keeps
+/// growing. It reads the time before the range as the baseline.
+#[derive(Debug, Args)]
+#[command(args_conflicts_with_subcommands = true)]
+pub(crate) struct Regressions {
+    #[command(subcommand)]
+    action: Option<Action>,
+
+    /// Labels such as {namespace="shop"}, with or without a profile type. Default: CPU and memory in use of all services.
+    selector: Option<String>,
+
+    /// Only this service.
+    #[arg(long, value_name = "NAME")]
+    service: Option<String>,
+
+    /// Only regressions that this version brought. With --fail, its deploy must be in the time range.
+    #[arg(long, value_name = "VERSION")]
+    version: Option<String>,
+
+    /// Only functions whose share grew by at least this many percentage points, such as `2%`. Growing memory is always listed.
+    #[arg(long, value_name = "PERCENT", default_value = "0", value_parser = parse_share)]
+    min_share: f64,
+
+    #[command(flatten)]
+    range: RangeArgs,
+
+    /// Exit with 1 if there is a regression, and with 10 if there is too little data to tell.
+    #[arg(long)]
+    fail: bool,
+
+    /// A version that has run for less time cannot pass.
+    #[arg(long, value_name = "DURATION", default_value = "15m", value_parser = times::parse_duration)]
+    min_duration: Duration,
+
+    /// Ask again for at most this long, while the data is too little or incomplete.
+    #[arg(long, value_name = "DURATION", requires = "fail", value_parser = times::parse_duration)]
+    wait: Option<Duration>,
+
+    /// Output format.
+    #[arg(long, short, value_enum, value_name = "FORM", default_value = "table")]
+    output: Form,
+}
+
+#[derive(Debug, Subcommand)]
+enum Action {
+    Accept(Accept),
+}
+
+/// Accept the open findings of a service as the new normal, which ends their alerts.
+#[derive(Debug, Args)]
+struct Accept {
+    /// The service.
+    #[arg(long, value_name = "NAME")]
+    service: String,
+
+    /// Only the findings of this function.
+    #[arg(long, value_name = "NAME")]
+    function: Option<String>,
+
+    /// Open accepted findings again.
+    #[arg(long)]
+    undo: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum Form {
+    /// One row for each regression, the most expensive first.
+    Table,
+    /// The response of the server, with the selected regressions.
+    Json,
+}
+
+pub(crate) fn run(client: &Client, args: &Regressions, color: ColorChoice) -> Result<Exit, Failure> {
+    if let Some(Action::Accept(args)) = &args.action {
+        return accept(client, args);
+    }
+    let gate = args.fail.then(|| Gate { version: args.version.as_deref(), min_duration: args.min_duration });
+    let (selector, from_ms) = (selector(args)?, args.range.read(times::now_nanos())?.from_ms);
+    let (clock, wait) = (SystemClock::default(), args.wait.unwrap_or_default());
+    let (started, mut last_reason) = (clock.monotonic_nanos(), String::new());
+    loop {
+        // Only the end of the range moves with the time.
+        let range = Range { from_ms, ..args.range.read(times::now_nanos())? };
+        let answer = fetch(client, args, &selector, range).map(|report| {
+            let verdict = gate.as_ref().map_or_else(|| gate::complete(&report), |gate| gate.judge(&report));
+            (report, verdict)
+        });
+        let left = wait.saturating_sub(clock.since(started));
+        match &answer {
+            Ok((_, Err(failure))) | Err(failure) if can_pass_later(failure) && !left.is_zero() => {
+                if failure.message != last_reason {
+                    eprintln!("flamectl: waiting: {failure}");
+                    last_reason.clone_from(&failure.message);
+                }
+                thread::sleep((wait / POLLS).clamp(MIN_PAUSE, MAX_PAUSE).min(left));
+            }
+            _ => {
+                let (report, verdict) = answer?;
+                let written = write(client, &report, args.output, color);
+                // A closed pipe must not let a rollout pass.
+                return verdict.and(written).map(|()| Exit::Done);
+            }
+        }
+    }
+}
+
+fn can_pass_later(failure: &Failure) -> bool {
+    matches!(failure.exit, Exit::TooLittleData | Exit::Partial | Exit::Unreachable | Exit::ServerFailed)
+}
+
+fn selector(args: &Regressions) -> Result<Selector, Failure> {
+    let text = args.selector.as_deref().map(str::trim).filter(|text| !text.is_empty());
+    let selector = text.map(QueryText::selector_of).transpose().map_err(Failure::usage)?.unwrap_or_default();
+    Ok(args.service.iter().map(|service| Matcher::equal(names::SERVICE_NAME, service)).fold(selector, Selector::and))
+}
+
+fn fetch(client: &Client, args: &Regressions, selector: &Selector, range: Range) -> Result<RegressionReport, Failure> {
+    let query = Serializer::new(String::new())
+        .append_pair("query", &selector.to_string())
+        .append_pair("from", &range.from_ms.to_string())
+        .append_pair("until", &range.until_ms.to_string())
+        .finish();
+    let text = client.get(&format!("{PATH}?{query}"))?;
+    let mut report: RegressionReport = serde_json::from_str(&text).map_err(Failure::bad_answer)?;
+    report.regressions.retain(|one| {
+        (args.version.is_none() || one.version == args.version)
+            && (one.kind == RegressionKind::Growth || one.after.share - one.before.share >= args.min_share)
+    });
+    Ok(report)
+}
+
+fn write(client: &Client, report: &RegressionReport, form: Form, color: ColorChoice) -> Result<(), Failure> {
+    let mut out = Output::open(None)?;
+    match form {
+        Form::Table => table::write(&mut out, report, client.url(), Paint::for_stdout(color))?,
+        Form::Json => write_json(&mut out, &json!(report))?,
+    }
+    out.finish()
+}
+
+fn accept(client: &Client, args: &Accept) -> Result<Exit, Failure> {
+    #[derive(Deserialize)]
+    struct Changed {
+        regressions: Vec<Regression>,
+    }
+    let mut request = json!({"service": args.service, "undo": args.undo});
+    if let Some(function) = &args.function {
+        request["function"] = json!(function);
+    }
+    let changed: Changed = client.post_json(&format!("{PATH}/accept"), &request)?;
+    let mut out = Output::open(None)?;
+    for regression in &changed.regressions {
+        writeln!(out, "{}: {}", table::state(regression), table::plain(&regression.summary))?;
+    }
+    out.finish()?;
+    Ok(Exit::Done)
+}
+
+/// Parses percentage points into a fraction.
+fn parse_share(text: &str) -> Result<f64, String> {
+    let percent = text.trim_end_matches("pp").trim_end_matches('%').trim().parse::<f64>().ok();
+    let share = percent.filter(|percent| (0.0..=100.0).contains(percent)).map(|percent| percent / 100.0);
+    share.ok_or_else(|| format!("{text:?} is not a share: write 0 to 100, such as 2%"))
+}

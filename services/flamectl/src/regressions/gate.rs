@@ -1,0 +1,126 @@
+//! Decides whether a rollout may go on.
+
+use std::time::Duration;
+
+use flamestore_compare::regressions::{CheckStatus, Regression, RegressionReport, RegressionState, ServiceCheck};
+use flamestore_flamegraph::quantity::QuantityKind;
+use flamestore_model::ProfileType;
+
+use super::table::plain;
+use crate::failure::{Exit, Failure};
+use crate::times;
+
+#[derive(Debug)]
+pub(super) struct Gate<'a> {
+    pub(super) version: Option<&'a str>,
+    pub(super) min_duration: Duration,
+}
+
+impl Gate<'_> {
+    /// Passes only if there is enough data, and no regression in it. The report has only the selected regressions.
+    pub(super) fn judge(&self, report: &RegressionReport) -> Result<(), Failure> {
+        if let Some(regression) = report.regressions.iter().find(|one| self.counts(one, report)) {
+            return Err(Failure::new(Exit::Tripped, plain(&regression.summary)));
+        }
+        complete(report)?;
+        self.enough(report)
+            .map_err(|why| Failure::new(Exit::TooLittleData, format!("too little data: {}", plain(&why))))
+    }
+
+    /// A version stays slow after its rollback. A regression in partial data may be none.
+    fn counts(&self, regression: &Regression, report: &RegressionReport) -> bool {
+        let is_doubtful = report.services.iter().any(|check| {
+            (&check.service, &check.profile_type) == (&regression.service, &regression.profile_type)
+                && check.status == CheckStatus::Partial
+        });
+        !is_doubtful
+            && match regression.state {
+                RegressionState::Open => true,
+                RegressionState::Resolved => self.version.is_some(),
+                RegressionState::Accepted => false,
+            }
+    }
+
+    fn enough(&self, report: &RegressionReport) -> Result<(), String> {
+        if report.services.is_empty() {
+            return Err("no service has profiles in the range".to_owned());
+        }
+        let is_deployed = |service: &str, min_duration: Duration| {
+            self.version.is_none_or(|version| {
+                let mut deploys = report.deploys.iter().filter(|one| one.service == service && one.version == version);
+                deploys.any(|one| Duration::from_millis(one.last_ms.abs_diff(one.time_ms)) >= min_duration)
+            })
+        };
+        let checks: Vec<_> = report.services.iter().filter(|one| is_deployed(&one.service, Duration::ZERO)).collect();
+        let version = self.version.unwrap_or_default();
+        if checks.is_empty() {
+            return Err(format!("no service changed to version {version} since {}", times::shown(report.from_ms)));
+        }
+        // Growth of memory takes hours to show, so a service with a rate is judged by that.
+        let has_rate = |service: &str| checks.iter().any(|check| check.service == service && is_rate(check));
+        for check in checks.iter().filter(|check| is_rate(check) || !has_rate(&check.service)) {
+            let service = &check.service;
+            if !is_deployed(service, self.min_duration) {
+                return Err(format!("{service} {version} has run for less than --min-duration"));
+            }
+            if let Some(reason) = check.reason.as_ref().filter(|_| check.status == CheckStatus::Insufficient) {
+                return Err(format!("{service}: {reason}"));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Fails if regressions may be missing.
+pub(super) fn complete(report: &RegressionReport) -> Result<(), Failure> {
+    if !report.partial {
+        return Ok(());
+    }
+    let missed =
+        report.services.iter().find(|check| matches!(check.status, CheckStatus::Partial | CheckStatus::Skipped));
+    let why = missed.and_then(|check| Some(format!("{}: {}", check.service, check.reason.as_ref()?)));
+    let why = why.unwrap_or_else(|| "the server could not read all profiles".to_owned());
+    Err(Failure::new(Exit::Partial, format!("the answer is partial: {}", plain(&why))))
+}
+
+fn is_rate(check: &ServiceCheck) -> bool {
+    ProfileType::parse(&check.profile_type).is_ok_and(|one| QuantityKind::of(&one) == QuantityKind::Rate)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CPU: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
+
+    fn exit(statuses: [CheckStatus; 2], state: Option<RegressionState>) -> Exit {
+        let check = |(profile_type, status): (&str, CheckStatus)| ServiceCheck {
+            service: "app".into(),
+            profile_type: profile_type.into(),
+            status,
+            reason: Some("a reason".into()),
+        };
+        let regression =
+            |state| Regression { service: "app".into(), profile_type: CPU.into(), state, ..Regression::default() };
+        let report = RegressionReport {
+            regressions: state.map(regression).into_iter().collect(),
+            services: [CPU, "memory:inuse_space:bytes:space:bytes"].into_iter().zip(statuses).map(check).collect(),
+            partial: statuses.iter().any(|status| matches!(status, CheckStatus::Partial | CheckStatus::Skipped)),
+            ..RegressionReport::default()
+        };
+        Gate { version: None, min_duration: Duration::ZERO }.judge(&report).map_or_else(|f| f.exit, |()| Exit::Done)
+    }
+
+    #[test]
+    fn only_an_open_regression_in_complete_data_fails_a_rollout() {
+        use CheckStatus::{Examined, Insufficient, Partial, Skipped};
+        use RegressionState::{Accepted, Open, Resolved};
+        assert_eq!(exit([Examined, Skipped], Some(Open)), Exit::Tripped);
+        assert_eq!(exit([Partial, Examined], Some(Open)), Exit::Partial);
+        assert_eq!(exit([Examined, Skipped], None), Exit::Partial);
+        assert_eq!(exit([Examined, Examined], Some(Accepted)), Exit::Done);
+        assert_eq!(exit([Examined, Examined], Some(Resolved)), Exit::Done);
+        assert_eq!(exit([Examined, Insufficient], None), Exit::Done);
+        assert_eq!(exit([Insufficient, Examined], None), Exit::TooLittleData);
+    }
+}

@@ -1,0 +1,78 @@
+//! Writes regressions as a table.
+
+use std::io::{self, Write};
+
+use flamestore_compare::regressions::{BYTES, CheckStatus, Regression, RegressionReport, RegressionState};
+use flamestore_model::measure::{Measure, number};
+
+use crate::paint::Paint;
+use crate::times::{self, Range};
+
+const HEAD: [&str; 9] = ["STATE", "COST", "BEFORE", "AFTER", "INSTANCES", "SINCE", "SERVICE", "VERSION", "FUNCTION"];
+/// Maximum number of listed services that were not examined.
+const MAX_NOTES: usize = 20;
+
+pub(super) fn write(out: &mut impl Write, report: &RegressionReport, url: &str, paint: Paint) -> io::Result<()> {
+    let rows: Vec<[String; 9]> = report.regressions.iter().map(row).collect();
+    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).fold(HEAD[column].len(), usize::max);
+    let widths: Vec<usize> = (0..HEAD.len()).map(width).collect();
+    let line = |cells: &[String]| {
+        let padded: Vec<_> = cells.iter().zip(&widths).map(|(cell, width)| format!("{cell:width$}")).collect();
+        padded.join("  ").trim_end().to_owned()
+    };
+    if rows.is_empty() {
+        let range = Range { from_ms: report.from_ms, until_ms: report.until_ms };
+        let is_examined = report.services.iter().any(|check| check.status == CheckStatus::Examined);
+        writeln!(out, "{} from {range}", if is_examined { "No regressions" } else { "Nothing could be examined" })?;
+    } else {
+        writeln!(out, "{}", paint.head(&line(&HEAD.map(str::to_owned))))?;
+    }
+    for (regression, cells) in report.regressions.iter().zip(&rows) {
+        let text = line(cells);
+        writeln!(out, "{}", if regression.state == RegressionState::Open { paint.bad(&text) } else { text })?;
+        let server = if regression.link.starts_with('/') { url } else { "" };
+        writeln!(out, "{}", paint.faint(&format!("  {server}{}", plain(&regression.link))))?;
+    }
+    let notes: Vec<_> = report.services.iter().filter_map(|check| Some((check, check.reason.as_ref()?))).collect();
+    for (check, reason) in notes.iter().take(MAX_NOTES) {
+        let sample_type = check.profile_type.split(':').nth(1).unwrap_or_default();
+        writeln!(out, "{}", paint.faint(&plain(&format!("not judged: {} ({sample_type}): {reason}", check.service))))?;
+    }
+    if notes.len() > MAX_NOTES {
+        writeln!(out, "{}", paint.faint(&format!("… and {} more; -o json shows all", notes.len() - MAX_NOTES)))?;
+    }
+    Ok(())
+}
+
+fn row(regression: &Regression) -> [String; 9] {
+    let Regression { cost, cost_unit, before, after, instances, .. } = regression;
+    let cost = match cost_unit.strip_prefix(BYTES) {
+        Some(per_time) => format!("+{}{per_time}", Measure::BYTES.show_mean(*cost)),
+        None => format!("+{} {cost_unit}", number(*cost)),
+    };
+    let [before, after] = [before, after].map(|one| format!("{:.1}% ±{:.1}", one.share * 100.0, one.error * 100.0));
+    [
+        state(regression).to_owned(),
+        cost,
+        before,
+        after,
+        format!("{}/{}", instances.affected, instances.total),
+        times::shown(regression.since_ms),
+        plain(&regression.service),
+        plain(regression.version.as_deref().unwrap_or("-")),
+        plain(&regression.function),
+    ]
+}
+
+pub(super) fn state(regression: &Regression) -> &'static str {
+    match regression.state {
+        RegressionState::Open => "open",
+        RegressionState::Resolved => "resolved",
+        RegressionState::Accepted => "accepted",
+    }
+}
+
+/// Replaces control characters, which a terminal would obey.
+pub(super) fn plain(text: &str) -> String {
+    text.replace(char::is_control, " ")
+}

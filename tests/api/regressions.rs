@@ -1,0 +1,175 @@
+//! Tests `/api/v1/regressions` and `/api/v1/deploys` with profiles that are pushed with old times.
+
+use flamestore_tests::Server;
+use flamestore_tests::history::{CAUSE, END, FLAGS, Past, SLOWER, USUAL, Work};
+use serde_json::{Value, json};
+
+const CPU: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
+
+fn start(more: &[&str]) -> Server {
+    Server::start(&[&FLAGS[..], more].concat())
+}
+
+/// Returns some fields of each item of a list.
+fn fields(list: &Value, names: &[&str]) -> Value {
+    let pick = |item: &Value| names.iter().map(|name| item[*name].clone()).collect::<Value>();
+    list.as_array().expect("a list").iter().map(pick).collect()
+}
+
+#[track_caller]
+fn assert_near(value: &Value, expected: f64, tolerance: f64) {
+    assert!((value.as_f64().expect("a number") - expected).abs() <= tolerance, "{value} is not near {expected}");
+}
+
+#[test]
+fn regressions_of_a_deploy_and_of_a_change_are_found_and_load_is_none() {
+    let (mut server, past) = (start(&["-api.external-url=https://profiles.example.org/"]), Past::start());
+    let client = server.client();
+    past.push(&client, "checkout", "version=1.8.1", 0..150, USUAL);
+    past.push(&client, "checkout", "version=1.8.2", 150..END, SLOWER);
+    past.push(&client, "search", "", 0..150, USUAL);
+    past.push(&client, "search", "", 150..END, Work { load: 2.0, ..SLOWER });
+    past.push(&client, "busy", "version=1", 0..150, USUAL);
+    past.push(&client, "busy", "version=2", 150..END, Work { load: 3.0, ..USUAL });
+    past.push(&client, "new", "", 235..END, USUAL);
+
+    let report = past.get(&client, "regressions", 120..END, "");
+    let found = [
+        json!(["search", CPU, CAUSE, "change", null, "open"]),
+        json!(["checkout", CPU, CAUSE, "deploy", "1.8.2", "open"]),
+    ];
+    let names = ["service", "profileType", "function", "kind", "version", "state"];
+    assert_eq!(fields(&report["regressions"], &names), json!(found), "{report:#}");
+    let [change, deploy] = [&report["regressions"][0], &report["regressions"][1]];
+    assert!(change.get("version").is_none());
+    for (regression, cores) in [(change, 0.6), (deploy, 0.3)] {
+        assert_near(&regression["sinceMs"], past.time_ms(150) as f64, 600_000.0);
+        assert_near(&regression["before"]["share"], 0.063, 0.003);
+        assert_near(&regression["after"]["share"], 0.163 / 1.1, 0.003);
+        assert_near(&regression["cost"], cores, 0.05);
+        assert_eq!(
+            (&regression["costUnit"], &regression["instances"]),
+            (&json!("cores"), &json!({"affected": 3, "total": 3}))
+        );
+    }
+    let text = |field: &str| deploy[field].as_str().unwrap();
+    assert!(
+        text("summary").starts_with(&format!("checkout 1.8.2: {CAUSE} takes 15 % of CPU instead of 6 %, ")),
+        "{deploy}"
+    );
+    assert!(text("link").starts_with("https://profiles.example.org/regression?service=checkout&type="), "{deploy}");
+    assert_eq!(deploy["baseline"]["query"], format!(r#"{CPU}{{service_name="checkout", version="1.8.1"}}"#));
+    assert_eq!(
+        fields(&report["services"], &["service", "status"]),
+        json!([["busy", "examined"], ["checkout", "examined"], ["new", "insufficient"], ["search", "examined"]])
+    );
+    assert_eq!(report["partial"], false);
+
+    let deploys = json!([["busy", "1", "2", past.time_ms(150)], ["checkout", "1.8.1", "1.8.2", past.time_ms(150)]]);
+    for answer in [&report, &past.get(&client, "deploys", 120..END, "")] {
+        assert_eq!(fields(&answer["deploys"], &["service", "previousVersion", "version", "timeMs"]), deploys);
+    }
+
+    let services =
+        |minutes, query| fields(&past.get(&client, "regressions", minutes, query)["regressions"], &["service"]);
+    assert_eq!(services(60..145, ""), json!([]));
+    for query in ["checkout", r#"cpu{service_name="checkout"}"#, r#"{version="1.8.2"}"#] {
+        assert_eq!(services(200..END, query), json!([["checkout"]]), "{query}");
+    }
+    for query in [r#"{version="1.8.1"}"#, "inuse_space{}", "absent"] {
+        assert_eq!(services(120..END, query), json!([]), "{query}");
+    }
+
+    // Blocks give the same answer as heads.
+    server.stop();
+    server.start_again();
+    let again = past.get(&server.client(), "regressions", 120..END, "");
+    assert_eq!(fields(&again["regressions"], &["id", "summary"]), fields(&report["regressions"], &["id", "summary"]));
+}
+
+#[test]
+fn regressions_follow_the_version_label_of_the_tenant_and_end_with_a_rollback() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("overrides.yaml");
+    std::fs::write(&file, "overrides:\n  shop:\n    version_labels: [image]\n").unwrap();
+    let server = start(&[
+        "-auth.multitenancy-enabled=true",
+        &format!("-runtime-config.file={}", file.display()),
+        "-querier.max-query-length=2h",
+        "-querier.max-concurrent=1",
+    ]);
+    let (past, shop) = (Past::start(), server.client().tenant("shop"));
+    past.push(&shop, "app", "image=a", 60..130, USUAL);
+    past.push(&shop, "app", "image=b", 130..190, SLOWER);
+    let states = |minutes| fields(&past.get(&shop, "regressions", minutes, "")["regressions"], &["version", "state"]);
+    assert_eq!(states(120..END), json!([["b", "open"]]));
+
+    past.push(&shop, "app", "image=a", 190..END, USUAL);
+    let report = past.get(&shop, "regressions", 120..END, "");
+    assert_eq!(
+        fields(&report["regressions"], &["versionLabel", "version", "state"]),
+        json!([["image", "b", "resolved"]])
+    );
+    assert_near(&report["regressions"][0]["endedMs"], past.time_ms(190) as f64, 600_000.0);
+    assert!(report["regressions"][0]["link"].as_str().unwrap().ends_with("&tenant=shop"), "{report}");
+    assert_eq!(
+        fields(&report["deploys"], &["version", "timeMs"]),
+        json!([["b", past.time_ms(130)], ["a", past.time_ms(190)]])
+    );
+    assert_eq!(states(120..180), json!([["b", "open"]]));
+
+    let other = past.get(&server.client().tenant("other"), "regressions", 120..END, "");
+    assert_eq!((&other["regressions"], &other["services"]), (&json!([]), &json!([])));
+    assert_eq!(server.client().try_get("/api/v1/regressions").unwrap().0, 401);
+    assert_eq!(shop.try_get("/api/v1/regressions?from=now-3h").unwrap().0, 400);
+}
+
+#[test]
+fn regressions_include_memory_that_keeps_growing() {
+    const MIB: i64 = 1 << 20;
+    let (server, past) = (start(&[]), Past::start());
+    let client = server.client();
+    let heap = |cache: i64| format!("main;serve;buffer {}\nmain;serve;cache.Add {}\n", 200 * MIB, cache * MIB);
+    past.push_each(&client, "leaking.inuse_space", "", 0..END, |minute| heap(20 + minute));
+    past.push_each(&client, "warm.inuse_space", "", 0..END, |minute| heap(20 + 4 * minute.min(30)));
+
+    let report = past.get(&client, "regressions", 120..END, "");
+    assert_eq!(
+        fields(&report["regressions"], &["service", "function", "kind", "costUnit"]),
+        json!([["leaking", "cache.Add", "growth", "bytes"]]),
+        "{report:#}"
+    );
+    assert_near(&report["regressions"][0]["growthPerHour"], (60 * MIB) as f64, (6 * MIB) as f64);
+}
+
+#[test]
+fn regressions_refuse_invalid_parameters_and_accept_any_range() {
+    let (server, past) = (start(&[]), Past::start());
+    let client = server.client();
+    past.push(&client, "app", "version=1", 220..230, USUAL);
+    past.push(&client, "app", "version=2", 230..END, USUAL);
+    for route in ["regressions", "deploys"] {
+        for (parameters, words) in [
+            ("from=soon", "from"),
+            ("from=now&until=now-1h", "is after"),
+            ("query=%7Ba", "cannot be read"),
+            ("query=%7Boffset%3D1d%7D", "offset"),
+            ("service=app", "no such parameter"),
+        ] {
+            let (status, text) = client.try_get(&format!("/api/v1/{route}?{parameters}")).unwrap();
+            assert!(status == 400 && text.contains(words), "{route}?{parameters}: {status} {text}");
+        }
+        for (parameters, deploys) in [
+            ("", 1),
+            ("from=0&until=2200-01-01", 1),
+            ("from=1&until=2", 0),
+            ("from=now&until=now", 0),
+            ("from=2199-01-01&until=2200-01-01", 0),
+        ] {
+            let answer: Value =
+                serde_json::from_str(&client.get(&format!("/api/v1/{route}?{parameters}")).unwrap()).unwrap();
+            let found = (answer["deploys"].as_array().unwrap().len(), &answer["partial"]);
+            assert_eq!(found, (deploys, &json!(false)), "{route}?{parameters}: {answer}");
+        }
+    }
+}

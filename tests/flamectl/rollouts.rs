@@ -1,0 +1,60 @@
+//! Tests `flamectl regressions`.
+
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
+
+use flamestore_tests::Server;
+use flamestore_tests::history::{CAUSE, END, FLAGS, Past, SLOWER, USUAL};
+use flamestore_tests::server::built;
+
+use crate::flamectl::fleet::words;
+use crate::flamectl::run;
+
+#[test]
+fn regressions_fail_a_rollout_and_too_little_data_does_not_pass_it() {
+    let (server, past) = (Server::start(&FLAGS), Past::start());
+    let client = server.client();
+    past.push(&client, "app", "version=1", 100..160, USUAL);
+    past.push(&client, "app", "version=2", 160..200, USUAL);
+    past.push(&client, "app", "version=3", 200..END, SLOWER);
+    let regressions = |args: &[&str]| run(&server, &[&["regressions", "--from", "now-2h"], args].concat());
+
+    let listed = regressions(&[]);
+    assert!(listed.text().contains(&format!("\n  http://{}/regression?service=app&", server.http())), "{listed:?}");
+    let table = words(&listed);
+    assert!(table.starts_with("STATE COST BEFORE AFTER INSTANCES SINCE SERVICE VERSION FUNCTION\nopen +0."), "{table}");
+    assert!(table.contains(" 3/3 ") && table.contains(&format!("Z app 3 {CAUSE}\n")), "{table}");
+    assert_eq!(regressions(&["-o", "json", "--service", "app"]).json()["regressions"][0]["function"], CAUSE);
+
+    regressions(&["--fail"]).failed(1, &format!("app 3: {CAUSE} takes 15 % of CPU"));
+    regressions(&["--fail", "--service", "app", "--version", "3", "--min-share", "8%"]).failed(1, CAUSE);
+    for passing in [["--version", "2"], ["--min-share", "9%"]] {
+        assert!(regressions(&[&["--fail"], &passing[..]].concat()).text().starts_with("No regressions from "));
+    }
+    regressions(&["--fail", "--version", "2", "--min-duration", "1h"]).failed(10, "less than --min-duration");
+    regressions(&["--fail", "--version", "4", "--wait", "300ms"]).failed(10, "no service changed to version 4");
+    regressions(&["--fail", "--service", "ap"]).failed(10, "no service has profiles");
+    regressions(&["--min-share", "much"]).failed(2, "is not a share");
+    regressions(&["--wait", "1m"]).failed(2, "--fail");
+    run(&server, &["regressions", "accept", "--service", "ap"]).failed(3, "");
+}
+
+#[test]
+fn regressions_wait_for_the_profiles_of_a_rollout() {
+    let (server, past) = (Server::start(&FLAGS), Past::start());
+    past.push(&server.client(), "app", "version=1", 140..200, USUAL);
+    let mut child = Command::new(built("flamectl"))
+        .args(["regressions", "--fail", "--version", "2", "--min-duration", "1h", "--wait", "1m"])
+        .env_clear()
+        .env("FLAMESTORE_URL", format!("http://{}", server.http()))
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut messages = BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap);
+    assert!(messages.next().unwrap().starts_with("flamectl: waiting: too little data"));
+
+    past.push(&server.client(), "app", "version=2", 200..END, SLOWER);
+    assert!(messages.last().unwrap().contains(CAUSE));
+    assert_eq!(child.wait().unwrap().code(), Some(1));
+}
