@@ -2,7 +2,7 @@
 
 use flamestore_compare::{StackSet, sample_value};
 use flamestore_flamegraph::Tree;
-use foldhash::HashMap;
+use foldhash::{HashMap, HashMapExt};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::statistics::Share;
@@ -72,6 +72,7 @@ impl Cell {
                 own[node] = tree.self_values()[node].max(0) as f64;
             }
         }
+        let mut sizes = vec![1usize; parents.len()];
         // The children of a node form a list. 0 ends it.
         let (mut totals, mut first, mut next) = (own.clone(), vec![0; parents.len()], vec![0; parents.len()]);
         for node in (1..parents.len()).rev() {
@@ -79,14 +80,11 @@ impl Cell {
             totals[parent] += totals[node];
             if totals[node] > 0.0 && !tree.is_cut(node as u32) {
                 next[node] = std::mem::replace(&mut first[parent], node);
+                sizes[parent] += sizes[node];
             }
         }
         // The sum of each key, and the position in the walk until which an ancestor has counted it.
-        let mut sizes = vec![1usize; parents.len()];
-        for node in (1..parents.len()).rev().filter(|node| totals[*node] > 0.0 && !tree.is_cut(*node as u32)) {
-            sizes[parents[node] as usize] += sizes[node];
-        }
-        let mut sums: HashMap<Key, (f64, usize)> = HashMap::default();
+        let mut sums: HashMap<Key, (f64, usize)> = HashMap::with_capacity(sizes[0].min(4 * MAX_KEYS));
         let (mut pending, mut position) = (vec![first[0]], 0);
         while let Some(node) = pending.pop() {
             if node == 0 {

@@ -10,12 +10,11 @@ use flamestore_flamegraph::Tree;
 
 use crate::ShareEstimate;
 use crate::cell::{Cell, Key};
-use crate::fleet::{Fleet, Load, Run};
 use crate::grid::Grid;
-use crate::history::{History, HistoryScope};
+use crate::history::History;
 use crate::reader::Reader;
 use crate::statistics::{Share, excess_variance, variance_within};
-use crate::{HOUR, MINUTE};
+use crate::window::Window;
 
 /// A regression makes an instance more expensive by at least this part.
 pub(crate) const MIN_CHANGE: f64 = 0.007;
@@ -23,12 +22,14 @@ pub(crate) const MIN_CHANGE: f64 = 0.007;
 const MIN_SCORE: f64 = 5.0;
 /// The relative deviation that is assumed even if none is measured.
 pub(crate) const MIN_DEVIATION: f64 = 0.012;
+/// Single functions differ between builds by more than the scatter shows. Below this change, the assumed deviation is
+/// therefore larger.
+const SMALL_CHANGE: f64 = 0.02;
+const MIN_DEVIATION_IF_SMALL: f64 = 0.03;
+/// If the load of an instance falls below this part, work that does not depend on load gets a larger share.
+const LOWER_LOAD: f64 = 0.85;
 /// A side with fewer samples is not compared.
 pub(crate) const MIN_SAMPLES: f64 = 200.0;
-/// A side is as short as gives this many samples, because drift grows with its length.
-const WANTED_SAMPLES: f64 = 100_000.0;
-const SHORTEST_SIDE: i64 = 30 * MINUTE;
-const LONGEST_SIDE: i64 = 4 * HOUR;
 /// Maximum numbers of tested causes, and of the instances of a side that are read.
 const MAX_CAUSES: usize = 8;
 const MAX_INSTANCES: usize = 5;
@@ -36,49 +37,6 @@ const MAX_INSTANCES: usize = 5;
 const GROSS_CHANGE: f64 = 0.3;
 /// The shares of the functions that show the scatter.
 const SCATTER_SHARES: std::ops::Range<f64> = 0.005..0.6;
-
-/// One side of a contrast.
-#[derive(Debug, Clone)]
-pub(crate) struct Window {
-    pub(crate) scope: HistoryScope,
-    pub(crate) load: Load,
-}
-
-/// Chooses the sides of contrasts.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Windows<'a> {
-    pub(crate) fleet: &'a Fleet,
-    /// The [`Load::value`] that has the wanted number of samples.
-    wanted: f64,
-}
-
-impl<'a> Windows<'a> {
-    pub(crate) fn new(fleet: &'a Fleet, grid: &Grid) -> Self {
-        let samples: f64 = grid.cells.iter().map(|(_, cell)| cell.samples).sum();
-        let all = fleet.load(&fleet.whole, fleet.whole.from_ms, fleet.whole.until_ms);
-        Windows { fleet, wanted: all.value * WANTED_SAMPLES / samples.max(1.0) }
-    }
-
-    /// Returns a side that begins at a time, or ends there if the direction is -1.
-    pub(crate) fn at(&self, run: &Run, time_ms: i64, direction: i64) -> Window {
-        let mut length = SHORTEST_SIDE;
-        loop {
-            let other_ms = time_ms + direction * length;
-            let window = self.of(run, time_ms.min(other_ms), time_ms.max(other_ms));
-            let covered = window.load.covered_ms as i64;
-            let is_enough = (window.load.value >= self.wanted && covered >= SHORTEST_SIDE) || covered >= LONGEST_SIDE;
-            if is_enough || !(run.from_ms..run.until_ms).contains(&other_ms) {
-                return window;
-            }
-            length += (length / SHORTEST_SIDE / 4).max(1) * SHORTEST_SIDE / 2;
-        }
-    }
-
-    pub(crate) fn of(&self, run: &Run, from_ms: i64, until_ms: i64) -> Window {
-        let scope = run.scope(from_ms, until_ms);
-        Window { load: self.fleet.load(run, scope.from_ms, scope.until_ms), scope }
-    }
-}
 
 /// A function that is slower beyond noise.
 #[derive(Debug, Clone)]
@@ -155,7 +113,8 @@ struct Trial {
 
 impl Trial {
     fn stands(&self) -> bool {
-        self.shares[0].score(self.shares[1], self.variance + MIN_DEVIATION.powi(2)) >= MIN_SCORE
+        let assumed = if self.suspect.change < SMALL_CHANGE { MIN_DEVIATION_IF_SMALL } else { MIN_DEVIATION };
+        self.shares[0].score(self.shares[1], self.variance + assumed.powi(2)) >= MIN_SCORE
     }
 }
 
@@ -184,7 +143,7 @@ impl Contrast {
         let before = reader.instances(&this.windows[0].scope, MAX_INSTANCES).await?;
         let after = reader.instances(&this.windows[1].scope, MAX_INSTANCES).await?;
         for trial in &mut trials {
-            this.add_instances(trial, [&before, &after]);
+            this.add_instances(trial, grid, [&before, &after]);
         }
         this.suspects = trials.into_iter().filter(Trial::stands).map(|trial| trial.suspect).collect();
         Ok(this)
@@ -232,7 +191,7 @@ impl Contrast {
         trials
     }
 
-    /// Returns `None` if a cause is too small, or if its function did not grow as a whole.
+    /// Returns `None` if a cause is too small, if its function did not grow as a whole, or if only the load fell.
     fn trial(&self, cause: &CauseStacks, scale: f64) -> Option<Trial> {
         let [left, right] = [self.cells[0].total, self.cells[1].total];
         let change = (cause.values[1] / scale - cause.values[0]) / left;
@@ -240,7 +199,10 @@ impl Contrast {
             (self.cells[1].share(keys).value * right / scale / left - self.cells[0].share(keys).value) / change
         };
         let (function, keys) = (function_of(cause), keys_of(cause));
-        if change < MIN_CHANGE || part_in(&function) < 0.5 {
+        let costs = self.windows.each_ref().map(|window| window.load.per_instance());
+        let load = scale * left / right * costs[1] / costs[0];
+        let is_background = load < LOWER_LOAD && cause.values[1] / scale * load < cause.values[0] / LOWER_LOAD;
+        if change < MIN_CHANGE || part_in(&function) < 0.5 || is_background {
             return None;
         }
         // The stored stacks differ from those of the cause if a function between was inlined.
@@ -262,7 +224,7 @@ impl Contrast {
     }
 
     /// Adds the variation between instances to a trial.
-    fn add_instances(&self, trial: &mut Trial, instances: [&[Arc<Cell>]; 2]) {
+    fn add_instances(&self, trial: &mut Trial, grid: &Grid, instances: [&[Arc<Cell>]; 2]) {
         let shares = |keys: &[Key]| instances.map(|cells| cells.iter().map(|c| c.share(keys)).collect::<Vec<_>>());
         let groups = shares(&trial.suspect.keys);
         // A change in some instances would hide itself, so the second side counts only if the first has too few.
@@ -271,9 +233,10 @@ impl Contrast {
         trial.variance += variance * (1.0 / counts[0] + 1.0 / counts[1]);
 
         let of_function = shares(&trial.function);
+        let over_time = grid.trace(&trial.function).variance(grid.step as f64) / 2.0;
         for side in 0..2 {
             let between = variance_within(&of_function[side..=side]) / counts[side];
-            let variance = between.max(trial.variance.min(1.0) / 2.0 * trial.shares[0].value.min(1.0).powi(2));
+            let variance = between + over_time;
             trial.suspect.shares[side] = self.cells[side].share(&trial.function).estimate(variance);
         }
         // An instance is unaffected if it is near the old level and far from the new one.

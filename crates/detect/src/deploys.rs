@@ -2,7 +2,7 @@
 
 use crate::MINUTE;
 use crate::cell::Key;
-use crate::contrast::{Contrast, Suspect, Windows};
+use crate::contrast::{Contrast, Suspect};
 use crate::course::{MIN_DURATION, locate, recovery};
 use crate::detection::{Detected, DetectedKind};
 use crate::fleet::{Fleet, Run};
@@ -10,6 +10,7 @@ use crate::grid::Grid;
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::Share;
+use crate::window::Windows;
 
 /// Maximum number of deploys that are compared. The latest ones are.
 const MAX_DEPLOYS: usize = 150;
@@ -27,6 +28,21 @@ pub(crate) struct Deploy {
     old: usize,
     new: usize,
     pub(crate) contrast: Contrast,
+    /// Whether it has a change that did not come with the version.
+    has_other_change: bool,
+}
+
+impl Deploy {
+    /// Returns whether the spread of the new version explains a rise of a key within a scope.
+    pub(crate) fn explains(&self, fleet: &Fleet, key: Key, scope: &HistoryScope, rise: f64) -> bool {
+        let part = |from_ms: i64| {
+            let profiled = |run: &Run| fleet.load(run, from_ms, from_ms + MIN_AGE).profiled;
+            profiled(&fleet.runs[self.new]) / profiled(&fleet.whole).max(1.0)
+        };
+        let spread = part(scope.until_ms - MIN_AGE) - part(scope.from_ms - MIN_AGE);
+        let is_known = !self.contrast.suspects.is_empty() || !self.contrast.moved.is_empty();
+        is_known && !self.has_other_change && spread * self.contrast.rise(&[key]) >= 0.6 * rise
+    }
 }
 
 /// Returns the deploys that have enough data, by their time.
@@ -38,13 +54,27 @@ pub(crate) async fn compare<H: History>(
     let (runs, mut deploys) = (&windows.fleet.runs, Vec::new());
     for new in runs.len().saturating_sub(MAX_DEPLOYS)..runs.len() {
         let Some(old) = windows.fleet.predecessor(&runs[new]) else { continue };
+        // Of two versions that both run from the start of the data, none is known to be the newer one.
+        let is_early = runs[new].from_ms - windows.fleet.whole.from_ms <= MIN_AGE;
+        if is_early && runs[old].until_ms.min(runs[new].until_ms) > runs[new].from_ms + 2 * WARM_AGE {
+            continue;
+        }
         let after = windows.at(&runs[new], runs[new].from_ms, 1);
         // The old version is read at the same time, as far as it still runs.
         let until_ms = after.scope.until_ms.min(runs[old].until_ms);
         let from_ms = windows.at(&runs[old], until_ms, -1).scope.from_ms.min(runs[new].from_ms);
         let before = windows.of(&runs[old], from_ms, until_ms);
         if after.load.covered_ms >= before.load.covered_ms.min(MIN_AGE as f64) {
-            deploys.push(Deploy { old, new, contrast: Contrast::read(reader, grid, [before, after]).await? });
+            let contrast = Contrast::read(reader, grid, [before, after]).await?;
+            let mut deploy = Deploy { old, new, contrast, has_other_change: false };
+            for suspect in std::mem::take(&mut deploy.contrast.suspects) {
+                if belongs_to_version(reader, windows.fleet, grid, &deploy, &suspect).await? {
+                    deploy.contrast.suspects.push(suspect);
+                } else {
+                    deploy.has_other_change = true;
+                }
+            }
+            deploys.push(deploy);
         }
     }
     Ok(deploys)
@@ -60,9 +90,6 @@ pub(crate) async fn regressions<H: History>(
     let mut found = Vec::new();
     for (index, deploy) in deploys.iter().enumerate() {
         for suspect in &deploy.contrast.suspects {
-            if !belongs_to_version(reader, fleet, grid, deploy, suspect).await? {
-                continue;
-            }
             let (old, new) = (&fleet.runs[deploy.old], &fleet.runs[deploy.new]);
             let (carriers, keys) = carriers(fleet, &deploys[index..], suspect);
             let last_ms = carriers.iter().map(|run| run.until_ms).max().unwrap_or(new.until_ms);

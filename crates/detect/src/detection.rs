@@ -4,12 +4,13 @@ use flamestore_compare::Quantity;
 use flamestore_compare::regressions::ShareEstimate;
 use serde::{Deserialize, Serialize};
 
-use crate::contrast::{Contrast, MIN_SAMPLES, Suspect, Windows};
+use crate::contrast::{Contrast, MIN_SAMPLES, Suspect};
 use crate::fleet::Fleet;
 use crate::grid::Grid;
-use crate::history::{History, HistoryScope, Measure};
+use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::reader::Reader;
 use crate::statistics::median;
+use crate::window::Windows;
 use crate::{DAY, HOUR, deploys, growth, steps};
 
 /// The time that is read before a range. It has the same hour of the day before.
@@ -114,7 +115,7 @@ impl Detected {
 /// it. The analysis needs about `max_bytes`, besides two trees.
 pub async fn detect<H: History>(
     history: &H,
-    measure: Measure,
+    measure: ValueMeaning,
     from_ms: i64,
     until_ms: i64,
     max_bytes: usize,

@@ -58,6 +58,26 @@ impl Grid {
         all.filter(|(_, share)| *share >= min_share).map(|(key, _)| key).collect()
     }
 
+    /// Returns whether a function appeared at about a time, while other stacks of its size vanished. A comparison does
+    /// not see such a move if no label separates the versions, because both sides can have both names.
+    pub(crate) fn replaces_another(&self, function: Key, time_ms: i64) -> bool {
+        let reach = (4 * HOUR).max(2 * self.step);
+        let position = |time_ms: i64| self.cells.partition_point(|(scope, _)| scope.from_ms < time_ms);
+        let share = |at: usize, key: Key| self.cells[at].1.share(&[key]).value;
+        let later = position(time_ms)..position(time_ms + reach);
+        let Some(full) = later.max_by(|a, b| share(*a, function).total_cmp(&share(*b, function))) else { return false };
+        let size = share(full, function);
+        let Some(absent) = (position(time_ms - 2 * reach)..full).rfind(|at| share(*at, function) < 0.02 * size) else {
+            return false;
+        };
+        self.cells[absent].1.shares().any(|(key, old)| {
+            // Two cells must have the old stacks, so that a spike does not count.
+            let old = old.min(share(absent.saturating_sub(1), key));
+            let new = share(full, key);
+            new < 0.2 * old && (0.6..1.5).contains(&((old - new) / size))
+        })
+    }
+
     pub(crate) fn trace(&self, keys: &[Key]) -> Trace {
         let point = |(scope, cell): &(HistoryScope, Arc<Cell>)| Point {
             from_ms: scope.from_ms,

@@ -82,7 +82,7 @@ pub struct InstanceSpan {
 
 /// The meaning of the values of a profile type.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Measure {
+pub struct ValueMeaning {
     /// Rates are searched for steps, and levels for growth.
     pub quantity: Quantity,
     /// The length of the unit in seconds, if the values are times.

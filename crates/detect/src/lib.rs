@@ -26,11 +26,12 @@ mod recheck;
 mod screen;
 mod statistics;
 mod steps;
+mod window;
 
 pub use detection::{BASELINE_MS, Detected, DetectedKind, Detection, Sufficiency, detect};
 pub use flamestore_compare::Quantity;
 pub use flamestore_compare::regressions::ShareEstimate;
-pub use history::{History, HistoryScope, InstanceSpan, LoadPoint, Measure, VersionSeries};
+pub use history::{History, HistoryScope, InstanceSpan, LoadPoint, ValueMeaning, VersionSeries};
 pub use recheck::{Recheck, recheck};
 pub use screen::Screen;
 

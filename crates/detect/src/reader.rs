@@ -6,11 +6,11 @@ use flamestore_flamegraph::Tree;
 use foldhash::HashMap;
 
 use crate::cell::Cell;
-use crate::history::{History, HistoryScope, Measure};
+use crate::history::{History, HistoryScope, ValueMeaning};
 
 pub(crate) struct Reader<'a, H> {
     pub(crate) history: &'a H,
-    pub(crate) measure: Measure,
+    pub(crate) measure: ValueMeaning,
     /// The memory for one comparison. The remembered cells get as much.
     pub(crate) max_bytes: usize,
     cells: HashMap<HistoryScope, Arc<Cell>>,
@@ -18,7 +18,7 @@ pub(crate) struct Reader<'a, H> {
 }
 
 impl<'a, H: History> Reader<'a, H> {
-    pub(crate) fn new(history: &'a H, measure: Measure, max_bytes: usize) -> Self {
+    pub(crate) fn new(history: &'a H, measure: ValueMeaning, max_bytes: usize) -> Self {
         Reader { history, measure, max_bytes: max_bytes / 2, cells: HashMap::default(), bytes: 0 }
     }
 

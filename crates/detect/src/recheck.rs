@@ -5,7 +5,7 @@ use crate::cell::{Cell, Key};
 use crate::contrast::MIN_SAMPLES;
 use crate::detection::{Detected, DetectedKind};
 use crate::fleet::{Fleet, Run};
-use crate::history::{History, HistoryScope, Measure};
+use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::statistics::Share;
 
 /// The time that is read.
@@ -24,7 +24,7 @@ pub enum Recheck {
 /// Returns the state of a regression in the last minutes before a time.
 pub async fn recheck<H: History>(
     history: &H,
-    measure: Measure,
+    measure: ValueMeaning,
     known: &Detected,
     until_ms: i64,
 ) -> Result<Recheck, H::Error> {

@@ -2,11 +2,12 @@
 
 use flamestore_compare::Quantity;
 use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::cell::{Cell, Key};
 use crate::contrast::{MIN_CHANGE, MIN_SAMPLES};
 use crate::fleet::{Fleet, floor_to};
-use crate::history::{History, HistoryScope, Measure};
+use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::statistics::Share;
 use crate::{DAY, HOUR, MINUTE, deploys};
 
@@ -32,7 +33,7 @@ const MIN_SCORE: f64 = 4.0;
 const MIN_DEVIATION: f64 = 0.02;
 /// A level is analysed when it has grown by this factor.
 const GROWTH: f64 = 1.1;
-/// Rises and growth ask for an analysis at most this often. There is one each day anyway, for what the screen misses.
+/// Growth asks for an analysis at most this often. There is one each day anyway, for what the screen misses.
 const PAUSE: i64 = 2 * HOUR;
 /// Shares are stored as multiples of this.
 const UNIT: f64 = 1.0 / u16::MAX as f64;
@@ -72,7 +73,7 @@ impl Screen {
     pub async fn advance<H: History>(
         &mut self,
         history: &H,
-        measure: Measure,
+        measure: ValueMeaning,
         until_ms: i64,
     ) -> Result<bool, H::Error> {
         if until_ms <= self.seen_ms {
@@ -82,9 +83,9 @@ impl Screen {
         let Some(fleet) = Fleet::read(history, &HistoryScope::all(from_ms, until_ms)).await? else { return Ok(false) };
         let mut next = self.clone();
         if self.seen_ms == 0 {
-            // The daily analyses of many services are spread over the day.
-            next.analysed_ms = until_ms
-                - fleet.whole.points[0].value.to_bits().wrapping_mul(0x9e37_79b9).rem_euclid(DAY as u64 / 2) as i64;
+            // The daily analyses of many services are spread over half a day.
+            let hash = xxh3_64(&fleet.whole.points[0].value.to_le_bytes());
+            next.analysed_ms = until_ms - (hash % (DAY as u64 / 2)) as i64;
         }
         let may_ask = until_ms - self.analysed_ms >= PAUSE;
         let is_due = match measure.quantity {
@@ -123,7 +124,7 @@ impl Screen {
     async fn look_at_versions<H: History>(
         &mut self,
         history: &H,
-        measure: Measure,
+        measure: ValueMeaning,
         until_ms: i64,
     ) -> Result<bool, H::Error> {
         let mut is_slower = false;
@@ -134,11 +135,7 @@ impl Screen {
             let before = Cell::of(&history.tree(&before).await?, measure.unit_seconds);
             let after = HistoryScope::of_version(&seen.version, seen.first_ms, until_ms);
             let after = Cell::of(&history.tree(&after).await?, measure.unit_seconds);
-            let has_risen = |(key, share): (Key, f64)| {
-                let old = before.share(&[key]);
-                let is_large = share - old.value >= LOOKS[looks - 1].1 * (1.0 - share);
-                is_large && old.score(after.share(&[key]), MIN_DEVIATION.powi(2)) >= MIN_SCORE
-            };
+            let has_risen = |(key, _)| has_risen([&before, &after], key, LOOKS[looks - 1].1);
             // The full analysis also finds a baseline beyond a long gap.
             is_slower |=
                 after.samples >= MIN_SAMPLES && (before.samples < MIN_SAMPLES || after.shares().any(has_risen));
@@ -152,7 +149,7 @@ impl Screen {
     async fn look_at_shares<H: History>(
         &mut self,
         history: &H,
-        measure: Measure,
+        measure: ValueMeaning,
         until_ms: i64,
     ) -> Result<bool, H::Error> {
         let until_ms = floor_to(until_ms, MINUTE);
@@ -162,10 +159,18 @@ impl Screen {
         let scope = HistoryScope::all(self.read_ms.max(until_ms - HOUR), until_ms);
         let cell = Cell::of(&history.tree(&scope).await?, measure.unit_seconds);
         self.read_ms = until_ms;
-        Ok(cell.samples >= MIN_SAMPLES && self.note_shares(&cell))
+        let risen = if cell.samples >= MIN_SAMPLES { self.note_shares(&cell) } else { Vec::new() };
+        if risen.is_empty() {
+            return Ok(false);
+        }
+        // The usual share of a function that was not remembered is a guess, so the hour before the rise is read.
+        let earlier = HistoryScope::all(until_ms - 2 * HOUR - WINDOW, until_ms - HOUR - WINDOW);
+        let earlier = Cell::of(&history.tree(&earlier).await?, measure.unit_seconds);
+        Ok(risen.into_iter().any(|key| has_risen([&earlier, &cell], key, MIN_CHANGE)))
     }
 
-    fn note_shares(&mut self, cell: &Cell) -> bool {
+    /// Updates the usual shares. Returns the functions that have been above them for long enough.
+    fn note_shares(&mut self, cell: &Cell) -> Vec<Key> {
         let mut shares: Vec<(Key, f64)> = cell.shares().filter(|(key, _)| key.is_total()).collect();
         shares.sort_by(|a, b| b.1.total_cmp(&a.1));
         // Of a chain of functions with the same stacks, one is enough.
@@ -175,7 +180,7 @@ impl Screen {
         let is_full = self.functions.len() == MAX_FUNCTIONS;
         let floor = self.functions.iter().map(|usual| usual.1).min().map(|least| if is_full { least } else { 0 });
         let stored = |share: f64| (share / UNIT).round() as u16;
-        let mut has_risen = false;
+        let mut risen = Vec::new();
         let update = |(key, share): (Key, f64)| {
             let hash = (key.0 >> 32) as u32;
             let unknown = Usual(hash, floor.unwrap_or(stored(share)), 0, 0);
@@ -188,7 +193,7 @@ impl Screen {
             if is_above && above + 1 < LASTING {
                 Usual(hash, stored(usual), stored(deviation), above + 1)
             } else if is_above || known.is_none() {
-                has_risen |= is_above;
+                risen.extend(is_above.then_some(key));
                 Usual(hash, stored(share), stored(deviation), 0)
             } else {
                 let deviation = deviation + WEIGHT * ((share - usual).abs() - deviation);
@@ -196,7 +201,7 @@ impl Screen {
             }
         };
         self.functions = shares.into_iter().map(update).collect();
-        has_risen
+        risen
     }
 
     fn has_grown(&mut self, fleet: &Fleet) -> bool {
@@ -204,4 +209,10 @@ impl Screen {
         self.level = if self.level == 0 { level } else { self.level.min(level) };
         level as f64 > GROWTH * self.level as f64
     }
+}
+
+/// Returns whether the stacks of a key add at least `change` to the cost, and clearly more than noise does.
+fn has_risen(cells: [&Cell; 2], key: Key, change: f64) -> bool {
+    let [old, new] = cells.map(|cell| cell.share(&[key]));
+    new.value - old.value >= change * (1.0 - new.value) && old.score(new, MIN_DEVIATION.powi(2)) >= MIN_SCORE
 }

@@ -1,7 +1,8 @@
 //! Finds the times at which a function became slower without a deploy.
 
+use crate::MINUTE;
 use crate::cell::Key;
-use crate::contrast::{Contrast, MIN_CHANGE, MIN_DEVIATION, Suspect, Windows};
+use crate::contrast::{Contrast, MIN_CHANGE, MIN_DEVIATION, Suspect};
 use crate::course::{MIN_DURATION, follows_dip, locate, recovery};
 use crate::deploys::Deploy;
 use crate::detection::Detected;
@@ -10,7 +11,7 @@ use crate::grid::{Grid, Point, Trace};
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::Share;
-use crate::{HOUR, MINUTE};
+use crate::window::Windows;
 
 /// A rise in the grid is examined if it has this many standard deviations.
 const MIN_SCORE: f64 = 4.0;
@@ -31,6 +32,12 @@ struct Rise {
     score: f64,
 }
 
+impl Rise {
+    fn size(&self) -> f64 {
+        self.levels[1] - self.levels[0]
+    }
+}
+
 pub(crate) async fn regressions<H: History>(
     reader: &mut Reader<'_, H>,
     windows: Windows<'_>,
@@ -41,9 +48,8 @@ pub(crate) async fn regressions<H: History>(
     rises.sort_by(|a, b| b.score.total_cmp(&a.score));
     let (mut compared, mut located, mut found) = (Vec::<Contrast>::new(), 0, Vec::new());
     for rise in rises {
-        let is_shown =
-            deploys.iter().any(|deploy| shows(&deploy.contrast, &rise) && is_rolling(windows, deploy, &rise));
-        if is_shown || compared.iter().any(|contrast| shows(contrast, &rise)) {
+        let is_deployed = |deploy: &Deploy| deploy.explains(windows.fleet, rise.key, &rise.scope, rise.size());
+        if deploys.iter().any(is_deployed) || compared.iter().any(|contrast| shows(contrast, &rise)) {
             continue;
         }
         located += 1;
@@ -69,14 +75,7 @@ pub(crate) async fn regressions<H: History>(
 fn shows(contrast: &Contrast, rise: &Rise) -> bool {
     let [before, after] = &contrast.windows;
     let is_near = before.scope.from_ms < rise.scope.until_ms && rise.scope.from_ms < after.scope.until_ms;
-    is_near && contrast.rise(&[rise.key]) >= 0.6 * (rise.levels[1] - rise.levels[0])
-}
-
-/// Returns whether a deploy explains a rise: it brought a regression, or moved code.
-fn is_rolling(windows: Windows<'_>, deploy: &Deploy, rise: &Rise) -> bool {
-    let start_ms = deploy.contrast.windows[1].scope.from_ms;
-    let is_near = (rise.scope.from_ms - HOUR - windows.fleet.step..rise.scope.until_ms).contains(&start_ms);
-    is_near && deploy.contrast.suspects.is_empty() && !deploy.contrast.moved.is_empty()
+    is_near && contrast.rise(&[rise.key]) >= 0.6 * rise.size()
 }
 
 /// Returns the lasting rises of a key.
@@ -127,7 +126,7 @@ fn run_around(fleet: &Fleet, time_ms: i64) -> Option<&Run> {
     fleet.runs.iter().filter(|run| size(run) > 0.0).max_by(|a, b| size(a).total_cmp(&size(b)))
 }
 
-/// Returns the regression of a suspect, unless it is a spike, a daily job or the end of a dip.
+/// Returns the regression of a suspect, unless it is a spike, a daily job, the end of a dip or a new name.
 async fn confirm<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
@@ -142,6 +141,9 @@ async fn confirm<H: History>(
     let since_ms = locate(reader, around, &suspect.keys, suspect.levels).await?;
     let age = fleet.load(&fleet.whole, since_ms, end_ms).covered_ms as i64;
     if age < MIN_AGE || trace.rises_daily(since_ms, suspect.rise()) || follows_dip(&trace, since_ms, suspect) {
+        return Ok(None);
+    }
+    if grid.replaces_another(Key::total(&suspect.function), since_ms) {
         return Ok(None);
     }
     let mut ended_ms = None;

@@ -1,0 +1,54 @@
+//! Chooses the time ranges that a contrast compares.
+
+use crate::fleet::{Fleet, Load, Run};
+use crate::grid::Grid;
+use crate::history::HistoryScope;
+use crate::{HOUR, MINUTE};
+
+/// A side is as short as gives this many samples, because drift grows with its length.
+const WANTED_SAMPLES: f64 = 100_000.0;
+const SHORTEST_SIDE: i64 = 30 * MINUTE;
+const LONGEST_SIDE: i64 = 4 * HOUR;
+
+/// One side of a contrast.
+#[derive(Debug, Clone)]
+pub(crate) struct Window {
+    pub(crate) scope: HistoryScope,
+    pub(crate) load: Load,
+}
+
+/// Chooses the sides of contrasts.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Windows<'a> {
+    pub(crate) fleet: &'a Fleet,
+    /// The [`Load::value`] that has the wanted number of samples.
+    wanted: f64,
+}
+
+impl<'a> Windows<'a> {
+    pub(crate) fn new(fleet: &'a Fleet, grid: &Grid) -> Self {
+        let samples: f64 = grid.cells.iter().map(|(_, cell)| cell.samples).sum();
+        let all = fleet.load(&fleet.whole, fleet.whole.from_ms, fleet.whole.until_ms);
+        Windows { fleet, wanted: all.value * WANTED_SAMPLES / samples.max(1.0) }
+    }
+
+    /// Returns a side that begins at a time, or ends there if the direction is -1.
+    pub(crate) fn at(&self, run: &Run, time_ms: i64, direction: i64) -> Window {
+        let mut length = SHORTEST_SIDE;
+        loop {
+            let other_ms = time_ms + direction * length;
+            let window = self.of(run, time_ms.min(other_ms), time_ms.max(other_ms));
+            let covered = window.load.covered_ms as i64;
+            let is_enough = (window.load.value >= self.wanted && covered >= SHORTEST_SIDE) || covered >= LONGEST_SIDE;
+            if is_enough || !(run.from_ms..run.until_ms).contains(&other_ms) {
+                return window;
+            }
+            length += (length / SHORTEST_SIDE / 4).max(1) * SHORTEST_SIDE / 2;
+        }
+    }
+
+    pub(crate) fn of(&self, run: &Run, from_ms: i64, until_ms: i64) -> Window {
+        let scope = run.scope(from_ms, until_ms);
+        Window { load: self.fleet.load(run, scope.from_ms, scope.until_ms), scope }
+    }
+}

@@ -1,0 +1,217 @@
+//! Single situations in the history of a real web application, with the findings that they must give.
+
+use std::ops::Range;
+use std::sync::atomic::Ordering;
+
+use flamestore_detect::{Detected, DetectedKind, Recheck, Screen, Sufficiency, recheck};
+
+use crate::generator::{ALL, DAY, HOUR, ORIGINALS, Plan};
+use crate::service::{MINUTE_MS, Service, ms, now};
+
+/// Returns ten pods with one core each, and a function in the middle of their stacks.
+fn plan(minutes: usize) -> (Plan, usize) {
+    let original = &ORIGINALS[2];
+    let (program, deviations) = (original.program.clone(), [0.003; 3]);
+    let usual = Plan { minutes, pods: 10, samples: 6_000.0, daily_load: 0.3, mix: 0.05, moves: 0.0, ..Plan::new(1) };
+    (Plan { original, program, deviations, own_deviation: 0.02, ..usual }, original.distinct[0])
+}
+
+/// Returns a plan in which the builds from 1 on have a new function, and the name of that.
+fn with_slow_build(minutes: usize, cost: f64, builds: Range<usize>) -> (Plan, String) {
+    let (mut plan, function) = plan(minutes);
+    let (name, work) = plan.add_work(function, 3, cost);
+    work.builds = builds;
+    (plan, name)
+}
+
+fn only(service: &Service, minutes: Range<usize>) -> Detected {
+    let mut found = service.detect(minutes).regressions;
+    assert_eq!(found.len(), 1, "{found:#?}");
+    found.remove(0)
+}
+
+#[track_caller]
+fn assert_near(time_ms: i64, minute: usize, tolerance: i64) {
+    assert!((time_ms - ms(minute)).abs() <= tolerance * MINUTE_MS, "minute {}", (time_ms - ms(0)) / MINUTE_MS);
+}
+
+/// Returns the minutes at which the screen asks for an analysis.
+fn screened(service: &Service, minutes: Range<usize>) -> Vec<usize> {
+    let mut state = serde_json::to_string(&Screen::default()).unwrap();
+    let asks = |minute: &usize| {
+        let mut screen: Screen = serde_json::from_str(&state).unwrap();
+        let is_due = now(screen.advance(service, service.measure(), ms(*minute)));
+        state = serde_json::to_string(&screen).unwrap();
+        assert!(state.len() < 4_000);
+        is_due
+    };
+    minutes.step_by(5).filter(asks).collect()
+}
+
+#[test]
+fn a_slower_version_has_its_function_time_shares_and_cost() {
+    let (mut plan, name) = with_slow_build(6 * HOUR, 0.1, 1..9);
+    plan.daily_load = 0.0;
+    plan.roll_out(1, 3 * HOUR, 20, ALL);
+    plan.roll_out(2, 5 * HOUR, 20, ALL);
+    let found = only(&plan.finish(), 0..6 * HOUR);
+    assert_eq!(
+        (found.kind, found.function, found.since_ms, found.ended_ms),
+        (DetectedKind::Deploy, name, ms(180), None)
+    );
+    assert_eq!((found.version.as_deref(), found.previous_version.as_deref()), (Some("1.1"), Some("1.0")));
+    assert_eq!((found.affected_instances, found.instances, found.before.share), (10, 10, 0.0));
+    // The function has 0.1 of 1.1, and ten pods need one core more.
+    assert!((found.after.share - 0.091).abs() < 0.01 && (found.change - 0.1).abs() < 0.01, "{}", found.change);
+    assert!((found.cost / 1e9 - 1.0).abs() < 0.15 && (0.000_2..0.01).contains(&found.after.error));
+}
+
+#[test]
+fn a_canary_is_found_and_ends_with_its_rollback() {
+    let (mut plan, name) = with_slow_build(6 * HOUR, 0.05, 1..2);
+    plan.roll_out(1, 3 * HOUR, 0, 0..1);
+    plan.roll_out(0, 4 * HOUR, 0, 0..1);
+    let service = plan.finish();
+    let open = only(&service, 0..4 * HOUR);
+    assert_eq!((&open.function, open.affected_instances, open.instances, open.ended_ms), (&name, 1, 10, None));
+    assert_eq!(only(&service, 0..6 * HOUR).ended_ms, Some(ms(4 * HOUR)));
+    assert_eq!(service.detect(5 * HOUR..6 * HOUR).regressions, []);
+    let state = |minute: usize| now(recheck(&service, service.measure(), &open, ms(minute)));
+    assert_eq!([4 * HOUR, 4 * HOUR + 5, 7 * HOUR].map(state), [Recheck::Holds, Recheck::Ended, Recheck::Unknown]);
+}
+
+#[test]
+fn a_later_version_ends_a_regression_only_if_it_fixes_it() {
+    let (mut plan, _) = with_slow_build(8 * HOUR, 0.05, 1..3);
+    for build in 1..4 {
+        plan.roll_out(build, 2 * build * HOUR, 0, ALL);
+    }
+    plan.gaps.push(5 * HOUR..5 * HOUR + 40);
+    let service = plan.finish();
+    let open = only(&service, 0..5 * HOUR + 30);
+    assert_eq!((open.ended_ms, only(&service, 0..8 * HOUR).ended_ms), (None, Some(ms(6 * HOUR))));
+    let state = |minute: usize| now(recheck(&service, service.measure(), &open, ms(minute)));
+    assert_eq!([5 * HOUR, 5 * HOUR + 30, 7 * HOUR].map(state), [Recheck::Holds, Recheck::Unknown, Recheck::Ended]);
+}
+
+#[test]
+fn two_causes_in_one_version_give_two_findings() {
+    let (mut plan, large) = with_slow_build(4 * HOUR, 0.1, 1..2);
+    let (small, work) = plan.add_work(*plan.original.distinct.last().unwrap(), 3, 0.03);
+    work.builds = 1..2;
+    plan.roll_out(1, 2 * HOUR, 10, ALL);
+    let found = plan.finish().detect(0..4 * HOUR).regressions;
+    assert_eq!(found.into_iter().map(|found| found.function).collect::<Vec<_>>(), [large, small]);
+}
+
+#[test]
+fn a_step_in_some_pods_has_no_version_and_ends_with_its_fix() {
+    let (mut plan, function) = plan(DAY);
+    let (name, work) = plan.add_work(function, 3, 0.1);
+    (work.times[0], work.machines) = (9 * HOUR + 17..16 * HOUR + 40, 0..4);
+    let service = plan.finish();
+    let found = only(&service, 0..DAY);
+    assert_eq!((found.kind, found.function, found.version), (DetectedKind::Step, name, None));
+    assert_eq!((found.affected_instances, found.instances), (4, 10));
+    assert_near(found.since_ms, 9 * HOUR + 17, 10);
+    assert_near(found.ended_ms.unwrap(), 16 * HOUR + 40, 10);
+}
+
+#[test]
+fn a_service_without_labels_has_steps() {
+    let (mut plan, name) = with_slow_build(6 * HOUR, 0.05, 1..2);
+    plan.roll_out(1, 3 * HOUR, 20, ALL);
+    let found = only(&Service { has_versions: false, has_pods: false, ..plan.finish() }, 0..6 * HOUR);
+    assert_eq!((found.function, found.version, found.regressed.version), (name, None, None));
+    assert_near(found.since_ms, 3 * HOUR + 10, 15);
+}
+
+#[test]
+fn a_daily_job_is_no_regression_while_it_runs_nor_with_a_deploy() {
+    let (mut plan, function) = plan(2 * DAY);
+    plan.add_work(function, 3, 0.3).1.times = vec![5 * HOUR..8 * HOUR, DAY + 5 * HOUR..DAY + 8 * HOUR];
+    plan.roll_out(1, DAY + 5 * HOUR, 0, ALL);
+    let service = plan.finish();
+    for until in [DAY + 5 * HOUR + 10, DAY + 7 * HOUR, 2 * DAY] {
+        assert_eq!(service.detect(until - HOUR..until).regressions, [], "{until}");
+    }
+}
+
+#[test]
+fn too_little_data_is_said() {
+    let service = plan(3 * HOUR).0.finish();
+    let sufficiency = |service: &Service, minutes| service.detect(minutes).sufficiency;
+    assert_eq!(sufficiency(&service, 0..3 * HOUR), Sufficiency::Enough);
+    assert_eq!(sufficiency(&service, 0..20), Sufficiency::TooShort);
+    assert_eq!(sufficiency(&service, 4 * HOUR..5 * HOUR), Sufficiency::NoData);
+    assert_eq!(sufficiency(&Service { samples: 0.1, ..service }, 0..3 * HOUR), Sufficiency::TooFewSamples);
+}
+
+#[test]
+fn a_month_needs_a_bounded_number_of_trees() {
+    let (mut plan, function) = plan(30 * DAY);
+    plan.add_work(function, 3, 0.05).1.times[0].start = 20 * DAY + 100;
+    let service = plan.finish();
+    assert_near(only(&service, 0..30 * DAY).since_ms, 20 * DAY + 100, 15);
+    assert!(service.trees_read.load(Ordering::Relaxed) < 300);
+}
+
+#[test]
+fn the_screen_reports_a_deploy_within_15_minutes_and_a_step_within_90() {
+    let (mut plan, name) = with_slow_build(12 * HOUR, 0.1, 1..9);
+    plan.add_work(*plan.original.distinct.last().unwrap(), 3, 0.03).1.times[0].start = 10 * HOUR;
+    plan.roll_out(1, 3 * HOUR + 1, 20, ALL);
+    plan.roll_out(2, 6 * HOUR, 20, ALL);
+    let service = plan.finish();
+    let asked = screened(&service, 5..12 * HOUR);
+    assert!((3 * HOUR..=3 * HOUR + 15).contains(&asked[0]) && asked.len() <= 8, "{asked:?}");
+    assert_eq!(only(&service, asked[0] - HOUR..asked[0]).function, name);
+    let later = *asked.iter().find(|minute| **minute > 6 * HOUR).unwrap();
+    assert!((10 * HOUR..=11 * HOUR + 30).contains(&later), "{asked:?}");
+    assert_eq!(service.detect(later - HOUR..later).regressions.len(), 2);
+}
+
+/// Returns the memory of a service in which a function holds more as its process gets older.
+fn heap(by_age: fn(f64) -> f64, edit: impl FnOnce(&mut Plan)) -> (Service, String) {
+    let (mut plan, function) = plan(DAY);
+    let (name, work) = plan.add_work(function, 3, 1.0);
+    work.by_age = Some(by_age);
+    edit(&mut plan);
+    (Service { is_level: true, samples: 300.0, ..plan.finish() }, name)
+}
+
+#[test]
+fn a_leak_has_the_version_that_brought_it_despite_restarts() {
+    let (service, name) = heap(
+        |hours| 0.05 * hours,
+        |plan| {
+            plan.extras[0].builds = 1..3;
+            for (build, hour) in [(1, 4), (1, 10), (2, 15), (3, 20)] {
+                plan.roll_out(build, hour * HOUR, 10, ALL);
+            }
+        },
+    );
+    let found = only(&service, 0..DAY);
+    assert_eq!((found.kind, found.function, found.version.as_deref()), (DetectedKind::Growth, name, Some("1.1")));
+    assert_eq!(found.since_ms, ms(4 * HOUR));
+    assert_near(found.ended_ms.unwrap(), 20 * HOUR, 15);
+    assert!((found.growth_per_hour.unwrap() / 0.05e9 - 1.0).abs() < 0.2);
+    assert_eq!(only(&service, 0..16 * HOUR).ended_ms, None);
+}
+
+#[test]
+fn a_leak_without_a_deploy_has_its_start_and_is_screened() {
+    let (service, name) = heap(|hours| 0.05 * hours, |plan| plan.extras[0].times[0].start = 11 * HOUR);
+    let found = only(&Service { has_pods: false, ..service }, 0..DAY);
+    assert_eq!((found.function, found.version, found.ended_ms), (name, None, None));
+    assert_near(found.since_ms, 11 * HOUR, 30);
+    let (service, _) = heap(|hours| 0.05 * hours, |plan| plan.daily_load = 0.0);
+    assert!(screened(&service, 5..8 * HOUR).len() >= 2);
+}
+
+#[test]
+fn load_and_a_cache_that_fills_up_are_no_leaks() {
+    let (service, _) = heap(|hours| 1.0 - (-hours / 2.0).exp(), |plan| plan.roll_out(1, 14 * HOUR, 10, ALL));
+    let detection = service.detect(0..DAY);
+    assert_eq!((detection.regressions, detection.sufficiency), (vec![], Sufficiency::Enough));
+}
