@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::units::is_written;
+use flamestore_model::measure::is_written;
 
 /// Help text with the grammar.
 pub(crate) const HELP: &str = "\

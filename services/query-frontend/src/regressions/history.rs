@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use flamestore_api::Query;
 use flamestore_compare::Quantity;
-use flamestore_detect::{Detection, History, HistoryScope, InstanceSpan, LoadPoint, Measure, VersionSeries};
+use flamestore_detect::{Detection, History, HistoryScope, InstanceSpan, LoadPoint, ValueMeaning, VersionSeries};
 use flamestore_flamegraph::Tree;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
 use flamestore_model::labels::names;
@@ -105,9 +105,9 @@ impl StoredHistory<'_> {
         flamestore_detect::detect(self, self.measure(), from_ms, until_ms, max_bytes).await
     }
 
-    pub(crate) fn measure(&self) -> Measure {
+    pub(crate) fn measure(&self) -> ValueMeaning {
         let profile_type = &self.subject.profile_type;
-        Measure {
+        ValueMeaning {
             quantity: match QuantityKind::of(profile_type) {
                 QuantityKind::Rate => Quantity::Rate,
                 QuantityKind::Level => Quantity::Level,
