@@ -1,6 +1,7 @@
 //! The HTTP client of all commands, with retries and error messages.
 
 mod again;
+mod mcp;
 mod refusal;
 mod target;
 mod tls;
@@ -200,6 +201,15 @@ impl Client {
         let get = self.with_headers(self.agent.get(format!("{}{path}", self.url)));
         let mut response = self.succeeded(get.call())?;
         response.body_mut().read_to_string().map_err(|e| self.unreachable(&e))
+    }
+
+    /// Sends a GET request and streams a response of any size. The timeout applies only to connecting. Convert errors of
+    /// the stream with [`Client::broken_off`].
+    pub(crate) fn download(&self, path: &str) -> Result<Box<dyn Read>, Failure> {
+        let timeout = self.agent.config().timeouts().global;
+        let get = self.agent.get(format!("{}{path}", self.url));
+        let get = self.with_headers(get.config().timeout_global(None).timeout_connect(timeout).build());
+        Ok(Box::new(self.succeeded(get.call())?.into_body().into_reader()))
     }
 
     /// Sends a request without a body, and returns the text of the answer.

@@ -4,11 +4,13 @@ use std::io::Read;
 
 use flamestore_flamegraph::{FunctionTable, FunctionTableRow, Tree, TreeMerger};
 use flamestore_model::ProfileType;
+use flamestore_model::measure::Measure;
 use flamestore_pprof::{Location, Profile};
 use flamestore_proto::querier::v1 as wire;
 use flamestore_proto::querier::v1::{
     ProfileFormat, SelectMergeProfileRequest, SelectMergeStacktracesRequest, SelectMergeStacktracesResponse,
 };
+use flamestore_proto::types::v1::{GoPgo, StackTraceSelector};
 
 use crate::answer::{Functions, Stacks};
 use crate::client::Client;
@@ -19,7 +21,6 @@ use crate::quantity::Quantity;
 use crate::selector::Wanted;
 use crate::shown;
 use crate::times::Range;
-use crate::units::Measure;
 
 const STACKTRACES: &str = "querier.v1.QuerierService/SelectMergeStacktraces";
 const PROFILE: &str = "querier.v1.QuerierService/SelectMergeProfile";
@@ -102,15 +103,33 @@ impl Selection {
 
     /// Streams an uncompressed pprof.
     pub(crate) fn pprof(&self, client: &Client, max_nodes: Option<i64>) -> Result<impl Read, Failure> {
-        let request = SelectMergeProfileRequest {
+        client.call_for_stream(PROFILE, &SelectMergeProfileRequest { max_nodes, ..self.profile_request() })
+    }
+
+    /// Returns an uncompressed pprof whose stacks are shortened for the Go compiler.
+    pub(crate) fn for_go_pgo(&self, client: &Client, options: GoPgo) -> Result<Vec<u8>, Failure> {
+        let stack_trace_selector = Some(StackTraceSelector { go_pgo: Some(options), ..StackTraceSelector::default() });
+        client.call_for_bytes(PROFILE, &SelectMergeProfileRequest { stack_trace_selector, ..self.profile_request() })
+    }
+
+    /// Streams all samples as Arrow IPC.
+    pub(crate) fn samples(&self, client: &Client) -> Result<impl Read, Failure> {
+        let parameters = form_urlencoded::Serializer::new(String::new())
+            .append_pair("query", &format!("{}{}", self.profile_type, self.labels))
+            .append_pair("from", &self.range.from_ms.to_string())
+            .append_pair("until", &self.range.until_ms.to_string())
+            .finish();
+        client.download(&format!("/api/v1/query?format=arrow&{parameters}"))
+    }
+
+    fn profile_request(&self) -> SelectMergeProfileRequest {
+        SelectMergeProfileRequest {
             profile_type_id: self.profile_type.to_string(),
             label_selector: self.labels.clone(),
             start: self.range.from_ms,
             end: self.range.until_ms,
-            max_nodes,
             ..SelectMergeProfileRequest::default()
-        };
-        client.call_for_stream(PROFILE, &request)
+        }
     }
 
     /// Returns the failure for a selection without profiles.

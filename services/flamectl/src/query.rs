@@ -26,7 +26,7 @@ mod tree;
 
 /// Default number of nodes in the tree format.
 const TREE_NODES: i64 = 200;
-/// Buffer size for streaming a pprof.
+/// Buffer size for streaming a response.
 const COPY_BYTES: usize = 64 << 10;
 /// Minimum size of a pprof with samples, in bytes.
 const EMPTY_PPROF_BYTES: usize = 5;
@@ -57,7 +57,7 @@ pub(crate) struct Query {
     /// Maximum number of nodes. Smaller nodes are merged into `other`.
     ///
     /// Default: unlimited for collapsed and pprof, 200 for tree, and the setting of the server for svg and dot. Not
-    /// supported with table and json, which have exact values for all functions.
+    /// supported with table, json and arrow, which have exact values.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i64).range(1..))]
     max_nodes: Option<i64>,
 
@@ -87,6 +87,8 @@ enum Form {
     Svg,
     /// Every function, for scripts.
     Json,
+    /// Every sample with its time and labels, as an Arrow IPC stream for notebooks. Requires --file or a pipe.
+    Arrow,
 }
 
 pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<Exit, Failure> {
@@ -95,11 +97,15 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
     if args.max_nodes.is_some() && matches!(args.output, Form::Table | Form::Json) {
         return Err(Failure::usage("table and json do not support --max-nodes: omit it, or use --limit"));
     }
+    if args.max_nodes.is_some() && args.output == Form::Arrow {
+        return Err(Failure::usage("arrow has all samples: omit --max-nodes"));
+    }
     let file = args.file.as_deref();
     let paint = if file.is_some() { Paint::OFF } else { Paint::for_stdout(color) };
     // Opens the output before the query, so that errors are reported early.
     let mut out = match args.output {
         Form::Pprof => Output::open_binary(file, "a pprof")?,
+        Form::Arrow => Output::open_binary(file, "an Arrow stream")?,
         _ => Output::open(file)?,
     };
     let selection = Selection::of(client, wanted, range)?;
@@ -111,6 +117,9 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
     };
     match args.output {
         Form::Pprof => pprof(client, &selection, args.max_nodes, &mut out)?,
+        Form::Arrow => {
+            copy(client, selection.samples(client)?, &mut out)?;
+        }
         Form::Dot => {
             let dot = selection.dot(client, args.max_nodes)?;
             if dot.is_empty() {
@@ -164,10 +173,19 @@ pub(crate) fn note_sums(wanted: Weights, quantity: Option<Quantity>) {
 
 /// Streams a pprof to the output.
 fn pprof(client: &Client, selection: &Selection, max_nodes: Option<i64>, out: &mut Output) -> Result<(), Failure> {
-    let waiting = progress::waiting("asking");
-    let mut stream = waiting.wrap_read(selection.pprof(client, max_nodes)?);
-    let mut buffer = vec![0; COPY_BYTES];
     let mut gzip = GzEncoder::new(out, Compression::default());
+    if copy(client, selection.pprof(client, max_nodes)?, &mut gzip)? < EMPTY_PPROF_BYTES {
+        return Err(selection.nothing(client));
+    }
+    gzip.finish()?;
+    Ok(())
+}
+
+/// Copies a response and returns its length. Errors of the server and of the output have different exit codes.
+fn copy(client: &Client, response: impl Read, out: &mut impl Write) -> Result<usize, Failure> {
+    let waiting = progress::waiting("asking");
+    let mut stream = waiting.wrap_read(response);
+    let mut buffer = vec![0; COPY_BYTES];
     let mut length = 0;
     loop {
         let n = stream.read(&mut buffer).map_err(|e| client.broken_off(&e))?;
@@ -175,12 +193,8 @@ fn pprof(client: &Client, selection: &Selection, max_nodes: Option<i64>, out: &m
             break;
         }
         length += n;
-        gzip.write_all(buffer.get(..n).unwrap_or_default())?;
+        out.write_all(buffer.get(..n).unwrap_or_default())?;
     }
     waiting.finish_and_clear();
-    if length < EMPTY_PPROF_BYTES {
-        return Err(selection.nothing(client));
-    }
-    gzip.finish()?;
-    Ok(())
+    Ok(length)
 }

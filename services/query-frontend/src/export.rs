@@ -1,4 +1,8 @@
-//! Streams a merged profile as a file, `profile.pb.gz`.
+//! Streams a merged profile as a file, `profile.pb.gz`. The submodules stream single samples.
+
+mod arrow;
+mod listing;
+mod samples;
 
 use std::io::{self, Write};
 
@@ -11,6 +15,8 @@ use futures::stream;
 
 use crate::frontend::{Caller, Frontend};
 use crate::stacktraces::MergeRequest;
+
+pub(crate) use samples::ExportSlots;
 
 /// Approximate size of a chunk of the body.
 pub const CHUNK_BYTES: usize = 64 << 10;

@@ -7,12 +7,14 @@ use flamestore_model::{Fault, TenantId};
 use flamestore_rpc::{Capabilities, QueryReport, Tenants};
 use flamestore_server::Context;
 
+use crate::export::ExportSlots;
 use crate::pool::QuerierPool;
 
 /// Handles queries. It keeps no state between requests.
 pub struct Frontend {
     pub(crate) context: Arc<Context>,
     pub(crate) queriers: QuerierPool,
+    pub(crate) exports: ExportSlots,
 }
 
 /// The client of a request.

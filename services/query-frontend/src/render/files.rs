@@ -1,6 +1,7 @@
 //! Answers a query in the formats other than JSON.
 
 use std::convert::Infallible;
+use std::sync::Arc;
 
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
@@ -26,6 +27,7 @@ pub(crate) enum FileFormat {
     Pprof,
     Collapsed,
     Html,
+    Arrow,
 }
 
 impl FileFormat {
@@ -37,9 +39,10 @@ impl FileFormat {
             Some("pprof") => FileFormat::Pprof,
             Some("collapsed" | "folded") => FileFormat::Collapsed,
             Some("html") => FileFormat::Html,
+            Some("arrow") => FileFormat::Arrow,
             Some(other) => {
                 return Err(Fault::invalid(format!(
-                    "unknown format {other:?}: use json, dot, pprof, collapsed or html"
+                    "unknown format {other:?}: use json, dot, pprof, collapsed, html or arrow"
                 )));
             }
         }))
@@ -49,7 +52,7 @@ impl FileFormat {
 impl Frontend {
     /// Answers a query that is no comparison. DOT and collapsed stacks are empty if no profile matches.
     pub(crate) async fn render_file(
-        &self,
+        self: &Arc<Self>,
         caller: &Caller,
         selection: &Selection,
         format: FileFormat,
@@ -68,6 +71,11 @@ impl Frontend {
                 let headers = [(CONTENT_TYPE, "application/octet-stream"), (CONTENT_DISPOSITION, file)];
                 let merge = MergeRequest { form: MergeForm::Pprof, ..merge };
                 Ok((headers, self.export(caller, merge).await?).into_response())
+            }
+            FileFormat::Arrow => {
+                let file = "attachment; filename=\"samples.arrows\"";
+                let headers = [(CONTENT_TYPE, "application/vnd.apache.arrow.stream"), (CONTENT_DISPOSITION, file)];
+                Ok((headers, self.export_samples(caller, merge).await?).into_response())
             }
             FileFormat::Collapsed => {
                 let tree = self.whole_tree(caller, &merge).await?;

@@ -1,0 +1,3 @@
+module flamestore.test/pgo
+
+go 1.25.0
