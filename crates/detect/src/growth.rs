@@ -24,6 +24,8 @@ const CELLS: i64 = 20;
 const MIN_GROWTH: f64 = 0.05;
 /// A function grows faster than the rest of its process by at least this factor. Load makes all of them grow.
 const MIN_OUTGROWTH: f64 = 1.25;
+/// Without a leak, the level of a function can differ by this part between processes.
+const BASE_DEVIATION: f64 = 0.4;
 
 /// The cells of a life or of the service, each with the level of an instance.
 struct Levels(Vec<(HistoryScope, Arc<Cell>, f64)>);
@@ -54,8 +56,8 @@ impl Levels {
     /// Returns the ramp of some keys if they keep growing, and faster than the other ones.
     fn ramp(&self, keys: &[Key]) -> Option<Ramp> {
         let series = self.of(keys);
-        let ramp = Ramp::fit(&series).filter(|ramp| ramp.duration() >= 0.8 * MIN_LIFE as f64)?;
         let rest: Vec<f64> = self.0.iter().zip(&series).map(|(cell, (_, value))| cell.2 - value).collect();
+        let ramp = Ramp::fit(&series, &rest).filter(|ramp| ramp.duration() >= 0.8 * MIN_LIFE as f64)?;
         let [early, late] = [ramp.first_cell, rest.len() - 3].map(|at| median(rest[at..at + 3].iter().copied()));
         let (early, late) = early.zip(late)?;
         let outgrows = (ramp.base + ramp.growth()) * early >= MIN_OUTGROWTH * ramp.base * late.max(early);
@@ -93,14 +95,12 @@ pub(crate) async fn regressions<H: History>(
             let (run, last_run) = (&fleet.runs[life.run], &fleet.runs[lives[last].run]);
             let mut detected = describe(fleet, last_run, latest);
             detected.since_ms = leak.ramp.start_ms as i64;
-            // A leak that begins with its process is as old as the version, unless an earlier process lacked it.
             let slack = (life.scope.length() / CELLS * 3 / 2).max(30 * MINUTE);
-            let is_first = !lives[..index].iter().any(|other| other.run == life.run);
             if detected.since_ms < life.scope.from_ms + slack {
                 detected.since_ms = life.scope.from_ms;
-                if let Some(old) = fleet.predecessor(run).filter(|_| is_first && run.name().is_some()) {
-                    detected.since_ms = start_of(reader, fleet, run).await?;
-                    (detected.version, detected.previous_version) = (run.name(), fleet.runs[old].name());
+                // A leak that begins with its process is older than that, unless an earlier process lacked it.
+                if !lives[..index].iter().any(|other| other.run == life.run) {
+                    trace_back(reader, fleet, run, leak, &mut detected).await?;
                 }
             }
             // It has ended if a later process lacks it, or if only versions from before it still run.
@@ -117,6 +117,35 @@ pub(crate) async fn regressions<H: History>(
         }
     }
     Ok((found, if lives.is_empty() { Sufficiency::TooShort } else { Sufficiency::Enough }))
+}
+
+/// Sets the start and the version of a leak that a run has from its start. Earlier runs may have had it too briefly
+/// to be judged, and then their last level shows for how long.
+async fn trace_back<'a, H: History>(
+    reader: &mut Reader<'_, H>,
+    fleet: &'a Fleet,
+    mut run: &'a Run,
+    Leak { cause, ramp, .. }: &Leak,
+    detected: &mut Detected,
+) -> Result<(), H::Error> {
+    detected.since_ms = run.from_ms;
+    while let Some(old) = fleet.predecessor(run).map(|old| &fleet.runs[old]) {
+        let last = old.scope(run.from_ms - 15 * MINUTE, run.from_ms);
+        let share = reader.cell(&last).await?.share(&keys_of(cause)).value;
+        let excess = share * fleet.load(old, last.from_ms, last.until_ms).per_instance() - ramp.base;
+        if excess <= BASE_DEVIATION * ramp.base + ramp.slope * (5 * MINUTE) as f64 {
+            detected.since_ms = start_of(reader, fleet, run).await?;
+            (detected.version, detected.previous_version) = (run.name(), run.name().and(old.name()));
+            break;
+        }
+        let age = (excess / ramp.slope) as i64;
+        detected.since_ms = (last.from_ms + last.length() / 2).saturating_sub(age).max(old.from_ms);
+        if detected.since_ms > old.from_ms + (run.from_ms - old.from_ms) / 4 {
+            break;
+        }
+        run = old;
+    }
+    Ok(())
 }
 
 async fn leaks_of<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet, life: &Life) -> Result<Vec<Leak>, H::Error> {

@@ -15,7 +15,9 @@ pub(crate) struct Ramp {
     end_ms: f64,
     /// The index of the first point on the ramp.
     pub(crate) first_cell: usize,
+    /// The level without the growth, at the first point.
     pub(crate) base: f64,
+    follows_load: bool,
     /// The growth in a millisecond.
     pub(crate) slope: f64,
     /// The standard deviation of the points from the fit.
@@ -23,22 +25,32 @@ pub(crate) struct Ramp {
 }
 
 impl Ramp {
-    /// Returns `None` unless the level keeps growing. Each point is a time and a level.
-    pub(crate) fn fit(points: &[(f64, f64)]) -> Option<Ramp> {
+    /// Returns `None` unless the level keeps growing. Each point is a time and a level. The part that does not grow is
+    /// either constant, or follows the load, which is the level of the other functions.
+    pub(crate) fn fit(points: &[(f64, f64)], load: &[f64]) -> Option<Ramp> {
         let end_ms = points.last()?.0;
+        let relative = |at: usize| if load[0] > 0.0 { (load[at] / load[0]).max(0.1) } else { 1.0 };
         let at_start = |(first_cell, start_ms): (usize, f64)| {
-            let (base, slope, noise) = line(points.iter().map(|(time, level)| ((time - start_ms).max(0.0), *level)));
-            Ramp { start_ms, end_ms, first_cell, base: base.max(0.0), slope, noise }
+            [false, true].map(|follows_load| {
+                let scaled = points.iter().enumerate().map(|(at, (time, level))| {
+                    let factor = if follows_load { relative(at) } else { 1.0 };
+                    ((time - start_ms).max(0.0) / factor, level / factor, factor)
+                });
+                let (base, slope) = line(scaled.clone().map(|(x, y, _)| (x, y)));
+                let squares: f64 = scaled.map(|(x, y, factor)| ((y - base - slope * x) * factor).powi(2)).sum();
+                let noise = (squares / (points.len() - 2) as f64).sqrt();
+                Ramp { start_ms, end_ms, first_cell, base: base.max(0.0), follows_load, slope, noise }
+            })
         };
         let starts = (0..points.len().checked_sub(MIN_POINTS)? * STARTS).map(|n| {
             let (earlier, later) = (points[n / STARTS].0, points[n / STARTS + 1].0);
             (n.div_ceil(STARTS), earlier + (later - earlier) * (n % STARTS) as f64 / STARTS as f64)
         });
-        let ramp = starts.map(at_start).min_by(|a, b| a.noise.total_cmp(&b.noise))?;
-        let rising = &points[ramp.first_cell..];
-        let third = |n: usize| &rising[n * (rising.len() - 1) / 3..=(n + 1) * (rising.len() - 1) / 3];
-        let keeps_pace =
-            |n| line(third(n).iter().map(|(time, level)| (time - end_ms, *level))).1 >= MIN_PACE * ramp.slope;
+        let ramp = starts.flat_map(at_start).min_by(|a, b| a.noise.total_cmp(&b.noise))?;
+        let grown = |at: usize| points[at].1 - if ramp.follows_load { ramp.base * relative(at) } else { 0.0 };
+        let limit = |n: usize| ramp.first_cell + n * (points.len() - 1 - ramp.first_cell) / 3;
+        let third = |n: usize| (limit(n)..=limit(n + 1)).map(|at| (points[at].0 - end_ms, grown(at)));
+        let keeps_pace = |n| line(third(n)).1 >= MIN_PACE * ramp.slope;
         (ramp.growth() > MIN_SCORE * ramp.noise && (0..3).all(keeps_pace)).then_some(ramp)
     }
 
@@ -51,14 +63,14 @@ impl Ramp {
     }
 }
 
-/// Returns the intercept, the slope and the deviation of the least-squares line.
-fn line(points: impl Iterator<Item = (f64, f64)> + Clone) -> (f64, f64, f64) {
+/// Returns the intercept and the slope of the least-squares line.
+fn line(points: impl Iterator<Item = (f64, f64)> + Clone) -> (f64, f64) {
     let count = points.clone().count() as f64;
     let (x, y) = points.clone().fold((0.0, 0.0), |mean, (x, y)| (mean.0 + x / count, mean.1 + y / count));
     let centred = points.map(|point| (point.0 - x, point.1 - y));
-    let [xx, xy, yy] = centred.fold([0.0; 3], |[xx, xy, yy], (x, y)| [xx + x * x, xy + x * y, yy + y * y]);
+    let (xx, xy) = centred.fold((0.0, 0.0), |(xx, xy), (x, y)| (xx + x * x, xy + x * y));
     let slope = if xx > 0.0 { xy / xx } else { 0.0 };
-    (y - slope * x, slope, ((yy - slope * xy).max(0.0) / (count - 2.0).max(1.0)).sqrt())
+    (y - slope * x, slope)
 }
 
 /// Returns whether a level falls gradually by a good part of a growth. Load does that, and restarts do it at once.
@@ -77,17 +89,29 @@ mod tests {
         (0..20).map(|time| (f64::from(time), level(f64::from(time)))).collect()
     }
 
+    fn fit(points: &[(f64, f64)]) -> Option<Ramp> {
+        Ramp::fit(points, &[1.0; 20])
+    }
+
+    #[test]
+    fn load_does_not_hide_the_start_of_a_ramp() {
+        let load = points(|time| 1.0 + 0.5 * (time / 3.0).sin());
+        let level = points(|time| 50.0 * load[time as usize].1 + 4.0 * (time - 6.5).max(0.0));
+        let ramp = Ramp::fit(&level, &load.iter().map(|(_, load)| *load).collect::<Vec<_>>()).unwrap();
+        assert_eq!((ramp.start_ms, ramp.growth().round()), (6.5, 50.0));
+    }
+
     #[test]
     fn a_ramp_has_its_start_and_slope() {
-        let ramp = Ramp::fit(&points(|time| 50.0 + 4.0 * (time - 6.5).max(0.0))).unwrap();
+        let ramp = fit(&points(|time| 50.0 + 4.0 * (time - 6.5).max(0.0))).unwrap();
         assert_eq!((ramp.start_ms, ramp.first_cell, ramp.base.round(), ramp.growth().round()), (6.5, 7, 50.0, 50.0));
     }
 
     #[test]
     fn a_step_and_a_cache_that_fills_up_are_no_ramps() {
-        assert!(Ramp::fit(&points(|time| if time < 12.0 { 50.0 } else { 90.0 })).is_none());
-        assert!(Ramp::fit(&points(|time| 1.0 - (-time / 8.0).exp())).is_none());
-        assert!(Ramp::fit(&points(|_| 50.0)).is_none());
+        assert!(fit(&points(|time| if time < 12.0 { 50.0 } else { 90.0 })).is_none());
+        assert!(fit(&points(|time| 1.0 - (-time / 8.0).exp())).is_none());
+        assert!(fit(&points(|_| 50.0)).is_none());
     }
 
     #[test]
