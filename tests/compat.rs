@@ -3,8 +3,10 @@
 
 mod arrived;
 mod connect;
+mod deploys;
 mod golang;
 mod java;
+mod mcp;
 mod node;
 mod otlp;
 mod python;

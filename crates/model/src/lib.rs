@@ -8,6 +8,7 @@ pub mod fault;
 pub mod filter;
 pub mod ids;
 pub mod labels;
+pub mod measure;
 mod otel_type;
 mod packed_labels;
 pub mod parameter;

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use chrono::{DateTime, NaiveDate};
+use chrono::{DateTime, NaiveDate, SecondsFormat};
 
 use crate::{Fault, Kind};
 
@@ -17,6 +17,12 @@ const FIRST_NANOS: i64 = FIRST_MICROS * 1000;
 /// The forms that [`parse`] reads, for error messages and help texts.
 pub const FORMS: &str = "now, now-1h30m, 1d (a day ago), yesterday, 2026-02-28T10:00:00Z, 2026-02-28, or seconds, \
                          milliseconds, microseconds or nanoseconds since the epoch";
+
+/// Formats milliseconds since the epoch in UTC, in a form that [`parse`] reads back.
+pub fn rfc3339(ms: i64) -> String {
+    let time = DateTime::from_timestamp_millis(ms);
+    time.map_or_else(|| ms.to_string(), |time| time.to_rfc3339_opts(SecondsFormat::AutoSi, true))
+}
 
 /// Reads a time, in nanoseconds since the epoch. `None`: the text is not a time.
 ///

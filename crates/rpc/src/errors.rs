@@ -148,6 +148,12 @@ pub fn plain_response(fault: Fault) -> Response<Body> {
     response
 }
 
+/// Like [`plain_response`], for a protocol that carries only the message.
+pub fn plain_message(fault: &Fault) -> String {
+    log(fault);
+    client_message(fault)
+}
+
 /// Returns the message for clients. It includes the error id if that is more specific than the status, because many
 /// clients log only the message.
 fn client_message(fault: &Fault) -> String {

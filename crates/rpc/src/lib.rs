@@ -50,7 +50,7 @@ pub use caps::BodyCaps;
 pub use decode_budget::{DecodeBudget, DecodeReservation, ReadAttempt, RequestBudget, UploadSize};
 pub use dispatch::ProcessService;
 pub use encoding::accepts_encoding;
-pub use errors::{plain_response, to_status};
+pub use errors::{plain_message, plain_response, to_status};
 pub use escape::{header_text, html_text};
 pub use gate::{AccessObserver, AuditDetail, Connection, Gate, RefusedRequest, Requester, SESSION_COOKIE, challenge};
 pub use observe::{ObservedRequest, RequestObserver};

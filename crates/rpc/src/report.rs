@@ -42,6 +42,11 @@ impl QueryReport {
         totals.missing.extend(missing.iter().cloned());
     }
 
+    /// Whether a query has missed some data.
+    pub fn is_partial(&self) -> bool {
+        self.0.lock().as_ref().is_some_and(|totals| totals.is_partial)
+    }
+
     pub(crate) fn add_headers(&self, headers: &mut HeaderMap) {
         let Some(Totals { reads, is_partial, missing }) = &*self.0.lock() else { return };
         let Reads { blocks, cached_blocks, tables, cached_tables, requests, bytes, pages, cached_pages, .. } = reads;

@@ -54,7 +54,7 @@ impl LogFormat {
 }
 
 /// Libraries with verbose logs, which are logged from `warn` upwards.
-const QUIET: [&str; 16] = [
+const QUIET: [&str; 17] = [
     "h2",
     "hickory_net",
     "hickory_proto",
@@ -67,6 +67,7 @@ const QUIET: [&str; 16] = [
     "opentelemetry",
     "opentelemetry_sdk",
     "pprof",
+    "rmcp",
     "rustls",
     "tonic",
     "tower",

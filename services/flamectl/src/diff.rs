@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::{Args, ColorChoice, ValueEnum};
 use flamestore_compare::Warning;
+use flamestore_model::measure::Measure;
 use flamestore_model::query_text::sides;
 
 use crate::answer::Functions;
@@ -15,7 +16,6 @@ use crate::output::Output;
 use crate::paint::Paint;
 use crate::selector::Wanted;
 use crate::times::{self, Range, RangeArgs};
-use crate::units::Measure;
 use crate::{profile_type, query, selector};
 
 mod changes;

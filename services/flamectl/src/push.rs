@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use clap::Args;
 use flamestore_formats::detect::is_gzip;
+use flamestore_model::measure::Measure;
 use indicatif::ProgressBar;
 
 use crate::client::{Client, Upload};
@@ -14,7 +15,6 @@ use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
 use crate::times;
-use crate::units::Measure;
 
 mod body;
 mod detect;

@@ -3,50 +3,11 @@
 use std::fmt::Write;
 
 use flamestore_model::ProfileType;
+use flamestore_model::measure::{Gauge, Measure, gaps, instances};
 use flamestore_proto::querier::v1::{QuantityKind, TreeQuantity};
 
-use crate::units::{Measure, number};
-
-/// A range with less coverage has gaps. The newest seconds of a range that ends now are always missing.
-const MIN_COVERAGE: f64 = 0.9;
 /// A larger error of the weights is mentioned.
 const MAX_WEIGHT_ERROR: f64 = 0.02;
-
-/// The unit of a rate or a level.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) enum Gauge {
-    Level(Measure),
-    Rate(Measure),
-    /// The rate of processor time, with the number of seconds per unit.
-    Cores(f64),
-}
-
-impl Gauge {
-    pub(crate) fn of(profile_type: &ProfileType, is_rate: bool) -> Gauge {
-        match Measure::of(&profile_type.sample_unit) {
-            measure if !is_rate => Gauge::Level(measure),
-            Measure::Time(seconds) if is_on_cpu(profile_type) => Gauge::Cores(seconds),
-            measure => Gauge::Rate(measure),
-        }
-    }
-
-    /// Formats a level, or an amount for each second.
-    pub(crate) fn show(self, value: f64) -> String {
-        match self {
-            Gauge::Level(measure) => measure.show_mean(value),
-            Gauge::Rate(measure) => format!("{}/s", measure.show_mean(value)),
-            Gauge::Cores(seconds) => format!("{} cores", number(value * seconds)),
-        }
-    }
-}
-
-/// Whether the time of a profile type is processor time. Agents also send wall-clock time under the name `process_cpu`.
-fn is_on_cpu(profile_type: &ProfileType) -> bool {
-    let [name, sample] =
-        [&profile_type.name, &profile_type.sample_type].map(|s| s.to_lowercase().replace(['_', '-'], ""));
-    let is_cpu = matches!(&*sample, "cpu" | "cputime" | "cpuclock" | "taskclock" | "itimer");
-    !name.contains("offcpu") && (is_cpu || (name == "processcpu" && sample == "samples"))
-}
 
 /// The rate or level of a selection.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -119,41 +80,5 @@ impl Values<'_> {
             let _ = write!(text, ", total {}", Measure::of(&self.profile_type.sample_unit).show(quantity.sum as i64));
         }
         text
-    }
-}
-
-/// Formats a mean number of instances.
-pub(crate) fn instances(mean: f64) -> String {
-    let count = (mean * 10.0).round() / 10.0;
-    format!("{count} {}", if count == 1.0 { "instance" } else { "instances" })
-}
-
-/// Returns a clause with the coverage of a range that has gaps, and nothing otherwise.
-pub(crate) fn gaps(coverage: f64) -> String {
-    match coverage * 100.0 {
-        _ if coverage >= MIN_COVERAGE => String::new(),
-        percent if percent < 1.0 => ", data for less than 1% of the range".to_owned(),
-        percent => format!(", data for {percent:.0}% of the range"),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_processor_time_is_shown_as_cores() {
-        for (id, is_rate, value, shown) in [
-            ("process_cpu:cpu:nanoseconds:cpu:nanoseconds", true, 1e9, "1.00 cores"),
-            ("process_cpu:cpu:microseconds:cpu:microseconds", true, 1234.0, "0.00123 cores"),
-            ("process_cpu:wall:microseconds:cpu:nanoseconds", true, 1e6, "1.00 s/s"),
-            ("off_cpu:cpu:nanoseconds:cpu:nanoseconds", true, 5e8, "500 ms/s"),
-            ("memory:alloc_space:kilobytes:space:bytes", true, 2048.0, "2.00 MiB/s"),
-            ("mutex:contentions:count:contentions:count", true, 0.25, "0.250/s"),
-            ("memory:inuse_space:bytes:space:bytes", false, 1_048_576_000.0, "1000 MiB"),
-            ("goroutine:goroutine:count:goroutine:count", false, 12.5, "12.5"),
-        ] {
-            assert_eq!(Gauge::of(&ProfileType::parse(id).unwrap(), is_rate).show(value), shown, "{id}");
-        }
     }
 }

@@ -13,8 +13,7 @@ use flamestore_query::blocking;
 use crate::fan_out::Admitted;
 use crate::frontend::{Caller, Frontend};
 use parts::{Part, Parts};
-use request::CompareRequest;
-pub(crate) use request::routes;
+pub(crate) use request::{CompareRequest, Search, routes};
 
 /// A side with less coverage is incomplete. The newest seconds of a range that ends now are always missing.
 const MIN_COVERAGE: f64 = 0.9;
@@ -26,7 +25,7 @@ const MIN_CONCURRENT: f64 = 0.5;
 const MIN_SAME_TIME: f64 = 0.8;
 
 impl Frontend {
-    async fn explain(&self, caller: &Caller, request: CompareRequest) -> Result<Report, Fault> {
+    pub(crate) async fn explain(&self, caller: &Caller, request: CompareRequest) -> Result<Report, Fault> {
         let left = self.parts(caller, &request.left).await.map_err(|f| f.at("left"))?;
         let right = self.parts(caller, &request.right).await.map_err(|f| f.at("right"))?;
         // Other queries wait until this one needs no more memory.

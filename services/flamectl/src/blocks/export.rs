@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use flamestore_block::{Block, Meta, Origin, meta};
 use flamestore_model::Fault;
+use flamestore_model::measure::Measure;
 use indicatif::ProgressBar;
 
 use crate::blocks::find::{self, Found, Wanted};
@@ -16,7 +17,6 @@ use crate::blocks::store::Store;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
-use crate::units::Measure;
 
 /// Copy blocks to a folder, for DuckDB and other engines.
 ///

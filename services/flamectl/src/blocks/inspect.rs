@@ -5,6 +5,7 @@ use std::io::Write;
 
 use clap::Args;
 use flamestore_block::read::ParquetLayout;
+use flamestore_model::measure::{Measure, percent};
 use serde_json::json;
 
 use crate::blocks::find::{self, Found};
@@ -14,7 +15,6 @@ use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::series::write_json;
 use crate::times;
-use crate::units::{Measure, percent};
 
 const NANOS_PER_MILLI: i64 = 1_000_000;
 

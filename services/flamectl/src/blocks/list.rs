@@ -3,6 +3,7 @@
 use std::io::Write;
 
 use clap::{Args, ValueEnum};
+use flamestore_model::measure::Measure;
 use flamestore_proto::types::v1::{GetProfileStatsRequest, GetProfileStatsResponse};
 use serde::Deserialize;
 use serde_json::json;
@@ -16,7 +17,6 @@ use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::series::write_json;
 use crate::times;
-use crate::units::Measure;
 
 /// Maximum number of services that the table names for each block.
 const SHOWN_SERVICES: usize = 3;

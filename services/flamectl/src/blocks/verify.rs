@@ -4,6 +4,7 @@ use std::io::Write;
 
 use clap::Args;
 use flamestore_block::read::BlockDamage;
+use flamestore_model::measure::Measure;
 use flamestore_model::{Kind, TenantId};
 use indicatif::ProgressBar;
 use serde_json::json;
@@ -15,7 +16,6 @@ use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
 use crate::series::write_json;
-use crate::units::Measure;
 
 /// Read blocks completely and report all damage.
 ///

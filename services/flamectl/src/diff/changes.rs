@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use flamestore_flamegraph::FunctionTable;
+use flamestore_model::measure::percent;
 
 /// The values of both sides, in the unit of the profile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -27,7 +28,7 @@ impl Pair {
 
     /// Returns the change of the share of the total, in percentage points.
     pub(crate) fn change_points(self, whole: Pair) -> f64 {
-        crate::units::percent(self.right, whole.right) - crate::units::percent(self.left, whole.left)
+        percent(self.right, whole.right) - percent(self.left, whole.left)
     }
 }
 

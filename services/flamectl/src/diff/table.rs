@@ -3,10 +3,10 @@
 use std::io::{self, Write};
 
 use flamestore_compare::{Conclusion, Quantity, Report, Row, RowKind, Warning};
+use flamestore_model::measure::{Gauge, gaps, instances};
 
 use crate::merged::Selection;
 use crate::paint::Paint;
-use crate::quantity::{Gauge, gaps, instances};
 
 /// Maximum number of rows within noise in a table with a limit.
 const MAX_NOISE_ROWS: usize = 5;

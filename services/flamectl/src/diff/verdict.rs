@@ -3,6 +3,7 @@
 use std::io::{self, Write};
 
 use flamestore_compare::Report;
+use flamestore_model::measure::{Measure, percent};
 
 use crate::diff::changes::{Change, Changes, Pair};
 use crate::diff::condition::{Column, Condition, Finding, Unit, What};
@@ -10,7 +11,6 @@ use crate::diff::explained;
 use crate::diff::table::signed;
 use crate::failure::Failure;
 use crate::paint::Paint;
-use crate::units::{Measure, percent};
 
 /// Maximum number of functions in the text of a result.
 const MAX_NAMED: usize = 5;

@@ -4,9 +4,9 @@ use std::fmt::Write as _;
 use std::io::{self, Write};
 
 use flamestore_flamegraph::tree::OTHER;
+use flamestore_model::measure::percent;
 
 use crate::answer::{Order, Stacks, walk};
-use crate::units::percent;
 
 /// Width of the image, in pixels.
 const WIDTH: f64 = 1200.0;

@@ -2,9 +2,10 @@
 
 use std::io::{self, Write};
 
+use flamestore_model::measure::percent;
+
 use crate::answer::Functions;
 use crate::paint::Paint;
-use crate::units::percent;
 
 /// Writes the selection and the `limit` functions with the largest self values. If `limit` is 0, writes all functions.
 pub(crate) fn write(out: &mut dyn Write, answer: &Functions, limit: usize, paint: Paint) -> io::Result<()> {

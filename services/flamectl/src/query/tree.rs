@@ -2,9 +2,10 @@
 
 use std::io::{self, Write};
 
+use flamestore_model::measure::percent;
+
 use crate::answer::{Order, Stacks, walk};
 use crate::paint::Paint;
-use crate::units::percent;
 
 /// Writes a line for each node. Callees are below their caller, and those with the largest totals are first.
 pub(crate) fn write(out: &mut dyn Write, answer: &Stacks, paint: Paint) -> io::Result<()> {

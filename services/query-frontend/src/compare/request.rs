@@ -66,11 +66,11 @@ struct Body<'a> {
 
 /// Two selections with the same profile type, and the rows to return.
 #[derive(Debug)]
-pub(super) struct CompareRequest {
-    pub(super) left: MergeRequest,
-    pub(super) right: MergeRequest,
-    pub(super) limit: usize,
-    pub(super) search: Search,
+pub(crate) struct CompareRequest {
+    pub(crate) left: MergeRequest,
+    pub(crate) right: MergeRequest,
+    pub(crate) limit: usize,
+    pub(crate) search: Search,
 }
 
 impl CompareRequest {
@@ -108,7 +108,7 @@ fn side(json: &RawValue) -> Result<MergeRequest, Fault> {
 
 /// The functions that a request asks for.
 #[derive(Debug)]
-pub(super) struct Search {
+pub(crate) struct Search {
     /// In lower case.
     text: String,
     regex: Option<Regex>,
@@ -116,18 +116,18 @@ pub(super) struct Search {
 }
 
 impl Search {
-    fn new(text: &str, names: Vec<String>) -> Search {
+    pub(crate) fn new(text: &str, names: Vec<String>) -> Search {
         let build = || RegexBuilder::new(text).case_insensitive(true).size_limit(MAX_REGEX_BYTES).build().ok();
         let regex = (text.len() <= MAX_PATTERN_BYTES).then(build).flatten();
         Search { text: text.to_lowercase(), regex, names: names.into_iter().collect() }
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.text.is_empty() && self.names.is_empty()
     }
 
     /// A pasted name can be a regular expression that does not match the name, so the text is also searched literally.
-    pub(super) fn finds(&self, name: &str) -> bool {
+    pub(crate) fn finds(&self, name: &str) -> bool {
         (self.names.is_empty() || self.names.contains(name))
             && (self.regex.as_ref().is_some_and(|regex| regex.is_match(name))
                 || name.to_lowercase().contains(&self.text))

@@ -1,10 +1,10 @@
 //! Formats and parses values with units, such as `1.21 s`, `3.4 MiB` and `12.3 k`.
 
-use flamestore_model::Unit;
+use crate::{ProfileType, Unit};
 
 /// The dimension of the values of a profile.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) enum Measure {
+pub enum Measure {
     /// Time, with the number of seconds per unit.
     Time(f64),
     /// Bytes, with their number per unit.
@@ -19,6 +19,8 @@ const SHOWN_BYTES: [(&str, f64); 4] =
 const SHOWN_COUNTS: [(&str, f64); 3] = [("G", 1e9), ("M", 1e6), ("k", 1e3)];
 /// Counts below this value are shown exactly.
 const EXACT_BELOW: f64 = 10_000.0;
+/// A range with less coverage has gaps. The newest seconds of a range that ends now are always missing.
+const MIN_COVERAGE: f64 = 0.9;
 
 /// Units of amounts on the command line, with their dimension and size in seconds or bytes.
 const WRITTEN: &[(&str, Measure, f64)] = &[
@@ -39,10 +41,10 @@ const WRITTEN: &[(&str, Measure, f64)] = &[
 ];
 
 impl Measure {
-    pub(crate) const BYTES: Measure = Measure::Bytes(1.0);
+    pub const BYTES: Measure = Measure::Bytes(1.0);
 
     /// Returns the dimension of a sample unit.
-    pub(crate) fn of(unit: &str) -> Measure {
+    pub fn of(unit: &str) -> Measure {
         match Unit::parse(unit) {
             Unit::Time(nanos) => Measure::Time(nanos as f64 / 1e9),
             Unit::Bytes(bytes) => Measure::Bytes(bytes as f64),
@@ -51,7 +53,7 @@ impl Measure {
     }
 
     /// Formats a value with three digits and a unit. Small counts are exact.
-    pub(crate) fn show(self, value: i64) -> String {
+    pub fn show(self, value: i64) -> String {
         match self {
             Measure::Count if (value as f64).abs() < EXACT_BELOW => value.to_string(),
             _ => self.show_mean(value as f64),
@@ -59,7 +61,7 @@ impl Measure {
     }
 
     /// Like [`Measure::show`], for a value that need not be whole.
-    pub(crate) fn show_mean(self, value: f64) -> String {
+    pub fn show_mean(self, value: f64) -> String {
         match self {
             Measure::Time(seconds) => scaled(value * seconds, &SHOWN_TIMES, "s"),
             Measure::Bytes(bytes) => scaled(value * bytes, &SHOWN_BYTES, "B"),
@@ -69,7 +71,7 @@ impl Measure {
     }
 
     /// Converts an amount to the unit of the profile. Returns `Err` if the dimensions differ.
-    pub(crate) fn read(self, number: f64, unit: &str) -> Result<f64, String> {
+    pub fn read(self, number: f64, unit: &str) -> Result<f64, String> {
         if unit.is_empty() {
             return Ok(number);
         }
@@ -87,7 +89,7 @@ impl Measure {
 }
 
 /// Whether a unit is supported on the command line.
-pub(crate) fn is_written(unit: &str) -> bool {
+pub fn is_written(unit: &str) -> bool {
     WRITTEN.iter().any(|(name, ..)| *name == unit)
 }
 
@@ -111,7 +113,7 @@ fn scaled(value: f64, units: &[(&str, f64)], plain: &str) -> String {
 }
 
 /// Formats a number with three significant digits, and at most six decimals.
-pub(crate) fn number(value: f64) -> String {
+pub fn number(value: f64) -> String {
     match value.abs() * 1.0005 {
         0.0 => "0".to_owned(),
         size if size >= 1.0 => three_digits(value),
@@ -129,8 +131,59 @@ fn three_digits(value: f64) -> String {
 }
 
 /// Returns `part` in percent of `whole`, or 0 if `whole` is 0.
-pub(crate) fn percent(part: i64, whole: i64) -> f64 {
+pub fn percent(part: i64, whole: i64) -> f64 {
     if whole == 0 { 0.0 } else { part as f64 * 100.0 / whole as f64 }
+}
+
+/// The unit of a rate or a level.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum Gauge {
+    Level(Measure),
+    Rate(Measure),
+    /// The rate of processor time, with the number of seconds per unit.
+    Cores(f64),
+}
+
+impl Gauge {
+    pub fn of(profile_type: &ProfileType, is_rate: bool) -> Gauge {
+        match Measure::of(&profile_type.sample_unit) {
+            measure if !is_rate => Gauge::Level(measure),
+            Measure::Time(seconds) if is_on_cpu(profile_type) => Gauge::Cores(seconds),
+            measure => Gauge::Rate(measure),
+        }
+    }
+
+    /// Formats a level, or an amount for each second.
+    pub fn show(self, value: f64) -> String {
+        match self {
+            Gauge::Level(measure) => measure.show_mean(value),
+            Gauge::Rate(measure) => format!("{}/s", measure.show_mean(value)),
+            Gauge::Cores(seconds) => format!("{} cores", number(value * seconds)),
+        }
+    }
+}
+
+/// Whether the time of a profile type is processor time. Agents also send wall-clock time under the name `process_cpu`.
+fn is_on_cpu(profile_type: &ProfileType) -> bool {
+    let [name, sample] =
+        [&profile_type.name, &profile_type.sample_type].map(|s| s.to_lowercase().replace(['_', '-'], ""));
+    let is_cpu = matches!(&*sample, "cpu" | "cputime" | "cpuclock" | "taskclock" | "itimer");
+    !name.contains("offcpu") && (is_cpu || (name == "processcpu" && sample == "samples"))
+}
+
+/// Formats a mean number of instances.
+pub fn instances(mean: f64) -> String {
+    let count = (mean * 10.0).round() / 10.0;
+    format!("{count} {}", if count == 1.0 { "instance" } else { "instances" })
+}
+
+/// Returns a clause with the coverage of a range that has gaps, and nothing otherwise.
+pub fn gaps(coverage: f64) -> String {
+    match coverage * 100.0 {
+        _ if coverage >= MIN_COVERAGE => String::new(),
+        percent if percent < 1.0 => ", data for less than 1% of the range".to_owned(),
+        percent => format!(", data for {percent:.0}% of the range"),
+    }
 }
 
 #[cfg(test)]
@@ -199,5 +252,21 @@ mod tests {
     fn nothing_is_no_percent_of_nothing() {
         assert_eq!(percent(0, 0), 0.0);
         assert_eq!(percent(1, 4), 25.0);
+    }
+
+    #[test]
+    fn only_processor_time_is_shown_as_cores() {
+        for (id, is_rate, value, shown) in [
+            ("process_cpu:cpu:nanoseconds:cpu:nanoseconds", true, 1e9, "1.00 cores"),
+            ("process_cpu:cpu:microseconds:cpu:microseconds", true, 1234.0, "0.00123 cores"),
+            ("process_cpu:wall:microseconds:cpu:nanoseconds", true, 1e6, "1.00 s/s"),
+            ("off_cpu:cpu:nanoseconds:cpu:nanoseconds", true, 5e8, "500 ms/s"),
+            ("memory:alloc_space:kilobytes:space:bytes", true, 2048.0, "2.00 MiB/s"),
+            ("mutex:contentions:count:contentions:count", true, 0.25, "0.250/s"),
+            ("memory:inuse_space:bytes:space:bytes", false, 1_048_576_000.0, "1000 MiB"),
+            ("goroutine:goroutine:count:goroutine:count", false, 12.5, "12.5"),
+        ] {
+            assert_eq!(Gauge::of(&ProfileType::parse(id).unwrap(), is_rate).show(value), shown, "{id}");
+        }
     }
 }
