@@ -6,6 +6,8 @@ mod ingest;
 pub(crate) mod not_yet;
 mod process;
 mod query;
+mod recording;
+mod regressions;
 mod security;
 mod server;
 mod storage;
@@ -42,6 +44,8 @@ impl Registry {
             storage::KEYS,
             ingest::KEYS,
             query::KEYS,
+            recording::KEYS,
+            regressions::KEYS,
             dropped::KEYS,
         ];
         let mut keys: Vec<Key> = tables.concat();

@@ -205,4 +205,8 @@ impl LocalStore for Engine {
     fn pending_block_ids(&self, tenant: &TenantId) -> Vec<Ulid> {
         self.store().map(|store| store.pending_block_ids(tenant)).unwrap_or_default()
     }
+
+    fn tenants_in_heads(&self) -> Vec<TenantId> {
+        self.store().map(|store| store.tenants_in_heads()).unwrap_or_default()
+    }
 }

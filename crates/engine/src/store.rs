@@ -209,6 +209,11 @@ impl Store {
         state.flushing.iter().chain([&state.current]).map(|epoch| self.block_of(epoch, tenant)).collect()
     }
 
+    pub(crate) fn tenants_in_heads(&self) -> Vec<TenantId> {
+        let state = self.state.read();
+        state.flushing.iter().chain([&state.current]).flat_map(|epoch| epoch.tenants()).collect()
+    }
+
     /// The id is the same at each attempt, so a retry overwrites the same objects.
     pub(crate) fn block_of(&self, epoch: &Epoch, tenant: &TenantId) -> Ulid {
         let Origin { ingester, epoch } = self.origin_of(epoch);

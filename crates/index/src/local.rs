@@ -15,4 +15,7 @@ pub trait LocalStore: Send + Sync {
 
     /// The blocks that the store may be writing, now or in a retry.
     fn pending_block_ids(&self, tenant: &TenantId) -> Vec<Ulid>;
+
+    /// The tenants with profiles in heads. They may have no folder in the bucket yet. A tenant can occur repeatedly.
+    fn tenants_in_heads(&self) -> Vec<TenantId>;
 }

@@ -176,6 +176,15 @@ impl Document<'_> {
         Err(self.busy())
     }
 
+    /// Deletes all versions, the oldest first, so that no reader finds an outdated one.
+    pub async fn delete(&self) -> Result<(), Fault> {
+        let _one_at_a_time = self.locks.of(self.tenant).lock().await;
+        for version in self.versions().await? {
+            self.bucket.delete(&self.key(version.number)).await?;
+        }
+        Ok(())
+    }
+
     fn check(&self, limit: WriteLimit, versions: &[Version]) -> Result<(), Fault> {
         let recent = versions.iter().filter(|version| version.modified_ms > limit.now_ms - KEEP_MS);
         let written: u64 = recent.map(|version| version.bytes.max(MIN_COUNTED_BYTES)).sum();

@@ -15,8 +15,10 @@ pub mod memory;
 pub mod objstore;
 mod process;
 pub mod query;
+pub mod recording;
 mod reference;
 mod registrar;
+pub mod regressions;
 pub mod ring;
 pub mod tenant_blocks;
 mod tenants;
@@ -56,6 +58,8 @@ pub struct Metrics {
     pub head: head::HeadMetrics,
     pub wal: wal::WalMetrics,
     pub query: query::QueryMetrics,
+    pub regressions: regressions::RegressionMetrics,
+    pub recording: recording::RecordingMetrics,
     pub compactor: compactor::CompactorMetrics,
     pub objstore: objstore::ObjstoreMetrics,
     pub ring: ring::RingMetrics,
@@ -73,6 +77,8 @@ impl Metrics {
         let head = head::HeadMetrics::register(&mut r);
         let wal = wal::WalMetrics::register(&mut r);
         let query = query::QueryMetrics::register(&mut r);
+        let regressions = regressions::RegressionMetrics::register(&mut r);
+        let recording = recording::RecordingMetrics::register(&mut r);
         let compactor = compactor::CompactorMetrics::register(&mut r);
         let objstore = objstore::ObjstoreMetrics::register(&mut r);
         let ring = ring::RingMetrics::register(&mut r);
@@ -91,6 +97,8 @@ impl Metrics {
             head,
             wal,
             query,
+            regressions,
+            recording,
             compactor,
             objstore,
             ring,

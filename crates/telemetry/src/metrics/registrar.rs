@@ -155,6 +155,7 @@ impl Registrar {
         let series = self.add(name, kind, &labels, help, Series::<M, N>::new_with_constructor(make));
         let is_histogram = kind == "histogram";
         let bounds = labels.map(|label| match label {
+            _ if self.component == super::regressions::COMPONENT => None,
             // Gauges of the compactor: [`super::tenant_blocks`] chooses the tenants.
             "tenant" | "user" if kind == "gauge" && self.component == "compactor" => None,
             "tenant" if is_histogram => Some(Arc::clone(&self.tenants.with_histograms)),

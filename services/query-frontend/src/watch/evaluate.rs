@@ -1,0 +1,200 @@
+//! One evaluation of a tenant. A cheap screen looks at each service; only suspects get the full analysis.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use flamestore_detect::{BASELINE_MS, Recheck, Screen, recheck};
+use flamestore_model::{Fault, TenantId};
+use flamestore_rpc::QueryReport;
+
+use super::state::{Observation, Sighting, Tracked};
+use crate::frontend::{Caller, Frontend};
+use crate::regressions::{RegressionRequest, Subject};
+
+/// A service is watched while it has profiles in this time. A finding that rechecks cannot decide is analysed this often.
+const RECENT_MS: i64 = 3_600_000;
+/// An analysis reports the regressions of this time. It includes the end of a finding since the analysis before.
+const ANALYSED_MS: i64 = 3 * RECENT_MS;
+/// The newest profiles are left out, because those of some instances are still being recorded.
+const SETTLING: Duration = Duration::from_secs(30);
+/// Analyses without a suspicion may take the interval divided by this number.
+const CATCH_UP_DIVISOR: u32 = 10;
+
+/// A service and the id of a profile type.
+type SubjectKey = (String, String);
+
+/// The screens of a tenant. They are only in memory: a new owner analyses each service once instead.
+pub(super) type Screens = BTreeMap<SubjectKey, Screened>;
+
+pub(super) struct Screened {
+    screen: Screen,
+    due: Option<Due>,
+    analysed_ms: i64,
+}
+
+/// The reason for a full analysis, the most urgent first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Due {
+    Suspect,
+    /// The service is new to this process, or has a finding that rechecks cannot decide.
+    CatchUp,
+    /// The last analysis failed or had partial data.
+    Retry,
+}
+
+pub(super) struct Evaluation<'a> {
+    frontend: &'a Frontend,
+    tenant: &'a TenantId,
+    interval: Duration,
+    until_ms: i64,
+    analysed: BTreeSet<SubjectKey>,
+    pub observations: Vec<Observation>,
+    /// The first failure that concerns only some services.
+    pub failure: Option<Fault>,
+}
+
+impl<'a> Evaluation<'a> {
+    pub(super) fn new(frontend: &'a Frontend, tenant: &'a TenantId, interval: Duration) -> Self {
+        let until_ms = frontend.now_ms() - SETTLING.min(interval).as_millis() as i64;
+        let (analysed, observations) = Default::default();
+        Evaluation { frontend, tenant, interval, until_ms, analysed, observations, failure: None }
+    }
+
+    pub(super) async fn run(
+        &mut self,
+        screens: &mut Screens,
+        max_screens: usize,
+        known: &[Tracked],
+    ) -> Result<(), Fault> {
+        let (subjects, is_partial) = self.subjects(self.until_ms - RECENT_MS, self.until_ms).await?;
+        screens.retain(|key, _| is_partial || subjects.contains_key(key));
+        for (key, subject) in &subjects {
+            if screens.len() >= max_screens && !screens.contains_key(key) {
+                let message = format!("only {max_screens} of {} profile types of services are watched", subjects.len());
+                self.failure.get_or_insert(Fault::unavailable(message));
+                continue;
+            }
+            let new = || Screened { screen: Screen::default(), due: Some(Due::CatchUp), analysed_ms: 0 };
+            let screened = self.screen(subject, screens.entry(key.clone()).or_insert_with(new)).await;
+            self.note(key, screened);
+        }
+        for tracked in known {
+            let key = (tracked.regression.service.clone(), tracked.regression.profile_type.clone());
+            if let Some(screened) = screens.get_mut(&key)
+                && tracked.is_open()
+                && tracked.confirmed_at_ms.max(screened.analysed_ms) < self.until_ms - RECENT_MS
+            {
+                screened.due.get_or_insert(Due::CatchUp);
+            }
+            let observed = match subjects.get(&key) {
+                Some(subject) if tracked.is_open() => self.recheck(subject, tracked).await,
+                Some(_) => continue,
+                None => self.check_for_deletion(&key, tracked).await,
+            };
+            let observation = self.note(&key, observed).flatten();
+            self.observations.extend(observation);
+        }
+        self.analyse_due(screens, &subjects).await;
+        Ok(())
+    }
+
+    /// Ends the duty to analyse. Until the results are in the bucket, the next evaluation repeats the analyses.
+    pub(super) fn mark_as_saved(&self, screens: &mut Screens) {
+        screens
+            .iter_mut()
+            .filter(|(key, _)| self.analysed.contains(*key))
+            .for_each(|(_, screened)| screened.due = None);
+    }
+
+    async fn analyse_due(&mut self, screens: &mut Screens, subjects: &BTreeMap<SubjectKey, Subject>) {
+        let mut due: Vec<(Due, SubjectKey)> =
+            screens.iter().filter_map(|(key, screened)| Some((screened.due?, key.clone()))).collect();
+        due.sort();
+        let clock = self.frontend.context.clock.clone();
+        let mut catching_up = Duration::ZERO;
+        for (reason, key) in due {
+            let (Some(subject), Some(screened)) = (subjects.get(&key), screens.get_mut(&key)) else { continue };
+            if catching_up > self.interval / CATCH_UP_DIVISOR {
+                return;
+            }
+            let started = clock.monotonic_nanos();
+            let analysis = self.analyse(subject).await;
+            match self.note(&key, analysis).flatten() {
+                Some(sightings) => {
+                    self.observations.push(Observation::Analysis(sightings));
+                    self.analysed.insert(key);
+                    screened.analysed_ms = self.until_ms;
+                }
+                None => screened.due = Some(Due::Retry),
+            }
+            if reason != Due::Suspect {
+                catching_up += clock.since(started);
+            }
+        }
+    }
+
+    fn note<T>(&mut self, (service, profile_type): &SubjectKey, result: Result<T, Fault>) -> Option<T> {
+        let keep = |fault: Fault| _ = self.failure.get_or_insert(fault.at(format_args!("{service} ({profile_type})")));
+        result.map_err(keep).ok()
+    }
+
+    /// Each step has its own caller, so that partial data of one service does not affect the others.
+    fn caller(&self) -> Caller {
+        Caller { tenants: vec![self.tenant.clone()], utf8_names: true, report: QueryReport::default() }
+    }
+
+    /// Returns the subjects with profiles in a range, and whether some may be missing.
+    async fn subjects(&self, from_ms: i64, until_ms: i64) -> Result<(BTreeMap<SubjectKey, Subject>, bool), Fault> {
+        let caller = self.caller();
+        let found = self.frontend.subjects(&caller, &RegressionRequest::everything(from_ms, until_ms)).await?;
+        let keyed =
+            found.into_iter().map(|subject| ((subject.service.clone(), subject.profile_type.to_string()), subject));
+        Ok((keyed.collect(), caller.report.is_partial()))
+    }
+
+    async fn screen(&self, subject: &Subject, screened: &mut Screened) -> Result<(), Fault> {
+        let caller = self.caller();
+        let history = self.frontend.history(&caller, subject, self.until_ms - RECENT_MS, self.until_ms).await?;
+        let mut screen = screened.screen.clone();
+        let is_suspect = screen.advance(&history, history.measure(), self.until_ms).await?;
+        if !history.is_partial() {
+            (screened.screen, screened.due) = (screen, if is_suspect { Some(Due::Suspect) } else { screened.due });
+        }
+        Ok(())
+    }
+
+    /// Returns `None` if the data is partial.
+    async fn analyse(&self, subject: &Subject) -> Result<Option<Vec<Sighting>>, Fault> {
+        let (caller, from_ms) = (self.caller(), self.until_ms - ANALYSED_MS);
+        let history = self.frontend.history(&caller, subject, from_ms - BASELINE_MS, self.until_ms).await?;
+        let mut found = history.detect(from_ms, self.until_ms).await?.regressions;
+        // Only the last occurrence of a regression counts.
+        found.sort_by_key(|detected| std::cmp::Reverse(detected.since_ms));
+        let mut sightings: Vec<Sighting> = Vec::new();
+        for detected in found {
+            let regression = history.describe(&detected);
+            if sightings.iter().all(|later| later.regression.id != regression.id) {
+                let recheck = match detected.ended_ms {
+                    Some(_) => Recheck::Ended,
+                    None => recheck(&history, history.measure(), &detected, self.until_ms).await?,
+                };
+                sightings.push(Sighting { regression, detected, recheck });
+            }
+        }
+        Ok((!history.is_partial()).then_some(sightings))
+    }
+
+    async fn recheck(&self, subject: &Subject, tracked: &Tracked) -> Result<Option<Observation>, Fault> {
+        let caller = self.caller();
+        let history = self.frontend.history(&caller, subject, self.until_ms - RECENT_MS, self.until_ms).await?;
+        let result = recheck(&history, history.measure(), &tracked.detected, self.until_ms).await?;
+        Ok((!history.is_partial()).then(|| Observation::Rechecked { id: tracked.regression.id.clone(), result }))
+    }
+
+    /// Distinguishes a service that sends nothing at the moment from one whose profiles were deleted.
+    async fn check_for_deletion(&self, key: &SubjectKey, tracked: &Tracked) -> Result<Option<Observation>, Fault> {
+        let (then, is_partial) =
+            self.subjects(tracked.confirmed_at_ms - 2 * RECENT_MS, tracked.confirmed_at_ms).await?;
+        Ok((!is_partial && !then.contains_key(key)).then(|| Observation::Deleted { id: tracked.regression.id.clone() }))
+    }
+}

@@ -1,0 +1,212 @@
+//! The stored findings of a tenant, and the rules by which they open, resolve and expire.
+//! `docs/reference/findings-format.md` describes the format.
+
+use flamestore_compare::regressions::{Regression, RegressionKind, RegressionState};
+use flamestore_detect::{Detected, Recheck};
+use serde::{Deserialize, Serialize};
+
+/// Maximum number of findings of a tenant, and of bytes in their function names.
+const MAX_FINDINGS: usize = 200;
+const MAX_NAME_BYTES: usize = 256 << 10;
+const KEEP_RESOLVED_MS: i64 = 86_400_000;
+/// A finding expires if no data has confirmed it for this long. Its service was probably shut down.
+const KEEP_UNCONFIRMED_MS: i64 = 7 * 86_400_000;
+/// The estimated start of one regression can differ by this much between evaluations.
+const SAME_START_MS: u64 = 30 * 60_000;
+/// Times that only show progress have this resolution. It bounds the number of writes at short intervals.
+const PROGRESS_MS: u64 = 50_000;
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Findings {
+    pub evaluated_at_ms: Option<i64>,
+    /// Open findings come first, then accepted and resolved ones, each by cost.
+    #[serde(rename = "findings")]
+    pub tracked: Vec<Tracked>,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Tracked {
+    pub regression: Regression,
+    /// The input of rechecks. It has the share of the baseline, so a finding outlasts the profiles of its baseline.
+    pub detected: Detected,
+    pub opened_at_ms: i64,
+    /// The last time at which profiles showed the regression.
+    pub confirmed_at_ms: i64,
+    /// The time at which it was resolved or accepted.
+    pub closed_at_ms: Option<i64>,
+    pub accepted_by: Option<String>,
+}
+
+/// A result of an evaluation. Partial data gives none.
+#[derive(Debug)]
+pub(super) enum Observation {
+    /// The regressions in one profile type of a service, with different ids.
+    Analysis(Vec<Sighting>),
+    Rechecked {
+        id: String,
+        result: Recheck,
+    },
+    /// The profiles that showed a finding were deleted.
+    Deleted {
+        id: String,
+    },
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Sighting {
+    pub regression: Regression,
+    pub detected: Detected,
+    /// The result for the newest profiles alone.
+    pub recheck: Recheck,
+}
+
+impl Tracked {
+    fn open(sighting: &Sighting, now_ms: i64) -> Self {
+        Tracked {
+            regression: Regression { state: RegressionState::Open, ..sighting.regression.clone() },
+            detected: sighting.detected.clone(),
+            opened_at_ms: now_ms,
+            confirmed_at_ms: now_ms,
+            closed_at_ms: None,
+            accepted_by: None,
+        }
+    }
+
+    pub(super) fn is_open(&self) -> bool {
+        self.regression.state == RegressionState::Open
+    }
+
+    /// Accepts an open finding as the new normal.
+    pub(super) fn accept(&mut self, by: Option<&str>, now_ms: i64) {
+        if self.is_open() {
+            self.regression.state = RegressionState::Accepted;
+            (self.closed_at_ms, self.accepted_by) = (Some(now_ms), by.map(str::to_owned));
+        }
+    }
+
+    pub(super) fn undo_acceptance(&mut self, now_ms: i64) {
+        if self.regression.state == RegressionState::Accepted {
+            self.regression.state = RegressionState::Open;
+            (self.opened_at_ms, self.closed_at_ms, self.accepted_by) = (now_ms, None, None);
+        }
+    }
+
+    fn resolve(&mut self, ended_ms: i64, now_ms: i64) {
+        if self.is_open() {
+            (self.regression.state, self.regression.ended_ms) = (RegressionState::Resolved, Some(ended_ms));
+            self.closed_at_ms = Some(now_ms);
+        }
+    }
+
+    fn update(&mut self, sighting: &Sighting, now_ms: i64) {
+        let (seen, state) = (&sighting.regression, self.regression.state);
+        if let Some(ended_ms) = seen.ended_ms {
+            // An earlier end belongs to an earlier occurrence.
+            if ended_ms > self.regression.since_ms {
+                self.resolve(ended_ms, now_ms);
+            }
+            return;
+        }
+        let is_further_step = seen.kind == RegressionKind::Change
+            && seen.since_ms > self.regression.since_ms
+            && !starts_together(seen, &self.regression);
+        match (state, &sighting.recheck) {
+            (_, Recheck::Ended) => self.resolve(now_ms, now_ms),
+            (RegressionState::Resolved, Recheck::Holds) => *self = Tracked::open(sighting, now_ms),
+            (RegressionState::Resolved, Recheck::Unknown) => {}
+            (RegressionState::Accepted, _) if is_further_step => *self = Tracked::open(sighting, now_ms),
+            // The first baseline stays, so that the finding lasts until both steps are undone.
+            _ if is_further_step => self.confirmed_at_ms = now_ms,
+            _ => {
+                (self.regression, self.detected) = (Regression { state, ..seen.clone() }, sighting.detected.clone());
+                self.confirmed_at_ms = now_ms;
+            }
+        }
+    }
+
+    /// Returns whether another finding can be this one with a different function or version.
+    fn resembles(&self, other: &Regression) -> bool {
+        let own = &self.regression;
+        own.state != RegressionState::Resolved
+            && (&own.service, &own.profile_type) == (&other.service, &other.profile_type)
+            && (own.function == other.function || own.version == other.version)
+            && starts_together(own, other)
+    }
+
+    fn has_expired(&self, now_ms: i64) -> bool {
+        let age_ms = now_ms.saturating_sub(self.confirmed_at_ms.max(self.closed_at_ms.unwrap_or(i64::MIN)));
+        match self.regression.state {
+            RegressionState::Resolved => age_ms > KEEP_RESOLVED_MS,
+            RegressionState::Open | RegressionState::Accepted => age_ms > KEEP_UNCONFIRMED_MS,
+        }
+    }
+}
+
+fn starts_together(a: &Regression, b: &Regression) -> bool {
+    a.since_ms.abs_diff(b.since_ms) <= SAME_START_MS
+}
+
+fn progress(known_ms: i64, now_ms: i64) -> i64 {
+    if known_ms.abs_diff(now_ms) < PROGRESS_MS { known_ms } else { now_ms }
+}
+
+impl Findings {
+    /// Applies the results of an evaluation. A repetition changes nothing.
+    pub(super) fn apply(&mut self, observations: &[Observation], now_ms: i64) {
+        for observation in observations {
+            match observation {
+                Observation::Analysis(all) => all.iter().for_each(|sighting| self.note(sighting, all, now_ms)),
+                Observation::Rechecked { id, result } => match (self.find(id), result) {
+                    (Some(known), Recheck::Holds) => known.confirmed_at_ms = progress(known.confirmed_at_ms, now_ms),
+                    (Some(known), Recheck::Ended) => known.resolve(now_ms, now_ms),
+                    (None, _) | (_, Recheck::Unknown) => {}
+                },
+                Observation::Deleted { id } => self.tracked.retain(|known| known.regression.id != *id),
+            }
+        }
+        self.tracked.retain(|known| !known.has_expired(now_ms));
+        self.evaluated_at_ms = Some(self.evaluated_at_ms.map_or(now_ms, |known_ms| progress(known_ms, now_ms)));
+        self.sort();
+    }
+
+    pub(super) fn sort(&mut self) {
+        let rank = |known: &Tracked| (!known.is_open(), known.regression.state == RegressionState::Resolved);
+        self.tracked.sort_by(|a, b| rank(a).cmp(&rank(b)).then_with(|| a.regression.cmp_by_cost(&b.regression)));
+    }
+
+    fn find(&mut self, id: &str) -> Option<&mut Tracked> {
+        self.tracked.iter_mut().find(|known| known.regression.id == id)
+    }
+
+    fn note(&mut self, sighting: &Sighting, analysis: &[Sighting], now_ms: i64) {
+        let seen = &sighting.regression;
+        if let Some(known) = self.find(&seen.id) {
+            return known.update(sighting, now_ms);
+        }
+        if seen.ended_ms.is_some() || matches!(sighting.recheck, Recheck::Ended) {
+            return;
+        }
+        // With more data, an analysis may name a caller or a callee for the same cause. That must not alert again.
+        let is_replaced = |known: &Tracked| analysis.iter().all(|other| other.regression.id != known.regression.id);
+        if !self.tracked.iter().any(|known| known.resembles(seen) && is_replaced(known)) && self.make_room(seen) {
+            self.tracked.push(Tracked::open(sighting, now_ms));
+        }
+    }
+
+    /// Drops resolved findings, then accepted ones, then open ones that cost less than `new`. Returns whether it fits.
+    fn make_room(&mut self, new: &Regression) -> bool {
+        let name_bytes = |all: &[Tracked]| all.iter().map(|known| known.regression.function.len()).sum::<usize>();
+        while self.tracked.len() >= MAX_FINDINGS || name_bytes(&self.tracked) >= MAX_NAME_BYTES {
+            self.sort();
+            if self.tracked.pop_if(|last| !last.is_open() || new.cmp_by_cost(&last.regression).is_lt()).is_none() {
+                return false;
+            }
+        }
+        true
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests;

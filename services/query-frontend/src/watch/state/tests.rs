@@ -1,0 +1,168 @@
+use flamestore_compare::regressions::CORES;
+use serde_json::json;
+
+use super::*;
+
+pub(in crate::watch) const MINUTE: i64 = 60_000;
+const DAY: i64 = 1440 * MINUTE;
+
+/// A regression of the service `checkout` that starts after one hour and still lasts.
+fn sighting(function: &str, version: Option<&str>) -> Sighting {
+    let scope = json!({"fromMs": 0, "untilMs": 0, "version": null, "instance": null});
+    let share = json!({"share": 0.1, "error": 0.01});
+    let detected = json!({
+        "kind": "deploy", "function": function, "version": version, "sinceMs": 60 * MINUTE, "before": share, "after": share,
+        "change": 0.1, "cost": 1.0, "affectedInstances": 1, "instances": 1, "baseline": scope, "regressed": scope,
+    });
+    let regression = Regression {
+        id: format!("{function}@{}", version.unwrap_or_default()),
+        kind: if version.is_some() { RegressionKind::Deploy } else { RegressionKind::Change },
+        service: "checkout".into(),
+        profile_type: "cpu".into(),
+        function: function.into(),
+        version: version.map(str::to_owned),
+        since_ms: 60 * MINUTE,
+        cost: 1.0,
+        cost_unit: CORES.into(),
+        summary: format!("{function} is slower"),
+        link: "https://profiles.example.org/regression?service=checkout".into(),
+        ..Regression::default()
+    };
+    Sighting { regression, detected: serde_json::from_value(detected).unwrap(), recheck: Recheck::Holds }
+}
+
+fn encode(change: impl FnOnce(&mut Sighting)) -> Sighting {
+    let mut sighting = sighting("encode", Some("2"));
+    change(&mut sighting);
+    sighting
+}
+
+fn analyse(findings: &mut Findings, sightings: Vec<Sighting>, minute: i64) {
+    findings.apply(&[Observation::Analysis(sightings)], minute * MINUTE);
+}
+
+fn recheck(findings: &mut Findings, result: Recheck, now_ms: i64) {
+    findings.apply(&[Observation::Rechecked { id: "encode@2".into(), result }], now_ms);
+}
+
+/// One finding that was opened in minute 70.
+pub(in crate::watch) fn opened() -> Findings {
+    let mut findings = Findings::default();
+    analyse(&mut findings, vec![encode(|_| ())], 70);
+    findings
+}
+
+/// Returns the id, the state and the minute of the opening of each finding.
+fn shown(findings: &Findings) -> Vec<String> {
+    let line =
+        |one: &Tracked| format!("{} {:?} {}", one.regression.id, one.regression.state, one.opened_at_ms / MINUTE);
+    findings.tracked.iter().map(line).collect()
+}
+
+#[test]
+fn a_finding_opens_once_and_follows_later_analyses() {
+    let mut findings = opened();
+    analyse(&mut findings, vec![encode(|_| ())], 70);
+    assert_eq!(findings, opened());
+    analyse(&mut findings, vec![encode(|s| (s.regression.cost, s.regression.since_ms) = (3.0, 58 * MINUTE))], 75);
+    assert_eq!(shown(&findings), ["encode@2 Open 70"]);
+    assert_eq!(findings.tracked[0].regression.cost, 3.0);
+}
+
+#[test]
+fn a_finding_outlasts_its_baseline_and_gaps_until_it_ends() {
+    let mut findings = opened();
+    for day in 1..30 {
+        analyse(&mut findings, Vec::new(), day * 1440);
+        recheck(&mut findings, if day % 6 == 0 { Recheck::Holds } else { Recheck::Unknown }, day * DAY);
+        assert_eq!(shown(&findings), ["encode@2 Open 70"]);
+    }
+    recheck(&mut findings, Recheck::Ended, 30 * DAY);
+    findings.apply(&[], 31 * DAY);
+    assert_eq!(shown(&findings), ["encode@2 Resolved 70"]);
+    findings.apply(&[], 31 * DAY + 1);
+    assert!(findings.tracked.is_empty());
+}
+
+#[test]
+fn a_finding_is_dropped_with_its_profiles_or_after_a_week_without_data() {
+    let mut findings = opened();
+    findings.apply(&[], 70 * MINUTE + 7 * DAY);
+    assert_eq!(findings.tracked.len(), 1);
+    findings.apply(&[], 71 * MINUTE + 7 * DAY);
+    assert!(findings.tracked.is_empty());
+    findings = opened();
+    findings.apply(&[Observation::Deleted { id: "encode@2".into() }], 75 * MINUTE);
+    assert!(findings.tracked.is_empty());
+}
+
+#[test]
+fn a_resolved_finding_opens_again_only_if_the_newest_profiles_show_it() {
+    let mut findings = opened();
+    analyse(&mut findings, vec![encode(|s| s.regression.ended_ms = Some(30 * MINUTE))], 75);
+    assert_eq!(shown(&findings), ["encode@2 Open 70"], "that was an earlier occurrence");
+    analyse(&mut findings, vec![encode(|s| s.regression.ended_ms = Some(77 * MINUTE))], 80);
+    assert_eq!(findings.tracked[0].regression.ended_ms, Some(77 * MINUTE));
+    analyse(&mut findings, vec![encode(|s| s.recheck = Recheck::Unknown)], 85);
+    analyse(&mut findings, vec![encode(|s| s.recheck = Recheck::Ended)], 90);
+    assert_eq!(shown(&findings), ["encode@2 Resolved 70"]);
+    analyse(&mut findings, vec![encode(|_| ())], 95);
+    assert_eq!(shown(&findings), ["encode@2 Open 95"]);
+}
+
+#[test]
+fn a_regression_that_has_ended_opens_no_finding() {
+    let mut findings = Findings::default();
+    analyse(&mut findings, vec![encode(|s| s.regression.ended_ms = Some(65 * MINUTE))], 70);
+    analyse(&mut findings, vec![encode(|s| s.recheck = Recheck::Ended)], 75);
+    assert!(findings.tracked.is_empty());
+}
+
+#[test]
+fn another_name_for_a_cause_opens_no_finding_but_a_second_cause_does() {
+    let mut findings = opened();
+    analyse(&mut findings, vec![sighting("marshal", Some("2"))], 75);
+    analyse(&mut findings, vec![sighting("encode", None)], 80);
+    assert_eq!(shown(&findings), ["encode@2 Open 70"]);
+    analyse(&mut findings, vec![encode(|_| ()), sighting("hash", Some("2"))], 85);
+    assert_eq!(shown(&findings), ["encode@2 Open 70", "hash@2 Open 85"]);
+}
+
+#[test]
+fn an_accepted_finding_stays_silent_until_its_function_gets_worse_again() {
+    let mut findings = Findings::default();
+    let mut step = sighting("encode", None);
+    analyse(&mut findings, vec![step.clone()], 70);
+    findings.tracked[0].accept(Some("alice"), 72 * MINUTE);
+    analyse(&mut findings, vec![step.clone()], 75);
+    assert_eq!(shown(&findings), ["encode@ Accepted 70"]);
+    assert_eq!(findings.tracked[0].accepted_by.as_deref(), Some("alice"));
+    step.regression.since_ms = 200 * MINUTE;
+    analyse(&mut findings, vec![step], 210);
+    assert_eq!(shown(&findings), ["encode@ Open 210"]);
+    findings.tracked[0].accept(None, 215 * MINUTE);
+    findings.tracked[0].undo_acceptance(220 * MINUTE);
+    assert_eq!((shown(&findings), findings.tracked[0].closed_at_ms), (vec!["encode@ Open 220".to_owned()], None));
+}
+
+#[test]
+fn only_the_most_expensive_findings_are_kept() {
+    let with_cost = |cost: u32| {
+        let mut one = sighting(&format!("f{cost}"), None);
+        one.regression.cost = cost.into();
+        one
+    };
+    let mut findings = Findings::default();
+    analyse(&mut findings, (100..400).chain(0..100).map(with_cost).collect(), 70);
+    let costs: Vec<f64> = findings.tracked.iter().map(|one| one.regression.cost).collect();
+    assert_eq!(costs, (200..400).rev().map(f64::from).collect::<Vec<_>>());
+}
+
+#[test]
+fn rechecks_in_quick_succession_need_no_write() {
+    let mut findings = opened();
+    recheck(&mut findings, Recheck::Holds, 70 * MINUTE + 49_000);
+    assert_eq!(findings, opened());
+    recheck(&mut findings, Recheck::Holds, 71 * MINUTE);
+    assert_eq!((findings.evaluated_at_ms, findings.tracked[0].confirmed_at_ms), (Some(71 * MINUTE), 71 * MINUTE));
+}

@@ -1,0 +1,217 @@
+//! Tests the continuous search for regressions with back-dated profiles.
+
+use std::fs;
+use std::ops::Range;
+use std::path::Path;
+
+use flamestore_tests::alertmanager::Alertmanager;
+use flamestore_tests::client::CPU;
+use flamestore_tests::member::{Member, shared_directory};
+use flamestore_tests::{Client, Server, files, until};
+use serde_json::{Value, json};
+
+use super::support::{is, metric, now};
+
+const EVERY_SECOND: &str = "-regressions.evaluation-interval=1s";
+const MULTITENANCY: &str = "-auth.multitenancy-enabled=true";
+const SUCCESSES: &str = r#"flamestore_tenant_job_runs_total{task="regressions",result="success"}"#;
+const RUNS: &str = r#"flamestore_tenant_job_runs_total{task="regressions""#;
+
+/// Pushes a profile of three pods for each minute. The minutes count back from `end`. Version 2 is slower in `encode`.
+fn push(client: &Client, end: i64, version: u32, minutes: Range<i64>) {
+    for (minute, pod) in minutes.flat_map(|minute| (0..3).map(move |pod| (minute, pod))) {
+        let (from, noise) = (end + 60 * minute, (minute * 7 + pod * 3).rem_euclid(11));
+        let encode = if version == 2 { 700 } else { 200 };
+        let stacks = format!(
+            "main;serve;encode {}\nmain;serve;query {}\nmain;serve;parse 600\nmain;collect {}\n",
+            encode + noise,
+            1000 - noise,
+            400 + 2 * noise
+        );
+        let name = format!("checkout.cpu%7Bversion%3D{version}%2Cpod%3Dv{version}-{pod}%7D");
+        let path = format!("/ingest?name={name}&format=folded&from={from}&until={}&sampleRate=100", from + 60);
+        assert_eq!(client.post(&path, "text/plain", &[], stacks.as_bytes()), Ok((200, String::new())));
+    }
+}
+
+/// Pushes a deploy of a slower version. The last minutes have no profiles.
+fn push_deploy(client: &Client, end: i64) {
+    push(client, end, 1, -52..-30);
+    push(client, end, 2, -30..-16);
+}
+
+fn push_rollback(client: &Client, end: i64) {
+    push(client, end, 1, -16..0);
+}
+
+fn current(client: &Client) -> Result<Value, String> {
+    serde_json::from_str(&client.get("/api/v1/regressions/current")?).map_err(|e| e.to_string())
+}
+
+#[track_caller]
+fn only_finding(client: &Client, state: &str) -> Value {
+    until(&format!("one finding that is {state}"), || {
+        match current(client)?["regressions"].as_array().unwrap().as_slice() {
+            [one] if one["state"] == state => Ok(one.clone()),
+            other => Err(format!("{other:?}")),
+        }
+    })
+}
+
+fn accept(client: &Client, body: &Value) -> u16 {
+    client.post("/api/v1/regressions/accept", "application/json", &[], body.to_string().as_bytes()).unwrap().0
+}
+
+/// Waits for an evaluation that starts after the call.
+fn await_evaluation(client: &Client) {
+    let before = metric(client, RUNS).unwrap();
+    until("an evaluation", || is(1, metric(client, RUNS).map(|runs| i64::from(runs >= before + 2))));
+}
+
+/// Returns a server that has opened a finding for the profiles of [`push_deploy`].
+fn server_with_finding(end: i64) -> (Server, Value) {
+    let mut server = Server::start(&["-regressions.enabled=false"]);
+    push_deploy(&server.client(), end);
+    assert_eq!(current(&server.client()), Ok(json!({"enabled": false, "evaluatedAtMs": null, "regressions": []})));
+    server.stop();
+    server.set_flags(vec![EVERY_SECOND.into()]);
+    server.start_again();
+    let finding = only_finding(&server.client(), "open");
+    assert_eq!((&finding["function"], &finding["version"]), (&json!("encode"), &json!("2")));
+    (server, finding)
+}
+
+#[test]
+fn a_finding_survives_a_restart_and_partial_data_and_resolves_after_a_rollback() {
+    let end = now();
+    let (mut server, finding) = server_with_finding(end);
+    server.kill();
+    let tables: Vec<_> =
+        files(&server.bucket()).into_iter().filter(|path| path.extension().is_some_and(|e| e == "parquet")).collect();
+    let contents: Vec<_> = tables.iter().map(|path| fs::read(path).unwrap()).collect();
+    tables.iter().zip(&contents).for_each(|(path, content)| fs::write(path, vec![0; content.len()]).unwrap());
+    server.start_again();
+    let client = server.client();
+    push_rollback(&client, end);
+    await_evaluation(&client);
+    assert_eq!(only_finding(&client, "open")["openedAtMs"], finding["openedAtMs"]);
+    let labels =
+        format!(r#"{{tenant="anonymous",service_name="checkout",profile_type="{CPU}",function="encode",version="2"}}"#);
+    let metrics = client.get("/metrics").unwrap();
+    // 700 of 2,700 samples instead of 200 of 2,200.
+    assert!(metrics.contains(&format!("flamestore_regression_share_increase{labels} 0.16")), "{metrics}");
+
+    server.kill();
+    tables.iter().zip(&contents).for_each(|(path, content)| fs::write(path, content).unwrap());
+    server.start_again();
+    let client = server.client();
+    assert_eq!(only_finding(&client, "resolved")["id"], finding["id"]);
+    until("the gauges", || is(0, metric(&client, "flamestore_regressions_open")));
+    assert!(!client.get("/metrics").unwrap().contains("flamestore_regression_cost{"));
+    assert_eq!(accept(&client, &json!({"service": "checkout"})), 404);
+}
+
+#[test]
+fn a_finding_can_be_accepted_and_is_deleted_with_its_profiles() {
+    let (server, finding) = server_with_finding(now());
+    let client = server.client();
+    for (body, status) in [
+        (json!({}), 400),
+        (json!({"service": "checkout", "functoin": "parse"}), 400),
+        (json!({"service": "checkout", "function": "parse"}), 404),
+        (json!({"id": finding["id"]}), 200),
+        (json!({"service": "checkout"}), 200),
+    ] {
+        assert_eq!(accept(&client, &body), status, "{body}");
+    }
+    await_evaluation(&client);
+    assert!(only_finding(&client, "accepted")["acceptedAtMs"].is_i64());
+    until("the gauge", || is(0, metric(&client, "flamestore_regressions_open")));
+    assert!(client.get("/api/v1/regressions").unwrap().contains(r#""state":"accepted""#));
+    assert_eq!(accept(&client, &json!({"service": "checkout", "undo": true})), 200);
+    until("the gauge", || is(1, metric(&client, "flamestore_regressions_open")));
+
+    assert_eq!(
+        client.post("/api/v1/delete?query=checkout&from=now-2h&until=now", "text/plain", &[], b"").unwrap().0,
+        202
+    );
+    let settings = server.bucket().join("anonymous/settings");
+    until("the deletion", || is(0, Ok(fs::read_dir(&settings).map_or(0, Iterator::count) as i64)));
+}
+
+#[test]
+fn a_tenant_without_blocks_is_evaluated() {
+    let server = Server::start(&[EVERY_SECOND, MULTITENANCY]);
+    let client = server.client().tenant("new");
+    push(&client, now(), 1, -2..-1);
+    until("an evaluation", || current(&client)?["evaluatedAtMs"].as_i64().ok_or_else(String::new));
+    assert!(!server.bucket().join("new/blocks").exists());
+}
+
+#[test]
+fn stored_findings_of_version_1_can_be_read() {
+    let server = Server::start(&[]);
+    let settings = server.bucket().join("anonymous/settings");
+    fs::create_dir_all(&settings).unwrap();
+    let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("golden/findings/1.json");
+    fs::copy(sample, settings.join("regressions.00000000000000000001.json")).unwrap();
+    assert_eq!(only_finding(&server.client(), "accepted")["function"], "encode");
+}
+
+#[test]
+#[ignore = "needs Alertmanager"]
+fn an_alert_lasts_while_its_tenant_moves_to_another_frontend() {
+    let Some(alertmanager) = Alertmanager::start() else { return };
+    let alerts = |count: usize| {
+        until("the alerts", || {
+            alertmanager.alerts().and_then(|all| if all.len() == count { Ok(all) } else { Err(format!("{all:?}")) })
+        })
+    };
+    let (bucket, end) = (tempfile::tempdir().unwrap(), now());
+    // The first address does not serve alerts.
+    let (url, mut flags) = (alertmanager.url(), shared_directory(bucket.path()));
+    let with_password = url.replace("//", "//user:hush@");
+    flags.push(format!("-regressions.alertmanager-urls={with_password}/wrong,{url}"));
+    flags.extend([EVERY_SECOND, MULTITENANCY, "-api.external-url=https://profiles.example.org"].map(String::from));
+    let mut members = vec![Member::start("store-0", "distributor,ingester,querier,store-gateway", &flags, &[])];
+    let writer = members[0].server.client().tenant("shop");
+    push_deploy(&writer, end);
+    for name in ["front-0", "front-1"] {
+        members.push(Member::start(name, "query-frontend", &flags, &members));
+    }
+    let alert = alerts(1).remove(0);
+    let labels = json!({
+        "alertname": "ProfileRegression", "severity": "warning", "tenant": "shop", "service_name": "checkout",
+        "profile_type": CPU, "function": "encode", "version": "2",
+    });
+    assert_eq!(alert["labels"], labels);
+    let link = alert["generatorURL"].as_str().unwrap();
+    assert!(link.starts_with("https://profiles.example.org/regression?") && link.ends_with("&tenant=shop"), "{link}");
+
+    let open = |member: &Member| metric(&member.server.client(), "flamestore_regressions_open");
+    let owner = until("one owner", || match (open(&members[1])?, open(&members[2])?) {
+        (1, 0) => Ok(1),
+        (0, 1) => Ok(2),
+        both => Err(format!("{both:?}")),
+    });
+    let mut owner = members.remove(owner).server;
+    let client = members[1].server.client().tenant("shop");
+    let finding = only_finding(&client, "open");
+    assert_eq!(alert["annotations"]["id"], finding["id"]);
+    owner.wait_for_log("cannot send alerts");
+    assert!(!(owner.log() + &owner.client().get("/config").unwrap()).contains("hush"));
+    owner.stop();
+    until("the new owner", || is(1, open(&members[1])));
+    await_evaluation(&client);
+    assert_ne!(metric(&client, SUCCESSES), Ok(0));
+    assert_eq!(only_finding(&client, "open")["openedAtMs"], finding["openedAtMs"]);
+    assert_eq!(alerts(1)[0]["startsAt"], alert["startsAt"]);
+
+    assert_eq!(accept(&client, &json!({"id": finding["id"]})), 200);
+    alerts(0);
+    assert_eq!(accept(&client, &json!({"id": finding["id"], "undo": true})), 200);
+    alerts(1);
+    push_rollback(&writer, end);
+    alerts(0);
+    only_finding(&client, "resolved");
+}
