@@ -25,10 +25,15 @@ impl Prometheus {
             command
                 .arg(format!("--config.file={}", path.display()))
                 .arg(format!("--storage.tsdb.path={}", dir.path().join("data").display()))
+                .arg("--web.enable-remote-write-receiver")
                 .arg(format!("--web.listen-address={addr}"));
             command
         });
         Prometheus { process }
+    }
+
+    pub fn addr(&self) -> SocketAddr {
+        self.process.addr()
     }
 
     /// Returns the current value of each series of a query, or the error message.

@@ -19,6 +19,7 @@ mod yaml;
 pub mod config;
 pub mod dump;
 pub mod help;
+pub mod recording;
 pub mod reference;
 pub mod runtime;
 pub mod security;

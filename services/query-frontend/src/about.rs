@@ -27,8 +27,8 @@ impl VersionRpc {
                 true,
                 "Queries answer with exemplars, heatmaps and merged profiles of one storage layer",
             ),
-            ("pyroscopeRuler", rules, "Recording rules can be stored and listed"),
-            ("pyroscopeRulerFunctions", rules, "Recording rules for single functions can be stored and listed"),
+            ("pyroscopeRuler", rules, "Recording rules turn profiles into metrics"),
+            ("pyroscopeRulerFunctions", rules, "Recording rules can measure single functions"),
             (
                 "utf8LabelNames",
                 false,

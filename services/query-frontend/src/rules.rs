@@ -1,8 +1,13 @@
-//! `settings.v1.RecordingRulesService`: stores and lists rules that convert profiles to metrics. They are not
-//! evaluated.
+//! `settings.v1.RecordingRulesService`: stores and lists rules that convert profiles to metrics. `recorder`
+//! evaluates them.
 //!
 //! The rules of a tenant are stored in one document in the bucket, `<tenant>/settings/recording-rules.*`. Rules from
 //! the configuration (`limits.recording_rules`) are listed too, but are read-only.
+
+mod query;
+pub(crate) mod recorder;
+mod remote_write;
+mod windows;
 
 use std::sync::Arc;
 
@@ -53,23 +58,24 @@ fn read_only(id: &str) -> Fault {
     Fault::invalid(format!("the recording rule {id} comes from limits.recording_rules: change it there"))
 }
 
+fn rules_document<'a>(bucket: &'a Bucket, locks: &'a EditLocks, tenant: &'a TenantId) -> Document<'a> {
+    Document { bucket, locks, tenant, name: "recording-rules", what: "the recording rules" }
+}
+
+/// Returns all rules, and whether each one comes from the configuration. Those come first.
+fn with_provisioned(stored: Vec<RecordingRule>, limits: &Limits) -> Vec<(RecordingRule, bool)> {
+    let provisioned = limits.recording_rules.iter().map(|rule| (rule.clone(), true));
+    let own = stored.into_iter().filter(|rule| !limits.recording_rules.iter().any(|p| p.id == rule.id));
+    provisioned.chain(own.map(|rule| (rule, false))).collect()
+}
+
 impl Store {
     fn document<'a>(&'a self, tenant: &'a TenantId) -> Document<'a> {
-        let (bucket, locks) = (&self.parts.bucket, &self.locks);
-        Document { bucket, locks, tenant, name: "recording-rules", what: "the recording rules" }
+        rules_document(&self.parts.bucket, &self.locks, tenant)
     }
 
-    async fn read(&self, tenant: &TenantId) -> Result<Vec<RecordingRule>, Fault> {
-        self.document(tenant).read().await
-    }
-
-    /// Returns all rules, and whether each one comes from the configuration. Those come first.
     async fn list(&self, tenant: &TenantId) -> Result<Vec<(RecordingRule, bool)>, Fault> {
-        let stored = self.read(tenant).await?;
-        let limits = self.parts.overrides.of(tenant);
-        let provisioned = limits.recording_rules.iter().map(|rule| (rule.clone(), true));
-        let own = stored.into_iter().filter(|rule| !limits.recording_rules.iter().any(|p| p.id == rule.id));
-        Ok(provisioned.chain(own.map(|rule| (rule, false))).collect())
+        Ok(with_provisioned(self.document(tenant).read().await?, &self.parts.overrides.of(tenant)))
     }
 
     async fn get(&self, tenant: &TenantId, id: &str) -> Result<(RecordingRule, bool), Fault> {

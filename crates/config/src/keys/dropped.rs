@@ -290,7 +290,7 @@ pub(super) const SUBTREES: &[Subtree] = &[
     Subtree::new("metastore", "metastore.", ONE_LAYOUT),
     Subtree::new("segment_writer", "segment-writer.", ONE_LAYOUT),
     Subtree::new("query_backend", "query-backend.", ONE_LAYOUT),
-    Subtree::new("compaction_worker", "compaction-worker.", ONE_LAYOUT),
+    Subtree::new("compaction_worker", "compaction-worker.", "its other keys are for a storage layout that is not used"),
     Subtree::new("adaptive_placement", "adaptive-placement.", ONE_LAYOUT),
     Subtree::new("symbolizer", "symbolizer.", "native frames are shown by address"),
     Subtree::new("debug_info", "debug-info.", "native frames are shown by address"),
