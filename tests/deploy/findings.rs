@@ -30,7 +30,12 @@ fn a_regression_fires_the_rule_and_fills_the_panel() {
     if !has("prometheus") {
         return;
     }
-    let server = Server::start(&["-validation.reject-older-than=0", "-regressions.evaluation-interval=1s"]);
+    // The evaluation starts after a restart, so that it sees all profiles.
+    let mut server = Server::start(&["-validation.reject-older-than=0", "-regressions.enabled=false"]);
+    push_deploy(&server);
+    server.stop();
+    server.set_flags(vec!["-regressions.evaluation-interval=1s".to_owned()]);
+    server.start_again();
     let rules = tempfile::NamedTempFile::new().unwrap();
     let quick = read("deploy/prometheus/rules/regressions.yaml").replace("interval: 1m", "interval: 1s");
     std::fs::write(&rules, quick).unwrap();
@@ -41,7 +46,6 @@ fn a_regression_fires_the_rule_and_fills_the_panel() {
             "scrape_configs": [{"job_name": "flamestore", "static_configs": [{"targets": [server.http()]}]}],
         })
     });
-    push_deploy(&server);
 
     let alert = r#"ALERTS{alertname="ProfileRegression", service_name="shop", function="encode", version="2"}"#;
     until("the alert", || if prometheus.values(alert)?.len() == 1 { Ok(()) } else { Err("no alert".to_owned()) });

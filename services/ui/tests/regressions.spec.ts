@@ -1,13 +1,12 @@
 /** Regressions on the first page and on their own page, and deploys in timelines. */
 
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import type { Page } from '@playwright/test';
-import { barriers, test as base, expect, loaded, sharedServer, WIDE_LIMITS } from './fixtures';
+import { barriers, test as base, expect, loaded, WIDE_LIMITS } from './fixtures';
 import { address, DAY, every, HOUR, MINUTE, type Profile, pointAt, query, send, T0, times } from './scenes';
-import type { Server } from './server';
-
-const test = base.extend<object, { server: Server }>({
-  server: sharedServer(`${WIDE_LIMITS}\nregressions:\n  evaluation_interval: 1s\n`),
-});
+import { type Server, start } from './server';
 
 const SLOWER = 'xml.<img/src=x>&Encode';
 const VERSION = '2+<b>&"';
@@ -23,6 +22,25 @@ function deploy(service: string, at: number, after: number, more: number): Profi
     ...every(2 * MINUTE, at, after, `${service}.cpu{version=${VERSION},pod=new-${i}}`, stacks(more)),
   ]);
 }
+
+/** Two services were deployed half an hour ago. The evaluation starts after a restart, so that it sees all their profiles. */
+const test = base.extend<object, { server: Server }>({
+  server: [
+    async ({ browserName: _ }, use) => {
+      const dir = mkdtempSync(join(tmpdir(), 'flamestore-ui-'));
+      const data = [`-storage.filesystem.dir=${dir}/bucket`, `-pyroscopedb.data-path=${dir}/local`];
+      const filling = await start([...data, '-regressions.enabled=false'], WIDE_LIMITS);
+      const at = Math.floor(Date.now() / 1000 / MINUTE) * MINUTE - 30 * MINUTE;
+      await send(filling, deploy('cart', at, 30 * MINUTE, 0.2), deploy('search', at, 30 * MINUTE, 0.5));
+      await filling.stop();
+      const server = await start([...data, '-regressions.evaluation-interval=1s'], WIDE_LIMITS);
+      await use(server);
+      await server.stop();
+      rmSync(dir, { recursive: true });
+    },
+    { scope: 'worker', timeout: 300_000 },
+  ],
+});
 
 /** The queries of the requests that analyse profiles. */
 function analyses(page: Page): string[] {
@@ -91,9 +109,7 @@ test('deploys are marked in the timelines of a service', async ({ page, server }
   await expect(await pointAt(page, 0.504)).toContainText(`Deploy of ${VERSION}, after 1`);
 });
 
-test('open regressions are listed by cost, and one can be accepted and opened again', async ({ page, server }) => {
-  const at = Math.floor(Date.now() / 1000 / MINUTE) * MINUTE - 30 * MINUTE;
-  await send(server, deploy('cart', at, 30 * MINUTE, 0.2), deploy('search', at, 30 * MINUTE, 0.5));
+test('open regressions are listed by cost, and one can be accepted and opened again', async ({ page }) => {
   const stored = async () => (await (await page.request.get('api/v1/regressions/current')).json()).regressions;
   await expect.poll(stored).toHaveLength(2);
   const asked = analyses(page);
