@@ -80,7 +80,9 @@ pub(crate) fn rows(stream: impl Read, start: i64) -> Vec<String> {
             let time = batch["time"].as_primitive::<TimestampNanosecondType>().value(row) - start;
             let labels = batch["labels"].as_map().value(row);
             let [names, values] = [0, 1].map(|column| labels.column(column).as_string::<i32>().iter().flatten());
-            let labels: Vec<String> = names.zip(values).map(|(name, value)| format!("{name}={value}")).collect();
+            // `/ingest` adds this label to all profiles.
+            let labels = names.zip(values).filter(|label| *label != ("pyroscope_spy", "unknown"));
+            let labels: Vec<String> = labels.map(|(name, value)| format!("{name}={value}")).collect();
             let stack = batch["stack"].as_list::<i32>().value(row);
             let stack = stack.as_dictionary::<Int32Type>();
             let names = stack.values().as_string::<i32>();
