@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::cell::{Cell, Key};
-use crate::fleet::{Fleet, floor_to, usual_length};
+use crate::fleet::{Fleet, Run, floor_to, usual_length};
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::{Share, excess_variance, median};
@@ -20,6 +20,8 @@ pub(crate) struct Grid {
     pub(crate) step: i64,
     /// The cells that have data.
     pub(crate) cells: Vec<(HistoryScope, Arc<Cell>)>,
+    /// The largest run in each cell, with its part of the instances.
+    mixes: Vec<(usize, f64)>,
 }
 
 /// The share of some keys in a cell.
@@ -28,6 +30,7 @@ pub(crate) struct Point {
     pub(crate) from_ms: i64,
     pub(crate) until_ms: i64,
     pub(crate) share: Share,
+    mix: (usize, f64),
 }
 
 /// The share of some keys over time.
@@ -49,7 +52,14 @@ impl Grid {
         let step = usual_length(whole.length(), MAX_SHORT_CELLS).min(HOUR).max(usual_length(whole.length(), MAX_CELLS));
         let mut scopes = divide(&whole, step);
         scopes.retain(|scope| fleet.load(&fleet.whole, scope.from_ms, scope.until_ms).covered_ms > 0.0);
-        Ok(Grid { step, cells: reader.cells(scopes).await? })
+        let cells = reader.cells(scopes).await?;
+        let mix = |(scope, _): &(HistoryScope, Arc<Cell>)| {
+            let profiled = |run: &Run| fleet.load(run, scope.from_ms, scope.until_ms).profiled;
+            let all = profiled(&fleet.whole);
+            let parts = fleet.runs.iter().map(|run| profiled(run) / all).enumerate();
+            parts.max_by(|a, b| a.1.total_cmp(&b.1)).unwrap_or_default()
+        };
+        Ok(Grid { step, mixes: cells.iter().map(mix).collect(), cells })
     }
 
     /// Returns the keys that reach a share in some cell.
@@ -74,17 +84,19 @@ impl Grid {
             // Two cells must have the old stacks, so that a spike does not count.
             let old = old.min(share(absent.saturating_sub(1), key));
             let new = share(full, key);
-            new < 0.2 * old && (0.6..1.5).contains(&((old - new) / size))
+            let keeps_sum = |at: usize| (share(at, key) + share(at, function)) / size < 1.7;
+            new < 0.2 * old && (0.6..1.5).contains(&((old - new) / size)) && (absent..full).all(keeps_sum)
         })
     }
 
     pub(crate) fn trace(&self, keys: &[Key]) -> Trace {
-        let point = |(scope, cell): &(HistoryScope, Arc<Cell>)| Point {
+        let point = |((scope, cell), mix): (&(HistoryScope, Arc<Cell>), &(usize, f64))| Point {
+            mix: *mix,
             from_ms: scope.from_ms,
             until_ms: scope.until_ms,
             share: cell.share(keys),
         };
-        Trace { step: self.step, points: self.cells.iter().map(point).collect() }
+        Trace { step: self.step, points: self.cells.iter().zip(&self.mixes).map(point).collect() }
     }
 }
 
@@ -92,7 +104,10 @@ impl Trace {
     /// Returns the relative variance of the difference between two times, beyond that of sampling.
     pub(crate) fn variance(&self, lag_ms: f64) -> f64 {
         let at = |cells: usize| {
-            excess_variance(self.points.iter().zip(self.points.iter().skip(cells)).map(|(a, b)| [a.share, b.share]))
+            // A rollout can fill much of a short history, so both cells must have the same versions.
+            let is_alike = |(a, b): &(&Point, &Point)| a.mix.0 == b.mix.0 && (a.mix.1 - b.mix.1).abs() < 0.05;
+            let pairs = self.points.iter().zip(self.points.iter().skip(cells)).filter(is_alike);
+            excess_variance(pairs.map(|(a, b)| [a.share, b.share]))
         };
         // At longer lags, a single step would be in more than a fifth of the pairs.
         let lag = lag_ms / self.step as f64;

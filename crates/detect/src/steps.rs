@@ -143,7 +143,7 @@ async fn confirm<H: History>(
     if age < MIN_AGE || trace.rises_daily(since_ms, suspect.rise()) || follows_dip(&trace, since_ms, suspect) {
         return Ok(None);
     }
-    if grid.replaces_another(Key::total(&suspect.function), since_ms) {
+    if after.scope.version.as_deref() == Some("") && grid.replaces_another(Key::total(&suspect.function), since_ms) {
         return Ok(None);
     }
     let mut ended_ms = None;

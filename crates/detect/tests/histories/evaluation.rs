@@ -66,8 +66,9 @@ fn history(seed: u64, size: f64, is_level: bool) -> (Service, Option<Truth>) {
 struct Counts {
     histories: usize,
     right: usize,
-    /// Findings at the time of the regression with another function or version, and all further findings.
+    /// The regressions with a finding that has only the right time or function.
     misnamed: usize,
+    /// All further findings.
     wrong: usize,
     trees: usize,
 }

@@ -67,6 +67,18 @@ fn a_slower_version_has_its_function_time_shares_and_cost() {
 }
 
 #[test]
+fn a_short_history_is_enough_for_a_deploy() {
+    for (minutes, pods, rollout) in [(55, 4, 20), (6, 1, 0)] {
+        let (mut plan, function) = plan(minutes);
+        (plan.pods, plan.samples) = (pods, 700.0);
+        let (name, work) = plan.add_work(function, 0, 0.2);
+        work.builds = 1..2;
+        plan.roll_out(1, minutes / 2, rollout, ALL);
+        assert_eq!(only(&plan.finish(), 0..minutes).function, name);
+    }
+}
+
+#[test]
 fn a_canary_is_found_and_ends_with_its_rollback() {
     let (mut plan, name) = with_slow_build(6 * HOUR, 0.05, 1..2);
     plan.roll_out(1, 3 * HOUR, 0, 0..1);
