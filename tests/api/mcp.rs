@@ -155,8 +155,8 @@ fn tables_have_rates_and_shares_and_say_what_they_leave_out() {
     );
     has(&series, &["Z 0.300 cores 3.0 - 0.300 cores\n", "Z 1.05 cores 3.0 1.05 cores -\nLeft out: no steps."]);
     has(&follow(&client, &series), &["Total: 3.75 cores"]);
-    let services = call(&client, "services", json!({"from": from, "until": until}));
-    has(&services, &["\n100.0% 3.38 cores 3.0 1.0, 1.1 cpu shop\n"]);
+    let services = call(&client, "services", json!({"from": from, "until": deployed + 5 * MINUTE}));
+    has(&services, &["\n100.0% 3.25 cores 3.0 1.0, 1.1 cpu shop\n"]);
     has(&follow(&client, &services), &["{service_name=\"shop\"}", "db.Query"]);
 }
 
