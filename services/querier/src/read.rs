@@ -70,7 +70,7 @@ impl ClusterReader {
         };
         for retired in listed.retired.iter().filter(has_returned) {
             answer.partial = true;
-            answer.missing.push(format!("ingester {}", retired.ingester));
+            answer.missing.push(missing_ingester(&retired.ingester));
         }
         Ok(answer)
     }
@@ -98,6 +98,14 @@ impl ClusterReader {
         tokio::time::timeout(INDEX_TIMEOUT, newest).await.unwrap_or_else(late)
     }
 
+    /// Whether an ingester is missing because it has listed its last blocks and stopped since the snapshot was read.
+    async fn lacks_former_writer(&self, tenant: &TenantId, listed: &Snapshot, answer: &Answer<QueryResult>) -> bool {
+        let is_missing = |writer: &&Writer| answer.missing.contains(&missing_ingester(&writer.ingester));
+        let missing: Vec<&Writer> = listed.writers.iter().filter(is_missing).collect();
+        let has_left = |newest: Arc<Snapshot>| missing.iter().any(|writer| newest.writer(&writer.ingester).is_none());
+        !missing.is_empty() && self.newest(tenant).await.is_ok_and(has_left)
+    }
+
     /// Reads the profiles of an ingester that are not in listed blocks. If it does not respond and may have profiles
     /// in the time range, the answer is partial.
     async fn read_ingester(
@@ -111,7 +119,7 @@ impl ClusterReader {
             let mut answer = Answer::whole(query.empty_result());
             if query.select().is_none_or(|select| writer.may_have(select.range)) {
                 tracing::warn!(%tenant, ingester = writer.ingester, why, "an ingester is missing: the answer is partial");
-                (answer.partial, answer.missing) = (true, vec![format!("ingester {}", writer.ingester)]);
+                (answer.partial, answer.missing) = (true, vec![missing_ingester(&writer.ingester)]);
             }
             Ok(ReceivedAnswer { answer, memory: self.peers.local.memory.empty() })
         };
@@ -139,6 +147,11 @@ impl ClusterReader {
     }
 }
 
+/// The entry for an ingester in the missing parts of an answer.
+fn missing_ingester(id: &str) -> String {
+    format!("ingester {id}")
+}
+
 #[async_trait]
 impl Reader for ClusterReader {
     async fn read(&self, tenant: &TenantId, query: &Query) -> Result<Answer<QueryResult>, Fault> {
@@ -153,6 +166,9 @@ impl Reader for ClusterReader {
             };
             match self.read_at(tenant, &listed, query).await {
                 Err(fault) if fault.id == FaultId::IndexMoved && tries < MAX_TRIES => tries += 1,
+                Ok(answer) if tries < MAX_TRIES && self.lacks_former_writer(tenant, &listed, &answer).await => {
+                    tries += 1;
+                }
                 answer => return answer,
             }
         }
