@@ -46,12 +46,15 @@ fn bombs() -> [Bomb; 6] {
 #[test]
 #[ignore = "needs a long run"]
 fn decompression_bombs_use_limited_memory_and_other_pushes_succeed() {
-    let server = Server::start(&[
+    let flags = [
+        "-ingester.max-head-bytes=67108864",
         "-distributor.max-decoding-bytes=67108864",
         "-distributor.push.timeout=2s",
         "-distributor.ingestion-rate-limit-mb=100000",
         "-distributor.ingestion-burst-size-mb=100000",
-    ]);
+    ];
+    // Freed pages are returned at once, so that the peak does not depend on the speed of the machine.
+    let server = Server::start_with(&flags, &[("_RJEM_MALLOC_CONF", "dirty_decay_ms:0")]);
     let before = server.memory_bytes("VmHWM");
     let (bombs, attacking) = (bombs(), AtomicUsize::new(SENDERS));
     let now = SystemClock::default().now_nanos() / 1_000_000_000;
