@@ -109,7 +109,7 @@ pub(crate) fn run(client: &Client, args: &Regressions, color: ColorChoice) -> Re
     if let Some(Action::Accept(args)) = &args.action {
         return accept(client, args);
     }
-    let gate = args.fail.then(|| Gate { version: args.version.as_deref(), min_duration: args.min_duration });
+    let gate = args.fail.then_some(Gate { version: args.version.as_deref(), min_duration: args.min_duration });
     let (selector, from_ms) = (selector(args)?, args.range.read(times::now_nanos())?.from_ms);
     let (clock, wait) = (SystemClock::default(), args.wait.unwrap_or_default());
     let (started, mut last_reason) = (clock.monotonic_nanos(), String::new());
