@@ -18,6 +18,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("symbols", &["model", "pprof"]),
     ("flamegraph", &["codec", "model", "pprof", "symbols"]),
     ("compare", &["flamegraph", "symbols"]),
+    ("detect", &["compare", "flamegraph"]),
     ("formats", &["codec", "model", "pprof"]),
     ("objstore", &["clock", "model"]),
     ("wal", &["clock", "model"]),
