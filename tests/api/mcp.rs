@@ -221,14 +221,16 @@ fn errors_say_how_to_go_on() {
     ] {
         has(&result(&client, tool, &arguments, true), &[words]);
     }
-    has(&call(&client, "regressions", json!({})), &["Too little data to judge: shop:cpu", "No regressions."]);
+    push(&client, "cart.cpu{}", now() - MINUTE, &[("main", 1)]);
+    let young = call(&client, "regressions", json!({"service": "cart"}));
+    has(&young, &["Too little data to judge: cart:cpu", "No regressions."]);
 }
 
 #[test]
 fn three_calls_lead_from_a_regression_to_the_callers_of_its_function() {
     let server = Server::start(&[]);
     let client = server.client();
-    deploy(&client, [90, 30]);
+    deploy(&client, [25, 20]);
     let found = call(&client, "regressions", json!({}));
     has(
         &found,

@@ -15,7 +15,7 @@ fn the_python_client_finds_the_slower_function_in_three_calls() {
         return;
     }
     let server = Server::start(&[]);
-    deploy(&server.client(), [90, 30]);
+    deploy(&server.client(), [25, 20]);
     for (mode, protocol) in [("auto", "2026-07-28"), ("legacy", "2025-11-25")] {
         for flamectl in [None, Some(built("flamectl"))] {
             let mut command = Command::new(tools::python());
