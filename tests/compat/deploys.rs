@@ -11,7 +11,7 @@ use flamestore_tests::{Server, tools};
 
 use super::{go_build, sources};
 
-const BASELINE: Duration = Duration::from_secs(4 * 60);
+const BASELINE: Duration = Duration::from_secs(150);
 const PAUSE: Duration = Duration::from_secs(5);
 /// Number of pauses in 20 minutes.
 const MAX_PAUSES: u32 = 240;
