@@ -170,7 +170,7 @@ test('readers and editors are offered their tenants and actions only', async ({ 
     'Retention',
     'Limits of bank',
   ]);
-  await expect(page.getByText('Version')).toBeVisible();
+  await expect(page.getByText('Version', { exact: true })).toBeVisible();
   await expect(page.locator('.links a')).toHaveText(['ready', 'build']);
 });
 
