@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use clap::{Args, ColorChoice, Parser, Subcommand};
 
-use crate::{blocks, completions, delete, diff, labels, man, pgo, push, query, regressions, series, times, token, types, watch};
+use crate::{
+    blocks, completions, delete, diff, labels, man, pgo, push, query, regressions, series, times, token, types, watch,
+};
 
 /// Push, query and compare profiles.
 ///
