@@ -25,11 +25,11 @@ fn assert_near(value: &Value, expected: f64, tolerance: f64) {
 fn regressions_of_a_deploy_and_of_a_change_are_found_and_load_is_none() {
     let (mut server, past) = (start(&["-api.external-url=https://profiles.example.org/"]), Past::start());
     let client = server.client();
-    past.push(&client, "checkout", "version=1.8.1", 0..150, USUAL);
+    past.push(&client, "checkout", "version=1.8.1", 90..150, USUAL);
     past.push(&client, "checkout", "version=1.8.2", 150..END, SLOWER);
-    past.push(&client, "search", "", 0..150, USUAL);
+    past.push(&client, "search", "", 45..150, USUAL);
     past.push(&client, "search", "", 150..END, Work { load: 2.0, ..SLOWER });
-    past.push(&client, "busy", "version=1", 0..150, USUAL);
+    past.push(&client, "busy", "version=1", 90..150, USUAL);
     past.push(&client, "busy", "version=2", 150..END, Work { load: 3.0, ..USUAL });
     past.push(&client, "new", "", 235..END, USUAL);
 

@@ -12,7 +12,7 @@ fn regressions_are_found_in_a_cluster_and_a_lost_ingester_makes_the_answer_parti
     let flags = [shared_directory(dir.path()), FLAGS.map(str::to_owned).into()].concat();
     let mut members = start_all_roles(&flags);
     let distributor = at(&mut members, "distributor").server.client();
-    past.push(&distributor, "app", "version=1", 120..200, USUAL);
+    past.push(&distributor, "app", "version=1", 150..200, USUAL);
     past.push(&distributor, "app", "version=2", 200..END, SLOWER);
 
     let frontend = at(&mut members, "query-frontend").server.client();

@@ -24,7 +24,9 @@ const INTERVAL: i64 = 5;
 const PODS: i64 = 3;
 /// The samples of one core in one profile.
 const SAMPLES: f64 = 100.0 * 60.0 * INTERVAL as f64;
+/// The number of stacks that are kept, and that of their frames.
 const STACKS: usize = 120;
+const DEPTH: usize = 8;
 
 /// The heaviest stacks of a web application, with their shares.
 static PROGRAM: LazyLock<Vec<(String, f64)>> = LazyLock::new(|| {
@@ -41,7 +43,12 @@ static PROGRAM: LazyLock<Vec<(String, f64)>> = LazyLock::new(|| {
     stacks.sort_by_key(|(_, samples)| Reverse(*samples));
     stacks.truncate(STACKS);
     let total: i64 = stacks.iter().map(|(_, samples)| samples).sum();
-    stacks.into_iter().map(|(stack, samples)| (stack, samples as f64 / total as f64)).collect()
+    let mut shares: BTreeMap<String, f64> = BTreeMap::new();
+    for (stack, samples) in stacks {
+        let outer: Vec<_> = stack.split(';').take(DEPTH).collect();
+        *shares.entry(outer.join(";")).or_default() += samples as f64 / total as f64;
+    }
+    shares.into_iter().collect()
 });
 
 /// The work of a pod.
@@ -75,9 +82,9 @@ impl Past {
 
     /// Pushes the CPU profiles of three pods. `version` is a label such as `version=1`, or empty.
     pub fn push(&self, client: &Client, service: &str, version: &str, minutes: Range<i64>, work: Work) {
-        let heaviest = &PROGRAM.iter().find(|(stack, _)| stack.contains(CAUSE)).expect("the function").0;
-        let cause = &heaviest[..heaviest.find(CAUSE).expect("the function") + CAUSE.len()];
-        let extra = [(cause.to_owned(), work.extra / 2.0), (format!("{cause};runtime.mallocgc"), work.extra / 2.0)];
+        let caller = &PROGRAM.iter().find(|(stack, _)| stack.contains(CAUSE)).expect("the function").0;
+        let cause = &caller[..caller.find(CAUSE).expect("the function") + CAUSE.len()];
+        let extra = [(cause.to_owned(), work.extra)];
         let line = |(stack, share): &(String, f64)| format!("{stack} {}\n", self.sampled(share * work.load * SAMPLES));
         self.push_each(client, &format!("{service}.cpu"), version, minutes, |_| {
             PROGRAM.iter().chain(&extra).map(line).collect()
