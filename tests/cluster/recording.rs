@@ -33,8 +33,9 @@ fn recording_rules_wait_for_an_absent_ingester() {
     wait_until_recorded(&front);
 
     members.iter_mut().for_each(|member| _ = member.server.kill());
-    members[1].add_flags(&[NO_DELAY.into()]);
-    members[1].start_again(&[]);
+    // A distributor would not be ready without an ingester.
+    let flags = [flags.concat(), vec![NO_DELAY.into()]].concat();
+    members[1] = Member::start("front-1", "query-frontend,querier,store-gateway", &flags, &[]);
     let front = members[1].server.client();
     until("a partial result", || rule_metric(&front, "failures_total", "partial"));
     assert!(receiver.samples(end).is_empty());

@@ -627,7 +627,7 @@ mod tests {
     #[test]
     fn every_key_with_an_effect_has_a_typed_field() {
         // `from_values` names each path in its source, and nothing else in this file does.
-        let source = concat!(include_str!("config.rs"), include_str!("security.rs"));
+        let source = concat!(include_str!("config.rs"), include_str!("recording.rs"), include_str!("security.rs"));
         // The keys of TLS are read by their section and their name.
         let is_read = |path: &str| source.contains(&format!("\"{path}\""));
         let is_read_in_parts = |path: &str| {
