@@ -89,19 +89,24 @@ fn credentials_in_a_cluster_without_a_secret_are_reported() {
     assert!(log.lines().any(|line| line.contains("level=error") && line.contains("set cluster.secret_file")), "{log}");
 }
 
-/// Runs `change` while a client pushes and queries. No push may be refused, and no response may be partial.
-fn under_load(load: &Load, client: &Client, change: impl FnOnce()) {
+/// Runs `change` while a client pushes and queries. No push may be refused, and responses may be partial only during a restart.
+fn under_load(load: &Load, client: &Client, restarts: bool, change: impl FnOnce()) {
     let running = load.run_with(std::slice::from_ref(client), PAUSE);
-    let stop = AtomicBool::new(false);
+    let (stop, is_restarting) = (AtomicBool::new(false), AtomicBool::new(restarts));
     thread::scope(|scope| {
         scope.spawn(|| {
             while !stop.load(Ordering::Relaxed) {
-                client.whole_cpu("{}", now() - 3600, now() + 1).unwrap();
+                let may_lack_ingester = is_restarting.load(Ordering::SeqCst);
+                if let Err(error) = client.whole_cpu("{}", now() - 3600, now() + 1) {
+                    // A restarted ingester enters the index a moment before gossip tells the others about it.
+                    assert!(may_lack_ingester && error.starts_with("partial response"), "{error}");
+                }
                 thread::sleep(4 * PAUSE);
             }
         });
         let changed = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
             change();
+            is_restarting.store(false, Ordering::SeqCst);
             load.exceeds(load.acknowledged() + 20);
         }));
         stop.store(true, Ordering::Relaxed);
@@ -131,7 +136,7 @@ fn a_running_cluster_turns_on_its_secret_and_tls_and_rotates_the_secret() {
     {
         for (restarted, other) in [(0, 1), (1, 0)] {
             println!("{mode}: restarting member {restarted}");
-            under_load(&load, &members[other].server.client(), || {
+            under_load(&load, &members[other].server.client(), true, || {
                 let join = [members[other].gossip()];
                 members[restarted].server.stop();
                 members[restarted].add_flags(&[
@@ -146,7 +151,7 @@ fn a_running_cluster_turns_on_its_secret_and_tls_and_rotates_the_secret() {
     }
 
     for (step, secrets) in [format!("{OLD}\n{NEW}"), format!("{NEW}\n{OLD}"), NEW.into()].iter().enumerate() {
-        under_load(&load, &members[step % 2].server.client(), || {
+        under_load(&load, &members[step % 2].server.client(), false, || {
             fs::write(dir.path().join("next"), secrets)
                 .and_then(|()| fs::rename(dir.path().join("next"), &secret))
                 .unwrap();
