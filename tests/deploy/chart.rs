@@ -76,7 +76,7 @@ fn all_supported_kubernetes_versions_accept_the_chart() {
 fn controllers_accept_the_custom_resources() {
     let rendered = cases().into_iter().map(|(_, rendered)| rendered);
     if let Some(found) = check("manifests", rendered) {
-        assert_eq!(found.trim(), "7", "routes, monitors and rules");
+        assert_eq!(found.trim(), "8", "routes, monitors and rules");
     }
 }
 
