@@ -141,7 +141,7 @@ test('an ended session leads to the login and back to the view, also for another
   writeCredentials(server.file, 'leaver');
   await expect.poll(async () => (await (await page.request.get('api/v1/session')).json()).name).toBeNull();
   await page.getByRole('button', { name: /^Refresh/ }).click();
-  await expect(page.getByRole('status')).toContainText('Your session has ended');
+  await expect(page.getByRole('form', { name: 'Log in' }).getByRole('status')).toContainText('Your session has ended');
   await logIn(page, 'ann');
   await expect(page.locator('[data-total]')).toBeVisible();
   expect(page.url()).toBe(server.url + explore('shop'));
