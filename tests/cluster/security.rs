@@ -89,24 +89,19 @@ fn credentials_in_a_cluster_without_a_secret_are_reported() {
     assert!(log.lines().any(|line| line.contains("level=error") && line.contains("set cluster.secret_file")), "{log}");
 }
 
-/// Runs `change` while a client pushes and queries. No push may be refused, and responses may be partial only during a restart.
-fn under_load(load: &Load, client: &Client, restarts: bool, change: impl FnOnce()) {
+/// Runs `change` while a client pushes and queries. No push may be refused, and no response may be partial.
+fn under_load(load: &Load, client: &Client, change: impl FnOnce()) {
     let running = load.run_with(std::slice::from_ref(client), PAUSE);
-    let (stop, is_restarting) = (AtomicBool::new(false), AtomicBool::new(restarts));
+    let stop = AtomicBool::new(false);
     thread::scope(|scope| {
         scope.spawn(|| {
             while !stop.load(Ordering::Relaxed) {
-                let may_lack_ingester = is_restarting.load(Ordering::SeqCst);
-                if let Err(error) = client.whole_cpu("{}", now() - 3600, now() + 1) {
-                    // A restarted ingester enters the index a moment before gossip tells the others about it.
-                    assert!(may_lack_ingester && error.starts_with("partial response"), "{error}");
-                }
+                client.whole_cpu("{}", now() - 3600, now() + 1).unwrap();
                 thread::sleep(4 * PAUSE);
             }
         });
         let changed = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
             change();
-            is_restarting.store(false, Ordering::SeqCst);
             load.exceeds(load.acknowledged() + 20);
         }));
         stop.store(true, Ordering::Relaxed);
@@ -136,7 +131,7 @@ fn a_running_cluster_turns_on_its_secret_and_tls_and_rotates_the_secret() {
     {
         for (restarted, other) in [(0, 1), (1, 0)] {
             println!("{mode}: restarting member {restarted}");
-            under_load(&load, &members[other].server.client(), true, || {
+            under_load(&load, &members[other].server.client(), || {
                 let join = [members[other].gossip()];
                 members[restarted].server.stop();
                 members[restarted].add_flags(&[
@@ -151,7 +146,7 @@ fn a_running_cluster_turns_on_its_secret_and_tls_and_rotates_the_secret() {
     }
 
     for (step, secrets) in [format!("{OLD}\n{NEW}"), format!("{NEW}\n{OLD}"), NEW.into()].iter().enumerate() {
-        under_load(&load, &members[step % 2].server.client(), false, || {
+        under_load(&load, &members[step % 2].server.client(), || {
             fs::write(dir.path().join("next"), secrets)
                 .and_then(|()| fs::rename(dir.path().join("next"), &secret))
                 .unwrap();

@@ -68,6 +68,17 @@ impl Cluster {
         self.gossip.members().into_iter().find(|m| m.id == id)
     }
 
+    /// Returns a member as soon as gossip reports it. The caller limits the wait.
+    pub async fn await_member(&self, id: &str) -> Option<Member> {
+        let mut table_version = self.table_version.clone();
+        loop {
+            if let Some(member) = self.member(id) {
+                return Some(member);
+            }
+            table_version.changed().await.ok()?;
+        }
+    }
+
     pub fn is_healthy(&self, member: &Member) -> bool {
         self.silence(member) < self.heartbeat_timeout
     }
@@ -176,6 +187,21 @@ mod tests {
         nodes[1].leave().await;
         assert_eq!(on_ring(&clusters[2]), ["a", "c"]);
         assert_eq!(ids(&clusters[2].members()), ["a", "c"]);
+    }
+
+    #[tokio::test]
+    async fn a_member_can_be_awaited_before_it_joins() {
+        let clock = ManualClock::at_nanos(0);
+        let network = SimulatedNetwork::new(clock.clone());
+        let (early, late) = (network.node(), network.node());
+        let cluster = Cluster::new(early.clone(), clock, TIMEOUT);
+        let join = async {
+            early.publish(ingester("early")).await;
+            tokio::task::yield_now().await;
+            late.publish(ingester("late")).await;
+        };
+        let (member, ()) = tokio::join!(biased; cluster.await_member("late"), join);
+        assert_eq!(member.unwrap().id, "late");
     }
 
     #[tokio::test]

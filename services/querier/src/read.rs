@@ -20,7 +20,7 @@ use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_objstore::Bucket;
 use flamestore_query::{ReceivedAnswer, merge};
 use flamestore_remote::{Peers, is_unreachable};
-use flamestore_ring::{Cluster, Role};
+use flamestore_ring::{Cluster, Member, Role};
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 
@@ -30,6 +30,8 @@ use crate::snapshots::Snapshots;
 const MAX_TRIES: usize = 8;
 /// Timeout for an ingester that sent no recent heartbeat or did not respond to the last call.
 const UNRESPONSIVE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Time in which gossip usually announces a new member.
+const GOSSIP_DELAY: Duration = Duration::from_secs(3);
 /// Maximum wait for the newest snapshot if an older one is known.
 const INDEX_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -98,12 +100,17 @@ impl ClusterReader {
         tokio::time::timeout(INDEX_TIMEOUT, newest).await.unwrap_or_else(late)
     }
 
-    /// Whether an ingester is missing because it has listed its last blocks and stopped since the snapshot was read.
-    async fn lacks_former_writer(&self, tenant: &TenantId, listed: &Snapshot, answer: &Answer<QueryResult>) -> bool {
-        let is_missing = |writer: &&Writer| answer.missing.contains(&missing_ingester(&writer.ingester));
-        let missing: Vec<&Writer> = listed.writers.iter().filter(is_missing).collect();
-        let has_left = |newest: Arc<Snapshot>| missing.iter().any(|writer| newest.writer(&writer.ingester).is_none());
-        !missing.is_empty() && self.newest(tenant).await.is_ok_and(has_left)
+    /// Whether a writer has listed its last blocks since the snapshot was read. It may have stopped, too.
+    async fn has_former_writer(&self, tenant: &TenantId, listed: &Snapshot) -> bool {
+        let has_left = |newest: Arc<Snapshot>| listed.writers.iter().any(|it| newest.writer(&it.ingester).is_none());
+        !listed.writers.is_empty() && self.newest(tenant).await.is_ok_and(has_left)
+    }
+
+    /// A starting ingester enters the index before gossip announces it, so it is awaited while the snapshot is new.
+    async fn member(&self, listed: &Snapshot, writer: &Writer) -> Option<Member> {
+        let age = Duration::from_millis(self.cluster.clock().now_millis().abs_diff(listed.written_ms));
+        let member = self.cluster.await_member(&writer.ingester);
+        tokio::time::timeout(GOSSIP_DELAY.saturating_sub(age), member).await.ok()?
     }
 
     /// Reads the profiles of an ingester that are not in listed blocks. If it does not respond and may have profiles
@@ -123,7 +130,7 @@ impl ClusterReader {
             }
             Ok(ReceivedAnswer { answer, memory: self.peers.local.memory.empty() })
         };
-        let Some(member) = self.cluster.member(&writer.ingester) else {
+        let Some(member) = self.member(listed, writer).await else {
             return missing("it is not a member of the cluster");
         };
         let mut listed_epochs: Vec<u64> =
@@ -166,7 +173,7 @@ impl Reader for ClusterReader {
             };
             match self.read_at(tenant, &listed, query).await {
                 Err(fault) if fault.id == FaultId::IndexMoved && tries < MAX_TRIES => tries += 1,
-                Ok(answer) if tries < MAX_TRIES && self.lacks_former_writer(tenant, &listed, &answer).await => {
+                Ok(answer) if tries < MAX_TRIES && answer.partial && self.has_former_writer(tenant, &listed).await => {
                     tries += 1;
                 }
                 answer => return answer,
