@@ -221,8 +221,7 @@ impl PointTable {
         }
     }
 
-    fn into_series(mut self) -> Vec<SeriesPoints> {
-        self.copy_shared();
+    fn into_series(self) -> Vec<SeriesPoints> {
         let mut notes = self.notes.by_labels;
         let series = |(hash, (labels, points))| {
             let notes = notes.remove(&hash).map(|(_, notes)| notes).unwrap_or_default();
