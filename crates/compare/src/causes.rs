@@ -37,8 +37,8 @@ pub(crate) struct Cause {
     pub(crate) function: u32,
     /// The values of the stacks that it explains.
     pub(crate) values: Pair,
-    /// The keys of these stacks.
-    pub(crate) keys: Vec<Key>,
+    /// The keys of these stacks, each with its values.
+    pub(crate) keys: Vec<(Key, Pair)>,
     pub(crate) dispersion: f64,
     /// The function that has the opposite change, if the work only moved.
     pub(crate) moved: Option<u32>,
@@ -106,8 +106,6 @@ struct Search<'a> {
     layout: &'a Layout,
     noise: &'a Noise,
     expected_scale: f64,
-    /// The smallest depth of each function.
-    depths: Vec<u32>,
     /// The values of the nodes and of the keys, without the stacks that are explained.
     own: Vec<Sums>,
     sums: Vec<Sums>,
@@ -126,7 +124,6 @@ pub(crate) fn find(stacks: &Stacks, keys: &mut Keys, noise: &Noise, expected_sca
         layout: &layout,
         noise,
         expected_scale,
-        depths: depths(stacks, keys.functions()),
         sums: layout.sums(keys, stacks, &own),
         own,
         affected: vec![(0.0, None); keys.functions()],
@@ -140,16 +137,6 @@ pub(crate) fn find(stacks: &Stacks, keys: &mut Keys, noise: &Noise, expected_sca
     }
     search.add_own_changes();
     search.finish(&totals)
-}
-
-fn depths(stacks: &Stacks, functions: usize) -> Vec<u32> {
-    let (mut of_nodes, mut of_functions) = (vec![0u32; stacks.len()], vec![u32::MAX; functions]);
-    for node in 1..stacks.len() {
-        of_nodes[node] = of_nodes[stacks.parent[node] as usize] + 1;
-        let depth = &mut of_functions[stacks.function[node] as usize];
-        *depth = of_nodes[node].min(*depth);
-    }
-    of_functions
 }
 
 impl Search<'_> {
@@ -179,11 +166,7 @@ impl Search<'_> {
         let best = |has_grown: bool| {
             let all = candidates.iter().filter(move |c| c.has_grown() == has_grown && c.is_significant(self.noise));
             let top = all.clone().map(|c| c.score).reduce(f64::max)?;
-            // Functions with the same stacks form a chain. New code begins at its top; otherwise its end does the work.
-            all.filter(|c| c.score >= top - top.abs() * 1e-9).copied().max_by_key(|c| {
-                let depth = i64::from(self.depths[self.keys.all[c.key].function() as usize]);
-                if c.values().contains(&0.0) { -depth } else { depth }
-            })
+            self.end_of_chain(&all.filter(|c| c.score >= top - top.abs() * 1e-9).copied().collect::<Vec<_>>())
         };
         let (grown, shrunk) = match (best(true), best(false)) {
             (Some(grown), Some(shrunk)) => (grown, shrunk),
@@ -197,6 +180,24 @@ impl Search<'_> {
         let steady = self.noise.of_cost.max(STEADY_COST);
         let rank = |c: &Candidate| ((c.scale() / self.expected_scale).ln().abs() > steady, c.set[0] + c.set[1]);
         Some(if rank(&grown) <= rank(&shrunk) { grown } else { shrunk })
+    }
+
+    /// Chooses among candidates with the same stacks. New code begins at the top of their chain; otherwise its end does
+    /// the work. One of these stacks gives the order, because a shared function has any depth in the other ones.
+    fn end_of_chain(&self, chain: &[Candidate]) -> Option<Candidate> {
+        let [first, _, ..] = chain else { return chain.first().copied() };
+        let members = self.layout.members(self.keys, self.stacks, first.key);
+        let mut node = (0..members.len()).find(|node| members[*node] && self.own[*node] != [0.0; 3]).unwrap_or(0);
+        // The distance of each function from the end of the stack. Its outermost call counts.
+        let (mut heights, mut height) = (BTreeMap::new(), 0_i64);
+        while node != ROOT as usize {
+            heights.insert(self.stacks.function[node], height);
+            (node, height) = (self.stacks.parent[node] as usize, height + 1);
+        }
+        chain.iter().copied().max_by_key(|c| {
+            let height = heights.get(&self.keys.all[c.key].function());
+            height.map(|height| if c.values().contains(&0.0) { *height } else { -*height })
+        })
     }
 
     /// Records a finding and removes its stacks.
@@ -285,7 +286,7 @@ impl Search<'_> {
             let cause = &mut found[index];
             if cause.moved.is_some() == moved.is_some() {
                 add(&mut cause.values, best.values());
-                cause.keys.push(self.keys.all[best.key]);
+                cause.keys.push((self.keys.all[best.key], best.values()));
                 cause.dispersion = cause.dispersion.max(best.dispersion);
                 cause.rivals.extend(rivals);
             }
@@ -344,11 +345,16 @@ impl Search<'_> {
     /// Attributes changes with the same direction in several callees of a function to this function.
     fn join_callees(&mut self, findings: impl Iterator<Item = usize>, totals: &[Sums], scale: f64) {
         let mut groups: BTreeMap<(u32, bool), Vec<(usize, f64)>> = BTreeMap::new();
-        for i in findings {
-            let Finding { best, function, caller, .. } = &self.findings[i];
-            let is_whole_function = matches!(self.keys.all[best.key], Key::Total(_));
-            let caller = if is_whole_function { caller.unwrap_or(ROOT) } else { *function };
+        let findings: Vec<usize> = findings.collect();
+        for &i in &findings {
+            let Finding { best, function, caller, leaves, .. } = &self.findings[i];
             let change = excess(best.values(), scale);
+            // The stacks that remain of a caller can be its own code alone. They are then no callee of its caller.
+            let is_own_code =
+                leaves.first().is_some_and(|(leaf, own)| leaf == function && own / change > MAX_CALLEE_PART)
+                    && findings.iter().any(|other| *other < i && self.findings[*other].caller == Some(*function));
+            let is_whole_function = matches!(self.keys.all[best.key], Key::Total(_)) && !is_own_code;
+            let caller = if is_whole_function { caller.unwrap_or(ROOT) } else { *function };
             groups.entry((caller, change > 0.0)).or_default().push((i, change.abs()));
         }
         for ((caller, _), group) in groups {

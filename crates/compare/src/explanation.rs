@@ -27,6 +27,17 @@ pub struct CauseStacks {
     pub sets: Vec<StackSet>,
     /// The values of these stacks on both sides, without those of earlier causes.
     pub values: [f64; 2],
+    /// Those of the sets that only the right side has, and their value there.
+    new_sets: Vec<StackSet>,
+    new_value: f64,
+}
+
+impl CauseStacks {
+    /// Returns the new stacks of a cause that also has old ones. The noise of the old ones does not apply to them.
+    pub fn new_part(&self) -> Option<CauseStacks> {
+        let part = || CauseStacks { sets: self.new_sets.clone(), values: [0.0, self.new_value], ..self.clone() };
+        (self.values[0] > 0.0 && self.new_value > 0.0).then(part)
+    }
 }
 
 /// The causes and the moves of a comparison.
@@ -52,9 +63,16 @@ impl Explanation {
                 Key::Own(function) => StackSet::Own(name(function, side)),
                 Key::Call(caller, callee) => StackSet::Call(name(caller, side), name(callee, side)),
             };
-            let mut sets: Vec<StackSet> = cause.keys.iter().flat_map(|key| [set(*key, 0), set(*key, 1)]).collect();
+            let mut sets: Vec<StackSet> = cause.keys.iter().flat_map(|(key, _)| [set(*key, 0), set(*key, 1)]).collect();
             sets.dedup();
-            CauseStacks { names: [0, 1].map(|side| name(cause.function, side)), sets, values: cause.values }
+            let new = cause.keys.iter().filter(|(_, values)| values[0] == 0.0);
+            CauseStacks {
+                names: [0, 1].map(|side| name(cause.function, side)),
+                sets,
+                values: cause.values,
+                new_sets: new.clone().map(|(key, _)| set(*key, 1)).collect(),
+                new_value: new.map(|(_, values)| values[1]).sum(),
+            }
         };
         let changes = causes.found.iter().filter(|cause| cause.moved.is_none() && cause.function != ROOT);
         let moved_work = causes.found.iter().filter(|cause| cause.moved.is_some()).map(|cause| &cause.function);

@@ -108,6 +108,20 @@ fn new_code_is_named_by_its_first_function() {
 }
 
 #[test]
+fn a_new_call_names_the_caller_also_if_cut_stacks_begin_with_the_callee() {
+    let before = "m;a;f 2000, m;b 7000, malloc;refill 1000";
+    assert_eq!(findings(&compare(before, &format!("{before}, m;a;f;malloc 500"))), ["f Slower +5.0%"]);
+}
+
+#[test]
+fn a_slower_function_with_a_new_callee_is_one_cause() {
+    let comparison = compare("m;f 3000, m;b 7000", "m;f 3500, m;f;malloc 500, m;b 7000");
+    assert_eq!(findings(&comparison), ["f Slower +10.0%"]);
+    let new = comparison.explanation.causes[0].new_part().unwrap();
+    assert_eq!((&*new.names[1], new.values), ("f", [0.0, 5e9]));
+}
+
+#[test]
 fn recursion_counts_once() {
     let comparison = compare("m;f;g;f;g;f 1000, m;rest 9000", "m;f;g;f;g;f 2000, m;rest 9000");
     let f = row(&comparison, "f");
