@@ -28,6 +28,8 @@ const SMALL_CHANGE: f64 = 0.02;
 const MIN_DEVIATION_IF_SMALL: f64 = 0.03;
 /// If the load of an instance falls below this part, work that does not depend on load gets a larger share.
 const LOWER_LOAD: f64 = 0.85;
+/// An earlier load counts as equally low up to this factor.
+const SAME_LOAD: f64 = 1.05;
 /// A side with fewer samples is not compared.
 pub(crate) const MIN_SAMPLES: f64 = 200.0;
 /// Maximum numbers of tested causes, and of the instances of a side that are read.
@@ -166,7 +168,9 @@ impl Contrast {
         let without = |keys: &[Key]| [0, 1].map(|side| Cell::without(trees[side], keys, self.cells[side].sample()));
         let lag_ms = (self.windows[1].load.centre_ms - self.windows[0].load.centre_ms).abs();
 
-        let mut candidates: Vec<Trial> = causes.iter().filter_map(|cause| self.trial(cause, *scale)).collect();
+        let new_parts: Vec<CauseStacks> = causes.iter().filter_map(CauseStacks::new_part).collect();
+        let mut candidates: Vec<Trial> =
+            causes.iter().chain(&new_parts).filter_map(|cause| self.trial(cause, *scale, grid)).collect();
         candidates.sort_by(|a, b| b.suspect.change.total_cmp(&a.suspect.change));
         let mut trials: Vec<Trial> = Vec::new();
         for mut trial in candidates.into_iter().filter(Trial::stands).take(MAX_CAUSES) {
@@ -192,17 +196,14 @@ impl Contrast {
     }
 
     /// Returns `None` if a cause is too small, if its function did not grow as a whole, or if only the load fell.
-    fn trial(&self, cause: &CauseStacks, scale: f64) -> Option<Trial> {
+    fn trial(&self, cause: &CauseStacks, scale: f64, grid: &Grid) -> Option<Trial> {
         let [left, right] = [self.cells[0].total, self.cells[1].total];
         let change = (cause.values[1] / scale - cause.values[0]) / left;
         let part_in = |keys: &[Key]| {
             (self.cells[1].share(keys).value * right / scale / left - self.cells[0].share(keys).value) / change
         };
         let (function, keys) = (function_of(cause), keys_of(cause));
-        let costs = self.windows.each_ref().map(|window| window.load.per_instance());
-        let load = scale * left / right * costs[1] / costs[0];
-        let is_background = load < LOWER_LOAD && cause.values[1] / scale * load < cause.values[0] / LOWER_LOAD;
-        if change < MIN_CHANGE || part_in(&function) < 0.5 || is_background {
+        if change < MIN_CHANGE || part_in(&function) < 0.5 {
             return None;
         }
         // The stored stacks differ from those of the cause if a function between was inlined.
@@ -212,7 +213,22 @@ impl Contrast {
         let after = Share { value: (before.value + change) / (1.0 + change), samples: self.cells[1].samples };
         let shares = [0, 1].map(|side| self.cells[side].share(&function).estimate(0.0));
         let suspect = Suspect { function: cause.names[1].clone(), keys, levels, change, shares, affected: 1.0 };
-        (suspect.rise() > 0.0).then_some(Trial { suspect, function, shares: [before, after], variance: 0.0 })
+        let costs = self.windows.each_ref().map(|window| window.load.per_instance());
+        let load = scale * left / right * costs[1] / costs[0];
+        let is_background = load < LOWER_LOAD
+            && cause.values[1] / scale * load < cause.values[0] / LOWER_LOAD
+            && !self.kept_share(&suspect, grid, load * costs[0]);
+        let is_slower = suspect.rise() > 0.0 && !is_background;
+        is_slower.then_some(Trial { suspect, function, shares: [before, after], variance: 0.0 })
+    }
+
+    /// Returns whether a suspect had its old share at earlier times with such a low cost of an instance. Its work then
+    /// follows the load, and a lower load does not explain its rise.
+    fn kept_share(&self, suspect: &Suspect, grid: &Grid, cost: f64) -> bool {
+        let shares = grid.shares_at_low_load(&suspect.keys, self.windows[0].scope.until_ms, SAME_LOAD * cost);
+        // A much smaller share can be that of a version with other names.
+        let is_old = |share: &&f64| **share >= 0.7 * suspect.levels[0] && suspect.progress(**share) < 0.3;
+        shares.len() >= 2 && 2 * shares.iter().filter(is_old).count() > shares.len()
     }
 
     /// Returns the sum of the squared parts that the leaf functions have of some stacks: 1 for a single leaf.

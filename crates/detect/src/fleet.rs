@@ -120,10 +120,15 @@ impl Fleet {
         Load { centre_ms: if load.value > 0.0 { load.centre_ms / load.value } else { from_ms as f64 }, ..load }
     }
 
+    /// Returns the end of the data before a time.
+    pub(crate) fn last_before(&self, time_ms: i64) -> Option<i64> {
+        let before = self.whole.points.partition_point(|point| point.time_ms < time_ms);
+        Some(time_ms.min(self.whole.points[..before].last()?.time_ms + self.step))
+    }
+
     /// Returns the index of the run that a new one replaces: the largest just before it.
     pub(crate) fn predecessor(&self, new: &Run) -> Option<usize> {
-        let before = self.whole.points.partition_point(|point| point.time_ms < new.from_ms);
-        let last_ms = self.whole.points[..before].last()?.time_ms + self.step;
+        let last_ms = self.last_before(new.from_ms)?;
         let size = |index: &usize| self.load(&self.runs[*index], last_ms - HOUR / 6, last_ms).profiled;
         let others = (0..self.runs.len()).filter(|index| self.runs[*index].version != new.version && size(index) > 0.0);
         others.max_by(|a, b| size(a).total_cmp(&size(b)))

@@ -22,6 +22,8 @@ pub(crate) struct Grid {
     pub(crate) cells: Vec<(HistoryScope, Arc<Cell>)>,
     /// The largest run in each cell, with its part of the instances.
     mixes: Vec<(usize, f64)>,
+    /// The cost of an instance in each cell.
+    costs: Vec<f64>,
 }
 
 /// The share of some keys in a cell.
@@ -59,13 +61,22 @@ impl Grid {
             let parts = fleet.runs.iter().map(|run| profiled(run) / all).enumerate();
             parts.max_by(|a, b| a.1.total_cmp(&b.1)).unwrap_or_default()
         };
-        Ok(Grid { step, mixes: cells.iter().map(mix).collect(), cells })
+        let loads = cells.iter().map(|(scope, _)| fleet.load(&fleet.whole, scope.from_ms, scope.until_ms));
+        let costs = loads.map(|load| load.per_instance()).collect();
+        Ok(Grid { step, mixes: cells.iter().map(mix).collect(), costs, cells })
     }
 
     /// Returns the keys that reach a share in some cell.
     pub(crate) fn keys(&self, min_share: f64) -> BTreeSet<Key> {
         let all = self.cells.iter().flat_map(|(_, cell)| cell.shares());
         all.filter(|(_, share)| *share >= min_share).map(|(key, _)| key).collect()
+    }
+
+    /// Returns the shares of some keys in the cells before a time in which an instance had at most a cost.
+    pub(crate) fn shares_at_low_load(&self, keys: &[Key], until_ms: i64, max_cost: f64) -> Vec<f64> {
+        let cells = self.cells.iter().zip(&self.costs);
+        let low = cells.filter(|((scope, _), cost)| scope.until_ms <= until_ms && **cost <= max_cost);
+        low.map(|((_, cell), _)| cell.share(keys).value).collect()
     }
 
     /// Returns whether a function appeared at about a time, while other stacks of its size vanished. A comparison does

@@ -2,75 +2,36 @@
 //!
 //! A restart frees the memory, so the mean of a fleet can be flat. The search therefore follows single processes.
 
-use std::sync::Arc;
-
 use flamestore_compare::CauseStacks;
 
-use crate::cell::{Cell, Key};
+use crate::cell::Key;
 use crate::contrast::{explain, function_of, keys_of};
 use crate::deploys::start_of;
 use crate::detection::{Detected, DetectedKind, Sufficiency};
 use crate::fleet::{Fleet, Run};
 use crate::history::{History, HistoryScope};
-use crate::lives::{Life, MIN_LIFE, lives};
+use crate::levels::{Level, Levels};
+use crate::lives::{Life, MIN_LIFE, lives, previous};
+use crate::onset::{Onset, onset};
 use crate::ramp::{Ramp, gives_back};
 use crate::reader::Reader;
 use crate::statistics::median;
-use crate::{HOUR, MINUTE, ShareEstimate};
+use crate::{HOUR, ShareEstimate};
 
-/// The number of cells of a life, and of the whole service.
-const CELLS: i64 = 20;
 /// A leak has grown by at least this part of the level of its process.
 const MIN_GROWTH: f64 = 0.05;
 /// A function grows faster than the rest of its process by at least this factor. Load makes all of them grow.
 const MIN_OUTGROWTH: f64 = 1.25;
-/// Without a leak, the level of a function can differ by this part between processes.
-const BASE_DEVIATION: f64 = 0.4;
-
-/// The cells of a life or of the service, each with the level of an instance.
-struct Levels(Vec<(HistoryScope, Arc<Cell>, f64)>);
-
-impl Levels {
-    async fn read<H: History>(
-        reader: &mut Reader<'_, H>,
-        fleet: &Fleet,
-        scope: &HistoryScope,
-    ) -> Result<Levels, H::Error> {
-        let cells = reader.cells(scope.parts(CELLS)).await?.into_iter();
-        let level = |part: &HistoryScope| fleet.load(&fleet.whole, part.from_ms, part.until_ms).per_instance();
-        Ok(Levels(
-            cells
-                .map(|(part, cell)| (level(&part), part, cell))
-                .filter(|c| c.0 > 0.0)
-                .map(|c| (c.1, c.2, c.0))
-                .collect(),
-        ))
-    }
-
-    /// Returns the time and the level of some keys in each cell.
-    fn of(&self, keys: &[Key]) -> Vec<(f64, f64)> {
-        let middle = |part: &HistoryScope| (part.from_ms + part.until_ms) as f64 / 2.0;
-        self.0.iter().map(|(part, cell, level)| (middle(part), cell.share(keys).value * level)).collect()
-    }
-
-    /// Returns the ramp of some keys if they keep growing, and faster than the other ones.
-    fn ramp(&self, keys: &[Key]) -> Option<Ramp> {
-        let series = self.of(keys);
-        let rest: Vec<f64> = self.0.iter().zip(&series).map(|(cell, (_, value))| cell.2 - value).collect();
-        let ramp = Ramp::fit(&series, &rest).filter(|ramp| ramp.duration() >= 0.8 * MIN_LIFE as f64)?;
-        let [early, late] = [ramp.first_cell, rest.len() - 3].map(|at| median(rest[at..at + 3].iter().copied()));
-        let (early, late) = early.zip(late)?;
-        let outgrows = (ramp.base + ramp.growth()) * early >= MIN_OUTGROWTH * ramp.base * late.max(early);
-        let is_alone = early < MIN_GROWTH * ramp.base && ramp.growth() >= ramp.base;
-        (ramp.growth() >= MIN_GROWTH * (early + ramp.base) && (outgrows || is_alone)).then_some(ramp)
-    }
-}
+/// A leak that is found only in the last part of a life begins after this many cells of that part.
+const MIN_FLAT_CELLS: usize = 3;
+/// Maximum number of earlier processes through which a leak is followed.
+const MAX_TRACED: usize = 8;
 
 /// A function that keeps growing in a life.
 struct Leak {
     cause: CauseStacks,
     ramp: Ramp,
-    sides: [(HistoryScope, Arc<Cell>, f64); 2],
+    sides: [Level; 2],
 }
 
 pub(crate) async fn regressions<H: History>(
@@ -94,89 +55,168 @@ pub(crate) async fn regressions<H: History>(
             let latest = leaks[last].iter().find(|other| other.cause.names[1] == leak.cause.names[1]).unwrap_or(leak);
             let (run, last_run) = (&fleet.runs[life.run], &fleet.runs[lives[last].run]);
             let mut detected = describe(fleet, last_run, latest);
-            detected.since_ms = leak.ramp.start_ms as i64;
-            let slack = (life.scope.length() / CELLS * 3 / 2).max(30 * MINUTE);
-            if detected.since_ms < life.scope.from_ms + slack {
-                detected.since_ms = life.scope.from_ms;
-                // A leak that begins with its process is older than that, unless an earlier process lacked it.
-                if !lives[..index].iter().any(|other| other.run == life.run) {
-                    trace_back(reader, fleet, run, leak, &mut detected).await?;
-                }
-            }
+            trace_back(reader, fleet, life, leak, &mut detected).await?;
             // It has ended if a later process lacks it, or if only versions from before it still run.
-            let until_ms = lives[last].scope.until_ms;
-            let is_fixed =
-                lives.iter().any(|other| other.scope.from_ms + HOUR >= until_ms && other.scope.until_ms > until_ms);
+            let fixed_ms = time_of_fix(reader, &lives, lives[last].scope.until_ms, latest).await?;
             let is_older =
                 |other: &Run| fleet.runs.iter().any(|old| old.version == other.version && old.from_ms < run.from_ms);
             let mut later = fleet.runs.iter().filter(|other| other.until_ms > last_run.until_ms);
             let is_rolled_back =
                 detected.version.is_some() && fleet.continues_after(last_run.until_ms) && later.all(is_older);
-            detected.ended_ms = if is_rolled_back { Some(last_run.until_ms) } else { is_fixed.then_some(until_ms) };
+            detected.ended_ms = if is_rolled_back { Some(last_run.until_ms) } else { fixed_ms };
             found.push(detected);
         }
     }
     Ok((found, if lives.is_empty() { Sufficiency::TooShort } else { Sufficiency::Enough }))
 }
 
-/// Sets the start and the version of a leak that a run has from its start. Earlier runs may have had it too briefly
-/// to be judged, and then their last level shows for how long.
-async fn trace_back<'a, H: History>(
+/// Returns the end of the last process with a leak, if a later one lacks it. A young process can have a leak that is
+/// still too small to be found in it.
+async fn time_of_fix<H: History>(
     reader: &mut Reader<'_, H>,
-    fleet: &'a Fleet,
-    mut run: &'a Run,
+    lives: &[Life],
+    mut until_ms: i64,
+    Leak { cause, ramp, .. }: &Leak,
+) -> Result<Option<i64>, H::Error> {
+    let keys = keys_of(cause);
+    for life in lives {
+        if life.scope.from_ms + HOUR >= until_ms && life.scope.until_ms > until_ms {
+            match onset(reader, life, &keys, ramp.slope, life.scope.until_ms).await? {
+                Some(Onset::Absent) => return Ok(Some(until_ms)),
+                Some(_) => until_ms = life.scope.until_ms,
+                None => {}
+            }
+        }
+    }
+    Ok(None)
+}
+
+/// Sets the start and the version of a leak. If a process has it from its start, the processes before it decide.
+async fn trace_back<H: History>(
+    reader: &mut Reader<'_, H>,
+    fleet: &Fleet,
+    life: &Life,
     Leak { cause, ramp, .. }: &Leak,
     detected: &mut Detected,
 ) -> Result<(), H::Error> {
-    detected.since_ms = run.from_ms;
-    while let Some(old) = fleet.predecessor(run).map(|old| &fleet.runs[old]) {
-        let last = old.scope(run.from_ms - 15 * MINUTE, run.from_ms);
-        let share = reader.cell(&last).await?.share(&keys_of(cause)).value;
-        let excess = share * fleet.load(old, last.from_ms, last.until_ms).per_instance() - ramp.base;
-        if excess <= BASE_DEVIATION * ramp.base + ramp.slope * (5 * MINUTE) as f64 {
-            detected.since_ms = start_of(reader, fleet, run).await?;
-            (detected.version, detected.previous_version) = (run.name(), run.name().and(old.name()));
-            break;
+    let keys = keys_of(cause);
+    detected.since_ms = ramp.start_ms as i64;
+    match onset(reader, life, &keys, ramp.slope, detected.since_ms).await? {
+        Some(Onset::At(time_ms)) => {
+            detected.since_ms = time_ms;
+            return Ok(());
         }
-        let age = (excess / ramp.slope) as i64;
-        detected.since_ms = (last.from_ms + last.length() / 2).saturating_sub(age).max(old.from_ms);
-        if detected.since_ms > old.from_ms + (run.from_ms - old.from_ms) / 4 {
-            break;
+        Some(Onset::Absent) | None if ramp.first_cell > 1 => return Ok(()),
+        _ => detected.since_ms = life.scope.from_ms,
+    }
+    // The earliest run that has it, and the process whose predecessor is read next.
+    let (mut run, mut later) = (life.run, life.clone());
+    for _ in 0..MAX_TRACED {
+        let Some(earlier) = previous(reader.history, fleet, &later).await? else {
+            return blame(reader, fleet, &fleet.runs[run], detected).await;
+        };
+        match onset(reader, &earlier, &keys, ramp.slope, earlier.scope.until_ms).await? {
+            Some(Onset::Earlier) => (run, detected.since_ms) = (earlier.run, earlier.scope.from_ms),
+            Some(Onset::At(time_ms)) => {
+                detected.since_ms = time_ms;
+                break;
+            }
+            Some(Onset::Absent) if earlier.run != run => return blame(reader, fleet, &fleet.runs[run], detected).await,
+            // The version ran without it.
+            Some(Onset::Absent) if earlier.scope.length() >= MIN_LIFE => break,
+            Some(Onset::Absent) | None => {}
         }
-        run = old;
+        later = earlier;
     }
     Ok(())
 }
 
-async fn leaks_of<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet, life: &Life) -> Result<Vec<Leak>, H::Error> {
-    let levels = Levels::read(reader, &life.timeline, &life.scope).await?;
-    let Some((_, last, _)) = levels.0.last() else { return Ok(Vec::new()) };
-    let large = last.shares().filter(|(key, share)| key.is_total() && *share >= MIN_GROWTH / 2.0);
-    let ramps = large.filter_map(|(key, _)| levels.ramp(&[key]));
-    let Some(largest) = ramps.max_by(|a, b| a.growth().total_cmp(&b.growth())) else { return Ok(Vec::new()) };
+/// Records that a leak began with a run. Its version is the cause, unless the data begins with it.
+async fn blame<H: History>(
+    reader: &mut Reader<'_, H>,
+    fleet: &Fleet,
+    run: &Run,
+    detected: &mut Detected,
+) -> Result<(), H::Error> {
+    detected.since_ms = start_of(reader, fleet, run).await?;
+    if let Some(old) = fleet.predecessor(run) {
+        (detected.version, detected.previous_version) = (run.name(), run.name().and(fleet.runs[old].name()));
+    }
+    Ok(())
+}
 
+/// Returns the leaks of a life. A recent one has too few cells of a long life, so its end is read again more finely.
+async fn leaks_of<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet, life: &Life) -> Result<Vec<Leak>, H::Error> {
+    let whole = Levels::read(reader, &life.timeline, &life.scope).await?;
+    let mut leaks = leaks_in(reader, fleet, &whole).await?;
+    let may_be_recent = large_functions(&whole).into_iter().any(|key| ends_high(&whole, &[key]));
+    let mut scope = life.scope.clone();
+    while leaks.is_empty() && may_be_recent && scope.length() > 4 * MIN_LIFE {
+        scope.from_ms = scope.until_ms - scope.length() * 2 / 5;
+        let end = Levels::read(reader, &life.timeline, &scope).await?;
+        leaks = leaks_in(reader, fleet, &end).await?;
+        leaks.retain(|leak| leak.ramp.first_cell >= MIN_FLAT_CELLS && ends_high(&whole, &keys_of(&leak.cause)));
+    }
+    Ok(leaks)
+}
+
+async fn leaks_in<H: History>(
+    reader: &mut Reader<'_, H>,
+    fleet: &Fleet,
+    levels: &Levels,
+) -> Result<Vec<Leak>, H::Error> {
+    let Some(largest) = largest_ramp(levels) else { return Ok(Vec::new()) };
     let sides = [largest.first_cell.saturating_sub(1), levels.0.len() - 1].map(|at| levels.0[at].clone());
-    let (left, _) = reader.tree(&sides[0].0).await?;
-    let (right, _) = reader.tree(&sides[1].0).await?;
-    let profiled = sides.each_ref().map(|(_, cell, level)| cell.total / level);
+    let (left, _) = reader.tree(&sides[0].scope).await?;
+    let (right, _) = reader.tree(&sides[1].scope).await?;
+    let profiled = sides.each_ref().map(|side| side.cell.total / side.value);
     let explanation = explain([&left, &right], profiled, None, reader.max_bytes);
     let service = Levels::read(reader, fleet, &HistoryScope::all(fleet.whole.from_ms, fleet.whole.until_ms)).await?;
     let leak = |cause: CauseStacks| {
         let keys = keys_of(&cause);
-        let has_grown = cause.values[1] / profiled[1] - cause.values[0] / profiled[0] >= MIN_GROWTH / 2.0 * sides[0].2;
-        let ramp = levels.ramp(&keys).filter(|_| has_grown)?;
-        let follows_load = [&levels, &service].into_iter().any(|levels| gives_back(&levels.of(&keys), ramp.growth()));
+        let growth = cause.values[1] / profiled[1] - cause.values[0] / profiled[0];
+        let ramp = ramp_of(levels, &keys).filter(|_| growth >= MIN_GROWTH / 2.0 * sides[0].value)?;
+        let follows_load = [levels, &service].into_iter().any(|levels| gives_back(&levels.of(&keys), ramp.growth()));
         (!follows_load).then(|| Leak { cause, ramp, sides: sides.clone() })
     };
     Ok(explanation.causes.into_iter().filter_map(leak).collect())
 }
 
+/// Returns the functions that are large enough at the end to have a leak.
+fn large_functions(levels: &Levels) -> Vec<Key> {
+    let shares = levels.0.last().into_iter().flat_map(|last| last.cell.shares());
+    shares.filter(|(key, share)| key.is_total() && *share >= MIN_GROWTH / 2.0).map(|(key, _)| key).collect()
+}
+
+fn largest_ramp(levels: &Levels) -> Option<Ramp> {
+    let ramps = large_functions(levels).into_iter().filter_map(|key| ramp_of(levels, &[key]));
+    ramps.max_by(|a, b| a.growth().total_cmp(&b.growth()))
+}
+
+/// Returns whether some keys end clearly above all their levels in the first two thirds.
+fn ends_high(levels: &Levels, keys: &[Key]) -> bool {
+    let series = levels.of(keys);
+    let highest = series[..series.len() * 2 / 3].iter().map(|point| point.1).fold(0.0, f64::max);
+    series.last().zip(levels.0.last()).is_some_and(|(own, all)| own.1 - highest >= MIN_GROWTH / 2.0 * all.value)
+}
+
+/// Returns the ramp of some keys if they keep growing, and faster than the other ones.
+fn ramp_of(levels: &Levels, keys: &[Key]) -> Option<Ramp> {
+    let rest = levels.without(keys);
+    let ramp = Ramp::fit(&levels.of(keys), &rest).filter(|ramp| ramp.duration() >= 0.8 * MIN_LIFE as f64)?;
+    let [early, late] = [ramp.first_cell, rest.len() - 3].map(|at| median(rest[at..at + 3].iter().copied()));
+    let (early, late) = early.zip(late)?;
+    let outgrows = (ramp.base + ramp.growth()) * early >= MIN_OUTGROWTH * ramp.base * late.max(early);
+    let is_alone = early < MIN_GROWTH * ramp.base && ramp.growth() >= ramp.base;
+    (ramp.growth() >= MIN_GROWTH * (early + ramp.base) && (outgrows || is_alone)).then_some(ramp)
+}
+
 fn describe(fleet: &Fleet, run: &Run, Leak { cause, ramp, sides }: &Leak) -> Detected {
-    let instances = |run: &Run| fleet.load(run, sides[1].0.from_ms, sides[1].0.until_ms).instances().max(1.0);
-    let [before, after] = sides.each_ref().map(|(_, cell, level)| {
+    let instances = |run: &Run| fleet.load(run, sides[1].scope.from_ms, sides[1].scope.until_ms).instances().max(1.0);
+    let [before, after] = sides.each_ref().map(|Level { cell, value, .. }| {
         let share = cell.share(&function_of(cause));
         let estimate = share.estimate(0.0);
-        ShareEstimate { error: estimate.error.max(1.96 * ramp.noise / level), ..estimate }
+        ShareEstimate { error: estimate.error.max(1.96 * ramp.noise / value), ..estimate }
     });
     Detected {
         kind: DetectedKind::Growth,
@@ -187,12 +227,12 @@ fn describe(fleet: &Fleet, run: &Run, Leak { cause, ramp, sides }: &Leak) -> Det
         ended_ms: None,
         before,
         after,
-        change: ramp.growth() / sides[0].2,
+        change: ramp.growth() / sides[0].value,
         cost: ramp.growth() * instances(run),
         growth_per_hour: Some(ramp.slope * HOUR as f64),
         affected_instances: instances(run).round() as u32,
         instances: instances(&fleet.whole).round() as u32,
-        baseline: sides[0].0.clone(),
-        regressed: sides[1].0.clone(),
+        baseline: sides[0].scope.clone(),
+        regressed: sides[1].scope.clone(),
     }
 }

@@ -7,7 +7,7 @@
 //! - `deploys` and `steps` find the times at which something may have changed, and choose two sides for each.
 //! - `contrast` lets `flamestore-compare` name the causes of the difference, and tests them against the noise.
 //! - `course` follows a cause through the later data, to tell transients from regressions and to find their end.
-//! - `growth` finds levels that keep growing.
+//! - `growth` finds levels that keep growing, and `onset` the time at which they began to.
 //! - [`Screen`] and [`recheck`] are the cheap checks of continuous evaluation.
 
 mod cell;
@@ -19,10 +19,13 @@ mod fleet;
 mod grid;
 mod growth;
 mod history;
+mod levels;
 mod lives;
+mod onset;
 mod ramp;
 mod reader;
 mod recheck;
+mod restarts;
 mod screen;
 mod statistics;
 mod steps;

@@ -1,6 +1,5 @@
 //! Finds the times at which a function became slower without a deploy.
 
-use crate::MINUTE;
 use crate::cell::Key;
 use crate::contrast::{Contrast, MIN_CHANGE, MIN_DEVIATION, Suspect};
 use crate::course::{MIN_DURATION, follows_dip, locate, recovery};
@@ -12,6 +11,7 @@ use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::Share;
 use crate::window::Windows;
+use crate::{DAY, MINUTE};
 
 /// A rise in the grid is examined if it has this many standard deviations.
 const MIN_SCORE: f64 = 4.0;
@@ -117,10 +117,11 @@ fn rises(key: Key, trace: &Trace) -> Vec<Rise> {
     kept
 }
 
-/// Returns the run with the most data on both sides of a time.
+/// Returns the run with the most data on both sides of a time, or of the gap that ends at it.
 fn run_around(fleet: &Fleet, time_ms: i64) -> Option<&Run> {
+    let last_ms = fleet.last_before(time_ms - MARGIN)?;
     let size = |run: &&Run| {
-        let before = fleet.load(run, time_ms - MIN_DURATION, time_ms - MARGIN);
+        let before = fleet.load(run, last_ms + MARGIN - MIN_DURATION, last_ms);
         before.profiled.min(fleet.load(run, time_ms + MARGIN, time_ms + MIN_DURATION).profiled)
     };
     fleet.runs.iter().filter(|run| size(run) > 0.0).max_by(|a, b| size(a).total_cmp(&size(b)))
@@ -141,6 +142,12 @@ async fn confirm<H: History>(
     let since_ms = locate(reader, around, &suspect.keys, suspect.levels).await?;
     let age = fleet.load(&fleet.whole, since_ms, end_ms).covered_ms as i64;
     if age < MIN_AGE || trace.rises_daily(since_ms, suspect.rise()) || follows_dip(&trace, since_ms, suspect) {
+        return Ok(None);
+    }
+    // A service that pauses each night can have other work in the morning than in the evening.
+    let follows_pause = fleet.last_before(since_ms - MARGIN).is_none_or(|last_ms| since_ms - last_ms >= MIN_DURATION);
+    let day_before = trace.median(since_ms - DAY, since_ms - DAY + MIN_DURATION.max(grid.step));
+    if follows_pause && day_before.is_none_or(|share| suspect.progress(share) > 0.4) {
         return Ok(None);
     }
     if after.scope.version.as_deref() == Some("") && grid.replaces_another(Key::total(&suspect.function), since_ms) {

@@ -150,6 +150,41 @@ fn a_daily_job_is_no_regression_while_it_runs_nor_with_a_deploy() {
 }
 
 #[test]
+fn a_step_within_a_long_gap_is_found_and_the_work_of_each_morning_is_not() {
+    let (mut plan, function) = plan(2 * DAY);
+    plan.gaps = vec![0..6 * HOUR, 22 * HOUR..DAY + 6 * HOUR];
+    let (name, work) = plan.add_work(function, 3, 0.05);
+    work.times[0].start = DAY;
+    let morning = vec![6 * HOUR..14 * HOUR, DAY + 6 * HOUR..DAY + 14 * HOUR];
+    plan.add_work(*plan.original.distinct.last().unwrap(), 3, 0.1).1.times = morning;
+    let found = only(&plan.finish(), DAY + 7 * HOUR..DAY + 12 * HOUR);
+    assert_eq!(found.function, name);
+    assert_near(found.since_ms, DAY + 6 * HOUR, 10);
+}
+
+#[test]
+fn a_lower_load_hides_no_regression_and_makes_none_of_background_work() {
+    let (mut plan, _) = plan(DAY);
+    let original = plan.original;
+    let share = |function: usize| -> f64 {
+        original.program.stacks.iter().filter(|(stack, _)| stack.contains(&function)).map(|(_, cost)| cost).sum()
+    };
+    let distance = |function: &&usize| ((share(**function) - 0.06).abs() * 1e6) as u64;
+    let function = *original.distinct.iter().min_by_key(distance).unwrap();
+    // The cost of the function in an instance stays the same, because the load falls by a third.
+    let (name, work) = plan.add_work(function, 0, 0.5 * share(function));
+    work.builds = 1..2;
+    plan.add_work(*plan.original.distinct.last().unwrap(), 3, 0.1).1.by_age = Some(|_| 1.0);
+    plan.daily_load = 0.0;
+    plan.roll_out(1, 18 * HOUR, 0, ALL);
+    let mut service = plan.finish();
+    service.load[4 * HOUR..9 * HOUR].fill(0.5);
+    service.load[18 * HOUR..].fill(2.0 / 3.0);
+    let found = only(&service, 0..DAY);
+    assert_eq!((found.function, found.version.as_deref()), (name, Some("1.1")));
+}
+
+#[test]
 fn too_little_data_is_said() {
     let service = plan(3 * HOUR).0.finish();
     let sufficiency = |service: &Service, minutes| service.detect(minutes).sufficiency;
@@ -219,6 +254,37 @@ fn a_leak_without_a_deploy_has_its_start_and_is_screened() {
     assert_near(found.since_ms, 11 * HOUR, 30);
     let (service, _) = heap(|hours| 0.05 * hours, |plan| plan.daily_load = 0.0);
     assert!(screened(&service, 5..8 * HOUR).len() >= 2);
+}
+
+#[test]
+fn a_recent_leak_is_found_in_an_old_process() {
+    let (service, name) = heap(|hours| 0.05 * hours, |plan| plan.extras[0].times[0].start = 21 * HOUR);
+    let found = only(&service, 0..DAY);
+    assert_eq!(found.function, name);
+    assert_near(found.since_ms, 21 * HOUR, 15);
+}
+
+#[test]
+fn a_leak_from_shortly_before_a_deploy_has_no_version() {
+    let edit = |plan: &mut Plan| {
+        plan.extras[0].times[0].start = 5 * HOUR;
+        plan.roll_out(1, 6 * HOUR, 10, ALL);
+    };
+    let found = only(&heap(|hours| 0.03 * hours, edit).0, 0..DAY);
+    assert_eq!(found.version, None);
+    assert_near(found.since_ms, 5 * HOUR, 15);
+}
+
+#[test]
+fn a_slow_leak_keeps_its_version_and_stays_open_through_short_lives() {
+    let edit = |plan: &mut Plan| {
+        plan.extras[0].builds = 1..9;
+        for (build, hour) in [(1, 3), (2, 4), (3, 7), (4, 21)] {
+            plan.roll_out(build, hour * HOUR, 10, ALL);
+        }
+    };
+    let found = only(&heap(|hours| 0.01 * hours, edit).0, 0..DAY);
+    assert_eq!((found.version.as_deref(), found.since_ms, found.ended_ms), (Some("1.1"), ms(3 * HOUR), None));
 }
 
 #[test]

@@ -1,0 +1,80 @@
+//! Finds the times at which a process restarted under its name.
+//!
+//! A garbage collection also lowers the level at once, and a single profile can fill several points. So the levels of
+//! a longer time on each side are compared, and the fall must exceed their noise.
+
+use crate::MINUTE;
+use crate::history::LoadPoint;
+use crate::statistics::median;
+
+/// A restart lowers the level below this part, and by this many standard deviations.
+const MAX_REMAINING: f64 = 0.75;
+const MIN_SCORE: f64 = 4.5;
+/// The time on each side, and the minimum number of its points.
+const SIDE: i64 = 45 * MINUTE;
+const MIN_POINTS: usize = 5;
+/// Points that are this far apart are assumed to have different profiles.
+const PROFILE_INTERVAL: i64 = 5 * MINUTE;
+/// The median of the absolute difference of two standard normal values.
+const MEDIAN_DIFFERENCE: f64 = 0.954;
+
+/// `step` is the time between the points.
+pub(crate) fn restarts(points: &[LoadPoint], step: i64) -> Vec<i64> {
+    let levels: Vec<f64> = points.iter().map(|point| (point.value / point.instances).max(1.0).ln()).collect();
+    let (width, lag) = (MIN_POINTS.max((SIDE / step) as usize), ((PROFILE_INTERVAL + step - 1) / step) as usize);
+    let differences = levels.iter().zip(levels.iter().skip(lag)).map(|(a, b)| (a - b).abs());
+    let noise = median(differences).unwrap_or(0.0) / MEDIAN_DIFFERENCE;
+    // Returns the fall at a point in the standard deviations of one profile, if it is large enough.
+    let fall_at = |at: usize| {
+        let sides = [&levels[at.saturating_sub(width)..at], &levels[at..levels.len().min(at + width)]];
+        let [before, after] = sides.map(|side| side.iter().sum::<f64>() / side.len() as f64);
+        let error = sides.iter().map(|side| lag as f64 / side.len() as f64).sum::<f64>().sqrt();
+        if before - after < (-MAX_REMAINING.ln()).max(MIN_SCORE * noise * error) {
+            return None;
+        }
+        // A spike raises only the mean.
+        let remaining = (median(sides[1].iter().copied())? - median(sides[0].iter().copied())?).exp();
+        (remaining < MAX_REMAINING).then_some((at, (before - after) / error))
+    };
+    let mut falls: Vec<(usize, f64)> =
+        (MIN_POINTS..=levels.len().saturating_sub(MIN_POINTS)).filter_map(fall_at).collect();
+    falls.sort_by(|a, b| b.1.total_cmp(&a.1));
+    let mut kept: Vec<usize> = Vec::new();
+    for (at, _) in falls {
+        if kept.iter().all(|other| other.abs_diff(at) >= width) {
+            kept.push(at);
+        }
+    }
+    kept.sort_unstable();
+    kept.into_iter().map(|at| points[at].time_ms).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the minutes of the restarts in 15 hours with a profile every 5 minutes, each at another time between two
+    /// garbage collections.
+    fn restarts_of(live: impl Fn(i64) -> f64, garbage: f64) -> Vec<i64> {
+        let point = |minute: i64| {
+            let phase = ((minute / 5).pow(2) as f64 * 0.618_034).fract();
+            LoadPoint {
+                time_ms: minute * MINUTE,
+                value: 1e6 * (live(minute / 5 * 5) + garbage * phase),
+                instances: 1.0,
+            }
+        };
+        restarts(&(0..900).map(point).collect::<Vec<_>>(), MINUTE).into_iter().map(|time| time / MINUTE).collect()
+    }
+
+    #[test]
+    fn garbage_collections_and_spikes_are_no_restarts() {
+        assert_eq!(restarts_of(|_| 100.0, 100.0), [0_i64; 0]);
+        assert_eq!(restarts_of(|minute| if (300..320).contains(&minute) { 300.0 } else { 100.0 }, 0.0), [0_i64; 0]);
+    }
+
+    #[test]
+    fn restarts_of_a_leaking_process_are_found_between_garbage_collections() {
+        assert_eq!(restarts_of(|minute| 100.0 + (minute % 300) as f64, 100.0), [300, 600]);
+    }
+}
