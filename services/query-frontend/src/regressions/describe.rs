@@ -4,7 +4,7 @@ use chrono::DateTime;
 use flamestore_compare::regressions::{
     BYTES, CORES, InstanceCount, QueryWindow, Regression, RegressionKind, RegressionState,
 };
-use flamestore_detect::{Detected, DetectedKind, HistoryScope};
+use flamestore_detect::{BASELINE_MS, Detected, DetectedKind, HistoryScope};
 use flamestore_model::measure::{Gauge, Measure};
 use flamestore_model::{Labels, ProfileType};
 
@@ -55,6 +55,12 @@ impl StoredHistory<'_> {
 
 /// Returns the address of a regression's page in the UI. It is a path if `external_url` is empty.
 pub(crate) fn link(external_url: &str, regression: &Regression, extra: &[(&str, String)]) -> String {
+    // A request for all stored data starts in 1970. The page needs no more than a baseline before the regression.
+    let earliest_ms = regression.since_ms.saturating_sub(BASELINE_MS);
+    let extra = extra.iter().map(|(name, value)| match (*name, value.parse::<i64>()) {
+        ("from", Ok(from_ms)) => (name, from_ms.max(earliest_ms).to_string()),
+        _ => (name, value.clone()),
+    });
     let query = form_urlencoded::Serializer::new(String::new())
         .append_pair("service", &regression.service)
         .append_pair("type", &regression.profile_type)
@@ -170,6 +176,15 @@ mod tests {
     fn an_id_depends_on_the_version_but_not_on_the_time() {
         assert_eq!(id(&slower()), id(&Regression { since_ms: 1, cost: 9.0, ..slower() }));
         assert_ne!(id(&slower()), id(&Regression { version: None, ..slower() }));
+    }
+
+    #[test]
+    fn a_link_starts_at_most_a_baseline_before_its_regression() {
+        let since_ms = slower().since_ms;
+        for (asked_ms, linked_ms) in [(1, since_ms - BASELINE_MS), (since_ms - 60_000, since_ms - 60_000)] {
+            let link = link("", &slower(), &[("from", asked_ms.to_string()), ("tenant", "7".into())]);
+            assert!(link.ends_with(&format!("&from={linked_ms}&tenant=7")), "{link}");
+        }
     }
 
     #[test]
