@@ -24,6 +24,8 @@ var scenarios = []scenario{
 	{"fleet", "push, query, replay and compaction with one of seven shapes of fleets", declareFleet},
 	{"steady", "a fleet that pushes in real time, while a user queries", declareSteady},
 	{"month", "a month of profiles, queried over 1, 7 and 30 days", declareMonth},
+	{"regressions", "CPU of the search for regressions, against that of the pushes", declareRegressions},
+	{"rollout", "the time until a slower version is reported, in real time", declareRollout},
 }
 
 func main() {
@@ -38,7 +40,7 @@ func run(args []string, out io.Writer, clock clock, interrupts <-chan os.Signal)
 	if at < 0 {
 		fmt.Fprintln(out, "usage: bench SCENARIO [flags] [-- flags of the server]; SCENARIO -h lists the flags")
 		for _, s := range scenarios {
-			fmt.Fprintf(out, "  %-7s %s\n", s.name, s.help)
+			fmt.Fprintf(out, "  %-11s %s\n", s.name, s.help)
 		}
 		return 2
 	}

@@ -60,6 +60,8 @@ func (p pod) id() uint64 { return mix(p.service, p.slot, p.deploy) }
 
 func serviceName(i uint64) string { return fmt.Sprintf("team-%d/service-%d", i%20, i) }
 
+func versionName(deploy uint64) string { return fmt.Sprintf("1.%d.0", deploy) }
+
 func (s *shape) podsAt(elapsed time.Duration) (pods []pod) {
 	for slot := range uint64(s.pods) {
 		for service := range uint64(s.services) {
@@ -84,7 +86,7 @@ func (s *shape) series(p pod, k kind) *series {
 		labels = append(labels, "pod", fmt.Sprintf("%s-%010x-%07x", app, set, id>>36), "pod_template_hash", fmt.Sprintf("%010x", set),
 			"instance", fmt.Sprintf("10.%d.%d.%d:8080", byte(id), byte(id>>8), byte(id>>16)),
 			"node", fmt.Sprintf("ip-10-0-%d-%d.eu-central-1.compute.internal", node/250, node%250),
-			"zone", fmt.Sprintf("eu-central-1%c", 'a'+rune(node%3)), "version", fmt.Sprintf("1.%d.0", p.deploy))
+			"zone", fmt.Sprintf("eu-central-1%c", 'a'+rune(node%3)), "version", versionName(p.deploy))
 	}
 	return newSeries(labels...)
 }

@@ -1,0 +1,78 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"syscall"
+	"time"
+)
+
+// analysedLength is the range that the continuous evaluation analyses, without its baseline.
+const analysedLength = 3 * time.Hour
+
+// storeHistory pushes the past of the first services, and has it compacted.
+func (e *evaluation) storeHistory(services int, every time.Duration) {
+	s := e.server
+	e.store(s, e.podsOf(services, 0), e.begin.Add(-historyLength).Truncate(time.Hour), e.begin, every, time.Hour)
+	s.checkAccepted()
+	// A run may leave blocks that the next one merges.
+	for merges := -1; merges != 0; merges = s.compact() {
+		s.stop(syscall.SIGTERM)
+	}
+	s.bench.say("history of %d services: %v; %s", services, s.ledger.totals(), byLevel(must(s.blocks())))
+}
+
+// analyse asks for the regressions of all services with a history.
+func (e *evaluation) analyse(services int) {
+	s := e.server
+	values := url.Values{"from": {fmt.Sprint(e.begin.Add(-analysedLength).UnixMilli())}, "until": {fmt.Sprint(e.begin.UnixMilli())}}
+	s.restart()
+	for _, caches := range []string{"cold", "warm"} {
+		var body []byte
+		spent := s.measure(func() {
+			body = must(s.client.get(s.urlOf("query-frontend") + "/api/v1/regressions?" + values.Encode()))
+		})
+		var report struct {
+			Regressions []finding
+			Services    []struct{ Service, Status, Reason string }
+		}
+		check(json.Unmarshal(body, &report))
+		s.bench.say("analysis of %d services, %s: %v; %d findings", services, caches, spent, len(report.Regressions))
+		if want := services * len(e.kinds()); len(report.Services) != want {
+			s.bench.fail("WRONG analysis: got %d profile types of services, want %d", len(report.Services), want)
+		}
+		for _, one := range report.Services {
+			if one.Status != "examined" {
+				s.bench.fail("WRONG analysis: %s is %s: %s", one.Service, one.Status, one.Reason)
+			}
+		}
+		if caches == "cold" {
+			e.analysisMS = spent.cpuMS / float64(services)
+		}
+	}
+}
+
+// export reads the CPU samples of the first service's history as Arrow. A failed export is a broken response.
+func (e *evaluation) export() {
+	s := e.server
+	q := query{service: serviceName(0), start: e.begin.Add(-historyLength), end: e.begin}
+	values := url.Values{"query": {cpuProfileType + q.selector()}, "format": {"arrow"},
+		"from": {fmt.Sprint(q.start.UnixMilli())}, "until": {fmt.Sprint(q.end.UnixMilli())}}
+	s.restart()
+	idleMiB, bytes := s.sumOverProcesses((*process).residentMiB), int64(0)
+	spent := s.measure(func() {
+		// The client of the server has a timeout, and keeps whole responses.
+		streaming := http.Client{Transport: s.client.http.Transport}
+		answer := must(streaming.Get(s.urlOf("query-frontend") + "/api/v1/query?" + values.Encode()))
+		defer answer.Body.Close()
+		if answer.StatusCode != http.StatusOK {
+			abortf("export: %s", answer.Status)
+		}
+		bytes = must(io.Copy(io.Discard, answer.Body))
+	})
+	profiles := q.expected(s.ledger.records(), false) / int64(e.events*cpuPeriod)
+	s.bench.say("export of %d profiles as Arrow, cold: %s MB; %v, of which %s before it", profiles, figure(float64(bytes)/1e6), spent, figure(idleMiB))
+}
