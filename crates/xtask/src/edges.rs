@@ -16,6 +16,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     // Storage. These crates do not know network protocols.
     ("pprof", &["codec", "model"]),
     ("symbols", &["model", "pprof"]),
+    ("symtab", &["codec", "model"]),
     ("flamegraph", &["codec", "model", "pprof", "symbols"]),
     ("compare", &["flamegraph", "symbols"]),
     ("detect", &["compare", "flamegraph"]),

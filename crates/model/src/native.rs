@@ -1,0 +1,90 @@
+//! Native code in profiles, and the lookup of its names.
+
+use std::fmt;
+use std::ops::RangeInclusive;
+use std::pin::Pin;
+use std::sync::Arc;
+
+use crate::{Fault, TenantId};
+
+/// Allowed number of hexadecimal digits of a build id.
+const BUILD_ID_DIGITS: RangeInclusive<usize> = 2..=40;
+
+/// The GNU build id of an executable or a shared library, in lower-case hexadecimal digits.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct BuildId(Arc<str>);
+
+impl BuildId {
+    pub fn parse(text: &str) -> Result<Self, Fault> {
+        if BUILD_ID_DIGITS.contains(&text.len()) && text.bytes().all(|c| c.is_ascii_hexdigit()) {
+            return Ok(BuildId(text.to_ascii_lowercase().into()));
+        }
+        Err(Fault::invalid("gnu_build_id must be 2 to 40 hexadecimal digits"))
+    }
+
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl fmt::Display for BuildId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+/// The position of an instruction in an executable or a shared library.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum CodeAddress {
+    /// An offset in the file.
+    Offset(u64),
+    /// An address as in the headers of the file. Profiles have it if their mapping says nothing about the file.
+    Virtual(u64),
+}
+
+/// One function at an address. An address has several if calls were inlined.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct SourceFrame {
+    /// Demangled.
+    pub function: Arc<str>,
+    /// Empty if it is unknown.
+    pub file: Arc<str>,
+    /// 0 if it is unknown.
+    pub line: u32,
+    /// The first line of the function. 0 if it is unknown.
+    pub start_line: u32,
+}
+
+/// Identifies the lookup table of a build id. It changes when a file is replaced.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct TableVersion(pub u64);
+
+pub type Lookup<'a, T> = Pin<Box<dyn Future<Output = Result<T, Fault>> + Send + 'a>>;
+
+/// The lookup tables of one tenant at one moment.
+pub trait Symbolizer: Send + Sync {
+    /// `None` if the tenant has no table for the build id. A download from debuginfod may then start.
+    fn version(&self, build_id: &BuildId) -> Option<TableVersion>;
+
+    /// Returns the frames at each address, the innermost first. An unknown address has none.
+    fn frames<'a>(&'a self, build_id: &'a BuildId, addresses: &'a [CodeAddress]) -> Lookup<'a, Vec<Vec<SourceFrame>>>;
+}
+
+/// The lookup tables of all tenants.
+pub trait Symbolizers: Send + Sync {
+    /// Returns `None` if the tenant has no tables and cannot get any from debuginfod. The result is at most a few seconds old.
+    fn of<'a>(&'a self, tenant: &'a TenantId) -> Lookup<'a, Option<Arc<dyn Symbolizer>>>;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn build_ids_are_hexadecimal_and_ignore_case() {
+        for bad in ["", "a", "xyz", &"a".repeat(41), "ab/../cd"] {
+            assert!(BuildId::parse(bad).is_err(), "{bad}");
+        }
+        assert_eq!(BuildId::parse("DEADbeef").unwrap().as_str(), "deadbeef");
+    }
+}

@@ -1,0 +1,3 @@
+//! Converts ELF files to lookup tables of functions and lines, and reads these tables.
+
+mod span;
