@@ -152,6 +152,10 @@ async fn of_rate<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
 ) -> Result<(Vec<Detected>, Sufficiency), H::Error> {
+    // Without a deploy, only a step can be found, and none is old enough yet.
+    if fleet.runs.len() < 2 && fleet.whole.until_ms - fleet.whole.from_ms < steps::MIN_AGE {
+        return Ok((Vec::new(), Sufficiency::TooShort));
+    }
     let grid = Grid::read(reader, fleet).await?;
     let windows = Windows::new(fleet, &grid);
     let deploys = deploys::compare(reader, windows, &grid).await?;

@@ -105,6 +105,11 @@ impl QueryQueue {
         Ok(permit)
     }
 
+    /// Returns whether no query is running.
+    pub fn is_idle(&self) -> bool {
+        self.state.lock().running == 0
+    }
+
     fn full(&self) -> Fault {
         let (waiting, running) = (self.max_waiting, self.max_running);
         let found = format_args!("{running} queries are running and {waiting} are waiting");

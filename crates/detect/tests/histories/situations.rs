@@ -188,8 +188,9 @@ fn a_lower_load_hides_no_regression_and_makes_none_of_background_work() {
 fn too_little_data_is_said() {
     let service = plan(3 * HOUR).0.finish();
     let sufficiency = |service: &Service, minutes| service.detect(minutes).sufficiency;
-    assert_eq!(sufficiency(&service, 0..3 * HOUR), Sufficiency::Enough);
     assert_eq!(sufficiency(&service, 0..20), Sufficiency::TooShort);
+    assert_eq!(service.trees_read.load(Ordering::Relaxed), 0);
+    assert_eq!(sufficiency(&service, 0..3 * HOUR), Sufficiency::Enough);
     assert_eq!(sufficiency(&service, 4 * HOUR..5 * HOUR), Sufficiency::NoData);
     assert_eq!(sufficiency(&Service { samples: 0.1, ..service }, 0..3 * HOUR), Sufficiency::TooFewSamples);
 }

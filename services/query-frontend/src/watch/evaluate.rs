@@ -19,6 +19,9 @@ const ANALYSED_MS: i64 = 3 * RECENT_MS;
 const SETTLING: Duration = Duration::from_secs(30);
 /// Analyses without a suspicion may take the interval divided by this number.
 const CATCH_UP_DIVISOR: u32 = 10;
+/// An evaluation pauses for other queries for at most the interval divided by this number.
+const PAUSE_DIVISOR: u32 = 10;
+const PAUSE_STEP: Duration = Duration::from_millis(20);
 
 /// A service and the id of a profile type.
 type SubjectKey = (String, String);
@@ -47,6 +50,7 @@ pub(super) struct Evaluation<'a> {
     tenant: &'a TenantId,
     interval: Duration,
     until_ms: i64,
+    paused: Duration,
     analysed: BTreeSet<SubjectKey>,
     pub observations: Vec<Observation>,
     /// The first failure that concerns only some services.
@@ -56,8 +60,8 @@ pub(super) struct Evaluation<'a> {
 impl<'a> Evaluation<'a> {
     pub(super) fn new(frontend: &'a Frontend, tenant: &'a TenantId, interval: Duration) -> Self {
         let until_ms = frontend.now_ms() - SETTLING.min(interval).as_millis() as i64;
-        let (analysed, observations) = Default::default();
-        Evaluation { frontend, tenant, interval, until_ms, analysed, observations, failure: None }
+        let (paused, analysed, observations) = Default::default();
+        Evaluation { frontend, tenant, interval, until_ms, paused, analysed, observations, failure: None }
     }
 
     pub(super) async fn run(
@@ -74,6 +78,7 @@ impl<'a> Evaluation<'a> {
                 self.failure.get_or_insert(Fault::unavailable(message));
                 continue;
             }
+            self.pause_for_queries().await;
             let new = || Screened { screen: Screen::default(), due: Some(Due::CatchUp), analysed_ms: 0 };
             let screened = self.screen(subject, screens.entry(key.clone()).or_insert_with(new)).await;
             self.note(key, screened);
@@ -117,6 +122,7 @@ impl<'a> Evaluation<'a> {
             if catching_up > self.interval / CATCH_UP_DIVISOR {
                 return;
             }
+            self.pause_for_queries().await;
             let started = clock.monotonic_nanos();
             let analysis = self.analyse(subject).await;
             match self.note(&key, analysis).flatten() {
@@ -130,6 +136,14 @@ impl<'a> Evaluation<'a> {
             if reason != Due::Suspect {
                 catching_up += clock.since(started);
             }
+        }
+    }
+
+    /// Leaves the cores to the queries of users, who wait for them.
+    async fn pause_for_queries(&mut self) {
+        while !self.frontend.context.queue.is_idle() && self.paused < self.interval / PAUSE_DIVISOR {
+            tokio::time::sleep(PAUSE_STEP).await;
+            self.paused += PAUSE_STEP;
         }
     }
 
