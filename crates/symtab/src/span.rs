@@ -1,8 +1,13 @@
-//! The output of each source of names: DWARF, Go's table and the symbol tables.
+//! The output of a source of names that knows all frames of an address at once, as Go's table does.
 
 use std::ops::Range;
 
 use flamestore_model::Fault;
+
+/// The most frames at one address. Calls that are inlined deeper are left out.
+pub(crate) const MAX_DEPTH: usize = 256;
+/// Longer names of functions and files are cut.
+pub(crate) const MAX_NAME_BYTES: usize = 4096;
 
 /// One function of a span.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,0 +1,131 @@
+//! The addresses of the code, and their offsets in the file that was run.
+
+use std::ops::Range;
+
+use object::elf;
+
+use super::{Elf, Segment};
+
+/// Linkers start a program at a multiple of this.
+const BASE_ALIGN: u64 = 64 << 10;
+/// The size of a section or a segment whose end is unknown.
+const UNKNOWN_BYTES: u64 = 1 << 31;
+const MAX_COMMENT_BYTES: u64 = 4096;
+
+/// Maps the file offsets of a segment with code to virtual addresses.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Mapping {
+    pub(crate) offset: u64,
+    pub(crate) size: u64,
+    pub(crate) address: u64,
+}
+
+/// The address ranges of the sections with code, in ascending order.
+pub(crate) struct Code(Vec<Range<u64>>);
+
+impl Code {
+    pub(crate) fn of(elf: &Elf<'_>) -> Self {
+        let mut starts: Vec<u64> = elf.sections.iter().filter(|s| s.is_loaded()).map(|s| s.address).collect();
+        starts.sort_unstable();
+        let mut ranges = Vec::new();
+        for section in elf.sections.iter().filter(|section| section.is_code()) {
+            if section.size > 0 {
+                ranges.push(section.addresses());
+            } else if section.kind == elf::SHT_NOBITS {
+                // Alloy sets the size of the sections that it removes to 0.
+                let next = starts.get(starts.partition_point(|&start| start <= section.address));
+                ranges.push(section.address..next.copied().unwrap_or(section.address.saturating_add(UNKNOWN_BYTES)));
+            }
+        }
+        ranges.sort_unstable_by_key(|range| (range.start, range.end));
+        Code(ranges)
+    }
+
+    /// Returns the end of the section with an address, or `None` if it is not code. Linkers give discarded functions such an address:
+    /// 0, 1 or -1.
+    pub(crate) fn end_of_section(&self, address: u64) -> Option<u64> {
+        let section = self.0[..self.0.partition_point(|range| range.start <= address)].last()?;
+        (address > 1 && address < section.end).then_some(section.end)
+    }
+
+    /// Cuts a range at the end of its section. Returns `None` if that leaves no code.
+    pub(crate) fn clip(&self, range: Range<u64>) -> Option<Range<u64>> {
+        let end = self.end_of_section(range.start)?.min(range.end);
+        (range.start < end).then_some(range.start..end)
+    }
+}
+
+pub(crate) fn mappings(elf: &Elf<'_>) -> Vec<Mapping> {
+    let loads: Vec<Segment> = elf.segments.iter().filter(|segment| segment.kind == elf::PT_LOAD).copied().collect();
+    let Some(first) = loads.first() else { return guess(elf).into_iter().collect() };
+    if loads.iter().all(|load| !load.is_code || load.file_bytes == load.memory_bytes)
+        || elf.sections.iter().all(|section| !section.is_code() || section.kind != elf::SHT_NOBITS)
+    {
+        let mapping = |load: &Segment| Mapping { offset: load.offset, size: load.file_bytes, address: load.address };
+        return loads.iter().filter(|load| load.is_code).map(mapping).collect();
+    }
+    // A section at the start of the first segment shows that the segment does not contain the file's header, as in a kernel.
+    let has_header = !elf.sections.iter().any(|section| section.is_loaded() && section.address == first.address);
+    reconstruct(&loads, if has_header { 0 } else { super::HEADER_BYTES as u64 })
+}
+
+/// `objcopy --only-keep-debug` removes the code and changes the offsets, but keeps addresses, sizes in memory and alignments. A linker
+/// puts each segment at the first free offset that equals its address modulo its alignment, so these give the original offsets.
+fn reconstruct(loads: &[Segment], mut free_offset: u64) -> Vec<Mapping> {
+    let mut mappings = Vec::new();
+    for load in loads {
+        let offset = free_offset.saturating_add(load.address.wrapping_sub(free_offset) % load.align.max(1));
+        if load.is_code {
+            mappings.push(Mapping { offset, size: load.memory_bytes, address: load.address });
+        }
+        free_offset = offset.saturating_add(load.memory_bytes);
+    }
+    mappings
+}
+
+/// Alloy's files without code have no loadable segments. This assumes the default layout of their linker.
+fn guess(elf: &Elf<'_>) -> Option<Mapping> {
+    let lowest = elf.sections.iter().filter(|section| section.is_loaded()).map(|section| section.address).min()?;
+    // lld does not pad the file between segments, so the addresses of its code are one page ahead of the offsets.
+    let lead = match is_from_lld(elf) {
+        false => 0,
+        true if elf.machine == elf::EM_AARCH64.0 => 64 << 10,
+        true => 4 << 10,
+    };
+    Some(Mapping { offset: 0, size: UNKNOWN_BYTES, address: (lowest - lowest % BASE_ALIGN).checked_add(lead)? })
+}
+
+fn is_from_lld(elf: &Elf<'_>) -> bool {
+    let Some(comment) = elf.section(".comment").map(|section| elf.data(section)) else { return false };
+    let mut bytes = vec![0; comment.size().min(MAX_COMMENT_BYTES) as usize];
+    comment.read_at(0, &mut bytes).is_ok() && bytes.windows(4).any(|word| word == b"LLD ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the offset of the last of some segments, each with its address and size.
+    fn code_offset(align: u64, first_offset: u64, segments: &[(u64, u64)]) -> u64 {
+        let load = |&(address, memory_bytes): &(u64, u64)| Segment {
+            kind: elf::PT_LOAD,
+            is_code: true,
+            offset: 0,
+            address,
+            file_bytes: 0,
+            memory_bytes,
+            align,
+        };
+        reconstruct(&segments.iter().map(load).collect::<Vec<_>>(), first_offset).last().unwrap().offset
+    }
+
+    #[test]
+    fn the_offsets_of_each_linker_are_reconstructed() {
+        assert_eq!(code_offset(0x1000, 0, &[(0, 0x618), (0x1000, 0x161)]), 0x1000, "GNU ld");
+        assert_eq!(code_offset(0x20_0000, 0, &[(0x40_0000, 0x4e8), (0x60_0000, 0x161)]), 0x20_0000, "with huge pages");
+        assert_eq!(code_offset(0x1000, 0, &[(0, 0x18a_cbf4), (0x18a_dc00, 0x35f_8490)]), 0x18a_cc00, "lld");
+        assert_eq!(code_offset(0x1_0000, 0, &[(0x20_0000, 0x57c), (0x21_0580, 0x200)]), 0x580, "lld on arm64");
+        assert_eq!(code_offset(0x1000, 0, &[(0x40_0000, 0x9_0000)]), 0, "gold and Go");
+        assert_eq!(code_offset(0x20_0000, 64, &[(0xffff_ffff_8100_0000, 0x100_0000)]), 0x20_0000, "Linux");
+    }
+}

@@ -1,0 +1,47 @@
+//! Names from `.symtab` and `.dynsym`.
+
+use std::ops::{ControlFlow, Range};
+
+use flamestore_model::Fault;
+use object::elf;
+
+use crate::collector::Collector;
+use crate::elf::layout::Code;
+use crate::elf::{Elf, Symbol};
+use crate::sort::Layer;
+
+pub(crate) fn has_function(elf: &Elf<'_>, table: elf::SectionType) -> Result<bool, Fault> {
+    let code = Code::of(elf);
+    let found = elf.visit_symbols(table, |symbol| {
+        Ok(function(elf, &code, &symbol)?.map_or(ControlFlow::Continue(()), |_| ControlFlow::Break(())))
+    })?;
+    Ok(found.is_some())
+}
+
+pub(crate) fn read(elf: &Elf<'_>, table: elf::SectionType, collector: &mut Collector<'_>) -> Result<(), Fault> {
+    let code = Code::of(elf);
+    let layer = if table == elf::SHT_SYMTAB { Layer::Symbol } else { Layer::DynamicSymbol };
+    elf.visit_symbols::<()>(table, |symbol| {
+        if let Some((addresses, name)) = function(elf, &code, &symbol)? {
+            let name = collector.store.symbol(&name)?;
+            collector.add_symbol(if symbol.size == 0 { Layer::Label } else { layer }, addresses, name)?;
+        }
+        Ok(ControlFlow::Continue(()))
+    })?;
+    Ok(())
+}
+
+/// Returns the addresses and the name of a symbol that names code. One without a size reaches to the end of its section.
+fn function(elf: &Elf<'_>, code: &Code, symbol: &Symbol<'_>) -> Result<Option<(Range<u64>, String)>, Fault> {
+    if ![elf::STT_FUNC, elf::STT_GNU_IFUNC, elf::STT_NOTYPE].contains(&symbol.kind) {
+        return Ok(None);
+    }
+    // On 32-bit ARM, the lowest bit selects the instruction set.
+    let start = if elf.machine == elf::EM_ARM.0 { symbol.address & !1 } else { symbol.address };
+    let end = if symbol.size == 0 { u64::MAX } else { start.saturating_add(symbol.size) };
+    let Some(addresses) = code.clip(start..end) else { return Ok(None) };
+    let name = symbol.name()?;
+    // Assemblers and annobin mark kinds of instructions and local jump targets with such names.
+    let is_marker = symbol.kind == elf::STT_NOTYPE && name.starts_with(['$', '.']);
+    Ok((!name.is_empty() && !is_marker).then_some((addresses, name)))
+}
