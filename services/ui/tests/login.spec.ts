@@ -1,19 +1,18 @@
 /** A server with a credentials file: login, logout, and what each role is offered. */
 
-import { execFile } from 'node:child_process';
 import { createHash, randomUUID } from 'node:crypto';
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { test as base, expect, type Page } from '@playwright/test';
 import { barriers, loaded, watch } from './fixtures';
-import { CPU, push, type Server, start } from './server';
+import { CPU, push, type Server, shell, start } from './server';
 
 const CREDENTIALS = {
   ann: 'roles: [reader], tenants: [shop, bank]',
   bob: 'roles: [editor], tenants: [bank]',
   leaver: 'roles: [reader], tenants: [shop]',
   agent: 'roles: [writer], tenants: [shop]',
+  builder: 'roles: [uploader], tenants: [shop]',
   root: 'roles: [admin], all_tenants: true',
 };
 type Name = keyof typeof CREDENTIALS;
@@ -79,10 +78,6 @@ async function submit(page: Page, name: string, secret: string) {
 async function logIn(page: Page, name: Name, typed: string = name) {
   await submit(page, typed, tokenOf(name));
   await expect(page.getByRole('button', { name: `Account: ${name}` })).toBeVisible();
-}
-
-async function shell(command: string, variables: Record<string, string>): Promise<string> {
-  return (await promisify(execFile)('sh', ['-c', command], { env: { PATH: process.env.PATH, ...variables } })).stdout;
 }
 
 const stored = (page: Page) => page.evaluate(() => JSON.stringify([localStorage, sessionStorage, document.cookie]));
@@ -200,4 +195,12 @@ test('a writer is told that it cannot read', async ({ page }) => {
   await logIn(page, 'agent');
   await expect(page.getByText('agent may send profiles, but not read them')).toBeVisible();
   await expect(page.getByRole('navigation')).toHaveCount(0);
+});
+
+test('an uploader is offered only the upload command', async ({ page, server }) => {
+  await page.goto(explore('shop'));
+  await logIn(page, 'builder');
+  await expect(page.getByText('builder may upload debug information, but not read profiles')).toBeVisible();
+  const command = `flamectl --url '${server.url.slice(0, -1)}' --tenant 'shop' debuginfo upload './BINARY'`;
+  await expect(page.locator('pre')).toHaveText([command]);
 });

@@ -1,14 +1,12 @@
 /** Every page with the data of the demo, in both themes and at the widths of a phone, a laptop and a large screen. */
 
-import { copyFileSync, readdirSync, readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import type { APIRequestContext, Page, Request } from '@playwright/test';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { APIRequestContext, Request } from '@playwright/test';
 import { DEPLOY } from '../web/demo/fleet';
-import { barriers, demoTest, expect, loaded, test } from './fixtures';
+import { DOCS, expectReadable, IN_MANUAL, settled } from './appearance';
+import { demoTest, expect, test } from './fixtures';
 import { CPU } from './server';
-
-const DOCS = resolve(import.meta.dirname, '../../../docs');
-const WIDTHS = { phone: [390, 844], desktop: [1440, 900], wide: [2560, 1300] } as const;
 
 const at = (page: string, parameters: Record<string, string>) => `${page}?${new URLSearchParams(parameters)}`;
 const cpuOf = (service: string) => `${CPU}{service_name="${service}"}`;
@@ -45,48 +43,13 @@ const PAGES: Record<string, { path: string | typeof uploaded; ready: string }> =
   status: { path: 'status', ready: '.facts' },
 };
 
-/** The file names of the pictures that the manual shows. */
-const IN_MANUAL = Array.from(
-  readFileSync(join(DOCS, 'operations/ui.md'), 'utf8').matchAll(/\.\.\/ui\/([\w-]+\.png)/g),
-  ([, file]) => file,
-);
-
-/** Writes a screenshot to the results of the test, and to the documentation if that shows it. */
-async function photograph(page: Page, file: string) {
-  const path = test.info().outputPath(file);
-  await page.screenshot({ path });
-  if (IN_MANUAL.includes(file)) copyFileSync(path, join(DOCS, 'ui', file));
-  if (file === 'explore-desktop-light.png') copyFileSync(path, join(DOCS, 'flame-graph.png'));
-}
-
-async function settled(page: Page) {
-  await page.waitForLoadState('networkidle');
-  await loaded(page);
-  // Contrast is wrong while a colour or an opacity changes.
-  await page.waitForFunction(() => !document.getAnimations().some((one) => one instanceof CSSTransition));
-}
-
 for (const [name, { path, ready }] of Object.entries(PAGES)) {
   demoTest(`${name} is readable in both themes and at every width`, async ({ page, request }) => {
     const address = typeof path === 'string' ? path : await path(request);
-    for (const theme of ['light', 'dark'] as const) {
-      await page.emulateMedia({ colorScheme: theme, reducedMotion: 'reduce' });
+    await expectReadable(page, name, async () => {
       await page.goto(address);
       await expect(page.locator(ready).first()).toBeVisible();
-      await settled(page);
-      expect(await barriers(page)).toEqual([]);
-      for (const [kind, [width, height]] of Object.entries(WIDTHS)) {
-        await page.setViewportSize({ width, height });
-        const overflow = () =>
-          page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
-        await expect.poll(overflow, `${name} is wider than a ${kind}`).toBe(0);
-        if (process.env.SCREENSHOTS && kind !== 'wide') {
-          await settled(page);
-          await photograph(page, `${name}-${kind}-${theme}.png`);
-        }
-      }
-      await page.setViewportSize({ width: 1440, height: 900 });
-    }
+    });
   });
 }
 

@@ -1,17 +1,21 @@
 /** A real server with its own directories and ports, filled with profiles whose sums are known and with recordings. */
 
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 import { Client } from '../web/api/client';
 import { prepareDemo } from '../web/demo/push';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 const START_TRIES = 4800;
+
+/** The folder of the server and of flamectl. */
+const PROGRAMS = join(process.env.CARGO_TARGET_DIR ?? join(ROOT, 'target'), 'debug');
 
 /** Of real JVMs, by async-profiler. */
 export const RECORDINGS = join(ROOT, 'crates/formats/tests/fixtures/jfr');
@@ -35,7 +39,7 @@ export interface Server {
 
 /** `configuration` is the content of a configuration file. */
 export async function start(flags: readonly string[], configuration = ''): Promise<Server> {
-  const binary = join(process.env.CARGO_TARGET_DIR ?? join(ROOT, 'target'), 'debug/flamestore');
+  const binary = join(PROGRAMS, 'flamestore');
   if (!existsSync(binary)) throw new Error(`${binary} is missing: run cargo xtask ui-test, which builds it`);
   const dir = mkdtempSync(join(tmpdir(), 'flamestore-ui-'));
   writeFileSync(join(dir, 'config.yaml'), configuration);
@@ -83,6 +87,12 @@ function ended(child: ChildProcess): Promise<void> {
     child.once('exit', () => done());
     child.kill('SIGKILL');
   });
+}
+
+/** Runs a command that a page offers, with flamectl in the path, and returns its output. */
+export async function shell(command: string, variables: Record<string, string>, cwd?: string): Promise<string> {
+  const env = { PATH: `${PROGRAMS}:${process.env.PATH}`, ...variables };
+  return (await promisify(execFile)('sh', ['-c', command], { env, cwd })).stdout;
 }
 
 export async function push(

@@ -49,6 +49,10 @@ export function curl(selection: Selection, baseline?: Selection): string {
   return call('Diff', { left: selectMerge(baseline), right: selectMerge(selection) });
 }
 
+function flamectlFor(tenantId: string): string {
+  return `flamectl --url ${quoted(server())}${tenantId && ` --tenant ${quoted(tenantId)}`}`;
+}
+
 export function flamectl(selection: Selection, baseline?: Selection): string {
   const { type, selector, range } = selection;
   const asked = baseline
@@ -58,9 +62,11 @@ export function flamectl(selection: Selection, baseline?: Selection): string {
         `--right-from ${range.start} --right-until ${range.end}`,
       ]
     : [`query ${quoted(selector)} --type ${quoted(type)} --from ${range.start} --until ${range.end}`];
-  return [
-    `flamectl --url ${quoted(server())}`,
-    ...(tenant.value ? [`--tenant ${quoted(tenant.value)}`] : []),
-    ...asked,
-  ].join(' ');
+  return [flamectlFor(tenant.value), ...asked].join(' ');
+}
+
+/** The name of a binary comes from profiles. It must not become an option, a path, or input for the terminal. */
+export function uploadDebuginfo(binary: string, tenantId: string): string {
+  const file = binary.split(/[/\\]/).at(-1)?.replace(/\p{C}/gu, '?').replace(/^\.*$/, '');
+  return `${flamectlFor(tenantId)} debuginfo upload ${quoted(`./${file || 'BINARY'}`)}`;
 }

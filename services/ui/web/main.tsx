@@ -12,6 +12,7 @@ import './style/controls.css';
 import './style/tables.css';
 import './style/charts.css';
 import './style/flame.css';
+import './style/costs.css';
 import './style/services.css';
 import './style/comparison.css';
 import './style/regressions.css';

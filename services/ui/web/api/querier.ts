@@ -5,13 +5,12 @@ import type { Range } from '../query/time';
 import type { Answer, Client } from './client';
 import { type Comparison, readComparison } from './comparison';
 import { fields, type Labels, labels, list, number, string } from './decode';
+import { type Lines, readLines } from './lines';
+import { type MissingNames, readMissingNames } from './missing-names';
 import { type Quantities, readQuantities, readSummary, type Summary } from './quantities';
 import { readSandwich, type Sandwich } from './sandwich';
 
 const QUERIER = 'querier.v1.QuerierService/';
-
-/** The file names that profilers write for an unknown file. */
-const NO_FILE = new Set(['', 'Unknown', '<unknown>', '??']);
 
 export interface Selection {
   type: string;
@@ -190,24 +189,13 @@ export class Querier {
     return string(fields((await this.ask('SelectMergeStacktraces', message, signal)).body).dot);
   }
 
-  /** The file and line that define a function, or else a line of it that was running; `undefined` if no profile says. */
-  async source(
-    selection: Selection,
-    name: string,
-    signal?: AbortSignal,
-  ): Promise<{ file: string; line: number } | undefined> {
-    const filtered = { ...selection, filter: { ...selection.filter, include: [name] } };
-    const message = { ...selectMerge(filtered), maxNodes: 512 };
-    const { body } = await this.ask('SelectMergeProfile', message, signal);
-    const profile = fields(body);
-    const texts = list(profile.stringTable, string);
-    const found = list(profile.function, fields).find(
-      (one) => texts[number(one.name)] === name && !NO_FILE.has(texts[number(one.filename)] ?? ''),
-    );
-    if (!found) return undefined;
-    const lines = list(profile.location, (location) => list(fields(location).line, fields)).flat();
-    const called = lines.find((line) => number(line.functionId) === number(found.id));
-    return { file: texts[number(found.filename)] ?? '', line: number(found.startLine) || number(called?.line) };
+  async lines(selection: Selection, name: string, signal?: AbortSignal): Promise<Lines> {
+    return readLines(await this.client.call('api/v1/lines', { selection: select(selection), function: name }, signal));
+  }
+
+  async missingNames(selection: Selection, signal?: AbortSignal): Promise<MissingNames> {
+    const { body } = await this.client.call('api/v1/debuginfo/missing', { selection: select(selection) }, signal);
+    return readMissingNames(body);
   }
 
   async diff(left: Selection, right: Selection, maxNodes: number, signal?: AbortSignal): Promise<FlameGraph> {

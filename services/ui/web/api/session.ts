@@ -4,7 +4,7 @@ import { ApiError, type Client } from './client';
 import { fields, list, string } from './decode';
 
 const PATH = 'api/v1/session';
-const ROLES = ['writer', 'reader', 'editor', 'manager', 'monitor', 'admin'] as const;
+const ROLES = ['uploader', 'writer', 'reader', 'editor', 'manager', 'monitor', 'admin'] as const;
 
 export type Role = (typeof ROLES)[number];
 

@@ -74,7 +74,7 @@ export function Account() {
   );
   return (
     <div class="account">
-      {multitenancy && (may('reader') || may('writer')) && <TenantPicker />}
+      {multitenancy && (may('reader') || may('writer') || may('uploader')) && <TenantPicker />}
       {method ? (
         <Popover button={person} label={`Account: ${name}`} class="person" align="end">
           {() => <Credential />}

@@ -10,6 +10,7 @@ import { ExportMenu } from './export-menu';
 import { GraphPanel } from './graph-panel';
 import { Answer } from './notices';
 import { Segments } from './segments';
+import { UnnamedFrames } from './unnamed-frames';
 import { Verdict } from './verdict';
 
 /** `graph` has the cost for each instance on both sides, and `sums` the stored sums. */
@@ -78,6 +79,8 @@ export function DifferenceCard({ answer, service, overTime }: Props) {
           ) : (
             <>
               <Verdict comparison={comparison} />
+              <UnnamedFrames graph={sums} selection={left} side="left" />
+              <UnnamedFrames graph={sums} selection={right} side="right" />
               <GraphPanel
                 graph={graph}
                 unit={rateUnit(comparison.type)}

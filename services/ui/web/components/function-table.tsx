@@ -27,6 +27,8 @@ interface Props<Row> {
   rowClass?(row: Row): string | undefined;
   /** The rows in the plural; `functions` by default. */
   noun?: string;
+  /** The number of rows that are shown without a search. */
+  most?: number;
 }
 
 const MOST_SHOWN = 300;
@@ -34,6 +36,7 @@ const MOST_SHOWN = 300;
 /** Rows about functions, sorted by any column; the search of the page narrows them. */
 export function FunctionTable<Row>(props: Props<Row>) {
   const { caption, rows, columns, name, param, defaultSort, search, footer, rowClass, noun = 'functions' } = props;
+  const { most = MOST_SHOWN } = props;
   const sort = location.value.params.get(param) ?? defaultSort;
   const descending = sort.startsWith('-');
   const by = columns.find((c) => c.id === sort.replace('-', ''));
@@ -76,7 +79,7 @@ export function FunctionTable<Row>(props: Props<Row>) {
           </tr>
         </thead>
         <tbody>
-          {fitting.slice(0, MOST_SHOWN).map((row) => (
+          {fitting.slice(0, most).map((row) => (
             <tr key={name(row)} class={rowClass?.(row)}>
               {columns.map((column) => (
                 <td key={column.id} class={classOf(column)}>
@@ -88,9 +91,9 @@ export function FunctionTable<Row>(props: Props<Row>) {
         </tbody>
       </table>
       {fitting.length === 0 && <p class="quiet pad">No {noun} fit the search.</p>}
-      {fitting.length > MOST_SHOWN && (
+      {fitting.length > most && (
         <p class="quiet pad">
-          {fitting.length - MOST_SHOWN} more {noun}: search to narrow the list.
+          {fitting.length - most} more {noun}: search to narrow the list.
         </p>
       )}
       {footer}

@@ -15,6 +15,7 @@ import { Answer } from './notices';
 import { details } from './side-summary';
 import { StackFilters } from './stack-filters';
 import { TraceFilter } from './trace-filter';
+import { UnnamedFrames } from './unnamed-frames';
 
 const NODES = [1024, 8192, 16384, 65536, 262144];
 /** A smaller part of a graph may be attributed to wrong stacks without a note. */
@@ -100,6 +101,7 @@ export function GraphCard({ selection, question, type, name }: Props) {
               <StackFilters />
               <TraceFilter />
             </header>
+            <UnnamedFrames graph={graph} selection={shown} />
             <GraphPanel
               graph={graph}
               unit={type.unit}

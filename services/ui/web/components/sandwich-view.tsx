@@ -7,7 +7,7 @@ import { useLoad } from '../state/load';
 import { set } from '../state/location';
 import { querier, scheme } from '../state/session';
 import { Flame } from './flame';
-import { CopyButton } from './frame-actions';
+import { LineCosts } from './line-costs';
 import { Answer } from './notices';
 
 const NODES = 4096;
@@ -49,52 +49,39 @@ function Half({ graph, unit, upwards, label }: { graph: FlameGraph; unit: Unit; 
   );
 }
 
-/** The file and line that define a function, from the merged profile. */
-function Source({ selection, name }: { selection: Selection; name: string }) {
-  const source = useLoad(`source ${JSON.stringify(selection)} ${name}`, (signal) =>
-    querier.source(selection, name, signal),
-  );
-  if (!source.data) return null;
-  const { file, line } = source.data;
-  return (
-    <span class="source">
-      {file}
-      {line > 0 && `:${line}`} <CopyButton text={`${file}${line > 0 ? `:${line}` : ''}`} />
-    </span>
-  );
-}
-
-/** A function between everything that calls it and everything that it calls. */
+/** A function between everything that calls it and everything that it calls, beside its lines. */
 export function SandwichView({ selection, name, unit, question }: Props) {
   const answer = useLoad(`sandwich ${question} ${name}`, (signal) => querier.sandwich(selection, name, NODES, signal));
   return (
     <div class="sandwich">
       <header class="card-head">
-        <button type="button" onClick={() => set({ fn: null })}>
+        <button type="button" onClick={() => set({ fn: null, build: null })}>
           ← All functions
         </button>
         <h2 class="name">{name}</h2>
-        <Source selection={selection} name={name} />
       </header>
-      <Answer of={answer}>
-        {({ total, self, callers, callees }) =>
-          total === 0 ? (
-            <div class="empty">
-              <p>No stack of this selection holds the function.</p>
-            </div>
-          ) : (
-            <>
-              <p class="quiet pad">
-                {formatValue(total, unit)} with everything it calls, {formatValue(self, unit)} in its own code.
-              </p>
-              <h3>Callers</h3>
-              <Half graph={callers} unit={unit} upwards label={`Callers of ${name}`} />
-              <h3>Callees</h3>
-              <Half graph={callees} unit={unit} upwards={false} label={`Callees of ${name}`} />
-            </>
-          )
-        }
-      </Answer>
+      <div class="sandwich-columns">
+        <Answer of={answer}>
+          {({ total, self, callers, callees }) =>
+            total === 0 ? (
+              <div class="empty">
+                <p>No stack of this selection holds the function.</p>
+              </div>
+            ) : (
+              <>
+                <p class="quiet pad">
+                  {formatValue(total, unit)} with everything it calls, {formatValue(self, unit)} in its own code.
+                </p>
+                <h3>Callers</h3>
+                <Half graph={callers} unit={unit} upwards label={`Callers of ${name}`} />
+                <h3>Callees</h3>
+                <Half graph={callees} unit={unit} upwards={false} label={`Callees of ${name}`} />
+              </>
+            )
+          }
+        </Answer>
+        <LineCosts selection={selection} name={name} unit={unit} />
+      </div>
     </div>
   );
 }

@@ -1,10 +1,11 @@
 import { useMemo } from 'preact/hooks';
-import type { MergedGraph } from '../api/querier';
+import type { MergedGraph, Selection } from '../api/querier';
 import { ComparisonControls } from '../components/comparison-controls';
 import { GraphPanel } from '../components/graph-panel';
 import { Answer } from '../components/notices';
 import { chosenType } from '../components/selectors';
 import { Toolbar } from '../components/toolbar';
+import { UnnamedFrames } from '../components/unnamed-frames';
 import { arranged } from '../flame/arrange';
 import { search } from '../flame/search';
 import { type ProfileType, profileType } from '../query/profile-type';
@@ -37,9 +38,10 @@ interface HalfProps {
   title: string;
   type: ProfileType;
   graph: Loaded<MergedGraph>;
+  selection: Selection | undefined;
 }
 
-function Half({ which, title, type, graph }: HalfProps) {
+function Half({ which, title, type, graph, selection }: HalfProps) {
   const { params } = location.value;
   return (
     <section class={`card half-card ${which}`} aria-label={`Flame graph of the ${title}`}>
@@ -50,6 +52,7 @@ function Half({ which, title, type, graph }: HalfProps) {
               <h2>{formatRate(data.total, type)}</h2>
               <span class="mean">per instance of the {title}</span>
             </header>
+            {selection && <UnnamedFrames graph={data} selection={selection} />}
             <GraphPanel
               graph={data}
               unit={rateUnit(type)}
@@ -92,8 +95,8 @@ export function Compare() {
       />
       <Toolbar found={found} views={false} />
       <div class="two">
-        <Half which="left" title="baseline" type={before.type} graph={before.graph} />
-        <Half which="right" title="comparison" type={after.type} graph={after.graph} />
+        <Half which="left" title="baseline" type={before.type} graph={before.graph} selection={before.selection} />
+        <Half which="right" title="comparison" type={after.type} graph={after.graph} selection={after.selection} />
       </div>
     </>
   );

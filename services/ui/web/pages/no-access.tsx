@@ -2,8 +2,14 @@
 
 import { TenantPicker } from '../components/account';
 import { SendProfiles } from '../components/send-profiles';
+import { UploadCommand } from '../components/upload-command';
 import { href } from '../state/location';
 import { identity, may, tenant } from '../state/session';
+
+function rights(): string {
+  if (may('writer')) return 'may send profiles, but not read them';
+  return may('uploader') ? 'may upload debug information, but not read profiles' : 'may not read profiles';
+}
 
 export function NoReader() {
   const { name } = identity.value;
@@ -11,8 +17,7 @@ export function NoReader() {
     <div class="first-run">
       <h1>This credential cannot read profiles</h1>
       <p>
-        <strong>{name}</strong> {may('writer') ? 'may send profiles, but not read them' : 'may not read profiles'}. Log
-        in with a credential that has the role reader.
+        <strong>{name}</strong> {rights()}. Log in with a credential that has the role reader.
       </p>
       {may('monitor') && (
         <p>
@@ -21,7 +26,7 @@ export function NoReader() {
           </a>
         </p>
       )}
-      {may('writer') && <SendProfiles />}
+      {may('writer') ? <SendProfiles /> : may('uploader') && <UploadCommand binary="" />}
     </div>
   );
 }

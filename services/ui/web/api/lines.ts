@@ -1,0 +1,85 @@
+/** `api/v1/lines`: the cost of one function by source line. All values are sums of the stored values. */
+
+import type { Answer } from './client';
+import { fields, list, number, string } from './decode';
+
+/** The file names that profilers write for an unknown file. */
+const NO_FILE = new Set(['Unknown', '<unknown>', '??']);
+const SHORT_HASH = 10;
+
+export interface LineCost {
+  /** 0 for the samples whose line is unknown. */
+  line: number;
+  self: number;
+  total: number;
+  /** The line in its repository. */
+  url: string | undefined;
+}
+
+export interface FileCost {
+  /** Empty if it is unknown. */
+  file: string;
+  /** The first line of the function; 0 if it is unknown. */
+  startLine: number;
+  url: string | undefined;
+  lines: LineCost[];
+}
+
+export interface BuildCost {
+  /** Differs from the titles of the other builds. */
+  title: string;
+  repository: string;
+  total: number;
+  files: FileCost[];
+  omittedLines: number;
+}
+
+export interface Lines {
+  /** The most expensive first. */
+  builds: BuildCost[];
+  omittedBuilds: number;
+  /** The selection was too large to keep its lines. */
+  functionsOnly: boolean;
+  partial: boolean;
+}
+
+/** Addresses are made from labels, which any client can set. */
+function webAddress(value: unknown): string | undefined {
+  const url = string(value);
+  return /^https?:\/\//i.test(url) ? url : undefined;
+}
+
+function readLine(value: unknown): LineCost {
+  const l = fields(value);
+  return { line: number(l.line), self: number(l.self), total: number(l.total), url: webAddress(l.url) };
+}
+
+function readFile(value: unknown): FileCost {
+  const f = fields(value);
+  const file = NO_FILE.has(string(f.file)) ? '' : string(f.file);
+  return { file, startLine: number(f.startLine), url: webAddress(f.url), lines: list(f.lines, readLine) };
+}
+
+const shortened = (text: string) => (/^[0-9a-f]+$/i.test(text) ? text.slice(0, SHORT_HASH) : text);
+
+export function readLines({ body, partial }: Answer): Lines {
+  const answer = fields(body);
+  const all = list(answer.builds, fields);
+  const severalServices = new Set(all.map(({ service }) => service)).size > 1;
+  const uses = new Map<string, number>();
+  const builds = all.map((b) => {
+    const revision = [string(b.version), string(b.gitRef), list(b.buildIds, string)[0] ?? ''].map(shortened);
+    const parts = new Set([severalServices ? string(b.service) : '', ...revision].filter(Boolean));
+    const title = [...parts].join(' · ') || 'without a version';
+    const use = (uses.get(title) ?? 0) + 1;
+    uses.set(title, use);
+    return {
+      title: use > 1 ? `${title} (${use})` : title,
+      repository: string(b.repository),
+      total: number(b.total),
+      files: list(b.files, readFile),
+      omittedLines: number(b.omittedLines),
+    };
+  });
+  return { builds, omittedBuilds: number(answer.omittedBuilds), functionsOnly: answer.functionsOnly === true, partial };
+}

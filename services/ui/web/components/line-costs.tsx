@@ -1,0 +1,126 @@
+/** The cost of a function by source line, for one build at a time. */
+
+import type { BuildCost, FileCost, LineCost, Lines } from '../api/lines';
+import type { Selection } from '../api/querier';
+import type { Unit } from '../query/profile-type';
+import { formatShare } from '../query/units';
+import { countOf } from '../state/chart';
+import { useLoad } from '../state/load';
+import { location, set } from '../state/location';
+import { querier, tenant } from '../state/session';
+import { CopyButton } from './frame-actions';
+import { FunctionTable } from './function-table';
+import { costColumns } from './functions';
+import { Answer } from './notices';
+
+function SourceLink({ url, text }: { url: string | undefined; text: string }) {
+  if (!url) return <>{text}</>;
+  return (
+    <a href={url} target="_blank" rel="noopener noreferrer" title="Open in the repository">
+      {text}
+    </a>
+  );
+}
+
+function FileLines({ file, total, unit }: { file: FileCost; total: number; unit: Unit | undefined }) {
+  const place = file.startLine > 0 ? `${file.file}:${file.startLine}` : file.file;
+  return (
+    <div class="costs">
+      {file.file && (
+        <p class="row source">
+          <span class="fill">
+            <SourceLink url={file.url} text={place} />
+          </span>
+          <CopyButton text={place} />
+        </p>
+      )}
+      {file.lines.length > 0 && (
+        <FunctionTable
+          caption={`Lines of ${file.file || 'an unknown file'}`}
+          rows={file.lines}
+          most={file.lines.length}
+          name={({ line }) => String(line)}
+          param="lines"
+          defaultSort="line"
+          search=""
+          columns={[
+            {
+              id: 'line',
+              title: 'Line',
+              key: ({ line }) => line,
+              cell: ({ line, url }) => <SourceLink url={url} text={line > 0 ? String(line) : 'unknown'} />,
+            },
+            ...costColumns<LineCost>(total, unit),
+          ]}
+        />
+      )}
+    </div>
+  );
+}
+
+function BuildChoice({ lines: { builds, omittedBuilds }, chosen }: { lines: Lines; chosen: BuildCost }) {
+  const listed = builds.reduce((sum, { total }) => sum + total, 0);
+  return (
+    <div class="notice stack">
+      <p>
+        The selection has {builds.length + omittedBuilds} builds. Their line numbers may differ, so they are not added
+        up. Callers and callees are those of all builds.
+        {omittedBuilds > 0 && ` Only the ${builds.length} largest are listed: filter by version to see another.`}
+      </p>
+      <select aria-label="Build" value={chosen.title} onChange={(e) => set({ build: e.currentTarget.value })}>
+        {builds.map(({ title, total }) => (
+          <option key={title} value={title}>
+            {title}: {formatShare(total, listed)}
+          </option>
+        ))}
+      </select>
+    </div>
+  );
+}
+
+function Builds({ lines, unit }: { lines: Lines; unit: Unit | undefined }) {
+  if (lines.functionsOnly) {
+    return <p class="quiet">The selection is too large to keep its lines. Choose a shorter time range, or a filter.</p>;
+  }
+  const wanted = location.value.params.get('build');
+  const build = lines.builds.find(({ title }) => title === wanted) ?? lines.builds[0];
+  if (!build) return <p class="quiet">The function has no samples.</p>;
+  const hasLines = ({ files }: BuildCost) => files.some((file) => file.lines.length > 0);
+  const several = lines.builds.length + lines.omittedBuilds > 1 && lines.builds.some(hasLines);
+  return (
+    <div class="stack">
+      {lines.partial && <p class="warning">Some blocks could not be read: this is not everything.</p>}
+      {several && <BuildChoice lines={lines} chosen={build} />}
+      {build.files.map((file, i) => (
+        <FileLines key={`${i} ${file.file}`} file={file} total={build.total} unit={unit} />
+      ))}
+      {hasLines(build) ? (
+        <p class="quiet">
+          Shares are of the function’s total{several && ' in this build'}.
+          {build.omittedLines > 0 && ` Not listed: ${countOf(build.omittedLines, 'cheaper line')}.`}
+          {!build.repository && ' With the labels service_repository and service_git_ref, lines link to their source.'}
+        </p>
+      ) : (
+        <p class="quiet">
+          {several ? 'This build has' : 'These profiles have'} no line numbers for the function. Some profilers send
+          them only with an option, and collapsed stacks have none. Native code needs debug information with DWARF.
+        </p>
+      )}
+    </div>
+  );
+}
+
+export function LineCosts({ selection, name, unit }: { selection: Selection; name: string; unit: Unit }) {
+  const answer = useLoad(
+    `lines ${JSON.stringify(selection)}`,
+    (signal) => querier.lines(selection, name, signal),
+    `${tenant.value} ${name}`,
+  );
+  // Lines have sums. Beside graphs of means, only their shares are shown.
+  return (
+    <section class="line-costs" aria-label="Lines">
+      <h3>Lines</h3>
+      <Answer of={answer}>{(lines) => <Builds lines={lines} unit={selection.values ? undefined : unit} />}</Answer>
+    </section>
+  );
+}
