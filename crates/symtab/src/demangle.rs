@@ -111,6 +111,7 @@ mod tests {
             ("_Z1fIJN1A1BEPS1_S0_EEvDpT_", "f<A::B, A::B*, A>"),
             // Unlike c++filt, without the parameters of the enclosing function.
             ("_ZZ4workiENKUlRKiE0_clES0_", "work::{lambda(int const&)#2}::operator()"),
+            ("_ZZ4mainENUlvE_D2Ev", "main::{lambda()#1}::~{lambda}"),
             ("_ZZ1fIiENSt9enable_ifIXsr1AIT_E5valueEvE4typeEvEN1L3runEv", "f<int>::L::run"),
             ("_ZZ1fIiENSt9enable_ifIXsr1AIT_EE5valueEvE4typeEvEN1L3runEv", "f<int>::L::run"),
             ("_ZZ1fIiEDTplcl1gfp_EstT_ES0_ENKUlT_E_clIcEEDaS0_", "f<int>::{lambda(auto)#1}::operator()<char>"),

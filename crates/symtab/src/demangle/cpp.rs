@@ -1,8 +1,8 @@
 //! The qualified name of a function in a symbol of the Itanium C++ ABI, spelled as by GNU c++filt.
 //!
-//! The crate `cpp_demangle` backtracks: a malformed symbol of a hundred bytes takes it exponential time and memory, and it cannot be
-//! interrupted. This parser never goes back. It stays small because names have no parameters, also not those of enclosing functions:
-//! it must parse types that depend on template parameters, but need not substitute them.
+//! The crate `cpp_demangle` backtracks, so a short malformed symbol takes it exponential time, and it cannot be interrupted. This
+//! parser never goes back. It stays small because names have no parameters, also not those of enclosing functions: it must parse
+//! types that depend on template parameters, but need not substitute them.
 
 mod expressions;
 mod types;
@@ -275,11 +275,11 @@ impl<'a> Parser<'a> {
             self.text(&[tilde, class], class)?
         } else if self.eat("Ut") {
             let number = self.ordinal()?.to_string();
-            self.text(&["{unnamed type#", &number, "}"], class)?
+            self.text(&["{unnamed type#", &number, "}"], "{unnamed type}")?
         } else if self.eat("Ul") {
             let parameters = self.closed_list(Self::parameter)?;
             let number = self.ordinal()?.to_string();
-            self.text(&["{lambda(", &parameters, ")#", &number, "}"], class)?
+            self.text(&["{lambda(", &parameters, ")#", &number, "}"], "{lambda}")?
         } else {
             let operator = self.operator_name()?;
             self.text(&["operator", &operator], class)?

@@ -1,0 +1,6 @@
+//! Converts programs that `cc` builds.
+
+mod bad_files;
+mod format;
+mod names;
+mod program;
