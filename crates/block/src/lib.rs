@@ -16,7 +16,7 @@ pub mod write;
 
 pub use layout::{REVISION, VERSION};
 pub use meta::{Meta, Origin};
-pub use read::{Block, BlockCache, Hidden};
+pub use read::{Block, BlockCache, Hidden, NameSources, Naming};
 pub use ulid::Ulid;
 pub use upload::{CommittedBlock, upload};
 pub use write::{

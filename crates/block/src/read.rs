@@ -12,6 +12,7 @@ mod file;
 mod hidden;
 mod inside;
 mod labels;
+mod naming;
 mod object;
 mod pages;
 mod pick;
@@ -39,6 +40,7 @@ pub use cache::BlockCache;
 pub use file::WHOLE_FILE_BYTES;
 pub use hidden::Hidden;
 pub use inside::{ColumnChunk, ParquetLayout, RowGroup};
+pub use naming::{NameSources, Naming};
 pub use samples::FETCH_ROWS;
 pub use verify::{BlockDamage, CHUNK_BYTES, MAX_PARALLEL_CHUNKS};
 
@@ -62,6 +64,8 @@ pub struct Block {
     raw_only: bool,
     /// The datasets that queries read, as indexes in [`Meta::datasets`].
     datasets: Range<usize>,
+    /// `None` if native code is shown as addresses.
+    naming: Option<Arc<dyn Naming>>,
 }
 
 impl Block {
@@ -70,7 +74,16 @@ impl Block {
         if meta.tenant != tenant.as_str() {
             return Err(Fault::internal(format!("block {} does not belong to tenant {tenant}", meta.ulid)));
         }
-        Ok(Block { bucket, tenant, meta, cache, hidden: Arc::default(), raw_only: false, datasets: 0..usize::MAX })
+        Ok(Block {
+            bucket,
+            tenant,
+            meta,
+            cache,
+            hidden: Arc::default(),
+            raw_only: false,
+            datasets: 0..usize::MAX,
+            naming: None,
+        })
     }
 
     /// Returns the same block without the `hidden` profiles.

@@ -9,7 +9,7 @@ use flamestore_memory::{Budget, Reservation};
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, FaultId, Fingerprint, Labels, Select, StoredSeries, TimeRange};
 use flamestore_pprof::Normalized;
-use flamestore_query::Heads;
+use flamestore_query::{Heads, SharedHead};
 use foldhash::fast::RandomState;
 use parking_lot::{Mutex, RwLock};
 
@@ -23,16 +23,13 @@ const ROUNDING_SHARE: usize = 8;
 /// Its memory returns to the budget when the last query drops its reference.
 #[derive(Debug)]
 pub(crate) struct TenantHeads {
-    datasets: RwLock<HashMap<Box<str>, Arc<Dataset>>>,
+    datasets: RwLock<HashMap<Box<str>, Arc<SharedHead>>>,
     /// Fingerprints of the series of all services, including profiles that are still being logged. Series with
     /// colliding fingerprints count as one.
     series: Mutex<HashSet<Fingerprint, RandomState>>,
     /// The memory reservation of the heads.
     memory: Mutex<Reservation>,
 }
-
-/// Queries take the read lock; an append takes the write lock and waits for them.
-pub(crate) type Dataset = RwLock<DatasetHead>;
 
 impl TenantHeads {
     pub(crate) fn new(budget: &Budget) -> Self {
@@ -126,19 +123,19 @@ impl TenantHeads {
             .all(|same| same.first().is_none_or(|s| free(service_of(&s.labels))))
     }
 
-    fn dataset(&self, service: &str) -> Arc<Dataset> {
+    fn dataset(&self, service: &str) -> Arc<SharedHead> {
         if let Some(known) = self.datasets.read().get(service) {
             return known.clone();
         }
         self.datasets
             .write()
             .entry(service.into())
-            .or_insert_with(|| Arc::new(RwLock::new(DatasetHead::new(service))))
+            .or_insert_with(|| Arc::new(SharedHead::new(DatasetHead::new(service))))
             .clone()
     }
 
     /// All heads, sorted by service.
-    pub(crate) fn all(&self) -> Vec<Arc<Dataset>> {
+    pub(crate) fn all(&self) -> Vec<Arc<SharedHead>> {
         let datasets = self.datasets.read();
         let mut all: Vec<_> = datasets.iter().collect();
         all.sort_unstable_by(|a, b| a.0.cmp(b.0));
@@ -147,7 +144,7 @@ impl TenantHeads {
 }
 
 impl Heads for TenantHeads {
-    fn matching(&self, select: &Select) -> Vec<Arc<Dataset>> {
+    fn matching(&self, select: &Select) -> Vec<Arc<SharedHead>> {
         let datasets = self.datasets.read();
         let mut found: Vec<_> =
             datasets.iter().filter(|(service, _)| select.selector.admits(names::SERVICE_NAME, service)).collect();

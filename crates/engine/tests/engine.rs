@@ -14,6 +14,8 @@ mod flush;
 mod groups;
 #[path = "engine/model.rs"]
 mod model;
+#[path = "engine/native.rs"]
+mod native;
 #[path = "engine/results.rs"]
 mod results;
 #[path = "engine/start.rs"]

@@ -13,26 +13,29 @@ use flamestore_symbols::wanted::wanted;
 
 use crate::dataset::DatasetHead;
 use crate::samples::Samples;
-use crate::series::Row;
+use crate::series::{Row, Series};
 
 impl DatasetHead {
     /// The labels of the series with a matching profile. If the query selects spans or traces, a profile matches if one
     /// of its samples does.
     pub fn series(&self, select: &Select) -> Vec<LabelsRef<'_>> {
         let filter = Filter::new(select);
-        let matches = |row: &&Row| {
-            row.matches(&filter)
+        self.series.iter().filter(|series| self.matches(series, &filter)).map(|series| series.labels).collect()
+    }
+
+    /// Returns whether [`DatasetHead::series`] has a result.
+    pub fn has_match(&self, select: &Select) -> bool {
+        let filter = Filter::new(select);
+        self.series.iter().any(|series| self.matches(&series, &filter))
+    }
+
+    fn matches(&self, series: &Series<'_>, filter: &Filter<'_>) -> bool {
+        let matches = |row: &Row| {
+            row.matches(filter)
                 && (!filter.looks_at_samples() || self.samples.get(&row.samples).with(filter.links()).next().is_some())
         };
-        self.series
-            .iter()
-            .filter(|series| series.may_match(&filter))
-            .filter(|series| {
-                let certain = !filter.looks_at_samples() && filter.takes_some(series.range);
-                certain || series.rows.iter().any(|row| matches(&row))
-            })
-            .map(|series| series.labels)
-            .collect()
+        series.may_match(filter)
+            && ((!filter.looks_at_samples() && filter.takes_some(series.range)) || series.rows.iter().any(matches))
     }
 
     /// The times of the first and the last profile since `from_nanos`.
@@ -49,20 +52,34 @@ impl DatasetHead {
     /// The times and totals of the matching profiles, in order of arrival. Totals include only matching samples.
     /// Profiles without a matching sample are skipped, unless the query is timed.
     pub fn points(&self, query: &TreeQuery) -> Vec<SeriesPoints> {
-        let filter = Filter::new(&query.select);
         let symbols = self.symbols();
         let nodes = (!query.stacks.wants_all())
             .then(|| wanted(&symbols.strings, &symbols.fn_tree.parent, &symbols.fn_tree.name, &query.stacks));
-        let wanted =
-            |stack: u32| nodes.as_ref().is_none_or(|nodes| nodes[symbols.stacks.fn_node[stack as usize] as usize]);
+        let wanted = nodes.map(|nodes| move |stack: u32| nodes[symbols.stacks.fn_node[stack as usize] as usize]);
+        self.points_where(query, symbols.stacks.parent.len(), wanted)
+    }
+
+    /// Like [`DatasetHead::points`], with the result of the stack filter for the first stacks. Profiles with other
+    /// stacks are newer than that result, and are skipped.
+    pub fn points_of_stacks(&self, query: &TreeQuery, wanted: &[bool]) -> Vec<SeriesPoints> {
+        self.points_where(query, wanted.len(), Some(|stack: u32| wanted[stack as usize]))
+    }
+
+    fn points_where(
+        &self,
+        query: &TreeQuery,
+        stack_count: usize,
+        wanted: Option<impl Fn(u32) -> bool>,
+    ) -> Vec<SeriesPoints> {
+        let filter = Filter::new(&query.select);
         let total = |row: &Row| {
-            if nodes.is_none() && !filter.looks_at_samples() {
+            if wanted.is_none() && !filter.looks_at_samples() {
                 return Some(row.total);
             }
             let samples = self.samples.get(&row.samples);
             samples
                 .with(filter.links())
-                .filter(|&i| wanted(samples.stacks[i]))
+                .filter(|&i| wanted.as_ref().is_none_or(|wanted| wanted(samples.stacks[i])))
                 .map(|i| samples.values.at(i))
                 .reduce(i64::saturating_add)
         };
@@ -71,7 +88,7 @@ impl DatasetHead {
             .filter(|series| series.may_match(&filter))
             .filter_map(|series| {
                 let (mut points, mut notes) = (Vec::new(), Vec::new());
-                for row in series.rows.iter().filter(|row| row.matches(&filter)) {
+                for row in series.rows.iter().filter(|row| row.matches(&filter) && self.is_within(row, stack_count)) {
                     let Some(total) = total(row).or(query.timed.then_some(0)) else { continue };
                     let duration_nanos = if query.timed { row.duration_nanos } else { 0 };
                     points.push(Point {
@@ -139,12 +156,18 @@ impl DatasetHead {
 
     /// The totals of the matching samples by stack id, limited to `i64::MAX`. `None` if no profile matches.
     pub fn sums(&self, select: &Select) -> Option<Vec<i64>> {
+        self.sums_of_stacks(select, self.symbols().stacks.parent.len())
+    }
+
+    /// Like [`DatasetHead::sums`], for a moment at which the head had `stack_count` stacks. Profiles with other stacks
+    /// are newer, and are skipped.
+    pub fn sums_of_stacks(&self, select: &Select, stack_count: usize) -> Option<Vec<i64>> {
         let filter = Filter::new(select);
         let mut sums = Vec::new();
         for series in self.series.iter().filter(|series| series.may_match(&filter)) {
-            for row in series.rows.iter().filter(|row| row.matches(&filter)) {
+            for row in series.rows.iter().filter(|row| row.matches(&filter) && self.is_within(row, stack_count)) {
                 if sums.is_empty() {
-                    sums.resize(self.symbols().stacks.parent.len(), 0);
+                    sums.resize(stack_count, 0);
                 }
                 let samples = self.samples.get(&row.samples);
                 if filter.looks_at_samples() {
@@ -157,6 +180,12 @@ impl DatasetHead {
             }
         }
         (!sums.is_empty()).then_some(sums)
+    }
+
+    /// Returns whether all stack ids of a profile are below `stack_count`.
+    fn is_within(&self, row: &Row, stack_count: usize) -> bool {
+        stack_count >= self.symbols().stacks.parent.len()
+            || self.samples.get(&row.samples).stacks.iter().fold(0u32, |max, id| max.max(*id)) < stack_count as u32
     }
 }
 

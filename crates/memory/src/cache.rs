@@ -43,7 +43,12 @@ pub(crate) struct Caches(Mutex<Vec<RegisteredCache>>);
 
 impl Caches {
     pub(crate) fn add(&self, memory: Weak<CacheMemory>, cache: Weak<dyn Release>) {
-        self.0.lock().push((memory, cache));
+        let mut caches = self.0.lock();
+        // Some caches live only as long as a head.
+        if caches.len() == caches.capacity() {
+            caches.retain(|(memory, _)| memory.strong_count() > 0);
+        }
+        caches.push((memory, cache));
     }
 
     /// Evicts entries until about `bytes` bytes are released or the caches are empty. Returns whether any were

@@ -22,6 +22,22 @@ impl BuildId {
         Err(Fault::invalid("gnu_build_id must be 2 to 40 hexadecimal digits"))
     }
 
+    /// Reads the build id of a stored mapping. If its series has a source version, the text is JSON with a field
+    /// `build_id`.
+    pub fn of_mapping(text: &str) -> Option<Self> {
+        Self::parse(Self::text_of_mapping(text)).ok()
+    }
+
+    /// Like [`BuildId::of_mapping`], but also returns ids of other kinds. The text is empty if there is none.
+    pub fn text_of_mapping(text: &str) -> &str {
+        // A quote in a JSON string is escaped, so no other field can contain this.
+        match text.split_once(r#""build_id":""#) {
+            Some((_, rest)) => rest.split_once('"').map_or("", |(id, _)| id),
+            None if text.starts_with('{') => "",
+            None => text,
+        }
+    }
+
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -56,7 +72,7 @@ pub struct SourceFrame {
 }
 
 /// Identifies the lookup table of a build id. It changes when a file is replaced.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TableVersion(pub u64);
 
 pub type Lookup<'a, T> = Pin<Box<dyn Future<Output = Result<T, Fault>> + Send + 'a>>;
@@ -86,5 +102,16 @@ mod tests {
             assert!(BuildId::parse(bad).is_err(), "{bad}");
         }
         assert_eq!(BuildId::parse("DEADbeef").unwrap().as_str(), "deadbeef");
+    }
+
+    #[test]
+    fn the_build_id_of_a_mapping_is_found_beside_its_source_version() {
+        let found = |text| BuildId::of_mapping(text).map(|id| id.to_string());
+        assert_eq!(found("AB").as_deref(), Some("ab"));
+        assert_eq!(
+            found(r#"{"repository":"\"build_id\":\"cd\"","build_id":"ab","root_path":"/"}"#).as_deref(),
+            Some("ab")
+        );
+        assert_eq!(found(r#"{"git_ref":"abcd"}"#), None);
     }
 }

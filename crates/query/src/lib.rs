@@ -3,6 +3,7 @@
 
 mod config;
 mod merge;
+mod naming;
 mod observe;
 mod queue;
 mod read_context;
@@ -15,6 +16,7 @@ use flamestore_model::Fault;
 
 pub use config::ReadConfig;
 pub use merge::{Merger, ReceivedAnswer, merge};
+pub use naming::SharedHead;
 pub use observe::ReadObserver;
 pub use queue::{QueryPermit, QueryQueue, QueueObserver};
 pub use read_context::ReadContext;

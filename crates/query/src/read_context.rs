@@ -7,11 +7,12 @@ use flamestore_api::{Answer, Query, QueryResult};
 use flamestore_block::BlockCache;
 use flamestore_clock::Clock;
 use flamestore_memory::{Budget, Scratch};
-use flamestore_model::{Fault, TenantId};
+use flamestore_model::{Fault, Symbolizers, TenantId};
 use flamestore_objstore::Bucket;
 use futures::future::BoxFuture;
 
 use crate::config::ReadConfig;
+use crate::naming::NamingContext;
 use crate::observe::ReadObserver;
 use crate::results::PartCache;
 use crate::select::memory::Bounds;
@@ -31,9 +32,11 @@ pub struct ReadContext {
     /// Memory limits for merged results.
     pub(crate) bounds: Arc<Bounds>,
     pub(crate) max_parallel_blocks: usize,
+    pub(crate) naming: Arc<NamingContext>,
 }
 
 impl ReadContext {
+    /// Creates a context whose answers have addresses for native code.
     pub fn new(
         config: &ReadConfig,
         bucket: Bucket,
@@ -42,14 +45,41 @@ impl ReadContext {
         clock: Arc<dyn Clock>,
         observer: Arc<dyn ReadObserver>,
     ) -> Arc<Self> {
+        Self::create(config, bucket, cache, memory, clock, observer, None)
+    }
+
+    /// Creates a context whose answers have the names of native code from the lookup tables of the tenant.
+    pub fn with_symbolizers(
+        config: &ReadConfig,
+        bucket: Bucket,
+        cache: Arc<BlockCache>,
+        memory: &Budget,
+        clock: Arc<dyn Clock>,
+        observer: Arc<dyn ReadObserver>,
+        symbolizers: Arc<dyn Symbolizers>,
+    ) -> Arc<Self> {
+        Self::create(config, bucket, cache, memory, clock, observer, Some(symbolizers))
+    }
+
+    fn create(
+        config: &ReadConfig,
+        bucket: Bucket,
+        cache: Arc<BlockCache>,
+        memory: &Budget,
+        clock: Arc<dyn Clock>,
+        observer: Arc<dyn ReadObserver>,
+        symbolizers: Option<Arc<dyn Symbolizers>>,
+    ) -> Arc<Self> {
+        let reading = memory.part("queries", config.max_query_memory_bytes);
         Arc::new(ReadContext {
+            naming: NamingContext::new(symbolizers, reading.clone(), memory.part("head_names", usize::MAX)),
             bucket,
             results: PartCache::new(config.result_cache_bytes, &memory.part("result_cache", usize::MAX)),
             clock,
             observer,
             cache,
             unreadable: Arc::default(),
-            memory: memory.part("queries", config.max_query_memory_bytes),
+            memory: reading,
             bounds: Arc::new(Bounds {
                 max_bytes: config.max_merge_bytes,
                 memory: memory.part("queries", config.max_query_memory_bytes),

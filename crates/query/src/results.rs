@@ -1,7 +1,8 @@
 //! A cache of partial query results. An entry is the result of one query for one block, or for all blocks of a time
 //! window.
 //!
-//! Entries need no invalidation: blocks are immutable, and deletions that hide profiles in them are part of the key.
+//! Blocks are immutable, and deletions that hide profiles in them are part of the key. So an entry becomes stale only if
+//! it has native code, and a lookup table of that code appears, changes or is deleted.
 
 use std::any::Any;
 use std::fmt::Write;
@@ -10,8 +11,11 @@ use std::sync::{Arc, Weak};
 use flamestore_block::{Block, Ulid};
 use flamestore_memory::{Budget, CacheMemory, Release};
 use flamestore_model::{Select, TenantId, TimeRange, TreeQuery};
+use flamestore_symbols::native::UsedTables;
 use quick_cache::sync::{Cache, DefaultLifecycle, PlaceholderGuard};
 use quick_cache::{DefaultHashBuilder, OptionsBuilder, Weighter};
+
+use crate::naming::QueryTables;
 
 /// Overhead of an entry in addition to its result, block ids and texts.
 const ENTRY_BYTES: u64 = 256;
@@ -41,13 +45,10 @@ pub(crate) struct Key {
 }
 
 #[derive(Clone)]
-enum CacheEntry {
-    Part {
-        part: Arc<dyn Any + Send + Sync>,
-        bytes: usize,
-    },
-    /// The result was too large for the cache.
-    TooLarge,
+struct CacheEntry {
+    /// The result and its size in bytes. `None` if it was too large for the cache; with other names it may fit.
+    part: Option<(Arc<dyn Any + Send + Sync>, usize)>,
+    tables: UsedTables,
 }
 
 /// The result of a cache lookup.
@@ -61,7 +62,7 @@ pub(crate) enum CachedPart<P> {
 
 /// The result of a cache lookup that may grant the right to compute a missing entry.
 pub(crate) enum CachedOrCompute<'r, P> {
-    Cached(Arc<P>),
+    Cached(Arc<P>, UsedTables),
     /// The entry is missing. The caller must compute it; other queries for the same key wait.
     Compute(ComputePermit<'r>),
     /// The result is too large for the cache, or the cache is disabled.
@@ -110,20 +111,40 @@ impl PartCache {
     }
 
     /// Looks up an entry. `P` must be the result type of the kind of query in the key.
-    pub(crate) fn get<P: Send + Sync + 'static>(&self, key: &Key) -> CachedPart<P> {
-        match self.parts.as_ref().and_then(|parts| parts.get(key)) {
-            None => CachedPart::Missing,
-            Some(entry) => entry.part().map_or(CachedPart::TooLarge, |(part, bytes)| CachedPart::Cached(part, bytes)),
+    pub(crate) async fn get<P: Send + Sync + 'static>(&self, key: &Key, tables: &QueryTables) -> CachedPart<P> {
+        let Some(entry) = self.parts.as_ref().and_then(|parts| parts.get(key)) else { return CachedPart::Missing };
+        if self.remove_stale(key, &entry, tables).await {
+            return CachedPart::Missing;
         }
+        entry.part().map_or(CachedPart::TooLarge, |(part, bytes)| CachedPart::Cached(part, bytes))
     }
 
     /// Looks up an entry. If it is missing, one caller gets the permit to compute it and the others wait.
-    pub(crate) async fn get_or_compute<P: Send + Sync + 'static>(&self, key: &Key) -> CachedOrCompute<'_, P> {
+    pub(crate) async fn get_or_compute<P: Send + Sync + 'static>(
+        &self,
+        key: &Key,
+        tables: &QueryTables,
+    ) -> CachedOrCompute<'_, P> {
         let Some(parts) = &self.parts else { return CachedOrCompute::TooLarge };
-        match parts.get_value_or_guard_async(key).await {
-            Ok(entry) => entry.part().map_or(CachedOrCompute::TooLarge, |(part, _)| CachedOrCompute::Cached(part)),
-            Err(guard) => CachedOrCompute::Compute(ComputePermit { guard, results: self }),
+        loop {
+            let entry = match parts.get_value_or_guard_async(key).await {
+                Ok(entry) => entry,
+                Err(guard) => return CachedOrCompute::Compute(ComputePermit { guard, results: self }),
+            };
+            if !self.remove_stale(key, &entry, tables).await {
+                let used = entry.tables.clone();
+                return entry.part().map_or(CachedOrCompute::TooLarge, |(part, _)| CachedOrCompute::Cached(part, used));
+            }
         }
+    }
+
+    /// Returns whether an entry is stale. If so, removes it, unless another query has replaced it.
+    async fn remove_stale(&self, key: &Key, entry: &CacheEntry, tables: &QueryTables) -> bool {
+        let is_stale = !tables.are_current(&entry.tables).await;
+        if let Some(parts) = self.parts.as_ref().filter(|_| is_stale) {
+            parts.remove_if(key, |present| present.tables == entry.tables);
+        }
+        is_stale
     }
 
     /// Removes an entry that is included in a larger one.
@@ -146,18 +167,16 @@ impl Release for PartCache {
 
 impl CacheEntry {
     fn part<P: Send + Sync + 'static>(self) -> Option<(Arc<P>, usize)> {
-        match self {
-            CacheEntry::Part { part, bytes } => Some((part.downcast().ok()?, bytes)),
-            CacheEntry::TooLarge => None,
-        }
+        let (part, bytes) = self.part?;
+        Some((part.downcast().ok()?, bytes))
     }
 }
 
 impl ComputePermit<'_> {
     /// Stores the result. Returns whether it was small enough.
-    pub(crate) fn insert<P: Send + Sync + 'static>(self, part: &Arc<P>, bytes: usize) -> bool {
+    pub(crate) fn insert<P: Send + Sync + 'static>(self, part: &Arc<P>, bytes: usize, tables: UsedTables) -> bool {
         let fits = bytes as u64 <= self.results.max_part_bytes;
-        let entry = if fits { CacheEntry::Part { part: part.clone(), bytes } } else { CacheEntry::TooLarge };
+        let entry = CacheEntry { part: fits.then(|| (part.clone() as Arc<dyn Any + Send + Sync>, bytes)), tables };
         // The insert fails only if the cache was cleared in the meantime.
         let is_kept = self.guard.insert(entry).is_ok() && fits;
         self.results.count();
@@ -212,10 +231,7 @@ pub(crate) struct EntryWeight;
 
 impl Weighter<Key, CacheEntry> for EntryWeight {
     fn weight(&self, key: &Key, entry: &CacheEntry) -> u64 {
-        let part = match entry {
-            CacheEntry::Part { bytes, .. } => *bytes,
-            CacheEntry::TooLarge => 0,
-        };
+        let part = entry.part.as_ref().map_or(0, |(_, bytes)| *bytes) + entry.tables.bytes();
         let texts = key.query.len() + key.hidden.len() + key.blocks.len() * size_of::<Ulid>();
         ENTRY_BYTES + (texts + part) as u64
     }

@@ -17,11 +17,14 @@ use flamestore_flamegraph::heatmap::{Observation, ObservedSeries};
 use flamestore_flamegraph::{ProfileMerge, Tree};
 use flamestore_head::DatasetHead;
 use flamestore_model::{Fault, FaultId, Label, Labels, Note, Point, Select, SeriesPoints, TenantId, TreeQuery};
+use flamestore_symbols::wanted::wanted;
+use flamestore_symbols::{Reinterner, sum_by_id};
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
 
 use crate::blocking;
+use crate::naming::SharedHead;
 use crate::read_context::ReadContext;
 use crate::results::canonical_query;
 use crate::select::label_hash::LabelHasher;
@@ -45,6 +48,17 @@ trait Gather: Send + Sized + 'static {
 
     fn empty() -> Self;
     fn add_head(&mut self, query: &Self::Query, head: &DatasetHead);
+
+    /// Whether the result depends on the names of functions.
+    fn uses_names(_: &Self::Query) -> bool {
+        false
+    }
+
+    /// Like [`Gather::add_head`], with the names of native code. It locks the head only to read its samples.
+    fn add_named_head(&mut self, query: &Self::Query, head: &SharedHead, _: &Reinterner) {
+        self.add_head(query, &head.read());
+    }
+
     fn of_block(query: &Self::Query, block: &Block) -> impl Future<Output = Result<Self, Fault>> + Send;
     fn add(&mut self, part: Arc<Self::Part>);
     fn into_part(self) -> Self::Part;
@@ -252,6 +266,18 @@ impl Gather for PointTable {
         self.insert(head.points(query));
     }
 
+    fn uses_names(query: &TreeQuery) -> bool {
+        !query.stacks.wants_all()
+    }
+
+    fn add_named_head(&mut self, query: &TreeQuery, head: &SharedHead, names: &Reinterner) {
+        let symbols = names.symbols();
+        let nodes = wanted(&symbols.strings, &symbols.fn_tree.parent, &symbols.fn_tree.name, &query.stacks);
+        let stacks: Vec<bool> = names.function_nodes().map(|node| nodes[node as usize]).collect();
+        let points = head.read().points_of_stacks(query, &stacks);
+        self.insert(points);
+    }
+
     async fn of_block(query: &TreeQuery, block: &Block) -> Result<Self, Fault> {
         let mut table = Self::empty();
         table.insert(block.points(query).await?);
@@ -357,6 +383,16 @@ impl Gather for ProfileMerge {
 
     fn add_head(&mut self, query: &TreeQuery, head: &DatasetHead) {
         head.add_profile(query, self);
+    }
+
+    fn uses_names(_: &TreeQuery) -> bool {
+        true
+    }
+
+    fn add_named_head(&mut self, query: &TreeQuery, head: &SharedHead, names: &Reinterner) {
+        let Some(sums) = head.read().sums_of_stacks(&query.select, names.stack_ids().len()) else { return };
+        let sums = sum_by_id(names.stack_ids().iter().copied(), &sums, names.symbols().stacks.parent.len());
+        ProfileMerge::add(self, names.symbols(), sums, &query.stacks);
     }
 
     async fn of_block(query: &TreeQuery, block: &Block) -> Result<Self, Fault> {

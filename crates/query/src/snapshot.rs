@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use flamestore_block::Block;
-use flamestore_head::DatasetHead;
 use flamestore_model::{Select, TimeRange};
-use parking_lot::RwLock;
+
+use crate::naming::SharedHead;
 
 /// Heads and blocks of a tenant at one moment. Each profile occurs once.
 #[derive(Clone)]
@@ -19,7 +19,7 @@ pub struct ReadSnapshot {
 /// The heads of all services of a tenant.
 pub trait Heads: Send + Sync {
     /// The heads of services that the selector may match, sorted by service.
-    fn matching(&self, select: &Select) -> Vec<Arc<RwLock<DatasetHead>>>;
+    fn matching(&self, select: &Select) -> Vec<Arc<SharedHead>>;
     /// The times of the first and the last profile since `from_nanos`.
     fn range_since(&self, from_nanos: i64) -> Option<TimeRange>;
 }

@@ -16,7 +16,7 @@ use hashes::{IdsByHash, Seed};
 pub use index::Bounds;
 use index::Index;
 use scratch::{Scratch, UNSEEN};
-pub use stored::{FRAME_RULES, Reinterned, may_differ_by_process, reintern};
+pub use stored::{FRAME_RULES, Reinterned, Reinterner, may_differ_by_process, reintern, sum_by_id};
 
 /// The stack id of rows that [`Interner::intern_rows`] was not asked to intern.
 pub const NOT_INTERNED: u32 = u32::MAX;

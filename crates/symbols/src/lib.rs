@@ -5,9 +5,10 @@
 
 mod child_index;
 pub mod intern;
+pub mod native;
 pub mod tables;
 pub mod wanted;
 
 pub use child_index::ChildIndex;
-pub use intern::{Bounds, FRAME_RULES, Interner, Reinterned, may_differ_by_process, reintern};
+pub use intern::{Bounds, FRAME_RULES, Interner, Reinterned, Reinterner, may_differ_by_process, reintern, sum_by_id};
 pub use tables::{FnTree, Function, Line, Location, Mapping, StackTree, Strings, Symbols};

@@ -76,6 +76,11 @@ impl Strings {
         self.ends.len()
     }
 
+    /// All strings without separators.
+    pub(crate) fn text(&self) -> &str {
+        &self.text
+    }
+
     /// Total size of all strings in bytes.
     pub fn text_len(&self) -> usize {
         self.text.len()

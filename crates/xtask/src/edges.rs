@@ -30,7 +30,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("lease", &["block", "clock", "model", "objstore"]),
     ("recovery", &["clock", "model", "objstore"]),
     ("api", &["flamegraph", "model", "pprof"]),
-    ("query", &["api", "block", "clock", "flamegraph", "head", "memory", "model", "objstore"]),
+    ("query", &["api", "block", "clock", "flamegraph", "head", "memory", "model", "objstore", "symbols"]),
     (
         "engine",
         &[
@@ -51,6 +51,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("rpc", &["auth", "clock", "codec", "memory", "model", "proto"]),
     ("service", &["clock", "config", "limits", "model", "rpc", "telemetry", "trust"]),
     // These crates connect storage and protocols.
+    ("debuginfo", &["clock", "limits", "memory", "model", "objstore", "storage", "symtab"]),
     ("ingest", &["api", "clock", "formats", "limits", "model", "pprof", "rpc"]),
     (
         "remote",
@@ -81,6 +82,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "block",
             "clock",
             "config",
+            "debuginfo",
             "index",
             "limits",
             "memory",
@@ -134,6 +136,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "pprof",
             "proto",
             "storage",
+            "symtab",
         ],
     ),
 ];

@@ -10,6 +10,7 @@ use flamestore_memory::{Budget, CacheMemory, Release};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::{Account, DiskCache};
 use flamestore_symbols::Symbols;
+use flamestore_symbols::native::UsedTables;
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 use parking_lot::Mutex;
@@ -18,6 +19,7 @@ use quick_cache::sync::Cache;
 
 use crate::layout::{Resolution, Table};
 use crate::read::file::Footer;
+use crate::read::naming::NameSources;
 use crate::read::rollup::Buckets;
 use crate::read::series::SeriesRows;
 use crate::read::symbols::AllSymbols;
@@ -39,7 +41,8 @@ pub struct BlockCache {
     pub(crate) pages: Arc<AtomicU64>,
 }
 
-type Service = (TenantId, Box<str>);
+/// A service, and whether its native code has names. Trees of names and of addresses would have few nodes in common.
+type Service = (TenantId, Box<str>, bool);
 
 /// The key of a cache entry.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -66,10 +69,19 @@ pub(crate) enum CachedItem {
 pub(crate) enum Entry {
     Footer(Arc<Footer>),
     Series(Arc<SeriesRows>),
-    Names(Arc<Symbols>),
-    Symbols(Arc<AllSymbols>),
-    SharedNames(Arc<SharedStacks>),
+    Names(Arc<Symbols>, NameSources),
+    Symbols(Arc<AllSymbols>, NameSources),
+    SharedNames(Arc<SharedStacks>, NameSources),
     RollUp(Arc<Buckets>),
+}
+
+impl Entry {
+    pub(crate) fn sources(&self) -> Option<&NameSources> {
+        match self {
+            Entry::Names(_, sources) | Entry::Symbols(_, sources) | Entry::SharedNames(_, sources) => Some(sources),
+            Entry::Footer(_) | Entry::Series(_) | Entry::RollUp(_) => None,
+        }
+    }
 }
 
 /// Computes the memory of an entry in bytes.
@@ -89,12 +101,12 @@ impl Weighter<Key, Entry> for Bytes {
         let content = match entry {
             Entry::Footer(f) => f.bytes(),
             Entry::Series(s) => s.bytes(),
-            Entry::Names(s) => s.bytes(),
-            Entry::Symbols(s) => s.bytes(),
-            Entry::SharedNames(s) => s.bytes(),
+            Entry::Names(s, _) => s.bytes(),
+            Entry::Symbols(s, _) => s.bytes(),
+            Entry::SharedNames(s, _) => s.bytes(),
             Entry::RollUp(b) => b.bytes(),
         };
-        ENTRY_BYTES + content as u64
+        ENTRY_BYTES + (content + entry.sources().map_or(0, |sources| sources.tables.bytes())) as u64
     }
 }
 
@@ -143,9 +155,9 @@ impl BlockCache {
     }
 
     /// Adds the functions of a small dataset to a tree of its service.
-    pub(crate) fn share(&self, tenant: &TenantId, service: &str, symbols: &Symbols) -> SharedStacks {
+    pub(crate) fn share(&self, tenant: &TenantId, service: &str, is_named: bool, symbols: &Symbols) -> SharedStacks {
         let max_nodes = symbols.fn_tree.parent.len() * MAX_SHARED_RATIO;
-        let key = (tenant.clone(), service.into());
+        let key = (tenant.clone(), service.into(), is_named);
         let mut trees = self.trees.lock();
         let known = trees.get(&key).and_then(Weak::upgrade).filter(|tree| tree.len() <= max_nodes);
         let tree = known.unwrap_or_else(|| {
@@ -193,6 +205,17 @@ impl BlockCache {
             account.table(found.is_some());
         }
         found
+    }
+
+    /// Returns the lookup tables on which an entry depends. `None` if it is missing or depends on none.
+    pub(crate) fn tables_of(&self, key: &Key) -> Option<UsedTables> {
+        let entry = self.entries.peek(key)?;
+        entry.sources().map(|sources| &sources.tables).filter(|tables| !tables.is_empty()).cloned()
+    }
+
+    /// Removes an entry with `stale` tables, unless another query has replaced it.
+    pub(crate) fn forget(&self, key: &Key, stale: &UsedTables) {
+        self.entries.remove_if(key, |entry| entry.sources().is_some_and(|sources| sources.tables == *stale));
     }
 
     pub(crate) fn keep(&self, entries: impl IntoIterator<Item = (Key, Entry)>) {

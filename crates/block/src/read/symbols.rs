@@ -4,20 +4,23 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use flamestore_flamegraph::SharedStacks;
-use flamestore_model::Fault;
+use flamestore_model::{BuildId, Fault};
+use flamestore_symbols::native::{UsedTables, may_have_addresses, unnamed_locations};
 use flamestore_symbols::tables::{NO_MAPPING, ROOT};
 use flamestore_symbols::{
     FRAME_RULES, FnTree, Function, Line, Location, Mapping, Reinterned, StackTree, Strings, Symbols,
-    may_differ_by_process, reintern,
+    may_differ_by_process, reintern, sum_by_id,
 };
 use foldhash::fast::RandomState;
+use futures::FutureExt;
 use hashbrown::HashMap;
 use parquet::data_type::ByteArray;
 
 use crate::layout::Table;
-use crate::read::batches::contents;
+use crate::read::batches::{contents, read_all};
 use crate::read::cache::{CachedItem, Entry};
 use crate::read::columns::Checked;
+use crate::read::naming::NameSources;
 use crate::read::{Block, blocking};
 use crate::refusal::corrupt;
 
@@ -41,11 +44,17 @@ pub(crate) struct AllSymbols {
     stack_ids: Option<Vec<u32>>,
 }
 
+impl From<Reinterned> for AllSymbols {
+    fn from(Reinterned { symbols, stack_ids }: Reinterned) -> Self {
+        AllSymbols { symbols, stack_ids: Some(stack_ids) }
+    }
+}
+
 impl AllSymbols {
     fn of(stored: Symbols, has_old_frames: bool) -> Result<Self, Fault> {
         Ok(match if has_old_frames { reintern(&stored)? } else { None } {
             None => AllSymbols { symbols: stored, stack_ids: None },
-            Some(Reinterned { symbols, stack_ids }) => AllSymbols { symbols, stack_ids: Some(stack_ids) },
+            Some(reinterned) => reinterned.into(),
         })
     }
 
@@ -56,11 +65,7 @@ impl AllSymbols {
     /// Converts values by stack of the block to values by stack of `symbols`.
     pub(crate) fn translate(&self, values: Vec<i64>) -> Vec<i64> {
         let Some(ids) = &self.stack_ids else { return values };
-        let mut sums = vec![0i64; self.symbols.stacks.parent.len()];
-        for (id, value) in ids.iter().zip(values) {
-            sums[*id as usize] = sums[*id as usize].saturating_add(value);
-        }
-        sums
+        sum_by_id(ids.iter().copied(), &values, self.symbols.stacks.parent.len())
     }
 
     /// Keeps what flame graphs need, by stack of the block.
@@ -83,16 +88,18 @@ impl Block {
             let names = self.load_names(&missing).await?;
             let shared: Vec<Option<usize>> = missing.into_iter().map(|i| is_shared(i).then_some(i)).collect();
             let (cache, tenant, meta) = (self.cache.clone(), self.tenant.clone(), self.meta.clone());
-            let entry = move |(shared, names): (Option<usize>, Symbols)| match shared.and_then(|i| meta.datasets.get(i))
-            {
-                Some(dataset) => Entry::SharedNames(Arc::new(cache.share(&tenant, &dataset.service_name, &names))),
-                None => Entry::Names(Arc::new(names)),
+            let entry = move |(shared, (names, sources)): (Option<usize>, (Symbols, NameSources))| {
+                let Some(dataset) = shared.and_then(|i| meta.datasets.get(i)) else {
+                    return Entry::Names(Arc::new(names), sources);
+                };
+                let stacks = cache.share(&tenant, &dataset.service_name, sources.tables.has_table(), &names);
+                Entry::SharedNames(Arc::new(stacks), sources)
             };
             blocking(move || Ok(shared.into_iter().zip(names).map(entry).collect())).await
         };
-        contents(self.cached(datasets, item, |missing| Box::pin(load(missing))).await?, |entry| match entry {
-            Entry::Names(names) => Some(StackNames::Own(names)),
-            Entry::SharedNames(names) => Some(StackNames::Shared(names)),
+        contents(self.cached_symbols(datasets, item, |missing| Box::pin(load(missing))).await?, |entry| match entry {
+            Entry::Names(names, _) => Some(StackNames::Own(names)),
+            Entry::SharedNames(names, _) => Some(StackNames::Shared(names)),
             _ => None,
         })
     }
@@ -100,19 +107,22 @@ impl Block {
     /// Returns `strings`, `fn_tree` and `stacks.fn_node` of each dataset.
     pub(crate) async fn own_names_of(&self, datasets: &[usize]) -> Result<Vec<Arc<Symbols>>, Fault> {
         let load = async |missing: Vec<usize>| {
-            Ok(self.load_names(&missing).await?.into_iter().map(|names| Entry::Names(Arc::new(names))).collect())
+            let names = self.load_names(&missing).await?;
+            Ok(names.into_iter().map(|(names, sources)| Entry::Names(Arc::new(names), sources)).collect())
         };
-        let entries = self.cached(datasets, |i| CachedItem::Names(i as u32), |missing| Box::pin(load(missing))).await?;
-        contents(entries, |entry| if let Entry::Names(names) = entry { Some(names) } else { None })
+        let entries =
+            self.cached_symbols(datasets, |i| CachedItem::Names(i as u32), |missing| Box::pin(load(missing))).await?;
+        contents(entries, |entry| if let Entry::Names(names, _) = entry { Some(names) } else { None })
     }
 
     pub(crate) async fn symbols_of(&self, datasets: &[usize]) -> Result<Vec<Arc<AllSymbols>>, Fault> {
-        let has_old_frames = self.meta.frame_rules < FRAME_RULES;
-        let entry = move |stored| Ok(Entry::Symbols(Arc::new(AllSymbols::of(stored, has_old_frames)?)));
-        let load = async |missing: Vec<usize>| self.load_symbols(&missing, true, entry).await;
+        let load = async |missing: Vec<usize>| {
+            let symbols = self.load_all(&missing, Arc::new).await?;
+            Ok(symbols.into_iter().map(|(symbols, sources)| Entry::Symbols(symbols, sources)).collect())
+        };
         let entries =
-            self.cached(datasets, |i| CachedItem::Symbols(i as u32), |missing| Box::pin(load(missing))).await?;
-        contents(entries, |entry| if let Entry::Symbols(symbols) = entry { Some(symbols) } else { None })
+            self.cached_symbols(datasets, |i| CachedItem::Symbols(i as u32), |missing| Box::pin(load(missing))).await?;
+        contents(entries, |entry| if let Entry::Symbols(symbols, _) = entry { Some(symbols) } else { None })
     }
 
     /// The number of stack ids of a dataset: the root and one for each row.
@@ -121,23 +131,106 @@ impl Block {
         usize::try_from(rows).map(|n| n + 1).map_err(|e| Fault::internal("a block has too many stacks").caused_by(e))
     }
 
-    /// Reads the names of each dataset. If they may have parts that differ between processes, it needs all symbols.
-    async fn load_names(&self, datasets: &[usize]) -> Result<Vec<Symbols>, Fault> {
-        if self.meta.frame_rules >= FRAME_RULES {
-            return self.load_symbols(datasets, false, Ok).await;
-        }
-        let stable = |names: Symbols| Ok((!may_differ_by_process(&names.strings)).then_some(names));
-        let names = self.load_symbols(datasets, false, stable).await?;
-        let unstable: Vec<usize> =
+    fn has_old_frames(&self) -> bool {
+        self.meta.frame_rules < FRAME_RULES
+    }
+
+    /// Reads the names of each dataset. It needs all symbols if they may have parts that differ between processes, or
+    /// if they are addresses with a lookup table.
+    async fn load_names(&self, datasets: &[usize]) -> Result<Vec<(Symbols, NameSources)>, Fault> {
+        let has_old_frames = self.has_old_frames();
+        let stable = move |names: Symbols| {
+            if has_old_frames && may_differ_by_process(&names.strings) {
+                return Ok(None);
+            }
+            let tables = may_have_addresses(&names.strings).then(UsedTables::of_unread_builds).unwrap_or_default();
+            Ok(Some((names, NameSources::from(tables))))
+        };
+        let mut names = self.load_symbols(datasets, false, stable).await?;
+        Box::pin(self.check_builds(datasets, &mut names)).await?;
+        let missing: Vec<usize> =
             datasets.iter().zip(&names).filter(|(_, names)| names.is_none()).map(|(dataset, _)| *dataset).collect();
         let mut others = Vec::new();
-        if !unstable.is_empty() {
-            others =
-                Box::pin(self.load_symbols(&unstable, true, |all| Ok(AllSymbols::of(all, true)?.into_names()))).await?;
+        if !missing.is_empty() {
+            others = Box::pin(self.load_all(&missing, AllSymbols::into_names)).await?;
         }
         let mut others = others.into_iter();
         Ok(names.into_iter().filter_map(|names| names.or_else(|| others.next())).collect())
     }
+
+    /// If the tenant has lookup tables, finds the builds of names that are addresses. Removes the names of datasets with
+    /// a table.
+    async fn check_builds(
+        &self,
+        datasets: &[usize],
+        names: &mut [Option<(Symbols, NameSources)>],
+    ) -> Result<(), Fault> {
+        let has_addresses = |at: &usize| names[*at].as_ref().is_some_and(|(_, sources)| !sources.tables.is_empty());
+        let positions: Vec<usize> = (0..names.len()).filter(has_addresses).collect();
+        if positions.is_empty() {
+            return Ok(());
+        }
+        let Some(symbolizer) = self.symbolizer().await else { return Ok(()) };
+        let with_addresses: Vec<usize> = positions.iter().map(|at| datasets[*at]).collect();
+        let builds = self.load_builds(&with_addresses).await?;
+        for (at, builds) in positions.into_iter().zip(builds) {
+            let tables = UsedTables::of(&builds, Some(symbolizer));
+            names[at] = names[at].take().filter(|_| !tables.has_table()).map(|(names, _)| (names, tables.into()));
+        }
+        Ok(())
+    }
+
+    /// Reads all symbols of each dataset, adds the names of native code, and converts them.
+    async fn load_all<T: Send + 'static>(
+        &self,
+        datasets: &[usize],
+        convert: fn(AllSymbols) -> T,
+    ) -> Result<Vec<(T, NameSources)>, Fault> {
+        let has_old_frames = self.has_old_frames();
+        let check = move |stored: Symbols| {
+            let builds: Vec<BuildId> = unnamed_locations(&stored, 0).into_keys().collect();
+            Ok(match builds.is_empty() {
+                true => Loaded::Complete(convert(AllSymbols::of(stored, has_old_frames)?)),
+                false => Loaded::Unnamed(Arc::new(stored), builds),
+            })
+        };
+        let mut each = Vec::with_capacity(datasets.len());
+        for loaded in self.load_symbols(datasets, true, check).await? {
+            each.push(self.complete(loaded, convert).map(|done| done.map(|one| vec![one])).boxed());
+        }
+        read_all(each).await
+    }
+
+    async fn complete<T: Send + 'static>(
+        &self,
+        loaded: Loaded<T>,
+        convert: fn(AllSymbols) -> T,
+    ) -> Result<(T, NameSources), Fault> {
+        let (stored, builds) = match loaded {
+            Loaded::Complete(symbols) => return Ok((symbols, NameSources::default())),
+            Loaded::Unnamed(stored, builds) => (stored, builds),
+        };
+        let symbolizer = self.symbolizer().await;
+        let mut tables = UsedTables::of(&builds, symbolizer);
+        if let Some(naming) = &self.naming
+            && tables.has_table()
+        {
+            if let Some((named, sources)) = naming.name(stored.clone()).await {
+                return blocking(move || Ok((convert(named.into()), sources))).await;
+            }
+            tables = UsedTables::failed();
+        }
+        let has_old_frames = self.has_old_frames();
+        blocking(move || Ok((convert(AllSymbols::of(Arc::unwrap_or_clone(stored), has_old_frames)?), tables.into())))
+            .await
+    }
+}
+
+/// The symbols of a dataset after they are read.
+enum Loaded<T> {
+    Complete(T),
+    /// With the builds of the locations without lines.
+    Unnamed(Arc<Symbols>, Vec<BuildId>),
 }
 
 /// Rows of the symbols of one dataset.

@@ -14,7 +14,7 @@ use flamestore_flamegraph::Tree;
 use flamestore_memory::Budget;
 use flamestore_model::{
     Fault, LabelQuery, LabelSet, Labels, LabelsWanted, Matcher, ProfileId, ProfileType, Select, Selector, StoredSeries,
-    TenantId, TimeRange, TreeQuery,
+    Symbolizers, TenantId, TimeRange, TreeQuery,
 };
 use flamestore_objstore::{Bucket, Faulty, Verdict};
 use flamestore_pprof::NormalizeOptions;
@@ -129,6 +129,9 @@ pub(crate) struct Disk {
     pub(crate) clock: Arc<ManualClock>,
     /// Whether the result cache is enabled.
     pub(crate) keeps_results: bool,
+    pub(crate) symbolizers: Option<Arc<dyn Symbolizers>>,
+    /// The memory budget for queries and their caches.
+    pub(crate) read_memory: Budget,
 }
 
 impl Disk {
@@ -170,6 +173,8 @@ impl Disk {
             puts_left,
             clock: ManualClock::at_nanos(START_MS * 1_000_000),
             keeps_results: true,
+            symbolizers: None,
+            read_memory: Budget::unlimited(),
         }
     }
 
@@ -204,18 +209,17 @@ impl Disk {
         }
         change(&mut config);
         change_reads(&mut reads);
+        let (bucket, cache, clock) = (self.bucket.clone(), BlockCache::new(16 << 20), self.clock.clone());
+        let (memory, observer) = (&self.read_memory, Arc::new(()));
+        let reads = match self.symbolizers.clone() {
+            Some(tables) => ReadContext::with_symbolizers(&reads, bucket, cache, memory, clock, observer, tables),
+            None => ReadContext::new(&reads, bucket, cache, memory, clock, observer),
+        };
         Arc::new(Engine::new(EngineParts {
             memory: Budget::unlimited(),
             config,
             bucket: self.bucket.clone(),
-            reads: ReadContext::new(
-                &reads,
-                self.bucket.clone(),
-                BlockCache::new(16 << 20),
-                &Budget::unlimited(),
-                self.clock.clone(),
-                Arc::new(()),
-            ),
+            reads,
             clock: self.clock.clone(),
             rng: Arc::new(SeededRng::from_system()),
             observer: Arc::new(SilentEngineObserver),

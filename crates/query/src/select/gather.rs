@@ -10,6 +10,7 @@ use flamestore_block::Block;
 use flamestore_memory::{Budget, Reservation};
 use flamestore_model::{Fault, FaultId, Kind, TenantId, TimeRange};
 use flamestore_objstore::Account;
+use flamestore_symbols::native::{AddedNames, UsedTables};
 use futures::StreamExt;
 use futures::future::BoxFuture;
 use tokio::runtime::Handle;
@@ -17,6 +18,7 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
 use crate::blocking;
+use crate::naming::{BlockNaming, QueryTables};
 use crate::observe::ReadObserver;
 use crate::read_context::ReadContext;
 use crate::results::{CachedOrCompute, CachedPart, Key, PartCache};
@@ -37,14 +39,17 @@ impl ReadContext {
         snapshot: ReadSnapshot,
         query: &G::Query,
     ) -> Result<Answer<G>, Fault> {
-        let heads = gather_heads::<G>(snapshot.heads, query.clone(), self.bounds.clone(), self.memory.clone());
+        let tables = QueryTables::new(self.naming.clone(), tenant.clone());
+        let (bounds, memory) = (self.bounds.clone(), self.memory.clone());
+        let heads = gather_heads::<G>(snapshot.heads, query.clone(), tables.clone(), bounds, memory);
         let account = self.bucket.open_account();
-        let block_query = Arc::new(BlockQuery::<G>::new(self, tenant, query, &snapshot.blocks, account.clone()));
+        let block_query =
+            Arc::new(BlockQuery::<G>::new(self, tenant, query, &snapshot.blocks, tables, account.clone()));
         let started = self.clock.monotonic_nanos();
         let gathered = futures::try_join!(heads, block_query.clone().run());
         let reads = account.reads();
         self.observer.read(tenant, &reads, self.clock.since(started));
-        let (of_heads, Sum { value, partial, mut reservation }) = gathered?;
+        let (of_heads, Sum { value, partial, mut reservation, .. }) = gathered?;
         let value = match value {
             None => of_heads,
             Some(sum) => {
@@ -71,6 +76,7 @@ struct BlockQuery<G: Gather> {
     /// All blocks that may match the selector, regardless of the time range, sorted by time.
     blocks: Vec<Arc<Block>>,
     now_nanos: i64,
+    tables: Arc<QueryTables>,
     account: Arc<Account>,
     results: Arc<PartCache>,
     observer: Arc<dyn ReadObserver>,
@@ -89,6 +95,7 @@ struct Sum<G> {
     value: Option<G>,
     /// A block could not be read.
     partial: bool,
+    tables: UsedTables,
     /// The memory of the value.
     reservation: Reservation,
 }
@@ -98,6 +105,7 @@ struct ComputedPart<P> {
     /// `None` if no block of the group can be read.
     part: Option<Arc<P>>,
     partial: bool,
+    tables: UsedTables,
     /// Reserved memory of the part. `None` if the part is in the cache, which counts its own memory.
     _held: Option<Reservation>,
 }
@@ -108,6 +116,7 @@ impl<G: Gather> BlockQuery<G> {
         tenant: &TenantId,
         query: &G::Query,
         blocks: &[Arc<Block>],
+        tables: Arc<QueryTables>,
         account: Arc<Account>,
     ) -> Self {
         let select = G::select(query);
@@ -121,6 +130,7 @@ impl<G: Gather> BlockQuery<G> {
             canonical_query: G::canonical_query(query).filter(|_| context.results.is_enabled()).map(Into::into),
             blocks,
             now_nanos: context.clock.now_nanos(),
+            tables,
             account,
             results: context.results.clone(),
             observer: context.observer.clone(),
@@ -139,11 +149,9 @@ impl<G: Gather> BlockQuery<G> {
 
     /// Merges the results of all blocks.
     async fn run(self: Arc<Self>) -> Result<Sum<G>, Fault> {
-        let (mut cached, mut missing) = (Vec::new(), Vec::new());
-        for group in self.groups() {
-            self.account.blocks(group.blocks.len() as u64);
-            self.split_cached(group, &mut cached, &mut missing);
-        }
+        let groups = self.groups();
+        self.account.blocks(groups.iter().map(|group| group.blocks.len() as u64).sum());
+        let (mut cached, missing) = self.split_cached(groups).await;
         let mut value = None;
         if !cached.is_empty() {
             // The merge starts with a copy of the largest result and adds the smaller ones, which is cheapest.
@@ -169,21 +177,29 @@ impl<G: Gather> BlockQuery<G> {
         found
     }
 
-    fn split_cached(&self, group: BlockGroup, cached: &mut Vec<(Arc<G::Part>, usize)>, missing: &mut Vec<BlockGroup>) {
-        match self.key(&group).map(|key| self.results.get(&key)) {
-            Some(CachedPart::Cached(part, bytes)) => {
-                self.account.record_cached_blocks(group.blocks.len() as u64);
-                cached.push((part, bytes));
+    /// Returns the cached results with their sizes, and the groups without one.
+    async fn split_cached(&self, mut groups: Vec<BlockGroup>) -> (Vec<(Arc<G::Part>, usize)>, Vec<BlockGroup>) {
+        let (mut cached, mut missing) = (Vec::new(), Vec::new());
+        groups.reverse();
+        while let Some(group) = groups.pop() {
+            let found = match self.key(&group) {
+                Some(key) => self.results.get(&key, &self.tables).await,
+                None => CachedPart::Missing,
+            };
+            match found {
+                CachedPart::Cached(part, bytes) => {
+                    self.account.record_cached_blocks(group.blocks.len() as u64);
+                    cached.push((part, bytes));
+                }
+                CachedPart::TooLarge if !group.parts.is_empty() => groups.extend(group.parts.into_iter().rev()),
+                _ => missing.push(group),
             }
-            Some(CachedPart::TooLarge) if !group.parts.is_empty() => {
-                group.parts.into_iter().for_each(|part| self.split_cached(part, cached, missing));
-            }
-            _ => missing.push(group),
         }
+        (cached, missing)
     }
 
     async fn merge_groups(self: Arc<Self>, groups: Vec<BlockGroup>, value: Option<G>) -> Result<Sum<G>, Fault> {
-        let mut sum = Sum { value, partial: false, reservation: self.bounds.memory.empty() };
+        let mut sum = Sum::new(value, &self.bounds);
         sum.count();
         // One task per group, to use several cores. Dropping the query aborts them.
         let mut parts = futures::stream::iter(groups)
@@ -191,7 +207,8 @@ impl<G: Gather> BlockQuery<G> {
             .map(AbortOnDrop::finished)
             .buffer_unordered(self.parallel);
         while let Some(computed) = parts.next().await {
-            let ComputedPart { part, partial, _held } = computed?;
+            let ComputedPart { part, partial, tables, _held } = computed?;
+            sum.tables = UsedTables::union([&sum.tables, &tables]);
             sum.partial |= partial;
             if let Some(part) = part {
                 let (value, bounds) = (sum.value.take().unwrap_or_else(G::empty), self.bounds.clone());
@@ -207,17 +224,18 @@ impl<G: Gather> BlockQuery<G> {
     fn part(self: Arc<Self>, group: BlockGroup) -> BoxFuture<'static, Result<ComputedPart<G::Part>, Fault>> {
         let part = async move {
             let Some(key) = self.key(&group) else { return self.clone().compute(group).await };
-            match self.results.get_or_compute(&key).await {
-                CachedOrCompute::Cached(part) => {
+            match self.results.get_or_compute(&key, &self.tables).await {
+                CachedOrCompute::Cached(part, tables) => {
                     self.account.record_cached_blocks(group.blocks.len() as u64);
-                    Ok(ComputedPart { part: Some(part), partial: false, _held: None })
+                    Ok(ComputedPart { part: Some(part), partial: false, tables, _held: None })
                 }
                 CachedOrCompute::TooLarge => self.clone().compute(group).await,
                 CachedOrCompute::Compute(permit) => {
                     let parts: Vec<Key> = group.parts.iter().filter_map(|part| self.key(part)).collect();
                     let computed = self.clone().compute(group).await?;
-                    if let Some(part) = computed.part.as_ref().filter(|_| !computed.partial)
-                        && permit.insert(part, G::part_bytes(part))
+                    if let Some(part) =
+                        computed.part.as_ref().filter(|_| !computed.partial && !computed.tables.has_failed())
+                        && permit.insert(part, G::part_bytes(part), computed.tables.clone())
                     {
                         parts.iter().for_each(|part| self.results.forget(part));
                     }
@@ -229,7 +247,7 @@ impl<G: Gather> BlockQuery<G> {
     }
 
     async fn compute(self: Arc<Self>, group: BlockGroup) -> Result<ComputedPart<G::Part>, Fault> {
-        let Sum { value, partial, mut reservation } = match self.of(&group) {
+        let Sum { value, partial, tables, mut reservation } = match self.of(&group) {
             [block] if group.parts.is_empty() => self.read(block).await?,
             _ => self.clone().merge_groups(group.parts, None).await?,
         };
@@ -238,19 +256,21 @@ impl<G: Gather> BlockQuery<G> {
             Some(value) => Some(Arc::new(blocking(move || value.into_part()).await?)),
         };
         reservation.shrink_to(part.as_deref().map_or(0, G::part_bytes));
-        Ok(ComputedPart { part, partial, _held: Some(reservation) })
+        Ok(ComputedPart { part, partial, tables, _held: Some(reservation) })
     }
 
     async fn read(&self, block: &Block) -> Result<Sum<G>, Fault> {
         let permit = self.permits.acquire().await;
         let _permit = permit.map_err(|e| Fault::internal("a query has been closed while it runs").caused_by(e))?;
-        let mut sum = Sum { value: None, partial: false, reservation: self.bounds.memory.empty() };
+        let mut sum = Sum::new(None, &self.bounds);
         for step in steps(block, G::select(&self.query), G::COSTS, &self.memory) {
-            let _memory = reserve(&self.memory, step.bytes).await?;
-            let Some(more) = self.read_some(&block.with_datasets(step.datasets)).await? else {
+            let memory = reserve(&self.memory, step.bytes).await?;
+            let naming = BlockNaming::new(self.tables.clone(), G::COSTS, memory);
+            let Some(more) = self.read_some(&block.with_datasets(step.datasets).named_by(naming.clone())).await? else {
                 sum.partial = true;
                 continue;
             };
+            sum.tables = UsedTables::union([&sum.tables, &naming.used_tables()]);
             let bounds = self.bounds.clone();
             sum.value = Some(match sum.value.take() {
                 None if !bounds.is_large(more.bytes()) => more,
@@ -331,6 +351,10 @@ impl<G: Gather> BlockQuery<G> {
 }
 
 impl<G: Gather> Sum<G> {
+    fn new(value: Option<G>, bounds: &Bounds) -> Self {
+        Sum { value, partial: false, tables: UsedTables::default(), reservation: bounds.memory.empty() }
+    }
+
     fn count(&mut self) {
         self.reservation.set(self.value.as_ref().map_or(0, G::bytes));
     }
@@ -349,6 +373,7 @@ fn within_budget<G: Gather>(mut sum: G, bounds: &Bounds) -> Result<G, Fault> {
 async fn gather_heads<G: Gather>(
     heads: Vec<Arc<dyn Heads>>,
     query: G::Query,
+    tables: Arc<QueryTables>,
     bounds: Arc<Bounds>,
     memory: Budget,
 ) -> Result<G, Fault> {
@@ -361,9 +386,17 @@ async fn gather_heads<G: Gather>(
             if flag.load(Ordering::Relaxed) {
                 break;
             }
-            let needs = G::COSTS.of_head(&dataset.read());
+            let names = if G::uses_names(&query) { dataset.named(&tables, G::select(&query)) } else { None };
+            let needs = {
+                let head = dataset.read();
+                let added = names.as_ref().map(|names| AddedNames::between(head.symbols(), names.symbols()));
+                G::COSTS.of_head(&head).saturating_add(G::COSTS.of_added(added.unwrap_or_default()))
+            };
             let _memory = Handle::current().block_on(reserve(&memory, needs))?;
-            sum.add_head(&query, &dataset.read());
+            match names {
+                Some(names) => sum.add_named_head(&query, &dataset, &names),
+                None => sum.add_head(&query, &dataset.read()),
+            }
             sum.keep_within(&bounds)?;
             reservation.set(sum.bytes());
         }

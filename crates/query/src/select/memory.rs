@@ -11,6 +11,7 @@ use flamestore_head::DatasetHead;
 use flamestore_memory::{Budget, Reservation, Scratch};
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, FaultId, Select};
+use flamestore_symbols::native::AddedNames;
 
 /// Maximum time that a query waits for memory.
 const MAX_WAIT: Duration = Duration::from_secs(30);
@@ -28,7 +29,7 @@ const LARGE_BYTES: usize = 1 << 20;
 
 /// Estimated memory for computing a kind of result.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Costs {
+pub(crate) struct Costs {
     pub(super) per_stack: usize,
     /// Bytes for each node of the tree of functions.
     pub(super) per_function_node: usize,
@@ -62,6 +63,12 @@ impl Costs {
     fn of_dataset(self, dataset: &DatasetMeta) -> usize {
         let rows = &dataset.rows;
         self.of(rows.stacktraces.1, rows.fn_tree.1, rows.functions.1, rows.profiles.1)
+    }
+
+    /// The memory for names of native code, in addition to that for the stored symbols. A merge has a copy of the names
+    /// and an index.
+    pub(crate) fn of_added(self, added: AddedNames) -> usize {
+        self.of(0, added.function_nodes as u64, 0, 0).saturating_add(added.bytes.saturating_mul(2))
     }
 
     pub(super) fn of_head(self, head: &DatasetHead) -> usize {
@@ -131,11 +138,7 @@ pub(super) async fn reserve(budget: &Budget, bytes: usize) -> Result<Reservation
     if bytes <= SMALL_BYTES {
         return Ok(budget.count(bytes));
     }
-    let most = budget.max_bytes().max(budget.whole_bytes() / 4 * LARGEST_QUARTERS);
-    if bytes > most {
-        let found = format_args!("reading the stacks of one service of one block takes {bytes} bytes of memory");
-        return Err(Fault::over(FaultId::MergeTooLarge, found, format_args!("{most} bytes (memory_limit)")));
-    }
+    check_fits(budget, bytes)?;
     let mut reserved = budget.reserve(bytes.min(budget.max_bytes()), MAX_WAIT).await.ok_or_else(|| {
         Fault::of(
             FaultId::MemoryFull,
@@ -147,6 +150,30 @@ pub(super) async fn reserve(budget: &Budget, bytes: usize) -> Result<Reservation
     })?;
     reserved.set(bytes);
     Ok(reserved)
+}
+
+/// Adds to the reservation of a read, with the errors of [`reserve`].
+pub(crate) async fn grow(held: &mut Reservation, more: usize) -> Result<(), Fault> {
+    let bytes = held.bytes().saturating_add(more);
+    if more <= SMALL_BYTES {
+        held.set(bytes);
+    } else if !held.try_grow(more) {
+        // If reads waited while they hold memory, they could wait for each other.
+        held.set(0);
+        let budget = held.budget().clone();
+        *held = reserve(&budget, bytes).await?;
+    }
+    Ok(())
+}
+
+/// Fails if a read needs more memory than the process can have.
+pub(crate) fn check_fits(budget: &Budget, bytes: usize) -> Result<(), Fault> {
+    let most = budget.max_bytes().max(budget.whole_bytes() / 4 * LARGEST_QUARTERS);
+    if bytes > most {
+        let found = format_args!("reading the stacks of one service of one block takes {bytes} bytes of memory");
+        return Err(Fault::over(FaultId::MergeTooLarge, found, format_args!("{most} bytes (memory_limit)")));
+    }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -10,7 +10,9 @@ use flamestore_flamegraph::{SharedSums, Tree, TreeMerger};
 use flamestore_head::DatasetHead;
 use flamestore_memory::{Scratch, ScratchFile};
 use flamestore_model::{Fault, Select, StackFilter, TreeQuery};
+use flamestore_symbols::{Reinterner, sum_by_id};
 
+use crate::naming::SharedHead;
 use crate::results::canonical_query;
 use crate::select::Gather;
 use crate::select::memory::{Bounds, Costs};
@@ -107,6 +109,17 @@ impl Gather for TreeSum {
 
     fn add_head(&mut self, query: &TreeQuery, head: &DatasetHead) {
         head.add_tree(query, &mut self.merger);
+    }
+
+    fn uses_names(_: &TreeQuery) -> bool {
+        true
+    }
+
+    fn add_named_head(&mut self, query: &TreeQuery, head: &SharedHead, names: &Reinterner) {
+        let Some(sums) = head.read().sums_of_stacks(&query.select, names.stack_ids().len()) else { return };
+        let symbols = names.symbols();
+        let sums = sum_by_id(names.function_nodes(), &sums, symbols.fn_tree.parent.len());
+        self.merger.add(&symbols.strings, &symbols.fn_tree, sums, &query.stacks);
     }
 
     async fn of_block(query: &TreeQuery, block: &Block) -> Result<Self, Fault> {
