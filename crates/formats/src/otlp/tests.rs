@@ -8,7 +8,8 @@ use crate::testing::folded;
 
 const NOW: i64 = 1_795_000_205_000_000_000;
 const TIME: u64 = 1_795_000_200_000_000_000;
-const STRINGS: [&str; 16] = [
+const BUILD_ID: &str = "process.executable.build_id.gnu";
+const STRINGS: [&str; 17] = [
     "",
     "samples",
     "count",
@@ -25,6 +26,7 @@ const STRINGS: [&str; 16] = [
     "itimer",
     "ns",
     "wall",
+    BUILD_ID,
 ];
 
 fn read_export(body: &[u8]) -> Export {
@@ -56,7 +58,7 @@ fn tables(has_stacks: bool) -> Vec<u8> {
         |function: u64| [number(1, 1), number(2, 64), bytes(3, [number(1, function), number(2, 7)].concat())];
     let mut out = [
         bytes(1, ""),
-        bytes(1, [number(1, 4096), number(2, 8192)].concat()),
+        bytes(1, [number(1, 4096), number(2, 8192), packed(5, &[if has_stacks { 3 } else { 1 }])].concat()),
         bytes(2, ""),
         bytes(2, location(1).concat()),
         bytes(2, location(2).concat()),
@@ -71,9 +73,10 @@ fn tables(has_stacks: bool) -> Vec<u8> {
     if has_stacks {
         out.extend([bytes(6, ""), bytes(6, [number(1, 8), bytes(2, text("t1"))].concat())].concat());
         out.extend(bytes(6, [number(1, 11), bytes(2, text("other"))].concat()));
+        out.extend(bytes(6, [number(1, 16), bytes(2, text("abcd"))].concat()));
         out.extend([bytes(7, ""), bytes(7, packed(1, &[2, 1])), bytes(7, packed(1, &[1]))].concat());
     } else {
-        out.extend(bytes(6, attribute("thread", text("t1"))));
+        out.extend([bytes(6, attribute("thread", text("t1"))), bytes(6, attribute(BUILD_ID, text("abcd")))].concat());
     }
     out
 }
@@ -178,6 +181,7 @@ fn all_revisions_give_the_same_result() {
         assert_eq!(stacks(&export), [CPU], "{revision}: {:?}", export.first_fault);
         let decoded = flamestore_pprof::decode(&export.ingested.profiles[0].pprof, 0).unwrap();
         assert_eq!(decoded.time_nanos, TIME as i64, "{revision}");
+        assert_eq!(decoded.str(decoded.mappings[0].build_id), "abcd", "{revision}");
         assert_eq!(decoded.labels.len(), if matches!(revision, "1.10") { 0 } else { 2 }, "{revision}");
     }
 }
@@ -392,7 +396,7 @@ fn mappings_have_their_build_id_and_whether_functions_are_known() {
     let export = read_export(&request(service("svc"), profile, bytes(2, tables)));
     let decoded = flamestore_pprof::decode(&export.ingested.profiles[0].pprof, 0).unwrap();
     assert_eq!((decoded.str(decoded.mappings[0].build_id), decoded.mappings[0].flags), ("abcd", 0));
-    assert_eq!(decoded.locations[0].address, 5000);
+    assert_eq!((decoded.locations[0].address, decoded.lines.len()), (5000, 0));
 }
 
 proptest! {
