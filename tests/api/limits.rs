@@ -37,13 +37,18 @@ fn goldens() -> Vec<Golden> {
 }
 
 /// Limits that do not change a response, with the reason or the test for them.
-const WITHOUT_ANSWER: [(&str, &str); 7] = [
+const WITHOUT_ANSWER: [(&str, &str); 12] = [
+    ("debug_info_retention_period", "crates/debuginfo: unused files expire"),
+    ("max_debug_info_files", "debuginfo.rs: needs an ELF file"),
+    ("max_debug_info_size_bytes", "debuginfo.rs: needs an ELF file"),
+    ("max_debug_info_storage_bytes", "crates/debuginfo: needs an ELF file"),
     ("version_labels", "regressions.rs: findings name the version"),
     ("compactor_partial_block_deletion_delay", "retention.rs: incomplete uploads are deleted at this age"),
     ("deduplicate_pushes", "cluster/retries.rs: retries count again"),
     ("fail_partial_queries", "cluster/partial.rs: needs an absent ingester"),
     ("max_query_parallelism", "has no effect yet, see the configuration reference"),
     ("max_recording_rule_series", "recording.rs: windows with more series are not written"),
+    ("source_hosts", "lines.rs: lines link to the repository"),
     ("split_queries_by_interval", "cluster/roles.rs: results do not change"),
 ];
 

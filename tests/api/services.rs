@@ -3,10 +3,8 @@
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_pprof::encode::PprofWriter;
 use flamestore_pprof::profile::{Mapping, StrRef};
-use flamestore_proto::debuginfo::v1alpha1::{ShouldInitiateUploadRequest, ShouldInitiateUploadResponse};
 use flamestore_tests::Server;
 use flamestore_tests::client::Client;
-use flamestore_tests::rpc::Rpc;
 use serde_json::{Value, json};
 
 /// Sends a Connect call. Returns the status and the body.
@@ -15,46 +13,6 @@ fn ask(client: &Client, method: &str, body: &Value) -> (u16, Value) {
     let (status, text) =
         client.post(&format!("/{method}"), "application/json", &[], body.as_bytes()).expect("an answer");
     (status, serde_json::from_str(&text).unwrap_or(Value::String(text)))
-}
-
-#[test]
-fn uploads_of_debug_information_are_declined() {
-    let server = Server::start(&["-auth.multitenancy-enabled=true"]);
-    let client = server.client().tenant("a");
-    const SERVICE: &str = "debuginfo.v1alpha1.DebuginfoService";
-    let file = json!({ "file": { "gnuBuildId": "deadbeef", "type": "TYPE_EXECUTABLE_FULL" } });
-    let (status, answer) = ask(&client, &format!("{SERVICE}/ShouldInitiateUpload"), &file);
-    assert_eq!((status, &answer), (200, &json!({ "reason": "DebugInfo upload disabled" })));
-    assert_eq!(ask(&client, &format!("{SERVICE}/ListDebuginfo"), &json!({})), (200, json!({})));
-    for method in ["UploadFinished", "DeleteDebuginfo"] {
-        let method = format!("{SERVICE}/{method}");
-        let (status, answer) = ask(&client, &method, &json!({ "gnuBuildId": "deadbeef" }));
-        assert_eq!((status, &answer["code"]), (404, &json!("not_found")), "{method}");
-        assert_eq!(ask(&client, &method, &json!({ "gnuBuildId": "nope!" })).0, 400, "{method}");
-    }
-    let upload = |client: &Client, id: &str| {
-        let path = format!("/{SERVICE}/Upload/{id}");
-        client.post(&path, "application/octet-stream", &[], &[0x7f; 1 << 20]).expect("an answer").0
-    };
-    assert_eq!(upload(&client, "deadbeef"), 412);
-    assert_eq!(upload(&client, "nope"), 400);
-    assert_eq!(upload(&server.client(), "deadbeef"), 401);
-    let (status, answer) = ask(&server.client(), &format!("{SERVICE}/ShouldInitiateUpload"), &file);
-    assert_eq!((status, &answer["code"]), (401, &json!("unauthenticated")));
-}
-
-#[test]
-fn uploads_of_debug_information_are_declined_in_every_protocol() {
-    let server = Server::start(&[]);
-    for rpc in Rpc::all(&server) {
-        let answer: ShouldInitiateUploadResponse = rpc.call(
-            "debuginfo.v1alpha1.DebuginfoService/ShouldInitiateUpload",
-            ("debuginfo.v1alpha1.ShouldInitiateUploadRequest", "debuginfo.v1alpha1.ShouldInitiateUploadResponse"),
-            ShouldInitiateUploadRequest::default(),
-        );
-        assert!(!answer.should_initiate_upload, "{}", rpc.name());
-        assert_eq!(answer.reason, "DebugInfo upload disabled", "{}", rpc.name());
-    }
 }
 
 #[test]

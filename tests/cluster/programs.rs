@@ -31,13 +31,19 @@ fn processes_with_all_roles_form_a_cluster() {
 }
 
 #[test]
-fn a_distributor_needs_no_bucket_and_no_folder() {
+fn a_distributor_needs_no_bucket_and_no_folder_for_pushes() {
     let members = [Member::start("ingester-0", "ingester", &[], &[])];
     let distributor = Member::start("distributor-0", "distributor", &[], &members).server;
     push(&distributor.client(), "api", 1);
     assert!(!distributor.bucket().exists() && !distributor.local().exists());
-    let upload = distributor.client().call("debuginfo.v1alpha1.DebuginfoService/ShouldInitiateUpload", &json!({}));
-    assert_eq!(upload["reason"], "DebugInfo upload disabled");
+    let (path, offer) =
+        ("/debuginfo.v1alpha1.DebuginfoService/ShouldInitiateUpload", json!({"file": {"gnuBuildId": "ab"}}));
+    let (status, text) =
+        distributor.client().post(path, "application/json", &[], offer.to_string().as_bytes()).unwrap();
+    assert!(
+        status == 503 && text.contains("uses another bucket"),
+        "debug information needs the cluster's bucket: {text}"
+    );
 
     let ingester = members[0].server.client();
     let uploads =

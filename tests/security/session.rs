@@ -77,5 +77,5 @@ fn without_a_file_everybody_has_all_roles() {
     let server = Server::start(&[]);
     let found = who(&server.client());
     assert_eq!([&found["authEnabled"], &found["allTenants"], &found["multitenancy"]], [false, true, false]);
-    assert_eq!(found["roles"].as_array().unwrap().len(), 6);
+    assert_eq!(found["roles"].as_array().unwrap().len(), 7);
 }

@@ -14,7 +14,7 @@ use super::wire::{Headers, header};
 
 pub(super) const SESSION: &str = "/api/v1/session";
 pub(super) const ISSUER: &str = "https://login.example";
-pub(super) const ROLES: [&str; 6] = ["writer", "reader", "editor", "manager", "monitor", "admin"];
+pub(super) const ROLES: [&str; 7] = ["writer", "uploader", "reader", "editor", "manager", "monitor", "admin"];
 
 pub(super) fn now() -> i64 {
     SystemClock::default().now_millis() / 1000

@@ -33,7 +33,7 @@ fn expected(port: &str, method: &str, path: &str) -> &'static str {
         _ if is_below(&["/debuginfo."]) => match name {
             "ListDebuginfo" => "reader",
             "DeleteDebuginfo" => "manager",
-            _ => "writer",
+            _ => "uploader",
         },
         _ if is_below(&["/querier.v1.", "/vcs.v1."]) => "reader",
         ("GET", "/render" | "/render-diff" | "/labels" | "/label-values" | "/api/v1/query") => "reader",
@@ -44,6 +44,7 @@ fn expected(port: &str, method: &str, path: &str) -> &'static str {
             if ["Get", "List", "Diff"].iter().any(|verb| name.starts_with(verb)) { "reader" } else { "editor" }
         }
         ("POST", "/mcp") => "reader",
+        ("GET" | "POST", "/api/v1/lines" | "/api/v1/debuginfo/missing") => "reader",
         ("GET", "/api/v1/regressions/current") => "reader",
         ("DELETE", "/api/v1/adhoc/{id}") | ("POST", "/api/v1/regressions/accept") => "editor",
         ("POST", "/api/v1/delete" | "/api/v1/blocks/{id}/release") => "manager",
@@ -54,7 +55,7 @@ fn expected(port: &str, method: &str, path: &str) -> &'static str {
 }
 
 fn includes(held: &str, needed: &str) -> bool {
-    let included = [("editor", "reader"), ("manager", "reader"), ("manager", "editor")];
+    let included = [("writer", "uploader"), ("editor", "reader"), ("manager", "reader"), ("manager", "editor")];
     held == needed || held == "admin" || needed == "any" || included.contains(&(held, needed))
 }
 

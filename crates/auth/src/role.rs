@@ -8,8 +8,10 @@ use crate::error::{CredentialsError, quoted_word};
 /// A permission that a credential has and a route needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum AccessRole {
-    /// Pushes profiles.
+    /// Pushes profiles, and uploads debug information.
     Writer,
+    /// Uploads debug information.
+    Uploader,
     /// Queries profiles.
     Reader,
     /// Reads, and changes settings, rules and ad hoc profiles.
@@ -23,13 +25,14 @@ pub enum AccessRole {
 }
 
 impl AccessRole {
-    pub const ALL: [AccessRole; 6] =
-        [Self::Writer, Self::Reader, Self::Editor, Self::Manager, Self::Monitor, Self::Admin];
+    pub const ALL: [AccessRole; 7] =
+        [Self::Writer, Self::Uploader, Self::Reader, Self::Editor, Self::Manager, Self::Monitor, Self::Admin];
 
     /// The name in the credentials file.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Writer => "writer",
+            Self::Uploader => "uploader",
             Self::Reader => "reader",
             Self::Editor => "editor",
             Self::Manager => "manager",
@@ -42,7 +45,8 @@ impl AccessRole {
     pub fn includes(self, other: AccessRole) -> bool {
         self == other
             || match self {
-                Self::Writer | Self::Reader | Self::Monitor => false,
+                Self::Uploader | Self::Reader | Self::Monitor => false,
+                Self::Writer => Self::Uploader.includes(other),
                 Self::Editor => Self::Reader.includes(other),
                 Self::Manager => Self::Editor.includes(other),
                 Self::Admin => true,
@@ -79,12 +83,13 @@ mod tests {
     #[test]
     fn roles_include_exactly_the_documented_roles() {
         for (name, included) in [
-            ("writer", "writer"),
+            ("writer", "writer uploader"),
+            ("uploader", "uploader"),
             ("reader", "reader"),
             ("editor", "reader editor"),
             ("manager", "reader editor manager"),
             ("monitor", "monitor"),
-            ("admin", "writer reader editor manager monitor admin"),
+            ("admin", "writer uploader reader editor manager monitor admin"),
         ] {
             let role: AccessRole = name.parse().unwrap();
             let found: Vec<_> = AccessRole::ALL.iter().filter(|r| role.includes(**r)).map(|r| r.as_str()).collect();

@@ -43,6 +43,7 @@ pub struct Config {
     pub ingester: IngesterSection,
     pub querier: QuerierSection,
     pub regressions: RegressionsSection,
+    pub debug_info: DebugInfoSection,
     pub limits: Limits,
     pub runtime_config: RuntimeConfigSection,
     pub self_profiling: SelfProfilingSection,
@@ -60,6 +61,18 @@ pub struct RegressionsSection {
     /// The URLs may have passwords.
     pub alertmanager_urls: Vec<Secret>,
     pub alertmanager_credentials_file: Option<PathBuf>,
+}
+
+/// Uploads and downloads of debug information.
+#[derive(Debug, Clone)]
+pub struct DebugInfoSection {
+    /// Whether uploads are accepted.
+    pub enabled: bool,
+    pub upload_timeout: Duration,
+    pub upload_stale_period: Duration,
+    pub max_concurrent_uploads: usize,
+    /// The URLs may have passwords.
+    pub debuginfod_urls: Vec<Secret>,
 }
 
 /// Listeners and log.
@@ -343,6 +356,8 @@ impl Config {
             "compactor.compaction_interval",
             "compactor.cleanup_interval",
             "querier.timeout",
+            "debug_info.upload_timeout",
+            "debug_info.upload_stale_period",
             "server.http_server_read_timeout",
             "server.http_server_write_timeout",
             "server.http_server_idle_timeout",
@@ -572,6 +587,13 @@ impl Config {
                 evaluation_interval: read.duration("regressions.evaluation_interval"),
                 alertmanager_urls: read.list("regressions.alertmanager_urls").into_iter().map(Secret).collect(),
                 alertmanager_credentials_file: read.file("regressions.alertmanager_credentials_file"),
+            },
+            debug_info: DebugInfoSection {
+                enabled: read.bool("debug_info.enabled"),
+                upload_timeout: read.duration("debug_info.upload_timeout"),
+                upload_stale_period: read.duration("debug_info.upload_stale_period"),
+                max_concurrent_uploads: read.size("debug_info.max_concurrent_uploads").max(1),
+                debuginfod_urls: read.list("symbolizer.debuginfod_url").into_iter().map(Secret).collect(),
             },
             runtime_config: RuntimeConfigSection {
                 files: read.list("runtime_config.file").iter().map(PathBuf::from).collect(),

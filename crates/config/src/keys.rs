@@ -1,6 +1,7 @@
 //! The registry: every key that may be set, one table a part. Flags, YAML, help and the reference page are made from it.
 
 mod cluster;
+mod debug_info;
 mod dropped;
 mod ingest;
 pub(crate) mod not_yet;
@@ -46,6 +47,7 @@ impl Registry {
             query::KEYS,
             recording::KEYS,
             regressions::KEYS,
+            debug_info::KEYS,
             dropped::KEYS,
         ];
         let mut keys: Vec<Key> = tables.concat();

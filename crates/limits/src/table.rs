@@ -13,6 +13,7 @@ use crate::limit_value::{LimitKind, LimitValue};
 use crate::nearest::nearest;
 use crate::recording_rule::ProvisionedRules;
 use crate::relabel::{DefaultRules, RelabelRule, default_rules};
+use crate::source_hosts::SourceHosts;
 use crate::structured::{DistributorSampling, IngestLimit, KeepOrDropRules, Symbolizer};
 use crate::usage_groups::UsageGroups;
 
@@ -154,6 +155,9 @@ limits! {
     /// Labels that name the version of a service, separated by commas. The search for regressions uses the first one
     /// that changes.
     version_labels: Vec<String> = VERSION_LABELS.map(str::to_owned).into(), Some("regressions.version-labels"), ENFORCED;
+    /// Hosts of repositories for links to source lines, each with `github`, `gitlab`, `gitea` or a URL template.
+    /// github.com, gitlab.com, gitea.com and codeberg.org need no entry.
+    source_hosts: SourceHosts = SourceHosts::default(), Some("query-frontend.source-hosts"), ENFORCED;
     /// Maximum series of one push processed concurrently.
     push_max_concurrency: u64 = 256, Some("distributor.push.max-concurrency"),
         Effect::None("the series of a push are decoded one after another and written in one batch");
@@ -314,8 +318,19 @@ limits! {
     max_adhoc_storage_bytes: u64 = 1_073_741_824, Some("ad-hoc-profiles.max-storage-bytes"), ENFORCED;
     /// Maximum stored requests to delete profiles. A finished request is stored for 30 days. 0 = unlimited.
     max_deletion_requests: u64 = 1000, Some("compactor.max-deletion-requests"), ENFORCED;
+    /// Maximum size of a file with debug information, uploaded or from debuginfod, in bytes; 0 = unlimited.
+    max_debug_info_size_bytes: u64 = 1_073_741_824, Some("debug-info.max-upload-size"), ENFORCED;
+    /// Maximum build ids with debug information; 0 = unlimited. At the limit, an upload displaces files that were not
+    /// used within the retention period of blocks.
+    max_debug_info_files: u64 = 10_000, Some("debug-info.max-files"), ENFORCED;
+    /// Maximum total size of the lookup tables made from debug information, in bytes; 0 = unlimited. Unused files are
+    /// displaced as for `max_debug_info_files`.
+    max_debug_info_storage_bytes: u64 = 21_474_836_480, Some("debug-info.max-storage-bytes"), ENFORCED;
+    /// Deletes debug information that no query and no agent has needed for this long; 0 = keep it until a limit is reached.
+    debug_info_retention_period: HumanDuration = HumanDuration::ZERO, Some("debug-info.retention-period"), ENFORCED;
     /// Symbolising of native frames on the server.
-    symbolizer: Symbolizer = Symbolizer::default(), None, Effect::None("native frames are shown by address");
+    symbolizer: Symbolizer = Symbolizer::default(), None,
+        Effect::None("native frames get names whenever the tenant has their debug information");
 }
 
 /// One MiB, which is what the `_mb` limits count in.

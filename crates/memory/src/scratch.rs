@@ -67,12 +67,18 @@ impl Scratch {
         Ok(Arc::new(file.into_inner()?))
     }
 
-    fn create(&self) -> io::Result<ScratchFile> {
+    /// Creates an empty file whose bytes are not counted.
+    pub fn plain_file(&self) -> io::Result<File> {
         fs::create_dir_all(&self.dir)?;
-        Ok(ScratchFile { file: tempfile::tempfile_in(&self.dir)?, len: 0, scratch: self.clone() })
+        tempfile::tempfile_in(&self.dir)
     }
 
-    fn unusable(&self, e: io::Error) -> Fault {
+    fn create(&self) -> io::Result<ScratchFile> {
+        Ok(ScratchFile { file: self.plain_file()?, len: 0, scratch: self.clone() })
+    }
+
+    /// Converts an error of a file in this folder to a fault that names the setting.
+    pub fn unusable(&self, e: io::Error) -> Fault {
         let (dir, setting) = (self.dir.display(), self.setting);
         let message = match e.kind() {
             ErrorKind::StorageFull | ErrorKind::QuotaExceeded => {

@@ -8,6 +8,7 @@ use std::task::{Context, Poll, ready};
 use axum::body::Body;
 use bytes::{Bytes, BytesMut};
 use flamestore_model::{Fault, Kind};
+use futures::stream::BoxStream;
 use http::HeaderMap;
 use http::header::CONTENT_LENGTH;
 use http_body::Frame;
@@ -69,6 +70,13 @@ pub async fn read_body(
     }
     let target = Target { prefix_len: 0, cap, memory_per_byte: MESSAGE };
     Ok(encoding.inflate_in(request_budget, bytes, target, Ok).await?.into())
+}
+
+/// Returns the declared size and the bytes of the body of a [streamed](crate::HttpRoutes::streamed) route. The stream
+/// fails with `Invalid` or `TimedOut` if the body is incomplete.
+pub fn stream_body(headers: &HeaderMap, body: Body) -> (Option<u64>, BoxStream<'static, Result<Bytes, Fault>>) {
+    let chunks = futures::TryStreamExt::map_err(body.into_data_stream(), broken);
+    (declared_size(headers).map(|size| size as u64), Box::pin(chunks))
 }
 
 /// Reads a whole body. Does not copy it if it arrives in one frame.

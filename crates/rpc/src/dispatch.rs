@@ -133,7 +133,8 @@ impl ProcessService {
         };
         let reads = request.method().is_safe() || method.is_some_and(|method| method.reads);
         let (label, error_format) = (label.unwrap_or_else(|| "other".into()), route.and_then(|r| r.error_format));
-        Target { protocol, connect, access, reads, label, error_format }
+        let is_streamed = route.is_some_and(|route| route.is_streamed);
+        Target { protocol, connect, access, reads, label, error_format, is_streamed }
     }
 
     fn panicked(&self, protocol: Protocol) -> Response<Body> {
@@ -212,7 +213,7 @@ impl ProcessService {
         parts.extensions.insert(request_budget.clone());
         let small = declared_size(&parts.headers).map_or(body.is_end_stream(), |size| size <= FREE_BYTES);
         // The reservation exists until the response is complete, which is longer than the body itself.
-        let (body, _reservation) = match inner.body_budget.as_ref().filter(|_| !small) {
+        let (body, _reservation) = match inner.body_budget.as_ref().filter(|_| !small && !target.is_streamed) {
             None => (body, None),
             Some(body_budget) => {
                 let (body, reservation) = body_budget.limit(body);
@@ -224,7 +225,7 @@ impl ProcessService {
             (Protocol::Grpc, _) => grpc::answer(inner, request).await,
             (Protocol::GrpcWeb, _) => grpc::answer_web(inner, request).await,
             (Protocol::Other, Some(method)) => connect::answer(inner, method, request).await,
-            (Protocol::Other, None) => plain::answer(inner, request).await,
+            (Protocol::Other, None) => plain::answer(inner, request, target.is_streamed).await,
         }
     }
 }
@@ -239,6 +240,7 @@ struct Target<'a> {
     reads: bool,
     label: Arc<str>,
     error_format: Option<ErrorFormat>,
+    is_streamed: bool,
 }
 
 impl Target<'_> {

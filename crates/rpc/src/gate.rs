@@ -212,7 +212,7 @@ fn tenants(
 
 /// Returns the role whose tenants count on a route for any role. Every role with tenants includes one of these two.
 fn any_role(principal: &Principal, named: Option<&Tenants>) -> Option<AccessRole> {
-    let held = || [AccessRole::Reader, AccessRole::Writer].into_iter().filter(|role| principal.has(*role));
+    let held = || [AccessRole::Reader, AccessRole::Uploader].into_iter().filter(|role| principal.has(*role));
     let covers = |role: &AccessRole| named.is_some_and(|named| principal.require_tenants(*role, named.all()).is_ok());
     held().find(covers).or_else(|| held().next())
 }

@@ -44,7 +44,7 @@ mod routes;
 mod zstandard;
 
 pub use accept::Capabilities;
-pub use body::{fault_in, read_body};
+pub use body::{fault_in, read_body, stream_body};
 pub use body_budget::BodyBudget;
 pub use caps::BodyCaps;
 pub use decode_budget::{DecodeBudget, DecodeReservation, ReadAttempt, RequestBudget, UploadSize};

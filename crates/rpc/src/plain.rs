@@ -16,9 +16,9 @@ use crate::gzip;
 /// Prefix of pages without a timeout, because the request contains their duration.
 const DEBUG_PAGES: &str = "/debug/";
 
-pub(crate) async fn answer(inner: &Inner, request: Request<Body>) -> Response<Body> {
+pub(crate) async fn answer(inner: &Inner, request: Request<Body>, is_streamed: bool) -> Response<Body> {
     let gzip = Encoding::accepts_gzip(request.headers());
-    let limit = inner.max_timeout.filter(|_| !request.uri().path().starts_with(DEBUG_PAGES));
+    let limit = inner.max_timeout.filter(|_| !is_streamed && !request.uri().path().starts_with(DEBUG_PAGES));
     let mut plain = inner.plain.clone();
     let work = plain.call(request);
     let answer = match limit {

@@ -23,6 +23,7 @@ pub enum Access {
     /// A credential with any role.
     Any,
     Write,
+    Upload,
     Read,
     Edit,
     Manage,
@@ -35,6 +36,7 @@ impl Access {
         match self {
             Access::Public | Access::Any => None,
             Access::Write => Some(AccessRole::Writer),
+            Access::Upload => Some(AccessRole::Uploader),
             Access::Read => Some(AccessRole::Reader),
             Access::Edit => Some(AccessRole::Editor),
             Access::Manage => Some(AccessRole::Manager),
@@ -61,6 +63,7 @@ pub(crate) struct HttpRule {
     pub(crate) access: Access,
     pub(crate) label: Arc<str>,
     pub(crate) error_format: Option<ErrorFormat>,
+    pub(crate) is_streamed: bool,
 }
 
 /// Plain HTTP routes. `S` is the state that their handlers still need.
@@ -97,7 +100,14 @@ impl<S: Clone + Send + Sync + 'static> HttpRoutes<S> {
 
     fn route(mut self, method: Method, path: &str, access: Access, handler: MethodRouter<S>) -> Self {
         let label = route_label(&path.replace(['{', '}'], "")).into();
-        self.rules.push(HttpRule { method, path: path.to_owned(), access, label, error_format: None });
+        self.rules.push(HttpRule {
+            method,
+            path: path.to_owned(),
+            access,
+            label,
+            error_format: None,
+            is_streamed: false,
+        });
         HttpRoutes { router: self.router.route(path, handler), rules: self.rules }
     }
 
@@ -105,6 +115,15 @@ impl<S: Clone + Send + Sync + 'static> HttpRoutes<S> {
     pub fn label(mut self, label: &str) -> Self {
         if let Some(rule) = self.rules.last_mut() {
             rule.label = label.into();
+        }
+        self
+    }
+
+    /// Exempts the route that was added last from the memory budget of bodies and from the timeout of requests. Its
+    /// handler must not keep the body in memory, and must limit size and time itself.
+    pub fn streamed(mut self) -> Self {
+        if let Some(rule) = self.rules.last_mut() {
+            rule.is_streamed = true;
         }
         self
     }

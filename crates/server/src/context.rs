@@ -8,6 +8,7 @@ use flamestore_auth::Authenticator;
 use flamestore_block::BlockCache;
 use flamestore_clock::{Clock, Rng};
 use flamestore_config::Config;
+use flamestore_debuginfo::{DebugFileServer, Debuginfo, DebuginfoConfig, DebuginfoParts};
 use flamestore_index::LocalStore;
 use flamestore_limits::Overrides;
 use flamestore_model::Fault;
@@ -20,11 +21,15 @@ use flamestore_telemetry::{Metrics, Traces};
 use flamestore_wal::LogDisk;
 use tokio::sync::OnceCell;
 
+use crate::debuginfod::Debuginfod;
 use crate::membership::Membership;
 use crate::memory::{self, Memory};
 use crate::metrics::Recorder;
 use crate::role::RoleSpec;
 use crate::{credentials, version};
+
+/// Conversions of debug information use at most half of the cores, and at most this many.
+const MAX_CONVERSIONS: usize = 4;
 
 type OpenBucket = Box<dyn Fn(&Config) -> Result<Bucket, Fault> + Send + Sync>;
 
@@ -67,6 +72,8 @@ pub struct Context {
     pub(crate) decode_budget: Arc<DecodeBudget>,
     pub(crate) opened_bucket: OnceLock<Bucket>,
     pub(crate) opened_reads: OnceCell<Arc<ReadContext>>,
+    opened_debuginfo: OnceLock<Arc<Debuginfo>>,
+    debuginfod: Vec<Arc<dyn DebugFileServer>>,
     open_bucket: OpenBucket,
 }
 
@@ -102,6 +109,8 @@ impl Context {
             local_store: HandlerSlot::default(),
             opened_bucket: OnceLock::new(),
             opened_reads: OnceCell::new(),
+            opened_debuginfo: OnceLock::new(),
+            debuginfod: Debuginfod::all(&config.debug_info)?,
             config,
             clock,
             rng,
@@ -129,6 +138,35 @@ impl Context {
         Ok(self.opened_bucket.get_or_init(|| bucket).clone())
     }
 
+    /// The lookup tables of native code. Opens the bucket at the first call.
+    pub fn debuginfo(&self) -> Result<Arc<Debuginfo>, Fault> {
+        let bucket = self.bucket()?;
+        Ok(self.opened_debuginfo.get_or_init(|| self.open_debuginfo(bucket)).clone())
+    }
+
+    fn open_debuginfo(&self, bucket: Bucket) -> Arc<Debuginfo> {
+        let Config { debug_info, pyroscopedb, querier, .. } = &self.config;
+        let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
+        let config = DebuginfoConfig {
+            scratch_dir: ReadConfig::in_dir(&pyroscopedb.data_path).scratch_dir,
+            receive_timeout: debug_info.upload_timeout,
+            convert_timeout: debug_info.upload_stale_period,
+            max_concurrent_uploads: debug_info.max_concurrent_uploads,
+            max_concurrent_conversions: (cores / 2).clamp(1, MAX_CONVERSIONS),
+            cache_bytes: querier.block_cache_bytes / 2,
+        };
+        let parts = DebuginfoParts {
+            bucket,
+            overrides: self.overrides.clone(),
+            clock: self.clock.clone(),
+            rng: self.rng.clone(),
+            memory: self.memory.budget.clone(),
+            servers: self.debuginfod.clone(),
+            observer: self.recorder.clone(),
+        };
+        Debuginfo::new(config, parts)
+    }
+
     /// Creates the caches for reading heads and blocks at the first call.
     pub async fn reads(&self) -> Result<Arc<ReadContext>, Fault> {
         self.opened_reads.get_or_try_init(|| self.open_reads()).await.cloned()
@@ -151,6 +189,7 @@ impl Context {
             result_cache_bytes: querier.result_cache_bytes,
             ..ReadConfig::in_dir(&self.config.pyroscopedb.data_path)
         };
-        Ok(ReadContext::new(&config, bucket, cache, memory, self.clock.clone(), self.recorder.clone()))
+        let (clock, observer) = (self.clock.clone(), self.recorder.clone());
+        Ok(ReadContext::with_symbolizers(&config, bucket, cache, memory, clock, observer, self.debuginfo()?))
     }
 }

@@ -5,6 +5,7 @@ mod absent_writers;
 mod context;
 mod credentials;
 pub mod debuginfo;
+mod debuginfod;
 mod forget;
 #[cfg(feature = "failpoints")]
 mod halt;
@@ -12,6 +13,7 @@ mod membership;
 mod memory;
 mod metrics;
 mod node;
+pub mod outbound;
 mod pages;
 mod ports;
 mod process;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_clock::Clock;
+use flamestore_debuginfo::{DebuginfoObserver, DownloadResult, Quality, Uploaded};
 use flamestore_model::{Fault, Reads, TenantId};
 use flamestore_objstore::{BucketCall, BucketOperation};
 use flamestore_query::{QueueObserver, ReadObserver};
@@ -135,9 +136,38 @@ impl flamestore_objstore::BucketObserver for Recorder {
     }
 
     fn damaged(&self, key: &str, fault: &Fault) {
-        let tenant = key.split('/').next().unwrap_or_default();
+        let tenant = key.split('/').find(|part| *part != flamestore_debuginfo::FOLDER).unwrap_or_default();
         self.metrics.compactor.corrupt_objects_total.with([tenant]).inc();
         tracing::error!(tenant, object = key, %fault, "an object is damaged");
+    }
+}
+
+impl DebuginfoObserver for Recorder {
+    fn uploaded(&self, tenant: &TenantId, result: Result<Uploaded, &Fault>) {
+        let result = match result {
+            Ok(Uploaded::Stored) => "stored",
+            Ok(Uploaded::NotBetter) => "not_better",
+            Ok(Uploaded::NotOffered) => return,
+            Err(fault) => fault.id.as_str(),
+        };
+        self.metrics.debuginfo.uploads_total.with([tenant.as_str(), result]).inc();
+    }
+
+    fn converted(&self, quality: Quality, took: Duration) {
+        self.metrics.debuginfo.conversion_seconds.with([quality.as_str()]).observe(took.as_secs_f64());
+    }
+
+    fn asked_server(&self, result: DownloadResult) {
+        let result = match result {
+            DownloadResult::Found => "found",
+            DownloadResult::Missing => "missing",
+            DownloadResult::Failure => "failure",
+        };
+        self.metrics.debuginfo.debuginfod_requests_total.with([result]).inc();
+    }
+
+    fn read_failed(&self, tenant: &TenantId) {
+        self.metrics.debuginfo.read_failures_total.with([tenant.as_str()]).inc();
     }
 }
 

@@ -35,6 +35,22 @@ pub(crate) async fn check_at_start(context: &Context) -> Result<(), Fault> {
     check(context).await
 }
 
+/// Checks the bucket of a process that did not open it at the start. Returns false if no member has told its bucket yet.
+pub(crate) async fn check_late(context: &Context) -> Result<bool, Fault> {
+    if context.is_standalone || !context.me().bucket.is_empty() {
+        return Ok(true);
+    }
+    let Some(other) = context.cluster.bucket() else { return Ok(false) };
+    let own = bucket_id(&context.bucket()?, &*context.rng).await?;
+    if own != other {
+        return Err(Fault::unavailable(format!(
+            "storage.*: this process uses another bucket or prefix (id {own}) than the members of its cluster (id {other}): \
+             give it the storage settings of the ingesters"
+        )));
+    }
+    Ok(true)
+}
+
 /// Returns when the cluster uses the bucket of this process. Fails if that takes too long.
 pub(crate) async fn check(context: &Context) -> Result<(), Fault> {
     let (own, started) = (context.me().bucket, context.clock.monotonic_nanos());

@@ -118,7 +118,7 @@ impl Sessions {
 
 /// Returns the role whose tenants the UI offers.
 fn shown_role(principal: &Principal) -> AccessRole {
-    if principal.has(AccessRole::Reader) { AccessRole::Reader } else { AccessRole::Writer }
+    if principal.has(AccessRole::Reader) { AccessRole::Reader } else { AccessRole::Uploader }
 }
 
 /// Whether the browser uses HTTPS, to this server or to a proxy.

@@ -49,10 +49,24 @@ pub struct Document<'a> {
     pub bucket: &'a Bucket,
     pub locks: &'a EditLocks,
     pub tenant: &'a TenantId,
+    /// Returns the folder of the versions, such as [`settings_folder`].
+    pub folder: fn(&TenantId) -> String,
     /// Name of the objects, without number and extension.
     pub name: &'static str,
     /// Description for error messages.
     pub what: &'static str,
+}
+
+/// The folder of the settings, rules and findings of a tenant.
+pub fn settings_folder(tenant: &TenantId) -> String {
+    format!("{tenant}/settings")
+}
+
+/// The content of a document with the number of its version, which is 0 if there is none.
+#[derive(Debug)]
+pub struct Numbered<T> {
+    pub value: T,
+    pub number: u64,
 }
 
 /// The bound of the versions of a document. They stay in the bucket for an hour, and each has the whole content.
@@ -73,7 +87,7 @@ struct Version {
 
 impl Document<'_> {
     fn folder(&self) -> String {
-        format!("{}/settings", self.tenant)
+        (self.folder)(self.tenant)
     }
 
     fn key(&self, number: u64) -> String {
@@ -103,6 +117,18 @@ impl Document<'_> {
     /// Reads the newest version. Returns an empty document if there is none.
     pub async fn read<T: DeserializeOwned + Default>(&self) -> Result<T, Fault> {
         Ok(self.latest().await?.0)
+    }
+
+    /// Like [`Document::read`], for readers that keep the content.
+    pub async fn read_numbered<T: DeserializeOwned + Default>(&self) -> Result<Numbered<T>, Fault> {
+        let (value, versions) = self.latest().await?;
+        Ok(Numbered { value, number: versions.last().map_or(0, |newest| newest.number) })
+    }
+
+    /// Checks for a change with one request. `number` must have been the newest version less than an hour ago, because
+    /// its successor may have been deleted otherwise.
+    pub async fn has_changed_since(&self, number: u64) -> Result<bool, Fault> {
+        Ok(self.bucket.head(&self.key(number + 1)).await?.is_some())
     }
 
     async fn latest<T: DeserializeOwned + Default>(&self) -> Result<(T, Vec<Version>), Fault> {
@@ -144,8 +170,20 @@ impl Document<'_> {
     pub async fn edit_within<T, R>(
         &self,
         limit: WriteLimit,
-        mut change: impl FnMut(&mut T) -> Result<R, Fault>,
+        change: impl FnMut(&mut T) -> Result<R, Fault>,
     ) -> Result<R, Fault>
+    where
+        T: Serialize + DeserializeOwned + Default + Clone + PartialEq,
+    {
+        Ok(self.edit_numbered(limit, change).await?.0)
+    }
+
+    /// Like [`Document::edit_within`], and also returns the new content.
+    pub async fn edit_numbered<T, R>(
+        &self,
+        limit: WriteLimit,
+        mut change: impl FnMut(&mut T) -> Result<R, Fault>,
+    ) -> Result<(R, Numbered<T>), Fault>
     where
         T: Serialize + DeserializeOwned + Default + Clone + PartialEq,
     {
@@ -154,12 +192,13 @@ impl Document<'_> {
             let (before, versions) = self.latest::<T>().await?;
             let mut value = before.clone();
             let answer = change(&mut value)?;
+            let number = versions.last().map_or(0, |newest| newest.number);
             if value == before {
-                return Ok(answer);
+                return Ok((answer, Numbered { value, number }));
             }
             self.check(limit, &versions)?;
-            let next = versions.last().map_or(0, |newest| newest.number) + 1;
-            let json = serde_json::to_vec(&Stored { version: VERSION, value });
+            let next = number + 1;
+            let json = serde_json::to_vec(&Stored { version: VERSION, value: &value });
             let json =
                 json.map_err(|e| Fault::internal(format!("cannot encode {} as JSON", self.what)).caused_by(e))?;
             let (key, json) = (self.key(next), Bytes::from(sealed::seal(json)));
@@ -170,7 +209,7 @@ impl Document<'_> {
             };
             if created {
                 self.trim(&versions).await;
-                return Ok(answer);
+                return Ok((answer, Numbered { value, number: next }));
             }
         }
         Err(self.busy())
@@ -195,11 +234,22 @@ impl Document<'_> {
         Ok(())
     }
 
+    /// Deletes old versions without a change, for documents that may stay unchanged after many changes.
+    pub async fn delete_old_versions(&self, now_ms: i64) -> Result<(), Fault> {
+        self.trim_at(&self.versions().await?, now_ms).await;
+        Ok(())
+    }
+
     /// Deletes old versions. The next change deletes those that could not be deleted.
     async fn trim(&self, versions: &[Version]) {
-        let Some(newest) = versions.last() else { return };
+        if let Some(newest) = versions.last() {
+            self.trim_at(versions, newest.modified_ms).await;
+        }
+    }
+
+    async fn trim_at(&self, versions: &[Version], now_ms: i64) {
         let old = versions.len().saturating_sub(KEEP_VERSIONS - 1);
-        for version in versions.iter().take(old).filter(|v| v.modified_ms < newest.modified_ms - KEEP_MS) {
+        for version in versions.iter().take(old).filter(|v| v.modified_ms < now_ms - KEEP_MS) {
             if let Err(fault) = self.bucket.delete(&self.key(version.number)).await {
                 tracing::warn!(%fault, "cannot delete an old version of {}; the next change will retry", self.what);
                 return;
@@ -243,7 +293,7 @@ mod tests {
     }
 
     fn document<'a>(bucket: &'a Bucket, locks: &'a EditLocks, tenant: &'a TenantId) -> Document<'a> {
-        Document { bucket, locks, tenant, name: "notes", what: "the notes" }
+        Document { bucket, locks, tenant, folder: settings_folder, name: "notes", what: "the notes" }
     }
 
     async fn set(document: &Document<'_>, key: &str, value: &str) -> Result<(), Fault> {

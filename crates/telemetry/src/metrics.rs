@@ -4,6 +4,7 @@ pub mod auth;
 mod bounded;
 mod build;
 pub mod compactor;
+pub mod debuginfo;
 pub mod distributor;
 pub mod expose;
 pub mod family;
@@ -60,6 +61,7 @@ pub struct Metrics {
     pub query: query::QueryMetrics,
     pub regressions: regressions::RegressionMetrics,
     pub recording: recording::RecordingMetrics,
+    pub debuginfo: debuginfo::DebuginfoMetrics,
     pub compactor: compactor::CompactorMetrics,
     pub objstore: objstore::ObjstoreMetrics,
     pub ring: ring::RingMetrics,
@@ -79,6 +81,7 @@ impl Metrics {
         let query = query::QueryMetrics::register(&mut r);
         let regressions = regressions::RegressionMetrics::register(&mut r);
         let recording = recording::RecordingMetrics::register(&mut r);
+        let debuginfo = debuginfo::DebuginfoMetrics::register(&mut r);
         let compactor = compactor::CompactorMetrics::register(&mut r);
         let objstore = objstore::ObjstoreMetrics::register(&mut r);
         let ring = ring::RingMetrics::register(&mut r);
@@ -99,6 +102,7 @@ impl Metrics {
             query,
             regressions,
             recording,
+            debuginfo,
             compactor,
             objstore,
             ring,

@@ -16,6 +16,7 @@ pub mod run;
 pub mod sweep;
 
 mod damaged;
+mod debug_info;
 mod idle;
 mod metrics;
 mod role;

@@ -11,7 +11,7 @@ use flamestore_server::{Component, Context, Endpoints, RoleSpec};
 use tokio_util::sync::CancellationToken;
 
 use crate::metrics::Recorder;
-use crate::{Compactor, CompactorConfig, CompactorParts, FileSystem};
+use crate::{Compactor, CompactorConfig, CompactorParts, FileSystem, debug_info};
 
 pub const ROLE: RoleSpec = RoleSpec {
     role: Role::Compactor,
@@ -30,24 +30,30 @@ fn build(context: &Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
     };
     let compactor = Arc::new(Compactor::new(CompactorConfig::of(&context.config), Admin::of(context)?, parts));
     context.peers.local.compactor.set(compactor.clone());
-    Ok(compactor)
+    Ok(Arc::new(CompactorRole { context: context.clone(), compactor }))
+}
+
+struct CompactorRole {
+    context: Arc<Context>,
+    compactor: Arc<Compactor>,
 }
 
 #[async_trait]
-impl Component for Compactor {
+impl Component for CompactorRole {
     fn routes(&self, public: &mut Endpoints, _: &mut Endpoints) -> Result<(), Fault> {
-        public.add_http(self.admin.clone().routes());
+        public.add_http(self.compactor.admin.clone().routes());
         Ok(())
     }
 
     async fn prepare(&self) {
-        if let Err(fault) = self.make_room().await {
+        if let Err(fault) = self.compactor.make_room().await {
             tracing::warn!(%fault, "the disk of the bucket is full, and not enough space could be freed");
         }
     }
 
     async fn run(&self, stop: CancellationToken) -> Result<(), Fault> {
-        Compactor::run(self, stop.cancelled()).await;
+        let sweeps = stop.run_until_cancelled(debug_info::sweep_periodically(&self.context, &self.compactor.admin));
+        tokio::join!(self.compactor.run(stop.cancelled()), sweeps);
         Ok(())
     }
 }

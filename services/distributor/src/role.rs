@@ -50,7 +50,7 @@ impl Component for DistributorRole {
         let (distributor, max_bytes) = (&self.distributor, BodyCaps::default().push);
         public.grpc.add(PusherRpc::new(distributor.clone(), max_bytes), Access::Write);
         public.add_http(http::routes(distributor.clone()));
-        debuginfo::add_to(public);
+        debuginfo::add_to(public, &self.context);
         for endpoints in [public, otlp_ports] {
             endpoints.grpc.add(OtlpProfilesRpc::new(distributor.clone(), max_bytes), Access::Write);
             endpoints.add_http(otlp_http::routes(distributor.clone())?);

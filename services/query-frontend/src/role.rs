@@ -85,7 +85,7 @@ impl Component for FrontendRole {
         public.add_http(adhoc::routes(bucket.clone()));
         // Other roles serve these endpoints too, and a path can have only one handler.
         if !config.target.runs(Role::Distributor) {
-            debuginfo::add_to(public);
+            debuginfo::add_to(public, context);
         }
         if !config.target.runs(Role::Compactor) {
             public.add_http(Admin::of(context)?.routes());

@@ -22,7 +22,7 @@ use flamestore_proto::settings::v1 as wire;
 use flamestore_proto::settings::v1::recording_rules_service_server::RecordingRulesService;
 use flamestore_proto::types::v1::LabelPair;
 use flamestore_rpc::to_status;
-use flamestore_storage::document::{Document, EditLocks};
+use flamestore_storage::document::{Document, EditLocks, settings_folder};
 use tonic::{Request, Response, Status};
 
 use crate::settings::{tenant_of, write_limit};
@@ -59,7 +59,7 @@ fn read_only(id: &str) -> Fault {
 }
 
 fn rules_document<'a>(bucket: &'a Bucket, locks: &'a EditLocks, tenant: &'a TenantId) -> Document<'a> {
-    Document { bucket, locks, tenant, name: "recording-rules", what: "the recording rules" }
+    Document { bucket, locks, tenant, folder: settings_folder, name: "recording-rules", what: "the recording rules" }
 }
 
 /// Returns all rules, and whether each one comes from the configuration. Those come first.

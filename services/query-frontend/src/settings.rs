@@ -12,7 +12,7 @@ use flamestore_objstore::Bucket;
 use flamestore_proto::settings::v1 as wire;
 use flamestore_proto::settings::v1::settings_service_server::SettingsService;
 use flamestore_rpc::{Tenants, to_status};
-use flamestore_storage::document::{Document, EditLocks, WriteLimit};
+use flamestore_storage::document::{Document, EditLocks, WriteLimit, settings_folder};
 use serde::{Deserialize, Serialize};
 use tonic::{Request, Response, Status};
 
@@ -43,7 +43,14 @@ impl SettingsRpc {
 
 impl Store {
     fn document<'a>(&'a self, tenant: &'a TenantId) -> Document<'a> {
-        Document { bucket: &self.bucket, locks: &self.locks, tenant, name: "settings", what: "the settings" }
+        Document {
+            bucket: &self.bucket,
+            locks: &self.locks,
+            tenant,
+            folder: settings_folder,
+            name: "settings",
+            what: "the settings",
+        }
     }
 
     async fn read(&self, tenant: &TenantId) -> Result<ByName, Fault> {

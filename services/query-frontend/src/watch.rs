@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
-use flamestore_storage::document::{Document, EditLocks};
+use flamestore_storage::document::{Document, EditLocks, settings_folder};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
@@ -43,7 +43,7 @@ pub(crate) struct Watch {
 }
 
 fn document<'a>(bucket: &'a Bucket, locks: &'a EditLocks, tenant: &'a TenantId) -> Document<'a> {
-    Document { bucket, locks, tenant, name: "regressions", what: "the findings" }
+    Document { bucket, locks, tenant, folder: settings_folder, name: "regressions", what: "the findings" }
 }
 
 impl Watch {

@@ -26,7 +26,7 @@ fn errors_name_their_place_and_show_no_secret() {
         (valid("tenants: [a]"), "the key `roles` is missing"),
         (valid("roles: [monitor], roles: [admin]"), "the key `roles` is repeated"),
         (valid("roles: []"), "line 2: credential a: `roles` is empty"),
-        (valid("roles: [viewer]"), "unknown role `viewer`: the roles are writer, reader,"),
+        (valid("roles: [viewer]"), "unknown role `viewer`: the roles are writer, uploader, reader,"),
         (valid("roles: [admin]"), "needs `tenants` or `all_tenants: true`"),
         (valid("roles: [reader], tenants: [], all_tenants: false"), "needs `tenants` or `all_tenants: true`"),
         (valid("roles: [reader], tenants: [a], all_tenants: true"), "exclude each other"),

@@ -176,7 +176,10 @@ async fn grants_add_up_for_each_tenant_apart() {
     let claims =
         json!({"kubernetes.io": {"namespace": "shop"}, "scope": "openid edit", "operator": true, "sub": "a\nb"});
     let principal = bearer(&signer.token(&claims)).to(&trusting(&[&signer.jwk])).await.unwrap();
-    assert_eq!(principal.roles(), [AccessRole::Writer, AccessRole::Reader, AccessRole::Editor, AccessRole::Monitor]);
+    assert_eq!(
+        principal.roles(),
+        [AccessRole::Writer, AccessRole::Uploader, AccessRole::Reader, AccessRole::Editor, AccessRole::Monitor]
+    );
     assert_eq!(principal.tenants(AccessRole::Reader), TenantScope::Only(tenants(&["a", "c"])));
     assert_eq!(principal.only_tenant(AccessRole::Writer), tenants(&["b"]).pop());
     assert!(principal.require_tenants(AccessRole::Writer, &tenants(&["a"])).is_err());

@@ -240,7 +240,12 @@ pub(super) const KEYS: &[Key] = &[
     Key::no_effect("compactor.compaction_jobs_order", "compactor.compaction-jobs-order", Text, COMPACT),
     Key::no_effect("compactor.compaction_split_by", "compactor.compaction-split-by", Text, COMPACT),
     Key::no_effect("storage.s3.signature_version", "storage.s3.signature-version", Text, HTTP),
-    Key::no_effect("", "valdation.symbolizer.max-symbol-size-bytes", Int, "native frames are shown by address"),
+    Key::no_effect(
+        "",
+        "valdation.symbolizer.max-symbol-size-bytes",
+        Int,
+        "set limits.max_debug_info_size_bytes instead",
+    ),
     Key::no_effect("", "adaptive-placement.export-shard-limit-metrics", Bool, ONE_LAYOUT),
 ];
 
@@ -292,8 +297,12 @@ pub(super) const SUBTREES: &[Subtree] = &[
     Subtree::new("query_backend", "query-backend.", ONE_LAYOUT),
     Subtree::new("compaction_worker", "compaction-worker.", "its other keys are for a storage layout that is not used"),
     Subtree::new("adaptive_placement", "adaptive-placement.", ONE_LAYOUT),
-    Subtree::new("symbolizer", "symbolizer.", "native frames are shown by address"),
-    Subtree::new("debug_info", "debug-info.", "native frames are shown by address"),
+    Subtree::new(
+        "symbolizer",
+        "symbolizer.",
+        "native frames get names whenever the tenant has their debug information",
+    ),
+    Subtree::new("debug_info", "debug-info.", "sizes and retention are the limits with debug_info in their names"),
     Subtree::new("embedded_grafana", "embedded-grafana.", "Grafana is not embedded: run it separately"),
     Subtree::new("distributor.receivers", "", "OTLP is the only receiver, and only its endpoints are configurable"),
     Subtree::new("storage.trace", "", "set storage.backend and storage.filesystem.dir instead"),

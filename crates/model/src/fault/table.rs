@@ -148,6 +148,15 @@ table! {
         "The tenant has the maximum number of ad hoc profiles.", "delete one first";
     AdHocStorageFull = "adhoc-storage-full", Limited, None, ["limits.max_adhoc_storage_bytes"],
         "An upload would exceed the total size of the ad hoc profiles of the tenant.", "delete some first";
+    DebugFileTooLarge = "debug-file-too-large", TooLarge, None, ["limits.max_debug_info_size_bytes"],
+        "A file with debug information exceeds the size limit.", "compress it with objcopy --compress-debug-sections";
+    DebugFileUnusable = "debug-file-unusable", Invalid, None, [],
+        "A file with debug information is truncated, is not an ELF file, has no names, or has another build id.",
+        "upload the complete, unstripped executable or its debug file";
+    TooManyDebugFiles = "too-many-debug-files", Limited, None, ["limits.max_debug_info_files"],
+        "The tenant has the maximum number of files with debug information, and all are in use.", "delete some first";
+    DebugStorageFull = "debug-storage-full", Limited, None, ["limits.max_debug_info_storage_bytes"],
+        "An upload would exceed the total size of the debug information of the tenant.", "delete some files first";
     TooManyDeletions = "too-many-deletions", Limited, None, ["limits.max_deletion_requests"],
         "The tenant has the maximum number of stored requests to delete profiles.", "wait until old requests expire";
 

@@ -11,7 +11,7 @@ use flamestore_limits::recording_rule::RecordingRule;
 use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_objstore::Bucket;
 use flamestore_server::Context;
-use flamestore_storage::document::{Document, EditLocks};
+use flamestore_storage::document::{Document, EditLocks, settings_folder};
 use parking_lot::Mutex;
 
 use super::query::{RuleQuery, evaluate};
@@ -57,7 +57,14 @@ impl Failure {
 }
 
 pub(super) fn progress_document<'a>(bucket: &'a Bucket, locks: &'a EditLocks, tenant: &'a TenantId) -> Document<'a> {
-    Document { bucket, locks, tenant, name: "recording-progress", what: "the progress of the recording rules" }
+    Document {
+        bucket,
+        locks,
+        tenant,
+        folder: settings_folder,
+        name: "recording-progress",
+        what: "the progress of the recording rules",
+    }
 }
 
 /// Runs the recorder. Without one, logs once that rules have no effect. Never returns.

@@ -7,11 +7,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use flamestore_model::{Fault, TenantId};
 use flamestore_server::Context;
+use flamestore_server::outbound::{Destination, reason};
 use http::StatusCode;
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE, RETRY_AFTER};
 use prost::Message;
-
-use crate::outbound::{Destination, reason};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// A request ends at this number of samples, which is the default of Prometheus, or at this size before compression.

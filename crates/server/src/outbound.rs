@@ -15,7 +15,7 @@ use reqwest::{Client, RequestBuilder, Url};
 const MAX_CREDENTIALS_BYTES: u64 = 64 << 10;
 
 /// A URL with its credentials. `Display` omits them.
-pub(crate) struct Destination {
+pub struct Destination {
     client: Client,
     url: Url,
     credentials_file: Option<PathBuf>,
@@ -24,7 +24,7 @@ pub(crate) struct Destination {
 impl Destination {
     /// Errors: `Invalid` for a URL or a file that cannot be used. The message does not repeat the URL, which may have a
     /// password.
-    pub(crate) fn new(url: &str, credentials_file: Option<&Path>, timeout: Duration) -> Result<Self, Fault> {
+    pub fn new(url: &str, credentials_file: Option<&Path>, timeout: Duration) -> Result<Self, Fault> {
         let is_usable = |url: &Url| {
             // An unescaped `/`, `?` or `#` in a password moves its end out of the authority.
             let rest = [url.path(), url.query().unwrap_or_default(), url.fragment().unwrap_or_default()];
@@ -52,15 +52,22 @@ impl Destination {
     }
 
     /// Appends a path, unless the URL already ends with it.
-    pub(crate) fn ending_with(mut self, path: &str) -> Self {
+    pub fn ending_with(mut self, path: &str) -> Self {
         let base = self.url.path().trim_end_matches('/');
         let whole = format!("{}{path}", base.strip_suffix(path).unwrap_or(base));
         self.url.set_path(&whole);
         self
     }
 
+    /// Starts a request for a path below the URL, with the credentials of the URL.
+    pub(crate) fn get(&self, path: &str) -> RequestBuilder {
+        let mut url = self.url.clone();
+        url.set_path(&format!("{}{path}", self.url.path().trim_end_matches('/')));
+        self.client.get(url)
+    }
+
     /// Starts a request. Reads the file each time, so that its content can be rotated.
-    pub(crate) async fn post(&self) -> Result<RequestBuilder, Fault> {
+    pub async fn post(&self) -> Result<RequestBuilder, Fault> {
         // The client moves a user and a password from the URL to the header.
         let request = self.client.post(self.url.clone());
         let Some(path) = self.credentials_file.clone() else { return Ok(request) };
@@ -79,7 +86,7 @@ impl fmt::Display for Destination {
 }
 
 /// Returns the innermost cause of an error. It has no URL.
-pub(crate) fn reason(error: reqwest::Error) -> String {
+pub fn reason(error: reqwest::Error) -> String {
     let error = error.without_url();
     let causes = std::iter::successors(Some(&error as &dyn Error), |&error| error.source());
     causes.last().map(ToString::to_string).unwrap_or_default()

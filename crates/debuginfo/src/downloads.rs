@@ -1,0 +1,179 @@
+//! Fetches missing files from debuginfod servers in the background.
+
+use std::collections::HashSet;
+use std::fmt::Display;
+use std::sync::Arc;
+use std::time::Duration;
+
+use flamestore_clock::Clock;
+use flamestore_model::{BuildId, Fault, Kind, TenantId};
+use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use quick_cache::sync::Cache;
+use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
+
+use crate::DebuginfoParts;
+use crate::catalog::Stored;
+use crate::convert::IncomingFile;
+use crate::observe::DownloadResult;
+use crate::offer::Offer;
+use crate::upload::Uploads;
+
+/// Further build ids are not queued. A later query asks for them again.
+const MAX_QUEUED: usize = 256;
+const MAX_CONCURRENT: usize = 2;
+/// Number of build ids whose last attempt is remembered.
+const MAX_REMEMBERED: usize = 32_768;
+/// Time for which a miss is remembered. The debuginfod client of elfutils has the same default.
+const MISS_PAUSE: Duration = Duration::from_secs(600);
+/// The pause after a failure doubles from the first value to the maximum for a server or a build id.
+const FIRST_FAILURE_PAUSE: Duration = Duration::from_secs(10);
+const MAX_SERVER_PAUSE: Duration = Duration::from_secs(600);
+const MAX_BUILD_PAUSE: Duration = Duration::from_secs(3600);
+
+/// A debuginfod server. `Display` gives its address, without credentials.
+pub trait DebugFileServer: Display + Send + Sync {
+    /// Returns `None` if the server does not have the build id.
+    fn fetch<'a>(&'a self, build_id: &'a BuildId) -> BoxFuture<'a, Result<Option<Download>, Fault>>;
+}
+
+pub struct Download {
+    /// Empty if the server does not tell it.
+    pub name: String,
+    pub file: IncomingFile,
+}
+
+/// The time in which an attempt is not repeated.
+#[derive(Debug, Clone, Copy, Default)]
+struct Pause {
+    since_nanos: u64,
+    length: Duration,
+    failures: u32,
+}
+
+impl Pause {
+    fn is_over(&self, clock: &dyn Clock) -> bool {
+        clock.since(self.since_nanos) >= self.length
+    }
+
+    fn after_failure(self, max: Duration, clock: &dyn Clock) -> Self {
+        let length = FIRST_FAILURE_PAUSE.saturating_mul(2_u32.saturating_pow(self.failures)).min(max);
+        Pause { since_nanos: clock.monotonic_nanos(), length, failures: self.failures.saturating_add(1) }
+    }
+}
+
+type Wanted = (TenantId, BuildId);
+
+pub(crate) struct Downloads {
+    parts: Arc<DebuginfoParts>,
+    uploads: Arc<Uploads>,
+    /// One for each server.
+    server_pauses: Vec<Mutex<Pause>>,
+    build_pauses: Cache<Wanted, Pause>,
+    /// Waiting or running.
+    queued: Mutex<HashSet<Wanted>>,
+    running: Semaphore,
+    offer: Offer,
+}
+
+impl Downloads {
+    pub(crate) fn new(parts: Arc<DebuginfoParts>, uploads: Arc<Uploads>) -> Self {
+        Downloads {
+            server_pauses: parts.servers.iter().map(|_| Mutex::default()).collect(),
+            build_pauses: Cache::new(MAX_REMEMBERED),
+            queued: Mutex::default(),
+            running: Semaphore::new(MAX_CONCURRENT),
+            offer: Offer::of_debuginfod(String::new()),
+            parts,
+            uploads,
+        }
+    }
+
+    /// Queues a download, unless it cannot improve on the stored file or was tried recently.
+    pub(crate) fn request(
+        self: &Arc<Self>,
+        runtime: &Handle,
+        tenant: &TenantId,
+        build_id: &BuildId,
+        stored: Option<&Stored>,
+    ) {
+        let clock = &*self.parts.clock;
+        if stored.is_some_and(|stored| !self.offer.may_improve(stored, clock.now_millis())) {
+            return;
+        }
+        let (wanted, mut queued) = ((tenant.clone(), build_id.clone()), self.queued.lock());
+        let pause = self.build_pauses.get(&wanted).unwrap_or_default();
+        if pause.is_over(clock) && queued.len() < MAX_QUEUED && queued.insert(wanted.clone()) {
+            runtime.spawn(self.clone().run(wanted, pause));
+        }
+    }
+
+    async fn run(self: Arc<Self>, wanted: Wanted, last: Pause) {
+        let _running = self.running.acquire().await;
+        let ((tenant, build_id), clock) = (&wanted, &*self.parts.clock);
+        let is_settled = self.download(tenant, build_id).await.unwrap_or_else(|fault| {
+            tracing::warn!(%tenant, %build_id, %fault, "cannot store debug information from debuginfod");
+            false
+        });
+        let pause = match is_settled {
+            true => Pause { since_nanos: clock.monotonic_nanos(), length: MISS_PAUSE, failures: 0 },
+            false => last.after_failure(MAX_BUILD_PAUSE, clock),
+        };
+        self.build_pauses.insert(wanted.clone(), pause);
+        self.queued.lock().remove(&wanted);
+    }
+
+    /// Returns false if a server that may have the file has not answered.
+    async fn download(&self, tenant: &TenantId, build_id: &BuildId) -> Result<bool, Fault> {
+        if !self.uploads.decide(tenant, build_id, &self.offer).await?.should_upload() {
+            return Ok(true);
+        }
+        let mut is_settled = Ok(true);
+        for (server, pause) in self.parts.servers.iter().zip(&self.server_pauses) {
+            match self.ask(&**server, pause, build_id).await {
+                None => is_settled = is_settled.and(Ok(false)),
+                Some(None) => {}
+                Some(Some(Download { name, file })) => {
+                    // The offer comes after the answer, so that a miss writes nothing. Only one process reads the body.
+                    if !self.uploads.offer(tenant, build_id, Offer::of_debuginfod(name)).await?.should_upload() {
+                        return is_settled;
+                    }
+                    match self.uploads.upload(tenant, build_id, file).await {
+                        Ok(_) => return Ok(true),
+                        // The next server may have an intact copy.
+                        Err(fault) => is_settled = Err(fault),
+                    }
+                }
+            }
+        }
+        is_settled
+    }
+
+    /// Returns `None` if the server fails, or has failed recently.
+    async fn ask(
+        &self,
+        server: &dyn DebugFileServer,
+        pause: &Mutex<Pause>,
+        build_id: &BuildId,
+    ) -> Option<Option<Download>> {
+        let (clock, last) = (&*self.parts.clock, *pause.lock());
+        if !last.is_over(clock) {
+            return None;
+        }
+        let answer = tokio::time::timeout(self.uploads.converter.config.receive_timeout, server.fetch(build_id)).await;
+        let answer =
+            answer.unwrap_or_else(|_| Err(Fault::new(Kind::TimedOut, "no answer (debug_info.upload_timeout)")));
+        let (result, next) = match &answer {
+            Ok(Some(_)) => (DownloadResult::Found, Pause::default()),
+            Ok(None) => (DownloadResult::Missing, Pause::default()),
+            Err(fault) => {
+                tracing::warn!(%server, %build_id, %fault, "a request to debuginfod failed; it will be retried");
+                (DownloadResult::Failure, last.after_failure(MAX_SERVER_PAUSE, clock))
+            }
+        };
+        *pause.lock() = next;
+        self.parts.observer.asked_server(result);
+        answer.ok()
+    }
+}

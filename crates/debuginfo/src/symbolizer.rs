@@ -1,0 +1,86 @@
+//! The interface for queries.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use flamestore_model::native::Lookup;
+use flamestore_model::{BuildId, CodeAddress, Fault, SourceFrame, Symbolizer, Symbolizers, TableVersion, TenantId};
+use tokio::runtime::Handle;
+
+use crate::Debuginfo;
+use crate::catalog::{Catalog, table_key};
+use crate::catalogs::{Snapshot, TenantCatalog};
+use crate::downloads::Downloads;
+use crate::tables::{TableObject, Tables};
+
+/// A query over heads must not wait for a hanging bucket until its own timeout.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(15);
+
+struct TenantTables {
+    catalog: Arc<TenantCatalog>,
+    snapshot: Arc<Snapshot>,
+    tables: Arc<Tables>,
+    downloads: Option<Arc<Downloads>>,
+    /// For background work, because `version` may be called on any thread.
+    runtime: Handle,
+}
+
+impl Symbolizers for Debuginfo {
+    /// Never fails: queries over heads must work while the bucket is down.
+    fn of<'a>(&'a self, tenant: &'a TenantId) -> Lookup<'a, Option<Arc<dyn Symbolizer>>> {
+        Box::pin(async move {
+            let catalog = self.catalogs.of(tenant);
+            let Some(snapshot) = catalog.recent().await else { return Ok(None) };
+            if snapshot.catalog.files.is_empty() && self.downloads.is_none() {
+                return Ok(None);
+            }
+            let (tables, downloads, runtime) = (self.tables.clone(), self.downloads.clone(), Handle::current());
+            Ok(Some(Arc::new(TenantTables { catalog, snapshot, tables, downloads, runtime }) as Arc<dyn Symbolizer>))
+        })
+    }
+}
+
+impl Symbolizer for TenantTables {
+    fn version(&self, build_id: &BuildId) -> Option<TableVersion> {
+        let stored = self.snapshot.catalog.files.get(build_id.as_str());
+        if let Some(downloads) = &self.downloads {
+            downloads.request(&self.runtime, &self.catalog.tenant, build_id, stored);
+        }
+        let stored = stored?;
+        self.catalog.note_use(&self.runtime, build_id, stored);
+        Some(TableVersion(stored.version))
+    }
+
+    /// Fails only if a later attempt may succeed. A lost table gives no names: the profiles are intact.
+    fn frames<'a>(&'a self, build_id: &'a BuildId, addresses: &'a [CodeAddress]) -> Lookup<'a, Vec<Vec<SourceFrame>>> {
+        Box::pin(async move {
+            let (tenant, no_names) = (&self.catalog.tenant, || vec![Vec::new(); addresses.len()]);
+            let Some(stored) = self.snapshot.catalog.files.get(build_id.as_str()) else { return Ok(no_names()) };
+            let key = table_key(tenant, build_id.as_str(), stored.version).into();
+            let table = TableObject { key, version: stored.version, index: stored.index.clone() };
+            let found = tokio::time::timeout(LOOKUP_TIMEOUT, self.tables.frames(&table, addresses)).await;
+            let too_slow = || Fault::unavailable(format!("{} was not read within {LOOKUP_TIMEOUT:?}", table.key));
+            match found.unwrap_or_else(|_| Err(too_slow())) {
+                Err(fault) if fault.is_data_loss() => {
+                    self.report_lost(build_id, &table, &fault).await;
+                    Ok(no_names())
+                }
+                found => found.inspect_err(|_| self.catalog.parts.observer.read_failed(tenant)),
+            }
+        })
+    }
+}
+
+impl TenantTables {
+    /// Reports a damaged or missing table, unless it was deleted on purpose after this snapshot.
+    async fn report_lost(&self, build_id: &BuildId, table: &TableObject, fault: &Fault) {
+        let lists =
+            |catalog: &Catalog| catalog.files.get(build_id.as_str()).is_some_and(|now| now.version == table.version);
+        if self.catalog.current().await.is_ok_and(|current| !lists(&current.catalog)) {
+            return;
+        }
+        let (tenant, object) = (&self.catalog.tenant, &*table.key);
+        tracing::error!(%tenant, %build_id, object, %fault, "a lookup table is damaged or missing: upload its file again with --force");
+        self.catalog.parts.observer.read_failed(tenant);
+    }
+}
