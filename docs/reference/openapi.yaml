@@ -22,6 +22,7 @@ tags:
   - { name: push, description: Ingestion. Served by distributors. }
   - { name: query, description: Queries. Served by query-frontends. }
   - { name: settings, description: Settings and files of user interfaces. Served by query-frontends. }
+  - { name: debuginfo, description: Debug information of native code. Served by distributors and query-frontends. }
   - { name: blocks, description: "Blocks, retention and deletion." }
   - { name: process, description: State of the process that receives the request. }
   - { name: unsupported, description: Present so that clients can detect that the feature is disabled. }
@@ -103,6 +104,68 @@ paths:
       responses:
         "200":
           description: Both sides, the change of the cost of an instance, and the ranked functions.
+          content: { application/json: {} }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/lines:
+    get:
+      operationId: lines
+      tags: [query]
+      summary: List the cost of each source line of a function
+      description: "[api-extensions.md](api-extensions.md#cost-by-line) describes the fields."
+      parameters:
+        - { $ref: "#/components/parameters/query" }
+        - { $ref: "#/components/parameters/from" }
+        - { $ref: "#/components/parameters/until" }
+        - { name: function, in: query, required: true, schema: { type: string }, example: main, description: "The complete name." }
+      responses:
+        "200":
+          description: The files and lines of each build, with links to the repository.
+          content: { application/json: {} }
+        default: { $ref: "#/components/responses/Error" }
+    post:
+      operationId: linesOfSelection
+      tags: [query]
+      summary: List the cost of each source line of a function, with filters for stacks, profiles and spans
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example:
+              selection: { profileTypeID: "process_cpu:cpu:nanoseconds:cpu:nanoseconds", labelSelector: '{service_name="checkout"}', start: 1700000000000, end: 1700003600000 }
+              function: main
+      responses:
+        "200":
+          description: The files and lines of each build, with links to the repository.
+          content: { application/json: {} }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/debuginfo/missing:
+    get:
+      operationId: missingNames
+      tags: [query]
+      summary: List the binaries whose frames have no names
+      description: "[api-extensions.md](api-extensions.md#missing-names) describes the fields."
+      parameters:
+        - { $ref: "#/components/parameters/query" }
+        - { $ref: "#/components/parameters/from" }
+        - { $ref: "#/components/parameters/until" }
+      responses:
+        "200":
+          description: The value of the frames without names, and their binaries by cost.
+          content: { application/json: {} }
+        default: { $ref: "#/components/responses/Error" }
+    post:
+      operationId: missingNamesOfSelection
+      tags: [query]
+      summary: List the binaries whose frames have no names, with filters for stacks, profiles and spans
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example:
+              selection: { profileTypeID: "process_cpu:cpu:nanoseconds:cpu:nanoseconds", labelSelector: '{service_name="checkout"}', start: 1700000000000, end: 1700003600000 }
+      responses:
+        "200":
+          description: The value of the frames without names, and their binaries by cost.
           content: { application/json: {} }
         default: { $ref: "#/components/responses/Error" }
   /mcp:
@@ -602,13 +665,18 @@ paths:
   /debuginfo.v1alpha1.DebuginfoService/Upload/{gnu_build_id}:
     post:
       operationId: uploadDebuginfo
-      tags: [unsupported]
-      summary: Upload debug information
+      tags: [debuginfo]
+      summary: Upload an ELF file after ShouldInitiateUpload has asked for it
       parameters:
         - { name: gnu_build_id, in: path, required: true, schema: { type: string }, example: ab12, description: "2 to 40 hexadecimal digits." }
+      requestBody:
+        required: true
+        content:
+          application/octet-stream: {}
       responses:
+        "200": { description: "The file is stored, or the stored one is as good." }
         "412":
-          description: Uploads are disabled.
+          description: ShouldInitiateUpload has not asked for this build id.
           content: { text/plain: {} }
         default: { $ref: "#/components/responses/Error" }
   /push.v1.PusherService/Push:
@@ -1010,8 +1078,8 @@ paths:
   /debuginfo.v1alpha1.DebuginfoService/ShouldInitiateUpload:
     post:
       operationId: DebuginfoService_ShouldInitiateUpload
-      tags: [unsupported]
-      summary: Reports that uploads are disabled
+      tags: [debuginfo]
+      summary: Ask whether the server wants a file, and reserve its build id
       requestBody:
         required: true
         content:
@@ -1024,8 +1092,8 @@ paths:
   /debuginfo.v1alpha1.DebuginfoService/UploadFinished:
     post:
       operationId: DebuginfoService_UploadFinished
-      tags: [unsupported]
-      summary: Fails, because no upload can start
+      tags: [debuginfo]
+      summary: Check that a file is stored
       requestBody:
         required: true
         content:
@@ -1038,8 +1106,8 @@ paths:
   /debuginfo.v1alpha1.DebuginfoService/ListDebuginfo:
     post:
       operationId: DebuginfoService_ListDebuginfo
-      tags: [unsupported]
-      summary: Returns an empty list
+      tags: [debuginfo]
+      summary: List the stored files and the uploads in progress
       requestBody:
         required: true
         content:
@@ -1052,8 +1120,8 @@ paths:
   /debuginfo.v1alpha1.DebuginfoService/DeleteDebuginfo:
     post:
       operationId: DebuginfoService_DeleteDebuginfo
-      tags: [unsupported]
-      summary: Deletes nothing
+      tags: [debuginfo]
+      summary: Delete the debug information of a build id
       requestBody:
         required: true
         content:
@@ -1259,6 +1327,62 @@ components:
         versionLabel: { type: string }
         timeMs: { type: integer }
         lastMs: { type: integer }
+    LineReport:
+      type: object
+      properties:
+        function: { type: string }
+        unit: { type: string }
+        total: { type: integer, description: Of the whole selection. }
+        versionLabel: { type: string }
+        builds: { type: array, items: { $ref: "#/components/schemas/BuildLines" } }
+        omittedBuilds: { type: integer }
+        hasLines: { type: boolean }
+        functionsOnly: { type: boolean, description: The selection was too large to keep its lines. }
+    BuildLines:
+      type: object
+      properties:
+        service: { type: string }
+        version: { type: string }
+        buildIds: { type: array, items: { type: string } }
+        repository: { type: string }
+        gitRef: { type: string }
+        self: { type: integer }
+        total: { type: integer }
+        files: { type: array, items: { $ref: "#/components/schemas/FileLines" } }
+        omittedLines: { type: integer }
+    FileLines:
+      type: object
+      properties:
+        file: { type: string }
+        path: { type: string, description: The path in the repository. }
+        external: { type: boolean, description: The file belongs to a standard library or a dependency. }
+        startLine: { type: integer }
+        url: { type: string }
+        self: { type: integer }
+        total: { type: integer }
+        lines:
+          type: array
+          items: { type: object, properties: { line: { type: integer }, self: { type: integer }, total: { type: integer }, url: { type: string } } }
+    MissingNames:
+      type: object
+      properties:
+        unit: { type: string }
+        total: { type: integer }
+        unnamedSelf: { type: integer, description: Samples whose leaf has no name. }
+        unnamedTotal: { type: integer, description: Samples with any frame without a name. }
+        uploadsEnabled: { type: boolean }
+        functionsOnly: { type: boolean, description: The selection was too large to keep its binaries. }
+        binaries:
+          type: array
+          items:
+            type: object
+            properties:
+              buildId: { type: string }
+              name: { type: string }
+              self: { type: integer }
+              total: { type: integer }
+              stored: { enum: [dynamic-symbols, symbols, go-table, dwarf], description: The quality of the stored file. }
+        omittedBinaries: { type: integer }
     Rendered:
       type: object
       properties:
@@ -1469,10 +1593,15 @@ components:
         startedAt: { type: string, format: date-time }
         finishedAt: { type: string, format: date-time }
         sizeBytes: { type: [string, integer], format: int64 }
+        quality: { type: string }
+        usedAt: { type: string, format: date-time }
+        tableBytes: { type: [string, integer], format: int64 }
     debuginfo.v1alpha1.ShouldInitiateUploadRequest:
       type: object
       properties:
         file: { $ref: "#/components/schemas/debuginfo.v1alpha1.FileMetadata" }
+        quality: { type: string }
+        force: { type: boolean }
     debuginfo.v1alpha1.ShouldInitiateUploadResponse:
       type: object
       properties:
