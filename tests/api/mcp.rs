@@ -1,6 +1,7 @@
 //! Tests the tools for agents at `/mcp`, with values that are computed by hand.
 
 mod access;
+mod lines;
 mod sizes;
 
 use flamestore_clock::{Clock, SystemClock};
@@ -96,7 +97,7 @@ fn the_tools_are_read_only_and_refuse_what_they_do_not_declare() {
     let reply = send(&client, r#"{"jsonrpc": "2.0", "id": 1, "method": "tools/list"}"#);
     let tools = reply["result"]["tools"].as_array().expect("tools");
     let names: Vec<_> = tools.iter().map(|tool| tool["name"].as_str().unwrap()).collect();
-    assert_eq!(names, ["services", "regressions", "top_functions", "compare", "callers_callees", "series"]);
+    assert_eq!(names, ["services", "regressions", "top_functions", "compare", "callers_callees", "lines", "series"]);
     let manual = include_str!("../../docs/operations/agents.md");
     for (tool, name) in tools.iter().zip(names) {
         assert_eq!(tool["annotations"]["readOnlyHint"], true);

@@ -23,6 +23,7 @@ pub mod tree_bytes;
 pub mod truncate;
 
 pub mod dot;
+pub mod frame_name;
 pub mod profile_merge;
 
 pub mod group;
@@ -36,7 +37,7 @@ pub use function_diff::{FunctionDiffRow, FunctionTableDiff};
 pub use functions::{FunctionTable, FunctionTableRow};
 pub use levels::Flamegraph;
 pub use merge::TreeMerger;
-pub use profile_merge::{GoPgo, PprofChunks, PprofMeta, ProfileMerge};
+pub use profile_merge::{BinaryLines, CodeCost, FileLines, GoPgo, PprofChunks, PprofMeta, ProfileMerge, UnnamedCode};
 pub use sandwich::{Half, HalfNode, Sandwich};
 pub use shared::{SharedStacks, SharedSums, SharedTree};
 pub use tree::Tree;

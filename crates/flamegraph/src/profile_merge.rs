@@ -6,17 +6,23 @@
 mod by_function;
 mod cut;
 mod index;
+mod lines;
+mod marks;
 mod pgo;
 mod pprof;
 mod tables;
+mod unnamed;
 
 use flamestore_model::StackFilter;
 use flamestore_symbols::tables::{NO_MAPPING, ROOT};
 use flamestore_symbols::{Location, Symbols};
 use hashbrown::HashSet;
 
+pub use lines::{BinaryLines, FileLines};
+pub use marks::CodeCost;
 pub use pgo::GoPgo;
 pub use pprof::{PPROF_CHUNK_BYTES, PprofChunks, PprofMeta};
+pub use unnamed::{UnnamedBinary, UnnamedCode};
 
 use crate::profile_merge::index::{Index, MapKey};
 use crate::profile_merge::tables::View;

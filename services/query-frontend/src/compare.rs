@@ -13,7 +13,7 @@ use flamestore_query::blocking;
 use crate::fan_out::Admitted;
 use crate::frontend::{Caller, Frontend};
 use parts::{Part, Parts};
-pub(crate) use request::{CompareRequest, Search, routes};
+pub(crate) use request::{CompareRequest, MAX_BODY_BYTES, Search, routes, selection};
 
 /// A side with less coverage is incomplete. The newest seconds of a range that ends now are always missing.
 const MIN_COVERAGE: f64 = 0.9;

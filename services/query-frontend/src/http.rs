@@ -1,5 +1,7 @@
 //! Plain HTTP endpoints for queries: `/pyroscope/render`, `/pyroscope/render-diff` and `/pyroscope/label-values`, also
-//! without the prefix, and `/api/v1/query`.
+//! without the prefix, `/api/v1/query`, and those of [`code`].
+
+mod code;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -27,7 +29,13 @@ pub fn routes(frontend: Arc<Frontend>) -> HttpRoutes {
             .get(&format!("{prefix}/label-values"), Access::Read, label_values)
             .get(&format!("{prefix}/labels"), Access::Read, label_names);
     }
-    router.get("/api/v1/query", Access::Read, query).with_state(frontend)
+    router
+        .get("/api/v1/query", Access::Read, query)
+        .get("/api/v1/lines", Access::Read, code::lines)
+        .post("/api/v1/lines", Access::Read, code::lines)
+        .get("/api/v1/debuginfo/missing", Access::Read, code::missing_names)
+        .post("/api/v1/debuginfo/missing", Access::Read, code::missing_names)
+        .with_state(frontend)
 }
 
 /// Parameters that older user interfaces and browsers add against caching.

@@ -20,7 +20,7 @@ use tokio::time::{Instant, timeout_at};
 use crate::frontend::{Caller, Frontend};
 use crate::range;
 pub(crate) use describe::link;
-pub(crate) use history::StoredHistory;
+pub(crate) use history::{StoredHistory, version_label};
 pub(crate) use http::routes;
 pub(crate) use subjects::Subject;
 

@@ -34,7 +34,7 @@ impl Frontend {
     ) -> Result<MergeRequest, Fault> {
         match Question::parse(&selection.query)? {
             Question::One(query) => self.resolved(caller, query, selection, form).await,
-            Question::Versus(..) => Err(Fault::invalid("a comparison requires format=json")),
+            Question::Versus(..) => Err(Fault::invalid("a comparison requires format=json of /api/v1/query")),
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use flamestore_model::{FrameFilter, FrameVerdict, StackFilter};
+use flamestore_model::{BuildId, FrameFilter, FrameVerdict, StackFilter};
 use flamestore_symbols::tables::{NO_MAPPING, ROOT, push};
 use flamestore_symbols::{Function, Line, Location, Mapping, Strings, Symbols};
 
@@ -49,6 +49,17 @@ impl Tables {
 
     pub(crate) fn unsymbolized_name(&self, location: u32) -> String {
         View::from(self).unsymbolized_name(location)
+    }
+
+    /// Returns the build id of each mapping, without the source version that ingesters store with it.
+    pub(crate) fn build_ids(&self) -> Vec<String> {
+        let texts = self.mappings.iter().map(|row| BuildId::text_of_mapping(self.strings.get(row.build_id)));
+        texts.map(|text| BuildId::parse(text).map_or_else(|_| text.to_owned(), |id| id.to_string())).collect()
+    }
+
+    /// Returns the path of the binary of a mapping. It is empty for [`NO_MAPPING`].
+    pub(crate) fn binary_path(&self, mapping: u32) -> &str {
+        self.mappings.get(mapping as usize).map_or("", |row| self.strings.get(row.filename))
     }
 
     pub(crate) fn push_function(&mut self, row: Function) -> u32 {

@@ -19,7 +19,7 @@ use crate::frontend::{Caller, Frontend};
 use crate::grpc::merge_request;
 use crate::stacktraces::MergeRequest;
 
-const MAX_BODY_BYTES: usize = 4 << 20;
+pub(crate) const MAX_BODY_BYTES: usize = 4 << 20;
 const DEFAULT_ROWS: usize = 100;
 const MAX_ROWS: usize = 10_000;
 const MAX_FUNCTIONS: usize = 1_000;
@@ -77,8 +77,8 @@ impl CompareRequest {
     fn parse(json: &[u8]) -> Result<CompareRequest, Fault> {
         let body: Body<'_> = serde_json::from_slice(json)
             .map_err(|e| Fault::invalid(format!("the body must be a JSON object with left and right: {e}")))?;
-        let left = side(body.left).map_err(|f| f.at("left"))?;
-        let right = side(body.right).map_err(|f| f.at("right"))?;
+        let left = selection(body.left).map_err(|f| f.at("left"))?;
+        let right = selection(body.right).map_err(|f| f.at("right"))?;
         let (of_left, of_right) = (&left.wanted.profile_type, &right.wanted.profile_type);
         if of_left != of_right {
             return Err(Fault::invalid(format!("profile types must match: left is {of_left}, right is {of_right}")));
@@ -98,7 +98,8 @@ impl CompareRequest {
     }
 }
 
-fn side(json: &RawValue) -> Result<MergeRequest, Fault> {
+/// Reads a `SelectMergeStacktracesRequest` in JSON.
+pub(crate) fn selection(json: &RawValue) -> Result<MergeRequest, Fault> {
     let (schema, message) = SIDE.as_ref().ok_or_else(|| Fault::internal("the schema of the API is invalid"))?;
     let mut bytes = Vec::new();
     schema.read(*message, json.get().as_bytes(), Unknown::Refuse, &mut bytes)?;

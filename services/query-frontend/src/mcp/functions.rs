@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use flamestore_flamegraph::frame_name::unnamed_binary;
 use flamestore_flamegraph::{FunctionTable, FunctionTableRow};
 use flamestore_model::Fault;
 use flamestore_query::blocking;
@@ -13,6 +14,9 @@ use super::tools::Tool;
 use super::{Toolbox, names};
 use crate::compare::Search;
 use crate::quantities::WeightedTree;
+
+/// A smaller share of frames without names is not mentioned.
+const MIN_UNNAMED: f64 = 0.01;
 
 impl Toolbox {
     pub(super) async fn top_functions(&self, arguments: &Arguments) -> Result<Page, Fault> {
@@ -48,6 +52,15 @@ impl Toolbox {
                 let (count, rest) = (functions.rows.len() - found.len(), percentage(1.0 - table.all.1));
                 notes.push(format!(
                     "name_filter hides {count} functions, with {rest} of the total as their self value."
+                ));
+            }
+            let unnamed = functions.rows.iter().filter(|row| unnamed_binary(&row.name).is_some());
+            let unnamed: f64 = unnamed.map(|row| share(row.self_value)).sum();
+            if unnamed >= MIN_UNNAMED {
+                notes.push(format!(
+                    "{} of the total is in native code without names (binary+0xaddress). `flamectl debuginfo missing` \
+                     lists the files to upload.",
+                    percentage(unnamed)
                 ));
             }
             let next = (Tool::CallersCallees, scope.arguments.clone().with("function", names::argument(&first.name)));

@@ -14,6 +14,7 @@ pub(super) enum Tool {
     TopFunctions,
     Compare,
     CallersCallees,
+    Lines,
     Series,
 }
 
@@ -85,8 +86,15 @@ const SERIES: &[Parameter] = &[
 ];
 
 impl Tool {
-    pub(super) const ALL: [Tool; 6] =
-        [Tool::Services, Tool::Regressions, Tool::TopFunctions, Tool::Compare, Tool::CallersCallees, Tool::Series];
+    pub(super) const ALL: [Tool; 7] = [
+        Tool::Services,
+        Tool::Regressions,
+        Tool::TopFunctions,
+        Tool::Compare,
+        Tool::CallersCallees,
+        Tool::Lines,
+        Tool::Series,
+    ];
 
     pub(super) fn name(self) -> &'static str {
         match self {
@@ -95,6 +103,7 @@ impl Tool {
             Tool::TopFunctions => "top_functions",
             Tool::Compare => "compare",
             Tool::CallersCallees => "callers_callees",
+            Tool::Lines => "lines",
             Tool::Series => "series",
         }
     }
@@ -114,6 +123,10 @@ impl Tool {
                  over the last 24 hours; version alone is compared with all other versions."
             }
             Tool::CallersCallees => "Lists the direct callers and callees of one function, with their shares.",
+            Tool::Lines => {
+                "Lists the source lines of one function by cost, as file:line, with the version and revision of each \
+                 build."
+            }
             Tool::Series => {
                 "Shows the cost of a service or of one function over time, optionally for each value of a label. Also \
                  lists the names of the labels."
@@ -127,7 +140,7 @@ impl Tool {
             Tool::Regressions => [&[SERVICE, LABELS], SHARED].concat(),
             Tool::TopFunctions => [SELECTION, &[NAME_FILTER, SORT_BY], STACKS, SHARED].concat(),
             Tool::Compare => [SELECTION, BASELINE, &[NAME_FILTER], SHARED].concat(),
-            Tool::CallersCallees => [&[FUNCTION], SELECTION, STACKS, SHARED].concat(),
+            Tool::CallersCallees | Tool::Lines => [&[FUNCTION], SELECTION, STACKS, SHARED].concat(),
             Tool::Series => [SELECTION, SERIES, STACKS, SHARED].concat(),
         }
     }

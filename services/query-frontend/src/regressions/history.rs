@@ -218,7 +218,7 @@ pub(super) fn group_name(group: &QuantitySeries) -> &str {
 
 /// Returns the first candidate that has several values, or else the first one that the series have. The number is that
 /// of its values, where absence counts as one.
-fn version_label<'a>(series: &[LabelSet], candidates: &'a [String]) -> Option<(&'a str, usize)> {
+pub(crate) fn version_label<'a>(series: &[LabelSet], candidates: &'a [String]) -> Option<(&'a str, usize)> {
     let ranked = candidates.iter().filter_map(|name| {
         let values: BTreeSet<Option<&str>> = series.iter().map(|set| value(set, name)).collect();
         let present = values.iter().flatten().count();

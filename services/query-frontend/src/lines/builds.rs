@@ -1,0 +1,103 @@
+//! Divides a selection by the labels that tell builds apart, and chooses the parts to read.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use flamestore_api::{Answer, Query};
+use flamestore_flamegraph::frame_name::function_of;
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::{Fault, FrameFilter, Label, LabelSet, Labels, Matcher, TreeQuery};
+
+use super::MAX_BUILDS;
+use crate::fan_out::Admitted;
+use crate::regressions::version_label;
+use crate::steps::Steps;
+
+pub(super) const REPOSITORY: &str = "service_repository";
+pub(super) const GIT_REF: &str = "service_git_ref";
+pub(super) const ROOT_PATH: &str = "service_root_path";
+
+pub(super) struct ReadPlan {
+    /// The labels of each part, and its query.
+    pub(super) reads: Vec<(Labels, TreeQuery)>,
+    /// The total of the other parts.
+    pub(super) unread_total: i64,
+    /// The number of other parts that may have the function.
+    pub(super) omitted: usize,
+    /// Empty if the profiles have none.
+    pub(super) version_label: String,
+}
+
+pub(super) async fn plan(
+    querier: &Admitted<'_>,
+    query: TreeQuery,
+    function: &str,
+    version_labels: &[String],
+) -> Result<ReadPlan, Fault> {
+    let names = version_labels.iter().map(String::as_str).chain([SERVICE_NAME, REPOSITORY, GIT_REF, ROOT_PATH]);
+    let names: BTreeSet<&str> = names.collect();
+    let grouped = TreeQuery { group_by: Some(names.iter().map(|name| (*name).to_owned()).collect()), ..query.clone() };
+    let all = totals(querier, grouped.clone()).await?;
+    // Reading samples to rank the parts is worthwhile only if some must be left out.
+    let with_function = if all.len() > MAX_BUILDS { containing(grouped, function) } else { None };
+    let mut ranked = Vec::from_iter(match with_function {
+        Some(query) => totals(querier, query).await?,
+        None => all.clone(),
+    });
+    ranked.sort_by_key(|(_, total)| Reverse(*total));
+    let omitted = ranked.len().saturating_sub(MAX_BUILDS);
+    let chosen: Vec<LabelSet> = ranked.into_iter().take(MAX_BUILDS).map(|(set, _)| set).collect();
+
+    let unread = all.iter().filter(|(set, _)| !chosen.contains(*set));
+    let used: BTreeSet<&str> = all.keys().chain(&chosen).flatten().map(|label| &*label.name).collect();
+    let read = |set: &LabelSet| {
+        let labels = Labels::from_pairs(set.iter().map(|label| (&*label.name, &*label.value)));
+        let mut query = query.clone();
+        // With one part, the unchanged query can use the cached results of other requests.
+        if all.len() > 1 {
+            let matchers = used.iter().map(|name| Matcher::equal(*name, labels.get(name).unwrap_or_default()));
+            query.select.selector.matchers.extend(matchers);
+        }
+        (labels, query)
+    };
+    let candidates: Vec<String> = version_labels.iter().filter(|name| *name != GIT_REF).cloned().collect();
+    Ok(ReadPlan {
+        reads: chosen.iter().map(read).collect(),
+        unread_total: unread.fold(0, |sum: i64, (_, total)| sum.saturating_add(*total)),
+        omitted,
+        version_label: version_label(&chosen, &candidates).map(|(name, _)| name.to_owned()).unwrap_or_default(),
+    })
+}
+
+/// Returns the total of each group that has samples.
+async fn totals(querier: &Admitted<'_>, query: TreeQuery) -> Result<BTreeMap<LabelSet, i64>, Fault> {
+    let mut totals: BTreeMap<LabelSet, i64> = BTreeMap::new();
+    let mut steps = Steps::new(query.select.range);
+    while let Some(range) = steps.next() {
+        let mut step = query.clone();
+        step.select.range = range;
+        let found = match querier.read(Query::Points(step)).await.and_then(Answer::points) {
+            Ok(answer) => answer.value,
+            Err(fault) => {
+                steps.split(range, fault)?;
+                continue;
+            }
+        };
+        for series in found {
+            let is_wanted = |label: &&Label| query.group_by.iter().flatten().any(|name| **name == *label.name);
+            let total = totals.entry(series.labels.iter().filter(is_wanted).cloned().collect()).or_default();
+            *total = series.points.iter().fold(*total, |sum, point| sum.saturating_add(point.total));
+        }
+    }
+    totals.retain(|_, total| *total != 0);
+    Ok(totals)
+}
+
+/// Restricts a query to the stacks with a function. Returns `None` if its filter has no room for another pattern.
+fn containing(mut query: TreeQuery, function: &str) -> Option<TreeQuery> {
+    let mut patterns = query.stacks.frames.patterns().clone();
+    // A name can have a position before or after the function.
+    patterns.include_regex.push(format!("(^| - |:){}($| \\(| - |:)", regex::escape(function_of(function))));
+    query.stacks.frames = FrameFilter::new(patterns).ok()?;
+    Some(query)
+}

@@ -1,0 +1,264 @@
+//! Maps the path of a source file in a build to its path in the repository. If in doubt, there is none.
+
+use flamestore_flamegraph::frame_name::function_of;
+
+use super::repository::Repository;
+
+/// Folders of package managers and build tools, anywhere in a path.
+const FOREIGN_FOLDERS: &str = "node_modules site-packages dist-packages gems vendor .cargo .rustup .cache .conan \
+    .conan2 .pyenv .rbenv .nuget vcpkg_installed _deps bazel-out";
+/// Starts of the paths of system files and standard libraries. `<` starts names such as `<frozen abc>`.
+const FOREIGN_STARTS: &str = "< node: /rustc/ /rust/deps/ /usr/include/ /usr/lib /usr/bin/ /usr/local/include/ \
+    /usr/local/lib /usr/local/go/ /usr/local/cargo/ /opt/hostedtoolcache/ external/ library/alloc/ library/core/ \
+    library/std/";
+const JVM_PACKAGES: &str = "java/ javax/ jdk/ sun/ com/sun/ kotlin/ kotlinx/ scala/";
+/// The first folders of Go's standard library.
+const GO_PACKAGES: &str = "archive bufio bytes cmp compress container context crypto database debug embed encoding \
+    errors expvar flag fmt go hash html image index internal io iter log maps math mime net os path plugin reflect \
+    regexp runtime slices sort strconv strings sync syscall testing text time unicode unique weak";
+/// The folders in which images and pipelines usually have the root of a repository or a service.
+const BUILD_FOLDERS: &str = "/app /usr/src/app /go/src/app /opt/app /src /source /build /code /workspace \
+    /github/workspace /drone/src /var/task /rails";
+/// GitHub Actions check out to `NAME/NAME` below these folders.
+const RUNNER_FOLDERS: &str = "/home/runner/work /home/runner/_work /__w /Users/runner/work";
+/// Interpreters name files relative to their search path. These first folders and files belong to a program itself.
+const OWN_MODULES: &str = "app src lib main";
+
+/// The facts about a frame that tell where its file is from.
+pub(super) struct Origin<'a> {
+    pub(super) function: &'a str,
+    /// The path or the name of the executable or library.
+    pub(super) binary: &'a str,
+    /// The label `service_root_path`: the folder of the service in the repository, or the absolute folder of the build.
+    pub(super) root_path: &'a str,
+}
+
+impl Origin<'_> {
+    /// Whether the file is known to belong to a standard library or a dependency.
+    pub(super) fn is_external(&self, file: &str) -> bool {
+        let file = with_slashes(file);
+        let starts = |list: &str, text: &str| list.split_whitespace().any(|start| text.starts_with(start));
+        let has_version = |segment: &str| segment.split("@v").skip(1).any(|rest| rest.starts_with(char::is_numeric));
+        let first_package = self.go_package(&file).and_then(|package| package.split('/').next());
+        starts(FOREIGN_STARTS, &file)
+            || (file.ends_with(".java") && starts(JVM_PACKAGES, &file))
+            || file.split('/').any(|segment| is_in(FOREIGN_FOLDERS, segment) || has_version(segment))
+            || ["/lib/python", "/lib/ruby/", "/include/c++/", "/target/release/build/"].iter().any(|p| file.contains(p))
+            || first_package.is_some_and(|package| is_in(GO_PACKAGES, package))
+    }
+
+    /// Returns the path of a file that is not external.
+    pub(super) fn path_in(&self, repository: &Repository, file: &str) -> Option<String> {
+        let file = with_slashes(file);
+        let (path, root) = (segments(&file)?, with_slashes(self.root_path));
+        let root_segments = segments(&root)?;
+        if is_absolute(&root) && is_absolute(&file) && path.starts_with(&root_segments) && !root_segments.is_empty() {
+            return joined(&[&path[root_segments.len()..]]);
+        }
+        let is_elsewhere = is_absolute(&root) && is_absolute(&file) && !root_segments.is_empty();
+        let service = if is_absolute(&root) { &[][..] } else { &root_segments[..] };
+        let layout = Layout { repository, service, may_guess: !is_elsewhere && !self.is_library() };
+        match (self.go_package(&file), is_absolute(&file)) {
+            (Some(package), true) => layout.of_go_package(package, &path).or_else(|| layout.of_absolute(&path)),
+            (Some(_), false) => layout.of_go_module(&path),
+            (None, true) => layout.of_absolute(&path),
+            (None, false) => layout.of_relative(&file, &path),
+        }
+    }
+
+    /// Returns the import path in the name of a Go function.
+    fn go_package(&self, file: &str) -> Option<&str> {
+        let name = function_of(self.function).split(['[', '(']).next()?;
+        let last_folder = name.rfind('/').map_or(0, |slash| slash + 1);
+        let end = last_folder + name[last_folder..].find('.')?;
+        (file.ends_with(".go") || file.ends_with(".s")).then_some(&name[..end])
+    }
+
+    /// Shared libraries and the kernel mostly come from other repositories, with relative paths and usual folders.
+    fn is_library(&self) -> bool {
+        let name = self.binary.rsplit('/').next().unwrap_or_default();
+        name.ends_with(".so") || name.contains(".so.") || name.starts_with('[') || name.starts_with("vmlinu")
+    }
+}
+
+struct Layout<'a> {
+    repository: &'a Repository,
+    /// The folder of the service in the repository.
+    service: &'a [&'a str],
+    /// Whether a usual folder or a relative path is enough to tell that a file is from the repository.
+    may_guess: bool,
+}
+
+impl Layout<'_> {
+    /// Returns the rest of an import path that starts with the address of the repository.
+    fn below_module<'p>(&self, path: &'p [&'p str]) -> Option<&'p [&'p str]> {
+        let address = [&self.repository.host].into_iter().chain(&self.repository.segments);
+        let address: Vec<&str> = address.map(String::as_str).collect();
+        let rest = after(path, &address).filter(|rest| rest.len() + address.len() == path.len())?;
+        let is_major = |segment: &str| segment.strip_prefix('v').is_some_and(|n| n.parse().is_ok_and(|n: u32| n > 1));
+        Some(if rest.first().is_some_and(|first| is_major(first)) { &rest[1..] } else { rest })
+    }
+
+    fn of_go_package(&self, package: &str, path: &[&str]) -> Option<String> {
+        let package = segments(package)?;
+        let (folders, (name, in_build)) = (self.below_module(&package)?, path.split_last()?);
+        in_build.ends_with(folders).then(|| joined(&[folders, &[*name]]))?
+    }
+
+    /// With `-trimpath`, a path starts with its module. Only the main module has no version.
+    fn of_go_module(&self, path: &[&str]) -> Option<String> {
+        if let Some(rest) = self.below_module(path) {
+            return joined(&[rest]);
+        }
+        if let Some(rest) = self.service.last().and_then(|folder| after(path, &[*folder])) {
+            return joined(&[self.service, rest]);
+        }
+        joined(&[after(path, &[self.repository.name()])?])
+    }
+
+    fn of_absolute(&self, path: &[&str]) -> Option<String> {
+        let name = self.repository.name();
+        let below = |folders: &'static str| {
+            folders.split_whitespace().find_map(|folder| Some((folder, path.strip_prefix(&segments(folder)?[..])?)))
+        };
+        let with_owner: Vec<&str> = self.repository.segments.iter().map(String::as_str).collect();
+        let in_runner = below(RUNNER_FOLDERS).and_then(|(_, rest)| rest.strip_prefix(&[name, name]));
+        if let Some(rest) = in_runner.or_else(|| after(path, &with_owner)) {
+            return joined(&[rest]);
+        }
+        if let Some(rest) = after(path, self.service) {
+            return joined(&[self.service, rest]);
+        }
+        match below(BUILD_FOLDERS).filter(|_| self.may_guess) {
+            // `/src/shop` can be the repository or its package.
+            Some((folder, [first, _, ..])) if first.eq_ignore_ascii_case(name) && !folder.ends_with("app") => None,
+            Some((_, rest)) => joined(&[self.service, rest]),
+            None => joined(&[after(path, &[name])?]),
+        }
+    }
+
+    fn of_relative(&self, file: &str, path: &[&str]) -> Option<String> {
+        if !self.service.is_empty() && path.starts_with(self.service) {
+            return joined(&[path]);
+        }
+        let is_own = |segment: &str| {
+            let mut names = self.repository.segments.iter().map(String::as_str).chain(self.service.last().copied());
+            names.any(|name| name.replace('-', "_").eq_ignore_ascii_case(segment))
+        };
+        let module = path.first()?.split('.').next()?;
+        match file.rsplit('.').next()? {
+            "java" if path.starts_with(&["src"]) => joined(&[self.service, path]),
+            "java" if !path.iter().any(|package| is_own(package)) => None,
+            "java" if self.service.contains(&"src") => joined(&[self.service, path]),
+            "java" => joined(&[self.service, &["src", "main", "java"], path]),
+            "py" | "rb" if !(file.starts_with("./") || is_in(OWN_MODULES, module) || is_own(module)) => None,
+            _ => joined(&[self.service, path]).filter(|_| self.may_guess),
+        }
+    }
+}
+
+fn is_in(list: &str, word: &str) -> bool {
+    list.split_whitespace().any(|known| known == word)
+}
+
+fn with_slashes(path: &str) -> String {
+    path.strip_prefix("file://").unwrap_or(path).replace('\\', "/")
+}
+
+fn is_absolute(path: &str) -> bool {
+    path.starts_with('/') || path.contains(":/")
+}
+
+/// Resolves `.` and `..`. Returns `None` if the path leaves its start.
+fn segments(path: &str) -> Option<Vec<&str>> {
+    let mut segments = Vec::new();
+    for segment in path.split('/') {
+        match segment {
+            "" | "." => {}
+            ".." => _ = segments.pop()?,
+            name => segments.push(name),
+        }
+    }
+    Some(segments)
+}
+
+/// Returns the rest of a path after the first occurrence of some folders, in any case.
+fn after<'p>(path: &'p [&'p str], folders: &[&str]) -> Option<&'p [&'p str]> {
+    if folders.is_empty() {
+        return None;
+    }
+    let is_equal = |window: &[&str]| window.iter().zip(folders).all(|(a, b)| a.eq_ignore_ascii_case(b));
+    Some(&path[path.windows(folders.len()).position(is_equal)? + folders.len()..])
+}
+
+/// Returns `None` if the last part, which has the name of the file, is empty.
+fn joined(parts: &[&[&str]]) -> Option<String> {
+    parts.last().is_some_and(|last| !last.is_empty()).then(|| parts.concat().join("/"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn path(function: &str, binary: &str, root_path: &str, file: &str) -> Option<String> {
+        let origin = Origin { function, binary, root_path };
+        origin.path_in(&Repository::parse("github.com/acme/shop").unwrap(), file).filter(|_| !origin.is_external(file))
+    }
+
+    #[test]
+    fn paths_of_builds_become_paths_of_the_repository() {
+        for (function, root, file, expected) in [
+            ("main.main", "", "github.com/acme/shop/cmd/shop/main.go", "cmd/shop/main.go"),
+            ("main.main", "", "github.com/Acme/shop/v2/main.go", "main.go"),
+            ("shop/cart.Add", "", "shop/cart/cart.go", "cart/cart.go"),
+            ("main.main", "services/pay", "go.acme.dev/pay/main.go", "services/pay/main.go"),
+            ("github.com/acme/shop/v3/cart.(*Cart).Add", "", "/tmp/x1/cart/cart.go", "cart/cart.go"),
+            ("main.main", "", "/home/runner/work/shop/shop/cmd/shop/main.go", "cmd/shop/main.go"),
+            ("main.main", "services/pay", "/app/main.go", "services/pay/main.go"),
+            ("main.main", "./services/pay/", "/ci/7/services/pay/main.go", "services/pay/main.go"),
+            ("run", "/ci/7", "/ci/7/out/../src/run.cc", "src/run.cc"),
+            ("run", "", "/builds/acme/shop/src/run.cc", "src/run.cc"),
+            ("run", "", r"C:\Users\me\Shop\src\Run.cs", "src/Run.cs"),
+            ("shop::run", "", "crates/cart/src/lib.rs", "crates/cart/src/lib.rs"),
+            ("view", "", "/app/shop/views.py", "shop/views.py"),
+            ("view (shop/views.py:3)", "", "shop/views.py", "shop/views.py"),
+            ("spin", "web", "./server.js", "web/server.js"),
+            ("spin", "", "file:///usr/src/app/lib/a.mjs", "lib/a.mjs"),
+            ("com/acme/Cart.add", "cart", "com/acme/Cart.java", "cart/src/main/java/com/acme/Cart.java"),
+            ("com/acme/Cart.add", "src", "com/acme/Cart.java", "src/com/acme/Cart.java"),
+        ] {
+            assert_eq!(path(function, "/app/server", root, file).as_deref(), Some(expected), "{file}");
+        }
+    }
+
+    #[test]
+    fn files_of_others_and_doubtful_paths_have_none() {
+        for (function, file) in [
+            ("net/http.(*conn).serve", "net/http/server.go"),
+            ("runtime.mallocgc", "/src/go/src/runtime/malloc.go"),
+            ("github.com/x/shop.Do", "github.com/x/shop@v1.2.0/do.go"),
+            ("github.com/x/y.Do", "/app/vendor/github.com/x/y/do.go"),
+            ("core::ptr::read", "/rustc/0a1b/library/core/src/ptr/mod.rs"),
+            ("serde::de", "/build/.cargo/registry/src/index/serde-1.0.0/src/de.rs"),
+            ("std::sort", "/usr/bin/../lib/gcc/x86_64-linux-gnu/13/../../../../include/c++/13/bits/stl_algo.h"),
+            ("run", "threading.py"),
+            ("run", "flask/app.py"),
+            ("run", "/app/.venv/lib/python3.12/site-packages/shop/a.py"),
+            ("run", "./node_modules/express/index.js"),
+            ("run", "node:internal/timers"),
+            ("java/util/HashMap.get", "java/util/HashMap.java"),
+            ("org/other/Bean.get", "org/other/Bean.java"),
+            ("run", "/src/shop/run.c"),
+            ("run", "/opt/other/run.c"),
+            ("run", "../../etc/passwd"),
+            ("run", ""),
+        ] {
+            assert_eq!(path(function, "server", "", file), None, "{file}");
+        }
+        for file in ["./malloc/malloc.c", "/build/glibc-2.35/malloc/malloc.c"] {
+            assert_eq!(path("malloc", "libc.so.6", "", file), None);
+        }
+        assert_eq!(path("run", "server", "/ci/7", "/app/run.c"), None);
+        assert_eq!(path("run", "libcart.so", "", "/home/me/shop/cart.c").as_deref(), Some("cart.c"));
+    }
+}

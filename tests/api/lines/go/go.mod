@@ -1,0 +1,3 @@
+module flamestore.test/lines
+
+go 1.25.0
