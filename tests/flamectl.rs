@@ -9,6 +9,7 @@ use serde_json::Value;
 
 mod blocks;
 mod credentials;
+mod debuginfo;
 mod delete;
 mod diff;
 mod exits;
@@ -16,6 +17,7 @@ mod exports;
 mod fake;
 mod fleet;
 mod generated;
+mod lines;
 mod push;
 mod quantities;
 mod query;

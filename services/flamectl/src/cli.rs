@@ -6,7 +6,8 @@ use std::time::Duration;
 use clap::{Args, ColorChoice, Parser, Subcommand};
 
 use crate::{
-    blocks, completions, delete, diff, labels, man, pgo, push, query, regressions, series, times, token, types, watch,
+    blocks, completions, debuginfo, delete, diff, labels, lines, man, pgo, push, query, regressions, series, times,
+    token, types, watch,
 };
 
 /// Push, query and compare profiles.
@@ -80,6 +81,7 @@ pub(crate) struct Connection {
 pub(crate) enum Command {
     Push(push::Push),
     Query(query::Query),
+    Lines(lines::Lines),
     Diff(diff::Diff),
     Regressions(regressions::Regressions),
     Pgo(pgo::Pgo),
@@ -87,6 +89,7 @@ pub(crate) enum Command {
     Labels(labels::Labels),
     Types(types::Types),
     Watch(watch::Watch),
+    Debuginfo(debuginfo::Debuginfo),
     Blocks(blocks::Blocks),
     Delete(delete::Delete),
     Token(token::Token),

@@ -14,7 +14,9 @@ use std::time::Duration;
 
 use flamestore_clock::{Rng, SeededRng};
 use flate2::read::MultiGzDecoder;
-use http::header::{ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, LOCATION};
+use http::header::{
+    ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, EXPECT, LOCATION,
+};
 use http::{HeaderMap, Response, StatusCode, Uri};
 use prost::Message;
 use serde::de::DeserializeOwned;
@@ -31,6 +33,8 @@ use crate::failure::{Exit, Failure};
 pub(crate) const MAX_ANSWER_BYTES: u64 = 2 << 30;
 /// Maximum number of bytes that are read from an error response.
 const MAX_REFUSAL_BYTES: u64 = 64 << 10;
+/// Minimum timeout of a large upload, which the server answers after converting it.
+const LARGE_UPLOAD_TIMEOUT: Duration = Duration::from_secs(600);
 
 const TENANT: &str = "X-Scope-OrgID";
 /// `Accept` header that allows UTF-8 label names in the response.
@@ -65,6 +69,8 @@ pub(crate) struct Upload<'a> {
     /// Whether to declare gzip in `Content-Encoding`.
     pub(crate) gzip: bool,
     pub(crate) length: u64,
+    /// Gives the upload more time, and lets the server refuse it before the body is sent.
+    pub(crate) is_large: bool,
 }
 
 /// The stored and the omitted parts of an upload, as reported by the server.
@@ -191,6 +197,10 @@ impl Client {
             .header(CONTENT_LENGTH, upload.length);
         if upload.gzip {
             post = post.header(CONTENT_ENCODING, "gzip");
+        }
+        if upload.is_large {
+            let timeout = self.agent.config().timeouts().global.map(|timeout| timeout.max(LARGE_UPLOAD_TIMEOUT));
+            post = post.header(EXPECT, "100-continue").config().timeout_global(timeout).build();
         }
         let response = self.answered(post.send(SendBody::from_reader(&mut body)))?;
         Ok(Kept::of(response.headers()))

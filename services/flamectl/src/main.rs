@@ -7,11 +7,14 @@ mod answer;
 mod blocks;
 mod cli;
 mod client;
+mod columns;
 mod completions;
+mod debuginfo;
 mod delete;
 mod diff;
 mod failure;
 mod labels;
+mod lines;
 mod man;
 mod mcp;
 mod merged;
@@ -65,6 +68,7 @@ fn run(cli: Cli) -> Result<Exit, Failure> {
     match &cli.command {
         Command::Push(args) => push::run(&client()?, args),
         Command::Query(args) => read(&client()?, |client| query::run(client, args, color)),
+        Command::Lines(args) => read(&client()?, |client| lines::run(client, args, color)),
         Command::Pgo(args) => read(&client()?, |client| pgo::run(client, args)),
         Command::Diff(args) => read(&client()?, |client| diff::run(client, args, color)),
         Command::Regressions(args) => regressions::run(&client()?, args, color),
@@ -73,6 +77,7 @@ fn run(cli: Cli) -> Result<Exit, Failure> {
         Command::Types(args) => read(&client()?, |client| types::run(client, args)),
         Command::Watch(args) => read(&client()?, |client| watch::run(client, args, color)),
         Command::Delete(args) => delete::run(&client()?, args),
+        Command::Debuginfo(args) => read(&client()?, |client| debuginfo::run(client, args)),
         Command::Blocks(args) => blocks::run(&cli.connection, args),
         Command::Token(args) => token::run(cli.connection.tenant.as_deref(), args),
         Command::Mcp => mcp::run(&cli.connection),

@@ -132,6 +132,14 @@ impl Selection {
         }
     }
 
+    /// Returns the selection as requests in JSON have it.
+    pub(crate) fn json(&self) -> serde_json::Value {
+        serde_json::json!({
+            "profileTypeID": self.profile_type.to_string(), "labelSelector": self.labels,
+            "start": self.range.from_ms, "end": self.range.until_ms,
+        })
+    }
+
     /// Returns the failure for a selection without profiles.
     pub(crate) fn nothing(&self, client: &Client) -> Failure {
         shown::nothing(client, &format!("{}{}", self.profile_type, self.labels), self.range)

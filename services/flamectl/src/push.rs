@@ -124,7 +124,13 @@ fn push_one(client: &Client, args: &Push, loaded: Loaded<'_>, bar: &ProgressBar)
     let file_length = loaded.bytes.len();
     let bytes = request.changes.apply(loaded.bytes)?;
     let length = bytes.len() as u64;
-    let upload = Upload { path: &request.path, content_type: request.content_type, gzip: request.says_gzip, length };
+    let upload = Upload {
+        path: &request.path,
+        content_type: request.content_type,
+        gzip: request.says_gzip,
+        length,
+        is_large: false,
+    };
     let before = bar.position();
     let body = || {
         bar.set_position(before);

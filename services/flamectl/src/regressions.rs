@@ -14,6 +14,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use crate::client::Client;
+use crate::columns::plain;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::paint::Paint;
@@ -185,7 +186,7 @@ fn accept(client: &Client, args: &Accept) -> Result<Exit, Failure> {
     let changed: Changed = client.post_json(&format!("{PATH}/accept"), &request)?;
     let mut out = Output::open(None)?;
     for regression in &changed.regressions {
-        writeln!(out, "{}: {}", table::state(regression), table::plain(&regression.summary))?;
+        writeln!(out, "{}: {}", table::state(regression), plain(&regression.summary))?;
     }
     out.finish()?;
     Ok(Exit::Done)

@@ -1,7 +1,7 @@
 //! Asks the server for the comparison that explains the difference.
 
 use flamestore_compare::{Report, RowKind};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::client::Client;
 use crate::failure::Failure;
@@ -14,16 +14,8 @@ const MIN_ROWS: usize = 500;
 
 /// Returns at least the first `limit` rows, or as many as possible if `limit` is 0.
 pub(crate) fn fetch(client: &Client, left: &Selection, right: &Selection, limit: usize) -> Result<Report, Failure> {
-    let side = |selection: &Selection| -> Value {
-        json!({
-            "profileTypeID": selection.profile_type.to_string(),
-            "labelSelector": selection.labels,
-            "start": selection.range.from_ms,
-            "end": selection.range.until_ms,
-        })
-    };
     let limit = if limit == 0 { MAX_ROWS } else { limit.clamp(MIN_ROWS, MAX_ROWS) };
-    client.post_json("/api/v1/compare", &json!({"left": side(left), "right": side(right), "limit": limit}))
+    client.post_json("/api/v1/compare", &json!({"left": left.json(), "right": right.json(), "limit": limit}))
 }
 
 /// Returns the functions that explain a growth, with their changes in percent of the baseline.

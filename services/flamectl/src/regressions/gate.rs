@@ -6,7 +6,7 @@ use flamestore_compare::regressions::{CheckStatus, Regression, RegressionReport,
 use flamestore_flamegraph::quantity::QuantityKind;
 use flamestore_model::ProfileType;
 
-use super::table::plain;
+use crate::columns::plain;
 use crate::failure::{Exit, Failure};
 use crate::times;
 

@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use flamestore_compare::regressions::{BYTES, CheckStatus, Regression, RegressionReport, RegressionState};
 use flamestore_model::measure::{Measure, number};
 
+use crate::columns::plain;
 use crate::paint::Paint;
 use crate::times::{self, Range};
 
@@ -70,9 +71,4 @@ pub(super) fn state(regression: &Regression) -> &'static str {
         RegressionState::Resolved => "resolved",
         RegressionState::Accepted => "accepted",
     }
-}
-
-/// Replaces control characters, which a terminal would obey.
-pub(super) fn plain(text: &str) -> String {
-    text.replace(char::is_control, " ")
 }

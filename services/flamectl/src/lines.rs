@@ -1,0 +1,170 @@
+//! `flamectl lines`: shows the cost of each line of a function, with the source text from a local checkout.
+
+mod checkout;
+mod listing;
+mod revision;
+mod source_text;
+
+use std::path::PathBuf;
+
+use clap::{Args, ColorChoice, ValueEnum};
+use flamestore_flamegraph::frame_name::function_of;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::client::Client;
+use crate::columns::plain;
+use crate::failure::{Exit, Failure};
+use crate::merged::{Selection, Weights};
+use crate::output::Output;
+use crate::paint::Paint;
+use crate::series::write_json;
+use crate::times::{self, RangeArgs};
+use crate::{profile_type, query, selector};
+use checkout::Checkout;
+use listing::Listing;
+
+const PATH: &str = "/api/v1/lines";
+const MAX_SUGGESTIONS: usize = 5;
+
+/// Show the cost of each line of a function, with its source text.
+///
+/// Values are the sums of the selected profiles. Each build has its own listing. The text comes from a local checkout; a
+/// warning says if that has another revision than the label service_git_ref. Needs a Flamestore server.
+#[derive(Debug, Args)]
+pub(crate) struct Lines {
+    #[arg(help = "Service name, or labels such as {service_name=\"checkout\",version=\"1.5\"}")]
+    selector: String,
+
+    /// Name of the function, or a part of it that only one function has.
+    function: String,
+
+    #[arg(long = "type", value_name = "TYPE", help = profile_type::HELP)]
+    profile_type: Option<String>,
+
+    #[command(flatten)]
+    range: RangeArgs,
+
+    /// Folder with the source code. Files are found by the end of their paths, and only inside this folder.
+    #[arg(long, value_name = "DIR", default_value = ".")]
+    source: PathBuf,
+
+    /// Lines of source text before and after each line with a cost.
+    #[arg(long, value_name = "LINES", default_value_t = 3)]
+    context: u16,
+
+    /// Output format.
+    #[arg(long, short, value_enum, value_name = "FORM", default_value = "table")]
+    output: Form,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum Form {
+    /// The lines with their values and their text.
+    Table,
+    /// The response of the server.
+    Json,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Report {
+    function: String,
+    unit: String,
+    total: i64,
+    builds: Vec<Build>,
+    omitted_builds: usize,
+    has_lines: bool,
+    functions_only: bool,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Build {
+    service: String,
+    version: String,
+    build_ids: Vec<String>,
+    git_ref: String,
+    #[serde(rename = "self")]
+    own: i64,
+    total: i64,
+    files: Vec<SourceFile>,
+    omitted_lines: usize,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct SourceFile {
+    file: String,
+    /// The path in the repository, if the server knows it.
+    path: String,
+    external: bool,
+    start_line: i64,
+    url: String,
+    lines: Vec<SourceLine>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct SourceLine {
+    line: i64,
+    #[serde(rename = "self")]
+    own: i64,
+    total: i64,
+}
+
+pub(crate) fn run(client: &Client, args: &Lines, color: ColorChoice) -> Result<Exit, Failure> {
+    let wanted = selector::read(Some(&args.selector), args.profile_type.as_deref())?;
+    let range = args.range.read(times::now_nanos())?.back_by(wanted.back);
+    std::fs::read_dir(&args.source).map_err(|e| Failure::file(&args.source.display().to_string(), &e))?;
+    let selection = Selection::of(client, wanted, range)?;
+    let (mut response, mut report) = fetch(client, &selection, &args.function)?;
+    if report.builds.is_empty() {
+        (response, report) = fetch(client, &selection, &whole_name(client, &selection, &args.function)?)?;
+    }
+    let mut out = Output::open(None)?;
+    match args.output {
+        Form::Json => write_json(&mut out, &response)?,
+        Form::Table => {
+            let checkout = Checkout::scan(&args.source, report.builds.iter().flat_map(|build| &build.files));
+            let listing = Listing { report: &report, context: args.context.into(), paint: Paint::for_stdout(color) };
+            listing.write(&mut out, &selection, |file| checkout.read(file))?;
+            for warning in revision::warnings(&checkout, &report.builds) {
+                eprintln!("flamectl: warning: {}", plain(&warning));
+            }
+        }
+    }
+    out.finish()?;
+    if report.functions_only {
+        let message =
+            "the selection is too large for the server to keep all lines: use a shorter range, or more labels";
+        return Err(Failure::new(Exit::Partial, message));
+    }
+    if !report.has_lines {
+        return Err(Failure::nothing(format!("the profiles have no line numbers for {}", plain(&report.function))));
+    }
+    Ok(Exit::Done)
+}
+
+fn fetch(client: &Client, selection: &Selection, function: &str) -> Result<(Value, Report), Failure> {
+    let response: Value = client.post_json(PATH, &json!({"selection": selection.json(), "function": function}))?;
+    let report = Report::deserialize(&response).map_err(Failure::bad_answer)?;
+    Ok((response, report))
+}
+
+/// Returns the only function whose name contains a text.
+fn whole_name(client: &Client, selection: &Selection, part: &str) -> Result<String, Failure> {
+    let (functions, lower) = (query::functions(client, selection, Weights::Equal)?, part.to_lowercase());
+    let names = functions.table.rows.iter().map(|row| row.name.as_str());
+    let found: Vec<&str> = names.filter(|name| name.to_lowercase().contains(&lower)).collect();
+    match found[..] {
+        [name] => Ok(name.to_owned()),
+        // If names have lines, a function has several.
+        [first, ..] if found.iter().all(|name| function_of(name) == function_of(first)) => Ok(first.to_owned()),
+        [] => Err(Failure::nothing(format!("no function contains {part:?}: `flamectl query` lists the functions"))),
+        _ => {
+            let (count, first) = (found.len(), plain(&found[..found.len().min(MAX_SUGGESTIONS)].join(", ")));
+            Err(Failure::usage(format!("{count} functions contain {part:?}: use one of them, such as {first}")))
+        }
+    }
+}

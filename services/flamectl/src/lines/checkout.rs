@@ -1,0 +1,112 @@
+//! Finds the source files of profiles in a local folder.
+//!
+//! Paths from profiles are only compared with those that a walk of the folder has found, and the walk follows no
+//! symbolic link. So no file outside the folder is read.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::{SourceFile, source_text};
+
+/// The walk ends after this many files and folders. It visits the deepest ones last.
+const MAX_ENTRIES: usize = 500_000;
+/// Large folders that are searched only if a wanted path has them.
+const SKIPPED: [&str; 3] = [".git", "node_modules", "target"];
+/// The server derives `.java` files from the names of classes, which other languages have too.
+const JVM_EXTENSIONS: [&str; 3] = [".kt", ".scala", ".groovy"];
+
+pub(super) struct Checkout {
+    pub(super) root: PathBuf,
+    /// The files that have a wanted name, relative to the root and with slashes.
+    files: Vec<String>,
+}
+
+/// A file of the checkout.
+pub(super) struct LocalFile {
+    pub(super) path: String,
+    pub(super) lines: Vec<String>,
+}
+
+impl Checkout {
+    /// Folders that cannot be read are skipped.
+    pub(super) fn scan<'a>(root: &Path, wanted: impl Iterator<Item = &'a SourceFile>) -> Checkout {
+        let names: BTreeSet<String> = wanted.flat_map(|file| from_end(&file.file)).collect();
+        let (mut files, mut folders, mut left) = (Vec::new(), VecDeque::from([String::new()]), MAX_ENTRIES);
+        while let Some(folder) = folders.pop_front().filter(|_| left > 0) {
+            for entry in fs::read_dir(root.join(&folder)).into_iter().flatten().flatten().take(left) {
+                left -= 1;
+                let (Ok(name), Ok(kind)) = (entry.file_name().into_string(), entry.file_type()) else { continue };
+                if kind.is_dir() && (!SKIPPED.contains(&name.as_str()) || names.contains(&name)) {
+                    folders.push_back(format!("{folder}{name}/"));
+                } else if kind.is_file() && names.contains(&comparable(&name)) {
+                    files.push(format!("{folder}{name}"));
+                }
+            }
+        }
+        files.sort();
+        Checkout { root: root.to_owned(), files }
+    }
+
+    /// The error says why there is no text.
+    pub(super) fn read(&self, wanted: &SourceFile) -> Result<LocalFile, String> {
+        let path = self.find(wanted)?;
+        let lines = source_text::read(&self.root.join(path)).map_err(|error| format!("{path}: {error}"))?;
+        Ok(LocalFile { path: path.to_owned(), lines })
+    }
+
+    /// Returns the file with the path that the server names, or else the one whose path ends most like the profiled one.
+    pub(super) fn find(&self, wanted: &SourceFile) -> Result<&str, String> {
+        if let Some(path) = self.files.iter().find(|path| **path == wanted.path) {
+            return Ok(path);
+        }
+        let profiled = from_end(&wanted.file);
+        let rank = |path: &str| {
+            let local = from_end(path);
+            let common = local.iter().zip(&profiled).take_while(|(a, b)| a == b).count();
+            let is_suffix = common == local.len().min(profiled.len());
+            // The name alone is weak evidence: libraries have a `server.go` too.
+            (common > 1 || (common == 1 && is_suffix && !wanted.external)).then_some((common, common == local.len()))
+        };
+        let best = self.files.iter().filter_map(|path| rank(path)).max();
+        let mut found = self.files.iter().filter(|path| best.is_some() && rank(path) == best);
+        match (found.next(), found.next()) {
+            (Some(path), None) => Ok(path),
+            (Some(one), Some(other)) => Err(format!("both {one} and {other} match: set --source")),
+            (None, _) => Err(format!("not found in {}: set --source", self.root.display())),
+        }
+    }
+}
+
+/// Returns the name of the file and then its folders.
+fn from_end(path: &str) -> Vec<String> {
+    path.rsplit(['/', '\\']).filter(|name| !matches!(*name, "" | ".")).map(comparable).collect()
+}
+
+fn comparable(name: &str) -> String {
+    let class = JVM_EXTENSIONS.iter().chain(&[".java"]).find_map(|extension| name.strip_suffix(extension));
+    // Kotlin puts the functions of `Cart.kt` into the class `CartKt`.
+    class.map_or_else(|| name.to_owned(), |class| format!("{}.java", class.strip_suffix("Kt").unwrap_or(class)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_longest_common_end_wins_and_doubt_finds_nothing() {
+        let files = ["a/main.go", "b/main.go", "b/cart/cart.go", "cart.go", "server.go", "src/com/shop/Pay.kt"];
+        let checkout = Checkout { root: ".".into(), files: files.map(str::to_owned).into() };
+        let find = |file: &str, path: &str, external| {
+            checkout.find(&SourceFile { file: file.into(), path: path.into(), external, ..SourceFile::default() })
+        };
+        assert_eq!(find("/build/cart/cart.go", "", false), Ok("b/cart/cart.go"));
+        assert_eq!(find(r"C:\build\cart.go", "", false), Ok("cart.go"));
+        assert_eq!(find("/app/main.go", "b/main.go", false), Ok("b/main.go"));
+        assert_eq!(find("com/shop/PayKt.java", "", false), Ok("src/com/shop/Pay.kt"));
+        assert!(find("main.go", "", false).unwrap_err().starts_with("both a/main.go and b/main.go"));
+        assert!(find("/app/main.go", "", false).unwrap_err().starts_with("not found"));
+        assert!(find("net/http/server.go", "", true).is_err());
+        assert!(find("", "", false).is_err());
+    }
+}
