@@ -10,6 +10,7 @@ pub mod quota;
 pub mod rate;
 pub mod recording_rule;
 pub mod relabel;
+pub mod source_hosts;
 pub mod structured;
 mod table;
 pub mod usage_groups;

@@ -11,6 +11,7 @@ use crate::human_duration::HumanDuration;
 use crate::limit_value::{LimitKind, LimitValue};
 use crate::recording_rule::ProvisionedRules;
 use crate::relabel::{DefaultRules, RelabelRule};
+use crate::source_hosts::SourceHosts;
 use crate::usage_groups::UsageGroups;
 
 /// A quota by hour, day or month, usually set by an external billing system.
@@ -144,6 +145,7 @@ macro_rules! structured {
 structured!(
     Option<IngestLimit>,
     Option<DistributorSampling>,
+    SourceHosts,
     Symbolizer,
     UsageGroups,
     Vec<RelabelRule>,

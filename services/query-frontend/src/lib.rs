@@ -5,7 +5,6 @@
 
 mod fan_out;
 pub mod frontend;
-mod outbound;
 mod periodic;
 mod pool;
 mod role;
@@ -21,6 +20,8 @@ pub mod diff;
 pub mod export;
 pub mod heatmap;
 mod instances;
+mod lines;
+mod missing_names;
 pub mod quantities;
 mod regressions;
 pub mod series;
