@@ -644,3 +644,20 @@ fn the_same_code_is_the_same_frame_in_every_process() {
         ("Cart$$Lambda_.run", "shop+0x114c", &[0, 0, 150][..])
     );
 }
+
+#[test]
+fn queries_for_an_earlier_number_of_stacks_skip_whole_profiles_with_newer_ones() {
+    let mut head = DatasetHead::new("checkout");
+    let push = |head: &mut DatasetHead, id: u8, stacks: &[u8]| {
+        let row = |leaf: &u8| Row { stack: vec![*leaf], values: [id.into(), 0], span: 0, trace: 0 };
+        Push { time_nanos: 1, id, pod: 0, groups: vec![stacks.iter().map(row).collect()] }.append_to(head);
+    };
+    push(&mut head, 1, &[1, 2]);
+    let stack_count = head.symbols().stacks.parent.len();
+    push(&mut head, 10, &[1, 3]);
+    push(&mut head, 100, &[2]);
+    let query = TreeQuery::whole(Select::everything(TimeRange { from_nanos: 0, to_nanos: 1 }));
+    assert_eq!(head.sums_of_stacks(&query.select, stack_count), Some(vec![0, 1, 101]));
+    let series = head.points_of_stacks(&query, &[false, true, true]);
+    assert_eq!(series[0].points.iter().map(|point| point.total).collect::<Vec<_>>(), [2, 100]);
+}
