@@ -6,6 +6,8 @@ use super::*;
 struct Recorded {
     passwords: Arc<Passwords>,
     checked: Arc<Mutex<Vec<String>>>,
+    /// No check finishes while this is locked.
+    gate: Arc<tokio::sync::Mutex<()>>,
 }
 
 /// The last byte of an address, a name and a password.
@@ -14,15 +16,17 @@ type Sent = (u8, &'static str, String);
 impl Recorded {
     fn new() -> Self {
         let checked = Arc::new(Mutex::new(Vec::new()));
-        let log = Arc::clone(&checked);
+        let gate = Arc::new(tokio::sync::Mutex::new(()));
+        let (log, opened) = (Arc::clone(&checked), Arc::clone(&gate));
         let verify = move |password: &[u8], _: &str| {
+            drop(opened.blocking_lock());
             log.lock().push(String::from_utf8_lossy(password).into_owned());
             password == b"right"
         };
-        Recorded { passwords: Passwords::with(1, Box::new(verify)).unwrap(), checked }
+        Recorded { passwords: Passwords::with(1, Box::new(verify)).unwrap(), checked, gate }
     }
 
-    /// Sends all at once. The test's runtime has one thread, so all are in the queue before the first check starts.
+    /// Sends all at once. All wait for their turn before the first check finishes.
     async fn send(&self, all: impl IntoIterator<Item = Sent>) -> Vec<Result<bool, RefusalReason>> {
         let hash = &Arc::from("hash");
         let one = |(host, name, password): Sent| async move {
@@ -31,9 +35,13 @@ impl Recorded {
             self.passwords.check(attempt).await.map_err(|refusal| refusal.reason)
         };
         let mut checks: Vec<_> = all.into_iter().map(|sent| Box::pin(futures::future::maybe_done(one(sent)))).collect();
+        let closed = self.gate.lock().await;
         for check in &mut checks {
             let _ = futures::poll!(tokio::task::unconstrained(check.as_mut()));
         }
+        // The runtime has one thread, which starts tasks in order.
+        tokio::spawn(async {}).await.unwrap();
+        drop(closed);
         join_all(checks.iter_mut()).await;
         checks.iter_mut().map(|check| check.as_mut().take_output().unwrap()).collect()
     }
