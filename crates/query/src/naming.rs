@@ -82,12 +82,18 @@ pub(crate) struct QueryTables {
     /// A query tries a table that fails only once.
     failed: Mutex<BTreeSet<BuildId>>,
     bucket_failed: AtomicBool,
+    /// A head has addresses for which there is a table.
+    head_lacks_names: AtomicBool,
 }
 
 impl QueryTables {
     pub(crate) fn new(context: Arc<NamingContext>, tenant: TenantId) -> Arc<Self> {
-        let (failed, bucket_failed) = Default::default();
-        Arc::new(QueryTables { context, tenant, symbolizer: OnceCell::new(), failed, bucket_failed })
+        let (failed, bucket_failed, head_lacks_names) = Default::default();
+        Arc::new(QueryTables { context, tenant, symbolizer: OnceCell::new(), failed, bucket_failed, head_lacks_names })
+    }
+
+    pub(crate) fn head_lacks_names(&self) -> bool {
+        self.head_lacks_names.load(Ordering::Relaxed)
     }
 
     /// Returns whether a result that has used these tables is still valid.

@@ -29,6 +29,8 @@ struct Store {
     engine: Arc<Engine>,
     tables: Arc<Tables>,
     pushes: AtomicU64,
+    /// The names do not fit, so answers must be partial.
+    lacks_memory: bool,
 }
 
 impl Store {
@@ -41,7 +43,7 @@ impl Store {
         let disk = Disk { symbolizers: Some(tables.clone()), read_memory, ..Disk::in_memory() };
         let engine = disk.reading_with(change);
         engine.start().await.unwrap();
-        Store { disk, engine, tables, pushes: AtomicU64::new(0) }
+        Store { disk, engine, tables, pushes: AtomicU64::new(0), lacks_memory: false }
     }
 
     /// Pushes addresses for tenant 0.
@@ -61,7 +63,7 @@ impl Store {
 
     async fn tree(&self, of: u8, query: &TreeQuery) -> Answer<Stacks> {
         let answer = self.engine.tree(&tenant(of), query).await.unwrap();
-        assert!(!answer.partial);
+        assert_eq!(answer.partial, self.lacks_memory || self.tables.failure.lock().is_some());
         answer.map(|tree| paths(&tree))
     }
 
@@ -345,12 +347,13 @@ fn inlined_calls_are_counted_and_names_that_do_not_fit_stay_addresses() {
         for (process_bytes, tables) in [(256 << 20, "aa40"), (2 << 20, "")] {
             for is_flushed in [false, true] {
                 let memory = Budget::new("process", process_bytes);
-                let store = Store::start_with(memory, |config| config.max_query_memory_bytes = 1 << 20).await;
+                let mut store = Store::start_with(memory, |config| config.max_query_memory_bytes = 1 << 20).await;
                 store.push(&NativeSpec::of(0, 2000)).await;
                 if is_flushed {
                     store.flush().await;
                 }
                 store.tables.upload("aa", DEEP);
+                store.lacks_memory = tables.is_empty();
                 assert_eq!(store.named_by(None).await.0, tables);
                 let Usage { used_bytes, peak_bytes, .. } = store.memory("queries");
                 let function_nodes = 1600 * DEEP as usize;

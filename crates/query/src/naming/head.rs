@@ -96,6 +96,9 @@ impl SharedHead {
             }
             found = RwLockWriteGuard::downgrade(slot);
         }
+        if found.as_ref().is_none_or(|named| !is_complete(named) || named.tables.has_failed()) {
+            tables.head_lacks_names.store(true, Ordering::Relaxed);
+        }
         RwLockReadGuard::try_map(found, |named| Some(&named.as_ref().filter(|named| is_complete(named))?.interner)).ok()
     }
 

@@ -49,7 +49,9 @@ impl ReadContext {
         let gathered = futures::try_join!(heads, block_query.clone().run());
         let reads = account.reads();
         self.observer.read(tenant, &reads, self.clock.since(started));
-        let (of_heads, Sum { value, partial, mut reservation, .. }) = gathered?;
+        let (of_heads, Sum { value, partial, tables, mut reservation }) = gathered?;
+        // Filters and comparisons would take the missing names for missing cost.
+        let partial = partial || tables.has_failed() || block_query.tables.head_lacks_names();
         let value = match value {
             None => of_heads,
             Some(sum) => {
