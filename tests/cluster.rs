@@ -9,6 +9,6 @@ mod regressions;
 mod retries;
 mod roles;
 mod security;
-mod support;
+pub(crate) mod support;
 mod takeover;
 mod watch;

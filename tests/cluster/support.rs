@@ -9,7 +9,7 @@ pub(super) fn now() -> i64 {
 }
 
 /// Starts a process for each role. The order ensures that every process finds the ones that it needs.
-pub(super) fn start_all_roles(flags: &[String]) -> Vec<Member> {
+pub(crate) fn start_all_roles(flags: &[String]) -> Vec<Member> {
     let mut members = Vec::new();
     for role in ["store-gateway", "ingester", "querier", "query-frontend", "distributor", "compactor"] {
         members.push(Member::start(&format!("{role}-0"), role, flags, &members));
@@ -30,7 +30,7 @@ pub(super) fn start_with_ingesters(count: usize, flags: &[String]) -> Vec<Member
     members
 }
 
-pub(super) fn at<'a>(members: &'a mut [Member], role: &str) -> &'a mut Member {
+pub(crate) fn at<'a>(members: &'a mut [Member], role: &str) -> &'a mut Member {
     members.iter_mut().find(|member| member.name.starts_with(&format!("{role}-"))).expect(role)
 }
 
