@@ -26,6 +26,7 @@ var scenarios = []scenario{
 	{"month", "a month of profiles, queried over 1, 7 and 30 days", declareMonth},
 	{"regressions", "CPU of the search for regressions, against that of the pushes", declareRegressions},
 	{"rollout", "the time until a slower version is reported, in real time", declareRollout},
+	{"symbols", "the conversion of debug information, and queries with addresses against names", declareSymbols},
 }
 
 func main() {

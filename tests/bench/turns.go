@@ -118,7 +118,7 @@ func (t *turns) eachOwn(visit func(side int, s *server)) {
 func (t *turns) run(steps *steps) {
 	pushCPU := t.push()
 	if steps.has("heads") {
-		t.query("heads", true)
+		t.query("heads", t.data.queries(), true)
 	}
 	compacts := steps.has("compact") || steps.has("compacted")
 	if !steps.has("flush") && !steps.has("blocks") && !compacts {
@@ -134,7 +134,7 @@ func (t *turns) run(steps *steps) {
 		}
 	}
 	if steps.has("blocks") {
-		t.query("blocks", false)
+		t.query("blocks", t.data.queries(), false)
 	}
 	if compacts {
 		t.eachOwn(func(side int, s *server) {
@@ -146,7 +146,7 @@ func (t *turns) run(steps *steps) {
 		})
 	}
 	if steps.has("compacted") {
-		t.query("compacted", false)
+		t.query("compacted", t.data.queries(), false)
 	}
 }
 
@@ -205,9 +205,9 @@ func (t *turns) addStorage(side int, stage string, st storage) {
 }
 
 // query measures each query with warm caches.
-func (t *turns) query(stage string, withExternal bool) {
+func (t *turns) query(stage string, queries []query, withExternal bool) {
 	const perTurn = 5
-	for _, q := range t.data.queries() {
+	for _, q := range queries {
 		var spent [2]cost
 		var waits [2]latencies
 		// Turn 0 warms the caches.
