@@ -178,11 +178,12 @@ test('only a graph or a side with unnamed frames asks for them', async ({ page, 
 });
 
 const TOTAL = 'shop/price.Total';
-const REPOSITORY = 'https://github.com/acme/shop';
+const MODULE = 'github.com/acme/shop';
+const REPOSITORY = `https://${MODULE}`;
 
 /** The stacks of a build in which the function starts at the line `first`. */
 function pricing(first: number, discounts: number): Stack[] {
-  const line = (name: string, file: string, line: number) => ({ name, file, line });
+  const line = (name: string, file: string, line: number) => ({ name, file: `${MODULE}/${file}`, line });
   const handler = [line('main.main', 'main.go', 20), line('shop/checkout.Serve', 'checkout/serve.go', 71)];
   const total = (offset: number) => [...handler, line(TOTAL, 'price/total.go', first + offset)];
   return [
@@ -201,19 +202,19 @@ test('lines are shown for one build at a time, with links to its revision', asyn
   const lines = page.getByRole('region', { name: 'Lines' });
   await expectReadable(page, 'lines', async () => {
     await page.goto(at('explore', { query: query('checkout'), fn: TOTAL }));
-    await expect(lines).toContainText('The selection has 2 builds');
+    await expect(lines).toContainText('The function ran in 2 builds');
   });
   const build = lines.getByLabel('Build');
-  await expect(build.locator('option')).toHaveText([/^2\.4\.0.*: 75 %$/, /^2\.3\.1.*: 25 %$/]);
+  await expect(build.locator('option')).toHaveText(['2.4.0: 75 %', '2.3.1: 25 %']);
   await rows(lines).toEqual([
     '46 100 ms 3.33 % 100 ms 3.33 %',
     '49 200 ms 6.67 % 2.7 s 90 %',
-    '53 0 0 % 200 ms 6.67 %',
+    '53 0 ns 0 % 200 ms 6.67 %',
   ]);
 
   await build.press('ArrowDown');
   await page.reload();
-  await rows(lines).toEqual(['42 100 ms 10 % 100 ms 10 %', '45 200 ms 20 % 700 ms 70 %', '49 0 0 % 200 ms 20 %']);
+  await rows(lines).toEqual(['42 100 ms 10 % 100 ms 10 %', '45 200 ms 20 % 700 ms 70 %', '49 0 ns 0 % 200 ms 20 %']);
   const link = lines.getByRole('link', { name: '45', exact: true });
   await expect(link).toHaveAttribute('href', `${REPOSITORY}/blob/v2.3.1/price/total.go#L45`);
   await expect(link).toHaveAttribute('rel', /noopener/);
@@ -229,6 +230,7 @@ test('the lines of a level have shares only, and missing lines are explained', a
   await page.goto(at('explore', { query: query('heap', '', HEAP), fn: TOTAL }));
   await rows(lines).toEqual(['42 10 % 10 %', '45 20 % 70 %', '49 0 % 20 %']);
   await expect(lines.getByRole('link')).toHaveCount(0);
+  await expect(lines).toContainText('With the labels service_repository and service_git_ref');
   await page.goto(at('explore', { query: query('heap', '', HEAP), fn: 'bare' }));
   await expect(lines).toContainText('These profiles have no line numbers');
 });

@@ -22,6 +22,8 @@ export interface FileCost {
   /** The first line of the function; 0 if it is unknown. */
   startLine: number;
   url: string | undefined;
+  /** The file belongs to a standard library or a dependency. */
+  external: boolean;
   lines: LineCost[];
 }
 
@@ -57,7 +59,13 @@ function readLine(value: unknown): LineCost {
 function readFile(value: unknown): FileCost {
   const f = fields(value);
   const file = NO_FILE.has(string(f.file)) ? '' : string(f.file);
-  return { file, startLine: number(f.startLine), url: webAddress(f.url), lines: list(f.lines, readLine) };
+  return {
+    file,
+    startLine: number(f.startLine),
+    url: webAddress(f.url),
+    external: f.external === true,
+    lines: list(f.lines, readLine),
+  };
 }
 
 const shortened = (text: string) => (/^[0-9a-f]+$/i.test(text) ? text.slice(0, SHORT_HASH) : text);
@@ -68,7 +76,10 @@ export function readLines({ body, partial }: Answer): Lines {
   const severalServices = new Set(all.map(({ service }) => service)).size > 1;
   const uses = new Map<string, number>();
   const builds = all.map((b) => {
-    const revision = [string(b.version), string(b.gitRef), list(b.buildIds, string)[0] ?? ''].map(shortened);
+    const [version, gitRef] = [string(b.version), string(b.gitRef)];
+    const revision = [version, gitRef === `v${version}` ? '' : gitRef, list(b.buildIds, string)[0] ?? ''].map(
+      shortened,
+    );
     const parts = new Set([severalServices ? string(b.service) : '', ...revision].filter(Boolean));
     const title = [...parts].join(' · ') || 'without a version';
     const use = (uses.get(title) ?? 0) + 1;

@@ -63,7 +63,7 @@ function BuildChoice({ lines: { builds, omittedBuilds }, chosen }: { lines: Line
   return (
     <div class="notice stack">
       <p>
-        The selection has {builds.length + omittedBuilds} builds. Their line numbers may differ, so they are not added
+        The function ran in {builds.length + omittedBuilds} builds. Their line numbers may differ, so they are not added
         up. Callers and callees are those of all builds.
         {omittedBuilds > 0 && ` Only the ${builds.length} largest are listed: filter by version to see another.`}
       </p>
@@ -76,6 +76,13 @@ function BuildChoice({ lines: { builds, omittedBuilds }, chosen }: { lines: Line
       </select>
     </div>
   );
+}
+
+function linkAdvice({ repository, files }: BuildCost): string {
+  if (files.some(({ url, external }) => url || external)) return '';
+  return repository
+    ? ' Links need the label service_git_ref, a known host, and the path in the repository: see service_root_path.'
+    : ' With the labels service_repository and service_git_ref, lines link to their source.';
 }
 
 function Builds({ lines, unit }: { lines: Lines; unit: Unit | undefined }) {
@@ -98,12 +105,12 @@ function Builds({ lines, unit }: { lines: Lines; unit: Unit | undefined }) {
         <p class="quiet">
           Shares are of the function’s total{several && ' in this build'}.
           {build.omittedLines > 0 && ` Not listed: ${countOf(build.omittedLines, 'cheaper line')}.`}
-          {!build.repository && ' With the labels service_repository and service_git_ref, lines link to their source.'}
+          {linkAdvice(build)}
         </p>
       ) : (
         <p class="quiet">
           {several ? 'This build has' : 'These profiles have'} no line numbers for the function. Some profilers send
-          them only with an option, and collapsed stacks have none. Native code needs debug information with DWARF.
+          them only with an option, and most text formats have none. Native code needs debug information with DWARF.
         </p>
       )}
     </div>

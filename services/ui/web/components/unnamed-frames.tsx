@@ -93,9 +93,6 @@ function Note({ selection, side }: Omit<Props, 'graph'>) {
       </p>
     );
   }
-  if (data.functionsOnly) {
-    return <p class="unnamed quiet">{title}: the selection is too large to list them. Choose a shorter time range.</p>;
-  }
   // Text formats, such as that of perf script, have such frames as plain names.
   if (data.unnamedTotal === 0) return null;
   return (
@@ -105,24 +102,27 @@ function Note({ selection, side }: Omit<Props, 'graph'>) {
         {formatShare(data.unnamedTotal, data.total)} with their callees. <span class="link">Add names</span>
       </summary>
       <div class="stack costs">
-        <FunctionTable
-          caption="Binaries with frames without names"
-          rows={data.binaries}
-          name={({ buildId, name }) => `${name} ${buildId}`}
-          param="binaries"
-          defaultSort="rank"
-          search=""
-          noun="binaries"
-          columns={[
-            { id: 'name', title: 'Binary and build id', key: ({ name }) => name, cell: (b) => <Binary binary={b} /> },
-            ...costColumns<UnnamedBinary>(data.total),
-          ]}
-          footer={
-            data.omittedBinaries > 0 && (
-              <p class="quiet pad">Not listed: {countOf(data.omittedBinaries, 'cheaper file')}.</p>
-            )
-          }
-        />
+        {data.functionsOnly && <p>The selection is too large to list all binaries. Choose a shorter time range.</p>}
+        {data.binaries.length > 0 && (
+          <FunctionTable
+            caption="Binaries with frames without names"
+            rows={data.binaries}
+            name={({ buildId, name }) => `${name} ${buildId}`}
+            param="binaries"
+            defaultSort="rank"
+            search=""
+            noun="binaries"
+            columns={[
+              { id: 'name', title: 'Binary and build id', key: ({ name }) => name, cell: (b) => <Binary binary={b} /> },
+              ...costColumns<UnnamedBinary>(data.total),
+            ]}
+            footer={
+              data.omittedBinaries > 0 && (
+                <p class="quiet pad">Not listed: {countOf(data.omittedBinaries, 'cheaper file')}.</p>
+              )
+            }
+          />
+        )}
         <Upload {...data} />
       </div>
     </details>
