@@ -53,8 +53,11 @@ struct OpenChunk {
     strings: HashMap<Arc<str>, u32>,
     scopes: HashMap<Scope, u32>,
     text_ids: HashMap<TextId, u32>,
-    scope_ids: HashMap<(Option<ScopeId>, Option<TextId>, Option<TextId>), Option<Resolved>>,
+    scope_ids: HashMap<NamedScope, Option<Resolved>>,
 }
+
+/// A scope, with the symbol and the fallback name of its function.
+type NamedScope = (Option<ScopeId>, Option<TextId>, Option<TextId>);
 
 impl<'a> TableWriter<'a> {
     pub(crate) fn new(store: Store<'a>, out: &'a mut dyn Write, budget: &'a Budget<'a>) -> Self {
