@@ -23,7 +23,9 @@ use crate::cluster::support::{at, start_all_roles};
 
 fn have(more: &[(&str, &str)]) -> bool {
     let mut all = [("llvm-symbolizer", "--version"), ("c++", "--version")].iter().chain(more);
+    let sampler = programs::make("sampler").join("sampler");
     all.all(|(program, argument)| tools::have(program, program, &[argument]))
+        && tools::have("the permission for perf_event_open", sampler.to_str().unwrap(), &[])
 }
 
 fn check_with_upload(trial: &Trial<'_>, writes: &Client, reads: &Client) {

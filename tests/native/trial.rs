@@ -129,7 +129,12 @@ fn frames_of(profile: &Profile, language: Language) -> Frames {
     let frame = |line: &Line| {
         let function = &profile.functions[line.function as usize];
         let (name, file) = (profile.str(function.name), profile.str(function.filename));
-        let function = if let Language::Cpp = language { reference::without_parameters(name) } else { name.to_owned() };
+        let function = match language {
+            Language::Cpp => reference::without_parameters(name),
+            // Up to Go 1.20, the table has this in place of the shapes that DWARF has.
+            Language::Go => name.replace("[...]", ""),
+            Language::Rust => name.to_owned(),
+        };
         Frame::new(function, file, line.line)
     };
     let entries = profile.locations.iter().filter_map(|location| {

@@ -63,7 +63,8 @@ static void print_stacks(struct perf_event_mmap_page *buffer) {
 }
 
 int main(int count, char **arguments) {
-    if (count != 2) return 2;
+    // Without an argument, it only checks the permission.
+    if (count != 2) return attach(getpid()), 0;
     char path[64];
     snprintf(path, sizeof path, "/proc/%s/task", arguments[1]);
     DIR *tasks;
