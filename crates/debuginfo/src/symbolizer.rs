@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_model::native::Lookup;
+use flamestore_model::native::TableRead;
 use flamestore_model::{BuildId, CodeAddress, Fault, SourceFrame, Symbolizer, Symbolizers, TableVersion, TenantId};
 use tokio::runtime::Handle;
 
@@ -27,7 +27,7 @@ struct TenantTables {
 
 impl Symbolizers for Debuginfo {
     /// Never fails: queries over heads must work while the bucket is down.
-    fn of<'a>(&'a self, tenant: &'a TenantId) -> Lookup<'a, Option<Arc<dyn Symbolizer>>> {
+    fn of<'a>(&'a self, tenant: &'a TenantId) -> TableRead<'a, Option<Arc<dyn Symbolizer>>> {
         Box::pin(async move {
             let catalog = self.catalogs.of(tenant);
             let Some(snapshot) = catalog.recent().await else { return Ok(None) };
@@ -52,7 +52,11 @@ impl Symbolizer for TenantTables {
     }
 
     /// Fails only if a later attempt may succeed. A lost table gives no names: the profiles are intact.
-    fn frames<'a>(&'a self, build_id: &'a BuildId, addresses: &'a [CodeAddress]) -> Lookup<'a, Vec<Vec<SourceFrame>>> {
+    fn frames<'a>(
+        &'a self,
+        build_id: &'a BuildId,
+        addresses: &'a [CodeAddress],
+    ) -> TableRead<'a, Vec<Vec<SourceFrame>>> {
         Box::pin(async move {
             let (tenant, no_names) = (&self.catalog.tenant, || vec![Vec::new(); addresses.len()]);
             let Some(stored) = self.snapshot.catalog.files.get(build_id.as_str()) else { return Ok(no_names()) };

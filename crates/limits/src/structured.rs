@@ -80,7 +80,7 @@ impl DistributorSampling {
 /// Symbolising of native frames on the server. Accepted for compatibility.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub struct Symbolizer {
+pub struct SymbolizerLimits {
     pub enabled: bool,
     pub symbol_ref_trees_enabled: bool,
     pub max_unresolved_locations: u64,
@@ -88,9 +88,9 @@ pub struct Symbolizer {
     pub max_symbol_size_bytes: u64,
 }
 
-impl Default for Symbolizer {
+impl Default for SymbolizerLimits {
     fn default() -> Self {
-        Symbolizer {
+        SymbolizerLimits {
             enabled: false,
             symbol_ref_trees_enabled: false,
             max_unresolved_locations: 1_000_000,
@@ -146,7 +146,7 @@ structured!(
     Option<IngestLimit>,
     Option<DistributorSampling>,
     SourceHosts,
-    Symbolizer,
+    SymbolizerLimits,
     UsageGroups,
     Vec<RelabelRule>,
     KeepOrDropRules,

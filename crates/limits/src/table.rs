@@ -14,7 +14,7 @@ use crate::nearest::nearest;
 use crate::recording_rule::ProvisionedRules;
 use crate::relabel::{DefaultRules, RelabelRule, default_rules};
 use crate::source_hosts::SourceHosts;
-use crate::structured::{DistributorSampling, IngestLimit, KeepOrDropRules, Symbolizer};
+use crate::structured::{DistributorSampling, IngestLimit, KeepOrDropRules, SymbolizerLimits};
 use crate::usage_groups::UsageGroups;
 
 /// Whether setting a limit changes anything here.
@@ -329,7 +329,7 @@ limits! {
     /// Deletes debug information that no query and no agent has needed for this long; 0 = keep it until a limit is reached.
     debug_info_retention_period: HumanDuration = HumanDuration::ZERO, Some("debug-info.retention-period"), ENFORCED;
     /// Symbolising of native frames on the server.
-    symbolizer: Symbolizer = Symbolizer::default(), None,
+    symbolizer: SymbolizerLimits = SymbolizerLimits::default(), None,
         Effect::None("native frames get names whenever the tenant has their debug information");
 }
 

@@ -75,7 +75,7 @@ pub struct SourceFrame {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TableVersion(pub u64);
 
-pub type Lookup<'a, T> = Pin<Box<dyn Future<Output = Result<T, Fault>> + Send + 'a>>;
+pub type TableRead<'a, T> = Pin<Box<dyn Future<Output = Result<T, Fault>> + Send + 'a>>;
 
 /// The lookup tables of one tenant at one moment.
 pub trait Symbolizer: Send + Sync {
@@ -83,13 +83,17 @@ pub trait Symbolizer: Send + Sync {
     fn version(&self, build_id: &BuildId) -> Option<TableVersion>;
 
     /// Returns the frames at each address, the innermost first. An unknown address has none.
-    fn frames<'a>(&'a self, build_id: &'a BuildId, addresses: &'a [CodeAddress]) -> Lookup<'a, Vec<Vec<SourceFrame>>>;
+    fn frames<'a>(
+        &'a self,
+        build_id: &'a BuildId,
+        addresses: &'a [CodeAddress],
+    ) -> TableRead<'a, Vec<Vec<SourceFrame>>>;
 }
 
 /// The lookup tables of all tenants.
 pub trait Symbolizers: Send + Sync {
     /// Returns `None` if the tenant has no tables and cannot get any from debuginfod. The result is at most a few seconds old.
-    fn of<'a>(&'a self, tenant: &'a TenantId) -> Lookup<'a, Option<Arc<dyn Symbolizer>>>;
+    fn of<'a>(&'a self, tenant: &'a TenantId) -> TableRead<'a, Option<Arc<dyn Symbolizer>>>;
 }
 
 #[cfg(test)]

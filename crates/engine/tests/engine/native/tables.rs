@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use flamestore_api::PushedProfile;
-use flamestore_model::native::Lookup;
+use flamestore_model::native::TableRead;
 use flamestore_model::{
     BuildId, CodeAddress, Fault, FaultId, Labels, ProfileId, SourceFrame, StoredSeries, Symbolizer, Symbolizers,
     TableVersion, TenantId,
@@ -76,7 +76,7 @@ impl Tables {
 }
 
 impl Symbolizers for Tables {
-    fn of<'a>(&'a self, of: &'a TenantId) -> Lookup<'a, Option<Arc<dyn Symbolizer>>> {
+    fn of<'a>(&'a self, of: &'a TenantId) -> TableRead<'a, Option<Arc<dyn Symbolizer>>> {
         self.catalog_reads.fetch_add(1, Ordering::SeqCst);
         let now =
             Catalog { versions: self.versions(), failure: *self.failure.lock(), addresses: self.addresses.clone() };
@@ -96,7 +96,11 @@ impl Symbolizer for Catalog {
         self.versions.get(build_id.as_str()).copied().map(TableVersion)
     }
 
-    fn frames<'a>(&'a self, build_id: &'a BuildId, addresses: &'a [CodeAddress]) -> Lookup<'a, Vec<Vec<SourceFrame>>> {
+    fn frames<'a>(
+        &'a self,
+        build_id: &'a BuildId,
+        addresses: &'a [CodeAddress],
+    ) -> TableRead<'a, Vec<Vec<SourceFrame>>> {
         Box::pin(async move {
             if let Some(id) = self.failure {
                 return Err(Fault::of(id, "the table is not available"));
