@@ -4,8 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"math"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 )
@@ -28,6 +26,8 @@ type evaluation struct {
 	server *server
 	flags  []string  // the user's flags for the server
 	begin  time.Time // of the profiles of all services; only the deep ones have older ones
+	// withHistory is the number of deep services whose older profiles are stored.
+	withHistory int
 	// pushMS is the CPU of one push, and analysisMS that of the full analysis of one service.
 	pushMS, analysisMS float64
 }
@@ -97,27 +97,15 @@ func (e *evaluation) quick(interval time.Duration) {
 		trees = trees.plus(spent)
 	}
 
-	intervalFlag := "-regressions.evaluation-interval=" + interval.String()
-	rounds := e.startRounds(interval, until, intervalFlag)
-	first := rounds.next()
-
-	// The analyses after a start may take only a tenth of the time. They are soon done if they see only some minutes.
-	overrides := filepath.Join(s.dir, "overrides.yaml")
-	setLookback := func(limit string) {
-		check(os.WriteFile(overrides+".new", []byte("overrides: {anonymous: {max_query_lookback: "+limit+"}}\n"), 0o644))
-		check(os.Rename(overrides+".new", overrides))
-	}
-	setLookback("3m")
-	rounds = e.startRounds(interval, rounds.tick, intervalFlag, "-runtime-config.file="+overrides, "-runtime-config.reload-period=1s")
-	rounds.catchUp()
-	setLookback("7d")
+	rounds := e.startRounds(interval, until, "-regressions.evaluation-interval="+interval.String())
+	first := rounds.catchUp()[0]
 	steadyMS := rounds.steady()
 	deployed := max(e.services/10, int(e.slowServices))
 	e.push(s, e.podsOf(deployed, 1), rounds.tick.Add(-deployAge), rounds.tick, e.interval)
 	withDeploys := rounds.next()
 	e.checkFindings(s.bench, s.findings())
 
-	e.summary([]share{{"timelines: the mean of a cold round and two warm ones", steadyMS},
+	e.summary([]share{{"timelines: the mean of three rounds", steadyMS},
 		{"trees: a third of one for each service", trees.cpuMS / float64(steadyRounds)}},
 		share{fmt.Sprintf("a round with %d deploys and %d analyses", deployed, withDeploys.analyses), withDeploys.cpuMS},
 		share{fmt.Sprintf("the first round after a start, with %d analyses", first.analyses), first.cpuMS})

@@ -16,6 +16,7 @@ const analysedLength = 3 * time.Hour
 // storeHistory pushes the past of the first services, and has it compacted.
 func (e *evaluation) storeHistory(services int, every time.Duration) {
 	s := e.server
+	e.withHistory = services
 	e.store(s, e.podsOf(services, 0), e.begin.Add(-historyLength).Truncate(time.Hour), e.begin, every, time.Hour)
 	s.checkAccepted()
 	// A run may leave blocks that the next one merges.

@@ -9,10 +9,9 @@ import (
 )
 
 const (
-	roundsMetric = "flamestore_tenant_job_runs_total"
-	// queriesMetric counts the places that were taken in the queue of queries.
-	queriesMetric = "pyroscope_query_scheduler_queue_duration_seconds_count"
-	roundPoll     = 100 * time.Millisecond
+	roundsMetric   = "flamestore_tenant_job_runs_total"
+	analysesMetric = "flamestore_regression_analyses_total"
+	roundPoll      = 100 * time.Millisecond
 )
 
 // rounds pushes between the rounds of the continuous evaluation and pauses during them, so that their CPU is apart.
@@ -23,7 +22,7 @@ type rounds struct {
 	tick  time.Time     // of the next pushes
 	took  time.Duration // by the last pushes
 
-	done, queries int // since the start of the server
+	done, analyses int // since the start of the server
 
 	pushes   cost // all work between the rounds
 	profiles int
@@ -43,14 +42,14 @@ func (e *evaluation) startRounds(every time.Duration, tick time.Time, flags ...s
 	return r
 }
 
-// catchUp runs rounds until each service has had the analyses that follow a start.
-func (r *rounds) catchUp() (all []round) {
-	for analyses := 0; analyses < r.services*len(r.kinds()); {
-		one := r.next()
-		if one.analyses <= 0 {
-			abortf("only %d analyses have followed the start", analyses)
+// catchUp runs the first round, and further ones until each service with a history has had its analyses.
+func (r *rounds) catchUp() []round {
+	all := []round{r.next()}
+	for r.analyses < r.withHistory*len(r.kinds()) {
+		if all[len(all)-1].analyses == 0 {
+			abortf("only %d analyses have followed the start", r.analyses)
 		}
-		analyses, all = analyses+one.analyses, append(all, one)
+		all = append(all, r.next())
 	}
 	return all
 }
@@ -66,7 +65,7 @@ func (r *rounds) steady() (cpuMS float64) {
 // next pushes until a round is due, and measures it.
 func (r *rounds) next() (result round) {
 	s, clock := r.server, r.server.bench.clock
-	findings, pushed := len(s.findings()), s.ledger.totals().profiles
+	pushed := s.ledger.totals().profiles
 	r.pushes = r.pushes.plus(s.measure(func() {
 		fits := func(begin time.Time) bool { return begin.Add(2 * r.took).Before(r.due) }
 		for fits(r.tick) && fits(clock.now()) {
@@ -92,10 +91,8 @@ func (r *rounds) next() (result round) {
 	if isLate {
 		result.cpuMS = math.NaN()
 	}
-	// A round lists the services, screens each profile type and rechecks each finding. The other queries are analyses.
-	queries := int(after.sum(queriesMetric))
-	result.analyses = queries - r.queries - 1 - r.services*len(r.kinds()) - findings
-	r.done, r.queries = countRounds(after, "success"), queries
+	result.analyses = int(after.sum(analysesMetric)) - r.analyses
+	r.done, r.analyses = countRounds(after, "success"), r.analyses+result.analyses
 	s.bench.say("round %d: %v; %d analyses", r.done, result.cost, result.analyses)
 	// A round that takes longer than the interval delays all later ones.
 	if r.due = r.due.Add(r.every); r.due.Before(clock.now()) {

@@ -53,12 +53,13 @@ func (r *steadyReport) progress(elapsed time.Duration) {
 			text += fmt.Sprintf("; blocks unknown (%v)", err)
 		}
 	}
-	var recent latencies
+	var recent, sinceStart latencies
 	for _, name := range []string{"services", "sparklines", "flame graph"} {
 		all := r.latenciesOf(name)
 		recent, r.counted[name] = append(recent, all[r.counted[name]:]...), len(all)
+		sinceStart = append(sinceStart, all...)
 	}
-	s.bench.say("%s; query p95 %s ms", text, figure(quantile(recent, 0.95)))
+	s.bench.say("%s; query p95 %s ms, %s ms since the start", text, figure(quantile(recent, 0.95)), figure(quantile(sinceStart, 0.95)))
 }
 
 func (r *steadyReport) summary() {

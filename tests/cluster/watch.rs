@@ -17,8 +17,12 @@ const MULTITENANCY: &str = "-auth.multitenancy-enabled=true";
 const SUCCESSES: &str = r#"flamestore_tenant_job_runs_total{task="regressions",result="success"}"#;
 const RUNS: &str = r#"flamestore_tenant_job_runs_total{task="regressions""#;
 
-/// Pushes a profile of three pods for each minute. The minutes count back from `end`. Version 2 is slower in `encode`.
 fn push(client: &Client, end: i64, version: u32, minutes: Range<i64>) {
+    push_service(client, "checkout", end, version, minutes);
+}
+
+/// Pushes a profile of three pods for each minute. The minutes count back from `end`. Version 2 is slower in `encode`.
+fn push_service(client: &Client, service: &str, end: i64, version: u32, minutes: Range<i64>) {
     for (minute, pod) in minutes.flat_map(|minute| (0..3).map(move |pod| (minute, pod))) {
         let (from, noise) = (end + 60 * minute, (minute * 7 + pod * 3).rem_euclid(11));
         let encode = if version == 2 { 700 } else { 200 };
@@ -28,7 +32,7 @@ fn push(client: &Client, end: i64, version: u32, minutes: Range<i64>) {
             1000 - noise,
             400 + 2 * noise
         );
-        let name = format!("checkout.cpu%7Bversion%3D{version}%2Cpod%3Dv{version}-{pod}%7D");
+        let name = format!("app.cpu%7Bservice_name%3D{service}%2Cversion%3D{version}%2Cpod%3Dv{version}-{pod}%7D");
         let path = format!("/ingest?name={name}&format=folded&from={from}&until={}&sampleRate=100", from + 60);
         assert_eq!(client.post(&path, "text/plain", &[], stacks.as_bytes()), Ok((200, String::new())));
     }
@@ -137,6 +141,34 @@ fn a_finding_can_be_accepted_and_is_deleted_with_its_profiles() {
     );
     let settings = server.bucket().join("anonymous/settings");
     until("the deletion", || is(0, Ok(fs::read_dir(&settings).map_or(0, Iterator::count) as i64)));
+}
+
+#[test]
+fn many_services_are_screened_with_few_queries_and_only_those_with_a_history_are_analysed() {
+    let mut server = Server::start(&["-regressions.enabled=false"]);
+    let (client, end) = (server.client(), now());
+    (0..120).for_each(|n| push_service(&client, &format!("new-{n}"), end, 1, -3..-2));
+    push_service(&client, "old", end, 1, -55..-54);
+    // This name is `a+(b-c)*`, which does not match itself as a regular expression.
+    let slower = "a%2B%28b-c%29%2A";
+    push_service(&client, slower, end, 1, -24..-14);
+    push_service(&client, slower, end, 2, -14..-2);
+    server.stop();
+    server.set_flags(vec![EVERY_SECOND.into()]);
+    server.start_again();
+    let client = server.client();
+    let finding = only_finding(&client, "open");
+    assert_eq!((&finding["service"], &finding["function"]), (&json!("a+(b-c)*"), &json!("encode")));
+
+    await_evaluation(&client);
+    assert_eq!(metric(&client, r#"flamestore_regression_analyses_total{reason="catch_up"}"#), Ok(1));
+    let counts = || [RUNS, "flamestore_query_bucket_requests_count"].map(|name| metric(&client, name).unwrap());
+    let before = counts();
+    await_evaluation(&client);
+    let after = counts();
+    // A round lists the services, reads two batches and rechecks the finding.
+    let (rounds, queries) = (after[0] - before[0], after[1] - before[1]);
+    assert!((1..=10 * (rounds + 2)).contains(&queries), "{queries} queries in {rounds} rounds");
 }
 
 #[test]

@@ -13,8 +13,8 @@ use crate::refusal::unwritable;
 /// The version that the writer uses. Readers accept all versions up to it.
 pub const VERSION: u32 = 1;
 
-/// Revision of the writer. Increase it if the same rows are encoded as different bytes, for example after an update of
-/// a library. The id of a compacted block depends on it, so two versions of the program never write different bytes
+/// Revision of the writer. Increase it if a compacted block with the same rows gets different bytes, for example after an
+/// update of a library. Its id depends on the revision, so two versions of the program never write different bytes
 /// under the same id during an upgrade.
 pub const REVISION: u32 = 4;
 
@@ -86,26 +86,59 @@ pub(crate) struct Column {
     /// zstd level in compacted blocks.
     dense_level: i32,
     /// Maximum number of rows of a page.
-    pub(crate) page_rows: usize,
+    page_rows: usize,
+    /// The same for [`Packing::SmallPages`].
+    small_page_rows: usize,
     /// Whether each page has minimum and maximum values. Row groups always have them.
     pub(crate) statistics: bool,
 }
 
-/// The effort for compression.
+/// The effort for compression, and the size of pages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Packing {
     /// For flushed blocks, which compaction replaces within hours.
     Quick,
+    /// For flushed blocks with many services. Each has few rows, and a flame graph would decode mostly those of others.
+    SmallPages,
     /// For compacted blocks, which are stored and read for months.
     Dense,
+}
+
+/// Minimum number of services of a block with [`Packing::SmallPages`].
+const MANY_SERVICES: usize = 32;
+
+impl Packing {
+    pub(crate) const fn of(level: u32, services: usize) -> Self {
+        match level {
+            0 if services >= MANY_SERVICES => Packing::SmallPages,
+            0 => Packing::Quick,
+            _ => Packing::Dense,
+        }
+    }
 }
 
 impl Column {
     pub(crate) const fn zstd_level(&self, packing: Packing) -> i32 {
         match packing {
-            Packing::Quick => self.level,
+            Packing::Quick | Packing::SmallPages => self.level,
             Packing::Dense => self.dense_level,
         }
+    }
+
+    pub(crate) const fn page_rows(&self, packing: Packing) -> usize {
+        match packing {
+            Packing::SmallPages => self.small_page_rows,
+            Packing::Quick | Packing::Dense => self.page_rows,
+        }
+    }
+
+    /// For the columns that a flame graph reads.
+    const fn with_small_pages(self, small_page_rows: usize) -> Self {
+        Column { small_page_rows, ..self }
+    }
+
+    const fn with_pages(self, page_rows: usize) -> Self {
+        Column { page_rows, small_page_rows: page_rows, ..self }
     }
 }
 
@@ -113,12 +146,12 @@ impl Column {
 const DENSE_LEVEL: i32 = 9;
 
 const fn column(path: &'static str, encode: Encode) -> Column {
-    Column { path, encode, level: 3, dense_level: 3, page_rows: 16 << 10, statistics: true }
+    Column { path, encode, level: 3, dense_level: 3, page_rows: 16 << 10, small_page_rows: 16 << 10, statistics: true }
 }
 
 /// A column with many rows that is never searched.
 const fn bulk(path: &'static str, encode: Encode, level: i32) -> Column {
-    Column { path, encode, level, dense_level: DENSE_LEVEL, page_rows: 64 << 10, statistics: false }
+    Column { level, dense_level: DENSE_LEVEL, statistics: false, ..column(path, encode).with_pages(64 << 10) }
 }
 
 /// A column with many random ids. Higher zstd levels do not compress them better.
@@ -128,7 +161,7 @@ const fn ids(path: &'static str, level: i32) -> Column {
 
 /// A column with many rows of which queries read only some.
 const fn sums(path: &'static str, encode: Encode, level: i32) -> Column {
-    Column { page_rows: 16 << 10, ..bulk(path, encode, level) }
+    bulk(path, encode, level).with_pages(16 << 10)
 }
 
 const SERVICE: Column = column("service_name", Encode::Dictionary);
@@ -217,14 +250,14 @@ impl Table {
         use Encode::{Delta, Dictionary, FrontCoded, Plain};
         let own = match self {
             Table::SpanFilters => {
-                return vec![column("first_sample", Delta), Column { page_rows: 8, ..ids("bloom_filter", 1) }];
+                return vec![column("first_sample", Delta), ids("bloom_filter", 1).with_pages(8)];
             }
             Table::Series => vec![
                 column("profile_type", Dictionary),
                 column("series_id", Delta),
                 column("fingerprint", Plain),
-                column("labels.key_value.key", Dictionary),
-                column("labels.key_value.value", Dictionary),
+                column("labels.key_value.key", Dictionary).with_small_pages(1 << 10),
+                column("labels.key_value.value", Dictionary).with_small_pages(1 << 10),
                 column("min_time", Plain),
                 column("max_time", Plain),
                 column("profile_count", Delta),
@@ -241,25 +274,29 @@ impl Table {
                 column("duration_nanos", Dictionary),
                 // A page has several profile types of a service, so zstd can compress the ids that the types of one
                 // pprof share.
-                Column { page_rows: 16 << 10, ..ids("profile_id", 3) },
+                ids("profile_id", 3).with_pages(16 << 10),
                 column("total_value", Plain),
                 column("sample_count", Plain),
             ],
             Table::Samples => vec![
                 Column { statistics: true, ..bulk("profile_row", Delta, 1) },
-                bulk("stacktrace_id", Plain, 3),
+                bulk("stacktrace_id", Plain, 3).with_small_pages(8 << 10),
                 // The writer chooses a dictionary if there are few distinct values. For others, zstd level 3 is no
                 // better than 1.
-                bulk("value", Plain, 1),
+                bulk("value", Plain, 1).with_small_pages(8 << 10),
             ],
             Table::Stacktraces => vec![
                 column("stacktrace_id", Delta),
                 bulk("parent_delta", Plain, 3),
                 bulk("location_id", Plain, 3),
-                bulk("fn_node_id", Plain, 3),
+                bulk("fn_node_id", Plain, 3).with_small_pages(4 << 10),
             ],
             Table::FnTree => {
-                vec![column("fn_node_id", Delta), bulk("parent_delta", Plain, 3), bulk("function_id", Plain, 3)]
+                vec![
+                    column("fn_node_id", Delta),
+                    bulk("parent_delta", Plain, 3).with_small_pages(4 << 10),
+                    bulk("function_id", Plain, 3).with_small_pages(4 << 10),
+                ]
             }
             Table::Locations => vec![
                 column("location_id", Delta),
@@ -277,7 +314,7 @@ impl Table {
             ],
             Table::Functions => vec![
                 column("function_id", Delta),
-                column("name", FrontCoded),
+                column("name", FrontCoded).with_small_pages(1 << 10),
                 column("system_name", FrontCoded),
                 column("filename", Dictionary),
                 column("start_line", Plain),

@@ -51,6 +51,7 @@ use symbols::StackNames;
 
 /// Loads something for each dataset of a batch.
 type Loading<'a, T> = BoxFuture<'a, Result<Vec<T>, Fault>>;
+type Load<T> = for<'a> fn(&'a Block, &'a [usize]) -> Loading<'a, T>;
 
 /// A committed block that can be queried. It is cheap to clone, and opening it reads nothing.
 #[derive(Debug, Clone)]
@@ -214,7 +215,11 @@ impl Block {
     ) -> Result<(), Fault> {
         let filter = &Filter::new(&query.select);
         for batch in self.candidate_batches(filter, Keeps::Series) {
-            let batch = self.sums_with(&batch, filter, |block, batch| block.names_of(batch).boxed()).await?;
+            let load: Load<StackNames> = match query.uncached {
+                true => |block, batch| block.uncached_names_of(batch).boxed(),
+                false => |block, batch| block.names_of(batch).boxed(),
+            };
+            let batch = self.sums_with(&batch, filter, load).await?;
             let (mut merger, mut sums, stacks) = (std::mem::take(into), std::mem::take(shared), query.stacks.clone());
             (*into, *shared) = blocking(move || {
                 for (values, names) in batch {
@@ -253,7 +258,7 @@ impl Block {
         &self,
         batch: &[usize],
         filter: &Filter<'_>,
-        load: for<'a> fn(&'a Block, &'a [usize]) -> Loading<'a, T>,
+        load: Load<T>,
     ) -> Result<Vec<(Vec<i64>, T)>, Fault> {
         let parts = batches(batch.iter().copied(), |dataset| self.symbol_rows(*dataset));
         let loads = parts.iter().map(|part| load(self, part)).collect();
@@ -272,8 +277,8 @@ impl Block {
 fn admits(filter: &Filter<'_>, dataset: &DatasetMeta) -> bool {
     let select = filter.select();
     select.range.overlaps(dataset.range())
-        && filter.admits_types(&dataset.profile_types)
         && select.selector.admits(names::SERVICE_NAME, &dataset.service_name)
+        && filter.admits_types(&dataset.profile_types)
 }
 
 /// Runs long computations on the blocking thread pool.

@@ -110,8 +110,7 @@ pub fn write_streams(
         return Ok(None);
     }
     runs::check_sizes(&surveys)?;
-    let packing = if block.level > 0 { Packing::Dense } else { Packing::Quick };
-    let options = EncodeOptions { packing, spill: spill.cloned() };
+    let options = EncodeOptions { packing: Packing::of(block.level, surveys.len()), spill: spill.cloned() };
     let has_ids = surveys.iter().any(|survey| survey.spans || survey.traces);
     let has_filters = has_ids && surveys.iter().map(|survey| survey.samples).sum::<u64>() > SPAN_FILTER_SAMPLES;
     let mut writer = Writer {

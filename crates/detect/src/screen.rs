@@ -9,7 +9,7 @@ use crate::contrast::{MIN_CHANGE, MIN_SAMPLES};
 use crate::fleet::{Fleet, floor_to};
 use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::statistics::Share;
-use crate::{DAY, HOUR, MINUTE, deploys};
+use crate::{DAY, HOUR, MINUTE, deploys, steps};
 
 /// The ages at which a new version is compared with the old one, each with the smallest rise that counts.
 const LOOKS: [(i64, f64); 5] = [
@@ -68,6 +68,14 @@ struct Seen {
 struct Usual(u32, u16, u16, u8);
 
 impl Screen {
+    /// A shorter history can only have regressions of deploys, which the screen finds without earlier state.
+    pub const SHORT_HISTORY_MS: i64 = steps::MIN_AGE;
+
+    /// Returns the start of the timeline that [`Screen::advance`] will read.
+    pub fn next_from_ms(&self, until_ms: i64) -> i64 {
+        floor_to((self.seen_ms - WINDOW).max(until_ms - HOUR), MINUTE)
+    }
+
     /// Reads the data up to a time. Returns whether [`detect`](crate::detect) should run now. An error leaves the state
     /// as it was.
     pub async fn advance<H: History>(
@@ -79,7 +87,7 @@ impl Screen {
         if until_ms <= self.seen_ms {
             return Ok(false);
         }
-        let from_ms = (self.seen_ms - WINDOW).max(until_ms - HOUR);
+        let from_ms = self.next_from_ms(until_ms);
         let Some(fleet) = Fleet::read(history, &HistoryScope::all(from_ms, until_ms)).await? else { return Ok(false) };
         let mut next = self.clone();
         if self.seen_ms == 0 {

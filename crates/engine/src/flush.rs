@@ -6,6 +6,7 @@
 //! same object keys again.
 
 use std::error::Error;
+use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -20,7 +21,6 @@ use flamestore_model::{Fault, TenantId};
 use flamestore_query::blocking;
 use flamestore_symbols::Symbols;
 use futures::StreamExt;
-use parking_lot::RwLockReadGuard;
 
 use crate::cuts::Cuts;
 use crate::demand::{HeadSize, Verdict};
@@ -270,8 +270,8 @@ pub(crate) fn write(
     memory: &mut Reservation,
 ) -> Result<Option<Written>, Fault> {
     let datasets = heads.all();
-    let inputs: Vec<Input<'_>> =
-        datasets.iter().map(|dataset| Input(dataset.read())).filter(|input| input.0.profiles() > 0).collect();
+    let inputs: Vec<_> =
+        datasets.iter().map(|dataset| HeadInput(dataset.read())).filter(|input| input.0.profiles() > 0).collect();
     if inputs.is_empty() {
         return Ok(None);
     }
@@ -285,9 +285,10 @@ pub(crate) fn write(
 }
 
 /// Adapts a head to the input of the block writer.
-struct Input<'a>(RwLockReadGuard<'a, DatasetHead>);
+#[derive(Debug)]
+pub struct HeadInput<H>(pub H);
 
-impl DatasetInput for Input<'_> {
+impl<H: Deref<Target = DatasetHead>> DatasetInput for HeadInput<H> {
     fn service_name(&self) -> &str {
         self.0.service()
     }

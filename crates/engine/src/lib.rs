@@ -37,6 +37,7 @@ mod unlisted;
 
 pub use config::EngineConfig;
 pub use engine::{Engine, EngineParts};
+pub use flush::HeadInput;
 pub use log_copy::Evicted;
 pub use observe::{CutReason, EngineObserver, EngineStats, FlushedBlock, Replayed, SilentEngineObserver};
 pub use recovery::{CopyMode, OtherIngesters, Recovery};

@@ -275,7 +275,7 @@ prop_compose! {
             span_ids,
             trace_ids,
         };
-        TreeQuery { select, stacks, group_by: None, timed: false }
+        TreeQuery { stacks, ..TreeQuery::whole(select) }
     }
 }
 

@@ -57,12 +57,14 @@ pub struct TreeQuery {
     /// Points tell when the programs were profiled: they have durations, and a profile without a matching sample has a
     /// point with the total 0.
     pub timed: bool,
+    /// Results and names of functions are not cached. This is for scans, which would evict what users read again.
+    pub uncached: bool,
 }
 
 impl TreeQuery {
     /// All stacks of what is selected.
     pub fn whole(select: Select) -> Self {
-        TreeQuery { select, stacks: StackFilter::default(), group_by: None, timed: false }
+        TreeQuery { select, stacks: StackFilter::default(), group_by: None, timed: false, uncached: false }
     }
 
     /// The labels that the points of a series get.

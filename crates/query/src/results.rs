@@ -210,8 +210,11 @@ impl Key {
 }
 
 /// Returns a canonical text of a query without its time range. `kind` is the kind of the answer. Different queries have
-/// different texts.
-pub(crate) fn canonical_query(kind: &str, query: &TreeQuery) -> String {
+/// different texts. `None` if the query asks not to be cached.
+pub(crate) fn canonical_query(kind: &str, query: &TreeQuery) -> Option<String> {
+    if query.uncached {
+        return None;
+    }
     let Select { profile_type, selector, range: _, profile_ids, span_ids, trace_ids } = &query.select;
     let mut matchers: Vec<String> = selector.matchers.iter().map(ToString::to_string).collect();
     matchers.sort_unstable();
@@ -222,7 +225,7 @@ pub(crate) fn canonical_query(kind: &str, query: &TreeQuery) -> String {
     traces.sort_unstable();
     let profile_type = profile_type.as_ref().map(ToString::to_string);
     let (call_site, frames) = (&query.stacks.call_site, query.stacks.frames.patterns());
-    format!("{kind} {profile_type:?} {matchers:?} {profiles:?} {spans:?} {traces:?} {call_site:?} {frames:?}")
+    Some(format!("{kind} {profile_type:?} {matchers:?} {profiles:?} {spans:?} {traces:?} {call_site:?} {frames:?}"))
 }
 
 /// Computes the memory of an entry in bytes.

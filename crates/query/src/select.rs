@@ -41,7 +41,7 @@ trait Gather: Send + Sized + 'static {
     const COSTS: Costs = Costs::NONE;
 
     fn select(query: &Self::Query) -> &Select;
-    /// The canonical text of the query without its time range. `None` if results of this kind are not cached.
+    /// The canonical text of the query without its time range. `None` if its results are not cached.
     fn canonical_query(_: &Self::Query) -> Option<String> {
         None
     }
@@ -255,7 +255,7 @@ impl Gather for PointTable {
     }
 
     fn canonical_query(query: &TreeQuery) -> Option<String> {
-        Some(canonical_query(&format!("points {:?} {}", query.group_by, query.timed), query))
+        canonical_query(&format!("points {:?} {}", query.group_by, query.timed), query)
     }
 
     fn empty() -> Self {
@@ -374,7 +374,7 @@ impl Gather for ProfileMerge {
     }
 
     fn canonical_query(query: &TreeQuery) -> Option<String> {
-        Some(canonical_query("profile", query))
+        canonical_query("profile", query)
     }
 
     fn empty() -> Self {

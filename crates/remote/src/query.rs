@@ -43,6 +43,7 @@ pub fn to_wire(query: &Query) -> wire::Query {
         Query::Points(query) | Query::Tree(query) | Query::Profile(query) => {
             let patterns = query.stacks.frames.patterns().clone();
             message.call_site = query.stacks.call_site.clone();
+            message.uncached = query.uncached;
             (message.some_labels, message.label_names) =
                 (query.group_by.is_some(), query.group_by.clone().unwrap_or_default());
             (message.include, message.exclude) = (patterns.include, patterns.exclude);
@@ -69,7 +70,7 @@ fn matcher_to_wire(matcher: &Matcher) -> wire::Matcher {
 
 pub fn from_wire(query: Option<wire::Query>) -> Result<Query, Fault> {
     let query = query.ok_or_else(|| malformed("a query"))?;
-    let kind = query.kind();
+    let (kind, uncached) = (query.kind(), query.uncached);
     let select = select(&query)?;
     let tree = |query: wire::Query, select| {
         let wire::Query { call_site, include, exclude, include_regex, exclude_regex, some_labels, label_names, .. } =
@@ -80,6 +81,7 @@ pub fn from_wire(query: Option<wire::Query>) -> Result<Query, Fault> {
             stacks: StackFilter { call_site, frames },
             group_by: some_labels.then_some(label_names),
             timed: kind == Kind::TimedPoints,
+            uncached,
         })
     };
     Ok(match kind {
@@ -202,6 +204,7 @@ mod tests {
         TreeQuery {
             group_by: Some(vec!["pod".into()]),
             timed: false,
+            uncached: true,
             select,
             stacks: StackFilter { call_site: vec!["main".into()], frames: FrameFilter::new(patterns).unwrap() },
         }

@@ -73,12 +73,21 @@ impl Frontend {
         readable: Option<TimeRange>,
         options: QuantityOptions,
     ) -> Result<Quantities, Fault> {
-        let kind = QuantityKind::of(&wanted.profile_type);
-        let mut sum = QuantitySum::new(kind, without_end(asked), options, self.max_query_bytes());
+        let mut sum = self.quantity_sum(wanted, asked, options);
         if let Some(range) = readable {
             sum = integrate(querier, querier.caller, wanted, without_end(range), sum).await?;
         }
         blocking(move || sum.finish()).await
+    }
+
+    /// Returns an empty sum. The end of `asked` is excluded.
+    pub(crate) fn quantity_sum(
+        &self,
+        wanted: &CheckedSelect,
+        asked: TimeRange,
+        options: QuantityOptions,
+    ) -> QuantitySum {
+        QuantitySum::new(QuantityKind::of(&wanted.profile_type), without_end(asked), options, self.max_query_bytes())
     }
 
     /// Merges the stacks of a validated range, whose end is excluded. The tree is empty if `range` is `None`.

@@ -3,6 +3,7 @@
 //! [`subjects`] lists the services and profile types to examine. For each, [`history`] feeds the detection with
 //! ordinary queries, and [`describe`] turns its results into the response. Nothing is kept between requests.
 
+mod batch;
 mod deploys;
 mod describe;
 mod history;
@@ -19,6 +20,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::frontend::{Caller, Frontend};
 use crate::range;
+pub(crate) use batch::LoadedPoints;
 pub(crate) use describe::link;
 pub(crate) use history::{StoredHistory, version_label};
 pub(crate) use http::routes;

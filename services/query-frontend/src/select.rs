@@ -49,6 +49,7 @@ impl CheckedSelect {
         TreeQuery {
             group_by: None,
             timed: false,
+            uncached: false,
             select: Select {
                 profile_type: Some(self.profile_type.clone()),
                 selector: self.selector.clone(),

@@ -30,7 +30,7 @@ pub struct BlockCache {
     entries: Cache<Key, Entry, Bytes>,
     /// Maximum size of the entries and the trees together.
     max_bytes: u64,
-    /// The tree that new datasets of a service join. Only entries and queries keep trees in memory.
+    /// The tree that new datasets of a service join. Entries, queries and cached results keep trees in memory.
     trees: Mutex<HashMap<Service, Weak<SharedTree>, RandomState>>,
     tree_bytes: Arc<AtomicUsize>,
     memory: Arc<CacheMemory>,
@@ -59,7 +59,7 @@ pub(crate) enum CachedItem {
     Series(u32),
     /// Only the symbols that flame graphs need.
     Names(u32),
-    /// The same for a small dataset, whose functions are in a shared tree.
+    /// The same for a small dataset. Its functions are in a shared tree if there was room.
     SharedNames(u32),
     Symbols(u32),
     RollUp(Resolution, u32),
@@ -93,6 +93,9 @@ const ENTRY_BYTES: u64 = 256;
 /// A dataset joins a shared tree if the tree has at most this many times its nodes. Otherwise, queries over the dataset
 /// would need much more memory than it has nodes.
 const MAX_SHARED_RATIO: usize = 4;
+/// Shared trees stop growing at 1 / `TREE_SHARE` of the cache. Cached results of queries refer to them, so evicting entries
+/// does not always free them.
+const TREE_SHARE: u64 = 2;
 /// Size of a typical entry, from which the capacity of the hash table is derived.
 const USUAL_ENTRY_BYTES: u64 = 64 << 10;
 
@@ -154,8 +157,17 @@ impl BlockCache {
         self.memory.set(usize::try_from(self.bytes()).unwrap_or(usize::MAX));
     }
 
-    /// Adds the functions of a small dataset to a tree of its service.
-    pub(crate) fn share(&self, tenant: &TenantId, service: &str, is_named: bool, symbols: &Symbols) -> SharedStacks {
+    /// Adds the functions of a small dataset to a tree of its service. `None` if the trees have used their share.
+    pub(crate) fn share(
+        &self,
+        tenant: &TenantId,
+        service: &str,
+        is_named: bool,
+        symbols: &Symbols,
+    ) -> Option<SharedStacks> {
+        if self.tree_bytes.load(Relaxed) as u64 >= self.max_bytes / TREE_SHARE {
+            return None;
+        }
         let max_nodes = symbols.fn_tree.parent.len() * MAX_SHARED_RATIO;
         let key = (tenant.clone(), service.into(), is_named);
         let mut trees = self.trees.lock();
@@ -169,7 +181,7 @@ impl BlockCache {
             tree
         });
         drop(trees);
-        SharedStacks::new(tree, symbols)
+        Some(SharedStacks::new(tree, symbols))
     }
 
     /// The size of the disk cache.

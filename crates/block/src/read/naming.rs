@@ -65,13 +65,15 @@ impl Block {
             }
         }
         let entries = self.cached(datasets, item, load).await?;
-        let sources = all_sources(&entries);
-        if let Some(naming) = &self.naming
-            && !sources.tables.is_empty()
-        {
-            naming.record(sources).await?;
-        }
+        self.record_sources(&entries.iter().filter_map(Entry::sources).collect::<Vec<_>>()).await?;
         Ok(entries)
+    }
+
+    /// Tells the query on which tables the symbols of some datasets depend.
+    pub(crate) async fn record_sources(&self, each: &[&NameSources]) -> Result<(), Fault> {
+        let tables = UsedTables::union(each.iter().map(|one| &one.tables));
+        let Some(naming) = self.naming.as_ref().filter(|_| !tables.is_empty()) else { return Ok(()) };
+        naming.record(NameSources { tables, added: each.iter().map(|one| one.added).sum() }).await
     }
 
     /// Returns the build ids of the locations without lines of each dataset. This reads only two columns.
@@ -96,9 +98,4 @@ impl Block {
         })
         .await
     }
-}
-
-fn all_sources(entries: &[Entry]) -> NameSources {
-    let each = || entries.iter().filter_map(Entry::sources);
-    NameSources { tables: UsedTables::union(each().map(|one| &one.tables)), added: each().map(|one| one.added).sum() }
 }

@@ -89,11 +89,11 @@ impl Block {
             let shared: Vec<Option<usize>> = missing.into_iter().map(|i| is_shared(i).then_some(i)).collect();
             let (cache, tenant, meta) = (self.cache.clone(), self.tenant.clone(), self.meta.clone());
             let entry = move |(shared, (names, sources)): (Option<usize>, (Symbols, NameSources))| {
-                let Some(dataset) = shared.and_then(|i| meta.datasets.get(i)) else {
-                    return Entry::Names(Arc::new(names), sources);
-                };
-                let stacks = cache.share(&tenant, &dataset.service_name, sources.tables.has_table(), &names);
-                Entry::SharedNames(Arc::new(stacks), sources)
+                let service = shared.and_then(|i| meta.datasets.get(i)).map(|dataset| &dataset.service_name);
+                match service.and_then(|service| cache.share(&tenant, service, sources.tables.has_table(), &names)) {
+                    Some(stacks) => Entry::SharedNames(Arc::new(stacks), sources),
+                    None => Entry::Names(Arc::new(names), sources),
+                }
             };
             blocking(move || Ok(shared.into_iter().zip(names).map(entry).collect())).await
         };
@@ -102,6 +102,13 @@ impl Block {
             Entry::SharedNames(names, _) => Some(StackNames::Shared(names)),
             _ => None,
         })
+    }
+
+    /// Like [`Block::names_of`], without the cache.
+    pub(crate) async fn uncached_names_of(&self, datasets: &[usize]) -> Result<Vec<StackNames>, Fault> {
+        let loaded = self.load_names(datasets).await?;
+        self.record_sources(&loaded.iter().map(|(_, sources)| sources).collect::<Vec<_>>()).await?;
+        Ok(loaded.into_iter().map(|(names, _)| StackNames::Own(Arc::new(names))).collect())
     }
 
     /// Returns `strings`, `fn_tree` and `stacks.fn_node` of each dataset.

@@ -178,7 +178,7 @@ fn properties(
         let statistics = if column.statistics { EnabledStatistics::Page } else { EnabledStatistics::Chunk };
         b = b
             .set_column_compression(path(), Compression::ZSTD(ZstdLevel::try_new(column.zstd_level(packing))?))
-            .set_column_data_page_row_count_limit(path(), column.page_rows)
+            .set_column_data_page_row_count_limit(path(), column.page_rows(packing))
             .set_column_statistics_enabled(path(), statistics)
             .set_column_dictionary_enabled(path(), encode == Encode::Dictionary)
             .set_column_encoding(

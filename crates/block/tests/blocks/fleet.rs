@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use flamestore_block::{Block, BlockCache, Meta, upload};
-use flamestore_flamegraph::{ProfileMerge, TreeMerger};
+use flamestore_flamegraph::{ProfileMerge, SharedSums, TreeMerger};
 use flamestore_model::{LabelsWanted, Matcher, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::Bucket;
 use flamestore_symbols::{Function, Line, Location, Mapping, Symbols};
@@ -65,6 +65,63 @@ async fn a_query_over_a_hundred_services_decodes_no_page_twice() {
     let files: Vec<&str> = meta.files.iter().filter_map(|file| file.path.strip_suffix(".parquet")).collect();
     assert!(decoded <= pages(&block, &files).await, "{decoded}");
     assert_eq!(found, naive::tree(&datasets, &part));
+}
+
+fn of_service(dataset: usize) -> TreeQuery {
+    let mut query = everything();
+    query.select.selector.matchers.push(Matcher::equal("service_name", format!("s{dataset:03}")));
+    query
+}
+
+#[tokio::test]
+async fn a_flushed_block_with_many_services_has_small_pages() {
+    let datasets: Vec<Dataset> = (0..32).map(|i| made::dataset(&format!("s{i:03}"), i, SMALL)).collect();
+    let samples_of_a_page = async |block: &Block| {
+        let groups = block.inside("samples.parquet").await.unwrap().unwrap().row_groups;
+        let chunks = groups.iter().flat_map(|group| &group.columns).filter(|column| column.name == "stacktrace_id");
+        chunks.map(|chunk| chunk.values / chunk.pages as u64).max().unwrap()
+    };
+    assert!(samples_of_a_page(&stored(&datasets[..31]).await.1).await > 32 << 10);
+    let (_, block) = stored(&datasets).await;
+    assert!(samples_of_a_page(&block).await <= 9 << 10);
+    for query in (0..32).map(of_service) {
+        assert_eq!(tree(&block, &query).await, naive::tree(&datasets, &query));
+    }
+}
+
+#[tokio::test]
+async fn shared_trees_that_results_refer_to_do_not_exceed_the_cache() {
+    let size = Size { functions: 500, stacks: 1_000, pods: 1, profiles: 2, samples: 100, links: false };
+    let datasets: Vec<Dataset> = (0..100).map(|i| made::dataset(&format!("s{i:03}"), i, size)).collect();
+    let (bucket, stored) = stored(&datasets).await;
+    let cache = BlockCache::new(1 << 20);
+    let block = Block::open(bucket, TenantId::anonymous(), stored.meta().clone(), cache.clone()).unwrap();
+    let mut results = Vec::new();
+    for query in (0..100).map(of_service) {
+        let (mut tree, mut shared) = (TreeMerger::default(), SharedSums::default());
+        block.add_shared_tree(&query, &mut tree, &mut shared).await.unwrap();
+        assert!(cache.bytes() <= 1 << 20, "{} bytes after {} queries", cache.bytes(), results.len());
+        results.push((query, tree, shared));
+    }
+    assert!(!results[0].2.is_empty() && results[99].2.is_empty(), "only the first services get a shared tree");
+    for (query, mut tree, mut shared) in results {
+        while shared.move_next(&query.stacks, &mut tree) {}
+        assert_eq!(naive::stacks_of(&tree.finish()), naive::tree(&datasets, &query));
+    }
+}
+
+#[tokio::test]
+async fn an_uncached_query_keeps_no_names() {
+    let datasets = [made::dataset("s000", 1, SMALL)];
+    let (bucket, stored) = stored(&datasets).await;
+    for uncached in [false, true] {
+        let (cache, query) = (BlockCache::new(64 << 20), TreeQuery { uncached, ..everything() });
+        let block = Block::open(bucket.clone(), TenantId::anonymous(), stored.meta().clone(), cache.clone()).unwrap();
+        assert_eq!(tree(&block, &query).await, naive::tree(&datasets, &query));
+        let misses = cache.misses();
+        tree(&block, &everything()).await;
+        assert_eq!(cache.misses() - misses, u64::from(uncached));
+    }
 }
 
 #[tokio::test]

@@ -60,6 +60,20 @@ fn a_fully_covered_block_is_read_once_while_the_time_range_moves() {
 }
 
 #[test]
+fn the_results_of_an_uncached_query_are_not_kept() {
+    let _shared = shared_fail_points();
+    runtime().block_on(async {
+        let disk = Disk::in_memory();
+        let engine = disk.start().await;
+        filled(&disk, &engine, 3).await;
+        let scan = TreeQuery { uncached: true, ..query(None, 0, everything()) };
+        assert_eq!(run_query(&engine, &scan).await.value.total(), 21);
+        assert_eq!(engine.points(&tenant(0), &scan).await.unwrap().value[0].points.len(), 6);
+        assert_eq!(engine.reads().result_cache_bytes(), 0);
+    });
+}
+
+#[test]
 fn cached_results_follow_deletions_and_their_cancellation() {
     let _shared = shared_fail_points();
     runtime().block_on(async {

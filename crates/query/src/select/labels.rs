@@ -64,7 +64,7 @@ impl Gather for LabelTable {
     }
 
     fn canonical_query(query: &LabelQuery) -> Option<String> {
-        Some(canonical_query(&format!("labels {:?}", query.wanted), &TreeQuery::whole(query.select.clone())))
+        canonical_query(&format!("labels {:?}", query.wanted), &TreeQuery::whole(query.select.clone()))
     }
 
     fn empty() -> Self {

@@ -100,7 +100,7 @@ impl Gather for TreeSum {
     }
 
     fn canonical_query(query: &TreeQuery) -> Option<String> {
-        Some(canonical_query("tree", query))
+        canonical_query("tree", query)
     }
 
     fn empty() -> Self {

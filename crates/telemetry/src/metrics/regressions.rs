@@ -12,6 +12,7 @@ pub struct RegressionMetrics {
     pub open: GaugeBy<1>,
     pub share_increase: GaugeF64By<5>,
     pub cost: GaugeF64By<5>,
+    pub analyses_total: CounterBy<1>,
     pub alertmanager_requests_total: CounterBy<1>,
     pub job_runs_total: CounterBy<2>,
     pub job_round_seconds: GaugeF64By<1>,
@@ -36,6 +37,11 @@ impl RegressionMetrics {
                 "flamestore_regression_cost",
                 "Additional cores, or bytes for memory, for the most expensive open findings",
                 FINDING,
+            ),
+            analyses_total: r.counter_by(
+                "flamestore_regression_analyses_total",
+                "Full analyses of the continuous evaluation, by reason (`suspect`, `catch_up`, `retry`)",
+                ["reason"],
             ),
             alertmanager_requests_total: r.counter_by(
                 "flamestore_alertmanager_requests_total",

@@ -8,10 +8,12 @@ use flamestore_detect::{Detection, History, HistoryScope, InstanceSpan, LoadPoin
 use flamestore_flamegraph::Tree;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
 use flamestore_model::labels::names;
-use flamestore_model::{Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, Selector, StackFilter, TimeRange, Unit};
+use flamestore_model::{
+    Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, Selector, StackFilter, TimeRange, TreeQuery, Unit,
+};
 
 use super::subjects::{is_about_type, value};
-use super::{RegressionRequest, Subject};
+use super::{LoadedPoints, RegressionRequest, Subject};
 use crate::fan_out::Admitted;
 use crate::frontend::{Caller, Frontend};
 use crate::instances::{instance_label, splits_processes};
@@ -34,12 +36,14 @@ pub(crate) struct StoredHistory<'a> {
     pub(super) subject: Subject,
     /// The service, and the conditions of the request that are about neither the type nor the version.
     selector: Selector,
-    pub(super) version_label: Option<String>,
+    pub(crate) version_label: Option<String>,
     /// The number of values of the version label. Its absence counts as one.
     pub(super) versions: usize,
     instance_label: Option<String>,
     /// No profile is older.
     oldest_ms: i64,
+    /// Timelines of the whole service in their range need no query.
+    loaded: Option<LoadedPoints>,
 }
 
 impl Frontend {
@@ -54,6 +58,22 @@ impl Frontend {
         self.history_for(caller, subject, &RegressionRequest::everything(from_ms, until_ms), 0).await
     }
 
+    /// Opens the history of a subject for the screen. `known_label` stays the version label while no other one changes.
+    pub(crate) async fn history_with<'a>(
+        &'a self,
+        caller: &'a Caller,
+        subject: &Subject,
+        points: LoadedPoints,
+        known_label: Option<&String>,
+    ) -> Result<StoredHistory<'a>, Fault> {
+        let mut candidates = self.limits(caller).version_labels.clone();
+        candidates.sort_by_key(|name| Some(name) != known_label);
+        let mut history = self.open_history(caller, subject, Vec::new()).await?;
+        history.choose_labels(&points.label_sets(), &candidates);
+        history.loaded = Some(points);
+        Ok(history)
+    }
+
     pub(super) async fn history_for<'a>(
         &'a self,
         caller: &'a Caller,
@@ -66,18 +86,8 @@ impl Frontend {
         let applies = |matcher: &&Matcher| {
             !is_about_type(matcher) && matcher.name != names::SERVICE_NAME && !candidates.contains(&matcher.name)
         };
-        let mut matchers = vec![Matcher::equal(names::SERVICE_NAME, &subject.service)];
-        matchers.extend(request.selector.matchers.iter().filter(applies).cloned());
-        let mut history = StoredHistory {
-            frontend: self,
-            querier: self.admit(caller).await?,
-            subject: subject.clone(),
-            selector: Selector { matchers },
-            version_label: None,
-            versions: 0,
-            instance_label: None,
-            oldest_ms: 0,
-        };
+        let matchers = request.selector.matchers.iter().filter(applies).cloned().collect();
+        let mut history = self.open_history(caller, subject, matchers).await?;
         if request.until_ms.saturating_sub(request.from_ms) > LONG_RANGE_MS {
             let bounds = history.querier.read(Query::Bounds { from_nanos: 0 }).await?.bounds()?.value;
             history.oldest_ms = bounds.map_or(0, |range| range.from_nanos / 1_000_000);
@@ -86,16 +96,40 @@ impl Frontend {
             let select = history.wanted(history.selector.clone()).over(without_end(range)).select;
             let query = Query::Labels(LabelQuery { select, wanted: LabelsWanted::All });
             let series = history.querier.read(query).await?.labels()?.value;
-            if let Some((label, versions)) = version_label(&series, candidates) {
-                (history.version_label, history.versions) = (Some(label.to_owned()), versions);
-            }
-            history.instance_label = instance_label(&series, candidates);
+            history.choose_labels(&series, candidates);
         }
         Ok(history)
+    }
+
+    async fn open_history<'a>(
+        &'a self,
+        caller: &'a Caller,
+        subject: &Subject,
+        mut matchers: Vec<Matcher>,
+    ) -> Result<StoredHistory<'a>, Fault> {
+        matchers.insert(0, Matcher::equal(names::SERVICE_NAME, &subject.service));
+        Ok(StoredHistory {
+            frontend: self,
+            querier: self.admit(caller).await?,
+            subject: subject.clone(),
+            selector: Selector { matchers },
+            version_label: None,
+            versions: 0,
+            instance_label: None,
+            oldest_ms: 0,
+            loaded: None,
+        })
     }
 }
 
 impl StoredHistory<'_> {
+    fn choose_labels(&mut self, series: &[LabelSet], candidates: &[String]) {
+        if let Some((label, versions)) = version_label(series, candidates) {
+            (self.version_label, self.versions) = (Some(label.to_owned()), versions);
+        }
+        self.instance_label = instance_label(series, candidates);
+    }
+
     pub(crate) async fn detect(&self, from_ms: i64, until_ms: i64) -> Result<Detection, Fault> {
         let max_bytes = match self.frontend.context.config.querier.max_query_bytes {
             0 => MAX_DETECTION_BYTES,
@@ -156,7 +190,13 @@ impl StoredHistory<'_> {
     async fn quantities(&self, scope: &HistoryScope, options: QuantityOptions) -> Result<Quantities, Fault> {
         let (wanted, asked) =
             (self.wanted(self.selector_of(scope)), TimeRange::from_millis(scope.from_ms, scope.until_ms));
-        self.frontend.quantities_in(&self.querier, &wanted, asked, self.readable(scope), options).await
+        let readable = self.readable(scope);
+        match (self.loaded.as_ref().filter(|points| points.cover(scope)), readable) {
+            (Some(points), Some(range)) => {
+                points.quantities(self.frontend.quantity_sum(&wanted, asked, options), range).await
+            }
+            _ => self.frontend.quantities_in(&self.querier, &wanted, asked, readable, options).await,
+        }
     }
 
     /// Returns a series for each version.
@@ -199,7 +239,9 @@ impl History for StoredHistory<'_> {
 
     async fn tree(&self, scope: &HistoryScope) -> Result<Tree, Fault> {
         let Some(range) = self.readable(scope) else { return Ok(Tree::default()) };
-        let query = self.wanted(self.selector_of(scope)).over(without_end(range));
+        // The screen reads each window of each service once. It looks at a new version several times.
+        let uncached = self.loaded.is_some() && scope.version.is_none();
+        let query = TreeQuery { uncached, ..self.wanted(self.selector_of(scope)).over(without_end(range)) };
         Ok(self.querier.read(Query::Tree(query)).await?.tree()?.value)
     }
 }

@@ -42,6 +42,20 @@ impl Frontend {
         Ok(subjects.collect())
     }
 
+    /// Returns the services that have profiles in a range, which can be longer than a request may be.
+    pub(crate) async fn services_between(
+        &self,
+        caller: &Caller,
+        from_ms: i64,
+        until_ms: i64,
+    ) -> Result<BTreeSet<String>, Fault> {
+        let Some(range) = readable(self, caller, from_ms, until_ms) else { return Ok(BTreeSet::new()) };
+        let wanted = LabelsWanted::Of(vec![names::SERVICE_NAME.to_owned()]);
+        let query = Query::Labels(LabelQuery { select: Select::everything(range), wanted });
+        let series = self.read(caller, query).await?.labels()?.value;
+        Ok(series.iter().filter_map(|set| value(set, names::SERVICE_NAME)).map(str::to_owned).collect())
+    }
+
     /// Returns one subject of each service that has had several versions in the range or shortly before it.
     pub(super) async fn subjects_with_versions(
         &self,

@@ -9,7 +9,7 @@ use flamestore_rpc::QueryReport;
 
 use super::state::{Observation, Sighting, Tracked};
 use crate::frontend::{Caller, Frontend};
-use crate::regressions::{RegressionRequest, Subject};
+use crate::regressions::{LoadedPoints, RegressionRequest, Subject};
 
 /// A service is watched while it has profiles in this time. A finding that rechecks cannot decide is analysed this often.
 const RECENT_MS: i64 = 3_600_000;
@@ -22,15 +22,20 @@ const CATCH_UP_DIVISOR: u32 = 10;
 /// An evaluation pauses for other queries for at most the interval divided by this number.
 const PAUSE_DIVISOR: u32 = 10;
 const PAUSE_STEP: Duration = Duration::from_millis(20);
+/// Maximum number of services whose timelines are read with one query.
+const BATCH_SERVICES: usize = 100;
 
 /// A service and the id of a profile type.
 type SubjectKey = (String, String);
 
-/// The screens of a tenant. They are only in memory: a new owner analyses each service once instead.
+/// The screens of a tenant. They are only in memory: a new owner analyses each service's history once instead.
 pub(super) type Screens = BTreeMap<SubjectKey, Screened>;
 
+#[derive(Default)]
 pub(super) struct Screened {
     screen: Screen,
+    /// The label that has the versions of the screen.
+    version_label: Option<String>,
     due: Option<Due>,
     analysed_ms: i64,
 }
@@ -39,10 +44,20 @@ pub(super) struct Screened {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Due {
     Suspect,
-    /// The service is new to this process, or has a finding that rechecks cannot decide.
+    /// The service has a history from before its screen, or a finding that rechecks cannot decide.
     CatchUp,
     /// The last analysis failed or had partial data.
     Retry,
+}
+
+impl Due {
+    fn label(self) -> &'static str {
+        match self {
+            Due::Suspect => "suspect",
+            Due::CatchUp => "catch_up",
+            Due::Retry => "retry",
+        }
+    }
 }
 
 pub(super) struct Evaluation<'a> {
@@ -72,16 +87,13 @@ impl<'a> Evaluation<'a> {
     ) -> Result<(), Fault> {
         let (subjects, is_partial) = self.subjects(self.until_ms - RECENT_MS, self.until_ms).await?;
         screens.retain(|key, _| is_partial || subjects.contains_key(key));
-        for (key, subject) in &subjects {
-            if screens.len() >= max_screens && !screens.contains_key(key) {
-                let message = format!("only {max_screens} of {} profile types of services are watched", subjects.len());
-                self.failure.get_or_insert(Fault::unavailable(message));
-                continue;
+        self.add_screens(screens, max_screens, &subjects).await;
+        let mut watched: Vec<_> = subjects.iter().filter(|(key, _)| screens.contains_key(*key)).collect();
+        watched.sort_by_key(|((_, profile_type), _)| profile_type);
+        for of_type in watched.chunk_by(|a, b| a.1.profile_type == b.1.profile_type) {
+            for batch in of_type.chunks(BATCH_SERVICES) {
+                self.screen_batch(batch, screens).await;
             }
-            self.pause_for_queries().await;
-            let new = || Screened { screen: Screen::default(), due: Some(Due::CatchUp), analysed_ms: 0 };
-            let screened = self.screen(subject, screens.entry(key.clone()).or_insert_with(new)).await;
-            self.note(key, screened);
         }
         for tracked in known {
             let key = (tracked.regression.service.clone(), tracked.regression.profile_type.clone());
@@ -124,6 +136,7 @@ impl<'a> Evaluation<'a> {
             }
             self.pause_for_queries().await;
             let started = clock.monotonic_nanos();
+            self.frontend.context.metrics.regressions.analyses_total.with([reason.label()]).inc();
             let analysis = self.analyse(subject).await;
             match self.note(&key, analysis).flatten() {
                 Some(sightings) => {
@@ -166,13 +179,65 @@ impl<'a> Evaluation<'a> {
         Ok((keyed.collect(), caller.report.is_partial()))
     }
 
-    async fn screen(&self, subject: &Subject, screened: &mut Screened) -> Result<(), Fault> {
-        let caller = self.caller();
-        let history = self.frontend.history(&caller, subject, self.until_ms - RECENT_MS, self.until_ms).await?;
+    /// Adds a screen for each new subject. One with a history also needs an analysis.
+    async fn add_screens(
+        &mut self,
+        screens: &mut Screens,
+        max_screens: usize,
+        subjects: &BTreeMap<SubjectKey, Subject>,
+    ) {
+        let mut new: Vec<&SubjectKey> = subjects.keys().filter(|key| !screens.contains_key(*key)).collect();
+        let room = max_screens.saturating_sub(screens.len());
+        if new.len() > room {
+            let message = format!("only {max_screens} of {} profile types of services are watched", subjects.len());
+            self.failure.get_or_insert(Fault::unavailable(message));
+            new.truncate(room);
+        }
+        if new.is_empty() {
+            return;
+        }
+        let (caller, from_ms) = (self.caller(), self.until_ms - ANALYSED_MS - BASELINE_MS);
+        let old = self.frontend.services_between(&caller, from_ms, self.until_ms - Screen::SHORT_HISTORY_MS).await;
+        let old = old.ok().filter(|_| !caller.report.is_partial());
+        for key in new {
+            let has_history = old.as_ref().is_none_or(|old| old.contains(&key.0));
+            screens.insert(key.clone(), Screened { due: has_history.then_some(Due::CatchUp), ..Screened::default() });
+        }
+    }
+
+    /// Screens subjects of one profile type. If their timelines cannot be read together, each is read alone, so that a
+    /// large or damaged service does not affect the others.
+    async fn screen_batch(&mut self, batch: &[(&SubjectKey, &Subject)], screens: &mut Screens) {
+        let starts = batch.iter().filter_map(|(key, _)| Some(screens.get(*key)?.screen.next_from_ms(self.until_ms)));
+        let Some(from_ms) = starts.min() else { return };
+        self.pause_for_queries().await;
+        let (caller, subjects) = (self.caller(), batch.iter().map(|(_, subject)| *subject).collect::<Vec<_>>());
+        let points = self.frontend.points_of(&caller, &subjects, from_ms, self.until_ms).await;
+        let mut points = points.ok().filter(|_| !caller.report.is_partial()).into_iter().flatten();
+        for (key, subject) in batch {
+            let (loaded, Some(screened)) = (points.next(), screens.get_mut(*key)) else { continue };
+            self.pause_for_queries().await;
+            let result = self.screen(subject, screened, loaded).await;
+            self.note(key, result);
+        }
+    }
+
+    async fn screen(
+        &self,
+        subject: &Subject,
+        screened: &mut Screened,
+        points: Option<LoadedPoints>,
+    ) -> Result<(), Fault> {
+        let (frontend, caller) = (self.frontend, self.caller());
+        let history = match points {
+            Some(points) => frontend.history_with(&caller, subject, points, screened.version_label.as_ref()).await?,
+            None => frontend.history(&caller, subject, self.until_ms - RECENT_MS, self.until_ms).await?,
+        };
         let mut screen = screened.screen.clone();
         let is_suspect = screen.advance(&history, history.measure(), self.until_ms).await?;
         if !history.is_partial() {
             (screened.screen, screened.due) = (screen, if is_suspect { Some(Due::Suspect) } else { screened.due });
+            screened.version_label.clone_from(&history.version_label);
         }
         Ok(())
     }

@@ -5,26 +5,30 @@ use std::path::Path;
 use std::sync::Arc;
 
 use flamestore_api::Query;
-use flamestore_block::{
-    Block, BlockCache, BlockMeta, DatasetInput, Meta, Origin, ProfileInput, SeriesInput, upload, write_block,
-};
+use flamestore_block::{Block, BlockCache, BlockMeta, Meta, Origin, upload, write_block};
+use flamestore_engine::HeadInput;
 use flamestore_head::DatasetHead;
 use flamestore_model::{Select, TenantId, TreeQuery};
 use flamestore_pprof::{decode, normalize};
 use flamestore_query::ReadSnapshot;
-use flamestore_symbols::Symbols;
 
 use super::tables::{NativeSpec, Versions, frames_at};
 use super::{Stacks, Store};
 use crate::support::{everything, paths, runtime, shared_fail_points, tenant};
 
-/// Reads a block with the tables of a tenant.
+/// Reads a block with the tables of a tenant, with and without the caches.
 async fn tree(store: &Store, block: &Block, tables_of: u8) -> Stacks {
-    let snapshot = ReadSnapshot { heads: Vec::new(), blocks: Arc::new(vec![Arc::new(block.clone())]), partial: false };
-    let query = Query::Tree(TreeQuery::whole(Select::everything(everything())));
-    let answer = store.engine.reads().read(&tenant(tables_of), snapshot, &query).await.unwrap().tree().unwrap();
-    assert!(!answer.partial);
-    paths(&answer.value)
+    let read = async |uncached| {
+        let blocks = Arc::new(vec![Arc::new(block.clone())]);
+        let snapshot = ReadSnapshot { heads: Vec::new(), blocks, partial: false };
+        let query = Query::Tree(TreeQuery { uncached, ..TreeQuery::whole(Select::everything(everything())) });
+        let answer = store.engine.reads().read(&tenant(tables_of), snapshot, &query).await.unwrap().tree().unwrap();
+        assert!(!answer.partial);
+        paths(&answer.value)
+    };
+    let stacks = read(false).await;
+    assert_eq!(read(true).await, stacks);
+    stacks
 }
 
 fn open(store: &Store, meta: Meta) -> Block {
@@ -66,35 +70,6 @@ fn a_block_of_version_1_with_load_addresses_gets_names() {
     });
 }
 
-struct Input(DatasetHead);
-
-impl DatasetInput for Input {
-    fn service_name(&self) -> &str {
-        self.0.service()
-    }
-
-    fn symbols(&self) -> &Symbols {
-        self.0.symbols()
-    }
-
-    fn series<'a>(&'a self) -> Box<dyn Iterator<Item = SeriesInput<'a>> + 'a> {
-        Box::new(self.0.sorted_series().map(|series| SeriesInput {
-            labels: series.labels(),
-            profile_type: series.profile_type(),
-            profiles: Box::new(series.profiles().map(|profile| ProfileInput {
-                time_nanos: profile.time_nanos,
-                duration_nanos: profile.duration_nanos,
-                profile_id: profile.profile_id,
-                stacks: profile.samples.stacks,
-                values: profile.samples.values,
-                span_ids: profile.samples.span_ids,
-                trace_ids: profile.samples.trace_ids,
-                annotations: profile.annotations,
-            })),
-        }))
-    }
-}
-
 #[test]
 fn roll_ups_get_names() {
     let _shared = shared_fail_points();
@@ -114,7 +89,7 @@ fn roll_ups_get_names() {
             sources: Vec::new(),
             origins: Vec::new(),
         };
-        let written = write_block(&[&Input(head)], &meta).unwrap();
+        let written = write_block(&[&HeadInput(&head)], &meta).unwrap();
         let meta = upload(&store.disk.bucket, &tenant(0), &written).await.unwrap().meta;
         // Only the roll-ups can answer.
         store.disk.bucket.delete(&meta.key("samples.parquet")).await.unwrap();
