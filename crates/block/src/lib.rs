@@ -6,6 +6,7 @@
 //! or the list of blocks.
 
 mod layout;
+mod pacing;
 mod refusal;
 
 pub mod meta;
@@ -16,6 +17,7 @@ pub mod write;
 
 pub use layout::{REVISION, VERSION};
 pub use meta::{Meta, Origin};
+pub use pacing::Pacing;
 pub use read::{Block, BlockCache, Hidden, NameSources, Naming};
 pub use ulid::Ulid;
 pub use upload::{CommittedBlock, upload};

@@ -105,7 +105,11 @@ pub fn write_streams(
     if let Some(pair) = datasets.windows(2).find(|pair| pair[0].service_name() >= pair[1].service_name()) {
         return Err(Fault::internal(format!("block input: service {:?} is out of order", pair[1].service_name())));
     }
-    let surveys = datasets.iter_mut().map(|d| Survey::of(&mut **d)).collect::<Result<Vec<_>, _>>()?;
+    let mut surveys = Vec::with_capacity(datasets.len());
+    for dataset in datasets.iter_mut() {
+        surveys.push(Survey::of(&mut **dataset)?);
+        on_progress(0)?;
+    }
     if surveys.iter().all(|survey| survey.profiles == 0) {
         return Ok(None);
     }

@@ -55,6 +55,7 @@ fn main() {
     let _ = std::fs::write("/proc/self/clear_refs", "5");
     let before = resident("VmRSS");
     let resources = MergeResources {
+        pacing: flamestore_block::Pacing::default(),
         max_service_nodes: u64::MAX,
         max_bytes: BUDGET,
         spill,

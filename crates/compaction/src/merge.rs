@@ -27,7 +27,7 @@ use flamestore_block::meta::MAX_DELETIONS;
 use flamestore_block::read::source::BlockSource;
 use flamestore_block::ulid::block_id;
 use flamestore_block::write::stream::DatasetStream;
-use flamestore_block::{Block, BlockMeta, Origin, REVISION, Ulid, VERSION, Written, write_streams};
+use flamestore_block::{Block, BlockMeta, Origin, Pacing, REVISION, Ulid, VERSION, Written, write_streams};
 use flamestore_memory::{Budget, Scratch};
 use flamestore_model::{Fault, TenantId};
 
@@ -50,6 +50,8 @@ pub struct MergeResources {
     pub memory: Budget,
     /// As in [`PlanConfig`](crate::PlanConfig). A service with more nodes in all sources gets blocks of its own.
     pub max_service_nodes: u64,
+    /// Lets the merge pause for queries.
+    pub pacing: Pacing,
 }
 
 /// The result of a merge.
@@ -112,7 +114,7 @@ pub async fn merge(
     let tenant = tenant.clone();
     let page_budget = (resources.max_bytes / 2).saturating_sub(needs as u64);
     let source_bytes = blocks.iter().map(|block| block.meta().stats.bytes).sum();
-    let (counted, folder) = (memory.clone(), spill.clone());
+    let (counted, folder, pacing) = (memory.clone(), spill.clone(), resources.pacing.clone());
     let applied_deletions = applied_deletions(&blocks, deletions);
     let (written, cpu) = blocking(move || {
         let start = cpu::of_this_thread();
@@ -123,7 +125,7 @@ pub async fn merge(
             let ids: BTreeSet<Ulid> = sources.iter().map(|source| source.meta().ulid).collect();
             let (tenant, origin, ids) = (tenant.clone(), Origin::default(), ids.into_iter().collect());
             let meta = BlockMeta { ulid, tenant, level, origin, sources: ids, origins };
-            let part = write(&sources, &services, &meta, page_budget, &folder, &counted)?;
+            let part = write(&sources, &services, &meta, page_budget, &folder, &counted, &pacing)?;
             is_split_complete = part.is_some();
             written.extend(part);
             finished.set(written.iter().flat_map(|part| &part.files).map(|(_, file)| file.held_bytes()).sum());
@@ -155,6 +157,7 @@ fn write(
     page_budget: u64,
     spill: &Scratch,
     memory: &Memory,
+    pacing: &Pacing,
 ) -> Result<Option<Written>, Fault> {
     let mut kept_bytes = 0;
     let mut keeps_pages = |source: &&Arc<BlockSource>| {
@@ -174,9 +177,10 @@ fn write(
         datasets.push(Joined::of(service, parts, spill, memory));
     }
     let mut streams: Vec<&mut dyn DatasetStream> = datasets.iter_mut().map(|dataset| dataset as _).collect();
-    let mut held = memory.hold(0);
+    let (mut held, mut pause) = (memory.hold(0), pacing.pauses());
     write_streams(&mut streams, meta, Some(spill), &mut |bytes| {
         held.set(bytes);
+        pause();
         memory.check_cancelled()
     })
 }

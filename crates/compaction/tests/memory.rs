@@ -46,6 +46,7 @@ fn a_merge_of_very_many_stacks_stays_within_its_budget() {
         blocks.push(Block::open(bucket.clone(), tenant.clone(), Arc::new(meta), BlockCache::new(1 << 20)).unwrap());
     }
     let resources = MergeResources {
+        pacing: flamestore_block::Pacing::default(),
         max_service_nodes: u64::MAX,
         max_bytes: BUDGET as u64,
         spill,

@@ -3,9 +3,10 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use flamestore_block::Pacing;
 use flamestore_wal::WalOptions;
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone)]
 pub struct EngineConfig {
     /// Folder of the log and the store's name. Only one process can use it at a time.
     pub data_dir: PathBuf,
@@ -35,6 +36,8 @@ pub struct EngineConfig {
     pub max_parallel_metas: usize,
     /// Maximum number of profile ids that are kept to recognise retries.
     pub max_recent_ids: usize,
+    /// Lets flushes pause for queries.
+    pub pacing: Pacing,
 }
 
 impl EngineConfig {
@@ -54,6 +57,7 @@ impl EngineConfig {
             shutdown_flush_timeout: Duration::from_secs(60),
             max_parallel_metas: 64,
             max_recent_ids: 1 << 22,
+            pacing: Pacing::default(),
         }
     }
 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use fail::fail_point;
 use flamestore_block::{
-    Block, BlockMeta, DatasetInput, ProfileInput, SeriesInput, Written, upload, write_block_counted,
+    Block, BlockMeta, DatasetInput, Pacing, ProfileInput, SeriesInput, Written, upload, write_block_counted,
 };
 use flamestore_head::DatasetHead;
 use flamestore_memory::Reservation;
@@ -201,8 +201,8 @@ impl Store {
         let head_bytes = heads.bytes();
         let _admitted = limits.admit(head_bytes).await?;
         let encoding = limits.encoding.lock().await;
-        let mut memory = self.flush_budget.empty();
-        let (written, _memory) = blocking(move || (write(&heads, &block, &mut memory), memory)).await?;
+        let (mut memory, pacing) = (self.flush_budget.empty(), self.config.pacing.clone());
+        let (written, _memory) = blocking(move || (write(&heads, &block, &mut memory, &pacing), memory)).await?;
         drop(encoding);
         let written = written?;
         let Some(written) = written else {
@@ -268,6 +268,7 @@ pub(crate) fn write(
     heads: &TenantHeads,
     block: &BlockMeta,
     memory: &mut Reservation,
+    pacing: &Pacing,
 ) -> Result<Option<Written>, Fault> {
     let datasets = heads.all();
     let inputs: Vec<_> =
@@ -279,7 +280,11 @@ pub(crate) fn write(
     let fixed_bytes = WRITER_BYTES + 2 * inputs.iter().map(|input| input.0.symbol_bytes()).max().unwrap_or(0);
     memory.set(fixed_bytes);
     let inputs: Vec<&dyn DatasetInput> = inputs.iter().map(|input| input as &dyn DatasetInput).collect();
-    let written = write_block_counted(&inputs, block, |bytes| memory.set(fixed_bytes + bytes))?;
+    let mut pause = pacing.pauses();
+    let written = write_block_counted(&inputs, block, |bytes| {
+        memory.set(fixed_bytes + bytes);
+        pause();
+    })?;
     memory.set(usize::try_from(written.meta.stats.bytes).unwrap_or(usize::MAX));
     Ok(Some(written))
 }

@@ -131,8 +131,8 @@ impl Engine {
             sources: vec![],
             origins: vec![],
         };
-        let mut memory = self.parts.memory.empty();
-        let (written, _memory) = blocking(move || (flush::write(&heads, &block, &mut memory), memory)).await?;
+        let (mut memory, pacing) = (self.parts.memory.empty(), self.parts.config.pacing.clone());
+        let (written, _memory) = blocking(move || (flush::write(&heads, &block, &mut memory, &pacing), memory)).await?;
         let Some(written) = written? else { return Ok(()) };
         let meta = upload(bucket, &tenant, &written).await?.meta;
         let list = |snapshot: &mut Snapshot| {

@@ -105,9 +105,9 @@ impl QueryQueue {
         Ok(permit)
     }
 
-    /// Returns whether no query is running.
-    pub fn is_idle(&self) -> bool {
-        self.state.lock().running == 0
+    /// Returns the number of running queries.
+    pub fn running(&self) -> usize {
+        self.state.lock().running
     }
 
     fn full(&self) -> Fault {

@@ -5,7 +5,7 @@ use std::num::NonZero;
 use std::sync::{Arc, OnceLock};
 
 use flamestore_auth::Authenticator;
-use flamestore_block::BlockCache;
+use flamestore_block::{BlockCache, Pacing};
 use flamestore_clock::{Clock, Rng};
 use flamestore_config::Config;
 use flamestore_debuginfo::{DebugFileServer, Debuginfo, DebuginfoConfig, DebuginfoParts};
@@ -127,6 +127,12 @@ impl Context {
     /// This process as a member of the cluster.
     pub fn me(&self) -> Member {
         self.membership.me()
+    }
+
+    /// Lets the writers of blocks pause while there is a running query for every second core.
+    pub fn pacing(&self) -> Pacing {
+        let (queue, cores) = (self.queue.clone(), std::thread::available_parallelism().map_or(1, NonZero::get));
+        Pacing::new(move || 2 * queue.running() >= cores, self.clock.clone())
     }
 
     /// Opens the bucket at the first call. The process tests it at the start if a role has opened it.

@@ -224,7 +224,8 @@ impl Listeners {
             ))
         });
         for task in accepting.collect::<Vec<_>>() {
-            if let Err(e) = task.await {
+            // After a failed start, the runtime cancels these tasks.
+            if let Some(e) = task.await.err().filter(tokio::task::JoinError::is_panic) {
                 tracing::error!(err = %e, "the task that accepts connections of a port panicked");
             }
         }

@@ -157,6 +157,7 @@ impl Compactor {
             max_service_nodes: self.config.plan.max_service_nodes,
             spill: self.spill.clone(),
             memory: self.parts.memory.clone(),
+            pacing: self.parts.pacing.clone(),
         };
         // Boxed because the future is large and would be part of all its callers' futures.
         let MergeOutput { written, cost } = Box::pin(merge(sources, tenant, level, deletions, &resources)).await?;

@@ -25,6 +25,7 @@ fn build(context: &Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
     let parts = CompactorParts {
         name: context.me().id,
         memory: context.memory.budget.part("compaction", context.memory.parts.compaction),
+        pacing: context.pacing(),
         disk: Arc::new(FileSystem),
         observer: Recorder::new(context.clone()),
     };

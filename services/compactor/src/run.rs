@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_admin::{Admin, delete};
+use flamestore_block::Pacing;
 use flamestore_clock::Clock;
 use flamestore_index::store::KEEP_SNAPSHOTS_FOR;
 use flamestore_index::{Index, Snapshot, View};
@@ -27,6 +28,7 @@ pub struct CompactorParts {
     pub name: String,
     /// For merging.
     pub memory: Budget,
+    pub pacing: Pacing,
     pub disk: Arc<dyn Disk>,
     pub observer: Arc<dyn CompactorObserver>,
 }

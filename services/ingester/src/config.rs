@@ -40,6 +40,7 @@ pub(crate) fn engine(context: &Context) -> EngineConfig {
         shutdown_flush_timeout: config.server.graceful_shutdown_timeout,
         max_push_memory_bytes: memory.largest_heads_bytes,
         max_recent_ids: max_recent_ids(context),
+        pacing: context.pacing(),
         ..defaults
     }
 }

@@ -80,7 +80,13 @@ fn a_service_that_is_too_large_gets_blocks_of_its_own() {
             rows.stacktraces.1 + rows.fn_tree.1
         };
         let max_service_nodes = sources.iter().map(nodes).sum::<u64>() - 1;
-        let resources = MergeResources { max_bytes: 1 << 30, max_service_nodes, spill, memory: Budget::unlimited() };
+        let resources = MergeResources {
+            pacing: flamestore_block::Pacing::default(),
+            max_bytes: 1 << 30,
+            max_service_nodes,
+            spill,
+            memory: Budget::unlimited(),
+        };
         let written = Box::pin(merge(&sources, &TenantId::anonymous(), 1, &BTreeSet::new(), &resources)).await;
         let written = written.unwrap().written;
         let names = |block: &Written| block.meta.datasets.iter().map(|d| d.service_name.clone()).collect::<Vec<_>>();

@@ -132,6 +132,7 @@ async fn found_in(world: &World, meta: &Meta) -> Option<String> {
     let block = Block::open(bucket, tenant_of(0), meta.clone().into(), cache).unwrap();
     let spill = Scratch::new(world.dir.path().join("spill"), "compactor.data_dir");
     let resources = MergeResources {
+        pacing: flamestore_block::Pacing::default(),
         max_service_nodes: u64::MAX,
         max_bytes: 64 << 20,
         spill,

@@ -599,6 +599,7 @@ pub(crate) fn compactor(
         config,
         admin,
         CompactorParts {
+            pacing: flamestore_block::Pacing::default(),
             name,
             memory: flamestore_memory::Budget::unlimited(),
             disk: setup.disk.clone(),

@@ -142,6 +142,7 @@ impl World {
         );
         let name = engine.name().unwrap();
         let parts = CompactorParts {
+            pacing: flamestore_block::Pacing::default(),
             name,
             memory: flamestore_memory::Budget::unlimited(),
             disk: Arc::new(FileSystem),

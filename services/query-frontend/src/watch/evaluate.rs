@@ -154,7 +154,7 @@ impl<'a> Evaluation<'a> {
 
     /// Leaves the cores to the queries of users, who wait for them.
     async fn pause_for_queries(&mut self) {
-        while !self.frontend.context.queue.is_idle() && self.paused < self.interval / PAUSE_DIVISOR {
+        while self.frontend.context.queue.running() > 0 && self.paused < self.interval / PAUSE_DIVISOR {
             tokio::time::sleep(PAUSE_STEP).await;
             self.paused += PAUSE_STEP;
         }
