@@ -24,7 +24,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("objstore", &["clock", "model"]),
     ("wal", &["clock", "model"]),
     ("head", &["flamegraph", "model", "pprof", "symbols"]),
-    ("block", &["flamegraph", "memory", "model", "objstore", "symbols"]),
+    ("block", &["clock", "flamegraph", "memory", "model", "objstore", "symbols"]),
     ("index", &["block", "clock", "model", "objstore"]),
     ("compaction", &["block", "index", "memory", "model", "symbols"]),
     ("lease", &["block", "clock", "model", "objstore"]),
