@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// singleQueries leaves out the first page, which is the sum of two others.
+var singleQueries = []string{"services", "sparklines", "flame graph"}
+
 // A steadyReport prints the progress and the results of a steady run.
 type steadyReport struct {
 	*steady
@@ -53,13 +56,19 @@ func (r *steadyReport) progress(elapsed time.Duration) {
 			text += fmt.Sprintf("; blocks unknown (%v)", err)
 		}
 	}
-	var recent, sinceStart latencies
-	for _, name := range []string{"services", "sparklines", "flame graph"} {
+	var recent latencies
+	for _, name := range singleQueries {
 		all := r.latenciesOf(name)
 		recent, r.counted[name] = append(recent, all[r.counted[name]:]...), len(all)
-		sinceStart = append(sinceStart, all...)
 	}
-	s.bench.say("%s; query p95 %s ms, %s ms since the start", text, figure(quantile(recent, 0.95)), figure(quantile(sinceStart, 0.95)))
+	s.bench.say("%s; query p95 %s ms, %s ms since the start", text, figure(quantile(recent, 0.95)), figure(quantile(r.allLatencies(), 0.95)))
+}
+
+func (r *steadyReport) allLatencies() (all latencies) {
+	for _, name := range singleQueries {
+		all = append(all, r.latenciesOf(name)...)
+	}
+	return all
 }
 
 func (r *steadyReport) summary() {
@@ -69,7 +78,7 @@ func (r *steadyReport) summary() {
 	for _, name := range steadyQueries {
 		b.say("%s: %v", name, r.latenciesOf(name))
 	}
-	b.say("all queries: %v", slices.Concat(r.latenciesOf("services"), r.latenciesOf("sparklines"), r.latenciesOf("flame graph")))
+	b.say("all queries: %v", r.allLatencies())
 	b.say("wrong or failed answers: %d", r.wrong)
 
 	seconds := max(b.clock.now().Sub(r.plan.begin), r.duration).Seconds()

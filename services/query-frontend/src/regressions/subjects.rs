@@ -49,10 +49,8 @@ impl Frontend {
         from_ms: i64,
         until_ms: i64,
     ) -> Result<BTreeSet<String>, Fault> {
-        let Some(range) = readable(self, caller, from_ms, until_ms) else { return Ok(BTreeSet::new()) };
-        let wanted = LabelsWanted::Of(vec![names::SERVICE_NAME.to_owned()]);
-        let query = Query::Labels(LabelQuery { select: Select::everything(range), wanted });
-        let series = self.read(caller, query).await?.labels()?.value;
+        let end = RegressionRequest::everything(until_ms - 1, until_ms);
+        let series = self.service_series(caller, &end, end.from_ms - from_ms, &[]).await?;
         Ok(series.iter().filter_map(|set| value(set, names::SERVICE_NAME)).map(str::to_owned).collect())
     }
 
