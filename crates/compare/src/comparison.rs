@@ -9,8 +9,8 @@ use crate::explanation::Explanation;
 use crate::keys::{Key, Keys};
 use crate::moves::{self, Moves};
 use crate::noise::Noise;
-use crate::report::{Amount, Amounts, Call, Conclusion, Row, RowKind};
 use crate::stacks::{Pair, ROOT, Stacks, excess};
+use flamestore_report::{Amount, Amounts, Call, Conclusion, Row, RowKind};
 
 /// A function changed like a cause if their changes differ by at most this part.
 const ALIKE: f64 = 0.1;

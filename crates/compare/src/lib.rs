@@ -7,7 +7,7 @@
 //! 2. `noise` estimates how large a difference chance can cause.
 //! 3. `moves` undoes renaming and inlining, so that the same code has the same stacks on both sides.
 //! 4. `causes` finds the functions that explain the remaining difference.
-//! 5. [`Comparison`] ranks all functions and returns the rows of a [`Report`].
+//! 5. [`Comparison`] ranks all functions and returns the rows of a [`Report`](flamestore_report::Report).
 
 mod causes;
 mod comparer;
@@ -16,8 +16,6 @@ mod explanation;
 mod keys;
 mod moves;
 mod noise;
-pub mod regressions;
-mod report;
 mod sample_weight;
 mod spread;
 mod stacks;
@@ -25,5 +23,4 @@ mod stacks;
 pub use comparer::{Comparer, Setting, Side};
 pub use comparison::Comparison;
 pub use explanation::{CauseStacks, Explanation, StackSet};
-pub use report::{Amount, Amounts, Call, Conclusion, Quantity, Report, Row, RowKind, SideSummary, Warning};
 pub use sample_weight::sample_value;

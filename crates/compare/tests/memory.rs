@@ -1,7 +1,8 @@
 //! Tests the memory of large comparisons. This program counts allocations, so it has only one test.
 
-use flamestore_compare::{Comparer, RowKind, Setting, Side};
+use flamestore_compare::{Comparer, Setting, Side};
 use flamestore_flamegraph::{Tree, TreeMerger};
+use flamestore_report::RowKind;
 use peak_alloc::PeakAlloc;
 
 #[global_allocator]

@@ -1,7 +1,7 @@
 //! The full analysis of a time range, and its result.
 
-use flamestore_compare::Quantity;
-use flamestore_compare::regressions::ShareEstimate;
+use flamestore_report::Quantity;
+use flamestore_report::regressions::ShareEstimate;
 use serde::{Deserialize, Serialize};
 
 use crate::contrast::{Contrast, MIN_SAMPLES, Suspect};

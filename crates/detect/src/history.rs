@@ -1,7 +1,7 @@
 //! The interface to stored profiles. Times are Unix milliseconds, and the end of a range is excluded.
 
-use flamestore_compare::Quantity;
 use flamestore_flamegraph::Tree;
+use flamestore_report::Quantity;
 use serde::{Deserialize, Serialize};
 
 /// The stored profiles of one service and one profile type.

@@ -32,8 +32,8 @@ mod steps;
 mod window;
 
 pub use detection::{BASELINE_MS, Detected, DetectedKind, Detection, Sufficiency, detect};
-pub use flamestore_compare::Quantity;
-pub use flamestore_compare::regressions::ShareEstimate;
+pub use flamestore_report::Quantity;
+pub use flamestore_report::regressions::ShareEstimate;
 pub use history::{History, HistoryScope, InstanceSpan, LoadPoint, ValueMeaning, VersionSeries};
 pub use recheck::{Recheck, recheck};
 pub use screen::Screen;

@@ -1,6 +1,6 @@
 //! Decides with few reads and little state when the full analysis is worth running.
 
-use flamestore_compare::Quantity;
+use flamestore_report::Quantity;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 

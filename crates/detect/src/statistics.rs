@@ -1,6 +1,6 @@
 //! Estimates that a few outliers do not disturb.
 
-use flamestore_compare::regressions::ShareEstimate;
+use flamestore_report::regressions::ShareEstimate;
 
 /// The quantile at which variances are measured, and its value for χ² with one degree of freedom. It is more precise
 /// than the median, and it still ignores a quarter of the values.

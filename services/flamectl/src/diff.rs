@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, ColorChoice, ValueEnum};
-use flamestore_compare::Warning;
 use flamestore_model::measure::Measure;
 use flamestore_model::query_text::sides;
+use flamestore_report::Warning;
 
 use crate::answer::Functions;
 use crate::client::Client;
@@ -231,8 +231,9 @@ pub(crate) mod tests {
     use clap::Parser;
 
     use super::*;
-    use flamestore_compare::{Amount, Comparer, Quantity, Report, Setting, Side, SideSummary};
+    use flamestore_compare::{Comparer, Setting, Side};
     use flamestore_flamegraph::FunctionTable;
+    use flamestore_report::{Amount, Quantity, Report, SideSummary};
 
     use crate::answer::tests::{functions, tree};
     use crate::cli::{Cli, Command};

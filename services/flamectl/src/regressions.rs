@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use clap::{Args, ColorChoice, Subcommand, ValueEnum};
 use flamestore_clock::{Clock, SystemClock};
-use flamestore_compare::regressions::{Regression, RegressionKind, RegressionReport};
 use flamestore_model::labels::names;
 use flamestore_model::{Matcher, QueryText, Selector};
+use flamestore_report::regressions::{Regression, RegressionKind, RegressionReport};
 use form_urlencoded::Serializer;
 use serde::Deserialize;
 use serde_json::json;

@@ -4,11 +4,12 @@ mod parts;
 mod request;
 
 use flamestore_api::Query;
-use flamestore_compare::{Amount, Comparer, Quantity, Report, Setting, Side, SideSummary, Warning};
+use flamestore_compare::{Comparer, Setting, Side};
 use flamestore_flamegraph::Tree;
 use flamestore_flamegraph::quantity::{QuantityKind, Summary};
 use flamestore_model::{Fault, Unit};
 use flamestore_query::blocking;
+use flamestore_report::{Amount, Quantity, Report, SideSummary, Warning};
 
 use crate::fan_out::Admitted;
 use crate::frontend::{Caller, Frontend};

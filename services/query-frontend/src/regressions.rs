@@ -12,9 +12,9 @@ mod subjects;
 
 use std::time::Duration;
 
-use flamestore_compare::regressions::{CheckStatus, DeployMark, Regression, RegressionReport, RegressionState};
 use flamestore_detect::{BASELINE_MS, Sufficiency};
 use flamestore_model::{Fault, FaultId, Selector};
+use flamestore_report::regressions::{CheckStatus, DeployMark, Regression, RegressionReport, RegressionState};
 use futures::stream::{self, StreamExt};
 use tokio::time::{Instant, timeout_at};
 

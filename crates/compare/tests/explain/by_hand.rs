@@ -1,7 +1,8 @@
 //! Small comparisons with results that are worked out by hand. Values are samples of 10 ms.
 
-use flamestore_compare::{Comparer, Comparison, Conclusion, Row, RowKind, Setting, Side};
+use flamestore_compare::{Comparer, Comparison, Setting, Side};
 use flamestore_flamegraph::{Tree, TreeMerger};
+use flamestore_report::{Conclusion, Row, RowKind};
 
 const SETTING: Setting = Setting {
     profiled: [10.0; 2],

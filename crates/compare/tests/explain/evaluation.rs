@@ -2,7 +2,7 @@
 //!
 //! `COMPARE_SEED` selects other cases. With `--nocapture`, the tests print their figures and each miss.
 
-use flamestore_compare::{Row, RowKind};
+use flamestore_report::{Row, RowKind};
 
 use crate::fleet::{Fleet, compare};
 use crate::programs::{Original, originals};

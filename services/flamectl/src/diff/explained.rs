@@ -1,6 +1,6 @@
 //! Asks the server for the comparison that explains the difference.
 
-use flamestore_compare::{Report, RowKind};
+use flamestore_report::{Report, RowKind};
 use serde_json::json;
 
 use crate::client::Client;

@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use flamestore_compare::Report;
+use flamestore_report::Report;
 use serde_json::{Value, json};
 
 use crate::diff::Compared;

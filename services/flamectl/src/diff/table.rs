@@ -2,8 +2,8 @@
 
 use std::io::{self, Write};
 
-use flamestore_compare::{Conclusion, Quantity, Report, Row, RowKind, Warning};
 use flamestore_model::measure::{Gauge, gaps, instances};
+use flamestore_report::{Conclusion, Quantity, Report, Row, RowKind, Warning};
 
 use crate::merged::Selection;
 use crate::paint::Paint;

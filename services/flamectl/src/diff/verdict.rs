@@ -2,8 +2,8 @@
 
 use std::io::{self, Write};
 
-use flamestore_compare::Report;
 use flamestore_model::measure::{Measure, percent};
+use flamestore_report::Report;
 
 use crate::diff::changes::{Change, Changes, Pair};
 use crate::diff::condition::{Column, Condition, Finding, Unit, What};

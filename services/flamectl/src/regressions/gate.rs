@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use flamestore_compare::regressions::{CheckStatus, Regression, RegressionReport, RegressionState, ServiceCheck};
 use flamestore_flamegraph::quantity::QuantityKind;
 use flamestore_model::ProfileType;
+use flamestore_report::regressions::{CheckStatus, Regression, RegressionReport, RegressionState, ServiceCheck};
 
 use crate::columns::plain;
 use crate::failure::{Exit, Failure};

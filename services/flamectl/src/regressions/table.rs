@@ -2,8 +2,8 @@
 
 use std::io::{self, Write};
 
-use flamestore_compare::regressions::{BYTES, CheckStatus, Regression, RegressionReport, RegressionState};
 use flamestore_model::measure::{Measure, number};
+use flamestore_report::regressions::{BYTES, CheckStatus, Regression, RegressionReport, RegressionState};
 
 use crate::columns::plain;
 use crate::paint::Paint;

@@ -1,8 +1,8 @@
 //! The tool `compare`.
 
-use flamestore_compare::{Conclusion, Report, Row, RowKind, SideSummary, Warning};
 use flamestore_model::measure::{gaps, instances};
 use flamestore_model::{Fault, Matcher};
+use flamestore_report::{Conclusion, Report, Row, RowKind, SideSummary, Warning};
 
 use super::arguments::Arguments;
 use super::links::pair;

@@ -1,12 +1,12 @@
 //! The tool `regressions`.
 
-use flamestore_compare::regressions::{
-    BYTES, CORES, CheckStatus, QueryWindow, Regression, RegressionReport, RegressionState, ShareEstimate,
-};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::measure::{Measure, number};
 use flamestore_model::time_text::rfc3339;
 use flamestore_model::{Fault, ProfileType, QueryText};
+use flamestore_report::regressions::{
+    BYTES, CORES, CheckStatus, QueryWindow, Regression, RegressionReport, RegressionState, ShareEstimate,
+};
 
 use super::arguments::Arguments;
 use super::page::{Page, Table, header, percentage};

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use flamestore_compare::regressions::DeployMark;
 use flamestore_detect::HistoryScope;
 use flamestore_flamegraph::quantity::QuantitySeries;
 use flamestore_model::Fault;
+use flamestore_report::regressions::DeployMark;
 
 use super::StoredHistory;
 use super::history::group_name;

@@ -1,12 +1,12 @@
 //! Turns a result of the detection into a regression of the API, with its id, its sentence and its link.
 
 use chrono::DateTime;
-use flamestore_compare::regressions::{
-    BYTES, CORES, InstanceCount, QueryWindow, Regression, RegressionKind, RegressionState,
-};
 use flamestore_detect::{BASELINE_MS, Detected, DetectedKind, HistoryScope};
 use flamestore_model::measure::{Gauge, Measure};
 use flamestore_model::{Labels, ProfileType};
+use flamestore_report::regressions::{
+    BYTES, CORES, InstanceCount, QueryWindow, Regression, RegressionKind, RegressionState,
+};
 
 use super::StoredHistory;
 use super::subjects::gauge;
@@ -129,7 +129,7 @@ fn time(ms: i64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use flamestore_compare::regressions::ShareEstimate;
+    use flamestore_report::regressions::ShareEstimate;
 
     use super::*;
 

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use flamestore_api::Query;
-use flamestore_compare::Quantity;
 use flamestore_detect::{Detection, History, HistoryScope, InstanceSpan, LoadPoint, ValueMeaning, VersionSeries};
 use flamestore_flamegraph::Tree;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
@@ -11,6 +10,7 @@ use flamestore_model::labels::names;
 use flamestore_model::{
     Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, Selector, StackFilter, TimeRange, TreeQuery, Unit,
 };
+use flamestore_report::Quantity;
 
 use super::subjects::{is_about_type, value};
 use super::{LoadedPoints, RegressionRequest, Subject};

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_api::Query;
-use flamestore_compare::regressions::{CheckStatus, ServiceCheck};
 use flamestore_flamegraph::quantity::QuantityKind;
 use flamestore_model::labels::names;
 use flamestore_model::measure::{Gauge, Measure};
 use flamestore_model::{Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, Select};
+use flamestore_report::regressions::{CheckStatus, ServiceCheck};
 
 use super::history::readable;
 use super::{RegressionRequest, deploys};

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use flamestore_compare::regressions::Regression;
 use flamestore_model::TenantId;
+use flamestore_report::regressions::Regression;
 use flamestore_telemetry::metrics::regressions::RegressionMetrics;
 use flamestore_telemetry::metrics::{MAX_TENANT_LABELS, gauge};
 

@@ -1,8 +1,8 @@
 //! The stored findings of a tenant, and the rules by which they open, resolve and expire.
 //! `docs/reference/findings-format.md` describes the format.
 
-use flamestore_compare::regressions::{Regression, RegressionKind, RegressionState};
 use flamestore_detect::{Detected, Recheck};
+use flamestore_report::regressions::{Regression, RegressionKind, RegressionState};
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of findings of a tenant, and of bytes in their function names.

@@ -1,4 +1,4 @@
-use flamestore_compare::regressions::CORES;
+use flamestore_report::regressions::CORES;
 use serde_json::json;
 
 use super::*;

@@ -1,0 +1,6 @@
+//! The results of comparisons and of searches for regressions, and their wording. The API, MCP and flamectl share them.
+
+mod comparison;
+pub mod regressions;
+
+pub use comparison::{Amount, Amounts, Call, Conclusion, Quantity, Report, Row, RowKind, SideSummary, Warning};
