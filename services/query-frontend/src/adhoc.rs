@@ -31,9 +31,9 @@ use tonic::{Request, Response, Status};
 use crate::adhoc::file::{DeclaredUnit, Opened};
 pub use crate::adhoc::http::routes;
 use crate::adhoc::quota::Usage;
-use crate::range;
 use crate::render::{Metadata, Rendered};
 use crate::settings::tenant_of;
+use flamestore_analysis::range;
 
 /// Size limit of an uploaded file, in bytes.
 pub const MAX_FILE_BYTES: usize = 32 << 20;

@@ -5,8 +5,10 @@ use flamestore_model::{
     Fault, Kind, LabelQuery, LabelsWanted, ProfileType, QueryCost, QueryText, Select, Selector, TimeRange,
 };
 
-use crate::frontend::{Caller, Frontend};
-use crate::range;
+use flamestore_analysis::frontend::Caller;
+use flamestore_analysis::range;
+
+use crate::frontend::Frontend;
 
 /// A query and its time range, not validated yet.
 #[derive(Debug, Clone)]

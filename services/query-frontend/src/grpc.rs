@@ -21,13 +21,14 @@ use prost::Message;
 use tonic::{Request, Response, Status};
 
 use crate::analyze::{Analysis, AnalyzeRequest};
-use crate::diff::{DiffAnswer, DiffRequest};
-use crate::frontend::{Caller, Frontend};
-use crate::heatmap::{HeatmapRequest, HeatmapValue};
-use crate::range;
-use crate::select::SelectFields;
-use crate::series::SeriesRequest;
-use crate::stacktraces::{MergeAnswer, MergeForm, MergeRequest};
+use crate::frontend::Frontend;
+use flamestore_analysis::diff::{DiffAnswer, DiffRequest};
+use flamestore_analysis::frontend::Caller;
+use flamestore_analysis::heatmap::{HeatmapRequest, HeatmapValue};
+use flamestore_analysis::range;
+use flamestore_analysis::select::SelectFields;
+use flamestore_analysis::series::SeriesRequest;
+use flamestore_analysis::stacktraces::{MergeAnswer, MergeForm, MergeRequest};
 
 /// The gRPC service of a [`Frontend`]. The Connect layer calls it too.
 #[derive(Clone)]

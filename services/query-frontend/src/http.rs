@@ -2,6 +2,8 @@
 //! without the prefix, `/api/v1/query`, and those of [`code`].
 
 mod code;
+pub(crate) mod compare;
+pub(crate) mod regressions;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -15,9 +17,10 @@ use flamestore_model::{Fault, QueryText, Select, parameter, time_text};
 use flamestore_rpc::{Access, HttpRoutes, plain_response};
 use http::header::CONTENT_TYPE;
 
-use crate::frontend::{Caller, Frontend};
-use crate::range;
+use crate::frontend::Frontend;
 use crate::render::{FileFormat, RenderRequest, Selection};
+use flamestore_analysis::frontend::Caller;
+use flamestore_analysis::range;
 
 /// Returns the routes. They need the tenant that the RPC layer attaches to the request.
 pub fn routes(frontend: Arc<Frontend>) -> HttpRoutes {

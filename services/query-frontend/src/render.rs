@@ -12,10 +12,11 @@ use flamestore_flamegraph::{Diff, Flamegraph};
 use flamestore_model::{Fault, ProfileType, QueryText, Select, StackFilter, TimeRange, TypeWanted, Unit};
 use serde::Serialize;
 
-use crate::frontend::{Caller, Frontend};
-use crate::range;
-use crate::select::CheckedSelect;
-use crate::stacktraces::{MergeAnswer, MergeForm, MergeRequest};
+use crate::frontend::Frontend;
+use flamestore_analysis::frontend::Caller;
+use flamestore_analysis::range;
+use flamestore_analysis::select::CheckedSelect;
+use flamestore_analysis::stacktraces::{MergeAnswer, MergeForm, MergeRequest};
 
 pub(crate) use files::FileFormat;
 

@@ -21,15 +21,14 @@ use tokio_util::sync::CancellationToken;
 
 use crate::about::VersionRpc;
 use crate::adhoc::{self, AdHocRpc};
-use crate::export::ExportSlots;
 use crate::frontend::Frontend;
 use crate::grpc::QuerierRpc;
-use crate::pool::QuerierPool;
-use crate::rules::recorder::{Recorder, record};
 use crate::rules::{self, RulesRpc};
 use crate::settings::SettingsRpc;
 use crate::vcs::VcsRpc;
-use crate::watch::{self, Watch};
+use flamestore_analysis::frontend::Analyzer;
+use flamestore_findings::rules::recorder::{Recorder, record};
+use flamestore_findings::watch::{self, Watch};
 
 pub const ROLE: RoleSpec = RoleSpec {
     role: Role::QueryFrontend,
@@ -59,12 +58,8 @@ struct FrontendRole {
 
 impl FrontendRole {
     fn new(context: Arc<Context>) -> Result<Self, Fault> {
-        let frontend = Arc::new(Frontend {
-            context: context.clone(),
-            queriers: QuerierPool::new(context.clone()),
-            exports: ExportSlots::new(context.config.querier.max_concurrent),
-        });
-        let watch = Arc::new(Watch::new(frontend.clone())?);
+        let frontend = Arc::new(Frontend(Arc::new(Analyzer::new(context.clone()))));
+        let watch = Arc::new(Watch::new(frontend.0.clone())?);
         let bucket = context.bucket()?;
         let recorder = Recorder::new(&frontend, &bucket)?;
         Ok(FrontendRole { bucket, context, frontend, watch, recorder })
@@ -78,10 +73,10 @@ impl Component for FrontendRole {
         let (overrides, clock, rng) = (context.overrides.clone(), context.clock.clone(), context.rng.clone());
         let frontend = self.frontend.clone();
         public.add_http(crate::http::routes(frontend.clone()));
-        public.add_http(crate::compare::routes(frontend.clone()));
-        public.add_http(crate::regressions::routes(frontend.clone()));
+        public.add_http(crate::http::compare::routes(frontend.clone()));
+        public.add_http(crate::http::regressions::routes(frontend.clone()));
         public.add_http(watch::routes(self.watch.clone()));
-        public.add_http(crate::mcp::routes(frontend.clone()));
+        public.add_http(flamestore_mcp::routes(frontend.0.clone()));
         public.add_http(adhoc::routes(bucket.clone()));
         // Other roles serve these endpoints too, and a path can have only one handler.
         if !config.target.runs(Role::Distributor) {

@@ -1,17 +1,10 @@
-//! `settings.v1.RecordingRulesService`: stores and lists rules that convert profiles to metrics. `recorder`
-//! evaluates them.
-//!
-//! The rules of a tenant are stored in one document in the bucket, `<tenant>/settings/recording-rules.*`. Rules from
-//! the configuration (`limits.recording_rules`) are listed too, but are read-only.
-
-mod query;
-pub(crate) mod recorder;
-mod remote_write;
-mod windows;
+//! `settings.v1.RecordingRulesService`: stores and lists rules that convert profiles to metrics. Rules from the
+//! configuration (`limits.recording_rules`) are listed too, but are read-only.
 
 use std::sync::Arc;
 
 use flamestore_clock::{Clock, Rng};
+use flamestore_findings::rules::{rules_document, with_provisioned};
 use flamestore_limits::recording_rule::{
     ExternalLabel, FunctionFilter, MetricType, RecordingRule, StacktraceFilter, id_of, is_id,
 };
@@ -22,7 +15,7 @@ use flamestore_proto::settings::v1 as wire;
 use flamestore_proto::settings::v1::recording_rules_service_server::RecordingRulesService;
 use flamestore_proto::types::v1::LabelPair;
 use flamestore_rpc::to_status;
-use flamestore_storage::document::{Document, EditLocks, settings_folder};
+use flamestore_storage::document::{Document, EditLocks};
 use tonic::{Request, Response, Status};
 
 use crate::settings::{tenant_of, write_limit};
@@ -56,17 +49,6 @@ fn not_found(id: &str) -> Fault {
 
 fn read_only(id: &str) -> Fault {
     Fault::invalid(format!("the recording rule {id} comes from limits.recording_rules: change it there"))
-}
-
-fn rules_document<'a>(bucket: &'a Bucket, locks: &'a EditLocks, tenant: &'a TenantId) -> Document<'a> {
-    Document { bucket, locks, tenant, folder: settings_folder, name: "recording-rules", what: "the recording rules" }
-}
-
-/// Returns all rules, and whether each one comes from the configuration. Those come first.
-fn with_provisioned(stored: Vec<RecordingRule>, limits: &Limits) -> Vec<(RecordingRule, bool)> {
-    let provisioned = limits.recording_rules.iter().map(|rule| (rule.clone(), true));
-    let own = stored.into_iter().filter(|rule| !limits.recording_rules.iter().any(|p| p.id == rule.id));
-    provisioned.chain(own.map(|rule| (rule, false))).collect()
 }
 
 impl Store {

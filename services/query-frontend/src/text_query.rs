@@ -3,9 +3,10 @@
 use flamestore_flamegraph::series::Aggregation;
 use flamestore_model::{Fault, ProfileType, QueryText, Question};
 
-use crate::frontend::{Caller, Frontend};
+use crate::frontend::Frontend;
 use crate::render::{Rendered, Selection};
-use crate::stacktraces::{MergeForm, MergeRequest};
+use flamestore_analysis::frontend::Caller;
+use flamestore_analysis::stacktraces::{MergeForm, MergeRequest};
 
 impl Frontend {
     /// Runs a text query. The response has the format of `/pyroscope/render`, or of `/pyroscope/render-diff` for a

@@ -9,9 +9,9 @@ use flamestore_proto::querier::v1 as wire;
 use flamestore_proto::types::v1 as types;
 
 use super::{annotation, pairs, stack_selector};
-use crate::quantities::{QuantitiesRequest, TreeQuantity};
-use crate::select::SelectFields;
-use crate::series::step_ms;
+use flamestore_analysis::quantities::{QuantitiesRequest, TreeQuantity};
+use flamestore_analysis::select::SelectFields;
+use flamestore_analysis::series::step_ms;
 
 pub(super) fn request(r: &wire::SelectQuantitiesRequest) -> Result<QuantitiesRequest, Fault> {
     let fields = SelectFields {

@@ -13,12 +13,13 @@ use http::Method;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
+use super::compare::{MAX_BODY_BYTES, selection};
 use super::{Parameters, json, refused};
-use crate::compare::{MAX_BODY_BYTES, selection};
-use crate::frontend::{Caller, Frontend};
-use crate::quantities::without_end;
-use crate::select::CheckedSelect;
-use crate::stacktraces::MergeForm;
+use crate::frontend::Frontend;
+use flamestore_analysis::frontend::Caller;
+use flamestore_analysis::quantities::without_end;
+use flamestore_analysis::select::CheckedSelect;
+use flamestore_analysis::stacktraces::MergeForm;
 
 const FUNCTION: &str = "function";
 

@@ -12,11 +12,12 @@ use flamestore_query::blocking;
 use futures::stream;
 use http::header::{CONTENT_DISPOSITION, CONTENT_SECURITY_POLICY, CONTENT_TYPE};
 
-use crate::export::CHUNK_BYTES;
-use crate::frontend::{Caller, Frontend};
-use crate::range;
+use crate::frontend::Frontend;
 use crate::render::{Selection, page};
-use crate::stacktraces::{MergeAnswer, MergeForm, MergeRequest};
+use flamestore_analysis::export::CHUNK_BYTES;
+use flamestore_analysis::frontend::Caller;
+use flamestore_analysis::range;
+use flamestore_analysis::stacktraces::{MergeAnswer, MergeForm, MergeRequest};
 
 const TEXT: &str = "text/plain; charset=utf-8";
 

@@ -1,0 +1,128 @@
+//! Handles `/api/v1/compare`: a comparison of two selections that names the functions that explain their difference.
+
+mod parts;
+
+use flamestore_api::Query;
+use flamestore_compare::{Comparer, Setting, Side};
+use flamestore_flamegraph::Tree;
+use flamestore_flamegraph::quantity::{QuantityKind, Summary};
+use flamestore_model::{Fault, Unit};
+use flamestore_query::blocking;
+use flamestore_report::{Amount, Quantity, Report, SideSummary, Warning};
+
+use crate::fan_out::Admitted;
+use crate::frontend::{Analyzer, Caller};
+use crate::search::Search;
+use crate::stacktraces::MergeRequest;
+use parts::{Part, Parts};
+
+/// A side with less coverage is incomplete. The newest seconds of a range that ends now are always missing.
+const MIN_COVERAGE: f64 = 0.9;
+/// Sides are unequal if the ratio of their profiled times is larger.
+const MAX_PROFILED_RATIO: f64 = 1.05;
+/// Sides are concurrent if they share this part of the shorter one's time.
+const MIN_CONCURRENT: f64 = 0.5;
+/// Sides have the same variation over time if they share this part of the longer one's time.
+const MIN_SAME_TIME: f64 = 0.8;
+
+/// Two selections with the same profile type, and the rows to return.
+#[derive(Debug)]
+pub struct CompareRequest {
+    pub left: MergeRequest,
+    pub right: MergeRequest,
+    pub limit: usize,
+    pub search: Search,
+}
+
+impl Analyzer {
+    pub async fn explain(&self, caller: &Caller, request: CompareRequest) -> Result<Report, Fault> {
+        let left = self.parts(caller, &request.left).await.map_err(|f| f.at("left"))?;
+        let right = self.parts(caller, &request.right).await.map_err(|f| f.at("right"))?;
+        // Other queries wait until this one needs no more memory.
+        let querier = self.admit(caller).await?;
+        let mut comparer = Comparer::new(self.context.config.querier.max_query_bytes);
+        let mut sums = [0.0; 2];
+        // The sides take turns, so that neither uses up the memory alone.
+        for index in 0..left.parts.len().max(right.parts.len()) {
+            let trees = tokio::try_join!(read(&querier, &left, index), read(&querier, &right, index))?;
+            let add = move || {
+                for (side, found) in [(Side::Left, trees.0), (Side::Right, trees.1)] {
+                    let Some((part, tree)) = found else { continue };
+                    let sum = tree.total() as f64;
+                    if part.is_slice {
+                        sums[side as usize] += sum;
+                        comparer.add_slice(side, &tree, profiled(sum, part.cost));
+                    } else {
+                        comparer.add_instance(side, &tree, profiled(sum, part.cost));
+                    }
+                }
+                (comparer, sums)
+            };
+            (comparer, sums) = blocking(add).await?;
+        }
+        blocking(move || report(comparer, sums, [left, right], &request)).await
+    }
+}
+
+async fn read(querier: &Admitted<'_>, side: &Parts, index: usize) -> Result<Option<(Part, Tree)>, Fault> {
+    let Some(part) = side.parts.get(index) else { return Ok(None) };
+    Ok(Some((part.clone(), querier.read(Query::Tree(part.query.clone())).await?.tree()?.value)))
+}
+
+/// Returns the divisor that turns the sum of some profiles into the cost of an instance. For a rate, it is their time.
+fn profiled(sum: f64, cost: f64) -> f64 {
+    if cost > 0.0 { sum / cost } else { 0.0 }
+}
+
+fn report(comparer: Comparer, sums: [f64; 2], sides: [Parts; 2], request: &CompareRequest) -> Report {
+    let profile_type = &request.left.wanted.profile_type;
+    let [left, right] = sides.each_ref().map(|side| side.summary);
+    let profiled = [profiled(sums[0], left.per_instance), profiled(sums[1], right.per_instance)];
+    let lengths = [left, right].map(|side| side.last_ms.saturating_sub(side.first_ms) as f64);
+    let shared = left.last_ms.min(right.last_ms).saturating_sub(left.first_ms.max(right.first_ms)) as f64;
+    let comparison = comparer.finish(Setting {
+        profiled,
+        instances: sides.each_ref().map(|side| side.instances),
+        same_instances: sides[0].has_instances_of(&sides[1]),
+        same_time: shared >= MIN_SAME_TIME * lengths[0].max(lengths[1]),
+        unit_seconds: match Unit::parse(&profile_type.sample_unit) {
+            Unit::Time(nanos) => Some(nanos as f64 / 1e9),
+            Unit::Bytes(_) | Unit::Count => None,
+        },
+    });
+    let finds = |name: &str| request.search.finds(name);
+    let (rows, matched) = comparison.rows((!request.search.is_empty()).then_some(&finds), request.limit);
+    let is_unequal = profiled[0].max(profiled[1]) > MAX_PROFILED_RATIO * profiled[0].min(profiled[1]);
+    let warnings = [
+        (left.coverage < MIN_COVERAGE, Warning::LeftIncomplete),
+        (right.coverage < MIN_COVERAGE, Warning::RightIncomplete),
+        (is_unequal && comparison.change.is_some(), Warning::UnequalSides),
+        (comparison.is_truncated, Warning::Truncated),
+    ];
+    let summary = |side: Summary, whole: Amount| SideSummary {
+        sum: whole.sum,
+        value: side.mean,
+        cost: side.per_instance,
+        instances: side.instances,
+        coverage: side.coverage,
+    };
+    Report {
+        profile_type: profile_type.to_string(),
+        unit: profile_type.sample_unit.clone(),
+        quantity: match QuantityKind::of(profile_type) {
+            QuantityKind::Rate => Quantity::Rate,
+            QuantityKind::Level => Quantity::Level,
+        },
+        left: summary(left, comparison.whole().left),
+        right: summary(right, comparison.whole().right),
+        change: comparison.change,
+        noise: comparison.noise,
+        common: comparison.common,
+        concurrent: shared > 0.0 && shared >= MIN_CONCURRENT * lengths[0].min(lengths[1]),
+        verdict: comparison.verdict(),
+        warnings: warnings.into_iter().filter_map(|(applies, warning)| applies.then_some(warning)).collect(),
+        functions: comparison.functions(),
+        matched,
+        rows,
+    }
+}

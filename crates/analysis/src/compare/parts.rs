@@ -1,0 +1,128 @@
+//! Divides a side into the parts that show its variation: slices of its time range, and some of its instances.
+
+use std::collections::BTreeSet;
+
+use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries, Summary};
+use flamestore_model::{Fault, Matcher, TimeRange, TreeQuery};
+
+use crate::frontend::{Analyzer, Caller};
+use crate::instances::{instance_label, splits_processes};
+use crate::quantities::QuantitiesRequest;
+use crate::stacktraces::MergeRequest;
+
+/// Maximum numbers of slices and of single instances. Each is one query.
+const SLICES: i64 = 6;
+const INSTANCES: usize = 6;
+/// The number of steps that the costs of the slices are computed from.
+const STEPS: i64 = 600;
+/// Slices begin at whole days, hours or minutes if they are long enough, so that stored sums and cached results fit.
+const ALIGNMENTS_MS: [i64; 3] = [86_400_000, 3_600_000, 60_000];
+/// Sides have the same instances if they share this part of them.
+const MIN_SAME_INSTANCES: f64 = 0.8;
+
+/// A side of a comparison.
+#[derive(Debug, Default)]
+pub(super) struct Parts {
+    pub(super) summary: Summary,
+    /// The number of instances, or of the groups of instances that `parts` has some of.
+    pub(super) instances: f64,
+    /// The label values of these.
+    names: BTreeSet<String>,
+    /// The slices, which cover the side, and then single instances.
+    pub(super) parts: Vec<Part>,
+}
+
+impl Parts {
+    /// Whether both sides have mostly the same instances.
+    pub(super) fn has_instances_of(&self, other: &Parts) -> bool {
+        let shared = self.names.intersection(&other.names).count();
+        shared > 0 && shared as f64 >= MIN_SAME_INSTANCES * self.names.len().max(other.names.len()) as f64
+    }
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Part {
+    pub(super) query: TreeQuery,
+    /// The rate or level of an instance.
+    pub(super) cost: f64,
+    pub(super) is_slice: bool,
+}
+
+impl Analyzer {
+    pub(super) async fn parts(&self, caller: &Caller, side: &MergeRequest) -> Result<Parts, Fault> {
+        let Some(range) = side.range(&self.limits(caller), self.now_ms())? else { return Ok(Parts::default()) };
+        let [start_ms, end_ms] = [range.from_nanos, range.to_nanos].map(|nanos| nanos.div_euclid(1_000_000));
+        let end_ms = end_ms.max(start_ms + 1);
+        let every_name = Caller { utf8_names: true, ..caller.clone() };
+        let label = instance_label(&self.label_sets(&every_name, side.wanted.over(range).select, &[]).await?, &[]);
+        let step_ms = (end_ms - start_ms) / STEPS + 1;
+        let group_by = label.into_iter().collect();
+        let options = QuantityOptions { step_ms: Some(step_ms), group_by, points_limit: 1, ..Default::default() };
+        let request = QuantitiesRequest { wanted: side.wanted.clone(), start_ms: side.start_ms, end_ms, options };
+        let quantities = self.select_quantities(caller, request).await?;
+
+        let summary = quantities.total.summary;
+        let query = |from_ms: i64, until_ms: i64| {
+            let TimeRange { from_nanos, to_nanos } = TimeRange::from_millis(from_ms, until_ms);
+            side.wanted.over(TimeRange { from_nanos, to_nanos: to_nanos.saturating_sub(1) })
+        };
+        let slice = |limits: &[i64]| {
+            let points = quantities.total.points.iter().filter(|point| (limits[0]..limits[1]).contains(&point.time_ms));
+            let (value, instances) = points.fold((0.0, 0.0), |sum, p| (sum.0 + p.value, sum.1 + p.instances));
+            let cost = if instances > 0.0 { value / instances } else { 0.0 };
+            Part { query: query(limits[0], limits[1]), cost, is_slice: true }
+        };
+        let mut parts: Vec<Part> = slice_limits(start_ms, end_ms, &summary).windows(2).map(slice).collect();
+        let groups = instances(&quantities);
+        let count = groups.len().min(INSTANCES);
+        for group in (0..count).map(|n| groups[n * groups.len() / count]) {
+            let mut query = query(start_ms, end_ms);
+            query.select.selector.matchers.extend(group.labels.iter().map(|(name, value)| Matcher::equal(name, value)));
+            parts.push(Part { query, cost: group.summary.per_instance, is_slice: false });
+        }
+        let names = groups.iter().flat_map(|group| &group.labels).map(|(_, value)| value.clone()).collect();
+        Ok(Parts { summary, names, instances: if count > 0 { groups.len() as f64 } else { summary.instances }, parts })
+    }
+}
+
+/// Returns the limits of the slices. These divide the time that has data, and together they cover the range.
+fn slice_limits(start_ms: i64, end_ms: i64, summary: &Summary) -> Vec<i64> {
+    let count = i64::try_from(summary.profiles).unwrap_or(SLICES).clamp(1, SLICES);
+    let length = summary.last_ms.saturating_sub(summary.first_ms) / count;
+    let alignment = ALIGNMENTS_MS.into_iter().find(|alignment| length >= 2 * alignment).unwrap_or(1);
+    let inner = (1..count).map(|n| (summary.first_ms + n * length + alignment / 2).div_euclid(alignment) * alignment);
+    let mut limits: Vec<i64> =
+        [start_ms].into_iter().chain(inner.filter(|ms| (start_ms..end_ms).contains(ms))).collect();
+    limits.push(end_ms);
+    limits.dedup();
+    limits
+}
+
+/// Returns the groups that are instances, by name. Those that ran only briefly are left out. Returns none if the label
+/// divides the samples of each process instead.
+fn instances(quantities: &Quantities) -> Vec<&QuantitySeries> {
+    let seconds = |group: &QuantitySeries| group.summary.profiled_seconds;
+    let sum: f64 = quantities.groups.iter().map(seconds).sum();
+    let is_long = |group: &&QuantitySeries| seconds(group) * quantities.groups.len() as f64 >= sum / 2.0;
+    let mut groups: Vec<_> =
+        quantities.groups.iter().filter(|group| !group.labels.is_empty()).filter(is_long).collect();
+    if groups.len() < 2 || splits_processes(quantities) {
+        return Vec::new();
+    }
+    groups.sort_by(|a, b| a.labels.cmp(&b.labels));
+    groups
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn slices_divide_the_time_with_data_and_cover_the_range() {
+        const MINUTE: i64 = 60_000;
+        let data = Summary { first_ms: 30 * MINUTE + 5, last_ms: 60 * MINUTE + 5, profiles: 120, ..Summary::default() };
+        assert_eq!(slice_limits(0, 90 * MINUTE, &data), [0, 35, 40, 45, 50, 55, 90].map(|minutes| minutes * MINUTE));
+        assert_eq!(slice_limits(0, 90 * MINUTE, &Summary { profiles: 1, ..data }), [0, 90 * MINUTE]);
+        assert_eq!(slice_limits(7, 8, &Summary::default()), [7, 8]);
+    }
+}

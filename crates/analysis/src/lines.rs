@@ -1,0 +1,186 @@
+//! Handles `/api/v1/lines`: the cost of each source line of a function, for each build. See docs/operations/lines.md.
+
+mod builds;
+mod paths;
+mod repository;
+
+use std::cmp::Reverse;
+
+use flamestore_api::Query;
+use flamestore_flamegraph::{BinaryLines, CodeCost, FileLines};
+use flamestore_limits::source_hosts::SourceHosts;
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::{Fault, Labels, TimeRange};
+use flamestore_query::blocking;
+use serde::Serialize;
+
+use crate::frontend::{Analyzer, Caller};
+use crate::select::CheckedSelect;
+use builds::{GIT_REF, REPOSITORY, ROOT_PATH};
+use paths::Origin;
+use repository::Repository;
+
+/// Maximum number of builds that are read, and that are listed.
+const MAX_BUILDS: usize = 8;
+/// Maximum numbers of files and of lines of a build.
+const MAX_FILES: usize = 20;
+const MAX_LINES: usize = 500;
+/// Longer paths and build ids are cut in a response, and longer links are omitted.
+const MAX_TEXT_BYTES: usize = 1024;
+
+#[derive(Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct LineReport {
+    function: String,
+    unit: String,
+    /// Of the whole selection.
+    pub total: i64,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    version_label: String,
+    /// The most expensive first.
+    pub builds: Vec<Build>,
+    pub omitted_builds: usize,
+    pub has_lines: bool,
+    pub functions_only: bool,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Build {
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub service: String,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub version: String,
+    pub build_ids: Vec<String>,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub repository: String,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub git_ref: String,
+    #[serde(flatten)]
+    pub sums: Sums,
+    pub files: Vec<SourceFile>,
+    pub omitted_lines: usize,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct SourceFile {
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub file: String,
+    /// The path in the repository.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub path: Option<String>,
+    /// Whether the file is known to belong to a standard library or a dependency.
+    external: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    start_line: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    url: Option<String>,
+    #[serde(flatten)]
+    sums: Sums,
+    pub lines: Vec<SourceLine>,
+}
+
+#[derive(Debug, Serialize)]
+pub struct SourceLine {
+    pub line: i64,
+    #[serde(flatten)]
+    pub sums: Sums,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub url: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, Serialize)]
+pub struct Sums {
+    #[serde(rename = "self")]
+    pub own: i64,
+    pub total: i64,
+}
+
+impl From<CodeCost> for Sums {
+    fn from(cost: CodeCost) -> Self {
+        Sums { own: cost.self_value, total: cost.total }
+    }
+}
+
+impl Analyzer {
+    /// The report has no builds if `range` is `None`.
+    pub async fn lines(
+        &self,
+        caller: &Caller,
+        wanted: &CheckedSelect,
+        range: Option<TimeRange>,
+        function: &str,
+    ) -> Result<LineReport, Fault> {
+        let unit = wanted.profile_type.sample_unit.clone();
+        let mut report = LineReport { function: function.to_owned(), unit, ..LineReport::default() };
+        let Some(range) = range else { return Ok(report) };
+        let limits = self.limits(caller);
+        // Other queries wait until this one needs no more memory.
+        let querier = self.admit(caller).await?;
+        let plan = builds::plan(&querier, wanted.over(range), function, &limits.version_labels).await?;
+        (report.total, report.omitted_builds) = (plan.unread_total, plan.omitted);
+        report.version_label = plan.version_label;
+        let mut found = Vec::new();
+        for (labels, query) in plan.reads {
+            let (profile, name) = (querier.read(Query::Profile(query)).await?.profile()?.value, function.to_owned());
+            let (total, functions_only, binaries) =
+                blocking(move || (profile.total(), profile.has_functions_only(), profile.lines(&name))).await?;
+            report.total = report.total.saturating_add(total);
+            report.functions_only |= functions_only;
+            found.extend(binaries.into_iter().map(|binary| (labels.clone(), binary)));
+            found.sort_by_key(|(_, binary)| Reverse(binary.cost.total));
+            report.omitted_builds += found.len().saturating_sub(MAX_BUILDS);
+            found.truncate(MAX_BUILDS);
+        }
+        for (labels, binary) in found {
+            report.has_lines |= binary.has_line_numbers();
+            let build = Build::new(&report, &labels, binary, &limits.source_hosts);
+            report.builds.push(build);
+        }
+        Ok(report)
+    }
+}
+
+impl Build {
+    fn new(report: &LineReport, labels: &Labels, mut binary: BinaryLines, hosts: &SourceHosts) -> Build {
+        let label = |name: &str| labels.get(name).unwrap_or_default();
+        let repository = Repository::parse(label(REPOSITORY));
+        let link = repository.as_ref().and_then(|repository| repository.links(label(GIT_REF), hosts));
+        if !binary.has_line_numbers() {
+            binary.files.iter_mut().for_each(|file| file.lines.clear());
+        }
+        let omitted_lines = binary.truncate(MAX_FILES, MAX_LINES);
+        let (function, root_path) = (report.function.as_str(), label(ROOT_PATH));
+        let origin = Origin { function, binary: &binary.binary, root_path };
+        let source_file = |FileLines { file, start_line, cost, lines }: &FileLines| {
+            let external = origin.is_external(file);
+            let is_wanted = !external && file.len() <= MAX_TEXT_BYTES;
+            let path = repository.as_ref().filter(|_| is_wanted).and_then(|own| origin.path_in(own, file));
+            let url = |line: i64| {
+                let url = link.as_ref()?.to(path.as_deref()?, line);
+                (line > 0 && url.len() <= MAX_TEXT_BYTES).then_some(url)
+            };
+            let start_line = Some(*start_line).filter(|line| *line > 0);
+            let first_line = start_line.or(lines.iter().map(|(line, _)| *line).find(|line| *line > 0));
+            let line = |&(line, cost): &(i64, CodeCost)| SourceLine { line, sums: cost.into(), url: url(line) };
+            let (url, lines) = (url(first_line.unwrap_or(1)), lines.iter().map(line).collect());
+            SourceFile { file: clipped(file), path, external, start_line, url, sums: (*cost).into(), lines }
+        };
+        Build {
+            service: label(SERVICE_NAME).to_owned(),
+            version: label(&report.version_label).to_owned(),
+            build_ids: Some(clipped(&binary.build_id)).into_iter().filter(|id| !id.is_empty()).collect(),
+            repository: repository.as_ref().map(Repository::to_string).unwrap_or_default(),
+            git_ref: label(GIT_REF).to_owned(),
+            sums: binary.cost.into(),
+            files: binary.files.iter().map(source_file).collect(),
+            omitted_lines,
+        }
+    }
+}
+
+/// Keeps the end of a long text, which is the more useful part of a path.
+pub fn clipped(text: &str) -> String {
+    text[text.ceil_char_boundary(text.len().saturating_sub(MAX_TEXT_BYTES))..].to_owned()
+}

@@ -1,0 +1,160 @@
+//! Looks for regressions continuously, keeps the findings of each tenant in the bucket, and reports them to Alertmanager
+//! and as metrics. `docs/operations/regressions.md` describes the behaviour.
+
+mod alerts;
+mod evaluate;
+mod gauges;
+mod routes;
+mod state;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use flamestore_model::{Fault, TenantId};
+use flamestore_objstore::Bucket;
+use flamestore_storage::document::{Document, EditLocks, settings_folder};
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+
+use crate::periodic::{self, TenantJob};
+use alerts::Alertmanagers;
+use evaluate::{Evaluation, Screens};
+use flamestore_analysis::frontend::Analyzer;
+use gauges::Gauges;
+pub use routes::{accepted, routes};
+use state::{Findings, Tracked};
+
+/// Maximum interval at which alerts are sent again.
+const RESEND_EVERY: Duration = Duration::from_secs(60);
+/// Maximum number of watched profile types of services, for a tenant and for the process. Each needs about 3 kB.
+const MAX_SCREENS_OF_TENANT: usize = 4_000;
+const MAX_SCREENS: usize = 12_000;
+
+pub struct Watch {
+    frontend: Arc<Analyzer>,
+    bucket: Bucket,
+    locks: EditLocks,
+    alertmanagers: Alertmanagers,
+    screens: Mutex<BTreeMap<TenantId, Screens>>,
+    /// The last known findings of the tenants of this process. They are reported while the bucket fails, too.
+    known: Mutex<BTreeMap<TenantId, Arc<[Tracked]>>>,
+    changed: Notify,
+}
+
+fn document<'a>(bucket: &'a Bucket, locks: &'a EditLocks, tenant: &'a TenantId) -> Document<'a> {
+    Document { bucket, locks, tenant, folder: settings_folder, name: "regressions", what: "the findings" }
+}
+
+impl Watch {
+    pub fn new(frontend: Arc<Analyzer>) -> Result<Self, Fault> {
+        Ok(Watch {
+            bucket: frontend.context.bucket()?,
+            locks: EditLocks::default(),
+            alertmanagers: Alertmanagers::new(&frontend.context.config)?,
+            screens: Mutex::default(),
+            known: Mutex::default(),
+            changed: Notify::new(),
+            frontend,
+        })
+    }
+
+    /// Works until the future is dropped. Returns at once if the evaluation is switched off.
+    pub async fn work(&self) {
+        if self.frontend.context.config.regressions.enabled {
+            tokio::join!(periodic::run(&self.frontend.context, self), self.report());
+        }
+    }
+
+    fn document<'a>(&'a self, tenant: &'a TenantId) -> Document<'a> {
+        document(&self.bucket, &self.locks, tenant)
+    }
+
+    fn remember(&self, tenant: &TenantId, findings: &Findings) {
+        self.known.lock().insert(tenant.clone(), findings.tracked.as_slice().into());
+    }
+
+    /// Reports independently of the evaluation, so that a slow or failing one lets no alert expire.
+    async fn report(&self) {
+        let context = &self.frontend.context;
+        let mut gauges = Gauges::default();
+        loop {
+            if tokio::time::timeout(self.interval().min(RESEND_EVERY), self.changed.notified()).await.is_err() {
+                // A hanging bucket must not delay the alerts.
+                drop(tokio::time::timeout(RESEND_EVERY / 2, self.reload()).await);
+            }
+            let known = self.known.lock().clone();
+            gauges.show(&context.metrics.regressions, &known);
+            self.alertmanagers.send(&context.metrics.regressions, &known, self.frontend.now_ms()).await;
+        }
+    }
+
+    /// Reads the findings again, because users can accept them through any query-frontend.
+    async fn reload(&self) {
+        let known = self.known.lock().clone();
+        for (tenant, before) in known.iter().filter(|(_, tracked)| !tracked.is_empty()) {
+            // The evaluation logs failures of the bucket.
+            let Ok(findings) = self.document(tenant).read::<Findings>().await else { continue };
+            if let Some(now) = self.known.lock().get_mut(tenant).filter(|now| Arc::ptr_eq(now, before)) {
+                *now = findings.tracked.into();
+            }
+        }
+    }
+
+    async fn evaluate(&self, tenant: &TenantId, screens: &mut Screens, max_screens: usize) -> Result<(), Fault> {
+        let document = self.document(tenant);
+        let before: Findings = document.read().await?;
+        if !before.tracked.is_empty() && !self.known.lock().contains_key(tenant) {
+            self.remember(tenant, &before);
+            self.changed.notify_one();
+        }
+        let mut evaluation = Evaluation::new(&self.frontend, tenant, self.interval());
+        evaluation.run(screens, max_screens, &before.tracked).await?;
+        if screens.is_empty() && before.tracked.is_empty() && evaluation.failure.is_none() {
+            // The tenant is idle, or the folder has another purpose.
+            self.known.lock().remove(tenant);
+            return if before == Findings::default() { Ok(()) } else { document.delete().await };
+        }
+        let now_ms = self.frontend.now_ms();
+        let apply = |findings: &mut Findings| {
+            findings.apply(&evaluation.observations, now_ms);
+            Ok(findings.clone())
+        };
+        let after = document.edit(apply).await?;
+        evaluation.mark_as_saved(screens);
+        self.remember(tenant, &after);
+        for finding in after.tracked.iter().map(|tracked| &tracked.regression) {
+            if !before
+                .tracked
+                .iter()
+                .any(|old| old.regression.id == finding.id && old.regression.state == finding.state)
+            {
+                tracing::info!(%tenant, id = finding.id, state = ?finding.state, summary = finding.summary, "regression");
+                self.changed.notify_one();
+            }
+        }
+        evaluation.failure.map_or(Ok(()), Err)
+    }
+}
+
+impl TenantJob for Watch {
+    const NAME: &'static str = "regressions";
+
+    fn interval(&self) -> Duration {
+        self.frontend.context.config.regressions.evaluation_interval
+    }
+
+    async fn run(&self, tenant: &TenantId) -> Result<(), Fault> {
+        let mut screens = self.screens.lock().remove(tenant).unwrap_or_default();
+        let of_others: usize = self.screens.lock().values().map(Screens::len).sum();
+        let max_screens = MAX_SCREENS.saturating_sub(of_others).min(MAX_SCREENS_OF_TENANT);
+        let result = self.evaluate(tenant, &mut screens, max_screens).await;
+        self.screens.lock().insert(tenant.clone(), screens);
+        result
+    }
+
+    fn keep_only(&self, owned: &BTreeSet<TenantId>) {
+        self.screens.lock().retain(|tenant, _| owned.contains(tenant));
+        self.known.lock().retain(|tenant, _| owned.contains(tenant));
+    }
+}

@@ -1,0 +1,150 @@
+//! Handles `/api/v1/regressions/current` and `/api/v1/regressions/accept`.
+
+use std::sync::Arc;
+
+use axum::extract::{Request, State};
+use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
+use flamestore_model::{Fault, Kind, TenantId};
+use flamestore_report::regressions::{Regression, RegressionState};
+use flamestore_rpc::{Access, AuditDetail, HttpRoutes, RequestBudget, Requester, Tenants, plain_response, read_body};
+use flamestore_storage::document::{EditLocks, WriteLimit};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::state::{Findings, Tracked};
+use super::{Watch, document};
+use flamestore_analysis::frontend::Analyzer;
+
+const MAX_BODY_BYTES: usize = 256 << 10;
+
+pub fn routes(watch: Arc<Watch>) -> HttpRoutes {
+    HttpRoutes::new()
+        .get("/api/v1/regressions/current", Access::Read, list)
+        .post("/api/v1/regressions/accept", Access::Edit, accept)
+        .with_state(watch)
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Row<'a> {
+    #[serde(flatten)]
+    regression: &'a Regression,
+    opened_at_ms: i64,
+    confirmed_at_ms: i64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    resolved_at_ms: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    accepted_at_ms: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    accepted_by: Option<&'a str>,
+}
+
+fn rows(tracked: &[Tracked]) -> Vec<Row<'_>> {
+    let closed_as = |one: &Tracked, state| one.closed_at_ms.filter(|_| one.regression.state == state);
+    let rows = tracked.iter().map(|one| Row {
+        regression: &one.regression,
+        opened_at_ms: one.opened_at_ms,
+        confirmed_at_ms: one.confirmed_at_ms,
+        resolved_at_ms: closed_as(one, RegressionState::Resolved),
+        accepted_at_ms: closed_as(one, RegressionState::Accepted),
+        accepted_by: one.accepted_by.as_deref(),
+    });
+    rows.collect()
+}
+
+/// Without the evaluation, stored findings are outdated and count as absent.
+async fn stored(frontend: &Analyzer, tenant: &TenantId) -> Result<Findings, Fault> {
+    if !frontend.context.config.regressions.enabled {
+        return Ok(Findings::default());
+    }
+    document(&frontend.context.bucket()?, &EditLocks::default(), tenant).read().await
+}
+
+/// Returns the response of `/api/v1/regressions/current`.
+async fn current(frontend: &Analyzer, tenant: &TenantId) -> Result<Value, Fault> {
+    let Findings { evaluated_at_ms, tracked } = stored(frontend, tenant).await?;
+    let enabled = frontend.context.config.regressions.enabled;
+    Ok(json!({"enabled": enabled, "evaluatedAtMs": evaluated_at_ms, "regressions": rows(&tracked)}))
+}
+
+/// Returns the service, the profile type, the function and the start of each accepted finding.
+pub async fn accepted(frontend: &Analyzer, tenant: &TenantId) -> Result<Vec<(String, String, String, i64)>, Fault> {
+    let findings = stored(frontend, tenant).await?.tracked.into_iter().map(|tracked| tracked.regression);
+    let accepted = findings.filter(|finding| finding.state == RegressionState::Accepted);
+    Ok(accepted.map(|finding| (finding.service, finding.profile_type, finding.function, finding.since_ms)).collect())
+}
+
+async fn list(State(watch): State<Arc<Watch>>, tenants: Tenants) -> Response {
+    match async { current(&watch.frontend, tenants.single()?).await }.await {
+        Ok(findings) => Json(findings).into_response(),
+        Err(fault) => plain_response(fault).into_response(),
+    }
+}
+
+/// Selects the findings that have all given values.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+struct Acceptance {
+    id: Option<String>,
+    service: Option<String>,
+    profile_type: Option<String>,
+    function: Option<String>,
+    #[serde(default)]
+    undo: bool,
+}
+
+impl Acceptance {
+    fn parse(json: &[u8]) -> Result<Self, Fault> {
+        let expected = "the body must be a JSON object with id or service";
+        let json = flamestore_auth::decode_text(json).map_err(|_| Fault::invalid(format!("{expected}, in UTF-8")))?;
+        let parsed: Acceptance = serde_json::from_str(&json).map_err(|e| Fault::invalid(format!("{expected}: {e}")))?;
+        if parsed.id.is_none() && parsed.service.is_none() { Err(Fault::invalid(expected)) } else { Ok(parsed) }
+    }
+
+    fn selects(&self, finding: &Regression) -> bool {
+        let wanted = [&self.id, &self.service, &self.profile_type, &self.function];
+        let found = [&finding.id, &finding.service, &finding.profile_type, &finding.function];
+        finding.state != RegressionState::Resolved
+            && wanted.into_iter().zip(found).all(|(wanted, found)| wanted.as_ref().is_none_or(|value| value == found))
+    }
+
+    fn apply(&self, findings: &mut Findings, by: Option<&str>, now_ms: i64) -> Result<Vec<Tracked>, Fault> {
+        let mut selected = Vec::new();
+        for tracked in findings.tracked.iter_mut().filter(|tracked| self.selects(&tracked.regression)) {
+            match self.undo {
+                true => tracked.undo_acceptance(now_ms),
+                false => tracked.accept(by, now_ms),
+            }
+            selected.push(tracked.clone());
+        }
+        if selected.is_empty() {
+            let message = "no open or accepted finding matches: /api/v1/regressions/current lists those that the \
+                           continuous evaluation has found so far";
+            return Err(Fault::new(Kind::NotFound, message));
+        }
+        findings.sort();
+        Ok(selected)
+    }
+}
+
+async fn accept(State(watch): State<Arc<Watch>>, tenants: Tenants, requester: Requester, request: Request) -> Response {
+    let (parts, body) = request.into_parts();
+    let answer = async {
+        let tenant = tenants.single()?;
+        let body = read_body(&parts.headers, body, MAX_BODY_BYTES, &RequestBudget::of(&parts.extensions)).await?;
+        let (acceptance, now_ms) = (Acceptance::parse(&body)?, watch.frontend.now_ms());
+        let bytes_per_hour = watch.frontend.context.overrides.of(tenant).max_settings_bytes_per_hour;
+        let change = |findings: &mut Findings| acceptance.apply(findings, requester.name(), now_ms);
+        let selected = watch.document(tenant).edit_within(WriteLimit { bytes_per_hour, now_ms }, change).await?;
+        Ok::<_, Fault>((acceptance.undo, selected))
+    };
+    match answer.await {
+        Ok((undo, selected)) => {
+            let ids: Vec<&str> = selected.iter().map(|tracked| tracked.regression.id.as_str()).collect();
+            let detail = AuditDetail(format!("{} {}", if undo { "reopened" } else { "accepted" }, ids.join(",")));
+            (Extension(detail), Json(json!({"regressions": rows(&selected)}))).into_response()
+        }
+        Err(fault) => plain_response(fault).into_response(),
+    }
+}

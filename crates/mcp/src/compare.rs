@@ -1,0 +1,172 @@
+//! The tool `compare`.
+
+use flamestore_model::measure::{gaps, instances};
+use flamestore_model::{Fault, Matcher};
+use flamestore_report::{Conclusion, Report, Row, RowKind, SideSummary, Warning};
+
+use crate::arguments::Arguments;
+use crate::links::pair;
+use crate::page::{Page, Table, header, percentage};
+use crate::scope::{HOUR_MS, Period, Scope};
+use crate::tools::{MAX_ROWS, Tool};
+use crate::{Toolbox, names};
+use flamestore_analysis::compare::CompareRequest;
+use flamestore_analysis::search::Search;
+use flamestore_analysis::stacktraces::{MergeForm, MergeRequest};
+
+/// The default range for two versions. The older one has often ended more than an hour ago.
+const VERSIONS_RANGE_MS: i64 = 24 * HOUR_MS;
+
+impl Toolbox {
+    pub(crate) async fn compare(&self, arguments: &Arguments) -> Result<Page, Fault> {
+        let has_version = arguments.get("version").or(arguments.get("baseline_version")).is_some();
+        let period = self.period(arguments, if has_version { VERSIONS_RANGE_MS } else { HOUR_MS })?;
+        let mut right = self.scope(arguments, period).await?;
+        let left = self.baseline(arguments, &mut right).await.map_err(|fault| fault.at("baseline"))?;
+        let filter = arguments.get("name_filter");
+        let search = Search::new(filter.unwrap_or_default(), Vec::new());
+        let request = CompareRequest { left: side(&left), right: side(&right), limit: MAX_ROWS, search };
+        let report = self.frontend.explain(&self.caller, request).await?;
+        if report.verdict == Conclusion::NoData {
+            let (name, empty) = if report.left.sum == 0 { ("the baseline", &left) } else { ("the selection", &right) };
+            let (query, period) = (empty.query(), empty.period);
+            let advice = "series with group_by shows when each version ran";
+            return Err(Fault::invalid(format!("{name} has no samples {period}; {advice}; it is {query}")));
+        }
+
+        let is_listed = |row: &&Row| filter.is_some() || !matches!(row.kind, RowKind::Follows | RowKind::Noise);
+        let listed: Vec<&Row> = report.rows.iter().filter(is_listed).collect();
+        let explained =
+            |row: &&Row| if matches!(row.kind, RowKind::Slower | RowKind::Faster) { row.change.abs() } else { 0.0 };
+        let table = Table {
+            header: header(&["kind", "change", "noise", "share before", "after", "cost before", "after", "function"]),
+            rows: listed
+                .iter()
+                .take(arguments.max_rows())
+                .map(|row| (explained(row), cells(row, &right, arguments)))
+                .collect(),
+            all: (if filter.is_some() { report.matched } else { listed.len() }, listed.iter().map(explained).sum()),
+            words: (
+                if filter.is_some() { "matching functions" } else { "changed functions" },
+                "the baseline as their change",
+            ),
+        };
+        let describe = |name: &str, scope: &Scope, side: SideSummary| {
+            let (cost, count) = (scope.gauge().show(side.cost), instances(side.instances));
+            format!("{name}: {count} with {cost} each{}, {}, {}", gaps(side.coverage), scope.period, scope.query())
+        };
+        let mut notes = vec![
+            verdict(&report),
+            "Shares and costs (of one instance) include callees. change is relative to the whole baseline.".to_owned(),
+            describe("Before", &left, report.left),
+            describe("After", &right, report.right),
+        ];
+        if filter.is_none() {
+            notes.push("Functions that changed within noise or through a listed one need name_filter.".to_owned());
+        }
+        let mut parameters = right.link_parameters();
+        let Period { from_ms, until_ms } = left.period;
+        parameters.extend([pair("leftQuery", left.query()), pair("leftFrom", from_ms), pair("leftUntil", until_ms)]);
+        let next = match listed.first() {
+            Some(row) => {
+                let side = if row.total.right.sum > 0 { right } else { left };
+                (Tool::CallersCallees, side.arguments.with("function", names::argument(&row.name)))
+            }
+            None => (Tool::TopFunctions, right.arguments),
+        };
+        Ok(Page { notes, tables: vec![table], next, link: self.links.to("diff", parameters) })
+    }
+
+    /// The baseline is like the other side, except for what the arguments say. If only one side has a version and both
+    /// have the same time, the other side gets all other versions.
+    async fn baseline(&self, arguments: &Arguments, right: &mut Scope) -> Result<Scope, Fault> {
+        let mut own = right.arguments.clone().with("profile_type", right.wanted.profile_type.to_string());
+        let (version, labels) = (arguments.get("baseline_version"), arguments.get("baseline_labels"));
+        for (name, value) in [("version", version), ("labels", labels)] {
+            if let Some(value) = value {
+                own.set(name, value);
+            }
+        }
+        let length_ms = right.period.length_ms();
+        let differs = own.get("version").or(labels).is_some();
+        let (from_ms, until_ms) =
+            match (self.time(arguments, "baseline_from")?, self.time(arguments, "baseline_until")?) {
+                (Some(from_ms), Some(until_ms)) => (from_ms, until_ms),
+                (Some(from_ms), None) if from_ms < right.period.from_ms => {
+                    (from_ms, (from_ms + length_ms).min(right.period.from_ms))
+                }
+                (Some(from_ms), None) => (from_ms, from_ms + length_ms),
+                (None, Some(until_ms)) => (until_ms - length_ms, until_ms),
+                (None, None) if differs => (right.period.from_ms, right.period.until_ms),
+                (None, None) => (right.period.from_ms - length_ms, right.period.from_ms),
+            };
+        let mut left = self.scope(&own, Period::checked(from_ms, until_ms)?).await?;
+        if left.period == right.period && labels.is_none() {
+            match (version, arguments.get("version")) {
+                (Some(_), None) => right.exclude_version_of(&left),
+                (None, Some(_)) => left.exclude_version_of(right),
+                _ => {}
+            }
+        }
+        Ok(left)
+    }
+}
+
+impl Scope {
+    /// Selects the profiles of another scope, but of all other versions. The version is its last condition.
+    fn exclude_version_of(&mut self, other: &Scope) {
+        self.wanted.selector = other.wanted.selector.clone();
+        if let Some(version) = self.wanted.selector.matchers.last_mut() {
+            *version = Matcher::not_equal(version.name.as_str(), version.value.as_str());
+        }
+        let kept = self.arguments.only(&["profile_type", "from", "until"]);
+        self.arguments = kept.with("labels", self.wanted.selector.to_string());
+    }
+}
+
+fn side(scope: &Scope) -> MergeRequest {
+    MergeRequest {
+        wanted: scope.wanted.clone(),
+        start_ms: scope.period.from_ms,
+        end_ms: scope.period.until_ms,
+        offset_ms: 0,
+        max_nodes: None,
+        form: MergeForm::Functions,
+        go_pgo: None,
+    }
+}
+
+fn verdict(report: &Report) -> String {
+    let words = match report.verdict {
+        Conclusion::Changed => "some functions changed beyond noise",
+        Conclusion::GrewAlike => "all functions grew alike, as with more load",
+        Conclusion::ShrankAlike => "all functions shrank alike, as with less load",
+        Conclusion::Unchanged | Conclusion::NoData => "nothing changed beyond noise",
+    };
+    let (change, noise) = (report.change.unwrap_or_default() * 100.0, percentage(report.noise));
+    let is_truncated = report.warnings.contains(&Warning::Truncated);
+    let truncated = if is_truncated { " Some frames did not fit into memory and count as their callers." } else { "" };
+    format!("Verdict: {words}. The cost of an instance changed by {change:+.1}% (noise {noise}).{truncated}")
+}
+
+fn cells(row: &Row, scope: &Scope, arguments: &Arguments) -> Vec<String> {
+    let (kind, relation) = match row.kind {
+        RowKind::Slower => ("slower", "was"),
+        RowKind::Faster => ("faster", "was"),
+        RowKind::Moved => ("moved", "see"),
+        RowKind::Follows => ("follows", "because of"),
+        RowKind::Noise => ("noise", "see"),
+    };
+    let related = row.related.as_ref().map(|name| format!("  ({relation} {})", names::quoted(name)));
+    let (before, after) = (row.total.left, row.total.right);
+    vec![
+        kind.to_owned(),
+        format!("{:+.1}%", row.change * 100.0),
+        percentage(row.noise),
+        percentage(before.share),
+        percentage(after.share),
+        scope.gauge().show(before.cost),
+        scope.gauge().show(after.cost),
+        arguments.shown(&row.name) + &related.unwrap_or_default(),
+    ]
+}

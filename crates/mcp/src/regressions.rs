@@ -1,0 +1,135 @@
+//! The tool `regressions`.
+
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::measure::{Measure, number};
+use flamestore_model::time_text::rfc3339;
+use flamestore_model::{Fault, ProfileType, QueryText};
+use flamestore_report::regressions::{
+    BYTES, CORES, CheckStatus, QueryWindow, Regression, RegressionReport, RegressionState, ShareEstimate,
+};
+
+use crate::arguments::Arguments;
+use crate::page::{Page, Table, header, percentage};
+use crate::scope::{self, HOUR_MS, Period};
+use crate::tools::Tool;
+use crate::{Toolbox, names};
+use flamestore_analysis::regressions::RegressionRequest;
+
+const MAX_LISTED_SERVICES: usize = 3;
+
+impl Toolbox {
+    pub(crate) async fn regressions(&self, arguments: &Arguments) -> Result<Page, Fault> {
+        let (selector, period) = (scope::selector(arguments)?, self.period(arguments, HOUR_MS)?);
+        // A mistyped service must not look like one without regressions.
+        self.stored(&selector, period, Vec::new()).await?;
+        let request = RegressionRequest { selector, from_ms: period.from_ms, until_ms: period.until_ms };
+        let mut report = flamestore_findings::search::regressions(&self.frontend, &self.caller, &request).await?;
+        self.caller.report.add(Default::default(), report.partial, &[]);
+        report.regressions.sort_by_key(|regression| regression.state != RegressionState::Open);
+
+        let cores = |regression: &Regression| if regression.cost_unit == CORES { regression.cost } else { 0.0 };
+        let all_cores: f64 = report.regressions.iter().map(cores).sum();
+        let share = |regression: &Regression| if all_cores > 0.0 { cores(regression) / all_cores } else { 0.0 };
+        let row = |regression: &Regression| (share(regression), cells(regression, arguments));
+        let table = Table {
+            header: header(&[
+                "state",
+                "cost",
+                "before",
+                "after",
+                "instances",
+                "since",
+                "type",
+                "service",
+                "version",
+                "function",
+            ]),
+            rows: report.regressions.iter().take(arguments.max_rows()).map(row).collect(),
+            all: (report.regressions.len(), report.regressions.iter().map(share).sum()),
+            words: ("regressions", "the extra cores"),
+        };
+        let mut notes = vec![format!(
+            "Regressions {period}. cost is the increase in all instances. before and after are shares of the service, \
+             with callees."
+        )];
+        notes.extend(checks(&report));
+        let Some(first) = report.regressions.first() else {
+            let next = period.fixed_in(arguments.only(&["service", "labels"]));
+            let tool = if next.get("service").is_some() { Tool::Compare } else { Tool::Services };
+            let link = self.links.to("", period.link_parameters());
+            return Ok(Page { notes, tables: vec![table], next: (tool, next), link });
+        };
+        let query = first.link.split_once('?').map_or("", |(_, query)| query);
+        let parameters = form_urlencoded::parse(query.as_bytes()).into_owned().filter(|(name, _)| name != "tenant");
+        let link = self.links.to("regression", parameters.collect());
+        Ok(Page { notes, tables: vec![table], next: (Tool::Compare, comparison(first)?), link })
+    }
+}
+
+/// Says for which services the absence of a regression means nothing.
+fn checks(report: &RegressionReport) -> Vec<String> {
+    let statuses = [
+        (CheckStatus::Examined, "Examined"),
+        (CheckStatus::Insufficient, "Too little data to judge"),
+        (CheckStatus::Partial, "Partly unreadable"),
+        (CheckStatus::Skipped, "Skipped"),
+    ];
+    let note = |(status, title): (CheckStatus, &str)| {
+        let checks: Vec<_> = report.services.iter().filter(|check| check.status == status).collect();
+        let reason = checks.first()?.reason.as_ref().map(|reason| format!("; the first because {reason}"));
+        let subjects: Vec<_> =
+            checks.iter().map(|c| format!("{}:{}", c.service, sample_type(&c.profile_type))).collect();
+        let subjects = names::list(subjects.iter().map(String::as_str), MAX_LISTED_SERVICES);
+        Some(format!("{title}: {subjects}{}.", reason.unwrap_or_default()))
+    };
+    statuses.into_iter().filter_map(note).collect()
+}
+
+fn sample_type(id: &str) -> String {
+    ProfileType::parse(id).map_or_else(|_| id.to_owned(), |parsed| parsed.sample_type)
+}
+
+fn cells(regression: &Regression, arguments: &Arguments) -> Vec<String> {
+    let state = match regression.state {
+        RegressionState::Open => "open",
+        RegressionState::Accepted => "accepted",
+        RegressionState::Resolved => "resolved",
+    };
+    let amount = |value: f64| match regression.cost_unit.as_str() {
+        CORES => format!("+{} cores", number(value)),
+        BYTES => format!("+{}", Measure::BYTES.show_mean(value)),
+        _ => format!("+{}", number(value)),
+    };
+    let growth = regression.growth_per_hour.map(|growth| format!(" ({}/h)", amount(growth)));
+    let share = |estimate: &ShareEstimate| format!("{}±{:.1}", percentage(estimate.share), estimate.error * 100.0);
+    vec![
+        state.to_owned(),
+        amount(regression.cost) + &growth.unwrap_or_default(),
+        share(&regression.before),
+        share(&regression.after),
+        format!("{}/{}", regression.instances.affected, regression.instances.total),
+        rfc3339(regression.since_ms),
+        names::word(&sample_type(&regression.profile_type)),
+        names::word(&regression.service),
+        names::list(regression.version.as_deref(), 1),
+        arguments.shown(&regression.function),
+    ]
+}
+
+/// Returns the arguments of `compare` for the two sides of a regression.
+fn comparison(regression: &Regression) -> Result<Arguments, Fault> {
+    let labels = |side: &QueryWindow| {
+        let mut selector = QueryText::parse(&side.query)?.selector;
+        selector.matchers.retain(|matcher| matcher.name != SERVICE_NAME);
+        Ok::<_, Fault>(selector.to_string())
+    };
+    let (before, after) = (&regression.baseline, &regression.comparison);
+    let arguments = Arguments::default()
+        .with("service", regression.service.as_str())
+        .with("profile_type", regression.profile_type.as_str())
+        .with("labels", labels(after)?)
+        .with("baseline_labels", labels(before)?)
+        .with("baseline_from", rfc3339(before.from_ms))
+        .with("baseline_until", rfc3339(before.until_ms));
+    Ok(Period { from_ms: after.from_ms, until_ms: after.until_ms }.fixed_in(arguments))
+}

@@ -1,0 +1,258 @@
+//! Resolves the arguments that select profiles. Its errors name what is stored instead.
+
+use std::collections::BTreeSet;
+
+use flamestore_flamegraph::quantity::{QuantityKind, Summary};
+use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
+use flamestore_model::measure::{Gauge, gaps, instances};
+use flamestore_model::time_text::{parse_parameter, rfc3339};
+use flamestore_model::{
+    Fault, FrameFilter, FramePatterns, LabelSet, Matcher, ProfileType, Select, Selector, StackFilter, TypeWanted,
+};
+
+use crate::arguments::Arguments;
+use crate::links::pair;
+use crate::{Toolbox, names};
+use flamestore_analysis::quantities::WeightedTree;
+use flamestore_analysis::range;
+use flamestore_analysis::select::CheckedSelect;
+
+pub(crate) const HOUR_MS: i64 = 3_600_000;
+/// The longest usual duration of a profile. A short range can lie within a profile that starts before it.
+const MAX_PROFILE_MS: i64 = 300_000;
+const MAX_LISTED_TYPES: usize = 12;
+
+/// A time range whose end is excluded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Period {
+    pub(crate) from_ms: i64,
+    pub(crate) until_ms: i64,
+}
+
+impl Period {
+    pub(crate) fn checked(from_ms: i64, until_ms: i64) -> Result<Period, Fault> {
+        let period = Period { from_ms: from_ms.max(1), until_ms };
+        if period.length_ms() <= 0 {
+            return Err(Fault::invalid(format!("the range {period} is empty: its start must be before its end")));
+        }
+        Ok(period)
+    }
+
+    pub(crate) fn length_ms(self) -> i64 {
+        self.until_ms - self.from_ms
+    }
+
+    /// Adds the range to the arguments of a later call, for which `now` would be another time.
+    pub(crate) fn fixed_in(self, arguments: Arguments) -> Arguments {
+        arguments.with("from", rfc3339(self.from_ms)).with("until", rfc3339(self.until_ms))
+    }
+
+    pub(crate) fn link_parameters(self) -> Vec<(String, String)> {
+        vec![pair("from", self.from_ms), pair("until", self.until_ms)]
+    }
+}
+
+impl std::fmt::Display for Period {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "from {} to {}", rfc3339(self.from_ms), rfc3339(self.until_ms))
+    }
+}
+
+/// Profiles of one type that exist.
+#[derive(Debug, Clone)]
+pub(crate) struct Scope {
+    pub(crate) wanted: CheckedSelect,
+    pub(crate) period: Period,
+    /// The arguments that select the same profiles in a later call.
+    pub(crate) arguments: Arguments,
+}
+
+impl Scope {
+    pub(crate) fn query(&self) -> String {
+        format!("{}{}", self.wanted.profile_type, self.wanted.selector)
+    }
+
+    pub(crate) fn gauge(&self) -> Gauge {
+        Gauge::of(&self.wanted.profile_type, QuantityKind::of(&self.wanted.profile_type) == QuantityKind::Rate)
+    }
+
+    /// Returns two sentences: the selection, and its cost.
+    pub(crate) fn notes(&self, summary: &Summary) -> Vec<String> {
+        let (mean, each) = (self.gauge().show(summary.mean), self.gauge().show(summary.per_instance));
+        let (count, gaps) = (instances(summary.instances), gaps(summary.coverage));
+        let stacks = if self.wanted.stacks.wants_all() { "" } else { " of the selected stacks" };
+        vec![
+            format!("Profiles: {} {}", self.query(), self.period),
+            format!("Total{stacks}: {mean} on average ({count} with {each} each){gaps}."),
+        ]
+    }
+
+    pub(crate) fn link_parameters(&self) -> Vec<(String, String)> {
+        let FramePatterns { include_regex, exclude_regex, .. } = self.wanted.stacks.frames.patterns();
+        let mut parameters = [vec![pair("query", self.query())], self.period.link_parameters()].concat();
+        parameters.extend(include_regex.iter().map(|pattern| pair("keep", format!("/{pattern}/"))));
+        parameters.extend(exclude_regex.iter().map(|pattern| pair("hide", format!("/{pattern}/"))));
+        parameters
+    }
+}
+
+impl Toolbox {
+    pub(crate) fn time(&self, arguments: &Arguments, name: &str) -> Result<Option<i64>, Fault> {
+        let parse = |text| parse_parameter(name, text, self.now_ms.saturating_mul(1_000_000));
+        Ok(arguments.get(name).map(parse).transpose()?.map(|nanos| nanos / 1_000_000))
+    }
+
+    /// Reads `from` and `until`.
+    pub(crate) fn period(&self, arguments: &Arguments, default_length_ms: i64) -> Result<Period, Fault> {
+        let until_ms = self.time(arguments, "until")?.unwrap_or(self.now_ms);
+        let from_ms = self.time(arguments, "from")?.unwrap_or(until_ms - default_length_ms);
+        Period::checked(from_ms, until_ms)
+    }
+
+    pub(crate) fn select(&self, selector: &Selector, period: Period) -> Result<Select, Fault> {
+        let limits = self.frontend.limits(&self.caller);
+        let Some(mut range) = range::checked(period.from_ms, period.until_ms, &limits, self.now_ms)? else {
+            return Err(Fault::invalid(format!(
+                "the range {period} is older than the server returns: use a later one"
+            )));
+        };
+        range.from_nanos = range.from_nanos.saturating_sub(MAX_PROFILE_MS * 1_000_000);
+        Ok(Select { selector: selector.clone(), ..Select::everything(range) })
+    }
+
+    pub(crate) fn version_labels(&self) -> Vec<String> {
+        self.frontend.limits(&self.caller).version_labels.clone()
+    }
+
+    /// Returns the combinations of the profile type and some other labels. There is at least one.
+    pub(crate) async fn stored(
+        &self,
+        selector: &Selector,
+        period: Period,
+        mut labels: Vec<String>,
+    ) -> Result<Vec<LabelSet>, Fault> {
+        labels.push(PROFILE_TYPE.to_owned());
+        let sets = self.frontend.label_sets(&self.caller, self.select(selector, period)?, &labels).await?;
+        if sets.is_empty() { Err(Fault::invalid(self.why_empty(selector, period).await?)) } else { Ok(sets) }
+    }
+
+    /// Finds the first condition that leaves no profile, and names the values that would.
+    async fn why_empty(&self, selector: &Selector, period: Period) -> Result<String, Fault> {
+        let mut met = Selector::default();
+        for matcher in &selector.matchers {
+            let select = self.select(&met, period)?;
+            let values = self.frontend.label_values(&self.caller, select.clone(), &matcher.name).await?;
+            let (name, values) = (names::word(&matcher.name), values.iter().map(String::as_str).collect::<Vec<_>>());
+            if values.iter().any(|value| matcher.matches_value(value))
+                || (values.is_empty() && matcher.matches_value(""))
+            {
+                met.matchers.push(matcher.clone());
+            } else if !values.is_empty() {
+                let (near, value) = (names::suggestions(&matcher.value, &values), names::quoted(&matcher.value));
+                return Ok(format!(
+                    "no profile has {name}{}{value} {period} (set from for an earlier time); {near}",
+                    matcher.op.as_str()
+                ));
+            } else if matcher.name != SERVICE_NAME {
+                let labels = self.frontend.label_names(&self.caller, select).await?;
+                let near = names::suggestions(&matcher.name, &public_labels(&labels));
+                return Ok(format!("no profile has the label {name} {period}; {near}"));
+            }
+        }
+        Ok(format!("there are no such profiles {period}: set an earlier from, or check the tenant"))
+    }
+
+    pub(crate) async fn scope(&self, arguments: &Arguments, period: Period) -> Result<Scope, Fault> {
+        let (mut selector, labels) = (selector(arguments)?, self.version_labels());
+        let version = arguments.get("version");
+        let mut sets = self.stored(&selector, period, version.map(|_| labels.clone()).unwrap_or_default()).await?;
+        if let Some(version) = version {
+            let Some(label) = labels.iter().find(|label| values(&sets, label).contains(version)) else {
+                let known: Vec<&str> = labels.iter().flat_map(|label| values(&sets, label)).collect();
+                let advice = match known[..] {
+                    [] => format!("they have none of the labels {}", labels.join(", ")),
+                    _ => names::suggestions(version, &known),
+                };
+                let version = names::quoted(version);
+                return Err(Fault::invalid(format!("no profile has the version {version} {period}; {advice}")));
+            };
+            sets.retain(|set| value(set, label) == Some(version));
+            selector.matchers.push(Matcher::equal(label.as_str(), version));
+        }
+        let wanted = checked_select(profile_type(arguments, &sets)?, selector, stack_filter(arguments)?);
+        let kept = arguments.only(&["service", "profile_type", "version", "labels", "stacks_with", "stacks_without"]);
+        Ok(Scope { wanted, period, arguments: period.fixed_in(kept) })
+    }
+
+    /// Merges the stacks of a scope. The tree is not empty.
+    pub(crate) async fn stacks(&self, scope: &Scope) -> Result<WeightedTree, Fault> {
+        let Period { from_ms, until_ms } = scope.period;
+        let range = range::checked(from_ms, until_ms, &self.frontend.limits(&self.caller), self.now_ms)?;
+        let stacks = self.frontend.weighted_tree(&self.caller, &scope.wanted, range).await?;
+        if stacks.tree.total() == 0 {
+            let advice = if scope.wanted.stacks.wants_all() {
+                "set an earlier from"
+            } else {
+                "change stacks_with or stacks_without"
+            };
+            return Err(Fault::invalid(format!("there are no such stacks {}: {advice}", scope.period)));
+        }
+        Ok(stacks)
+    }
+}
+
+pub(crate) fn checked_select(profile_type: ProfileType, selector: Selector, stacks: StackFilter) -> CheckedSelect {
+    let (profile_ids, span_ids, trace_ids) = Default::default();
+    CheckedSelect { profile_type, selector, profile_ids, span_ids, trace_ids, stacks }
+}
+
+/// Reads `service` and `labels`. The braces of `labels` are optional.
+pub(crate) fn selector(arguments: &Arguments) -> Result<Selector, Fault> {
+    let text = arguments.get("labels").unwrap_or_default().trim();
+    let text = if text.ends_with('}') { text.to_owned() } else { format!("{{{text}}}") };
+    let labels = Selector::parse(&text).map_err(|fault| fault.at("labels"))?;
+    let service = arguments.get("service").map(|service| Matcher::equal(SERVICE_NAME, service));
+    Ok(Selector { matchers: service.into_iter().chain(labels.matchers).collect() })
+}
+
+pub(crate) fn value<'a>(set: &'a LabelSet, name: &str) -> Option<&'a str> {
+    set.iter().find(|label| &*label.name == name).map(|label| &*label.value)
+}
+
+pub(crate) fn values<'a>(sets: &'a [LabelSet], name: &str) -> BTreeSet<&'a str> {
+    sets.iter().filter_map(|set| value(set, name)).collect()
+}
+
+pub(crate) fn public_labels(names: &[String]) -> Vec<&str> {
+    names.iter().map(String::as_str).filter(|name| !name.starts_with("__")).collect()
+}
+
+pub(crate) fn profile_types(sets: &[LabelSet]) -> Vec<ProfileType> {
+    values(sets, PROFILE_TYPE).into_iter().filter_map(|id| ProfileType::parse(id).ok()).collect()
+}
+
+/// Finds the stored type for a full id, a short word or a sample type. The default is CPU, or else the first type.
+pub(crate) fn profile_type(arguments: &Arguments, sets: &[LabelSet]) -> Result<ProfileType, Fault> {
+    let (stored, asked) = (profile_types(sets), arguments.get("profile_type"));
+    let short = asked.map_or(TypeWanted::Unsaid, |word| TypeWanted::Short(word.to_owned())).among(&stored);
+    let is_named =
+        |stored: &&ProfileType| asked.is_none_or(|word| stored.sample_type == word || stored.to_string() == word);
+    let found = short.ok().filter(|short| stored.contains(short)).or_else(|| stored.iter().find(is_named).cloned());
+    found.ok_or_else(|| {
+        let known = names::list(values(sets, PROFILE_TYPE), MAX_LISTED_TYPES);
+        Fault::invalid(format!("no profile has the type {}: use {known}", names::quoted(asked.unwrap_or_default())))
+    })
+}
+
+/// A pasted name is often an invalid expression, or one that does not match the name. So it is also searched literally.
+fn stack_filter(arguments: &Arguments) -> Result<StackFilter, Fault> {
+    let pattern = |text: &str| {
+        let literal = regex::escape(text);
+        let alone = FramePatterns { include_regex: vec![text.to_owned()], ..FramePatterns::default() };
+        if literal != text && FrameFilter::new(alone).is_ok() { format!("{literal}|{text}") } else { literal }
+    };
+    let [include_regex, exclude_regex] =
+        ["stacks_with", "stacks_without"].map(|name| arguments.get(name).map(pattern).into_iter().collect());
+    let frames = FrameFilter::new(FramePatterns { include_regex, exclude_regex, ..FramePatterns::default() })?;
+    Ok(StackFilter { call_site: Vec::new(), frames })
+}

@@ -1,0 +1,84 @@
+//! The tool `services`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::{Fault, LabelSet, StackFilter};
+
+use crate::arguments::Arguments;
+use crate::page::{Page, Table, header, percentage};
+use crate::scope::{self, HOUR_MS, Scope};
+use crate::tools::Tool;
+use crate::{Toolbox, names};
+use flamestore_analysis::search::Search;
+
+const MAX_LISTED_TYPES: usize = 8;
+const MAX_LISTED_VERSIONS: usize = 3;
+
+#[derive(Default)]
+struct Service {
+    sets: Vec<LabelSet>,
+    summary: Option<Summary>,
+}
+
+impl Service {
+    fn share(&self) -> f64 {
+        self.summary.map_or(0.0, |summary| summary.share)
+    }
+}
+
+impl Toolbox {
+    pub(crate) async fn services(&self, arguments: &Arguments) -> Result<Page, Fault> {
+        let (selector, period) = (scope::selector(arguments)?, self.period(arguments, HOUR_MS)?);
+        let version_labels = self.version_labels();
+        let sets = self.stored(&selector, period, [&version_labels[..], &[SERVICE_NAME.to_owned()]].concat()).await?;
+        let wanted = scope::checked_select(scope::profile_type(arguments, &sets)?, selector, StackFilter::default());
+        let scope = Scope { wanted, period, arguments: period.fixed_in(arguments.only(&["labels", "profile_type"])) };
+        let options = QuantityOptions { group_by: vec![SERVICE_NAME.to_owned()], ..QuantityOptions::default() };
+        let quantities = self.quantities(&scope, options).await?;
+
+        let mut services = BTreeMap::<String, Service>::new();
+        for set in sets {
+            let name = scope::value(&set, SERVICE_NAME).unwrap_or_default().to_owned();
+            services.entry(name).or_default().sets.push(set);
+        }
+        for group in &quantities.groups {
+            if let Some(service) = group.labels.first().and_then(|(_, name)| services.get_mut(name)) {
+                service.summary = Some(group.summary);
+            }
+        }
+        let filter = arguments.get("name_filter").unwrap_or_default();
+        let search = Search::new(filter, Vec::new());
+        let mut found: Vec<_> = services.iter().filter(|(name, _)| search.finds(name)).collect();
+        found.sort_by(|a, b| b.1.share().total_cmp(&a.1.share()));
+        let Some((first, _)) = found.first() else {
+            let near = names::suggestions(filter, &services.keys().map(String::as_str).collect::<Vec<_>>());
+            return Err(Fault::invalid(format!("no service matches {} {period}; {near}", names::quoted(filter))));
+        };
+
+        let row = |(name, service): &(&String, &Service)| {
+            let cost = |s: Summary| [percentage(s.share), scope.gauge().show(s.mean), format!("{:.1}", s.instances)];
+            let mut cells = service.summary.map_or_else(|| header(&["-"; 3]), |summary| cost(summary).into());
+            let types = scope::profile_types(&service.sets);
+            let types: BTreeSet<&str> = types.iter().map(|stored| stored.sample_type.as_str()).collect();
+            let versions =
+                version_labels.iter().map(|label| scope::values(&service.sets, label)).find(|v| !v.is_empty());
+            cells.push(names::list(versions.unwrap_or_default(), MAX_LISTED_VERSIONS));
+            cells.extend([names::list(types, MAX_LISTED_TYPES), arguments.shown(name)]);
+            (service.share(), cells)
+        };
+        let table = Table {
+            header: header(&["share", "mean", "instances", "versions", "profile types", "service"]),
+            rows: found.iter().take(arguments.max_rows()).map(row).collect(),
+            all: (found.len(), found.iter().map(|(_, service)| service.share()).sum()),
+            words: ("services", "the total"),
+        };
+        Ok(Page {
+            notes: scope.notes(&quantities.total.summary),
+            tables: vec![table],
+            next: (Tool::TopFunctions, scope.arguments.clone().with("service", first.as_str())),
+            link: self.links.to("", scope.link_parameters()),
+        })
+    }
+}

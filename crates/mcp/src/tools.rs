@@ -1,0 +1,171 @@
+//! The tools and their parameters, as agents read them.
+
+use rmcp::model::{JsonObject, ToolAnnotations};
+use serde_json::json;
+
+pub(crate) const DEFAULT_BYTES: usize = 8_000;
+pub(crate) const DEFAULT_ROWS: usize = 30;
+pub(crate) const MAX_ROWS: usize = 1_000;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Tool {
+    Services,
+    Regressions,
+    TopFunctions,
+    Compare,
+    CallersCallees,
+    Lines,
+    Series,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Parameter {
+    pub(crate) name: &'static str,
+    pub(crate) form: Form,
+    description: &'static str,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Form {
+    Text,
+    RequiredText,
+    OneOf(&'static [&'static str]),
+    Count { min: usize, max: usize },
+}
+
+const fn text(name: &'static str, description: &'static str) -> Parameter {
+    Parameter { name, form: Form::Text, description }
+}
+
+const SERVICE: Parameter = text("service", "Exact name of a service. Default: all services.");
+const LABELS: Parameter = text("labels", "Label selector, such as {region=\"eu\", pod=~\"web-.*\"}.");
+const PROFILE_TYPE: Parameter =
+    text("profile_type", "cpu (default), wall, inuse_space, alloc_space, goroutines, mutex, block, or a full type id.");
+const VERSION: Parameter = text("version", "Only this version of the service.");
+const NAME_FILTER: Parameter =
+    text("name_filter", "Lists only names that contain this text or match this regular expression, in any case.");
+
+const SELECTION: &[Parameter] = &[SERVICE, PROFILE_TYPE, VERSION, LABELS];
+const STACKS: &[Parameter] = &[
+    text("stacks_with", "Counts only stacks with a function that contains this text or matches this expression."),
+    text("stacks_without", "Drops stacks with such a function, for example idle threads: epoll_wait|park."),
+];
+const SHARED: &[Parameter] = &[
+    text("from", "Start: now-6h, 2026-02-28T10:00:00Z or Unix time. Default: an hour before until."),
+    text("until", "End, in the same forms. Default: now."),
+    Parameter {
+        name: "max_rows",
+        form: Form::Count { min: 1, max: MAX_ROWS },
+        description: "Maximum number of rows of a table. Default: 30.",
+    },
+    Parameter {
+        name: "max_bytes",
+        form: Form::Count { min: DEFAULT_BYTES, max: 200_000 },
+        description: "Maximum size of the answer. Default: 8000.",
+    },
+];
+const SORT_BY: Parameter = Parameter {
+    name: "sort_by",
+    form: Form::OneOf(&["self", "total"]),
+    description: "self (default): the function's own value. total: with its callees.",
+};
+const BASELINE: &[Parameter] = &[
+    text("baseline_version", "Version of the baseline, such as the previous one."),
+    text("baseline_labels", "Label selector of the baseline. Default: labels."),
+    text("baseline_from", "Start of the baseline."),
+    text("baseline_until", "End of the baseline."),
+];
+const FUNCTION: Parameter = Parameter {
+    name: "function",
+    form: Form::RequiredText,
+    description: "Name of a function, or a part of it that only one function has.",
+};
+const SERIES: &[Parameter] = &[
+    text("function", "Only this function with its callees. A unique part of the name is enough."),
+    text("group_by", "Name of a label, such as version or pod."),
+];
+
+impl Tool {
+    pub(crate) const ALL: [Tool; 7] = [
+        Tool::Services,
+        Tool::Regressions,
+        Tool::TopFunctions,
+        Tool::Compare,
+        Tool::CallersCallees,
+        Tool::Lines,
+        Tool::Series,
+    ];
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Tool::Services => "services",
+            Tool::Regressions => "regressions",
+            Tool::TopFunctions => "top_functions",
+            Tool::Compare => "compare",
+            Tool::CallersCallees => "callers_callees",
+            Tool::Lines => "lines",
+            Tool::Series => "series",
+        }
+    }
+
+    fn description(self) -> &'static str {
+        match self {
+            Tool::Services => "Lists the profiled services by cost, with their profile types and versions.",
+            Tool::Regressions => {
+                "Answers \"what got slower?\": the functions that take more CPU or memory since a deploy or a point in \
+                 time, by cost. Includes regressions that began up to a day before the range and still last. Needs no \
+                 arguments."
+            }
+            Tool::TopFunctions => "Lists the functions that take the most CPU, memory or time in a service.",
+            Tool::Compare => {
+                "Names the functions that explain the difference from a baseline, beyond noise and load. The default \
+                 baseline is the range just before. With version or baseline_version, versions are compared, by default \
+                 over the last 24 hours; version alone is compared with all other versions."
+            }
+            Tool::CallersCallees => "Lists the direct callers and callees of one function, with their shares.",
+            Tool::Lines => {
+                "Lists the source lines of one function by cost, as file:line, with the version and revision of each \
+                 build."
+            }
+            Tool::Series => {
+                "Shows the cost of a service or of one function over time, optionally for each value of a label. Also \
+                 lists the names of the labels."
+            }
+        }
+    }
+
+    pub(crate) fn parameters(self) -> Vec<Parameter> {
+        match self {
+            Tool::Services => [&[NAME_FILTER, PROFILE_TYPE, LABELS], SHARED].concat(),
+            Tool::Regressions => [&[SERVICE, LABELS], SHARED].concat(),
+            Tool::TopFunctions => [SELECTION, &[NAME_FILTER, SORT_BY], STACKS, SHARED].concat(),
+            Tool::Compare => [SELECTION, BASELINE, &[NAME_FILTER], SHARED].concat(),
+            Tool::CallersCallees | Tool::Lines => [&[FUNCTION], SELECTION, STACKS, SHARED].concat(),
+            Tool::Series => [SELECTION, SERIES, STACKS, SHARED].concat(),
+        }
+    }
+
+    pub(crate) fn declaration(self) -> rmcp::model::Tool {
+        let parameters = self.parameters();
+        let property = |&Parameter { name, form, description }: &Parameter| {
+            let schema = match form {
+                Form::Text | Form::RequiredText => json!({"type": "string", "description": description}),
+                Form::OneOf(words) => json!({"type": "string", "enum": words, "description": description}),
+                Form::Count { min, max } => {
+                    json!({"type": "integer", "minimum": min, "maximum": max, "description": description})
+                }
+            };
+            (name.to_owned(), schema)
+        };
+        let required: Vec<_> = parameters.iter().filter(|p| p.form == Form::RequiredText).map(|p| p.name).collect();
+        let schema = [
+            ("type", json!("object")),
+            ("properties", parameters.iter().map(property).collect::<JsonObject>().into()),
+            ("required", json!(required)),
+            ("additionalProperties", json!(false)),
+        ];
+        let schema: JsonObject = schema.into_iter().map(|(key, value)| (key.to_owned(), value)).collect();
+        rmcp::model::Tool::new(self.name(), self.description(), schema)
+            .with_annotations(ToolAnnotations::new().read_only(true).open_world(false))
+    }
+}

@@ -1,0 +1,92 @@
+//! The route of comparisons, and the validation of its requests.
+
+use std::sync::{Arc, LazyLock};
+
+use axum::extract::{Request, State};
+use axum::response::{IntoResponse, Response};
+use flamestore_model::Fault;
+use flamestore_proto::querier::v1::SelectMergeStacktracesRequest;
+use flamestore_query::blocking;
+use flamestore_rpc::json::{MessageIndex, Schema, Unknown};
+use flamestore_rpc::{Access, HttpRoutes, RequestBudget, plain_response, read_body};
+use prost::Message;
+use serde::Deserialize;
+use serde_json::value::RawValue;
+
+use crate::frontend::Frontend;
+use crate::grpc::merge_request;
+use flamestore_analysis::compare::CompareRequest;
+use flamestore_analysis::frontend::Caller;
+use flamestore_analysis::search::Search;
+use flamestore_analysis::stacktraces::MergeRequest;
+
+pub(crate) const MAX_BODY_BYTES: usize = 4 << 20;
+const DEFAULT_ROWS: usize = 100;
+const MAX_ROWS: usize = 10_000;
+const MAX_FUNCTIONS: usize = 1_000;
+/// The reader for a side, which is a protobuf message in JSON.
+static SIDE: LazyLock<Option<(Schema, MessageIndex)>> = LazyLock::new(|| {
+    let (schema, _) = Schema::from_descriptor_sets(&[flamestore_proto::DESCRIPTOR_SET]).ok()?;
+    let message = schema.find("querier.v1.SelectMergeStacktracesRequest")?;
+    Some((schema, message))
+});
+
+pub(crate) fn routes(frontend: Arc<Frontend>) -> HttpRoutes {
+    HttpRoutes::new().post("/api/v1/compare", Access::Read, compare).with_state(frontend)
+}
+
+async fn compare(State(frontend): State<Arc<Frontend>>, request: Request) -> Response {
+    let (parts, body) = request.into_parts();
+    let answer = async {
+        let caller = Caller::of(&parts.extensions)?;
+        let body = read_body(&parts.headers, body, MAX_BODY_BYTES, &RequestBudget::of(&parts.extensions)).await?;
+        let request = blocking(move || parse(&body)).await??;
+        frontend.explain(&caller, request).await
+    };
+    match answer.await {
+        Ok(report) => axum::Json(report).into_response(),
+        Err(fault) => plain_response(fault).into_response(),
+    }
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Body<'a> {
+    #[serde(borrow)]
+    left: &'a RawValue,
+    #[serde(borrow)]
+    right: &'a RawValue,
+    limit: Option<usize>,
+    search: Option<String>,
+    functions: Option<Vec<String>>,
+}
+
+fn parse(json: &[u8]) -> Result<CompareRequest, Fault> {
+    let body: Body<'_> = serde_json::from_slice(json)
+        .map_err(|e| Fault::invalid(format!("the body must be a JSON object with left and right: {e}")))?;
+    let left = selection(body.left).map_err(|f| f.at("left"))?;
+    let right = selection(body.right).map_err(|f| f.at("right"))?;
+    let (of_left, of_right) = (&left.wanted.profile_type, &right.wanted.profile_type);
+    if of_left != of_right {
+        return Err(Fault::invalid(format!("profile types must match: left is {of_left}, right is {of_right}")));
+    }
+    let limit = body.limit.unwrap_or(DEFAULT_ROWS);
+    if limit > MAX_ROWS {
+        return Err(Fault::invalid(format!("limit is {limit} but must be at most {MAX_ROWS}")));
+    }
+    let names = body.functions.unwrap_or_default();
+    if names.len() > MAX_FUNCTIONS {
+        let count = names.len();
+        return Err(Fault::invalid(format!("functions has {count} names, but at most {MAX_FUNCTIONS} are allowed")));
+    }
+    Ok(CompareRequest { left, right, limit, search: Search::new(&body.search.unwrap_or_default(), names) })
+}
+
+/// Reads a `SelectMergeStacktracesRequest` in JSON.
+pub(crate) fn selection(json: &RawValue) -> Result<MergeRequest, Fault> {
+    let (schema, message) = SIDE.as_ref().ok_or_else(|| Fault::internal("the schema of the API is invalid"))?;
+    let mut bytes = Vec::new();
+    schema.read(*message, json.get().as_bytes(), Unknown::Refuse, &mut bytes)?;
+    let side = SelectMergeStacktracesRequest::decode(bytes.as_slice());
+    merge_request(&side.map_err(|e| Fault::invalid("the selection cannot be read").caused_by(e))?)
+}
