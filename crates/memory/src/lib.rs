@@ -3,16 +3,19 @@
 //! [`limit`] finds the memory limit of the process: the lowest of the configured limit, the cgroup limit and the
 //! physical memory. [`split`] divides it among the components. Each of them has a [`Budget`], which is a part of the
 //! budget of the process. Memory is reserved before it is allocated, and a reservation counts in the part and in the
-//! whole. Data that does not fit can be written to a [`Scratch`] file.
+//! whole. Data that does not fit can be written to a [`Scratch`] file. [`TenantSlots`] limits work that clients
+//! keep open.
 
 pub mod budget;
 pub mod cache;
 pub mod limit;
 pub mod scratch;
+pub mod slots;
 pub mod split;
 
 pub use budget::{Budget, Reservation, Usage};
 pub use cache::{CacheMemory, Release};
 pub use limit::{Limit, LimitSource};
 pub use scratch::{Scratch, ScratchFile};
+pub use slots::{TenantSlot, TenantSlots};
 pub use split::{MemorySplit, MemoryUse};
