@@ -4,12 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{Query, Scope};
+use flamestore_api::{Query, Scope, produce};
 use flamestore_config::{Config, Role};
 use flamestore_index::Index;
 use flamestore_model::{Fault, FaultId, Select, TenantId, TimeRange};
 use flamestore_remote::Peer;
 use flamestore_server::Context;
+use futures::StreamExt;
 use futures::future::join_all;
 
 use crate::admin::{Admin, AdminConfig, AdminObserver, AdminParts, DeletionPeers};
@@ -70,10 +71,13 @@ impl DeletionPeers for Context {
             return;
         }
         // Any query reads the index. This one has a range that needs no block.
-        let query = &Query::Cost { select: Select::everything(TimeRange::from_millis(0, 0)), exact: false };
-        let queriers: Vec<_> =
-            self.cluster.healthy(Role::Querier).iter().map(|querier| self.peers.of(querier)).collect();
-        let reads: Vec<_> = queriers.iter().map(|querier| querier.read(tenant, &Scope::Everything, query)).collect();
+        let query = &[Query::Cost { select: Select::everything(TimeRange::from_millis(0, 0)), exact: false }];
+        let mut reads = Vec::new();
+        for querier in self.cluster.healthy(Role::Querier).iter().map(|querier| self.peers.of(querier)) {
+            reads.push(
+                produce(|out| async move { querier.read(tenant, &Scope::Everything, query, &out).await }).count(),
+            );
+        }
         let _ = tokio::time::timeout(REFRESH_TIMEOUT, join_all(reads)).await;
     }
 }

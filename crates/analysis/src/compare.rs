@@ -3,18 +3,17 @@
 mod parts;
 
 use flamestore_api::Query;
+use flamestore_api::blocking;
 use flamestore_compare::{Comparer, Setting, Side};
-use flamestore_flamegraph::Tree;
 use flamestore_flamegraph::quantity::{QuantityKind, Summary};
 use flamestore_model::{Fault, Unit};
-use flamestore_query::blocking;
-use flamestore_report::{Amount, Quantity, Report, SideSummary, Warning};
+use flamestore_report::{Amount, Report, SideSummary, Warning};
+use serde::{Deserialize, Serialize};
 
-use crate::fan_out::Admitted;
-use crate::frontend::{Analyzer, Caller};
 use crate::search::Search;
+use crate::session::Session;
 use crate::stacktraces::MergeRequest;
-use parts::{Part, Parts};
+use parts::Parts;
 
 /// A side with less coverage is incomplete. The newest seconds of a range that ends now are always missing.
 const MIN_COVERAGE: f64 = 0.9;
@@ -26,7 +25,7 @@ const MIN_CONCURRENT: f64 = 0.5;
 const MIN_SAME_TIME: f64 = 0.8;
 
 /// Two selections with the same profile type, and the rows to return.
-#[derive(Debug)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct CompareRequest {
     pub left: MergeRequest,
     pub right: MergeRequest,
@@ -34,39 +33,34 @@ pub struct CompareRequest {
     pub search: Search,
 }
 
-impl Analyzer {
-    pub async fn explain(&self, caller: &Caller, request: CompareRequest) -> Result<Report, Fault> {
-        let left = self.parts(caller, &request.left).await.map_err(|f| f.at("left"))?;
-        let right = self.parts(caller, &request.right).await.map_err(|f| f.at("right"))?;
-        // Other queries wait until this one needs no more memory.
-        let querier = self.admit(caller).await?;
-        let mut comparer = Comparer::new(self.context.config.querier.max_query_bytes);
-        let mut sums = [0.0; 2];
+impl Session {
+    /// Makes three reads: the labels of both sides, their quantities, and the trees of all their parts.
+    pub(crate) async fn compare(&self, request: CompareRequest) -> Result<Report, Fault> {
+        let sides = self.parts_of_sides([&request.left, &request.right]).await?;
         // The sides take turns, so that neither uses up the memory alone.
-        for index in 0..left.parts.len().max(right.parts.len()) {
-            let trees = tokio::try_join!(read(&querier, &left, index), read(&querier, &right, index))?;
+        let mut parts = Vec::new();
+        for (side, of_side) in [Side::Left, Side::Right].into_iter().zip(&sides) {
+            parts.extend(of_side.parts.iter().enumerate().map(|(turn, part)| (turn, side, part)));
+        }
+        parts.sort_by_key(|(turn, ..)| *turn);
+        let queries: Vec<Query> = parts.iter().map(|(.., part)| Query::Tree(part.query.clone())).collect();
+        let (mut trees, mut comparer, mut sums) = (self.read_all(&queries), Comparer::new(self.max_bytes), [0.0; 2]);
+        for (_, side, part) in parts {
+            let (tree, cost, is_slice) = (trees.next().await?.tree()?.value, part.cost, part.is_slice);
             let add = move || {
-                for (side, found) in [(Side::Left, trees.0), (Side::Right, trees.1)] {
-                    let Some((part, tree)) = found else { continue };
-                    let sum = tree.total() as f64;
-                    if part.is_slice {
-                        sums[side as usize] += sum;
-                        comparer.add_slice(side, &tree, profiled(sum, part.cost));
-                    } else {
-                        comparer.add_instance(side, &tree, profiled(sum, part.cost));
-                    }
+                let sum = tree.total() as f64;
+                if is_slice {
+                    sums[side as usize] += sum;
+                    comparer.add_slice(side, &tree, profiled(sum, cost));
+                } else {
+                    comparer.add_instance(side, &tree, profiled(sum, cost));
                 }
                 (comparer, sums)
             };
             (comparer, sums) = blocking(add).await?;
         }
-        blocking(move || report(comparer, sums, [left, right], &request)).await
+        blocking(move || report(comparer, sums, sides, &request)).await
     }
-}
-
-async fn read(querier: &Admitted<'_>, side: &Parts, index: usize) -> Result<Option<(Part, Tree)>, Fault> {
-    let Some(part) = side.parts.get(index) else { return Ok(None) };
-    Ok(Some((part.clone(), querier.read(Query::Tree(part.query.clone())).await?.tree()?.value)))
 }
 
 /// Returns the divisor that turns the sum of some profiles into the cost of an instance. For a rate, it is their time.
@@ -109,10 +103,7 @@ fn report(comparer: Comparer, sums: [f64; 2], sides: [Parts; 2], request: &Compa
     Report {
         profile_type: profile_type.to_string(),
         unit: profile_type.sample_unit.clone(),
-        quantity: match QuantityKind::of(profile_type) {
-            QuantityKind::Rate => Quantity::Rate,
-            QuantityKind::Level => Quantity::Level,
-        },
+        quantity: QuantityKind::of(profile_type),
         left: summary(left, comparison.whole().left),
         right: summary(right, comparison.whole().right),
         change: comparison.change,

@@ -1,25 +1,29 @@
-//! Answers whole requests from stored profiles.
+//! Answers whole requests from stored profiles. It knows only a [`Reader`](flamestore_api::Reader), and no process.
 //!
-//! To follow a query for a flame graph, start at [`frontend::Analyzer::select_merge_stacktraces`].
+//! A [`Caller`] sends a [`Request`] to the [`Queriers`]. One of them runs it in a [`Session`], and returns the small result.
+//! `request.rs` lists all requests. To follow a query for a flame graph, start at [`Session::stacks`].
 
+pub mod arrow;
+mod caller;
 pub mod compare;
 pub mod diff;
-pub mod export;
-pub mod fan_out;
-pub mod frontend;
 pub mod heatmap;
+mod instances;
+mod limits;
 pub mod lines;
 pub mod metadata;
 pub mod missing_names;
 pub mod quantities;
-pub mod range;
 pub mod regressions;
+mod request;
 pub mod search;
 pub mod select;
 pub mod series;
+mod session;
 pub mod stacktraces;
-pub mod steps;
+pub mod totals;
 
-mod instances;
-mod pool;
-mod split;
+pub use caller::{Caller, Queriers};
+pub use limits::QueryLimits;
+pub use request::{AnyRequest, AnyResponse, Request};
+pub use session::Session;

@@ -6,16 +6,15 @@ mod repository;
 
 use std::cmp::Reverse;
 
-use flamestore_api::Query;
+use flamestore_api::blocking;
 use flamestore_flamegraph::{BinaryLines, CodeCost, FileLines};
 use flamestore_limits::source_hosts::SourceHosts;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Labels, TimeRange};
-use flamestore_query::blocking;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::frontend::{Analyzer, Caller};
 use crate::select::CheckedSelect;
+use crate::session::Session;
 use builds::{GIT_REF, REPOSITORY, ROOT_PATH};
 use paths::Origin;
 use repository::Repository;
@@ -28,14 +27,14 @@ const MAX_LINES: usize = 500;
 /// Longer paths and build ids are cut in a response, and longer links are omitted.
 const MAX_TEXT_BYTES: usize = 1024;
 
-#[derive(Debug, Default, Serialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct LineReport {
     function: String,
     unit: String,
     /// Of the whole selection.
     pub total: i64,
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     version_label: String,
     /// The most expensive first.
     pub builds: Vec<Build>,
@@ -44,17 +43,17 @@ pub struct LineReport {
     pub functions_only: bool,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Build {
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub service: String,
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub version: String,
     pub build_ids: Vec<String>,
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub repository: String,
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub git_ref: String,
     #[serde(flatten)]
     pub sums: Sums,
@@ -62,10 +61,10 @@ pub struct Build {
     pub omitted_lines: usize,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SourceFile {
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub file: String,
     /// The path in the repository.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -81,7 +80,7 @@ pub struct SourceFile {
     pub lines: Vec<SourceLine>,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, Deserialize)]
 pub struct SourceLine {
     pub line: i64,
     #[serde(flatten)]
@@ -90,7 +89,7 @@ pub struct SourceLine {
     pub url: Option<String>,
 }
 
-#[derive(Debug, Clone, Copy, Serialize)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct Sums {
     #[serde(rename = "self")]
     pub own: i64,
@@ -103,27 +102,28 @@ impl From<CodeCost> for Sums {
     }
 }
 
-impl Analyzer {
-    /// The report has no builds if `range` is `None`.
-    pub async fn lines(
-        &self,
-        caller: &Caller,
-        wanted: &CheckedSelect,
-        range: Option<TimeRange>,
-        function: &str,
-    ) -> Result<LineReport, Fault> {
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct LinesRequest {
+    pub wanted: CheckedSelect,
+    /// With `None`, the report has no builds.
+    pub range: Option<TimeRange>,
+    pub function: String,
+}
+
+impl Session {
+    pub(crate) async fn lines(&self, request: LinesRequest) -> Result<LineReport, Fault> {
+        let LinesRequest { wanted, range, function } = request;
         let unit = wanted.profile_type.sample_unit.clone();
-        let mut report = LineReport { function: function.to_owned(), unit, ..LineReport::default() };
+        let mut report = LineReport { function: function.clone(), unit, ..LineReport::default() };
         let Some(range) = range else { return Ok(report) };
-        let limits = self.limits(caller);
-        // Other queries wait until this one needs no more memory.
-        let querier = self.admit(caller).await?;
-        let plan = builds::plan(&querier, wanted.over(range), function, &limits.version_labels).await?;
+        let plan = builds::plan(self, wanted.over(range), &function).await?;
         (report.total, report.omitted_builds) = (plan.unread_total, plan.omitted);
         report.version_label = plan.version_label;
         let mut found = Vec::new();
-        for (labels, query) in plan.reads {
-            let (profile, name) = (querier.read(Query::Profile(query)).await?.profile()?.value, function.to_owned());
+        let (labels, queries): (Vec<_>, Vec<_>) = plan.reads.into_iter().unzip();
+        let mut profiles = self.read_all(&queries);
+        for labels in labels {
+            let (profile, name) = (profiles.next().await?.profile()?.value, function.clone());
             let (total, functions_only, binaries) =
                 blocking(move || (profile.total(), profile.has_functions_only(), profile.lines(&name))).await?;
             report.total = report.total.saturating_add(total);
@@ -135,7 +135,7 @@ impl Analyzer {
         }
         for (labels, binary) in found {
             report.has_lines |= binary.has_line_numbers();
-            let build = Build::new(&report, &labels, binary, &limits.source_hosts);
+            let build = Build::new(&report, &labels, binary, &self.limits.source_hosts);
             report.builds.push(build);
         }
         Ok(report)
@@ -181,6 +181,6 @@ impl Build {
 }
 
 /// Keeps the end of a long text, which is the more useful part of a path.
-pub fn clipped(text: &str) -> String {
+pub(crate) fn clipped(text: &str) -> String {
     text[text.ceil_char_boundary(text.len().saturating_sub(MAX_TEXT_BYTES))..].to_owned()
 }

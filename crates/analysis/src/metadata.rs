@@ -1,43 +1,72 @@
-//! Queries for label names, label values, label sets and profile types.
+//! Queries for label names, label values, label sets, profile types, and the size of the stored data.
 
 use flamestore_api::Query;
 use flamestore_model::labels::{is_legacy_name, names};
-use flamestore_model::{Fault, Label, LabelQuery, LabelSet, LabelsWanted, ProfileType, Select};
+use flamestore_model::{Fault, Label, LabelQuery, LabelSet, LabelsWanted, ProfileType, QueryCost, Select, TimeRange};
+use serde::{Deserialize, Serialize};
 
-use crate::frontend::{Analyzer, Caller};
+use crate::caller::Caller;
+use crate::session::Session;
 
-impl Analyzer {
+impl Caller {
     /// Returns all label names, sorted. UTF-8 names are included only if the client accepts them.
-    pub async fn label_names(&self, caller: &Caller, select: Select) -> Result<Vec<String>, Fault> {
-        let found = self.labels(caller, select, LabelsWanted::Names).await?.into_iter().flatten();
-        let shown = found.filter(|label| caller.utf8_names || is_legacy_name(&label.name));
+    pub async fn label_names(&self, select: Select) -> Result<Vec<String>, Fault> {
+        let found = self.labels(select, LabelsWanted::Names).await?.into_iter().flatten();
+        let shown = found.filter(|label| self.utf8_names || is_legacy_name(&label.name));
         Ok(shown.map(|label| label.name.to_string()).collect())
     }
 
     /// Returns the values of a label, sorted.
-    pub async fn label_values(&self, caller: &Caller, select: Select, name: &str) -> Result<Vec<String>, Fault> {
-        let found = self.labels(caller, select, LabelsWanted::Of(vec![name.to_owned()])).await?;
+    pub async fn label_values(&self, select: Select, name: &str) -> Result<Vec<String>, Fault> {
+        let found = self.labels(select, LabelsWanted::Of(vec![name.to_owned()])).await?;
         Ok(found.into_iter().flatten().map(|label| label.value.to_string()).collect())
     }
 
     /// Returns the distinct label sets of the series, sorted. They have only the requested labels, or all labels if
     /// `asked` is empty. UTF-8 names are omitted if the client does not accept them.
-    pub async fn label_sets(&self, caller: &Caller, select: Select, asked: &[String]) -> Result<Vec<LabelSet>, Fault> {
-        let readable = |name: &&String| caller.utf8_names || is_legacy_name(name);
+    pub async fn label_sets(&self, select: Select, asked: &[String]) -> Result<Vec<LabelSet>, Fault> {
+        let readable = |name: &&String| self.utf8_names || is_legacy_name(name);
         let asked: Vec<String> = asked.iter().filter(readable).cloned().collect();
         let wanted = if asked.is_empty() { LabelsWanted::All } else { LabelsWanted::Of(asked) };
-        let found = self.labels(caller, select, wanted).await?;
-        Ok(if caller.utf8_names { found } else { without_utf8_names(found) })
+        let found = self.labels(select, wanted).await?;
+        Ok(if self.utf8_names { found } else { without_utf8_names(found) })
     }
 
     /// Returns the profile types, sorted by id.
-    pub async fn profile_types(&self, caller: &Caller, select: Select) -> Result<Vec<ProfileType>, Fault> {
-        let ids = self.label_values(caller, select, names::PROFILE_TYPE).await?;
+    pub async fn profile_types(&self, select: Select) -> Result<Vec<ProfileType>, Fault> {
+        let ids = self.label_values(select, names::PROFILE_TYPE).await?;
         Ok(ids.iter().filter_map(|id| ProfileType::parse(id).ok()).collect())
     }
 
-    async fn labels(&self, caller: &Caller, select: Select, wanted: LabelsWanted) -> Result<Vec<LabelSet>, Fault> {
-        Ok(self.read(caller, Query::Labels(LabelQuery { select, wanted })).await?.labels()?.value)
+    async fn labels(&self, select: Select, wanted: LabelsWanted) -> Result<Vec<LabelSet>, Fault> {
+        self.run(LabelQuery { select, wanted }).await
+    }
+}
+
+/// Asks for the times of the first and the last profile.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct BoundsRequest {}
+
+/// Asks for the cost of a query, and for the number of its series if `exact` is set.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct CostRequest {
+    pub select: Select,
+    pub exact: bool,
+}
+
+impl Session {
+    pub(crate) async fn labels(&self, query: LabelQuery) -> Result<Vec<LabelSet>, Fault> {
+        Ok(self.read(Query::Labels(query)).await?.labels()?.value)
+    }
+
+    pub(crate) async fn bounds(&self, _: BoundsRequest) -> Result<Option<TimeRange>, Fault> {
+        Ok(self.read(Query::Bounds { from_nanos: i64::MIN }).await?.bounds()?.value)
+    }
+
+    pub(crate) async fn cost(&self, CostRequest { select, exact }: CostRequest) -> Result<(QueryCost, u64), Fault> {
+        let cost = self.read(Query::Cost { select: select.clone(), exact }).await?.cost()?.value;
+        let series = if exact { self.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?.len() } else { 0 };
+        Ok((cost, series as u64))
     }
 }
 

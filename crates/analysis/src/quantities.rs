@@ -1,24 +1,20 @@
 //! Rates and levels: as time series, as summaries, and as weights of flame graphs.
 
-use flamestore_api::{Answer, Query, QueryResult};
+use flamestore_api::{Answer, Merger, QuantityQuery, QuantitySteps, Query, QueryResult, blocking};
 use flamestore_flamegraph::Tree;
-use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySum, Summary, read_range};
-use flamestore_model::{Fault, TimeRange, TreeQuery};
-use flamestore_query::{Merger, blocking};
+use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, Summary};
+use flamestore_model::{Fault, TimeRange};
+use serde::{Deserialize, Serialize};
 
-use crate::fan_out::Admitted;
-use crate::frontend::{Analyzer, Caller};
-use crate::range;
+use crate::limits::QueryLimits;
 use crate::select::CheckedSelect;
-use crate::steps::Steps;
+use crate::session::Session;
 
 /// Maximum number of steps of a series.
 pub const MAX_STEPS: i64 = 10_000;
-/// Shorter windows are not split, because most of their profiles are those around them.
-const MIN_SPLIT_NANOS: i64 = 300_000_000_000;
 
 /// A request for quantities, not validated yet.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct QuantitiesRequest {
     pub wanted: CheckedSelect,
     pub start_ms: i64,
@@ -28,7 +24,7 @@ pub struct QuantitiesRequest {
 }
 
 /// Merged stacks in which each profile is weighted by the time that it stands for.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 pub struct WeightedTree {
     /// Not truncated.
     pub tree: Tree,
@@ -36,7 +32,7 @@ pub struct WeightedTree {
 }
 
 /// The meaning of the values of a [`WeightedTree`].
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct TreeQuantity {
     pub kind: QuantityKind,
     pub summary: Summary,
@@ -47,11 +43,18 @@ pub struct TreeQuantity {
     pub weight_error: f64,
 }
 
-impl Analyzer {
-    /// Handles `SelectQuantities`.
-    pub async fn select_quantities(&self, caller: &Caller, request: QuantitiesRequest) -> Result<Quantities, Fault> {
-        let QuantitiesRequest { wanted, start_ms, end_ms, options } = request;
-        let readable = range::checked(start_ms, end_ms, &self.limits(caller), self.now_ms())?;
+/// Asks for the stacks of a validated range, whose end is excluded. The tree is empty if `range` is `None`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct WeightedTreeRequest {
+    pub wanted: CheckedSelect,
+    pub range: Option<TimeRange>,
+}
+
+impl QuantitiesRequest {
+    /// Validates the request.
+    pub(crate) fn query(self, limits: &QueryLimits) -> Result<QuantityQuery, Fault> {
+        let QuantitiesRequest { wanted, start_ms, end_ms, options } = self;
+        let readable = limits.checked(start_ms, end_ms)?;
         // Steps and coverage refer to the requested range, also if the retention shortens it.
         let asked = TimeRange::from_millis(start_ms, end_ms);
         let last_ms = without_end(asked).to_nanos.saturating_sub(asked.from_nanos) / 1_000_000;
@@ -59,64 +62,61 @@ impl Analyzer {
             let message = format!("step {step_ms} ms results in more than {MAX_STEPS} points: increase the step");
             return Err(Fault::invalid(message));
         }
-        // Other queries wait until this one needs no more memory.
-        let querier = self.admit(caller).await?;
-        self.quantities_in(&querier, &wanted, asked, readable, options).await
+        Ok(quantity_query(&wanted, asked, readable, options))
+    }
+}
+
+/// Asks for the quantities of `asked`, of which only `readable` is read. The ends of both are excluded.
+pub(crate) fn quantity_query(
+    wanted: &CheckedSelect,
+    asked: TimeRange,
+    readable: Option<TimeRange>,
+    options: QuantityOptions,
+) -> QuantityQuery {
+    let (range, window) = (without_end(asked), without_end(readable.unwrap_or(asked)));
+    let mut query =
+        QuantityQuery::new(wanted.over(window), QuantitySteps { range, window, options, has_weights: false });
+    if readable.is_none() {
+        query.points.select.range = TimeRange::EMPTY;
+    }
+    query
+}
+
+pub(crate) async fn finished(answer: Answer<QueryResult>) -> Result<Quantities, Fault> {
+    let sum = answer.quantities()?.value;
+    blocking(move || sum.finish()).await
+}
+
+impl Session {
+    /// Handles `SelectQuantities`.
+    pub(crate) async fn quantities(&self, request: QuantitiesRequest) -> Result<Quantities, Fault> {
+        finished(self.read(Query::Quantities(request.query(&self.limits)?)).await?).await
     }
 
-    /// Returns the quantities of `asked`, of which only `readable` is read. The caller limits the number of steps.
-    pub async fn quantities_in(
-        &self,
-        querier: &Admitted<'_>,
-        wanted: &CheckedSelect,
-        asked: TimeRange,
-        readable: Option<TimeRange>,
-        options: QuantityOptions,
-    ) -> Result<Quantities, Fault> {
-        let mut sum = self.quantity_sum(wanted, asked, options);
-        if let Some(range) = readable {
-            sum = integrate(querier, querier.caller, wanted, without_end(range), sum).await?;
-        }
-        blocking(move || sum.finish()).await
-    }
-
-    /// Returns an empty sum. The end of `asked` is excluded.
-    pub fn quantity_sum(&self, wanted: &CheckedSelect, asked: TimeRange, options: QuantityOptions) -> QuantitySum {
-        QuantitySum::new(QuantityKind::of(&wanted.profile_type), without_end(asked), options, self.max_query_bytes())
-    }
-
-    /// Merges the stacks of a validated range, whose end is excluded. The tree is empty if `range` is `None`.
-    pub async fn weighted_tree(
-        &self,
-        caller: &Caller,
-        wanted: &CheckedSelect,
-        range: Option<TimeRange>,
-    ) -> Result<WeightedTree, Fault> {
-        let kind = QuantityKind::of(&wanted.profile_type);
-        let Some(range) = range.map(without_end) else {
+    pub(crate) async fn weighted_tree(&self, request: WeightedTreeRequest) -> Result<WeightedTree, Fault> {
+        let (wanted, kind) = (&request.wanted, QuantityKind::of(&request.wanted.profile_type));
+        let Some(range) = request.range else {
             return Ok(WeightedTree::new(Tree::default(), kind, Summary::default(), 0.0));
         };
-        let querier = self.admit(caller).await?;
-        let sum = QuantitySum::new(kind, range, QuantityOptions::default(), self.max_query_bytes()).with_weights();
-        let sum = integrate(&querier, caller, wanted, range, sum).await?;
+        let mut query = quantity_query(wanted, range, Some(range), QuantityOptions::default());
+        query.steps.has_weights = true;
+        let sum = self.read(Query::Quantities(query)).await?.quantities()?.value;
         let (plan, summary) = blocking(move || (sum.tree_plan(), sum.finish().total.summary)).await?;
-        let mut merger = Merger::new(&Query::Tree(wanted.over(range)), self.max_query_bytes());
-        for part in plan.parts {
+
+        let mut queries = Vec::new();
+        for part in &plan.parts {
             let mut query = wanted.over(part.range);
             query.select.selector.matchers.extend(part.matcher.clone());
-            let mut tree = querier.read(Query::Tree(query)).await?.tree()?.value;
-            let add = move || {
-                part.weigh(&mut tree);
-                merger.add(QueryResult::Tree(tree)).map(|()| merger)
-            };
-            merger = blocking(add).await??;
+            queries.push(Query::Tree(query));
         }
-        let tree = Answer::whole(merger.finish()).tree()?.value;
+        let (mut trees, mut merger) = (self.read_all(&queries), Merger::new(self.max_bytes));
+        for part in &plan.parts {
+            let mut tree = trees.next().await?.tree()?.value;
+            part.weigh(&mut tree);
+            merger = merger.add(QueryResult::Tree(tree)).await?;
+        }
+        let tree = Answer::whole(merger.finish(&Query::Tree(wanted.over(range)))).tree()?.value;
         Ok(WeightedTree::new(tree, kind, summary, plan.error))
-    }
-
-    fn max_query_bytes(&self) -> usize {
-        self.context.config.querier.max_query_bytes
     }
 }
 
@@ -127,30 +127,6 @@ impl WeightedTree {
         let (scale, scale_per_instance) = (scale_to(summary.mean), scale_to(summary.per_instance));
         WeightedTree { tree, quantity: TreeQuantity { kind, summary, scale, scale_per_instance, weight_error } }
     }
-}
-
-/// Adds the profiles of a range. If they need more memory than a query may use, the range is read in several windows.
-/// Tenants are read one by one, because equal labels in two tenants are two instances.
-async fn integrate(
-    querier: &Admitted<'_>,
-    caller: &Caller,
-    wanted: &CheckedSelect,
-    range: TimeRange,
-    mut sum: QuantitySum,
-) -> Result<QuantitySum, Fault> {
-    for tenant in caller.tenants.chunks(1) {
-        let mut windows = Steps::new(range);
-        while let Some(window) = windows.next() {
-            let query = Query::Points(TreeQuery { timed: true, ..wanted.over(read_range(window)) });
-            let points = querier.read_tenants(tenant, query).await.and_then(Answer::points);
-            match points.and_then(|points| sum.check(&points.value).map(|()| points.value)) {
-                Ok(points) => sum = blocking(move || sum.add(window, &points).map(|()| sum)).await??,
-                Err(fault) if window.to_nanos.saturating_sub(window.from_nanos) < MIN_SPLIT_NANOS => return Err(fault),
-                Err(fault) => windows.split(window, fault)?,
-            }
-        }
-    }
-    Ok(sum)
 }
 
 /// Excludes the end of a range. A range of one instant becomes its millisecond.

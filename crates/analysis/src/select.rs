@@ -1,6 +1,7 @@
 //! Validates the selection fields of a request.
 
 use flamestore_model::{Fault, ProfileId, ProfileType, Select, Selector, StackFilter, TimeRange, TreeQuery};
+use serde::{Deserialize, Serialize};
 
 /// Maximum number of ids in a selector.
 pub const MAX_SELECTED_IDS: usize = 10_000;
@@ -34,7 +35,7 @@ impl SelectFields<'_> {
 }
 
 /// Validated selection fields, without a time range.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct CheckedSelect {
     pub profile_type: ProfileType,
     pub selector: Selector,
@@ -45,6 +46,17 @@ pub struct CheckedSelect {
 }
 
 impl CheckedSelect {
+    /// Selects whole profiles.
+    pub fn new(profile_type: ProfileType, selector: Selector) -> Self {
+        let (profile_ids, span_ids, trace_ids, stacks) = Default::default();
+        CheckedSelect { profile_type, selector, profile_ids, span_ids, trace_ids, stacks }
+    }
+
+    /// Like [`Self::over`]. With `None`, the query matches nothing and is not read.
+    pub fn within(&self, range: Option<TimeRange>) -> TreeQuery {
+        self.over(range.unwrap_or(TimeRange::EMPTY))
+    }
+
     pub fn over(&self, range: TimeRange) -> TreeQuery {
         TreeQuery {
             group_by: None,

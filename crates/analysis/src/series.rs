@@ -1,20 +1,21 @@
 //! Time series of profile totals.
 
-use flamestore_api::{Answer, Query};
-use flamestore_flamegraph::series::{Grid, Series, SeriesOptions, SeriesSum};
-use flamestore_model::{Fault, TimeRange, TreeQuery};
-use flamestore_query::blocking;
+use flamestore_api::blocking;
+use flamestore_api::{Query, SeriesQuery};
+use flamestore_flamegraph::Flamegraph;
+use flamestore_flamegraph::series::{Grid, Series, SeriesOptions};
+use flamestore_model::{Fault, TreeQuery};
+use serde::{Deserialize, Serialize};
 
-use crate::frontend::{Analyzer, Caller};
-use crate::range;
 use crate::select::CheckedSelect;
-use crate::steps::Steps;
+use crate::session::Session;
+use crate::stacktraces::{MergeAnswer, MergeRequest};
 
 /// Maximum number of points of a series.
 pub const MAX_POINTS: i64 = 1_000_000;
 
 /// A series request, not validated yet.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct SeriesRequest {
     pub wanted: CheckedSelect,
     pub start_ms: i64,
@@ -23,13 +24,18 @@ pub struct SeriesRequest {
     pub options: SeriesOptions,
 }
 
-impl Analyzer {
+/// Asks for a flame graph, and for the series of the same profiles.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct TimelineRequest {
+    pub merge: MergeRequest,
+    pub grid: Grid,
+    pub options: SeriesOptions,
+}
+
+impl Session {
     /// Handles `SelectSeries`.
-    pub async fn select_series(&self, caller: &Caller, request: SeriesRequest) -> Result<Vec<Series>, Fault> {
-        let limits = self.limits(caller);
-        let Some(range) = range::checked(request.start_ms, request.end_ms, &limits, self.now_ms())? else {
-            return Ok(Vec::new());
-        };
+    pub(crate) async fn series(&self, request: SeriesRequest) -> Result<Vec<Series>, Fault> {
+        let Some(range) = self.limits.checked(request.start_ms, request.end_ms)? else { return Ok(Vec::new()) };
         let Some(step_ms) = step_ms(request.step_seconds)? else { return Ok(Vec::new()) };
         let grid = Grid { start_ms: range.from_nanos / 1_000_000, end_ms: range.to_nanos / 1_000_000, step_ms };
         if (grid.end_ms - grid.start_ms) / step_ms > MAX_POINTS {
@@ -37,44 +43,20 @@ impl Analyzer {
                 "step {step_ms} ms results in more than {MAX_POINTS} points: increase the step"
             )));
         }
-        let range = range::to_read(grid, &limits, self.now_ms());
-        self.series_on(caller, &request.wanted, range, grid, request.options).await
+        self.series_on(request.wanted.over(self.limits.to_read(grid)), grid, request.options).await
     }
 
-    /// Returns the series of a validated range at the points of a grid. If the profiles need more memory than a query
-    /// may use, the range is read in steps.
-    pub async fn series_on(
-        &self,
-        caller: &Caller,
-        wanted: &CheckedSelect,
-        range: TimeRange,
-        grid: Grid,
-        options: SeriesOptions,
-    ) -> Result<Vec<Series>, Fault> {
-        if range.from_nanos > range.to_nanos {
-            return Ok(Vec::new());
+    pub(crate) async fn timeline(&self, request: TimelineRequest) -> Result<(Flamegraph, Vec<Series>), Fault> {
+        let TimelineRequest { merge, grid, options } = request;
+        let profiles = merge.wanted.within(merge.range(&self.limits)?);
+        match futures::try_join!(self.stacks(merge), self.series_on(profiles, grid, options))? {
+            (MergeAnswer::Flamegraph(graph), series) => Ok((graph, series)),
+            _ => Err(Fault::internal("the merge has another format than the requested flame graph")),
         }
-        // Other queries wait until this one needs no more memory.
-        let querier = self.admit(caller).await?;
-        // Exemplars have all labels of their series.
-        let group_by = (!options.exemplars).then(|| options.group_by.clone());
-        let mut sum = SeriesSum::new(grid, options);
-        let mut steps = Steps::new(range);
-        while let Some(range) = steps.next() {
-            let query = TreeQuery { group_by: group_by.clone(), ..wanted.over(range) };
-            let points = match querier.read(Query::Points(query)).await.and_then(Answer::points) {
-                Ok(answer) => answer.value,
-                Err(fault) => {
-                    steps.split(range, fault)?;
-                    continue;
-                }
-            };
-            let add = move || {
-                sum.add(&points);
-                sum
-            };
-            sum = blocking(add).await?;
-        }
+    }
+
+    async fn series_on(&self, profiles: TreeQuery, grid: Grid, options: SeriesOptions) -> Result<Vec<Series>, Fault> {
+        let sum = self.read(Query::Series(SeriesQuery::new(profiles, grid, options))).await?.series()?.value;
         blocking(move || sum.finish()).await
     }
 }

@@ -1,25 +1,26 @@
 //! Queries for merged stacks: as flame graphs, trees, function tables, sandwiches, DOT and pprof.
 
+use bytes::Bytes;
 use flamestore_api::Query;
+use flamestore_api::blocking;
 use flamestore_flamegraph::{Flamegraph, FunctionTable, GoPgo, PprofMeta, ProfileMerge, Sandwich, Tree};
-use flamestore_limits::Limits;
 use flamestore_model::labels::names;
-use flamestore_model::{Fault, FaultId, MatchOp, Matcher, Select, TimeRange};
-use flamestore_query::blocking;
+use flamestore_model::{Fault, FaultId, LabelQuery, LabelsWanted, MatchOp, Matcher, Select, TimeRange};
+use serde::{Deserialize, Serialize};
 
-use crate::frontend::{Analyzer, Caller};
-use crate::quantities::{TreeQuantity, WeightedTree};
-use crate::range;
+use crate::limits::QueryLimits;
+use crate::quantities::{TreeQuantity, WeightedTree, WeightedTreeRequest};
 use crate::select::CheckedSelect;
+use crate::session::Session;
 
 /// Default number of nodes in a DOT graph.
 pub const DEFAULT_DOT_NODES: usize = 100;
 
-/// Maximum size of a pprof in an RPC message. [`Analyzer::export`] has no such limit.
+/// Maximum size of a pprof in an RPC message. A downloaded file has no such limit.
 pub const MAX_PPROF_MESSAGE_BYTES: usize = 128 << 20;
 
 /// The requested format of a merge.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MergeForm {
     Flamegraph,
     Tree,
@@ -32,19 +33,19 @@ pub enum MergeForm {
 }
 
 /// The merged stacks in the requested format. `None` if no profile matches and the format cannot express that.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 pub enum MergeAnswer {
     Flamegraph(Flamegraph),
-    Tree(Vec<u8>),
+    Tree(Bytes),
     Functions(FunctionTable),
     Sandwich(Sandwich),
     Dot(Option<String>),
     /// The encoded pprof. Empty if no profile matches.
-    Pprof(Vec<u8>),
+    Pprof(Bytes),
 }
 
 /// A request for merged stacks, not validated yet.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct MergeRequest {
     pub wanted: CheckedSelect,
     pub start_ms: i64,
@@ -56,35 +57,52 @@ pub struct MergeRequest {
     pub go_pgo: Option<GoPgo>,
 }
 
+/// Asks for merged stacks in which each profile is weighted by the time that it stands for.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct WeightedRequest(pub MergeRequest);
+
+/// Asks for a pprof that is truncated only if the request has a limit.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct PprofRequest(pub MergeRequest);
+
 impl MergeRequest {
+    /// Asks for a flame graph with the default number of nodes.
+    pub fn new(wanted: CheckedSelect, start_ms: i64, end_ms: i64) -> Self {
+        MergeRequest {
+            wanted,
+            start_ms,
+            end_ms,
+            offset_ms: 0,
+            max_nodes: None,
+            form: MergeForm::Flamegraph,
+            go_pgo: None,
+        }
+    }
+
     /// Returns the range to read. Returns `None` if it is older than the maximum lookback.
-    pub fn range(&self, limits: &Limits, now_ms: i64) -> Result<Option<TimeRange>, Fault> {
-        let range = range::checked(self.start_ms, self.end_ms, limits, now_ms)?;
-        Ok(range.and_then(|range| range::moved_back(range, self.offset_ms, limits, now_ms)))
+    pub fn range(&self, limits: &QueryLimits) -> Result<Option<TimeRange>, Fault> {
+        Ok(limits.checked(self.start_ms, self.end_ms)?.and_then(|range| limits.moved_back(range, self.offset_ms)))
     }
 }
 
-impl Analyzer {
+impl Session {
     /// Handles `SelectMergeStacktraces`: validates the request, merges the stacks of all readers, truncates the result,
     /// and converts it to the requested format.
-    pub async fn select_merge_stacktraces(&self, caller: &Caller, request: MergeRequest) -> Result<MergeAnswer, Fault> {
-        let limits = self.limits(caller);
-        let max_nodes = range::max_nodes(request.max_nodes, &limits)?;
-        let range = request.range(&limits, self.now_ms())?;
+    pub async fn stacks(&self, request: MergeRequest) -> Result<MergeAnswer, Fault> {
+        let max_nodes = self.limits.max_nodes(request.max_nodes)?;
+        let range = request.range(&self.limits)?;
         match &request.form {
             MergeForm::Flamegraph | MergeForm::Tree | MergeForm::Functions | MergeForm::Sandwich(_) => {
-                let tree = self.tree(caller, &request.wanted, range).await?;
+                let tree = self.tree(&request.wanted, range).await?;
                 blocking(move || convert(tree, &request.form, max_nodes)).await
             }
             MergeForm::Dot => {
                 let nodes = request.max_nodes.map_or(DEFAULT_DOT_NODES, |_| max_nodes);
-                let profile = self.profile(caller, &request.wanted, range).await?;
-                let meta = pprof_meta(&request, range);
+                let (profile, meta) = (self.profile(&request.wanted, range).await?, pprof_meta(&request, range));
                 blocking(move || MergeAnswer::Dot((!profile.is_empty()).then(|| profile.dot(&meta, nodes)))).await
             }
             MergeForm::Pprof => {
-                let mut profile = self.profile(caller, &request.wanted, range).await?;
-                let meta = pprof_meta(&request, range);
+                let (mut profile, meta) = (self.profile(&request.wanted, range).await?, pprof_meta(&request, range));
                 blocking(move || {
                     if request.max_nodes.is_some_and(|n| n != 0) {
                         profile.truncate(max_nodes);
@@ -96,47 +114,37 @@ impl Analyzer {
         }
     }
 
-    /// Handles `SelectMergeStacktraces` with `weighted`.
-    pub async fn select_weighted_stacktraces(
+    pub(crate) async fn weighted_stacks(
         &self,
-        caller: &Caller,
-        request: MergeRequest,
+        WeightedRequest(request): WeightedRequest,
     ) -> Result<(MergeAnswer, TreeQuantity), Fault> {
         if matches!(request.form, MergeForm::Dot | MergeForm::Pprof) {
             return Err(Fault::invalid("DOT and pprof cannot be weighted: use another format, or omit weighted"));
         }
-        let limits = self.limits(caller);
-        let max_nodes = range::max_nodes(request.max_nodes, &limits)?;
-        let range = request.range(&limits, self.now_ms())?;
-        let WeightedTree { tree, quantity } = self.weighted_tree(caller, &request.wanted, range).await?;
+        let (max_nodes, range) = (self.limits.max_nodes(request.max_nodes)?, request.range(&self.limits)?);
+        let WeightedTree { tree, quantity } =
+            self.weighted_tree(WeightedTreeRequest { wanted: request.wanted, range }).await?;
         blocking(move || (convert(tree, &request.form, max_nodes), quantity)).await
     }
 
-    /// Handles `SelectMergeProfile`. Truncates the profile only if the request has a limit.
-    pub async fn select_merge_profile(&self, caller: &Caller, request: MergeRequest) -> Result<Vec<u8>, Fault> {
-        let (profile, meta) = self.merged_profile(caller, &request).await?;
+    /// Handles `SelectMergeProfile`.
+    pub(crate) async fn pprof(&self, PprofRequest(request): PprofRequest) -> Result<Bytes, Fault> {
+        let (profile, meta) = self.whole_profile(&request).await?;
         if profile.is_empty() {
-            let range = request.range(&self.limits(caller), self.now_ms())?;
-            let has_other_types = self.has_other_types(caller, &request.wanted, range).await?;
-            return Ok(if has_other_types { UNNAMED_TYPE_PPROF.to_vec() } else { Vec::new() });
+            let has_other_types = self.has_other_types(&request.wanted, request.range(&self.limits)?).await?;
+            return Ok(if has_other_types { Bytes::from_static(&UNNAMED_TYPE_PPROF) } else { Bytes::new() });
         }
         blocking(move || encode_for_message(profile, meta)).await?
     }
 
     /// Returns a merged profile and the metadata of its pprof. Truncates the profile only if the request has a limit.
-    pub async fn merged_profile(
-        &self,
-        caller: &Caller,
-        request: &MergeRequest,
-    ) -> Result<(ProfileMerge, PprofMeta), Fault> {
-        let limits = self.limits(caller);
-        let range = request.range(&limits, self.now_ms())?;
+    pub async fn whole_profile(&self, request: &MergeRequest) -> Result<(ProfileMerge, PprofMeta), Fault> {
+        let range = request.range(&self.limits)?;
         let max_nodes = match request.max_nodes {
-            asked if limits.max_flamegraph_nodes_on_select_merge_profile => range::max_nodes(asked, &limits)?,
+            asked if self.limits.limits_files => self.limits.max_nodes(asked)?,
             asked => asked.and_then(|n| usize::try_from(n).ok()).unwrap_or(0),
         };
-        let mut profile = self.profile(caller, &request.wanted, range).await?;
-        let meta = pprof_meta(request, range);
+        let (mut profile, meta) = (self.profile(&request.wanted, range).await?, pprof_meta(request, range));
         blocking(move || {
             profile.truncate(max_nodes);
             (profile, meta)
@@ -144,34 +152,41 @@ impl Analyzer {
         .await
     }
 
-    /// Merges all matching samples without truncation. The tree is empty if `range` is `None`.
-    pub async fn tree(&self, caller: &Caller, wanted: &CheckedSelect, range: Option<TimeRange>) -> Result<Tree, Fault> {
-        let Some(range) = range else { return Ok(Tree::default()) };
-        Ok(self.read(caller, Query::Tree(wanted.over(range))).await?.tree()?.value)
+    /// Merges the stacks of a request. Like a pprof, they are truncated only if the request has a limit.
+    pub async fn whole_tree(&self, request: &MergeRequest) -> Result<Tree, Fault> {
+        let max_nodes = match request.max_nodes {
+            None | Some(0) if !self.limits.limits_files => 0,
+            asked => self.limits.max_nodes(asked)?,
+        };
+        let mut tree = self.tree(&request.wanted, request.range(&self.limits)?).await?;
+        blocking(move || {
+            tree.truncate(max_nodes);
+            tree
+        })
+        .await
+    }
+
+    /// Merges all matching samples without truncation.
+    pub(crate) async fn tree(&self, wanted: &CheckedSelect, range: Option<TimeRange>) -> Result<Tree, Fault> {
+        Ok(self.read(Query::Tree(wanted.within(range))).await?.tree()?.value)
+    }
+
+    pub(crate) async fn profile(
+        &self,
+        wanted: &CheckedSelect,
+        range: Option<TimeRange>,
+    ) -> Result<ProfileMerge, Fault> {
+        Ok(self.read(Query::Profile(wanted.within(range))).await?.profile()?.value)
     }
 
     /// Whether a selected service has profiles of other types. Clients then get a pprof with a sample type. For an
     /// unknown service, they get an empty one.
-    async fn has_other_types(
-        &self,
-        caller: &Caller,
-        wanted: &CheckedSelect,
-        range: Option<TimeRange>,
-    ) -> Result<bool, Fault> {
+    async fn has_other_types(&self, wanted: &CheckedSelect, range: Option<TimeRange>) -> Result<bool, Fault> {
         let by_name = |m: &Matcher| m.name == names::SERVICE_NAME && m.op == MatchOp::Equal;
         let (Some(range), true) = (range, wanted.selector.matchers.iter().any(by_name)) else { return Ok(false) };
         let select = Select { selector: wanted.selector.clone(), ..Select::everything(range) };
-        Ok(!self.profile_types(caller, select).await?.is_empty())
-    }
-
-    async fn profile(
-        &self,
-        caller: &Caller,
-        wanted: &CheckedSelect,
-        range: Option<TimeRange>,
-    ) -> Result<ProfileMerge, Fault> {
-        let Some(range) = range else { return Ok(ProfileMerge::default()) };
-        Ok(self.read(caller, Query::Profile(wanted.over(range))).await?.profile()?.value)
+        let wanted = LabelsWanted::Of(vec![names::PROFILE_TYPE.to_owned()]);
+        Ok(!self.labels(LabelQuery { select, wanted }).await?.is_empty())
     }
 }
 
@@ -186,7 +201,7 @@ fn convert(mut tree: Tree, form: &MergeForm, max_nodes: usize) -> MergeAnswer {
         MergeForm::Sandwich(function) => MergeAnswer::Sandwich(Sandwich::of(&tree, function, max_nodes)),
         MergeForm::Tree => {
             tree.truncate(max_nodes);
-            MergeAnswer::Tree(tree.to_bytes())
+            MergeAnswer::Tree(tree.to_bytes().into())
         }
         MergeForm::Flamegraph | MergeForm::Dot | MergeForm::Pprof => {
             tree.truncate(max_nodes);
@@ -196,7 +211,7 @@ fn convert(mut tree: Tree, form: &MergeForm, max_nodes: usize) -> MergeAnswer {
 }
 
 /// Encodes a pprof for an RPC message. Its size is limited because several copies of a message are in memory.
-fn encode_for_message(profile: ProfileMerge, meta: PprofMeta) -> Result<Vec<u8>, Fault> {
+fn encode_for_message(profile: ProfileMerge, meta: PprofMeta) -> Result<Bytes, Fault> {
     let mut out = Vec::new();
     for chunk in profile.into_chunks(meta) {
         if out.len() + chunk.len() > MAX_PPROF_MESSAGE_BYTES {
@@ -205,7 +220,7 @@ fn encode_for_message(profile: ProfileMerge, meta: PprofMeta) -> Result<Vec<u8>,
         }
         out.extend_from_slice(&chunk);
     }
-    Ok(out)
+    Ok(out.into())
 }
 
 /// A pprof without samples and with one unnamed sample type.

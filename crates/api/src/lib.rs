@@ -1,10 +1,27 @@
 //! The interfaces between services, and their messages. The implementation can be in the same process or in another
 //! one.
 
+mod merge;
+mod packed;
 pub mod read;
 pub mod scope;
+mod stream;
+mod sums;
 pub mod write;
 
+use flamestore_model::Fault;
+
+pub use merge::{MergeLimits, Merger, combine, whole};
+pub use packed::{pack, unpack};
 pub use read::{Answer, MISSING_BUCKET, Query, QueryResult, Reader};
 pub use scope::{BlockRef, DeletedProfiles, Scope, Unlisted, UnreadableBlock};
+pub use stream::{AnswerPart, AnswerSender, AnswerStream, next_part, produce};
+pub use sums::{QuantityQuery, QuantitySteps, SeriesQuery};
 pub use write::{Health, Ingester, Lookup, Presence, Pushed, PushedProfile};
+
+/// Runs `work` on the blocking thread pool. It runs to completion even if the caller is dropped.
+pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Fault> {
+    tokio::task::spawn_blocking(work)
+        .await
+        .map_err(|e| Fault::internal("a task panicked: this is a bug, see the log").caused_by(e))
+}

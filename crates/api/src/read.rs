@@ -1,11 +1,19 @@
 //! The interface for queries, between the querier and the processes that store profiles.
 
+use std::sync::Arc;
+
 use async_trait::async_trait;
 use flamestore_flamegraph::heatmap::ObservedSeries;
-use flamestore_flamegraph::{ProfileMerge, Tree};
+use flamestore_flamegraph::quantity::QuantitySum;
+use flamestore_flamegraph::series::SeriesSum;
+use flamestore_flamegraph::{ProfileMerge, SampleTable, Tree};
 use flamestore_model::{
     Fault, LabelQuery, LabelSet, QueryCost, Reads, Select, SeriesPoints, TenantId, TimeRange, TreeQuery,
 };
+
+use crate::merge::whole;
+use crate::stream::{AnswerSender, produce};
+use crate::sums::{QuantityQuery, SeriesQuery};
 
 /// The entry of [`Answer::missing`] if the bucket could not be read.
 pub const MISSING_BUCKET: &str = "bucket";
@@ -31,6 +39,11 @@ impl<T> Answer<T> {
     /// Whether the process that answered could not read the bucket, so that another one may have a better answer.
     pub fn lacks_bucket(&self) -> bool {
         self.missing.iter().any(|name| name == MISSING_BUCKET)
+    }
+
+    /// Names the missing data in a message.
+    pub fn missing_text(&self) -> String {
+        if self.missing.is_empty() { "a block".to_owned() } else { self.missing.join(", ") }
     }
 
     /// Separates the value from the rest of the answer.
@@ -85,6 +98,18 @@ impl Answer<QueryResult> {
         self.typed(|result| if let QueryResult::Bounds(value) = result { Some(value) } else { None })
     }
 
+    pub fn series(self) -> Result<Answer<SeriesSum>, Fault> {
+        self.typed(|result| if let QueryResult::Series(value) = result { Some(value) } else { None })
+    }
+
+    pub fn quantities(self) -> Result<Answer<QuantitySum>, Fault> {
+        self.typed(|result| if let QueryResult::Quantities(value) = result { Some(*value) } else { None })
+    }
+
+    pub fn samples(self) -> Result<Answer<SampleTable>, Fault> {
+        self.typed(|result| if let QueryResult::Samples(value) = result { Some(value) } else { None })
+    }
+
     fn typed<T>(self, value: impl FnOnce(QueryResult) -> Option<T>) -> Result<Answer<T>, Fault> {
         let (result, rest) = self.split();
         value(result).map(|value| rest.map(|()| value)).ok_or_else(mismatch)
@@ -115,6 +140,12 @@ pub enum Query {
     Cost { select: Select, exact: bool },
     /// The times of the first and the last profile of the tenant. Ignores profiles before `from_nanos`.
     Bounds { from_nanos: i64 },
+    /// The totals of the matching profiles, added up on a grid.
+    Series(SeriesQuery),
+    /// The integrals of the rates or levels of the matching profiles over the steps of a range.
+    Quantities(QuantityQuery),
+    /// The matching samples of each profile, by function name.
+    Samples(TreeQuery),
 }
 
 impl Query {
@@ -123,7 +154,12 @@ impl Query {
         match self {
             Query::Spans(select) | Query::Cost { select, .. } => Some(select),
             Query::Labels(query) => Some(&query.select),
-            Query::Points(query) | Query::Tree(query) | Query::Profile(query) => Some(&query.select),
+            Query::Points(query)
+            | Query::Tree(query)
+            | Query::Profile(query)
+            | Query::Samples(query)
+            | Query::Series(SeriesQuery { points: query, .. })
+            | Query::Quantities(QuantityQuery { points: query, .. }) => Some(&query.select),
             Query::Bounds { .. } => None,
         }
     }
@@ -132,9 +168,20 @@ impl Query {
         match self {
             Query::Spans(select) | Query::Cost { select, .. } => Some(select),
             Query::Labels(query) => Some(&mut query.select),
-            Query::Points(query) | Query::Tree(query) | Query::Profile(query) => Some(&mut query.select),
+            Query::Points(query)
+            | Query::Tree(query)
+            | Query::Profile(query)
+            | Query::Samples(query)
+            | Query::Series(SeriesQuery { points: query, .. })
+            | Query::Quantities(QuantityQuery { points: query, .. }) => Some(&mut query.select),
             Query::Bounds { .. } => None,
         }
+    }
+
+    /// Whether the result grows with the number of profiles. It then arrives in several parts, which are not merged. The
+    /// series of one profile and one service are in the same part.
+    pub fn is_list(&self) -> bool {
+        matches!(self, Query::Points(_) | Query::Spans(_) | Query::Samples(_))
     }
 
     /// The result if no profile matches.
@@ -147,6 +194,9 @@ impl Query {
             Query::Profile(_) => QueryResult::Profile(ProfileMerge::default()),
             Query::Cost { .. } => QueryResult::Cost(QueryCost::default()),
             Query::Bounds { .. } => QueryResult::Bounds(None),
+            Query::Series(query) => QueryResult::Series(query.empty_sum()),
+            Query::Quantities(query) => QueryResult::Quantities(Box::new(query.empty_sum(usize::MAX))),
+            Query::Samples(_) => QueryResult::Samples(SampleTable::default()),
         }
     }
 }
@@ -161,41 +211,58 @@ pub enum QueryResult {
     Profile(ProfileMerge),
     Cost(QueryCost),
     Bounds(Option<TimeRange>),
+    Series(SeriesSum),
+    Quantities(Box<QuantitySum>),
+    Samples(SampleTable),
 }
 
-/// Runs queries on a set of profiles. Each profile counts exactly once. The results are never truncated, because only
-/// the query-frontend truncates them, after all results are merged.
+/// Runs queries on a set of profiles. Each profile counts exactly once. The results are never truncated, because that
+/// can be done only after all results are merged.
 ///
-/// Implementations provide only [`Reader::read`]. The other methods call it and convert the result.
+/// Implementations provide only [`Reader::read`]. The methods for single queries call it and convert the result.
 #[async_trait]
 pub trait Reader: Send + Sync {
-    async fn read(&self, tenant: &TenantId, query: &Query) -> Result<Answer<QueryResult>, Fault>;
+    /// Sends the answers in the order of the queries: one part for each, or several for [lists](Query::is_list). Queries
+    /// of one read share work.
+    async fn read(&self, tenant: &TenantId, queries: &[Query], out: &AnswerSender) -> Result<(), Fault>;
+
+    /// Returns a reader for the reads of one request, if they can share work too.
+    fn for_request(&self) -> Option<Arc<dyn Reader>> {
+        None
+    }
+
+    /// Returns the answer to one query in one piece.
+    async fn answer(&self, tenant: &TenantId, query: Query) -> Result<Answer<QueryResult>, Fault> {
+        let queries = &[query];
+        let mut parts = produce(|out| async move { self.read(tenant, queries, &out).await });
+        whole(&queries[0], &mut parts, usize::MAX).await
+    }
 
     async fn labels(&self, tenant: &TenantId, query: &LabelQuery) -> Result<Answer<Vec<LabelSet>>, Fault> {
-        self.read(tenant, &Query::Labels(query.clone())).await?.labels()
+        self.answer(tenant, Query::Labels(query.clone())).await?.labels()
     }
 
     async fn points(&self, tenant: &TenantId, query: &TreeQuery) -> Result<Answer<Vec<SeriesPoints>>, Fault> {
-        self.read(tenant, &Query::Points(query.clone())).await?.points()
+        self.answer(tenant, Query::Points(query.clone())).await?.points()
     }
 
     async fn spans(&self, tenant: &TenantId, select: &Select) -> Result<Answer<Vec<ObservedSeries>>, Fault> {
-        self.read(tenant, &Query::Spans(select.clone())).await?.spans()
+        self.answer(tenant, Query::Spans(select.clone())).await?.spans()
     }
 
     async fn tree(&self, tenant: &TenantId, query: &TreeQuery) -> Result<Answer<Tree>, Fault> {
-        self.read(tenant, &Query::Tree(query.clone())).await?.tree()
+        self.answer(tenant, Query::Tree(query.clone())).await?.tree()
     }
 
     async fn profile(&self, tenant: &TenantId, query: &TreeQuery) -> Result<Answer<ProfileMerge>, Fault> {
-        self.read(tenant, &Query::Profile(query.clone())).await?.profile()
+        self.answer(tenant, Query::Profile(query.clone())).await?.profile()
     }
 
     async fn cost(&self, tenant: &TenantId, select: &Select, exact: bool) -> Result<Answer<QueryCost>, Fault> {
-        self.read(tenant, &Query::Cost { select: select.clone(), exact }).await?.cost()
+        self.answer(tenant, Query::Cost { select: select.clone(), exact }).await?.cost()
     }
 
     async fn bounds(&self, tenant: &TenantId, from_nanos: i64) -> Result<Answer<Option<TimeRange>>, Fault> {
-        self.read(tenant, &Query::Bounds { from_nanos }).await?.bounds()
+        self.answer(tenant, Query::Bounds { from_nanos }).await?.bounds()
     }
 }

@@ -1,5 +1,7 @@
 //! Parts of a tenant's profiles, with which several processes share the work of a query.
 
+use std::ops::Range;
+
 use flamestore_model::{Selector, TenantId, TimeRange};
 
 /// The profiles that one process reads for a query.
@@ -34,6 +36,8 @@ pub struct BlockRef {
     /// The ULID of the block.
     pub id: u128,
     pub deleted: Vec<DeletedProfiles>,
+    /// The services to read, as sorted ranges of indexes in the list of the block. Empty means all.
+    pub datasets: Vec<Range<usize>>,
 }
 
 #[derive(Debug, Clone)]

@@ -18,7 +18,7 @@ pub mod write;
 pub use layout::{REVISION, VERSION};
 pub use meta::{Meta, Origin};
 pub use pacing::Pacing;
-pub use read::{Block, BlockCache, Hidden, NameSources, Naming};
+pub use read::{Block, BlockCache, Hidden, NameSources, Naming, QueryPlace, SampleRead, SumsAhead};
 pub use ulid::Ulid;
 pub use upload::{CommittedBlock, upload};
 pub use write::{

@@ -3,12 +3,14 @@
 //! Queries have the same semantics as those of a head. Only the required ranges of the files are fetched. Footers,
 //! series and symbols are cached in a [`BlockCache`]. Decoding runs on tokio's blocking threads.
 
+mod ahead;
 mod annotations;
 mod batches;
 mod cache;
 mod columns;
 mod cost;
 mod file;
+mod footer;
 mod hidden;
 mod inside;
 mod labels;
@@ -17,6 +19,7 @@ mod object;
 mod pages;
 mod pick;
 mod rollup;
+mod sampled;
 mod samples;
 mod series;
 pub mod source;
@@ -36,11 +39,13 @@ use flamestore_objstore::Bucket;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 
+pub use ahead::{QueryPlace, SumsAhead};
 pub use cache::BlockCache;
 pub use file::WHOLE_FILE_BYTES;
 pub use hidden::Hidden;
 pub use inside::{ColumnChunk, ParquetLayout, RowGroup};
 pub use naming::{NameSources, Naming};
+pub use sampled::SampleRead;
 pub use samples::FETCH_ROWS;
 pub use verify::{BlockDamage, CHUNK_BYTES, MAX_PARALLEL_CHUNKS};
 
@@ -63,7 +68,9 @@ pub struct Block {
     hidden: Arc<[Hidden]>,
     /// Whether to ignore roll-ups and span filters.
     raw_only: bool,
-    /// The datasets that queries read, as indexes in [`Meta::datasets`].
+    /// The datasets that this process answers for, as sorted ranges of indexes in [`Meta::datasets`]. `None` means all.
+    share: Option<Arc<[Range<usize>]>>,
+    /// The datasets that one step of a query reads.
     datasets: Range<usize>,
     /// `None` if native code is shown as addresses.
     naming: Option<Arc<dyn Naming>>,
@@ -82,6 +89,7 @@ impl Block {
             cache,
             hidden: Arc::default(),
             raw_only: false,
+            share: None,
             datasets: 0..usize::MAX,
             naming: None,
         })
@@ -93,7 +101,25 @@ impl Block {
         Block { hidden, ..self.clone() }
     }
 
-    /// Returns the same block restricted to some datasets, given as indexes in [`Meta::datasets`].
+    /// Returns the same block without the datasets outside of some sorted ranges of indexes in [`Meta::datasets`].
+    #[must_use]
+    pub fn shared(&self, ranges: &[Range<usize>]) -> Self {
+        let all = 0..usize::MAX;
+        let before = self.share().unwrap_or(std::slice::from_ref(&all));
+        let common = before.iter().flat_map(|a| ranges.iter().map(move |b| a.start.max(b.start)..a.end.min(b.end)));
+        Block { share: Some(common.filter(|range| !range.is_empty()).collect()), ..self.clone() }
+    }
+
+    pub fn share(&self) -> Option<&[Range<usize>]> {
+        self.share.as_deref()
+    }
+
+    /// Returns whether a dataset is in the share.
+    pub fn has_dataset(&self, dataset: usize) -> bool {
+        self.share().is_none_or(|ranges| ranges.iter().any(|range| range.contains(&dataset)))
+    }
+
+    /// Returns the same block for one step of a query, which reads only some of its datasets.
     #[must_use]
     pub fn with_datasets(&self, datasets: Range<usize>) -> Self {
         Block { datasets, ..self.clone() }
@@ -140,30 +166,36 @@ impl Block {
     /// The times and totals of the matching profiles, sorted by time. Totals include only matching samples. Profiles
     /// without a matching sample are skipped, unless the query is timed.
     pub async fn points(&self, query: &TreeQuery) -> Result<Vec<SeriesPoints>, Fault> {
-        let detail = if query.timed { Detail::Durations } else { Detail::Profiles };
         let filter = &Filter::new(&query.select);
+        self.read_profiles(filter, |matching| self.points_of(matching, filter, query).boxed()).await
+    }
+
+    async fn points_of(
+        &self,
+        matching: Vec<Matching>,
+        filter: &Filter<'_>,
+        query: &TreeQuery,
+    ) -> Result<Vec<SeriesPoints>, Fault> {
+        let detail = if query.timed { Detail::Durations } else { Detail::Profiles };
+        let picked = self.pick(&matching, filter, detail).await?;
+        let mut sums = None;
+        if query.reads_samples() {
+            sums = Some(self.profile_sums(&matching, &picked, filter, &query.stacks).await?.into_iter());
+        }
         let mut found = Vec::new();
-        for batch in self.candidate_batches(filter, Keeps::Profiles) {
-            let matching = self.matching(&batch, filter).await?;
-            let picked = self.pick(&matching, filter, detail).await?;
-            let mut sums = None;
-            if !query.stacks.wants_all() || filter.looks_at_samples() {
-                sums = Some(self.profile_sums(&matching, &picked, filter, &query.stacks).await?.into_iter());
-            }
-            for (of, picked) in matching.iter().zip(picked) {
-                let mut profiles = picked.profiles.into_iter();
-                for series in picked.series {
-                    let (mut points, mut notes) = (Vec::with_capacity(series.profiles), Vec::new());
-                    for profile in profiles.by_ref().take(series.profiles) {
-                        let total = sums.as_mut().map_or(Some(profile.total), |sums| sums.next().flatten());
-                        let Some(total) = total.or(query.timed.then_some(0)) else { continue };
-                        let (time_nanos, duration_nanos) = (profile.time_nanos, profile.duration_nanos);
-                        points.push(Point { time_nanos, duration_nanos, total, profile_id: profile.profile_id });
-                        notes.extend(profile.annotations.into_iter().map(|annotation| Note { time_nanos, annotation }));
-                    }
-                    if !points.is_empty() {
-                        found.push(SeriesPoints { labels: query.labels_of(of.rows.labels(series.row)), points, notes });
-                    }
+        for (of, picked) in matching.iter().zip(picked) {
+            let mut profiles = picked.profiles.into_iter();
+            for series in picked.series {
+                let (mut points, mut notes) = (Vec::with_capacity(series.profiles), Vec::new());
+                for profile in profiles.by_ref().take(series.profiles) {
+                    let total = sums.as_mut().map_or(Some(profile.total), |sums| sums.next().flatten());
+                    let Some(total) = total.or(query.timed.then_some(0)) else { continue };
+                    let (time_nanos, duration_nanos) = (profile.time_nanos, profile.duration_nanos);
+                    points.push(Point { time_nanos, duration_nanos, total, profile_id: profile.profile_id });
+                    notes.extend(profile.annotations.into_iter().map(|annotation| Note { time_nanos, annotation }));
+                }
+                if !points.is_empty() {
+                    found.push(SeriesPoints { labels: query.labels_of(of.rows.labels(series.row)), points, notes });
                 }
             }
         }
@@ -173,24 +205,25 @@ impl Block {
     /// The total of each span in each matching profile. Samples without a span are skipped.
     pub async fn spans(&self, select: &Select) -> Result<Vec<ObservedSeries>, Fault> {
         let filter = &Filter::new(select);
+        self.read_profiles(filter, |matching| self.spans_of(matching, filter).boxed()).await
+    }
+
+    async fn spans_of(&self, matching: Vec<Matching>, filter: &Filter<'_>) -> Result<Vec<ObservedSeries>, Fault> {
+        let picked = self.pick(&matching, filter, Detail::Profiles).await?;
+        let mut sums = self.span_sums(&picked, filter).await?.into_iter();
         let mut found = Vec::new();
-        for batch in self.candidate_batches(filter, Keeps::Profiles) {
-            let matching = self.matching(&batch, filter).await?;
-            let picked = self.pick(&matching, filter, Detail::Profiles).await?;
-            let mut sums = self.span_sums(&picked, filter).await?.into_iter();
-            for (of, picked) in matching.iter().zip(&picked) {
-                let mut profiles = picked.profiles.iter();
-                for series in &picked.series {
-                    let mut observed = Vec::new();
-                    for (profile, sums) in profiles.by_ref().take(series.profiles).zip(sums.by_ref()) {
-                        let (time_nanos, profile_id) = (profile.time_nanos, profile.profile_id);
-                        for ((span_id, trace_id), value) in sums {
-                            observed.push(Observation { time_nanos, value, profile_id, span_id, trace_id });
-                        }
+        for (of, picked) in matching.iter().zip(&picked) {
+            let mut profiles = picked.profiles.iter();
+            for series in &picked.series {
+                let mut observed = Vec::new();
+                for (profile, sums) in profiles.by_ref().take(series.profiles).zip(sums.by_ref()) {
+                    let (time_nanos, profile_id) = (profile.time_nanos, profile.profile_id);
+                    for ((span_id, trace_id), value) in sums {
+                        observed.push(Observation { time_nanos, value, profile_id, span_id, trace_id });
                     }
-                    if !observed.is_empty() {
-                        found.push(ObservedSeries { labels: of.rows.labels(series.row).to_labels(), observed });
-                    }
+                }
+                if !observed.is_empty() {
+                    found.push(ObservedSeries { labels: of.rows.labels(series.row).to_labels(), observed });
                 }
             }
         }
@@ -200,7 +233,7 @@ impl Block {
     /// Adds the matching samples to `into`, merged by function name.
     pub async fn add_tree(&self, query: &TreeQuery, into: &mut TreeMerger) -> Result<(), Fault> {
         let mut shared = SharedSums::default();
-        self.add_shared_tree(query, into, &mut shared).await?;
+        self.add_shared_tree(query, None, into, &mut shared).await?;
         while shared.move_next(&query.stacks, into) {}
         Ok(())
     }
@@ -210,6 +243,7 @@ impl Block {
     pub async fn add_shared_tree(
         &self,
         query: &TreeQuery,
+        place: Option<QueryPlace<'_>>,
         into: &mut TreeMerger,
         shared: &mut SharedSums,
     ) -> Result<(), Fault> {
@@ -219,7 +253,7 @@ impl Block {
                 true => |block, batch| block.uncached_names_of(batch).boxed(),
                 false => |block, batch| block.names_of(batch).boxed(),
             };
-            let batch = self.sums_with(&batch, filter, load).await?;
+            let batch = self.sums_with(&batch, filter, place, load).await?;
             let (mut merger, mut sums, stacks) = (std::mem::take(into), std::mem::take(shared), query.stacks.clone());
             (*into, *shared) = blocking(move || {
                 for (values, names) in batch {
@@ -239,7 +273,7 @@ impl Block {
     pub async fn add_profile(&self, query: &TreeQuery, into: &mut ProfileMerge) -> Result<(), Fault> {
         let filter = &Filter::new(&query.select);
         for batch in self.candidate_batches(filter, Keeps::Series) {
-            let batch = self.sums_with(&batch, filter, |block, batch| block.symbols_of(batch).boxed()).await?;
+            let batch = self.sums_with(&batch, filter, None, |block, batch| block.symbols_of(batch).boxed()).await?;
             let (mut merge, stacks) = (std::mem::take(into), query.stacks.clone());
             *into = blocking(move || {
                 for (values, all) in batch {
@@ -258,18 +292,20 @@ impl Block {
         &self,
         batch: &[usize],
         filter: &Filter<'_>,
+        place: Option<QueryPlace<'_>>,
         load: Load<T>,
     ) -> Result<Vec<(Vec<i64>, T)>, Fault> {
         let parts = batches(batch.iter().copied(), |dataset| self.symbol_rows(*dataset));
         let loads = parts.iter().map(|part| load(self, part)).collect();
-        let (sums, symbols) = futures::try_join!(self.stack_sums(batch, filter).boxed(), read_all(loads))?;
+        let (sums, symbols) = futures::try_join!(self.stack_sums_at(batch, filter, place).boxed(), read_all(loads))?;
         Ok(sums.into_iter().zip(symbols).filter_map(|(sums, symbols)| Some((sums?, symbols))).collect())
     }
 
     /// The datasets of this view of the block that may have matching profiles, with their indexes.
     fn candidates(&self, filter: &Filter<'_>) -> impl Iterator<Item = (usize, &DatasetMeta)> {
         let datasets = self.meta.datasets.iter().enumerate();
-        datasets.filter(move |(i, dataset)| self.datasets.contains(i) && admits(filter, dataset))
+        datasets
+            .filter(move |(i, dataset)| self.datasets.contains(i) && self.has_dataset(*i) && admits(filter, dataset))
     }
 }
 

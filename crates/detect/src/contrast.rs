@@ -126,8 +126,7 @@ impl Contrast {
         grid: &Grid,
         windows: [Window; 2],
     ) -> Result<Contrast, H::Error> {
-        let (left, left_cell) = reader.tree(&windows[0].scope).await?;
-        let (right, right_cell) = reader.tree(&windows[1].scope).await?;
+        let [(left, left_cell), (right, right_cell)] = reader.sides([&windows[0].scope, &windows[1].scope]).await?;
         let mut this = Contrast { windows, cells: [left_cell, right_cell], suspects: Vec::new(), moved: Vec::new() };
         if !this.has_samples() {
             return Ok(this);
@@ -142,8 +141,7 @@ impl Contrast {
         if trials.is_empty() {
             return Ok(this);
         }
-        let before = reader.instances(&this.windows[0].scope, MAX_INSTANCES).await?;
-        let after = reader.instances(&this.windows[1].scope, MAX_INSTANCES).await?;
+        let [before, after] = reader.instances([&this.windows[0].scope, &this.windows[1].scope], MAX_INSTANCES).await?;
         for trial in &mut trials {
             this.add_instances(trial, grid, [&before, &after]);
         }

@@ -139,22 +139,24 @@ async fn belongs_to_version<H: History>(
     let [low, high] = [0, 1].map(|side| deploy.contrast.cells[side].share(&suspect.keys));
     let lacks = |share: Share| suspect.progress(share.value) < 0.4 && high.score(share, 0.0) < -3.0;
     let has = |share: Share| suspect.progress(share.value) > 0.6 && low.score(share, 0.0) > 3.0;
+    let last_ms = before.scope.until_ms;
+    let mut scopes = vec![
+        old.scope(new.from_ms.min(last_ms - MIN_AGE), last_ms),
+        new.scope(after.scope.until_ms, after.scope.until_ms + after.scope.length()),
+        new.scope(new.from_ms, new.from_ms + (after.scope.length() / SLICES / 2).max(MIN_AGE)),
+    ];
+    scopes.extend(after.scope.parts(SLICES));
+    let [last, later, slices @ ..] = &reader.all_cells(&scopes).await?[..] else { return Ok(false) };
     // A spike is only in some slices, and a step without a deploy is not in the first minutes.
-    let mut slices = after.scope.parts(SLICES);
-    slices.push(new.scope(new.from_ms, new.from_ms + (after.scope.length() / SLICES / 2).max(MIN_AGE)));
-    let slices = reader.cells(slices).await?;
-    if slices.iter().any(|(_, cell)| lacks(cell.share(&suspect.keys))) {
+    if slices.iter().any(|cell| cell.total > 0.0 && lacks(cell.share(&suspect.keys))) {
         return Ok(false);
     }
     // The old version must not have it in its last minutes.
-    let last_ms = before.scope.until_ms;
-    let last = reader.cell(&old.scope(new.from_ms.min(last_ms - MIN_AGE), last_ms)).await?;
     if last.total > 0.0 && has(last.share(&suspect.keys)) {
         return Ok(false);
     }
     // The grid hardly shows a canary, so its later hours are read too.
-    let later = new.scope(after.scope.until_ms, after.scope.until_ms + after.scope.length());
-    let later = reader.cell(&later).await?.share(&suspect.keys);
+    let later = later.share(&suspect.keys);
     if later.samples > 0.0 && suspect.progress(later.value) < 0.25 && lacks(later) {
         return Ok(false);
     }

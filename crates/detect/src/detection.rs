@@ -1,6 +1,6 @@
 //! The full analysis of a time range, and its result.
 
-use flamestore_report::Quantity;
+use flamestore_model::QuantityKind;
 use flamestore_report::regressions::ShareEstimate;
 use serde::{Deserialize, Serialize};
 
@@ -138,8 +138,8 @@ pub async fn detect<H: History>(
     };
     let mut reader = Reader::new(history, measure, max_bytes);
     let (found, sufficiency) = match measure.quantity {
-        Quantity::Rate => of_rate(&mut reader, &fleet).await?,
-        Quantity::Level => growth::regressions(&mut reader, &fleet).await?,
+        QuantityKind::Rate => of_rate(&mut reader, &fleet).await?,
+        QuantityKind::Level => growth::regressions(&mut reader, &fleet).await?,
     };
     let mut regressions = distinct(found);
     regressions.retain(|found| found.ended_ms.is_none_or(|ended_ms| ended_ms > from_ms));

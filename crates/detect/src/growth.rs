@@ -167,8 +167,7 @@ async fn leaks_in<H: History>(
 ) -> Result<Vec<Leak>, H::Error> {
     let Some(largest) = largest_ramp(levels) else { return Ok(Vec::new()) };
     let sides = [largest.first_cell.saturating_sub(1), levels.0.len() - 1].map(|at| levels.0[at].clone());
-    let (left, _) = reader.tree(&sides[0].scope).await?;
-    let (right, _) = reader.tree(&sides[1].scope).await?;
+    let [(left, _), (right, _)] = reader.sides([&sides[0].scope, &sides[1].scope]).await?;
     let profiled = sides.each_ref().map(|side| side.cell.total / side.value);
     let explanation = explain([&left, &right], profiled, None, reader.max_bytes);
     let service = Levels::read(reader, fleet, &HistoryScope::all(fleet.whole.from_ms, fleet.whole.until_ms)).await?;

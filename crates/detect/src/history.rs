@@ -1,7 +1,7 @@
 //! The interface to stored profiles. Times are Unix milliseconds, and the end of a range is excluded.
 
 use flamestore_flamegraph::Tree;
-use flamestore_report::Quantity;
+use flamestore_model::QuantityKind;
 use serde::{Deserialize, Serialize};
 
 /// The stored profiles of one service and one profile type.
@@ -16,11 +16,19 @@ pub trait History: Sync {
         step_ms: i64,
     ) -> impl Future<Output = Result<Vec<VersionSeries>, Self::Error>> + Send;
 
-    /// Returns the instances, or none if no label names them.
-    fn instances(&self, scope: &HistoryScope) -> impl Future<Output = Result<Vec<InstanceSpan>, Self::Error>> + Send;
+    /// Returns the instances of each scope, or none if no label names them.
+    fn instances(
+        &self,
+        scopes: &[HistoryScope],
+    ) -> impl Future<Output = Result<Vec<Vec<InstanceSpan>>, Self::Error>> + Send;
 
-    /// Returns the sum of the profiles that start in the scope.
-    fn tree(&self, scope: &HistoryScope) -> impl Future<Output = Result<Tree, Self::Error>> + Send;
+    /// Calls `each` with the sum of the profiles that start in each scope, in order. One call is much cheaper than one for
+    /// each scope.
+    fn trees(
+        &self,
+        scopes: &[HistoryScope],
+        each: impl FnMut(Tree) + Send,
+    ) -> impl Future<Output = Result<(), Self::Error>> + Send;
 }
 
 /// A part of a history. `None` selects all versions or instances, and an empty name those without the label.
@@ -84,7 +92,7 @@ pub struct InstanceSpan {
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct ValueMeaning {
     /// Rates are searched for steps, and levels for growth.
-    pub quantity: Quantity,
+    pub quantity: QuantityKind,
     /// The length of the unit in seconds, if the values are times.
     pub unit_seconds: Option<f64>,
 }

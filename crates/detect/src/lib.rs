@@ -32,7 +32,7 @@ mod steps;
 mod window;
 
 pub use detection::{BASELINE_MS, Detected, DetectedKind, Detection, Sufficiency, detect};
-pub use flamestore_report::Quantity;
+pub use flamestore_model::QuantityKind;
 pub use flamestore_report::regressions::ShareEstimate;
 pub use history::{History, HistoryScope, InstanceSpan, LoadPoint, ValueMeaning, VersionSeries};
 pub use recheck::{Recheck, recheck};

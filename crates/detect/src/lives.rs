@@ -77,7 +77,7 @@ async fn split<H: History>(history: &H, run: usize, scope: HistoryScope, min_lif
 
 /// Returns few instances that cover a scope, the latest first.
 async fn cover<H: History>(history: &H, scope: HistoryScope, min_life: i64) -> Result<Vec<HistoryScope>, H::Error> {
-    let mut spans = history.instances(&scope).await?;
+    let mut spans = history.instances(std::slice::from_ref(&scope)).await?.concat();
     if spans.is_empty() {
         return Ok(vec![scope]);
     }

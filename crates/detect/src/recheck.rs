@@ -1,11 +1,14 @@
 //! Checks whether a known regression still holds, without a baseline.
 
+use serde::{Deserialize, Serialize};
+
 use crate::MINUTE;
-use crate::cell::{Cell, Key};
+use crate::cell::Key;
 use crate::contrast::MIN_SAMPLES;
 use crate::detection::{Detected, DetectedKind};
 use crate::fleet::{Fleet, Run};
 use crate::history::{History, HistoryScope, ValueMeaning};
+use crate::reader::cell_of;
 use crate::statistics::Share;
 
 /// The time that is read.
@@ -13,7 +16,7 @@ const RECENT: i64 = 15 * MINUTE;
 /// Drift can take back a rise that is smaller than this part of the old share.
 const MIN_CLEAR_RISE: f64 = 0.5;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Recheck {
     Holds,
     Ended,
@@ -40,7 +43,7 @@ pub async fn recheck<H: History>(
     let own = running.iter().find(|run| is_version(run, &known.version));
     let newest = running.iter().rfind(|run| !is_version(run, &known.previous_version));
     let Some(run) = own.or(newest) else { return Ok(Recheck::Unknown) };
-    let cell = Cell::of(&history.tree(&run.scope(recent.from_ms, until_ms)).await?, measure.unit_seconds);
+    let cell = cell_of(history, measure, run.scope(recent.from_ms, until_ms)).await?;
     if cell.samples < MIN_SAMPLES && known.kind != DetectedKind::Growth {
         return Ok(Recheck::Unknown);
     }

@@ -1,6 +1,6 @@
 //! Decides with few reads and little state when the full analysis is worth running.
 
-use flamestore_report::Quantity;
+use flamestore_model::QuantityKind;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -8,6 +8,7 @@ use crate::cell::{Cell, Key};
 use crate::contrast::{MIN_CHANGE, MIN_SAMPLES};
 use crate::fleet::{Fleet, floor_to};
 use crate::history::{History, HistoryScope, ValueMeaning};
+use crate::reader::{cell_of, cells_of};
 use crate::statistics::Share;
 use crate::{DAY, HOUR, MINUTE, deploys, steps};
 
@@ -97,12 +98,12 @@ impl Screen {
         }
         let may_ask = until_ms - self.analysed_ms >= PAUSE;
         let is_due = match measure.quantity {
-            Quantity::Rate => {
+            QuantityKind::Rate => {
                 next.note_versions(&fleet);
                 let is_slower = next.look_at_versions(history, measure, until_ms).await?;
                 next.look_at_shares(history, measure, until_ms).await? || is_slower
             }
-            Quantity::Level => next.has_grown(&fleet) && may_ask,
+            QuantityKind::Level => next.has_grown(&fleet) && may_ask,
         };
         let is_due = is_due || until_ms - next.analysed_ms >= DAY;
         if is_due {
@@ -140,10 +141,9 @@ impl Screen {
             let looks = LOOKS.iter().filter(|(age, _)| seen.first_ms + age <= until_ms).count();
             let Some(previous) = seen.previous.clone().filter(|_| looks > seen.looks) else { continue };
             let before = HistoryScope::of_version(&previous, seen.first_ms - HOUR, until_ms);
-            let before = Cell::of(&history.tree(&before).await?, measure.unit_seconds);
             let after = HistoryScope::of_version(&seen.version, seen.first_ms, until_ms);
-            let after = Cell::of(&history.tree(&after).await?, measure.unit_seconds);
-            let has_risen = |(key, _)| has_risen([&before, &after], key, LOOKS[looks - 1].1);
+            let [before, after] = &cells_of(history, measure, &[before, after]).await?[..] else { continue };
+            let has_risen = |(key, _)| has_risen([before, after], key, LOOKS[looks - 1].1);
             // The full analysis also finds a baseline beyond a long gap.
             is_slower |=
                 after.samples >= MIN_SAMPLES && (before.samples < MIN_SAMPLES || after.shares().any(has_risen));
@@ -165,7 +165,7 @@ impl Screen {
             return Ok(false);
         }
         let scope = HistoryScope::all(self.read_ms.max(until_ms - HOUR), until_ms);
-        let cell = Cell::of(&history.tree(&scope).await?, measure.unit_seconds);
+        let cell = cell_of(history, measure, scope).await?;
         self.read_ms = until_ms;
         let risen = if cell.samples >= MIN_SAMPLES { self.note_shares(&cell) } else { Vec::new() };
         if risen.is_empty() {
@@ -173,7 +173,7 @@ impl Screen {
         }
         // The usual share of a function that was not remembered is a guess, so the hour before the rise is read.
         let earlier = HistoryScope::all(until_ms - 2 * HOUR - WINDOW, until_ms - HOUR - WINDOW);
-        let earlier = Cell::of(&history.tree(&earlier).await?, measure.unit_seconds);
+        let earlier = cell_of(history, measure, earlier).await?;
         Ok(risen.into_iter().any(|key| has_risen([&earlier, &cell], key, MIN_CHANGE)))
     }
 

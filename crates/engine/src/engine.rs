@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{Answer, Ingester, Presence, Pushed, PushedProfile, Query, QueryResult, Reader};
+use flamestore_api::{AnswerSender, Ingester, Presence, Pushed, PushedProfile, Query, Reader};
 use flamestore_block::Ulid;
 use flamestore_clock::{Clock, Rng};
 use flamestore_index::{LocalStore, Snapshot};
@@ -186,9 +186,9 @@ impl Ingester for Engine {
 
 #[async_trait]
 impl Reader for Engine {
-    async fn read(&self, tenant: &TenantId, query: &Query) -> Result<Answer<QueryResult>, Fault> {
+    async fn read(&self, tenant: &TenantId, queries: &[Query], out: &AnswerSender) -> Result<(), Fault> {
         let store = self.started()?;
-        store.reads.read(tenant, store.snapshot(tenant), query).await
+        store.reads.read(tenant, store.snapshot(tenant), queries, out).await
     }
 }
 

@@ -23,7 +23,7 @@ const ROUNDING_SHARE: usize = 8;
 /// Its memory returns to the budget when the last query drops its reference.
 #[derive(Debug)]
 pub(crate) struct TenantHeads {
-    datasets: RwLock<HashMap<Box<str>, Arc<SharedHead>>>,
+    datasets: RwLock<HashMap<Arc<str>, Arc<SharedHead>>>,
     /// Fingerprints of the series of all services, including profiles that are still being logged. Series with
     /// colliding fingerprints count as one.
     series: Mutex<HashSet<Fingerprint, RandomState>>,
@@ -144,12 +144,12 @@ impl TenantHeads {
 }
 
 impl Heads for TenantHeads {
-    fn matching(&self, select: &Select) -> Vec<Arc<SharedHead>> {
+    fn matching(&self, select: &Select) -> Vec<(Arc<str>, Arc<SharedHead>)> {
         let datasets = self.datasets.read();
         let mut found: Vec<_> =
             datasets.iter().filter(|(service, _)| select.selector.admits(names::SERVICE_NAME, service)).collect();
         found.sort_unstable_by(|a, b| a.0.cmp(b.0));
-        found.into_iter().map(|(_, dataset)| dataset.clone()).collect()
+        found.into_iter().map(|(service, dataset)| (service.clone(), dataset.clone())).collect()
     }
 
     fn range_since(&self, from_nanos: i64) -> Option<TimeRange> {

@@ -5,7 +5,7 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use flamestore_api::{Answer, Query, QueryResult, Unlisted};
+use flamestore_api::{AnswerSender, Query, Unlisted};
 use flamestore_block::{Block, Meta};
 use flamestore_index::{Snapshot as Listed, part_of};
 use flamestore_model::{Fault, FaultId, TenantId};
@@ -28,7 +28,7 @@ pub struct ToList {
 }
 
 impl Engine {
-    /// Answers a query from the profiles that an index snapshot does not list.
+    /// Answers queries from the profiles that an index snapshot does not list.
     ///
     /// # Errors
     /// `IndexMoved` if blocks were handed over that the snapshot of the query does not list yet.
@@ -36,11 +36,12 @@ impl Engine {
         &self,
         tenant: &TenantId,
         unlisted: &Unlisted,
-        query: &Query,
-    ) -> Result<Answer<QueryResult>, Fault> {
+        queries: &[Query],
+        out: &AnswerSender,
+    ) -> Result<(), Fault> {
         let store = self.started()?;
         let snapshot = store.unlisted(tenant, unlisted)?;
-        store.reads.read(tenant, snapshot, query).await
+        store.reads.read(tenant, snapshot, queries, out).await
     }
 
     /// Removes blocks from the list that this store has not flushed itself. Must be called after [`Engine::start`] and

@@ -25,8 +25,7 @@ pub(crate) trait TenantJob: Sync {
     fn keep_only(&self, _owned: &BTreeSet<TenantId>) {}
 }
 
-/// Runs rounds until the future is dropped. The first one starts after one interval. Tenants take turns, so a job has at
-/// most one place in the queue of queries.
+/// Runs rounds until the future is dropped. The first one starts after one interval. Tenants take turns.
 pub(crate) async fn run<J: TenantJob>(context: &Context, job: &J) {
     let metrics = &context.metrics.regressions;
     let [succeeded, failed] = ["success", "failure"].map(|result| metrics.job_runs_total.with([J::NAME, result]));

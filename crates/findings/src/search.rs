@@ -1,30 +1,123 @@
-//! Searches for regressions on request, and marks those that users have accepted.
+//! Searches for regressions on request: one request to the queriers for each service and profile type.
 
-use flamestore_analysis::frontend::{Analyzer, Caller};
-use flamestore_analysis::regressions::RegressionRequest;
-use flamestore_model::Fault;
-use flamestore_report::regressions::{Regression, RegressionReport, RegressionState};
+use std::time::Duration;
 
+use flamestore_analysis::Caller;
+use flamestore_analysis::regressions::{DeploysRequest, ExamineRequest, RegressionRequest};
+use flamestore_model::{Fault, FaultId};
+use flamestore_report::regressions::{CheckStatus, DeployMark, Regression, RegressionReport, RegressionState};
+use flamestore_server::Context;
+use futures::stream::{self, StreamExt};
+use tokio::time::{Instant, timeout_at};
+
+use crate::link::link;
+
+/// The part of the query timeout that the services get. The rest is left for the response.
+const TIMEOUT_PART: f64 = 0.8;
+/// The time for a search if queries have no timeout.
+const MAX_BUDGET: Duration = Duration::from_secs(3600);
+const OUT_OF_TIME: &str = "the time ran out (querier.timeout): select fewer services, or a shorter range";
 /// An accepted finding is the same regression if it began within this time of it.
 const SAME_START_MS: u64 = 3_600_000;
 
+/// Returns the regressions that were in effect in a range. Services that fail, or that the time does not suffice for, are
+/// listed as skipped.
 pub async fn regressions(
-    frontend: &Analyzer,
+    context: &Context,
     caller: &Caller,
     request: &RegressionRequest,
 ) -> Result<RegressionReport, Fault> {
-    let mut report = frontend.regressions(caller, request).await?;
-    mark_accepted(frontend, caller, &mut report.regressions).await;
+    let deadline = deadline(context);
+    let (subjects, mut calls) = (caller.subjects(request).await?, Vec::new());
+    for (index, subject) in subjects.iter().enumerate() {
+        // One profile type of a service is enough to find its deploys.
+        let lists_deploys = index == 0 || subjects[index - 1].service != subject.service;
+        calls.push(async move {
+            let examine = ExamineRequest { request: request.clone(), subject: subject.clone(), lists_deploys };
+            (subject, within(deadline, caller.run(examine)).await)
+        });
+    }
+    let mut results = stream::iter(calls).buffer_unordered(concurrent_services(caller));
+    let mut report = RegressionReport { from_ms: request.from_ms, until_ms: request.until_ms, ..Default::default() };
+    while let Some((subject, examined)) = results.next().await {
+        let reason = match examined {
+            Some(Ok(one)) => {
+                report.extend(one);
+                continue;
+            }
+            // The tenant has asked for errors in place of partial answers.
+            Some(Err(fault)) if fault.id == FaultId::PartialResult => return Err(fault),
+            Some(Err(fault)) => fault.message.to_string(),
+            None => OUT_OF_TIME.to_owned(),
+        };
+        report.services.push(subject.check(CheckStatus::Skipped, Some(reason)));
+        report.partial = true;
+    }
+    report.partial |= caller.report.is_partial();
+    report.sort();
+    add_links(context, caller, request, &mut report.regressions);
+    mark_accepted(context, caller, &mut report.regressions).await;
     Ok(report)
 }
 
+/// Returns the deploys in a range by time, and whether some may be missing.
+pub async fn deploys(
+    context: &Context,
+    caller: &Caller,
+    request: &RegressionRequest,
+) -> Result<(Vec<DeployMark>, bool), Fault> {
+    let deadline = deadline(context);
+    let list = |subject| within(deadline, caller.run(DeploysRequest { request: request.clone(), subject }));
+    let calls: Vec<_> = caller.subjects_with_versions(request).await?.into_iter().map(list).collect();
+    let mut results = stream::iter(calls).buffer_unordered(concurrent_services(caller));
+    let (mut report, mut is_late) = (RegressionReport::default(), false);
+    while let Some(listed) = results.next().await {
+        is_late |= listed.is_none();
+        report.deploys.extend(listed.transpose()?.unwrap_or_default());
+    }
+    report.sort();
+    Ok((report.deploys, is_late || caller.report.is_partial()))
+}
+
+fn deadline(context: &Context) -> Instant {
+    let timeout = Some(context.config.querier.timeout).filter(|timeout| !timeout.is_zero());
+    Instant::now() + timeout.map_or(MAX_BUDGET, |timeout| timeout.mul_f64(TIMEOUT_PART).min(MAX_BUDGET))
+}
+
+/// Each service takes a slot of a querier. One slot is left for other requests.
+fn concurrent_services(caller: &Caller) -> usize {
+    caller.queriers.slots().saturating_sub(1).max(1)
+}
+
+/// Returns `None` if the work is not done by the deadline. After the deadline, it is not started.
+async fn within<T>(deadline: Instant, work: impl Future<Output = T>) -> Option<T> {
+    if Instant::now() >= deadline {
+        return None;
+    }
+    timeout_at(deadline, work).await.ok()
+}
+
+fn add_links(context: &Context, caller: &Caller, request: &RegressionRequest, regressions: &mut [Regression]) {
+    let mut parameters = vec![("from", request.from_ms.to_string()), ("until", request.until_ms.to_string())];
+    if !request.selector.matchers.is_empty() {
+        parameters.push(("query", request.selector.to_string()));
+    }
+    if context.config.multitenancy_enabled {
+        let tenants: Vec<String> = caller.limits.tenants().iter().map(ToString::to_string).collect();
+        parameters.push(("tenant", tenants.join("|")));
+    }
+    for regression in regressions {
+        regression.link = link(&context.config.external_url, regression, &parameters);
+    }
+}
+
 /// Marks the open regressions that users have accepted. They stay open if the stored state cannot be read.
-async fn mark_accepted(frontend: &Analyzer, caller: &Caller, regressions: &mut [Regression]) {
+async fn mark_accepted(context: &Context, caller: &Caller, regressions: &mut [Regression]) {
     if regressions.iter().all(|regression| regression.state != RegressionState::Open) {
         return;
     }
-    for tenant in &caller.tenants {
-        let accepted = crate::watch::accepted(frontend, tenant).await.unwrap_or_else(|fault| {
+    for tenant in &caller.limits.tenants() {
+        let accepted = crate::watch::accepted(context, tenant).await.unwrap_or_else(|fault| {
             tracing::warn!(%tenant, %fault, "cannot read the accepted regressions");
             Vec::new()
         });

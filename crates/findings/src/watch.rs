@@ -11,8 +11,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use flamestore_analysis::Queriers;
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
+use flamestore_server::Context;
 use flamestore_storage::document::{Document, EditLocks, settings_folder};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
@@ -20,7 +22,6 @@ use tokio::sync::Notify;
 use crate::periodic::{self, TenantJob};
 use alerts::Alertmanagers;
 use evaluate::{Evaluation, Screens};
-use flamestore_analysis::frontend::Analyzer;
 use gauges::Gauges;
 pub use routes::{accepted, routes};
 use state::{Findings, Tracked};
@@ -32,7 +33,8 @@ const MAX_SCREENS_OF_TENANT: usize = 4_000;
 const MAX_SCREENS: usize = 12_000;
 
 pub struct Watch {
-    frontend: Arc<Analyzer>,
+    context: Arc<Context>,
+    queriers: Arc<dyn Queriers>,
     bucket: Bucket,
     locks: EditLocks,
     alertmanagers: Alertmanagers,
@@ -47,22 +49,23 @@ fn document<'a>(bucket: &'a Bucket, locks: &'a EditLocks, tenant: &'a TenantId) 
 }
 
 impl Watch {
-    pub fn new(frontend: Arc<Analyzer>) -> Result<Self, Fault> {
+    pub fn new(context: Arc<Context>, queriers: Arc<dyn Queriers>) -> Result<Self, Fault> {
         Ok(Watch {
-            bucket: frontend.context.bucket()?,
+            bucket: context.bucket()?,
             locks: EditLocks::default(),
-            alertmanagers: Alertmanagers::new(&frontend.context.config)?,
+            alertmanagers: Alertmanagers::new(&context.config)?,
             screens: Mutex::default(),
             known: Mutex::default(),
             changed: Notify::new(),
-            frontend,
+            context,
+            queriers,
         })
     }
 
     /// Works until the future is dropped. Returns at once if the evaluation is switched off.
     pub async fn work(&self) {
-        if self.frontend.context.config.regressions.enabled {
-            tokio::join!(periodic::run(&self.frontend.context, self), self.report());
+        if self.context.config.regressions.enabled {
+            tokio::join!(periodic::run(&self.context, self), self.report());
         }
     }
 
@@ -76,7 +79,7 @@ impl Watch {
 
     /// Reports independently of the evaluation, so that a slow or failing one lets no alert expire.
     async fn report(&self) {
-        let context = &self.frontend.context;
+        let context = &self.context;
         let mut gauges = Gauges::default();
         loop {
             if tokio::time::timeout(self.interval().min(RESEND_EVERY), self.changed.notified()).await.is_err() {
@@ -85,7 +88,7 @@ impl Watch {
             }
             let known = self.known.lock().clone();
             gauges.show(&context.metrics.regressions, &known);
-            self.alertmanagers.send(&context.metrics.regressions, &known, self.frontend.now_ms()).await;
+            self.alertmanagers.send(&context.metrics.regressions, &known, self.context.clock.now_millis()).await;
         }
     }
 
@@ -108,14 +111,14 @@ impl Watch {
             self.remember(tenant, &before);
             self.changed.notify_one();
         }
-        let mut evaluation = Evaluation::new(&self.frontend, tenant, self.interval());
+        let mut evaluation = Evaluation::new(&self.context, &self.queriers, tenant, self.interval());
         evaluation.run(screens, max_screens, &before.tracked).await?;
         if screens.is_empty() && before.tracked.is_empty() && evaluation.failure.is_none() {
             // The tenant is idle, or the folder has another purpose.
             self.known.lock().remove(tenant);
             return if before == Findings::default() { Ok(()) } else { document.delete().await };
         }
-        let now_ms = self.frontend.now_ms();
+        let now_ms = self.context.clock.now_millis();
         let apply = |findings: &mut Findings| {
             findings.apply(&evaluation.observations, now_ms);
             Ok(findings.clone())
@@ -141,7 +144,7 @@ impl TenantJob for Watch {
     const NAME: &'static str = "regressions";
 
     fn interval(&self) -> Duration {
-        self.frontend.context.config.regressions.evaluation_interval
+        self.context.config.regressions.evaluation_interval
     }
 
     async fn run(&self, tenant: &TenantId) -> Result<(), Fault> {

@@ -4,6 +4,7 @@
 use flamestore_model::Fault;
 use flamestore_symbols::tables::{NO_MAPPING, ROOT};
 use flamestore_symbols::{Function, Line, Location, Mapping, Strings};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use crate::profile_merge::{NONE, ProfileMerge, Tables};
 use crate::tree::Tree;
@@ -47,6 +48,23 @@ impl Tree {
             return Err(corrupt("a tree"));
         }
         Ok(Tree { parent: parents, name: names, self_values, names: strings, ..Tree::default() })
+    }
+}
+
+/// A tree that was not truncated: its names without the empty one, and its three columns.
+impl Serialize for Tree {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let texts: Vec<&str> = (1..self.names.len() as u32).map(|id| self.names.get(id)).collect();
+        (texts, &self.parent, &self.name, &self.self_values).serialize(to)
+    }
+}
+
+impl<'de> Deserialize<'de> for Tree {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Tree, D::Error> {
+        let (texts, parents, names, self_values): (Vec<String>, _, _, _) = Deserialize::deserialize(from)?;
+        let mut strings = Strings::default();
+        texts.iter().for_each(|text| _ = strings.push(text));
+        Tree::from_columns(TreeColumns { strings, parents, names, self_values }).map_err(de::Error::custom)
     }
 }
 

@@ -1,5 +1,7 @@
 //! Comparison of two trees.
 
+use serde::{Deserialize, Serialize};
+
 use crate::children::Children;
 use crate::levels::{Levels, NameList};
 use crate::merge::TreeMerger;
@@ -9,7 +11,7 @@ use crate::truncate::smallest_kept;
 /// The union of two trees in levels, like [`crate::Flamegraph`], but with seven numbers per node: left offset, left
 /// total, left self, right offset, right total, right self, name. The offsets of each side are relative to the
 /// preceding node on that side.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Diff {
     pub names: Vec<String>,
     pub levels: Vec<Vec<i64>>,

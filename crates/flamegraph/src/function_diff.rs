@@ -1,11 +1,12 @@
 //! Comparison of two function tables, joined by name.
 
 use hashbrown::HashMap;
+use serde::{Deserialize, Serialize};
 
 use crate::functions::FunctionTable;
 
 /// The values of one function on both sides. They are zero if a side does not contain the function.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct FunctionDiffRow {
     pub name: String,
     pub left_self: i64,
@@ -15,7 +16,7 @@ pub struct FunctionDiffRow {
 }
 
 /// The functions of two trees, sorted by the larger of their two shares, then by name.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct FunctionTableDiff {
     pub rows: Vec<FunctionDiffRow>,
     /// The total value of the left side.

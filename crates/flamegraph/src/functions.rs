@@ -1,10 +1,12 @@
 //! The function table: exact self and total values of each function.
 
+use serde::{Deserialize, Serialize};
+
 use crate::children::Children;
 use crate::tree::Tree;
 
 /// One function.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FunctionTableRow {
     pub name: String,
     /// The value of stacks that end in this function.
@@ -14,7 +16,7 @@ pub struct FunctionTableRow {
 }
 
 /// The functions of a tree, sorted by self value, then total (both descending), then name.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct FunctionTable {
     pub rows: Vec<FunctionTableRow>,
     /// The value of all stacks.

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use flamestore_model::{Labels, Point, ProfileId, SeriesPoints, TimeRange};
+use serde::{Deserialize, Serialize};
 
 use crate::group::{LabelList, ProfileCells, key_of, windows};
 use crate::series::Grid;
@@ -28,6 +29,13 @@ pub struct Observation {
 pub struct ObservedSeries {
     pub labels: Labels,
     pub observed: Vec<Observation>,
+}
+
+impl ObservedSeries {
+    /// Memory without the labels, which are shared.
+    pub fn bytes(&self) -> usize {
+        size_of::<Self>() + size_of_val(&*self.observed)
+    }
 }
 
 /// The observations of a heatmap.
@@ -80,7 +88,7 @@ impl Observation {
 }
 
 /// Options for a heatmap.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct HeatmapOptions {
     /// Labels by which series are grouped. If empty, there is one series.
     pub group_by: Vec<String>,
@@ -91,7 +99,7 @@ pub struct HeatmapOptions {
 }
 
 /// A heatmap. All series use the same buckets.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Heatmap {
     /// Lower bounds of [`BUCKETS`] buckets of equal width. Empty if there is no data. The last bucket includes the
     /// maximum.
@@ -101,7 +109,7 @@ pub struct Heatmap {
 }
 
 /// One group.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HeatmapSeries {
     pub labels: LabelList,
     /// Sorted by time. Steps without observations have no slot.
@@ -109,7 +117,7 @@ pub struct HeatmapSeries {
 }
 
 /// One time step.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Slot {
     /// The end of the step.
     pub time_ms: i64,
@@ -120,7 +128,7 @@ pub struct Slot {
 }
 
 /// The largest observation of a cell.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CellExemplar {
     pub time_ms: i64,
     pub value: i64,

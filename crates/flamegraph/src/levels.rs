@@ -2,6 +2,8 @@
 //!
 //! This code is performance-critical. `benches/resolve.rs` measures it.
 
+use serde::{Deserialize, Serialize};
+
 use crate::children::Children;
 use crate::tree::{OTHER, Tree};
 
@@ -16,7 +18,7 @@ use crate::tree::{OTHER, Tree};
 /// | total  | width |
 /// | self   | the part of the total that belongs to no child; it is drawn on the left |
 /// | name   | index in `names` |
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Flamegraph {
     /// Each name once, in the order of a depth-first traversal that visits the last child first. The first name is
     /// `total`. Truncated nodes have their own entry `other`, even if a function has the same name.

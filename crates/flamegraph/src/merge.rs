@@ -98,6 +98,11 @@ impl TreeMerger {
         self.insert_nodes(strings, &fn_tree.parent, &fn_tree.name, &vec![true; fn_tree.parent.len()])
     }
 
+    /// Adds some nodes of a dataset and their ancestors, without values. Returns the merged node for each.
+    pub(crate) fn insert_some(&mut self, strings: &Strings, fn_tree: &FnTree, is_wanted: Vec<bool>) -> Vec<u32> {
+        self.insert_nodes(strings, &fn_tree.parent, &fn_tree.name, &with_ancestors(&fn_tree.parent, is_wanted))
+    }
+
     /// Adds a merged tree.
     pub fn add_tree(&mut self, tree: &Tree) {
         self.insert_and_add(&tree.names, &tree.parent, &tree.name, &tree.self_values);
@@ -248,11 +253,14 @@ impl Index {
 
 /// Returns for each node whether it or a node below it has a value.
 fn with_value(parent: &[u32], own: &[i64]) -> Vec<bool> {
-    let mut has_value: Vec<bool> = own.iter().map(|value| *value != 0).collect();
+    with_ancestors(parent, own.iter().map(|value| *value != 0).collect())
+}
+
+fn with_ancestors(parent: &[u32], mut is_marked: Vec<bool>) -> Vec<bool> {
     for node in (1..parent.len()).rev() {
-        has_value[parent[node] as usize] |= has_value[node];
+        is_marked[parent[node] as usize] |= is_marked[node];
     }
-    has_value
+    is_marked
 }
 
 /// Returns the sum of the stacks of each of the `nodes` function nodes. `fn_node` is

@@ -16,32 +16,15 @@ mod sum;
 mod totals;
 mod weights;
 
-use flamestore_model::{Annotation, ProfileId, ProfileType};
+pub use flamestore_model::QuantityKind;
+use flamestore_model::{Annotation, ProfileId};
+use serde::{Deserialize, Serialize};
 
 use crate::group::LabelList;
-pub use sum::{QuantitySum, read_range};
+pub use sum::{BYTES_PER_POINT, QuantitySum, read_range};
 pub use weights::{TreePart, TreePlan};
 
-/// How the values of a profile type relate to time.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum QuantityKind {
-    /// A profile has the amount of its duration, such as CPU time. Values are in the sample unit per second.
-    Rate,
-    /// A profile is a snapshot, such as memory in use. Values are in the sample unit.
-    Level,
-}
-
-impl QuantityKind {
-    pub fn of(profile_type: &ProfileType) -> Self {
-        let name = profile_type.sample_type.as_str();
-        // `space` and `objects` are the names of memory in use in heap profiles of Node.js and gperftools.
-        let is_level = matches!(name, "live" | "space" | "objects" | "thread" | "threads" | "threadcreate")
-            || ["inuse_", "goroutine", "live_", "heap-live-"].iter().any(|prefix| name.starts_with(prefix));
-        if is_level { QuantityKind::Level } else { QuantityKind::Rate }
-    }
-}
-
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct QuantityOptions {
     /// `None`: only summaries.
     pub step_ms: Option<i64>,
@@ -54,7 +37,7 @@ pub struct QuantityOptions {
 }
 
 /// The quantities of a selection.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Quantities {
     pub kind: QuantityKind,
     pub total: QuantitySeries,
@@ -66,7 +49,7 @@ pub struct Quantities {
     pub rest: Option<QuantitySeries>,
 }
 
-#[derive(Debug, Clone, Default, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct QuantitySeries {
     pub labels: LabelList,
     pub summary: Summary,
@@ -74,7 +57,7 @@ pub struct QuantitySeries {
     pub points: Vec<QuantityPoint>,
 }
 
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct QuantityPoint {
     /// The start of the step.
     pub time_ms: i64,
@@ -88,7 +71,7 @@ pub struct QuantityPoint {
 }
 
 /// The profile that contributes most to a step.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StepExemplar {
     pub profile_id: ProfileId,
     pub time_ms: i64,
@@ -97,7 +80,7 @@ pub struct StepExemplar {
 }
 
 /// The quantities of a whole range. All are 0 if it has no data.
-#[derive(Debug, Clone, Copy, Default, PartialEq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 pub struct Summary {
     /// The mean of all instances together, over the time with data.
     pub mean: f64,

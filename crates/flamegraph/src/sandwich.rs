@@ -2,6 +2,7 @@
 
 use flamestore_symbols::tables::ROOT;
 use hashbrown::HashMap;
+use serde::{Deserialize, Serialize};
 
 use crate::children::Children;
 use crate::tree::{Tree, sum_up};
@@ -14,7 +15,7 @@ pub const MAX_SANDWICH_DEPTH: usize = 90;
 ///
 /// The halves count each call of the function. Stacks with recursive calls are therefore counted once per call. In
 /// contrast, `total` and `self_value` are the values of the function table.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Sandwich {
     /// Each name once.
     pub names: Vec<String>,
@@ -28,10 +29,10 @@ pub struct Sandwich {
 }
 
 /// A tree whose first node is the function. Parents precede their children, and children are in drawing order.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Half(pub Vec<HalfNode>);
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HalfNode {
     /// Index in [`Half`]. The first node is its own parent.
     pub parent: usize,

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_model::{Annotation, Point, ProfileId, SeriesPoints, TimeRange};
+use serde::{Deserialize, Serialize};
 
 use crate::group::{LabelList, ProfileCells, key_of, windows};
 
@@ -13,7 +14,7 @@ pub const MAX_POINT_ANNOTATIONS: usize = 32;
 /// The points of a response: `start_ms + k * step_ms`. If the range is not a multiple of the step, the last point is at
 /// `end_ms`. A profile counts at the first point that is not before its time, so a point covers the step that ends
 /// there.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Grid {
     pub start_ms: i64,
     pub end_ms: i64,
@@ -48,7 +49,7 @@ impl Grid {
 }
 
 /// The aggregation that gives the value of a point.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum Aggregation {
     #[default]
     Sum,
@@ -57,7 +58,7 @@ pub enum Aggregation {
 }
 
 /// Options for time series.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct SeriesOptions {
     /// Labels by which series are grouped. If empty, there is one series.
     pub group_by: Vec<String>,
@@ -68,8 +69,15 @@ pub struct SeriesOptions {
     pub exemplars: bool,
 }
 
+impl SeriesOptions {
+    /// Whether the result depends on which series share a profile.
+    pub fn needs_whole_profiles(&self) -> bool {
+        self.exemplars || self.aggregation == Aggregation::Average
+    }
+}
+
 /// The largest profile of a point.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Exemplar {
     pub time_ms: i64,
     pub profile_id: ProfileId,
@@ -79,7 +87,7 @@ pub struct Exemplar {
 }
 
 /// The value of one time step.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct SeriesPoint {
     pub time_ms: i64,
     pub value: f64,
@@ -89,7 +97,7 @@ pub struct SeriesPoint {
 }
 
 /// The time series of one group. Steps without profiles have no point.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Series {
     /// Labels in the order of `group_by`, without those that the series do not have.
     pub labels: LabelList,
@@ -106,7 +114,7 @@ pub fn select_series(series: &[SeriesPoints], grid: Grid, options: &SeriesOption
 }
 
 /// Like [`select_series`], for profiles that do not fit into memory together. They are added in several parts.
-#[derive(Debug)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct SeriesSum {
     grid: Grid,
     options: SeriesOptions,
@@ -174,6 +182,24 @@ impl SeriesSum {
         }
     }
 
+    /// Adds a sum of other profiles with the same grid and options.
+    pub fn merge(&mut self, other: SeriesSum) {
+        for (labels, more) in other.groups {
+            let group = self.groups.entry(labels).or_default();
+            for (point, more) in more.slots {
+                let slot = group.slots.entry(point).or_default();
+                slot.sum += more.sum;
+                slot.count += more.count;
+                more.annotations.iter().for_each(|annotation| annotate(&mut slot.annotations, annotation));
+            }
+            for (point, exemplar) in more.exemplars {
+                if group.is_new_exemplar(point, exemplar.value, exemplar.profile_id) {
+                    group.exemplars.insert(point, exemplar);
+                }
+            }
+        }
+    }
+
     pub fn finish(self) -> Vec<Series> {
         let mut result: Vec<(i128, Series)> = self
             .groups
@@ -193,14 +219,14 @@ impl SeriesSum {
     }
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct Group {
     slots: BTreeMap<i64, Slot>,
     /// Exemplars by point.
     exemplars: BTreeMap<i64, Exemplar>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct Slot {
     sum: i128,
     /// Number of profiles. Only averages need it.
@@ -219,11 +245,16 @@ pub(crate) fn annotate(annotations: &mut BTreeSet<Annotation>, annotation: &Anno
 }
 
 impl Group {
+    /// The choice does not depend on the order of profiles.
+    fn is_new_exemplar(&self, point: i64, value: i64, profile_id: ProfileId) -> bool {
+        self.exemplars
+            .get(&point)
+            .is_none_or(|known| (value, Reverse(profile_id)) > (known.value, Reverse(known.profile_id)))
+    }
+
     fn choose_exemplars(&mut self, profiles: ProfileCells<i64>, options: &SeriesOptions) {
         for ((point, profile_id), whole) in profiles.0 {
-            // The result does not depend on the order of profiles.
-            let known = self.exemplars.get(&point);
-            if known.is_none_or(|known| (whole.value, Reverse(profile_id)) > (known.value, Reverse(known.profile_id))) {
+            if self.is_new_exemplar(point, whole.value, profile_id) {
                 let time_ms = whole.time_nanos.div_euclid(1_000_000);
                 let labels = whole.labels(&options.group_by);
                 self.exemplars.insert(point, Exemplar { time_ms, profile_id, value: whole.value, labels });

@@ -67,6 +67,15 @@ impl Tree {
         self.names.get(self.name[node as usize])
     }
 
+    /// Returns the id of the name of each node. Ids are less than [`Tree::name_count`].
+    pub fn name_ids(&self) -> &[u32] {
+        &self.name
+    }
+
+    pub fn name_count(&self) -> usize {
+        self.names.len()
+    }
+
     /// Returns whether a node stands for truncated siblings. Such a node has no children.
     pub fn is_cut(&self, node: u32) -> bool {
         self.cut_name == Some(self.name[node as usize])

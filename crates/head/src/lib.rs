@@ -17,4 +17,5 @@ pub mod sorted;
 pub use dataset::{Appended, DatasetHead};
 pub use growth::{max_growth, max_growth_of_shared};
 pub use samples::Samples;
+pub use select::HeadPosition;
 pub use sorted::{SortedSeries, StoredProfile};

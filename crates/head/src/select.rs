@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use flamestore_flamegraph::heatmap::{Observation, ObservedSeries};
-use flamestore_flamegraph::{ProfileMerge, TreeMerger};
+use flamestore_flamegraph::{ProfileMerge, SampleCollector, TreeMerger};
 use flamestore_model::{
     Annotation, Filter, LabelsRef, Note, Point, Select, SeriesPoints, TimeRange, TreeQuery, Values,
 };
@@ -14,6 +14,13 @@ use flamestore_symbols::wanted::wanted;
 use crate::dataset::DatasetHead;
 use crate::samples::Samples;
 use crate::series::{Row, Series};
+
+/// A profile of a head. Appends do not move profiles, so a position stays valid.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct HeadPosition {
+    series: usize,
+    row: usize,
+}
 
 impl DatasetHead {
     /// The labels of the series with a matching profile. If the query selects spans or traces, a profile matches if one
@@ -180,6 +187,36 @@ impl DatasetHead {
             }
         }
         (!sums.is_empty()).then_some(sums)
+    }
+
+    /// Adds the matching profiles from a position on, until `into` has `max_rows`. Returns the position of the next one.
+    ///
+    /// `fn_nodes` has the function node of the first stacks. Profiles with other stacks are newer, and are skipped.
+    pub fn collect_samples(
+        &self,
+        select: &Select,
+        fn_nodes: &[u32],
+        from: HeadPosition,
+        max_rows: usize,
+        into: &mut SampleCollector<'_>,
+    ) -> Option<HeadPosition> {
+        let filter = Filter::new(select);
+        for (number, series) in self.series.iter().enumerate().skip(from.series).filter(|(_, it)| it.may_match(&filter))
+        {
+            let labels = series.labels.to_labels();
+            let rows = series.rows.iter().enumerate().skip(if number == from.series { from.row } else { 0 });
+            for (at, row) in rows.filter(|(_, row)| row.matches(&filter) && self.is_within(row, fn_nodes.len())) {
+                if into.rows() >= max_rows {
+                    return Some(HeadPosition { series: number, row: at });
+                }
+                into.start_profile(&labels, row.time_nanos);
+                let samples = self.samples.get(&row.samples);
+                for i in samples.with(filter.links()) {
+                    into.add(fn_nodes[samples.stacks[i] as usize], samples.values.at(i));
+                }
+            }
+        }
+        None
     }
 
     /// Returns whether all stack ids of a profile are below `stack_count`.

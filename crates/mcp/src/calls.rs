@@ -2,9 +2,9 @@
 
 use std::cmp::Reverse;
 
+use flamestore_api::blocking;
 use flamestore_flamegraph::{FunctionTable, Half, HalfNode, Sandwich};
 use flamestore_model::Fault;
-use flamestore_query::blocking;
 
 use crate::arguments::Arguments;
 use crate::functions::all_names;

@@ -12,7 +12,7 @@ use crate::tools::{MAX_ROWS, Tool};
 use crate::{Toolbox, names};
 use flamestore_analysis::compare::CompareRequest;
 use flamestore_analysis::search::Search;
-use flamestore_analysis::stacktraces::{MergeForm, MergeRequest};
+use flamestore_analysis::stacktraces::MergeRequest;
 
 /// The default range for two versions. The older one has often ended more than an hour ago.
 const VERSIONS_RANGE_MS: i64 = 24 * HOUR_MS;
@@ -26,7 +26,7 @@ impl Toolbox {
         let filter = arguments.get("name_filter");
         let search = Search::new(filter.unwrap_or_default(), Vec::new());
         let request = CompareRequest { left: side(&left), right: side(&right), limit: MAX_ROWS, search };
-        let report = self.frontend.explain(&self.caller, request).await?;
+        let report = self.caller.run(request).await?;
         if report.verdict == Conclusion::NoData {
             let (name, empty) = if report.left.sum == 0 { ("the baseline", &left) } else { ("the selection", &right) };
             let (query, period) = (empty.query(), empty.period);
@@ -125,15 +125,7 @@ impl Scope {
 }
 
 fn side(scope: &Scope) -> MergeRequest {
-    MergeRequest {
-        wanted: scope.wanted.clone(),
-        start_ms: scope.period.from_ms,
-        end_ms: scope.period.until_ms,
-        offset_ms: 0,
-        max_nodes: None,
-        form: MergeForm::Functions,
-        go_pgo: None,
-    }
+    MergeRequest::new(scope.wanted.clone(), scope.period.from_ms, scope.period.until_ms)
 }
 
 fn verdict(report: &Report) -> String {
@@ -150,17 +142,15 @@ fn verdict(report: &Report) -> String {
 }
 
 fn cells(row: &Row, scope: &Scope, arguments: &Arguments) -> Vec<String> {
-    let (kind, relation) = match row.kind {
-        RowKind::Slower => ("slower", "was"),
-        RowKind::Faster => ("faster", "was"),
-        RowKind::Moved => ("moved", "see"),
-        RowKind::Follows => ("follows", "because of"),
-        RowKind::Noise => ("noise", "see"),
+    let relation = match row.kind {
+        RowKind::Slower | RowKind::Faster => "was",
+        RowKind::Moved | RowKind::Noise => "see",
+        RowKind::Follows => "because of",
     };
     let related = row.related.as_ref().map(|name| format!("  ({relation} {})", names::quoted(name)));
     let (before, after) = (row.total.left, row.total.right);
     vec![
-        kind.to_owned(),
+        row.kind.word().to_owned(),
         format!("{:+.1}%", row.change * 100.0),
         percentage(row.noise),
         percentage(before.share),

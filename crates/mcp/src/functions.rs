@@ -2,10 +2,10 @@
 
 use std::cmp::Reverse;
 
+use flamestore_api::blocking;
 use flamestore_flamegraph::frame_name::unnamed_binary;
 use flamestore_flamegraph::{FunctionTable, FunctionTableRow};
 use flamestore_model::Fault;
-use flamestore_query::blocking;
 
 use crate::arguments::Arguments;
 use crate::page::{Page, Table, fraction, header, percentage};

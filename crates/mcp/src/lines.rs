@@ -3,10 +3,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use flamestore_api::blocking;
 use flamestore_flamegraph::FunctionTable;
 use flamestore_flamegraph::frame_name::function_of;
 use flamestore_model::Fault;
-use flamestore_query::blocking;
 
 use crate::arguments::Arguments;
 use crate::functions::all_names;
@@ -15,9 +15,8 @@ use crate::page::{Page, Table, fraction, header, percentage};
 use crate::scope::HOUR_MS;
 use crate::tools::Tool;
 use crate::{Toolbox, names};
-use flamestore_analysis::lines::{Build, LineReport, SourceFile, SourceLine};
+use flamestore_analysis::lines::{Build, LineReport, LinesRequest, SourceFile, SourceLine};
 use flamestore_analysis::quantities::{WeightedTree, without_end};
-use flamestore_analysis::range;
 
 impl Toolbox {
     pub(crate) async fn lines(&self, arguments: &Arguments) -> Result<Page, Fault> {
@@ -25,9 +24,9 @@ impl Toolbox {
         let WeightedTree { tree, quantity } = self.stacks(&scope).await?;
         let asked = arguments.get("function").unwrap_or_default().to_owned();
         let (frame, function) = blocking(move || resolve(&asked, &all_names(&FunctionTable::of(&tree)))).await??;
-        let limits = self.frontend.limits(&self.caller);
-        let range = range::checked(scope.period.from_ms, scope.period.until_ms, &limits, self.now_ms)?;
-        let report = self.frontend.lines(&self.caller, &scope.wanted, range.map(without_end), &function).await?;
+        let range = self.caller.limits.checked(scope.period.from_ms, scope.period.until_ms)?;
+        let (wanted, range) = (scope.wanted.clone(), range.map(without_end));
+        let report = self.caller.run(LinesRequest { wanted, range, function: function.clone() }).await?;
 
         let share = |value: i64| fraction(value, report.total);
         let cells = |value: i64| [percentage(share(value)), scope.gauge().show(share(value) * quantity.summary.mean)];

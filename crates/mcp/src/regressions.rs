@@ -1,11 +1,10 @@
 //! The tool `regressions`.
 
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::measure::{Measure, number};
 use flamestore_model::time_text::rfc3339;
 use flamestore_model::{Fault, ProfileType, QueryText};
 use flamestore_report::regressions::{
-    BYTES, CORES, CheckStatus, QueryWindow, Regression, RegressionReport, RegressionState, ShareEstimate,
+    CORES, CheckStatus, QueryWindow, Regression, RegressionReport, RegressionState, ShareEstimate,
 };
 
 use crate::arguments::Arguments;
@@ -23,7 +22,7 @@ impl Toolbox {
         // A mistyped service must not look like one without regressions.
         self.stored(&selector, period, Vec::new()).await?;
         let request = RegressionRequest { selector, from_ms: period.from_ms, until_ms: period.until_ms };
-        let mut report = flamestore_findings::search::regressions(&self.frontend, &self.caller, &request).await?;
+        let mut report = flamestore_findings::search::regressions(&self.context, &self.caller, &request).await?;
         self.caller.report.add(Default::default(), report.partial, &[]);
         report.regressions.sort_by_key(|regression| regression.state != RegressionState::Open);
 
@@ -90,21 +89,11 @@ fn sample_type(id: &str) -> String {
 }
 
 fn cells(regression: &Regression, arguments: &Arguments) -> Vec<String> {
-    let state = match regression.state {
-        RegressionState::Open => "open",
-        RegressionState::Accepted => "accepted",
-        RegressionState::Resolved => "resolved",
-    };
-    let amount = |value: f64| match regression.cost_unit.as_str() {
-        CORES => format!("+{} cores", number(value)),
-        BYTES => format!("+{}", Measure::BYTES.show_mean(value)),
-        _ => format!("+{}", number(value)),
-    };
-    let growth = regression.growth_per_hour.map(|growth| format!(" ({}/h)", amount(growth)));
+    let growth = regression.growth_per_hour.map(|growth| format!(" ({}/h)", regression.increase(growth)));
     let share = |estimate: &ShareEstimate| format!("{}±{:.1}", percentage(estimate.share), estimate.error * 100.0);
     vec![
-        state.to_owned(),
-        amount(regression.cost) + &growth.unwrap_or_default(),
+        regression.state.word().to_owned(),
+        regression.increase(regression.cost) + &growth.unwrap_or_default(),
         share(&regression.before),
         share(&regression.after),
         format!("{}/{}", regression.instances.affected, regression.instances.total),

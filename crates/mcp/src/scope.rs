@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use flamestore_flamegraph::quantity::{QuantityKind, Summary};
+use flamestore_flamegraph::quantity::Summary;
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::measure::{Gauge, gaps, instances};
 use flamestore_model::time_text::{parse_parameter, rfc3339};
@@ -13,8 +13,7 @@ use flamestore_model::{
 use crate::arguments::Arguments;
 use crate::links::pair;
 use crate::{Toolbox, names};
-use flamestore_analysis::quantities::WeightedTree;
-use flamestore_analysis::range;
+use flamestore_analysis::quantities::{WeightedTree, WeightedTreeRequest};
 use flamestore_analysis::select::CheckedSelect;
 
 pub(crate) const HOUR_MS: i64 = 3_600_000;
@@ -73,7 +72,7 @@ impl Scope {
     }
 
     pub(crate) fn gauge(&self) -> Gauge {
-        Gauge::of(&self.wanted.profile_type, QuantityKind::of(&self.wanted.profile_type) == QuantityKind::Rate)
+        Gauge::of_type(&self.wanted.profile_type)
     }
 
     /// Returns two sentences: the selection, and its cost.
@@ -110,8 +109,7 @@ impl Toolbox {
     }
 
     pub(crate) fn select(&self, selector: &Selector, period: Period) -> Result<Select, Fault> {
-        let limits = self.frontend.limits(&self.caller);
-        let Some(mut range) = range::checked(period.from_ms, period.until_ms, &limits, self.now_ms)? else {
+        let Some(mut range) = self.caller.limits.checked(period.from_ms, period.until_ms)? else {
             return Err(Fault::invalid(format!(
                 "the range {period} is older than the server returns: use a later one"
             )));
@@ -121,7 +119,7 @@ impl Toolbox {
     }
 
     pub(crate) fn version_labels(&self) -> Vec<String> {
-        self.frontend.limits(&self.caller).version_labels.clone()
+        self.caller.limits.version_labels.clone()
     }
 
     /// Returns the combinations of the profile type and some other labels. There is at least one.
@@ -132,7 +130,7 @@ impl Toolbox {
         mut labels: Vec<String>,
     ) -> Result<Vec<LabelSet>, Fault> {
         labels.push(PROFILE_TYPE.to_owned());
-        let sets = self.frontend.label_sets(&self.caller, self.select(selector, period)?, &labels).await?;
+        let sets = self.caller.label_sets(self.select(selector, period)?, &labels).await?;
         if sets.is_empty() { Err(Fault::invalid(self.why_empty(selector, period).await?)) } else { Ok(sets) }
     }
 
@@ -141,7 +139,7 @@ impl Toolbox {
         let mut met = Selector::default();
         for matcher in &selector.matchers {
             let select = self.select(&met, period)?;
-            let values = self.frontend.label_values(&self.caller, select.clone(), &matcher.name).await?;
+            let values = self.caller.label_values(select.clone(), &matcher.name).await?;
             let (name, values) = (names::word(&matcher.name), values.iter().map(String::as_str).collect::<Vec<_>>());
             if values.iter().any(|value| matcher.matches_value(value))
                 || (values.is_empty() && matcher.matches_value(""))
@@ -154,7 +152,7 @@ impl Toolbox {
                     matcher.op.as_str()
                 ));
             } else if matcher.name != SERVICE_NAME {
-                let labels = self.frontend.label_names(&self.caller, select).await?;
+                let labels = self.caller.label_names(select).await?;
                 let near = names::suggestions(&matcher.name, &public_labels(&labels));
                 return Ok(format!("no profile has the label {name} {period}; {near}"));
             }
@@ -179,7 +177,8 @@ impl Toolbox {
             sets.retain(|set| value(set, label) == Some(version));
             selector.matchers.push(Matcher::equal(label.as_str(), version));
         }
-        let wanted = checked_select(profile_type(arguments, &sets)?, selector, stack_filter(arguments)?);
+        let wanted = CheckedSelect::new(profile_type(arguments, &sets)?, selector);
+        let wanted = CheckedSelect { stacks: stack_filter(arguments)?, ..wanted };
         let kept = arguments.only(&["service", "profile_type", "version", "labels", "stacks_with", "stacks_without"]);
         Ok(Scope { wanted, period, arguments: period.fixed_in(kept) })
     }
@@ -187,8 +186,8 @@ impl Toolbox {
     /// Merges the stacks of a scope. The tree is not empty.
     pub(crate) async fn stacks(&self, scope: &Scope) -> Result<WeightedTree, Fault> {
         let Period { from_ms, until_ms } = scope.period;
-        let range = range::checked(from_ms, until_ms, &self.frontend.limits(&self.caller), self.now_ms)?;
-        let stacks = self.frontend.weighted_tree(&self.caller, &scope.wanted, range).await?;
+        let range = self.caller.limits.checked(from_ms, until_ms)?;
+        let stacks = self.caller.run(WeightedTreeRequest { wanted: scope.wanted.clone(), range }).await?;
         if stacks.tree.total() == 0 {
             let advice = if scope.wanted.stacks.wants_all() {
                 "set an earlier from"
@@ -199,11 +198,6 @@ impl Toolbox {
         }
         Ok(stacks)
     }
-}
-
-pub(crate) fn checked_select(profile_type: ProfileType, selector: Selector, stacks: StackFilter) -> CheckedSelect {
-    let (profile_ids, span_ids, trace_ids) = Default::default();
-    CheckedSelect { profile_type, selector, profile_ids, span_ids, trace_ids, stacks }
 }
 
 /// Reads `service` and `labels`. The braces of `labels` are optional.

@@ -1,10 +1,10 @@
 //! The tool `series`.
 
+use flamestore_api::blocking;
 use flamestore_flamegraph::FunctionTable;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantityPoint, QuantitySeries};
 use flamestore_model::time_text::rfc3339;
 use flamestore_model::{Fault, FrameFilter, FramePatterns};
-use flamestore_query::blocking;
 
 use crate::arguments::Arguments;
 use crate::functions::all_names;
@@ -25,13 +25,12 @@ impl Toolbox {
     pub(crate) async fn quantities(&self, scope: &Scope, options: QuantityOptions) -> Result<Quantities, Fault> {
         let (start_ms, end_ms) = (scope.period.from_ms, scope.period.until_ms);
         let request = QuantitiesRequest { wanted: scope.wanted.clone(), start_ms, end_ms, options };
-        self.frontend.select_quantities(&self.caller, request).await
+        self.caller.run(request).await
     }
 
     pub(crate) async fn series(&self, arguments: &Arguments) -> Result<Page, Fault> {
         let mut scope = self.scope(arguments, self.period(arguments, HOUR_MS)?).await?;
-        let labels =
-            self.frontend.label_names(&self.caller, self.select(&scope.wanted.selector, scope.period)?).await?;
+        let labels = self.caller.label_names(self.select(&scope.wanted.selector, scope.period)?).await?;
         let group_by = arguments.get("group_by");
         if let Some(label) = group_by.filter(|label| !labels.iter().any(|known| known == label)) {
             let near = names::suggestions(label, &public_labels(&labels));

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use flamestore_analysis::select::CheckedSelect;
 use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, LabelSet, StackFilter};
+use flamestore_model::{Fault, LabelSet};
 
 use crate::arguments::Arguments;
 use crate::page::{Page, Table, header, percentage};
@@ -33,7 +34,7 @@ impl Toolbox {
         let (selector, period) = (scope::selector(arguments)?, self.period(arguments, HOUR_MS)?);
         let version_labels = self.version_labels();
         let sets = self.stored(&selector, period, [&version_labels[..], &[SERVICE_NAME.to_owned()]].concat()).await?;
-        let wanted = scope::checked_select(scope::profile_type(arguments, &sets)?, selector, StackFilter::default());
+        let wanted = CheckedSelect::new(scope::profile_type(arguments, &sets)?, selector);
         let scope = Scope { wanted, period, arguments: period.fixed_in(arguments.only(&["labels", "profile_type"])) };
         let options = QuantityOptions { group_by: vec![SERVICE_NAME.to_owned()], ..QuantityOptions::default() };
         let quantities = self.quantities(&scope, options).await?;

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 /// On profiles of usage groups of which only a share is kept.
 pub const SAMPLED: &str = "pyroscope.ingest.sampled";
 /// On profiles that passed although a quota was reached.
@@ -11,7 +13,7 @@ pub const THROTTLED: &str = "pyroscope.ingest.throttled";
 pub const MAX_ANNOTATIONS: usize = 8;
 
 /// One note: its kind, and JSON that says more. Cheap to clone.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Annotation {
     pub key: Arc<str>,
     pub value: Arc<str>,

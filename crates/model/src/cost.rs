@@ -2,8 +2,10 @@
 
 use std::ops::AddAssign;
 
+use serde::{Deserialize, Serialize};
+
 /// The cost of reading heads, or of reading blocks.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Cost {
     /// Heads (one for each service), or blocks.
     pub parts: u64,
@@ -43,7 +45,7 @@ impl AddAssign for Cost {
 }
 
 /// The cost of a query by the kind of place.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct QueryCost {
     pub heads: Cost,
     pub blocks: Cost,

@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh64::{Xxh64, xxh64};
 
 /// Label sets up to this many bytes are hashed in one go.
@@ -35,7 +36,7 @@ pub mod names {
 }
 
 /// One label. Names and values are any UTF-8.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Label {
     pub name: Arc<str>,
     pub value: Arc<str>,
@@ -48,7 +49,7 @@ pub struct Label {
 pub struct Fingerprint(pub u64);
 
 /// The labels of a series: sorted by name, no name twice, no empty value.
-#[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Labels(Arc<[Label]>);
 
 impl Default for Labels {

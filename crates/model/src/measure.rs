@@ -1,5 +1,6 @@
 //! Formats and parses values with units, such as `1.21 s`, `3.4 MiB` and `12.3 k`.
 
+use crate::profile_type::QuantityKind;
 use crate::{ProfileType, Unit};
 
 /// The dimension of the values of a profile.
@@ -151,6 +152,10 @@ impl Gauge {
             Measure::Time(seconds) if is_on_cpu(profile_type) => Gauge::Cores(seconds),
             measure => Gauge::Rate(measure),
         }
+    }
+
+    pub fn of_type(profile_type: &ProfileType) -> Gauge {
+        Gauge::of(profile_type, QuantityKind::of(profile_type) == QuantityKind::Rate)
     }
 
     /// Formats a level, or an amount for each second.

@@ -2,11 +2,13 @@
 
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
+
 use crate::fault::{Fault, FaultId};
 use crate::labels::{Labels, names};
 
 /// The type of one value column of a pprof, e.g. `process_cpu:cpu:nanoseconds:cpu:nanoseconds`.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Default, Serialize, Deserialize)]
 pub struct ProfileType {
     pub name: String,
     pub sample_type: String,
@@ -47,6 +49,26 @@ impl ProfileType {
 impl fmt::Display for ProfileType {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}:{}:{}:{}", self.name, self.sample_type, self.sample_unit, self.period_type, self.period_unit)
+    }
+}
+
+/// How the values of a profile type relate to time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum QuantityKind {
+    /// A profile has the amount of its duration, such as CPU time. Values are in the sample unit per second.
+    Rate,
+    /// A profile is a snapshot, such as memory in use. Values are in the sample unit.
+    Level,
+}
+
+impl QuantityKind {
+    pub fn of(profile_type: &ProfileType) -> Self {
+        let name = profile_type.sample_type.as_str();
+        // `space` and `objects` are the names of memory in use in heap profiles of Node.js and gperftools.
+        let is_level = matches!(name, "live" | "space" | "objects" | "thread" | "threads" | "threadcreate")
+            || ["inuse_", "goroutine", "live_", "heap-live-"].iter().any(|prefix| name.starts_with(prefix));
+        if is_level { QuantityKind::Level } else { QuantityKind::Rate }
     }
 }
 

@@ -1,6 +1,10 @@
-//! Read statistics of a query.
+//! Statistics of the reads of queries, and the report of a request.
 
+use std::collections::BTreeSet;
 use std::ops::AddAssign;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 /// Reads of one query, with cache hits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -43,5 +47,36 @@ impl AddAssign for Reads {
         ] {
             *mine = mine.saturating_add(more);
         }
+    }
+}
+
+/// Collects what the queries of one request have read and missed. Clones share the content.
+#[derive(Debug, Clone, Default)]
+pub struct QueryReport(Arc<Mutex<Option<ReportTotals>>>);
+
+#[derive(Debug, Clone, Default)]
+pub struct ReportTotals {
+    pub reads: Reads,
+    pub is_partial: bool,
+    pub missing: BTreeSet<String>,
+}
+
+impl QueryReport {
+    pub fn add(&self, reads: Reads, is_partial: bool, missing: &[String]) {
+        let mut totals = self.0.lock();
+        let totals = totals.get_or_insert_default();
+        totals.reads += reads;
+        totals.is_partial |= is_partial;
+        totals.missing.extend(missing.iter().cloned());
+    }
+
+    /// Whether a query has missed some data.
+    pub fn is_partial(&self) -> bool {
+        self.0.lock().as_ref().is_some_and(|totals| totals.is_partial)
+    }
+
+    /// `None` before the first query.
+    pub fn totals(&self) -> Option<ReportTotals> {
+        self.0.lock().clone()
     }
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
 use foldhash::fast::RandomState;
+use serde::{Deserialize, Serialize};
 
 use crate::annotation::Note;
 use crate::ids::ProfileId;
@@ -15,7 +16,7 @@ use crate::stacks::StackFilter;
 use crate::time::TimeRange;
 
 /// Selects profiles and samples. Every condition must hold; an empty list is no condition.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Select {
     /// `None`: every profile type (label calls only; values of different types never add up).
     pub profile_type: Option<ProfileType>,
@@ -48,7 +49,7 @@ impl Select {
 }
 
 /// A merge of stacks with a filter.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct TreeQuery {
     pub select: Select,
     pub stacks: StackFilter,
@@ -65,6 +66,11 @@ impl TreeQuery {
     /// All stacks of what is selected.
     pub fn whole(select: Select) -> Self {
         TreeQuery { select, stacks: StackFilter::default(), group_by: None, timed: false, uncached: false }
+    }
+
+    /// Whether the totals of profiles depend on their samples, so that the stored totals cannot be used.
+    pub fn reads_samples(&self) -> bool {
+        !self.stacks.wants_all() || self.select.filters_samples()
     }
 
     /// The labels that the points of a series get.
@@ -98,15 +104,29 @@ pub struct SeriesPoints {
     pub notes: Vec<Note>,
 }
 
+impl SeriesPoints {
+    /// Memory without the labels and the texts of annotations, which are shared.
+    pub fn bytes(&self) -> usize {
+        size_of::<Self>() + size_of_val(&*self.points) + size_of_val(&*self.notes)
+    }
+
+    /// Returns the profiles in a time range. `None` if there are none.
+    pub fn within(&self, range: TimeRange) -> Option<SeriesPoints> {
+        let points: Vec<Point> = self.points.iter().filter(|point| range.contains(point.time_nanos)).copied().collect();
+        let notes = self.notes.iter().filter(|note| range.contains(note.time_nanos)).cloned().collect();
+        (!points.is_empty()).then(|| SeriesPoints { labels: self.labels.clone(), points, notes })
+    }
+}
+
 /// A query for labels of the matching series.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct LabelQuery {
     pub select: Select,
     pub wanted: LabelsWanted,
 }
 
 /// The labels to return.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LabelsWanted {
     /// Label names only: each set is one label without a value.
     Names,

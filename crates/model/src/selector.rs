@@ -7,6 +7,7 @@
 use std::fmt;
 
 use regex::{Regex, RegexBuilder};
+use serde::{Deserialize, Serialize};
 
 use crate::fault::{Fault, FaultId};
 use crate::labels::{LabelLookup, is_legacy_name, names};
@@ -22,7 +23,7 @@ pub const MAX_REGEX_BYTES: usize = 1 << 20;
 /// Regular expressions of one selector, or of all selectors of one call: each may take [`MAX_REGEX_BYTES`].
 pub const MAX_REGEXES: usize = 64;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum MatchOp {
     Equal,
     NotEqual,
@@ -42,12 +43,30 @@ impl MatchOp {
 }
 
 /// One condition on one label; an absent label has the value `""`.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(try_from = "MatcherText")]
 pub struct Matcher {
     pub name: String,
     pub op: MatchOp,
     pub value: String,
+    #[serde(skip)]
     regex: Option<Regex>,
+}
+
+/// A matcher whose regular expression is not compiled yet.
+#[derive(Deserialize)]
+struct MatcherText {
+    name: String,
+    op: MatchOp,
+    value: String,
+}
+
+impl TryFrom<MatcherText> for Matcher {
+    type Error = Fault;
+
+    fn try_from(MatcherText { name, op, value }: MatcherText) -> Result<Self, Fault> {
+        Matcher::new(name, op, value)
+    }
 }
 
 impl Matcher {
@@ -130,7 +149,7 @@ fn write_quoted(f: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
 }
 
 /// Conditions that must all hold. Empty: everything.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Selector {
     pub matchers: Vec<Matcher>,
 }

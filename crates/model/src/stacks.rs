@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use regex::{RegexSet, RegexSetBuilder};
+use serde::{Deserialize, Serialize};
 
 use crate::fault::Fault;
 use crate::re2;
@@ -16,7 +17,7 @@ pub const MAX_REQUIRED_FRAMES: usize = 64;
 pub const MAX_FRAME_PATTERN_BYTES: usize = 64 << 10;
 
 /// Conditions on the functions of a stack; all must hold. The default matches every stack.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct StackFilter {
     /// Only stacks that start, at the root, with these functions.
     pub call_site: Vec<String>,
@@ -36,7 +37,7 @@ impl StackFilter {
 }
 
 /// Unchecked patterns for functions that must, or must not, be on a stack.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FramePatterns {
     /// Whole names.
     pub include: Vec<String>,
@@ -48,11 +49,26 @@ pub struct FramePatterns {
 
 /// A filter on the frames of a stack. A stack matches if every included pattern matches one of its functions and no
 /// excluded pattern does. Matching stacks are kept whole.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(try_from = "FramePatterns", into = "FramePatterns")]
 pub struct FrameFilter {
     patterns: FramePatterns,
     include: Names,
     exclude: Names,
+}
+
+impl TryFrom<FramePatterns> for FrameFilter {
+    type Error = Fault;
+
+    fn try_from(patterns: FramePatterns) -> Result<Self, Fault> {
+        FrameFilter::new(patterns)
+    }
+}
+
+impl From<FrameFilter> for FramePatterns {
+    fn from(filter: FrameFilter) -> Self {
+        filter.patterns
+    }
 }
 
 impl FrameFilter {

@@ -3,12 +3,15 @@
 use std::fmt;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use crate::fault::{Fault, Kind};
 
 /// A tenant's name, checked: 1–150 of letters, digits and `!-_.*'()`, and neither `.` nor `..`.
 ///
 /// It becomes a folder in the bucket, so nothing may make one without the check.
-#[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(try_from = "String")]
 pub struct TenantId(Arc<str>);
 
 /// The longest tenant name in bytes.
@@ -70,6 +73,14 @@ impl fmt::Display for TenantId {
 impl fmt::Debug for TenantId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Debug::fmt(&*self.0, f)
+    }
+}
+
+impl TryFrom<String> for TenantId {
+    type Error = Fault;
+
+    fn try_from(text: String) -> Result<Self, Fault> {
+        TenantId::parse(&text)
     }
 }
 

@@ -1,13 +1,22 @@
 //! Closed ranges of time, in nanoseconds since the epoch.
 
+use serde::{Deserialize, Serialize};
+
 /// `from ≤ t ≤ to`. Pyroscope's queries are closed on both sides at nanosecond precision.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct TimeRange {
     pub from_nanos: i64,
     pub to_nanos: i64,
 }
 
 impl TimeRange {
+    /// A range without any time.
+    pub const EMPTY: TimeRange = TimeRange { from_nanos: 0, to_nanos: -1 };
+
+    pub fn is_empty(&self) -> bool {
+        self.from_nanos > self.to_nanos
+    }
+
     pub fn from_millis(from_ms: i64, to_ms: i64) -> Self {
         TimeRange { from_nanos: from_ms.saturating_mul(1_000_000), to_nanos: to_ms.saturating_mul(1_000_000) }
     }

@@ -30,8 +30,6 @@ impl QueueObserver for () {}
 /// them is scheduled. If the queue is full, a new query of a tenant with few waiting queries displaces the last one of
 /// the tenant with the most.
 pub struct QueryQueue {
-    /// `frontend_worker.max_concurrent`
-    max_running: usize,
     /// `querier.max_queued`
     max_waiting: usize,
     state: Mutex<State>,
@@ -42,6 +40,7 @@ pub struct QueryQueue {
 #[derive(Debug, Default)]
 struct State {
     running: usize,
+    max_running: usize,
     /// Waiting queries by number. Numbers have the order of arrival.
     waiting: BTreeMap<u64, oneshot::Sender<QueryPermit>>,
     next_number: u64,
@@ -55,7 +54,7 @@ pub struct QueryPermit(Option<Arc<QueryQueue>>);
 
 impl fmt::Debug for QueryQueue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "QueryQueue({} running, {} waiting at most)", self.max_running, self.max_waiting)
+        write!(f, "QueryQueue({} waiting at most)", self.max_waiting)
     }
 }
 
@@ -73,7 +72,16 @@ impl QueryQueue {
         clock: Arc<dyn Clock>,
         observer: Arc<dyn QueueObserver>,
     ) -> Arc<Self> {
-        Arc::new(QueryQueue { max_running: max_running.max(1), max_waiting, state: Mutex::default(), clock, observer })
+        let state = Mutex::new(State { max_running: max_running.max(1), ..State::default() });
+        Arc::new(QueryQueue { max_waiting, state, clock, observer })
+    }
+
+    /// Changes the number of queries that can run. Those that run already continue.
+    pub fn resize(self: &Arc<Self>, max_running: usize) {
+        let mut state = self.state.lock();
+        if std::mem::replace(&mut state.max_running, max_running.max(1)) < max_running {
+            self.start_waiting(&mut state);
+        }
     }
 
     /// Waits until a query of these tenants may run. Dropping the future leaves the queue.
@@ -85,7 +93,7 @@ impl QueryQueue {
         let (sender, permit) = oneshot::channel();
         {
             let mut state = self.state.lock();
-            if state.running < self.max_running {
+            if state.running < state.max_running {
                 state.running += 1;
                 self.report(&mut state);
                 self.observer.waited(0.0);
@@ -95,12 +103,12 @@ impl QueryQueue {
                 state.remove_cancelled();
             }
             if state.waiting.len() >= self.max_waiting && !state.displace_last(tenants) {
-                return Err(self.full());
+                return Err(self.full(state.max_running));
             }
             state.enqueue(tenants, sender);
             self.report(&mut state);
         }
-        let permit = permit.await.map_err(|_| self.full())?;
+        let permit = permit.await.map_err(|_| self.full(self.running()))?;
         self.observer.waited(self.clock.monotonic_nanos().saturating_sub(started_nanos) as f64 / NANOS_PER_SECOND);
         Ok(permit)
     }
@@ -110,8 +118,8 @@ impl QueryQueue {
         self.state.lock().running
     }
 
-    fn full(&self) -> Fault {
-        let (waiting, running) = (self.max_waiting, self.max_running);
+    fn full(&self, running: usize) -> Fault {
+        let waiting = self.max_waiting;
         let found = format_args!("{running} queries are running and {waiting} are waiting");
         Fault::over(FaultId::TooManyQueries, found, waiting).again_after(RETRY_AFTER_SECS)
     }
@@ -121,30 +129,32 @@ impl QueryQueue {
         self.observer.busy(state.running, state.waiting.len());
     }
 
-    /// Passes a released permit to the next waiting query.
-    fn start_next(self: &Arc<Self>) {
-        let mut state = self.state.lock();
-        while let Some((tenant, mut queue)) = state.queues.pop_front() {
+    /// Gives the free permits to waiting queries.
+    fn start_waiting(self: &Arc<Self>, state: &mut State) {
+        while state.running < state.max_running
+            && let Some((tenant, mut queue)) = state.queues.pop_front()
+        {
             let first = std::iter::from_fn(|| queue.pop_front()).find_map(|number| state.waiting.remove(&number));
             if !queue.is_empty() {
                 state.queues.push_back((tenant, queue));
             }
             let Some(first) = first else { continue };
             match first.send(QueryPermit(Some(self.clone()))) {
-                Ok(()) => return self.report(&mut state),
+                Ok(()) => state.running += 1,
                 // The query was cancelled, so the next one gets the permit.
                 Err(mut unused) => drop(unused.0.take()),
             }
         }
-        state.running -= 1;
-        self.report(&mut state);
+        self.report(state);
     }
 }
 
 impl Drop for QueryPermit {
     fn drop(&mut self) {
         if let Some(queue) = self.0.take() {
-            queue.start_next();
+            let mut state = queue.state.lock();
+            state.running -= 1;
+            queue.start_waiting(&mut state);
         }
     }
 }

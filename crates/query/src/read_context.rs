@@ -1,9 +1,11 @@
 //! Answers queries from heads and blocks. A single process, an ingester that skips blocks listed in the index, and a
 //! store-gateway without heads all use it.
 
+use std::iter::repeat_n;
 use std::sync::Arc;
 
-use flamestore_api::{Answer, Query, QueryResult};
+use async_trait::async_trait;
+use flamestore_api::{AnswerPart, AnswerSender, Query, QueryResult, Reader};
 use flamestore_block::BlockCache;
 use flamestore_clock::Clock;
 use flamestore_memory::{Budget, Scratch};
@@ -15,7 +17,9 @@ use crate::config::ReadConfig;
 use crate::naming::NamingContext;
 use crate::observe::ReadObserver;
 use crate::results::PartCache;
+use crate::select::lists::{PointTable, SpanTable};
 use crate::select::memory::Bounds;
+use crate::select::trees::TreeBatch;
 use crate::snapshot::ReadSnapshot;
 use crate::unreadable::UnreadableBlocks;
 
@@ -84,6 +88,7 @@ impl ReadContext {
                 max_bytes: config.max_merge_bytes,
                 memory: memory.part("queries", config.max_query_memory_bytes),
                 scratch: Scratch::new(config.scratch_dir.clone(), "pyroscopedb.data_path"),
+                overflow: None,
             }),
             max_parallel_blocks: config.max_parallel_blocks,
         })
@@ -94,25 +99,48 @@ impl ReadContext {
         self.results.bytes()
     }
 
-    /// Answers a query from all heads and blocks of `snapshot`.
+    /// Answers queries from all heads and blocks of `snapshot`, like [`Reader::read`].
     pub fn read<'a>(
         &'a self,
         tenant: &'a TenantId,
         snapshot: ReadSnapshot,
-        query: &'a Query,
-    ) -> BoxFuture<'a, Result<Answer<QueryResult>, Fault>> {
+        queries: &'a [Query],
+        out: &'a AnswerSender,
+    ) -> BoxFuture<'a, Result<(), Fault>> {
         Box::pin(async move {
-            Ok(match query {
-                Query::Labels(query) => self.labels(tenant, snapshot, query).await?.map(QueryResult::Labels),
-                Query::Points(query) => self.points(tenant, snapshot, query).await?.map(QueryResult::Points),
-                Query::Spans(select) => self.spans(tenant, snapshot, select).await?.map(QueryResult::Spans),
-                Query::Tree(query) => self.tree(tenant, snapshot, query).await?.map(QueryResult::Tree),
-                Query::Profile(query) => self.profile(tenant, snapshot, query).await?.map(QueryResult::Profile),
-                Query::Cost { select, exact } => {
-                    self.cost(tenant, snapshot, select, *exact).await?.map(QueryResult::Cost)
-                }
-                Query::Bounds { from_nanos } => self.bounds(snapshot, *from_nanos).await?.map(QueryResult::Bounds),
-            })
+            let trees = TreeBatch::of(self, tenant, queries);
+            // The last query gets the snapshot itself, so that it can release the heads.
+            for (index, (query, snapshot)) in queries.iter().zip(repeat_n(snapshot, queries.len())).enumerate() {
+                let answer = match query {
+                    Query::Labels(query) => self.labels(tenant, snapshot, query).await?.map(QueryResult::Labels),
+                    Query::Points(query) => self.list::<PointTable>(tenant, snapshot, query, out).await?,
+                    Query::Spans(select) => self.list::<SpanTable>(tenant, snapshot, select, out).await?,
+                    Query::Tree(query) => {
+                        let place = trees.clone().map(|batch| (batch, index));
+                        self.tree(tenant, snapshot, query, place).await?.map(QueryResult::Tree)
+                    }
+                    Query::Profile(query) => self.profile(tenant, snapshot, query).await?.map(QueryResult::Profile),
+                    Query::Cost { select, exact } => {
+                        self.cost(tenant, snapshot, select, *exact).await?.map(QueryResult::Cost)
+                    }
+                    Query::Bounds { from_nanos } => self.bounds(snapshot, *from_nanos).await?.map(QueryResult::Bounds),
+                    Query::Series(query) => query.sum(&SnapshotReader(self, snapshot), tenant).await?,
+                    Query::Quantities(query) => self.quantities(tenant, snapshot, query).await?,
+                    Query::Samples(query) => self.samples(tenant, snapshot, query, out).await?,
+                };
+                out.send(AnswerPart::last(answer)).await;
+            }
+            Ok(())
         })
+    }
+}
+
+/// Reads one snapshot.
+pub(crate) struct SnapshotReader<'a>(pub(crate) &'a ReadContext, pub(crate) ReadSnapshot);
+
+#[async_trait]
+impl Reader for SnapshotReader<'_> {
+    async fn read(&self, tenant: &TenantId, queries: &[Query], out: &AnswerSender) -> Result<(), Fault> {
+        self.0.read(tenant, self.1.clone(), queries, out).await
     }
 }

@@ -5,7 +5,9 @@
 //! it has native code, and a lookup table of that code appears, changes or is deleted.
 
 use std::any::Any;
+use std::borrow::Borrow;
 use std::fmt::Write;
+use std::ops::Range;
 use std::sync::{Arc, Weak};
 
 use flamestore_block::{Block, Ulid};
@@ -35,6 +37,8 @@ pub(crate) struct PartCache {
 pub(crate) struct Key {
     tenant: TenantId,
     blocks: Vec<Ulid>,
+    /// The datasets of the blocks that are read only in part, each with the index of its block.
+    shares: Vec<(usize, Vec<Range<usize>>)>,
     /// The intersection of the query's time range with a block that is only partly in it. `None` if the range covers
     /// the blocks.
     cut: Option<TimeRange>,
@@ -108,6 +112,11 @@ impl PartCache {
 
     pub(crate) fn is_enabled(&self) -> bool {
         self.parts.is_some()
+    }
+
+    /// Returns whether an entry has a result, which may be stale.
+    pub(crate) fn has(&self, key: &Key) -> bool {
+        self.parts.as_ref().and_then(|parts| parts.peek(key)).is_some_and(|entry| entry.part.is_some())
     }
 
     /// Looks up an entry. `P` must be the result type of the kind of query in the key.
@@ -186,22 +195,23 @@ impl ComputePermit<'_> {
 
 impl Key {
     /// `blocks` must either be completely in the range of the query or be a single block.
-    pub(crate) fn new(tenant: &TenantId, query: Arc<str>, range: TimeRange, blocks: &[Arc<Block>]) -> Self {
-        let mut hidden = String::new();
-        for block in blocks {
+    pub(crate) fn new(tenant: &TenantId, query: Arc<str>, range: TimeRange, blocks: &[impl Borrow<Block>]) -> Self {
+        let (blocks, mut hidden) = (blocks.iter().map(Borrow::borrow), String::new());
+        for block in blocks.clone() {
             for part in block.hidden() {
                 // Writing to a string does not fail.
                 let _ = write!(hidden, "{} {:?} {:?} ", block.meta().ulid, part.selector.to_string(), part.range);
             }
         }
-        let cut = blocks.iter().map(|block| block.meta().range()).find(|has| !range.covers(*has));
+        let cut = blocks.clone().map(|block| block.meta().range()).find(|has| !range.covers(*has));
         let cut = cut.map(|has| TimeRange {
             from_nanos: range.from_nanos.max(has.from_nanos),
             to_nanos: range.to_nanos.min(has.to_nanos),
         });
         Key {
             tenant: tenant.clone(),
-            blocks: blocks.iter().map(|block| block.meta().ulid).collect(),
+            blocks: blocks.clone().map(|block| block.meta().ulid).collect(),
+            shares: blocks.enumerate().filter_map(|(at, block)| Some((at, block.share()?.to_vec()))).collect(),
             cut,
             query,
             hidden,
@@ -236,6 +246,7 @@ impl Weighter<Key, CacheEntry> for EntryWeight {
     fn weight(&self, key: &Key, entry: &CacheEntry) -> u64 {
         let part = entry.part.as_ref().map_or(0, |(_, bytes)| *bytes) + entry.tables.bytes();
         let texts = key.query.len() + key.hidden.len() + key.blocks.len() * size_of::<Ulid>();
-        ENTRY_BYTES + (texts + part) as u64
+        let shares: usize = key.shares.iter().map(|share| size_of_val(share) + size_of_val(&*share.1)).sum();
+        ENTRY_BYTES + (texts + shares + part) as u64
     }
 }

@@ -18,8 +18,8 @@ pub struct ReadSnapshot {
 
 /// The heads of all services of a tenant.
 pub trait Heads: Send + Sync {
-    /// The heads of services that the selector may match, sorted by service.
-    fn matching(&self, select: &Select) -> Vec<Arc<SharedHead>>;
+    /// The services that the selector may match with their heads, sorted by service.
+    fn matching(&self, select: &Select) -> Vec<(Arc<str>, Arc<SharedHead>)>;
     /// The times of the first and the last profile since `from_nanos`.
     fn range_since(&self, from_nanos: i64) -> Option<TimeRange>;
 }

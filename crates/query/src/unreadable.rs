@@ -3,7 +3,11 @@
 use std::collections::BTreeMap;
 
 use flamestore_api::UnreadableBlock;
+use flamestore_block::Ulid;
+use flamestore_model::{Fault, Kind, TenantId};
 use parking_lot::Mutex;
+
+use crate::observe::ReadObserver;
 
 /// The compactor finds further blocks when it merges them.
 const MAX_BLOCKS: usize = 2000;
@@ -13,7 +17,14 @@ const MAX_BLOCKS: usize = 2000;
 pub struct UnreadableBlocks(Mutex<BTreeMap<UnreadableBlock, bool>>);
 
 impl UnreadableBlocks {
-    pub fn add(&self, block: UnreadableBlock) {
+    /// Logs and counts that a query cannot read a block, and remembers the block.
+    pub fn found(&self, observer: &dyn ReadObserver, tenant: &TenantId, block: Ulid, fault: &Fault) {
+        tracing::error!(%tenant, %block, %fault, "a block cannot be read: the answer is partial");
+        observer.unreadable(tenant, fault);
+        self.add(UnreadableBlock { tenant: tenant.clone(), id: block.0, is_missing: fault.kind == Kind::NotFound });
+    }
+
+    fn add(&self, block: UnreadableBlock) {
         let mut blocks = self.0.lock();
         if blocks.len() < MAX_BLOCKS {
             blocks.entry(block).or_default();
@@ -37,8 +48,6 @@ impl UnreadableBlocks {
 
 #[cfg(test)]
 mod tests {
-    use flamestore_model::TenantId;
-
     use super::*;
 
     #[test]

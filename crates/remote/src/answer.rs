@@ -1,9 +1,10 @@
 //! Encodes and decodes answers to queries.
 
-use flamestore_api::{Answer, QueryResult};
+use bytes::Bytes;
+use flamestore_api::{Answer, AnswerPart, QueryResult, pack, unpack};
 use flamestore_flamegraph::columns::{ProfileColumns, TreeColumns};
 use flamestore_flamegraph::heatmap::{Observation, ObservedSeries};
-use flamestore_flamegraph::{ProfileMerge, Tree};
+use flamestore_flamegraph::{ProfileMerge, SampleTable, Tree};
 use flamestore_model::{
     Annotation, Cost, Fault, LabelSet, Note, Point, ProfileId, QueryCost, Reads, SeriesPoints, TimeRange,
 };
@@ -14,9 +15,42 @@ use wire::read_answer::Result as WireResult;
 
 use crate::strings::{self, Table, fixed, malformed};
 
-pub fn to_wire(answer: Answer<QueryResult>) -> wire::ReadAnswer {
-    let Answer { value, partial, missing, reads } = answer;
-    let result = match value {
+pub fn to_wire(part: AnswerPart) -> Result<wire::ReadAnswer, Fault> {
+    let (result, rest) = part.answer.split();
+    Ok(wire::ReadAnswer { result: result.map(result_to_wire).transpose()?, has_more: !part.is_last, ..envelope(rest) })
+}
+
+pub fn from_wire(message: wire::ReadAnswer) -> Result<AnswerPart, Fault> {
+    let is_last = !message.has_more;
+    let (result, rest) = open(message)?.split();
+    let value = result.map(result_from_wire).transpose()?;
+    Ok(AnswerPart { answer: rest.map(|()| value), is_last, memory: None })
+}
+
+pub(crate) fn response_to_wire(answer: Answer<Bytes>) -> wire::ReadAnswer {
+    let (response, rest) = answer.split();
+    wire::ReadAnswer { result: Some(WireResult::Response(response)), ..envelope(rest) }
+}
+
+pub(crate) fn response_from_wire(message: wire::ReadAnswer) -> Result<Answer<Bytes>, Fault> {
+    match open(message)?.split() {
+        (Some(WireResult::Response(response)), rest) => Ok(rest.map(|()| response)),
+        _ => Err(malformed("a response")),
+    }
+}
+
+fn envelope(Answer { partial, missing, reads, .. }: Answer<()>) -> wire::ReadAnswer {
+    wire::ReadAnswer { partial, missing, reads: reads_to_wire(&reads), ..Default::default() }
+}
+
+fn open(message: wire::ReadAnswer) -> Result<Answer<Option<WireResult>>, Fault> {
+    let wire::ReadAnswer { fault, partial, missing, reads, result, .. } = message;
+    crate::fault::check(fault)?;
+    Ok(Answer { value: result, partial, missing, reads: reads_from_wire(&reads) })
+}
+
+fn result_to_wire(result: QueryResult) -> Result<WireResult, Fault> {
+    Ok(match result {
         QueryResult::Labels(sets) => WireResult::Labels(labels_to_wire(&sets)),
         QueryResult::Points(series) => WireResult::Points(points_to_wire(&series)),
         QueryResult::Spans(series) => WireResult::Spans(spans_to_wire(&series)),
@@ -29,16 +63,14 @@ pub fn to_wire(answer: Answer<QueryResult>) -> wire::ReadAnswer {
             let TimeRange { from_nanos, to_nanos } = range.unwrap_or(TimeRange { from_nanos: 0, to_nanos: 0 });
             WireResult::Bounds(wire::BoundsResult { found: range.is_some(), from_nanos, to_nanos })
         }
-    };
-    wire::ReadAnswer { fault: None, partial, missing, reads: reads_to_wire(&reads), result: Some(result) }
+        QueryResult::Series(sum) => WireResult::Series(pack(&sum)?.into()),
+        QueryResult::Quantities(sum) => WireResult::Quantities(pack(&sum)?.into()),
+        QueryResult::Samples(table) => WireResult::Samples(pack(&table)?.into()),
+    })
 }
 
-pub fn from_wire(answer: wire::ReadAnswer) -> Result<Answer<QueryResult>, Fault> {
-    let wire::ReadAnswer { fault, partial, missing, reads, result } = answer;
-    if let Some(fault) = fault {
-        return Err(crate::fault::from_wire(fault));
-    }
-    let value = match result.ok_or_else(|| malformed("an answer"))? {
+fn result_from_wire(result: WireResult) -> Result<QueryResult, Fault> {
+    Ok(match result {
         WireResult::Labels(sets) => QueryResult::Labels(labels_from_wire(sets)?),
         WireResult::Points(points) => QueryResult::Points(points_from_wire(points)?),
         WireResult::Spans(spans) => QueryResult::Spans(spans_from_wire(spans)?),
@@ -52,8 +84,14 @@ pub fn from_wire(answer: wire::ReadAnswer) -> Result<Answer<QueryResult>, Fault>
             let range = TimeRange { from_nanos: bounds.from_nanos, to_nanos: bounds.to_nanos };
             QueryResult::Bounds(Some(range).filter(|_| bounds.found))
         }
-    };
-    Ok(Answer { value, partial, missing, reads: reads_from_wire(&reads) })
+        WireResult::Series(sum) => QueryResult::Series(unpack(&sum)?),
+        WireResult::Quantities(sum) => QueryResult::Quantities(unpack(&sum)?),
+        WireResult::Samples(table) => {
+            let table = Some(unpack(&table)?).filter(SampleTable::is_consistent);
+            QueryResult::Samples(table.ok_or_else(|| malformed("a table of samples"))?)
+        }
+        WireResult::Response(_) => return Err(malformed("an answer")),
+    })
 }
 
 const COST_NUMBERS: usize = 7;
@@ -124,7 +162,7 @@ fn labels_from_wire(result: wire::LabelsResult) -> Result<Vec<LabelSet>, Fault> 
     result.labels.into_iter().map(|set| strings::label_set(&strings, set)).collect()
 }
 
-fn points_to_wire(series: &[SeriesPoints]) -> wire::PointsResult {
+pub(crate) fn points_to_wire(series: &[SeriesPoints]) -> wire::PointsResult {
     let mut table = Table::default();
     let series = series.iter().map(|one| wire::PointSeries {
         labels: Some(table.labels(&one.labels)),
@@ -147,7 +185,7 @@ fn points_to_wire(series: &[SeriesPoints]) -> wire::PointsResult {
     wire::PointsResult { series, strings: table.finish() }
 }
 
-fn points_from_wire(result: wire::PointsResult) -> Result<Vec<SeriesPoints>, Fault> {
+pub(crate) fn points_from_wire(result: wire::PointsResult) -> Result<Vec<SeriesPoints>, Fault> {
     let strings = strings::from_wire(result.strings)?;
     let series = result.series.into_iter().map(|one| {
         let ids = profile_ids(&one.profile_ids)?;
@@ -320,9 +358,9 @@ mod tests {
     fn round_trip(value: QueryResult) -> String {
         let reads = Reads { blocks: 1, damaged_pages: 9, ..Reads::default() };
         let answer = Answer { value, partial: true, missing: vec!["x".into()], reads };
-        let back = from_wire(to_wire(answer)).unwrap();
+        let back = from_wire(to_wire(AnswerPart::last(answer)).unwrap()).unwrap().answer;
         assert_eq!((back.partial, &*back.missing, back.reads), (true, &["x".to_owned()][..], reads));
-        format!("{:?}", back.value)
+        format!("{:?}", back.value.unwrap())
     }
 
     #[test]

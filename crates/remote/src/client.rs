@@ -5,24 +5,25 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{Health, Lookup, Presence, Query, Scope, UnreadableBlock};
+use bytes::Bytes;
+use flamestore_api::{AnswerPart, AnswerSender, Health, Lookup, Presence, Query, Reader, Scope, UnreadableBlock};
 use flamestore_flamegraph::budget;
 use flamestore_ingest::{Upload, UploadResult};
 use flamestore_memory::{Budget, Reservation};
 use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_proto::flamestore::internal::v1 as wire;
-use flamestore_query::ReceivedAnswer;
 use flamestore_ring::Member;
 use flamestore_rpc::RequestBudget;
 use flamestore_telemetry::traces;
 use flamestore_trust::ClusterSecret;
 use prost::Message;
 use tonic::service::interceptor::InterceptedService;
-use tonic::{Code, ConnectError, Response, Status};
+use tonic::{Code, ConnectError, Response, Status, Streaming};
 use wire::store_client::StoreClient;
 
 use crate::network::PeerConnection;
-use crate::peer::{Outcome, Peer};
+use crate::older::{OlderPeer, STREAMS_SINCE};
+use crate::peer::{Outcome, Peer, RunOutput};
 use crate::push_queue::{Caller, PushOutcome, PushQueue};
 use crate::recipient::{self, AddRecipient};
 use crate::server::MAX_MESSAGE_BYTES;
@@ -72,22 +73,32 @@ impl Peer for GrpcPeer {
         }
     }
 
-    async fn read(&self, tenant: &TenantId, scope: &Scope, query: &Query) -> Result<ReceivedAnswer, Fault> {
-        if self.member.protocol < query::min_protocol(query) {
-            let message =
-                format!("{} runs an older version without rates and levels: finish the upgrade", self.member.id);
-            return Err(Fault::of(FaultId::PartUnreachable, message));
+    async fn read(&self, tenant: &TenantId, scope: &Scope, queries: &[Query], out: &AnswerSender) -> Result<(), Fault> {
+        if self.member.protocol < STREAMS_SINCE {
+            return OlderPeer { peer: self, scope }.read(tenant, queries, out).await;
         }
-        let request = wire::ReadRequest {
-            tenant: tenant.as_str().into(),
-            query: Some(query::to_wire(query)),
-            scope: Some(query::scope_to_wire(scope)),
-        };
-        let (encoded, memory) = self.call(self.timeouts.read, self.receive(request)).await??;
-        let decoded = wire::ReadAnswer::decode(encoded.as_slice());
-        let decoded = decoded.map_err(|e| Fault::corrupt("an answer of another process").caused_by(e))?;
-        drop(encoded);
-        Ok(ReceivedAnswer { answer: answer::from_wire(decoded)?, memory })
+        let wire_queries = queries.iter().map(query::to_wire).collect::<Result<_, _>>()?;
+        let request = wire::ReadRequest { queries: wire_queries, ..read_request(tenant, scope) };
+        let mut chunks = self.call(self.timeouts.read, self.client().read(request)).await?.into_inner();
+        let mut left = queries.len();
+        while left > 0 {
+            let (message, memory) = self.receive(&mut chunks).await?;
+            let part = AnswerPart { memory: Some(memory), ..answer::from_wire(message)? };
+            left -= usize::from(part.is_last);
+            if left == 0 {
+                self.finish(&mut chunks).await;
+            }
+            out.send(part).await;
+        }
+        Ok(())
+    }
+
+    async fn run(&self, tenants: &[TenantId], request: Bytes) -> Result<RunOutput, Fault> {
+        let request = wire::RunRequest { tenants: tenants.iter().map(ToString::to_string).collect(), request };
+        let mut chunks = self.call(self.timeouts.read, self.client().run(request)).await?.into_inner();
+        let (message, memory) = self.receive(&mut chunks).await?;
+        self.finish(&mut chunks).await;
+        Ok(RunOutput { answer: answer::response_from_wire(message)?, memory })
     }
 
     async fn flush(&self, tenant: Option<&TenantId>) -> Result<(), Fault> {
@@ -148,18 +159,35 @@ impl GrpcPeer {
         })
     }
 
-    /// The inner error means that there is no memory for the response.
-    async fn receive(&self, request: wire::ReadRequest) -> Result<Result<(Vec<u8>, Reservation), Fault>, Status> {
-        let mut chunks = self.client().read(request).await?.into_inner();
+    /// Runs one query with the call of the protocols before [`STREAMS_SINCE`].
+    pub(crate) async fn read_one(&self, tenant: &TenantId, scope: &Scope, query: &Query) -> Result<AnswerPart, Fault> {
+        let request = wire::ReadRequest { query: Some(query::to_wire(query)?), ..read_request(tenant, scope) };
+        let mut chunks = self.call(self.timeouts.read, self.client().read(request)).await?.into_inner();
+        let (message, memory) = self.receive(&mut chunks).await?;
+        Ok(AnswerPart { memory: Some(memory), ..answer::from_wire(message)? })
+    }
+
+    /// Receives the next message of a stream. The timeout applies to each chunk.
+    async fn receive(&self, chunks: &mut Streaming<wire::Chunk>) -> Result<(wire::ReadAnswer, Reservation), Fault> {
         let (mut whole, mut memory) = (Vec::new(), self.memory.empty());
-        while let Some(chunk) = chunks.message().await? {
-            let fits = budget::within(whole.len() + chunk.data.len(), self.memory.max_bytes());
-            if let Err(fault) = fits.and_then(|()| memory::grow(&mut memory, chunk.data.len(), &self.memory)) {
-                return Ok(Err(fault));
-            }
+        while let Some(chunk) = self.call(self.timeouts.read, chunks.message()).await? {
+            budget::within(whole.len() + chunk.data.len(), self.memory.max_bytes())?;
+            memory::grow(&mut memory, chunk.data.len(), &self.memory)?;
             whole.extend_from_slice(&chunk.data);
+            if chunk.ends_message {
+                break;
+            }
         }
-        Ok(Ok((whole, memory)))
+        if whole.is_empty() {
+            return Err(Fault::internal(format!("{} has ended a response early: see its log", self.member.id)));
+        }
+        let message = wire::ReadAnswer::decode(Bytes::from(whole));
+        Ok((message.map_err(|e| Fault::corrupt("an answer of another process").caused_by(e))?, memory))
+    }
+
+    /// Reads the end of a complete stream, so that the member does not count the call as cancelled.
+    async fn finish(&self, chunks: &mut Streaming<wire::Chunk>) {
+        drop(tokio::time::timeout(PROBE_TIMEOUT, chunks.message()).await);
     }
 
     /// While many calls are in progress, the profiles of several pushes are sent together.
@@ -204,6 +232,10 @@ impl GrpcPeer {
             Err(fault) => Outcome::Unknown(fault),
         }
     }
+}
+
+fn read_request(tenant: &TenantId, scope: &Scope) -> wire::ReadRequest {
+    wire::ReadRequest { tenant: tenant.as_str().into(), scope: Some(query::scope_to_wire(scope)), ..Default::default() }
 }
 
 /// Returns whether a call failed because no connection could be opened, or because the process at the address refused it.

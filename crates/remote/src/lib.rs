@@ -5,11 +5,13 @@
 
 pub mod answer;
 mod client;
+mod failover;
 pub mod fault;
 mod local;
 mod lookup;
 mod memory;
 mod network;
+mod older;
 mod peer;
 mod peers;
 mod push_queue;
@@ -21,8 +23,10 @@ mod unresponsive;
 mod upload;
 
 pub use client::Timeouts;
-pub use local::{CompactorHandler, HandlerSlot, IngesterHandler, LocalRoles, StoreGatewayHandler};
+pub use failover::Failover;
+pub use local::{CompactorHandler, HandlerSlot, IngesterHandler, LocalRoles, RequestHandler, StoreGatewayHandler};
 pub use network::{Network, PeerConnection, TcpNetwork, not_connected};
-pub use peer::{Outcome, Peer, can_try_another, is_unreachable, no_member};
+pub use older::STREAMS_SINCE;
+pub use peer::{Outcome, Peer, RunOutput, can_try_another, is_unreachable, no_member};
 pub use peers::Peers;
 pub use server::StoreServer;

@@ -3,23 +3,29 @@
 use std::sync::{Arc, OnceLock, Weak};
 
 use async_trait::async_trait;
+use bytes::Bytes;
 use flamestore_api::{
-    Answer, BlockRef, Health, Lookup, Presence, Query, QueryResult, Reader, Scope, Unlisted, UnreadableBlock,
+    Answer, AnswerSender, BlockRef, Health, Lookup, Presence, Query, Reader, Scope, Unlisted, UnreadableBlock,
 };
 use flamestore_ingest::{Upload, UploadResult};
 use flamestore_memory::Budget;
 use flamestore_model::{Fault, FaultId, TenantId};
-use flamestore_query::ReceivedAnswer;
 use flamestore_rpc::RequestBudget;
 
-use crate::peer::{Outcome, Peer};
+use crate::peer::{Outcome, Peer, RunOutput};
 
 /// The calls of [`Peer`] that an ingester handles.
 #[async_trait]
 pub trait IngesterHandler: Send + Sync {
     async fn upload(&self, tenant: &TenantId, uploads: Vec<Upload>, budget: &RequestBudget) -> Vec<UploadResult>;
     /// Fails with `IndexMoved` if the snapshot is too old.
-    async fn read(&self, tenant: &TenantId, unlisted: &Unlisted, query: &Query) -> Result<Answer<QueryResult>, Fault>;
+    async fn read(
+        &self,
+        tenant: &TenantId,
+        unlisted: &Unlisted,
+        queries: &[Query],
+        out: &AnswerSender,
+    ) -> Result<(), Fault>;
     async fn flush(&self, tenant: Option<&TenantId>) -> Result<(), Fault>;
     fn probe(&self, was_unreachable: bool) -> Health;
     async fn lookup(&self, lookup: &Lookup) -> Result<Vec<Presence>, Fault>;
@@ -28,7 +34,19 @@ pub trait IngesterHandler: Send + Sync {
 #[async_trait]
 pub trait StoreGatewayHandler: Send + Sync {
     /// If a block is missing or damaged, the answer is partial.
-    async fn read(&self, tenant: &TenantId, blocks: &[BlockRef], query: &Query) -> Result<Answer<QueryResult>, Fault>;
+    async fn read(
+        &self,
+        tenant: &TenantId,
+        blocks: &[BlockRef],
+        queries: &[Query],
+        out: &AnswerSender,
+    ) -> Result<(), Fault>;
+}
+
+/// The querier's handler of whole requests.
+#[async_trait]
+pub trait RequestHandler: Send + Sync {
+    async fn run(&self, request: Bytes) -> Result<Answer<Bytes>, Fault>;
 }
 
 #[async_trait]
@@ -64,13 +82,14 @@ pub struct LocalRoles {
     pub ingester: HandlerSlot<dyn IngesterHandler>,
     pub store_gateway: HandlerSlot<dyn StoreGatewayHandler>,
     pub querier: HandlerSlot<dyn Reader>,
+    pub requests: HandlerSlot<dyn RequestHandler>,
     pub compactor: HandlerSlot<dyn CompactorHandler>,
 }
 
 impl LocalRoles {
     pub fn new(id: &str, memory: Budget) -> Arc<Self> {
-        let (ingester, store_gateway, querier, compactor) = Default::default();
-        Arc::new(LocalRoles { id: id.to_owned(), memory, ingester, store_gateway, querier, compactor })
+        let (ingester, store_gateway, querier, requests, compactor) = Default::default();
+        Arc::new(LocalRoles { id: id.to_owned(), memory, ingester, store_gateway, querier, requests, compactor })
     }
 }
 
@@ -88,13 +107,16 @@ impl Peer for LocalRoles {
         }
     }
 
-    async fn read(&self, tenant: &TenantId, scope: &Scope, query: &Query) -> Result<ReceivedAnswer, Fault> {
-        let answer = match scope {
-            Scope::Everything => self.querier.get()?.read(tenant, query).await,
-            Scope::Unlisted(unlisted) => self.ingester.get()?.read(tenant, unlisted, query).await,
-            Scope::Blocks(blocks) => self.store_gateway.get()?.read(tenant, blocks, query).await,
-        };
-        Ok(ReceivedAnswer { answer: answer?, memory: self.memory.empty() })
+    async fn read(&self, tenant: &TenantId, scope: &Scope, queries: &[Query], out: &AnswerSender) -> Result<(), Fault> {
+        match scope {
+            Scope::Everything => self.querier.get()?.read(tenant, queries, out).await,
+            Scope::Unlisted(unlisted) => self.ingester.get()?.read(tenant, unlisted, queries, out).await,
+            Scope::Blocks(blocks) => self.store_gateway.get()?.read(tenant, blocks, queries, out).await,
+        }
+    }
+
+    async fn run(&self, _: &[TenantId], request: Bytes) -> Result<RunOutput, Fault> {
+        Ok(RunOutput { answer: self.requests.get()?.run(request).await?, memory: self.memory.empty() })
     }
 
     async fn flush(&self, tenant: Option<&TenantId>) -> Result<(), Fault> {

@@ -19,8 +19,10 @@ use tower::{BoxError, Layer, ServiceExt, service_fn};
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Interval between pings, and the timeout for the response to a ping.
 const KEEP_ALIVE: Duration = Duration::from_secs(5);
-/// Flow-control window of a call. It is large, so that responses of a few megabytes need no extra round trips.
-const WINDOW_BYTES: u32 = 4 << 20;
+/// Flow-control window of a call: the bytes of a response that can arrive before the caller asks for them.
+const WINDOW_BYTES: u32 = 1 << 20;
+/// The window of a connection is no further limit. Otherwise a few streams with slow readers would stop all others.
+const CONNECTION_WINDOW_BYTES: u32 = 1 << 30;
 
 /// Sends requests to one address. An error that is caused by a [`ConnectError`] means that the request was not sent.
 pub type PeerConnection = BoxCloneSyncService<Request<Body>, Response<Body>, tonic::Status>;
@@ -60,7 +62,7 @@ impl Network for TcpNetwork {
             .http2_keep_alive_interval(KEEP_ALIVE)
             .keep_alive_timeout(KEEP_ALIVE)
             .initial_stream_window_size(WINDOW_BYTES)
-            .initial_connection_window_size(4 * WINDOW_BYTES);
+            .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
         let channel = match self.tls.clone() {
             None => endpoint.connect_lazy(),
             Some(tls) => endpoint.connect_with_connector_lazy(service_fn(move |uri| connect_tls(tls.clone(), uri))),

@@ -1,10 +1,11 @@
 //! The calls that a role can make to a member of the cluster, which may be its own process.
 
 use async_trait::async_trait;
-use flamestore_api::{Health, Lookup, Presence, Query, Scope, UnreadableBlock};
+use bytes::Bytes;
+use flamestore_api::{Answer, AnswerSender, Health, Lookup, Presence, Query, Scope, UnreadableBlock};
 use flamestore_ingest::{Upload, UploadResult};
+use flamestore_memory::Reservation;
 use flamestore_model::{Fault, FaultId, Kind, TenantId};
-use flamestore_query::ReceivedAnswer;
 use flamestore_ring::Role;
 use flamestore_rpc::RequestBudget;
 
@@ -19,8 +20,12 @@ pub trait Peer: Send + Sync {
         budget: &RequestBudget,
     ) -> Outcome<Vec<UploadResult>>;
 
-    /// Runs a query in the role that `scope` belongs to. Dropping the future cancels it.
-    async fn read(&self, tenant: &TenantId, scope: &Scope, query: &Query) -> Result<ReceivedAnswer, Fault>;
+    /// Runs queries in the role that `scope` belongs to, like [`Reader::read`](flamestore_api::Reader::read). Dropping the
+    /// future cancels them.
+    async fn read(&self, tenant: &TenantId, scope: &Scope, queries: &[Query], out: &AnswerSender) -> Result<(), Fault>;
+
+    /// Runs an encoded request in a querier. Dropping the future cancels it.
+    async fn run(&self, tenants: &[TenantId], request: Bytes) -> Result<RunOutput, Fault>;
 
     /// Returns when all profiles of the tenant that an ingester acknowledged before the call are in live blocks. `None`
     /// selects all tenants.
@@ -35,6 +40,13 @@ pub trait Peer: Send + Sync {
 
     /// Returns the state of each id in an ingester.
     async fn lookup(&self, lookup: &Lookup) -> Result<Vec<Presence>, Fault>;
+}
+
+/// The encoded response of a querier, with the reservation of its memory.
+#[derive(Debug)]
+pub struct RunOutput {
+    pub answer: Answer<Bytes>,
+    pub memory: Reservation,
 }
 
 /// The outcome of a call that stores data.

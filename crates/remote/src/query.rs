@@ -1,6 +1,6 @@
 //! Encodes and decodes queries and their scopes.
 
-use flamestore_api::{BlockRef, DeletedProfiles, Query, Scope, Unlisted};
+use flamestore_api::{BlockRef, DeletedProfiles, QuantityQuery, Query, Scope, SeriesQuery, Unlisted, pack, unpack};
 use flamestore_model::{
     Fault, FrameFilter, FramePatterns, LabelQuery, LabelsWanted, MatchOp, Matcher, ProfileId, ProfileType, Select,
     Selector, StackFilter, TimeRange, TreeQuery,
@@ -9,16 +9,12 @@ use flamestore_proto::flamestore::internal::v1 as wire;
 use wire::query::Kind;
 use wire::read_request::Scope as WireScope;
 
+use crate::answer::{points_from_wire, points_to_wire};
 use crate::strings::{fixed, malformed};
 
 const OPERATORS: [MatchOp; 4] = [MatchOp::Equal, MatchOp::NotEqual, MatchOp::Regex, MatchOp::NotRegex];
 
-/// The oldest protocol that has the kind of a query.
-pub(crate) fn min_protocol(query: &Query) -> u32 {
-    if matches!(query, Query::Points(query) if query.timed) { 2 } else { 0 }
-}
-
-pub fn to_wire(query: &Query) -> wire::Query {
+pub fn to_wire(query: &Query) -> Result<wire::Query, Fault> {
     let kind = match query {
         Query::Labels(_) => Kind::Labels,
         // This is a kind and not a field, because older versions refuse unknown kinds but ignore unknown fields.
@@ -29,6 +25,9 @@ pub fn to_wire(query: &Query) -> wire::Query {
         Query::Profile(_) => Kind::Profile,
         Query::Cost { .. } => Kind::Cost,
         Query::Bounds { .. } => Kind::Bounds,
+        Query::Series(_) => Kind::Series,
+        Query::Quantities(_) => Kind::Quantities,
+        Query::Samples(_) => Kind::Samples,
     };
     let mut message = wire::Query { kind: kind.into(), ..Default::default() };
     if let Some(select) = query.select() {
@@ -40,14 +39,16 @@ pub fn to_wire(query: &Query) -> wire::Query {
         message.trace_ids = select.trace_ids.iter().map(|id| id.to_be_bytes().to_vec().into()).collect();
     }
     match query {
-        Query::Points(query) | Query::Tree(query) | Query::Profile(query) => {
-            let patterns = query.stacks.frames.patterns().clone();
-            message.call_site = query.stacks.call_site.clone();
-            message.uncached = query.uncached;
-            (message.some_labels, message.label_names) =
-                (query.group_by.is_some(), query.group_by.clone().unwrap_or_default());
-            (message.include, message.exclude) = (patterns.include, patterns.exclude);
-            (message.include_regex, message.exclude_regex) = (patterns.include_regex, patterns.exclude_regex);
+        Query::Points(query) | Query::Tree(query) | Query::Profile(query) | Query::Samples(query) => {
+            add_filter(query, &mut message)
+        }
+        Query::Series(SeriesQuery { points, grid, options }) => {
+            add_filter(points, &mut message);
+            message.steps = pack(&(grid, options))?.into();
+        }
+        Query::Quantities(QuantityQuery { points, steps, more }) => {
+            add_filter(points, &mut message);
+            (message.steps, message.more_points) = (pack(steps)?.into(), Some(points_to_wire(more)));
         }
         Query::Cost { exact, .. } => message.exact = *exact,
         Query::Labels(query) => match &query.wanted {
@@ -61,15 +62,24 @@ pub fn to_wire(query: &Query) -> wire::Query {
         Query::Bounds { from_nanos } => message.from_nanos = *from_nanos,
         Query::Spans(_) => {}
     }
-    message
+    Ok(message)
+}
+
+fn add_filter(query: &TreeQuery, message: &mut wire::Query) {
+    let patterns = query.stacks.frames.patterns().clone();
+    message.call_site = query.stacks.call_site.clone();
+    message.uncached = query.uncached;
+    (message.some_labels, message.label_names) = (query.group_by.is_some(), query.group_by.clone().unwrap_or_default());
+    (message.include, message.exclude) = (patterns.include, patterns.exclude);
+    (message.include_regex, message.exclude_regex) = (patterns.include_regex, patterns.exclude_regex);
 }
 
 fn matcher_to_wire(matcher: &Matcher) -> wire::Matcher {
     wire::Matcher { name: matcher.name.clone(), operator: matcher.op.as_str().into(), value: matcher.value.clone() }
 }
 
-pub fn from_wire(query: Option<wire::Query>) -> Result<Query, Fault> {
-    let query = query.ok_or_else(|| malformed("a query"))?;
+pub fn from_wire(mut query: wire::Query) -> Result<Query, Fault> {
+    let (steps, more_points) = (std::mem::take(&mut query.steps), query.more_points.take());
     let (kind, uncached) = (query.kind(), query.uncached);
     let select = select(&query)?;
     let tree = |query: wire::Query, select| {
@@ -80,7 +90,7 @@ pub fn from_wire(query: Option<wire::Query>) -> Result<Query, Fault> {
             select,
             stacks: StackFilter { call_site, frames },
             group_by: some_labels.then_some(label_names),
-            timed: kind == Kind::TimedPoints,
+            timed: matches!(kind, Kind::TimedPoints | Kind::Quantities),
             uncached,
         })
     };
@@ -99,6 +109,15 @@ pub fn from_wire(query: Option<wire::Query>) -> Result<Query, Fault> {
         Kind::Profile => Query::Profile(tree(query, select)?),
         Kind::Cost => Query::Cost { select, exact: query.exact },
         Kind::Bounds => Query::Bounds { from_nanos: query.from_nanos },
+        Kind::Series => {
+            let (grid, options) = unpack(&steps)?;
+            Query::Series(SeriesQuery { points: tree(query, select)?, grid, options })
+        }
+        Kind::Quantities => {
+            let more = points_from_wire(more_points.unwrap_or_default())?.into();
+            Query::Quantities(QuantityQuery { points: tree(query, select)?, steps: unpack(&steps)?, more })
+        }
+        Kind::Samples => Query::Samples(tree(query, select)?),
         Kind::Unspecified => return Err(malformed("a kind of query")),
     })
 }
@@ -154,6 +173,7 @@ pub fn scope_to_wire(scope: &Scope) -> WireScope {
             let blocks = blocks.iter().map(|block| wire::BlockRef {
                 id: block.id.to_be_bytes().to_vec().into(),
                 deletions: block.deleted.iter().map(&mut index_of).collect(),
+                datasets: block.datasets.iter().flat_map(|range| [range.start as u32, range.end as u32]).collect(),
             });
             let blocks = blocks.collect();
             WireScope::Blocks(wire::Blocks { blocks, deletions })
@@ -179,7 +199,8 @@ pub fn scope_from_wire(scope: Option<WireScope>) -> Result<Scope, Fault> {
                     deletions.get(*at as usize).cloned().ok_or_else(|| malformed("a reference to a deletion"))
                 });
                 let id = u128::from_be_bytes(fixed(&block.id, "the id of a block")?);
-                Ok(BlockRef { id, deleted: deleted.collect::<Result<_, Fault>>()? })
+                let datasets = block.datasets.chunks_exact(2).map(|pair| pair[0] as usize..pair[1] as usize).collect();
+                Ok(BlockRef { id, deleted: deleted.collect::<Result<_, Fault>>()?, datasets })
             };
             Scope::Blocks(blocks.into_iter().map(block).collect::<Result<_, Fault>>()?)
         }
@@ -188,6 +209,10 @@ pub fn scope_from_wire(scope: Option<WireScope>) -> Result<Scope, Fault> {
 
 #[cfg(test)]
 mod tests {
+    use flamestore_api::QuantitySteps;
+    use flamestore_flamegraph::series::Grid;
+    use flamestore_model::{Labels, Point, SeriesPoints};
+
     use super::*;
 
     fn query() -> TreeQuery {
@@ -213,6 +238,10 @@ mod tests {
     #[test]
     fn queries_round_trip() {
         let select = query().select;
+        let steps =
+            QuantitySteps { range: select.range, window: select.range, options: Default::default(), has_weights: true };
+        let point = Point { time_nanos: 1, duration_nanos: 2, total: 3, profile_id: ProfileId([4; 16]) };
+        let more = SeriesPoints { labels: Labels::from_pairs([("a", "b")]), points: vec![point], notes: Vec::new() };
         for asked in [
             Query::Labels(LabelQuery { select: select.clone(), wanted: LabelsWanted::Names }),
             Query::Labels(LabelQuery { select: select.clone(), wanted: LabelsWanted::Of(vec!["a".into()]) }),
@@ -224,11 +253,14 @@ mod tests {
             Query::Profile(query()),
             Query::Cost { select, exact: true },
             Query::Bounds { from_nanos: -4 },
+            Query::Series(SeriesQuery::new(query(), Grid { start_ms: 1, end_ms: 9, step_ms: 2 }, Default::default())),
+            Query::Quantities(QuantityQuery { more: [more].into(), ..QuantityQuery::new(query(), steps) }),
+            Query::Samples(query()),
         ] {
-            let back = from_wire(Some(to_wire(&asked))).unwrap();
+            let back = from_wire(to_wire(&asked).unwrap()).unwrap();
             assert_eq!(format!("{back:?}"), format!("{asked:?}"));
         }
-        assert!(from_wire(Some(wire::Query::default())).is_err());
+        assert!(from_wire(wire::Query::default()).is_err());
     }
 
     #[test]
@@ -238,8 +270,12 @@ mod tests {
             range: TimeRange { from_nanos: 1, to_nanos: 2 },
         };
         let blocks = vec![
-            BlockRef { id: u128::MAX, deleted: vec![deleted("{a=\"b\"}"), deleted("{a=~\"c.*\"}")] },
-            BlockRef { id: 1, deleted: vec![deleted("{a=~\"c.*\"}")] },
+            BlockRef {
+                id: u128::MAX,
+                datasets: vec![0..2, 5..6],
+                deleted: vec![deleted("{a=\"b\"}"), deleted("{a=~\"c.*\"}")],
+            },
+            BlockRef { id: 1, datasets: Vec::new(), deleted: vec![deleted("{a=~\"c.*\"}")] },
         ];
         for scope in [
             Scope::Everything,

@@ -4,15 +4,17 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use flamestore_api::{Answer, Health, QueryResult, Scope, UnreadableBlock};
+use flamestore_api::{AnswerPart, Health, Query, Scope, UnreadableBlock, produce, whole};
 use flamestore_memory::Reservation;
 use flamestore_model::{Fault, TenantId};
 use flamestore_proto::flamestore::internal::v1 as wire;
 use flamestore_query::QueryQueue;
 use flamestore_rpc::DecodeBudget;
-use futures::Stream;
-use futures::stream::BoxStream;
+use flamestore_telemetry::traces;
+use futures::stream::{self, BoxStream};
+use futures::{Stream, StreamExt, TryStreamExt};
 use prost::Message;
+use tokio::sync::mpsc;
 use tonic::service::Routes;
 use tonic::service::interceptor::InterceptedService;
 use tonic::{Request, Response, Status};
@@ -34,7 +36,7 @@ pub(crate) const MAX_MESSAGE_BYTES: usize = 512 << 20;
 /// Passes calls to the roles of this process.
 pub struct StoreServer {
     pub local: Arc<LocalRoles>,
-    /// Queries of other processes wait in the same queue as those of clients.
+    /// The requests and reads that query-frontends send wait here.
     pub queue: Arc<QueryQueue>,
     pub decode_budget: Arc<DecodeBudget>,
     /// Has the secret that callers must show.
@@ -49,30 +51,89 @@ impl StoreServer {
             .max_encoding_message_size(MAX_MESSAGE_BYTES);
         Routes::new(InterceptedService::new(service, recipient)).into_axum_router()
     }
+}
 
-    async fn answer(&self, request: wire::ReadRequest) -> Result<Answer<QueryResult>, Fault> {
-        let tenant = TenantId::parse(&request.tenant)?;
-        let (scope, query) = (query::scope_from_wire(request.scope)?, query::from_wire(request.query)?);
+/// An encoded message of a response, with the reservation of its memory.
+type Encoded = (Bytes, Reservation);
+
+/// Answers a read in a task of its own. So it works on the next part while the last one is sent, and a full connection
+/// never stops it in the middle of a part.
+struct ReadCall {
+    local: Arc<LocalRoles>,
+    queue: Arc<QueryQueue>,
+    messages: mpsc::Sender<Encoded>,
+}
+
+impl ReadCall {
+    async fn run(self, request: wire::ReadRequest) {
+        let answered = async {
+            if let Err(fault) = self.answer(request).await {
+                drop(self.messages.send(refusal(&fault, &self.local)).await);
+            }
+        };
+        tokio::select! {
+            biased;
+            () = self.messages.closed() => {}
+            () = answered => {}
+        }
+    }
+
+    async fn answer(&self, request: wire::ReadRequest) -> Result<(), Fault> {
+        let (tenant, scope) = (&TenantId::parse(&request.tenant)?, &query::scope_from_wire(request.scope)?);
+        let wants_one_message = request.query.is_some();
+        let queries = request.query.into_iter().chain(request.queries).map(query::from_wire);
+        let queries = &queries.collect::<Result<Vec<_>, _>>()?;
+        // Samples are only passed on, at the pace of a client.
+        let is_merged = queries.iter().any(|query| !matches!(query, Query::Samples(_)));
         let _permit = match scope {
-            Scope::Everything => Some(self.queue.acquire(std::slice::from_ref(&tenant)).await?),
+            Scope::Everything if is_merged => Some(self.queue.acquire(std::slice::from_ref(tenant)).await?),
             _ => None,
         };
-        Ok(self.local.read(&tenant, &scope, &query).await?.answer)
+        let mut parts = produce(|out| async move { self.local.read(tenant, scope, queries, &out).await });
+        if wants_one_message {
+            return self
+                .send(AnswerPart::last(whole(&queries[0], &mut parts, self.local.memory.max_bytes()).await?))
+                .await;
+        }
+        while let Some(part) = parts.try_next().await? {
+            // Messages that wait for the connection make a sign of life needless.
+            if !part.is_keep_alive() || self.messages.capacity() > 0 {
+                self.send(part).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn send(&self, part: AnswerPart) -> Result<(), Fault> {
+        // The send fails only if the caller has gone, which ends this task.
+        drop(self.messages.send(encode(answer::to_wire(part)?, &self.local).await?).await);
+        Ok(())
     }
 }
 
 #[async_trait]
 impl Store for StoreServer {
     type ReadStream = BoxStream<'static, Result<wire::Chunk, Status>>;
+    type RunStream = Self::ReadStream;
 
     async fn read(&self, request: Request<wire::ReadRequest>) -> Result<Response<Self::ReadStream>, Status> {
-        let refused = |fault: Fault| wire::ReadAnswer { fault: Some(fault::to_wire(&fault)), ..Default::default() };
-        let answer = self.answer(request.into_inner()).await.map_or_else(refused, answer::to_wire);
-        let (answer, memory) = match memory::reserve(&self.local.memory, answer.encoded_len()).await {
-            Ok(memory) => (answer, memory),
-            Err(fault) => (refused(fault), self.local.memory.empty()),
+        let (sender, mut messages) = mpsc::channel(1);
+        let call = ReadCall { local: self.local.clone(), queue: self.queue.clone(), messages: sender };
+        tokio::spawn(traces::in_current(call.run(request.into_inner())));
+        // The headers are sent together with the first message.
+        let first = messages.recv().await;
+        let all = stream::iter(first).chain(stream::poll_fn(move |context| messages.poll_recv(context)));
+        Ok(Response::new(Box::pin(all.flat_map(chunks))))
+    }
+
+    async fn run(&self, request: Request<wire::RunRequest>) -> Result<Response<Self::RunStream>, Status> {
+        let wire::RunRequest { tenants, request } = request.into_inner();
+        let response = async {
+            let tenants = tenants.iter().map(|name| TenantId::parse(name)).collect::<Result<Vec<_>, _>>()?;
+            let _permit = self.queue.acquire(&tenants).await?;
+            encode(answer::response_to_wire(self.local.run(&tenants, request).await?.answer), &self.local).await
         };
-        Ok(Response::new(Box::pin(chunks(&answer, memory))))
+        Ok(Response::new(Box::pin(chunks(response.await.unwrap_or_else(|fault| refusal(&fault, &self.local))))))
     }
 
     async fn upload(&self, request: Request<wire::UploadRequest>) -> Result<Response<wire::UploadResponse>, Status> {
@@ -122,13 +183,21 @@ impl Store for StoreServer {
     }
 }
 
-/// Splits a response into messages. `memory` is released after the last one.
-fn chunks(answer: &wire::ReadAnswer, memory: Reservation) -> impl Stream<Item = Result<wire::Chunk, Status>> + use<> {
-    let bytes = Bytes::from(answer.encode_to_vec());
-    let starts = (0..bytes.len().max(1)).step_by(CHUNK_BYTES);
-    futures::stream::iter(starts.map(move |start| {
+async fn encode(message: wire::ReadAnswer, local: &LocalRoles) -> Result<Encoded, Fault> {
+    let memory = memory::reserve(&local.memory, message.encoded_len()).await?;
+    Ok((message.encode_to_vec().into(), memory))
+}
+
+fn refusal(fault: &Fault, local: &LocalRoles) -> Encoded {
+    let message = wire::ReadAnswer { fault: Some(fault::to_wire(fault)), ..Default::default() };
+    (message.encode_to_vec().into(), local.memory.empty())
+}
+
+/// Splits a message into chunks. Its memory is released after the last one.
+fn chunks((bytes, memory): Encoded) -> impl Stream<Item = Result<wire::Chunk, Status>> {
+    stream::iter((0..bytes.len()).step_by(CHUNK_BYTES).map(move |start| {
         let _held = &memory;
         let end = bytes.len().min(start + CHUNK_BYTES);
-        Ok(wire::Chunk { data: bytes.slice(start..end) })
+        Ok(wire::Chunk { data: bytes.slice(start..end), ends_message: end == bytes.len() })
     }))
 }

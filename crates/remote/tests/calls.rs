@@ -5,13 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{Answer, Query, QueryResult, Reader, Scope};
+use flamestore_api::{Answer, AnswerPart, AnswerSender, Query, QueryResult, Reader, Scope, next_part, produce};
 use flamestore_clock::SystemClock;
 use flamestore_config::security::{ClusterSection, SecretMode};
 use flamestore_memory::Budget;
 use flamestore_model::{Fault, FaultId, LabelSet, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_query::QueryQueue;
-use flamestore_remote::{LocalRoles, Outcome, Peers, StoreServer, TcpNetwork, Timeouts};
+use flamestore_remote::{LocalRoles, Outcome, Peer, Peers, StoreServer, TcpNetwork, Timeouts};
 use flamestore_ring::{Member, PROTOCOL};
 use flamestore_rpc::{DecodeBudget, RequestBudget};
 use flamestore_trust::ClusterSecret;
@@ -25,7 +25,7 @@ struct Endless(mpsc::UnboundedSender<oneshot::Receiver<()>>);
 
 #[async_trait]
 impl Reader for Endless {
-    async fn read(&self, _: &TenantId, _: &Query) -> Result<Answer<QueryResult>, Fault> {
+    async fn read(&self, _: &TenantId, _: &[Query], _: &AnswerSender) -> Result<(), Fault> {
         let (_dropped_with_query, dropped) = oneshot::channel();
         self.0.send(dropped).expect("the test is still running");
         std::future::pending().await
@@ -36,9 +36,15 @@ struct Labels(Vec<LabelSet>);
 
 #[async_trait]
 impl Reader for Labels {
-    async fn read(&self, _: &TenantId, _: &Query) -> Result<Answer<QueryResult>, Fault> {
-        Ok(Answer::whole(QueryResult::Labels(self.0.clone())))
+    async fn read(&self, _: &TenantId, _: &[Query], out: &AnswerSender) -> Result<(), Fault> {
+        out.send(AnswerPart::last(Answer::whole(QueryResult::Labels(self.0.clone())))).await;
+        Ok(())
     }
+}
+
+async fn read_from(peer: &Arc<dyn Peer>, query: Query) -> Result<AnswerPart, Fault> {
+    let (tenant, queries) = (&TenantId::anonymous(), &[query]);
+    next_part(&mut produce(|out| async move { peer.read(tenant, &Scope::Everything, queries, &out).await })).await
 }
 
 async fn serve(reader: Arc<dyn Reader>) -> SocketAddr {
@@ -78,7 +84,7 @@ fn with_secret(secret: &str, secret_mode: SecretMode) -> TcpNetwork {
 }
 
 fn member(id: &str, address: SocketAddr) -> Member {
-    Member { id: id.into(), grpc_address: address.to_string(), ..Member::default() }
+    Member { id: id.into(), grpc_address: address.to_string(), protocol: PROTOCOL, ..Member::default() }
 }
 
 #[tokio::test]
@@ -86,9 +92,8 @@ async fn dropping_a_call_cancels_the_query_in_the_other_process() {
     let (began, mut begins) = mpsc::unbounded_channel();
     let address = serve(Arc::new(Endless(began))).await;
     let peer = peers(Budget::unlimited()).of(&member("querier", address));
-    let tenant = TenantId::anonymous();
     let dropped = tokio::select! {
-        answer = peer.read(&tenant, &Scope::Everything, &QUERY) => panic!("{answer:?}"),
+        answer = read_from(&peer, QUERY) => panic!("{answer:?}"),
         dropped = begins.recv() => dropped.unwrap(),
     };
     dropped.await.unwrap_err();
@@ -98,13 +103,11 @@ async fn dropping_a_call_cancels_the_query_in_the_other_process() {
 async fn a_response_without_free_memory_is_refused() {
     let labels = vec![vec![flamestore_model::Label { name: "a".into(), value: "b".repeat(1 << 20).into() }]];
     let address = serve(Arc::new(Labels(labels))).await;
-    let tenant = TenantId::anonymous();
-    let read = async |memory: &Budget| {
-        peers(memory.clone()).of(&member("querier", address)).read(&tenant, &Scope::Everything, &QUERY).await
-    };
+    let read = async |memory: &Budget| read_from(&peers(memory.clone()).of(&member("querier", address)), QUERY).await;
     let memory = Budget::new("answers", 3 << 20);
     let received = read(&memory).await.unwrap();
-    assert!(received.memory.bytes() > 1 << 20 && memory.used_bytes() == received.memory.bytes());
+    let held = received.memory.as_ref().unwrap().bytes();
+    assert!(held > 1 << 20 && memory.used_bytes() == held);
     let more = read(&memory).await.unwrap();
     assert_eq!(read(&memory).await.unwrap_err().id, FaultId::MemoryFull);
     drop((received, more));
@@ -117,7 +120,7 @@ async fn a_member_whose_address_was_reused_is_unreachable() {
     let address = serve(Arc::new(Labels(Vec::new()))).await;
     let (peers, tenant) = (peers(Budget::unlimited()), TenantId::anonymous());
     let replaced = peers.of(&member("replaced", address));
-    assert_eq!(replaced.read(&tenant, &Scope::Everything, &QUERY).await.unwrap_err().id, FaultId::PartUnreachable);
+    assert_eq!(read_from(&replaced, QUERY).await.unwrap_err().id, FaultId::PartUnreachable);
     assert_eq!(replaced.flush(None).await.unwrap_err().id, FaultId::PartUnreachable);
     assert!(matches!(replaced.upload(&tenant, Vec::new(), &RequestBudget::default()).await, Outcome::NotSent(_)));
     assert!(peers.is_avoided(&member("replaced", address)) && !peers.is_avoided(&member("querier", address)));
@@ -129,7 +132,7 @@ async fn a_member_of_an_older_version_is_not_asked_for_durations() {
     let read = async |protocol, timed| {
         let query = TreeQuery { timed, ..TreeQuery::whole(Select::everything(TimeRange::from_millis(0, 1))) };
         let peer = peers(Budget::unlimited()).of(&Member { protocol, ..member("querier", address) });
-        peer.read(&TenantId::anonymous(), &Scope::Everything, &Query::Points(query)).await
+        read_from(&peer, Query::Points(query)).await
     };
     let fault = read(1, true).await.unwrap_err();
     assert!(flamestore_remote::is_unreachable(&fault) && fault.message.contains("older version"), "{fault}");
@@ -155,11 +158,11 @@ async fn a_call_without_the_secret_is_refused_and_has_no_effect() {
     for stranger in [TcpNetwork::plain(), with_secret("a", SecretMode::Accept), with_secret("b", SecretMode::Require)] {
         let peers = peers_in(stranger, Budget::unlimited());
         let peer = peers.of(&strict);
-        let fault = peer.read(&tenant, &Scope::Everything, &QUERY).await.unwrap_err();
+        let fault = read_from(&peer, QUERY).await.unwrap_err();
         assert!(fault.message.contains("cluster.secret_file"), "{fault}");
         assert!(matches!(peer.upload(&tenant, Vec::new(), &RequestBudget::default()).await, Outcome::NotSent(_)));
-        peers.of(&lenient).read(&tenant, &Scope::Everything, &QUERY).await.unwrap();
+        read_from(&peers.of(&lenient), QUERY).await.unwrap();
     }
     let peers = peers_in(with_secret("a", SecretMode::Send), Budget::unlimited());
-    peers.of(&strict).read(&tenant, &Scope::Everything, &QUERY).await.unwrap();
+    read_from(&peers.of(&strict), QUERY).await.unwrap();
 }

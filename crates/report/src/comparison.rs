@@ -2,6 +2,7 @@
 //!
 //! Shares and changes are fractions: 0.2 means 20 %.
 
+use flamestore_model::QuantityKind;
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -9,7 +10,7 @@ use serde::{Deserialize, Serialize};
 pub struct Report {
     pub profile_type: String,
     pub unit: String,
-    pub quantity: Quantity,
+    pub quantity: QuantityKind,
     pub left: SideSummary,
     pub right: SideSummary,
     /// The relative change of the cost of an instance. `None` if a side is empty.
@@ -27,13 +28,6 @@ pub struct Report {
     /// The number of rows before the limit.
     pub matched: usize,
     pub rows: Vec<Row>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Quantity {
-    Rate,
-    Level,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]

@@ -2,5 +2,6 @@
 
 mod comparison;
 pub mod regressions;
+pub mod wording;
 
-pub use comparison::{Amount, Amounts, Call, Conclusion, Quantity, Report, Row, RowKind, SideSummary, Warning};
+pub use comparison::{Amount, Amounts, Call, Conclusion, Report, Row, RowKind, SideSummary, Warning};

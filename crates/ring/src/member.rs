@@ -36,8 +36,8 @@ impl fmt::Display for MemberState {
 }
 
 /// The calls that members of this version serve. 0: those of version 0.1. 1: also probes, lookups and repeated uploads.
-/// 2: also points with durations.
-pub const PROTOCOL: u32 = 2;
+/// 2: also points with durations. 3: also whole requests, and reads with several queries, sums and samples.
+pub const PROTOCOL: u32 = 3;
 
 /// A process of the cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,6 +61,9 @@ pub struct Member {
     pub version: String,
     #[serde(default)]
     pub protocol: u32,
+    /// The number of requests that its querier runs at a time. `None` without a querier, and before protocol 3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub query_slots: Option<usize>,
     /// The id of its bucket. Empty if it is unknown, or if the member uses none.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub bucket: String,

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use flamestore_clock::Clock;
-use flamestore_model::Fault;
+use flamestore_model::{Fault, QueryReport};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use http::header::{CONTENT_TYPE, HeaderValue};
@@ -29,11 +29,11 @@ use crate::methods::{Method, Methods};
 use crate::observe::{RequestObserver, Watch};
 use crate::origin::OwnOrigins;
 use crate::paths::{self, PathPrefix};
-use crate::report::QueryReport;
+use crate::response_budget::ResponseBudget;
 use crate::route_table::{DeclaredRoute, RouteTable};
 use crate::routes::{Access, ErrorFormat};
 use crate::tenant::{Tenancy, Tenants};
-use crate::{accept, connect, grpc, plain};
+use crate::{accept, connect, grpc, plain, report};
 
 /// All endpoints of a process as one service. Cheap to clone.
 #[derive(Clone)]
@@ -56,6 +56,7 @@ pub(crate) struct Inner {
     pub(crate) max_timeout: Option<Duration>,
     pub(crate) body_budget: Option<Arc<BodyBudget>>,
     pub(crate) decode_budget: Option<Arc<DecodeBudget>>,
+    pub(crate) response_budget: Option<ResponseBudget>,
     pub(crate) path_prefix: Option<PathPrefix>,
     pub(crate) plain: axum::Router,
     pub(crate) table: RouteTable,
@@ -109,7 +110,7 @@ impl ProcessService {
             Ok(response) => response,
             Err(_) => self.panicked(protocol),
         };
-        report.add_headers(response.headers_mut());
+        report::add_headers(&report, response.headers_mut());
         // hyper would send the body of an error over HTTP/2, which clients treat as a protocol error.
         if is_head {
             *response.body_mut() = Body::empty();
@@ -221,11 +222,19 @@ impl ProcessService {
             }
         };
         let request = Request::from_parts(parts, body);
-        match (target.protocol, target.connect) {
+        let response = match (target.protocol, target.connect) {
             (Protocol::Grpc, _) => grpc::answer(inner, request).await,
             (Protocol::GrpcWeb, _) => grpc::answer_web(inner, request).await,
             (Protocol::Other, Some(method)) => connect::answer(inner, method, request).await,
             (Protocol::Other, None) => plain::answer(inner, request, target.is_streamed).await,
+        };
+        let Some(budget) = inner.response_budget.as_ref().filter(|_| target.access == Access::Read) else {
+            return response;
+        };
+        let (parts, body) = response.into_parts();
+        match budget.limit(body) {
+            Ok(body) => Response::from_parts(parts, body),
+            Err(fault) => target.error(&HeaderMap::new(), fault),
         }
     }
 }

@@ -22,6 +22,7 @@ pub mod json;
 pub mod observe;
 mod plain;
 mod report;
+mod response_budget;
 pub mod router;
 pub mod tenant;
 
@@ -56,7 +57,7 @@ pub use gate::{AccessObserver, AuditDetail, Connection, Gate, RefusedRequest, Re
 pub use observe::{ObservedRequest, RequestObserver};
 pub use origin::OwnOrigins;
 pub use paths::PathPrefix;
-pub use report::QueryReport;
+pub use response_budget::ResponseBudget;
 pub use route_table::DeclaredRoute;
 pub use router::Router;
 pub use routes::{Access, HttpRoutes, RpcRoutes, RpcService};

@@ -17,6 +17,7 @@ use crate::methods::Methods;
 use crate::observe::{RequestObserver, SilentRequestObserver};
 use crate::origin::OwnOrigins;
 use crate::paths::PathPrefix;
+use crate::response_budget::ResponseBudget;
 use crate::route_table::RouteTable;
 use crate::routes::{Access, HttpRoutes, RpcRoutes};
 use crate::tenant::Tenancy;
@@ -37,6 +38,7 @@ pub struct Router {
     max_timeout: Option<Duration>,
     body_budget: Option<Arc<BodyBudget>>,
     decode_budget: Option<Arc<DecodeBudget>>,
+    response_budget: Option<ResponseBudget>,
     path_prefix: Option<PathPrefix>,
     plain_services: Vec<String>,
     internal: Option<axum::Router>,
@@ -56,6 +58,7 @@ impl Router {
             max_timeout: None,
             body_budget: None,
             decode_budget: None,
+            response_budget: None,
             path_prefix: None,
             plain_services: Vec::new(),
             internal: None,
@@ -122,6 +125,13 @@ impl Router {
         self
     }
 
+    /// Limits the memory of large responses to queries.
+    #[must_use]
+    pub fn response_budget(mut self, response_budget: ResponseBudget) -> Self {
+        self.response_budget = Some(response_budget);
+        self
+    }
+
     /// Serves all endpoints also below this path, such as `/profiles`. Paths without the prefix still work.
     #[must_use]
     pub fn path_prefix(mut self, prefix: &str) -> Self {
@@ -183,6 +193,7 @@ impl Router {
             max_timeout: self.max_timeout,
             body_budget: self.body_budget,
             decode_budget: self.decode_budget,
+            response_budget: self.response_budget,
             path_prefix: self.path_prefix,
             internal: self.internal,
         }))

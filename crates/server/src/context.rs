@@ -13,10 +13,10 @@ use flamestore_index::LocalStore;
 use flamestore_limits::Overrides;
 use flamestore_model::Fault;
 use flamestore_objstore::{Bucket, DiskCache};
-use flamestore_query::{QueryQueue, ReadConfig, ReadContext};
+use flamestore_query::{QueryQueue, QueueObserver, ReadConfig, ReadContext};
 use flamestore_remote::{HandlerSlot, LocalRoles, Network, Peers, Timeouts};
 use flamestore_ring::{Cluster, Gossip, Member, Role};
-use flamestore_rpc::DecodeBudget;
+use flamestore_rpc::{DecodeBudget, ResponseBudget};
 use flamestore_telemetry::{Metrics, Traces};
 use flamestore_wal::LogDisk;
 use tokio::sync::OnceCell;
@@ -60,7 +60,9 @@ pub struct Context {
     pub memory: Memory,
     pub cluster: Arc<Cluster>,
     pub peers: Arc<Peers>,
+    /// The requests whose results this process computes, so their number is limited by its memory.
     pub queue: Arc<QueryQueue>,
+    pub responses: ResponseBudget,
     /// The process has all roles and joins no cluster.
     pub is_standalone: bool,
     /// Set by the ingester of a standalone process.
@@ -92,10 +94,14 @@ impl Context {
             0 => std::thread::available_parallelism().map_or(1, NonZero::get),
             n => n,
         };
+        // The metrics of a query-frontend are those of its own queue.
+        let observer: Arc<dyn QueueObserver> =
+            if config.target.runs(Role::QueryFrontend) { Arc::new(()) } else { recorder.clone() };
         let decoding = memory.budget.part("decoding", memory.parts.decoding);
         Ok(Arc::new(Context {
             peers: Peers::new(LocalRoles::new(&membership.me().id, answers), timeouts, network, clock.clone()),
-            queue: QueryQueue::new(querier.max_concurrent, querier.max_queued, clock.clone(), recorder.clone()),
+            queue: QueryQueue::new(querier.max_concurrent, querier.max_queued, clock.clone(), observer),
+            responses: ResponseBudget(memory.budget.part("responses", memory.parts.queries / 2)),
             decode_budget: DecodeBudget::within(
                 &decoding,
                 distributor.max_decoding_bytes,
@@ -127,6 +133,12 @@ impl Context {
     /// This process as a member of the cluster.
     pub fn me(&self) -> Member {
         self.membership.me()
+    }
+
+    /// Creates the queue in which a query-frontend holds requests until a querier has room.
+    pub fn frontend_queue(&self) -> Arc<QueryQueue> {
+        let querier = &self.config.querier;
+        QueryQueue::new(querier.max_concurrent, querier.max_queued, self.clock.clone(), self.recorder.clone())
     }
 
     /// Lets the writers of blocks pause while there is a running query for every second core.

@@ -44,6 +44,7 @@ impl Membership {
             started_ms: host.clock.now_millis(),
             version: version::NUMBER.into(),
             protocol: PROTOCOL,
+            query_slots: config.target.runs(Role::Querier).then_some(config.querier.max_concurrent),
             ..Member::default()
         };
         let (clock, ring) = (host.clock.clone(), &config.ring);

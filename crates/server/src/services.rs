@@ -66,6 +66,7 @@ pub(crate) fn build(
             .max_timeout(config.querier.timeout)
             .body_budget(bodies.clone())
             .decode_budget(decode_budget.clone())
+            .response_budget(context.responses.clone())
     };
     let (local, queue, network) = (context.peers.local.clone(), context.queue.clone(), context.peers.network.clone());
     let internal = StoreServer { local, queue, decode_budget: decode_budget.clone(), network };

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use flamestore_api::{Answer, Health, Ingester, Lookup, Presence, Pushed, PushedProfile, Query, QueryResult, Unlisted};
+use flamestore_api::{AnswerSender, Health, Ingester, Lookup, Presence, Pushed, PushedProfile, Query, Unlisted};
 use flamestore_clock::{ManualClock, SeededRng};
 use flamestore_distributor::observe::DistributorObserver;
 use flamestore_distributor::{Distributor, DistributorParts};
@@ -69,7 +69,7 @@ impl IngesterHandler for IngesterRole {
     async fn upload(&self, tenant: &TenantId, uploads: Vec<Upload>, budget: &RequestBudget) -> Vec<UploadResult> {
         self.0.store(tenant, uploads, budget).await
     }
-    async fn read(&self, _: &TenantId, _: &Unlisted, _: &Query) -> Result<Answer<QueryResult>, Fault> {
+    async fn read(&self, _: &TenantId, _: &Unlisted, _: &[Query], _: &AnswerSender) -> Result<(), Fault> {
         unreachable!("distributors only upload")
     }
     async fn flush(&self, _: Option<&TenantId>) -> Result<(), Fault> {

@@ -233,7 +233,8 @@ pub(crate) mod tests {
     use super::*;
     use flamestore_compare::{Comparer, Setting, Side};
     use flamestore_flamegraph::FunctionTable;
-    use flamestore_report::{Amount, Quantity, Report, SideSummary};
+    use flamestore_model::QuantityKind;
+    use flamestore_report::{Amount, Report, SideSummary};
 
     use crate::answer::tests::{functions, tree};
     use crate::cli::{Cli, Command};
@@ -280,7 +281,7 @@ pub(crate) mod tests {
         Report {
             profile_type: functions().selection.profile_type.to_string(),
             unit: "nanoseconds".to_owned(),
-            quantity: Quantity::Rate,
+            quantity: QuantityKind::Rate,
             left: side(comparison.whole().left),
             right: side(comparison.whole().right),
             change: comparison.change,

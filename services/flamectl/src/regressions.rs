@@ -186,7 +186,7 @@ fn accept(client: &Client, args: &Accept) -> Result<Exit, Failure> {
     let changed: Changed = client.post_json(&format!("{PATH}/accept"), &request)?;
     let mut out = Output::open(None)?;
     for regression in &changed.regressions {
-        writeln!(out, "{}: {}", table::state(regression), plain(&regression.summary))?;
+        writeln!(out, "{}: {}", regression.state.word(), plain(&regression.summary))?;
     }
     out.finish()?;
     Ok(Exit::Done)

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{Answer, Health, Ingester, Lookup, Presence, Query, QueryResult, Unlisted};
+use flamestore_api::{AnswerSender, Health, Ingester, Lookup, Presence, Query, Unlisted};
 use flamestore_engine::{Engine, EngineParts, Evicted, Replayed, identity};
 use flamestore_ingest::{Upload, UploadResult, UploadStore};
 use flamestore_memory::MemoryUse;
@@ -264,9 +264,15 @@ impl IngesterHandler for IngesterRole {
         results
     }
 
-    async fn read(&self, tenant: &TenantId, unlisted: &Unlisted, query: &Query) -> Result<Answer<QueryResult>, Fault> {
+    async fn read(
+        &self,
+        tenant: &TenantId,
+        unlisted: &Unlisted,
+        queries: &[Query],
+        out: &AnswerSender,
+    ) -> Result<(), Fault> {
         self.serving()?;
-        self.engine.read_unlisted(tenant, unlisted, query).await
+        self.engine.read_unlisted(tenant, unlisted, queries, out).await
     }
 
     async fn flush(&self, tenant: Option<&TenantId>) -> Result<(), Fault> {

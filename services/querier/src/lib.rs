@@ -1,5 +1,5 @@
-//! The querier: divides a query among store-gateways and ingesters and merges their answers, so that each profile counts
-//! once. It does not know wire formats, time zones or truncation, which belong to the query-frontend.
+//! The querier: runs whole requests. It divides their reads among store-gateways and ingesters and merges the answers, so
+//! that each profile counts once. It does not know the protocols of clients, which belong to the query-frontend.
 
 mod read;
 mod role;

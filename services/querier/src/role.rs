@@ -2,8 +2,13 @@
 
 use std::sync::Arc;
 
+use async_trait::async_trait;
+use bytes::Bytes;
+use flamestore_analysis::{AnyRequest, QueryLimits, Session};
+use flamestore_api::{Answer, Reader, pack, unpack};
 use flamestore_memory::MemoryUse;
 use flamestore_model::Fault;
+use flamestore_remote::RequestHandler;
 use flamestore_ring::Role;
 use flamestore_server::{Component, Context, RoleSpec};
 
@@ -21,11 +26,30 @@ fn build(context: &Context) -> Result<Arc<dyn Component>, Fault> {
     let Context { cluster, peers, clock, config, .. } = context;
     let (bucket, max_bytes) = (context.bucket()?, config.querier.max_query_bytes);
     let reader = Arc::new(ClusterReader::new(cluster.clone(), peers.clone(), bucket, clock.clone(), max_bytes));
-    // The ingester of a standalone process answers whole queries: see ADR 10.
+    // The ingester of a standalone process answers whole reads: see ADR 10.
     if !context.is_standalone {
         peers.local.querier.set(reader.clone());
     }
-    Ok(reader)
+    let querier = Arc::new(Querier { reader, max_bytes });
+    peers.local.requests.set(querier.clone());
+    Ok(querier)
 }
 
-impl Component for ClusterReader {}
+/// Runs the requests of query-frontends in other processes. Its own one needs no encoding, and uses the reader directly.
+struct Querier {
+    reader: Arc<dyn Reader>,
+    max_bytes: usize,
+}
+
+impl Component for Querier {}
+
+#[async_trait]
+impl RequestHandler for Querier {
+    async fn run(&self, request: Bytes) -> Result<Answer<Bytes>, Fault> {
+        let (limits, request): (QueryLimits, AnyRequest) = unpack(&request)?;
+        let answer = Session::new(self.reader.clone(), Arc::new(limits), self.max_bytes).answer(request).await?;
+        let (response, rest) = answer.split();
+        let encoded = pack(&response)?;
+        Ok(rest.map(|()| encoded.into()))
+    }
+}

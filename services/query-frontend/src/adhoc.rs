@@ -14,6 +14,8 @@ use std::sync::Arc;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
+use flamestore_analysis::QueryLimits;
+use flamestore_api::blocking;
 use flamestore_clock::{Clock, Rng};
 use flamestore_flamegraph::Diff;
 use flamestore_limits::Overrides;
@@ -21,7 +23,6 @@ use flamestore_model::{Fault, FaultId, Kind, TenantId};
 use flamestore_objstore::{Bucket, Object, sealed};
 use flamestore_proto::adhocprofiles::v1 as wire;
 use flamestore_proto::adhocprofiles::v1::ad_hoc_profile_service_server::AdHocProfileService;
-use flamestore_query::blocking;
 use flamestore_rpc::{ReadAttempt, RequestBudget, UploadSize, to_status};
 use flamestore_storage::document::EditLocks;
 use futures::TryStreamExt;
@@ -33,7 +34,6 @@ pub use crate::adhoc::http::routes;
 use crate::adhoc::quota::Usage;
 use crate::render::{Metadata, Rendered};
 use crate::settings::tenant_of;
-use flamestore_analysis::range;
 
 /// Size limit of an uploaded file, in bytes.
 pub const MAX_FILE_BYTES: usize = 32 << 20;
@@ -114,7 +114,7 @@ impl AdHocRpc {
     }
 
     fn max_nodes(&self, tenant: &TenantId, asked: Option<i64>) -> Result<usize, Fault> {
-        range::max_nodes(asked, &self.parts.overrides.of(tenant))
+        QueryLimits::new([(tenant, &*self.parts.overrides.of(tenant))], 0).max_nodes(asked)
     }
 
     async fn upload(

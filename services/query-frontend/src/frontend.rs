@@ -1,15 +1,205 @@
-//! The state that all query endpoints share.
+//! Queues requests, and sends each to the querier with the least work.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
-use flamestore_analysis::frontend::Analyzer;
+use async_trait::async_trait;
+use bytes::Bytes;
+use flamestore_analysis::{AnyRequest, AnyResponse, Caller, Queriers, QueryLimits, Session};
+use flamestore_api::{Answer, blocking, pack, unpack};
+use flamestore_memory::TenantSlots;
+use flamestore_model::{Fault, FaultId, TenantId};
+use flamestore_query::{QueryPermit, QueryQueue};
+use flamestore_remote::{RunOutput, STREAMS_SINCE, can_try_another, no_member};
+use flamestore_ring::{Member, Role};
+use flamestore_rpc::{Capabilities, Tenants};
+use flamestore_server::Context;
+use parking_lot::Mutex;
 
-pub struct Frontend(pub(crate) Arc<Analyzer>);
+use crate::pool::{MAX_TRIES, QuerierPool};
 
-impl std::ops::Deref for Frontend {
-    type Target = Arc<Analyzer>;
+/// Number of exports that can run for each query that can.
+const EXPORTS_PER_QUERY: usize = 2;
+/// Smaller responses are decoded without a change of threads.
+const SMALL_RESPONSE_BYTES: usize = 64 << 10;
 
-    fn deref(&self) -> &Arc<Analyzer> {
-        &self.0
+pub struct Frontend {
+    pub(crate) context: Arc<Context>,
+    pool: Arc<QuerierPool>,
+    queue: Arc<QueryQueue>,
+    /// The number of requests at each querier that has some.
+    running: Mutex<HashMap<String, usize>>,
+    /// Limits the number of exports, because each one holds memory for as long as its client reads.
+    pub(crate) exports: TenantSlots,
+}
+
+/// Counts a request at a querier.
+struct Assignment<'a> {
+    running: &'a Mutex<HashMap<String, usize>>,
+    querier: Member,
+}
+
+impl Drop for Assignment<'_> {
+    fn drop(&mut self) {
+        let mut running = self.running.lock();
+        running.entry(self.querier.id.clone()).and_modify(|count| *count -= 1);
+        running.retain(|_, count| *count > 0);
+    }
+}
+
+impl Frontend {
+    pub(crate) fn new(context: Arc<Context>) -> Self {
+        let exports = TenantSlots::new(max_exports(&context), context.config.multitenancy_enabled);
+        let (pool, queue) = (Arc::new(QuerierPool::new(context.clone())), context.frontend_queue());
+        Frontend { context, pool, queue, running: Mutex::default(), exports }
+    }
+
+    /// Returns the client of a request that has passed the RPC layer.
+    pub(crate) fn caller(self: &Arc<Self>, request: &http::Extensions) -> Result<Caller, Fault> {
+        Ok(Caller {
+            utf8_names: request.get::<Capabilities>().is_some_and(|c| c.allow_utf8_label_names),
+            report: request.get().cloned().unwrap_or_default(),
+            ..Caller::new(self.clone(), Tenants::of(request)?.all())
+        })
+    }
+
+    /// Waits until a querier has room.
+    pub(crate) async fn admit(&self, tenants: &[TenantId]) -> Result<QueryPermit, Fault> {
+        self.queue.resize(self.slots());
+        self.queue.acquire(tenants).await
+    }
+
+    /// Returns a session in this process, which reads through the queriers.
+    pub(crate) fn session(&self, limits: &Arc<QueryLimits>) -> Session {
+        Session::new(self.pool.clone(), limits.clone(), self.context.config.querier.max_query_bytes)
+    }
+
+    /// Computes a result in this process, because it is as large as the data that it is made of.
+    pub(crate) async fn compute<T>(
+        &self,
+        caller: &Caller,
+        work: impl AsyncFnOnce(&Session) -> Result<T, Fault>,
+    ) -> Result<T, Fault> {
+        let tenants = caller.limits.tenants();
+        let _permits = (self.admit(&tenants).await?, self.context.queue.acquire(&tenants).await?);
+        let session = self.session(&caller.limits);
+        let answer = self.count_partial(work(&session).await.map(|value| session.finish(value)))?;
+        caller.report.add(answer.reads, answer.partial, &answer.missing);
+        Ok(answer.value)
+    }
+
+    fn count_partial<T>(&self, answer: Result<Answer<T>, Fault>) -> Result<Answer<T>, Fault> {
+        if answer.as_ref().map_or_else(|fault| fault.id == FaultId::PartialResult, |answer| answer.partial) {
+            self.context.metrics.query.partial_responses_total.inc();
+        }
+        answer
+    }
+
+    /// Whether a querier runs a version that knows only single queries.
+    fn has_older_querier(&self) -> bool {
+        self.context.cluster.ring(Role::Querier).members().any(|member| member.protocol < STREAMS_SINCE)
+    }
+
+    /// Tries further queriers while one fails for a reason of its own, or cannot read the bucket.
+    async fn dispatch(&self, limits: &Arc<QueryLimits>, request: &AnyRequest) -> Result<Answer<AnyResponse>, Fault> {
+        let (mut untried, mut best) = (self.pool.queriers(), Err(no_member(Role::Querier)));
+        for _ in 0..MAX_TRIES {
+            let Some(assignment) = self.assign(&mut untried) else { break };
+            let querier = &assignment.querier;
+            match self.run_at(querier, limits, request).await {
+                Err(fault) if can_try_another(&fault) => {
+                    tracing::warn!(%fault, querier = querier.id, "a querier cannot answer");
+                    best = best.or(Err(fault));
+                }
+                Err(fault) if fault.id == FaultId::PartialResult => best = best.or(Err(fault)),
+                Ok(answer) if answer.lacks_bucket() => {
+                    self.context.peers.avoid(querier);
+                    best = best.or(Ok(answer));
+                }
+                answer => return answer,
+            }
+        }
+        best
+    }
+
+    /// Takes the first querier among those whose slots are used least.
+    fn assign(&self, queriers: &mut Vec<Member>) -> Option<Assignment<'_>> {
+        let mut running = self.running.lock();
+        let load = |querier: &Member| {
+            let used = running.get(&querier.id).map_or(0, |count| count * 1000 / self.slots_of(querier));
+            (self.context.peers.is_avoided(querier), used)
+        };
+        let querier = queriers.remove((0..queriers.len()).min_by_key(|at| load(&queriers[*at]))?);
+        *running.entry(querier.id.clone()).or_default() += 1;
+        Some(Assignment { running: &self.running, querier })
+    }
+
+    fn slots_of(&self, querier: &Member) -> usize {
+        querier.query_slots.unwrap_or(self.context.config.querier.max_concurrent).max(1)
+    }
+
+    async fn run_at(
+        &self,
+        querier: &Member,
+        limits: &Arc<QueryLimits>,
+        request: &AnyRequest,
+    ) -> Result<Answer<AnyResponse>, Fault> {
+        let (Context { peers, queue, config, .. }, tenants) = (&*self.context, limits.tenants());
+        if querier.id == peers.local.id {
+            let _permit = queue.acquire(&tenants).await?;
+            let session = Session::new(peers.local.querier.get()?, limits.clone(), config.querier.max_query_bytes);
+            return session.answer(request.clone()).await;
+        }
+        let encoded = Bytes::from(pack(&(limits, request))?);
+        let RunOutput { answer, memory: _memory } = peers.of(querier).run(&tenants, encoded).await?;
+        let (encoded, rest) = answer.split();
+        let response = match encoded.len() {
+            ..=SMALL_RESPONSE_BYTES => unpack(&encoded)?,
+            _ => blocking(move || unpack(&encoded)).await??,
+        };
+        Ok(rest.map(|()| response))
+    }
+}
+
+pub(crate) fn max_exports(context: &Context) -> usize {
+    context.config.querier.max_concurrent.saturating_mul(EXPORTS_PER_QUERY)
+}
+
+#[async_trait]
+impl Queriers for Frontend {
+    fn limits(&self, tenants: &[TenantId]) -> QueryLimits {
+        let all: Vec<_> = tenants.iter().map(|tenant| self.context.overrides.of(tenant)).collect();
+        QueryLimits::new(tenants.iter().zip(all.iter().map(|limits| &**limits)), self.context.clock.now_nanos())
+    }
+
+    async fn run(&self, limits: &Arc<QueryLimits>, request: AnyRequest) -> Result<Answer<AnyResponse>, Fault> {
+        let tenants = limits.tenants();
+        let _permit = self.admit(&tenants).await?;
+        let is_split = |length_ms: i64| {
+            let intervals = tenants.iter().map(|tenant| self.pool.split_interval(tenant).as_millis());
+            intervals.filter(|ms| *ms > 0).any(|ms| u128::from(length_ms.unsigned_abs()) > ms)
+        };
+        if !self.has_older_querier() && !request.splittable_ms().is_some_and(is_split) {
+            return self.count_partial(self.dispatch(limits, &request).await);
+        }
+        let _memory = self.context.queue.acquire(&tenants).await?;
+        self.count_partial(self.session(limits).answer(request).await)
+    }
+
+    fn count(&self) -> usize {
+        self.context.cluster.ring(Role::Querier).len().max(1)
+    }
+
+    fn slots(&self) -> usize {
+        let own = self.context.config.querier.max_concurrent;
+        if self.has_older_querier() {
+            return own;
+        }
+        let ring = self.context.cluster.ring(Role::Querier);
+        ring.members().map(|querier| self.slots_of(querier)).reduce(usize::saturating_add).unwrap_or(own)
+    }
+
+    fn running(&self) -> usize {
+        self.queue.running()
     }
 }

@@ -5,7 +5,8 @@ mod quantities;
 
 use std::sync::Arc;
 
-use flamestore_api::Query;
+use flamestore_analysis::Caller;
+use flamestore_analysis::metadata::BoundsRequest;
 use flamestore_flamegraph::group::LabelList;
 use flamestore_flamegraph::heatmap::{CellExemplar, Heatmap, HeatmapOptions, Slot};
 use flamestore_flamegraph::series::{Aggregation, Exemplar, Series, SeriesOptions};
@@ -23,12 +24,10 @@ use tonic::{Request, Response, Status};
 use crate::analyze::{Analysis, AnalyzeRequest};
 use crate::frontend::Frontend;
 use flamestore_analysis::diff::{DiffAnswer, DiffRequest};
-use flamestore_analysis::frontend::Caller;
 use flamestore_analysis::heatmap::{HeatmapRequest, HeatmapValue};
-use flamestore_analysis::range;
 use flamestore_analysis::select::SelectFields;
 use flamestore_analysis::series::SeriesRequest;
-use flamestore_analysis::stacktraces::{MergeAnswer, MergeForm, MergeRequest};
+use flamestore_analysis::stacktraces::{MergeAnswer, MergeForm, MergeRequest, PprofRequest, WeightedRequest};
 
 /// The gRPC service of a [`Frontend`]. The Connect layer calls it too.
 #[derive(Clone)]
@@ -36,33 +35,26 @@ pub struct QuerierRpc(pub Arc<Frontend>);
 
 type Answer<T> = Result<Response<T>, Status>;
 
-fn caller<T>(request: &Request<T>) -> Result<Caller, Fault> {
-    Caller::of(request.extensions())
-}
-
 fn done<T>(result: Result<T, Fault>) -> Answer<T> {
     result.map(Response::new).map_err(to_status)
 }
 
-impl QuerierRpc {
-    /// Returns the selection of a request for labels. Returns `None` if its range is older than the maximum lookback.
-    fn select(&self, caller: &Caller, matchers: &[String], start: i64, end: i64) -> Result<Option<Select>, Fault> {
-        let range = range::checked(start, end, &self.0.limits(caller), self.0.now_ms())?;
-        let selector = Selector::parse_all(matchers)?;
-        Ok(range.map(|range| Select { selector, ..Select::everything(range) }))
-    }
+/// Returns the selection of a request for labels. Returns `None` if its range is older than the maximum lookback.
+fn select(caller: &Caller, matchers: &[String], start: i64, end: i64) -> Result<Option<Select>, Fault> {
+    let range = caller.limits.checked(start, end)?;
+    let selector = Selector::parse_all(matchers)?;
+    Ok(range.map(|range| Select { selector, ..Select::everything(range) }))
 }
 
 #[tonic::async_trait]
 impl QuerierService for QuerierRpc {
     async fn profile_types(&self, request: Request<wire::ProfileTypesRequest>) -> Answer<wire::ProfileTypesResponse> {
         let answer = async {
-            let caller = caller(&request)?;
-            let limits = self.0.limits(&caller);
+            let caller = self.0.caller(request.extensions())?;
             let r = request.get_ref();
-            let range = range::checked_or_last_hour(millis(r.start), millis(r.end), &limits, self.0.now_ms())?;
+            let range = caller.limits.checked_or_last_hour(millis(r.start), millis(r.end))?;
             let found = match range {
-                Some(range) => self.0.profile_types(&caller, Select::everything(range)).await?,
+                Some(range) => caller.profile_types(Select::everything(range)).await?,
                 None => Vec::new(),
             };
             let profile_types = found
@@ -83,15 +75,15 @@ impl QuerierService for QuerierRpc {
 
     async fn label_values(&self, request: Request<types::LabelValuesRequest>) -> Answer<types::LabelValuesResponse> {
         let answer = async {
-            let caller = caller(&request)?;
+            let caller = self.0.caller(request.extensions())?;
             let r = request.get_ref();
             if r.name.is_empty() {
                 return Err(Fault::invalid("name is required: the name of a label"));
             }
-            let Some(select) = self.select(&caller, &r.matchers, millis(r.start), millis(r.end))? else {
+            let Some(select) = select(&caller, &r.matchers, millis(r.start), millis(r.end))? else {
                 return Ok(types::LabelValuesResponse::default());
             };
-            let mut names = self.0.label_values(&caller, select, &r.name).await?;
+            let mut names = caller.label_values(select, &r.name).await?;
             names.retain(|value| value.starts_with(&r.prefix));
             let limit = if r.limit == 0 { usize::MAX } else { r.limit as usize };
             let truncated = names.len() > limit;
@@ -103,10 +95,10 @@ impl QuerierService for QuerierRpc {
 
     async fn label_names(&self, request: Request<types::LabelNamesRequest>) -> Answer<types::LabelNamesResponse> {
         let answer = async {
-            let caller = caller(&request)?;
+            let caller = self.0.caller(request.extensions())?;
             let r = request.get_ref();
-            let names = match self.select(&caller, &r.matchers, millis(r.start), millis(r.end))? {
-                Some(select) => self.0.label_names(&caller, select).await?,
+            let names = match select(&caller, &r.matchers, millis(r.start), millis(r.end))? {
+                Some(select) => caller.label_names(select).await?,
                 None => Vec::new(),
             };
             Ok(types::LabelNamesResponse { names })
@@ -116,10 +108,10 @@ impl QuerierService for QuerierRpc {
 
     async fn series(&self, request: Request<wire::SeriesRequest>) -> Answer<wire::SeriesResponse> {
         let answer = async {
-            let caller = caller(&request)?;
+            let caller = self.0.caller(request.extensions())?;
             let r = request.get_ref();
-            let found = match self.select(&caller, &r.matchers, millis(r.start), millis(r.end))? {
-                Some(select) => self.0.label_sets(&caller, select, &r.label_names).await?,
+            let found = match select(&caller, &r.matchers, millis(r.start), millis(r.end))? {
+                Some(select) => caller.label_sets(select, &r.label_names).await?,
                 None => Vec::new(),
             };
             let labels_set =
@@ -134,19 +126,19 @@ impl QuerierService for QuerierRpc {
         request: Request<wire::SelectMergeStacktracesRequest>,
     ) -> Answer<wire::SelectMergeStacktracesResponse> {
         let answer = async {
-            let caller = caller(&request)?;
+            let caller = self.0.caller(request.extensions())?;
             let merge = merge_request(request.get_ref())?;
             let mut out = wire::SelectMergeStacktracesResponse::default();
             let merged = if request.get_ref().weighted {
-                let (merged, quantity) = self.0.select_weighted_stacktraces(&caller, merge).await?;
+                let (merged, quantity) = caller.run(WeightedRequest(merge)).await?;
                 out.quantity = Some(quantities::of_tree(quantity));
                 merged
             } else {
-                self.0.select_merge_stacktraces(&caller, merge).await?
+                caller.run(merge).await?
             };
             match merged {
                 MergeAnswer::Flamegraph(graph) => out.flamegraph = Some(flamegraph(graph)),
-                MergeAnswer::Tree(bytes) => out.tree = bytes.into(),
+                MergeAnswer::Tree(bytes) => out.tree = bytes,
                 MergeAnswer::Functions(table) => out.functions = Some(functions::table(table)),
                 MergeAnswer::Sandwich(sandwich) => out.sandwich = Some(functions::sandwich(sandwich)),
                 MergeAnswer::Dot(text) => out.dot = text.unwrap_or_default(),
@@ -164,7 +156,7 @@ impl QuerierService for QuerierRpc {
         request: Request<wire::SelectMergeSpanProfileRequest>,
     ) -> Answer<wire::SelectMergeSpanProfileResponse> {
         let answer = async {
-            let caller = caller(&request)?;
+            let caller = self.0.caller(request.extensions())?;
             let r = request.get_ref();
             let fields = SelectFields {
                 profile_type_id: &r.profile_type_id,
@@ -174,17 +166,13 @@ impl QuerierService for QuerierRpc {
             };
             let form = if r.format() == wire::ProfileFormat::Tree { MergeForm::Tree } else { MergeForm::Flamegraph };
             let merge = MergeRequest {
-                wanted: fields.read()?,
-                start_ms: millis(r.start),
-                end_ms: millis(r.end),
-                offset_ms: 0,
                 max_nodes: r.max_nodes,
                 form,
-                go_pgo: None,
+                ..MergeRequest::new(fields.read()?, millis(r.start), millis(r.end))
             };
             let mut out = wire::SelectMergeSpanProfileResponse::default();
-            match self.0.select_merge_stacktraces(&caller, merge).await? {
-                MergeAnswer::Tree(bytes) => out.tree = bytes.into(),
+            match caller.run(merge).await? {
+                MergeAnswer::Tree(bytes) => out.tree = bytes,
                 MergeAnswer::Flamegraph(graph) => out.flamegraph = Some(flamegraph(graph)),
                 MergeAnswer::Functions(_) | MergeAnswer::Sandwich(_) | MergeAnswer::Dot(_) | MergeAnswer::Pprof(_) => {}
             }
@@ -195,7 +183,7 @@ impl QuerierService for QuerierRpc {
 
     async fn select_merge_profile(&self, request: Request<wire::SelectMergeProfileRequest>) -> Answer<Profile> {
         let answer = async {
-            let caller = caller(&request)?;
+            let caller = self.0.caller(request.extensions())?;
             let r = request.get_ref();
             let (stacks, go_pgo) = stack_selector(r.stack_trace_selector.as_ref())?;
             let fields = SelectFields {
@@ -207,22 +195,19 @@ impl QuerierService for QuerierRpc {
                 stacks,
             };
             let merge = MergeRequest {
-                wanted: fields.read()?,
-                start_ms: millis(r.start),
-                end_ms: millis(r.end),
-                offset_ms: 0,
                 max_nodes: r.max_nodes,
                 form: MergeForm::Pprof,
                 go_pgo,
+                ..MergeRequest::new(fields.read()?, millis(r.start), millis(r.end))
             };
-            pprof(&self.0.select_merge_profile(&caller, merge).await?)
+            pprof(&caller.run(PprofRequest(merge)).await?)
         };
         done(answer.await)
     }
 
     async fn select_series(&self, request: Request<wire::SelectSeriesRequest>) -> Answer<wire::SelectSeriesResponse> {
         let answer = async {
-            let caller = caller(&request)?;
+            let caller = self.0.caller(request.extensions())?;
             let r = request.get_ref();
             let (stacks, _) = stack_selector(r.stack_trace_selector.as_ref())?;
             if r.exemplar_type() == types::ExemplarType::Span {
@@ -253,7 +238,7 @@ impl QuerierService for QuerierRpc {
                 step_seconds: r.step,
                 options,
             };
-            let series = self.0.select_series(&caller, series).await?;
+            let series = caller.run(series).await?;
             Ok(wire::SelectSeriesResponse { series: series.into_iter().map(series_of_wire).collect() })
         };
         done(answer.await)
@@ -264,8 +249,8 @@ impl QuerierService for QuerierRpc {
         request: Request<wire::SelectQuantitiesRequest>,
     ) -> Answer<wire::SelectQuantitiesResponse> {
         let answer = async {
-            let caller = caller(&request)?;
-            self.0.select_quantities(&caller, quantities::request(request.get_ref())?).await.map(quantities::response)
+            let caller = self.0.caller(request.extensions())?;
+            caller.run(quantities::request(request.get_ref())?).await.map(quantities::response)
         };
         done(answer.await)
     }
@@ -275,8 +260,8 @@ impl QuerierService for QuerierRpc {
         request: Request<wire::SelectHeatmapRequest>,
     ) -> Answer<wire::SelectHeatmapResponse> {
         let answer = async {
-            let caller = caller(&request)?;
-            let map = self.0.select_heatmap(&caller, heatmap_request(request.get_ref())?).await?;
+            let caller = self.0.caller(request.extensions())?;
+            let map = caller.run(heatmap_request(request.get_ref())?).await?;
             Ok(wire::SelectHeatmapResponse { series: heatmap(map) })
         };
         done(answer.await)
@@ -284,7 +269,7 @@ impl QuerierService for QuerierRpc {
 
     async fn diff(&self, request: Request<wire::DiffRequest>) -> Answer<wire::DiffResponse> {
         let answer = async {
-            let caller = caller(&request)?;
+            let caller = self.0.caller(request.extensions())?;
             let r = request.into_inner();
             let side = |side: Option<wire::SelectMergeStacktracesRequest>, name: &'static str| {
                 let side =
@@ -296,7 +281,7 @@ impl QuerierService for QuerierRpc {
             };
             let form = diff_form(&r)?;
             let (left, right) = (side(r.left, "left")?, side(r.right, "right")?);
-            let compared = self.0.compare(&caller, DiffRequest { left, right, form, max_nodes: r.max_nodes }).await?;
+            let compared = caller.run(DiffRequest { left, right, form, max_nodes: r.max_nodes }).await?;
             let mut out = wire::DiffResponse::default();
             match compared {
                 DiffAnswer::Flamegraph(diff) => out.flamegraph = Some(flamegraph_diff(diff)),
@@ -316,11 +301,12 @@ impl QuerierService for QuerierRpc {
         request: Request<types::GetProfileStatsRequest>,
     ) -> Answer<types::GetProfileStatsResponse> {
         let answer = async {
-            let caller = caller(&request)?;
-            let [_] = caller.tenants.as_slice() else {
-                return Err(Fault::invalid(format!("expected 1 tenant, got {}", caller.tenants.len())));
-            };
-            Ok(match self.0.read(&caller, Query::Bounds { from_nanos: i64::MIN }).await?.bounds()?.value {
+            let caller = self.0.caller(request.extensions())?;
+            let tenants = caller.limits.tenants().len();
+            if tenants != 1 {
+                return Err(Fault::invalid(format!("expected 1 tenant, got {tenants}")));
+            }
+            Ok(match caller.run(BoundsRequest {}).await? {
                 None => types::GetProfileStatsResponse::default(),
                 Some(range) => types::GetProfileStatsResponse {
                     data_ingested: true,
@@ -334,7 +320,7 @@ impl QuerierService for QuerierRpc {
 
     async fn analyze_query(&self, request: Request<wire::AnalyzeQueryRequest>) -> Answer<wire::AnalyzeQueryResponse> {
         let answer = async {
-            let caller = caller(&request)?;
+            let caller = self.0.caller(request.extensions())?;
             let r = request.into_inner();
             let request = AnalyzeRequest { query: r.query, start_ms: millis(r.start), end_ms: millis(r.end) };
             let analysis = self.0.analyze(&caller, &request).await?;
@@ -401,13 +387,10 @@ pub(crate) fn merge_request(r: &wire::SelectMergeStacktracesRequest) -> Result<M
     let form = form_of(r.format(), r.sandwich_function.as_deref())?;
     let wanted = fields.read()?;
     Ok(MergeRequest {
-        wanted,
-        start_ms: millis(r.start),
-        end_ms: millis(r.end),
-        offset_ms: 0,
         max_nodes: r.max_nodes,
         form,
         go_pgo,
+        ..MergeRequest::new(wanted, millis(r.start), millis(r.end))
     })
 }
 

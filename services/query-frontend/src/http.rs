@@ -11,6 +11,7 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::extract::{RawQuery, State};
 use axum::response::{IntoResponse, Response};
+use flamestore_analysis::Caller;
 use flamestore_flamegraph::series::Aggregation;
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, QueryText, Select, parameter, time_text};
@@ -18,9 +19,8 @@ use flamestore_rpc::{Access, HttpRoutes, plain_response};
 use http::header::CONTENT_TYPE;
 
 use crate::frontend::Frontend;
-use crate::render::{FileFormat, RenderRequest, Selection};
-use flamestore_analysis::frontend::Caller;
-use flamestore_analysis::range;
+use crate::render::{self, FileFormat, RenderRequest, Selection};
+use crate::text_query::run_text_query;
 
 /// Returns the routes. They need the tenant that the RPC layer attaches to the request.
 pub fn routes(frontend: Arc<Frontend>) -> HttpRoutes {
@@ -117,11 +117,11 @@ impl Parameters {
 /// Extracts the caller that the RPC layer attached to the request.
 pub(crate) struct FromCaller(pub(crate) Caller);
 
-impl<S: Sync> axum::extract::FromRequestParts<S> for FromCaller {
+impl axum::extract::FromRequestParts<Arc<Frontend>> for FromCaller {
     type Rejection = Response;
 
-    async fn from_request_parts(parts: &mut http::request::Parts, _: &S) -> Result<Self, Response> {
-        Caller::of(&parts.extensions).map(FromCaller).map_err(|fault| plain_response(fault).into_response())
+    async fn from_request_parts(parts: &mut http::request::Parts, frontend: &Arc<Frontend>) -> Result<Self, Response> {
+        frontend.caller(&parts.extensions).map(FromCaller).map_err(|fault| plain_response(fault).into_response())
     }
 }
 
@@ -135,7 +135,7 @@ async fn render(
         let parameters = Parameters::read(query, &known)?;
         // Older servers call the query `name`.
         let text = if parameters.get("query").is_none() && parameters.get("name").is_some() { "name" } else { "query" };
-        let selection = parameters.selection_of([text, "from", "until"], frontend.now_ms())?;
+        let selection = parameters.selection_of([text, "from", "until"], caller.limits.now_ms)?;
         if let Some(format) = FileFormat::parse(parameters.word("format").as_deref())? {
             return frontend.render_file(&caller, &selection, format).await;
         }
@@ -145,7 +145,7 @@ async fn render(
             Some(other) => return Err(Fault::invalid(format!("unknown aggregation {other:?}: use sum or avg"))),
         };
         let group_by = parameters.get("groupBy").map(str::to_owned);
-        let rendered = frontend.render(&caller, RenderRequest { selection, group_by, aggregation }).await?;
+        let rendered = render::render(&caller, RenderRequest { selection, group_by, aggregation }).await?;
         json(&rendered)
     };
     answer.await.unwrap_or_else(refused)
@@ -159,20 +159,16 @@ async fn query(
 ) -> Response {
     let answer = async {
         let parameters = Parameters::read(query, &["query", "from", "until", "max-nodes", "format"])?;
-        let selection = parameters.selection(frontend.now_ms())?;
+        let selection = parameters.selection(caller.limits.now_ms)?;
         match FileFormat::parse(parameters.word("format").as_deref())? {
-            None => json(&frontend.run_text_query(&caller, &selection).await?),
+            None => json(&run_text_query(&caller, &selection).await?),
             Some(format) => frontend.render_file(&caller, &selection, format).await,
         }
     };
     answer.await.unwrap_or_else(refused)
 }
 
-async fn render_diff(
-    State(frontend): State<Arc<Frontend>>,
-    FromCaller(caller): FromCaller,
-    RawQuery(query): RawQuery,
-) -> Response {
+async fn render_diff(FromCaller(caller): FromCaller, RawQuery(query): RawQuery) -> Response {
     let answer = async {
         let known = [
             "leftQuery",
@@ -191,41 +187,33 @@ async fn render_diff(
         if let Some(other) = parameters.word("format").filter(|format| format != "json") {
             return Err(Fault::invalid(format!("unknown format {other:?}: use json")));
         }
-        let now_ms = frontend.now_ms();
+        let now_ms = caller.limits.now_ms;
         let (left, right) = (parameters.side("left", now_ms)?, parameters.side("right", now_ms)?);
-        json(&frontend.render_diff(&caller, left, right).await?)
+        json(&render::render_diff(&caller, left, right).await?)
     };
     answer.await.unwrap_or_else(refused)
 }
 
 /// Handles `/pyroscope/label-values`. Returns the values of a label between `from` and `until`. For `__name__`, returns
 /// the profile types.
-async fn label_values(
-    State(frontend): State<Arc<Frontend>>,
-    FromCaller(caller): FromCaller,
-    RawQuery(query): RawQuery,
-) -> Response {
+async fn label_values(FromCaller(caller): FromCaller, RawQuery(query): RawQuery) -> Response {
     let answer = async {
         let parameters = Parameters::read(query, &["label", "query", "from", "until"])?;
         let label = parameters.get("label").ok_or_else(|| Fault::invalid("label parameter is required"))?;
         let label = if label == names::PROFILE_NAME { names::PROFILE_TYPE } else { label };
-        json(&match select(&frontend, &caller, &parameters)? {
-            Some(select) => frontend.label_values(&caller, select, label).await?,
+        json(&match select(&caller, &parameters)? {
+            Some(select) => caller.label_values(select, label).await?,
             None => Vec::new(),
         })
     };
     answer.await.unwrap_or_else(refused)
 }
 
-async fn label_names(
-    State(frontend): State<Arc<Frontend>>,
-    FromCaller(caller): FromCaller,
-    RawQuery(query): RawQuery,
-) -> Response {
+async fn label_names(FromCaller(caller): FromCaller, RawQuery(query): RawQuery) -> Response {
     let answer = async {
         let parameters = Parameters::read(query, &["query", "from", "until"])?;
-        json(&match select(&frontend, &caller, &parameters)? {
-            Some(select) => frontend.label_names(&caller, select).await?,
+        json(&match select(&caller, &parameters)? {
+            Some(select) => caller.label_names(select).await?,
             None => Vec::new(),
         })
     };
@@ -236,11 +224,11 @@ async fn label_names(
 const LOOKBACK_MS: i64 = 3_600_000;
 
 /// Returns the selection of a label endpoint. Returns `None` if its range is older than the maximum lookback.
-fn select(frontend: &Frontend, caller: &Caller, parameters: &Parameters) -> Result<Option<Select>, Fault> {
-    let now_ms = frontend.now_ms();
+fn select(caller: &Caller, parameters: &Parameters) -> Result<Option<Select>, Fault> {
+    let now_ms = caller.limits.now_ms;
     let (from_ms, until_ms) = parameters.range_ms("from", "until", now_ms)?;
     let selector = parameters.get("query").map(QueryText::selector_of).transpose()?.unwrap_or_default();
-    let range = range::checked(from_ms, until_ms, &frontend.limits(caller), now_ms)?;
+    let range = caller.limits.checked(from_ms, until_ms)?;
     Ok(range.map(|range| Select { selector, ..Select::everything(range) }))
 }
 

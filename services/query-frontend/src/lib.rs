@@ -1,8 +1,10 @@
-//! The query-frontend. It validates queries, applies the limits of the tenant, and sends the queries to the querier.
-//! Then it truncates the merged result and converts it to the requested format.
+//! The query-frontend. It speaks the protocols of clients, resolves the limits of their tenants, queues their requests
+//! fairly, and sends each to a querier that has room.
 
 pub mod frontend;
+mod pool;
 mod role;
+mod split;
 
 pub mod about;
 pub mod adhoc;

@@ -3,20 +3,22 @@
 
 mod files;
 mod page;
+mod pprof;
+mod samples;
 
 use std::collections::BTreeMap;
 
+use flamestore_analysis::Caller;
+use flamestore_analysis::diff::{DiffAnswer, DiffRequest};
+use flamestore_analysis::series::TimelineRequest;
 use flamestore_flamegraph::series::{Aggregation, Grid, Series, SeriesOptions};
 use flamestore_flamegraph::timeline::{Timeline, render_step_seconds};
 use flamestore_flamegraph::{Diff, Flamegraph};
-use flamestore_model::{Fault, ProfileType, QueryText, Select, StackFilter, TimeRange, TypeWanted, Unit};
+use flamestore_model::{Fault, ProfileType, QueryText, Select, TimeRange, TypeWanted, Unit};
 use serde::Serialize;
 
-use crate::frontend::Frontend;
-use flamestore_analysis::frontend::Caller;
-use flamestore_analysis::range;
 use flamestore_analysis::select::CheckedSelect;
-use flamestore_analysis::stacktraces::{MergeAnswer, MergeForm, MergeRequest};
+use flamestore_analysis::stacktraces::{MergeForm, MergeRequest};
 
 pub(crate) use files::FileFormat;
 
@@ -86,176 +88,139 @@ struct TimelineJson {
     watermarks: Option<()>,
 }
 
-impl Frontend {
-    /// Handles `/pyroscope/render` with a JSON response.
-    pub async fn render(&self, caller: &Caller, request: RenderRequest) -> Result<Rendered, Fault> {
-        let merge = self.merge_request(caller, &request.selection, MergeForm::Flamegraph).await?;
-        self.flamegraph_with_timeline(caller, merge, request.group_by, request.aggregation).await
-    }
+/// Handles `/pyroscope/render` with a JSON response.
+pub(crate) async fn render(caller: &Caller, request: RenderRequest) -> Result<Rendered, Fault> {
+    let merge = merge_request(caller, &request.selection, MergeForm::Flamegraph).await?;
+    flamegraph_with_timeline(caller, merge, request.group_by, request.aggregation).await
+}
 
-    /// Returns a flame graph and its timeline.
-    pub(crate) async fn flamegraph_with_timeline(
-        &self,
-        caller: &Caller,
-        merge: MergeRequest,
-        group_by: Option<String>,
-        aggregation: Aggregation,
-    ) -> Result<Rendered, Fault> {
-        let [from_ms, until_ms] = [merge.start_ms, merge.end_ms].map(|ms| ms.saturating_sub(merge.offset_ms));
-        let step_seconds = render_step_seconds(from_ms, until_ms);
-        let step_ms = step_seconds * 1000;
-        // The timeline has only whole steps, but only profiles in the range count. So its total equals that of the
-        // flame graph.
-        let start_ms = from_ms.div_euclid(step_ms) * step_ms;
-        let end_ms = (until_ms.div_euclid(step_ms) + i64::from(until_ms.rem_euclid(step_ms) != 0)) * step_ms;
-        let grid = Grid { start_ms, end_ms, step_ms };
-        let nothing = TimeRange { from_nanos: 0, to_nanos: -1 };
-        let range = merge.range(&self.limits(caller), self.now_ms())?.unwrap_or(nothing);
-        let options =
-            SeriesOptions { group_by: group_by.iter().cloned().collect(), aggregation, ..SeriesOptions::default() };
-        let (merged, series) = tokio::try_join!(
-            self.select_merge_stacktraces(caller, merge.clone()),
-            self.series_on(caller, &merge.wanted, range, grid, options)
-        )?;
-        let MergeAnswer::Flamegraph(graph) = merged else {
-            return Err(Fault::internal("the merge has another format than the requested flame graph"));
-        };
-        let lay = |series: Option<&Series>| {
-            let points = series.into_iter().flat_map(|s| s.points.iter().map(|p| (p.time_ms, p.value)));
-            TimelineJson::from(Timeline::of(points, from_ms, until_ms, step_seconds))
-        };
-        let groups = group_by.as_ref().map(|_| {
-            let key = |s: &Series| s.labels.first().map_or_else(|| "*".to_owned(), |(_, value)| value.to_string());
-            series.iter().map(|s| (key(s), lay(Some(s)))).collect()
-        });
-        let shown = &merge.wanted.profile_type;
-        // For compatibility with Pyroscope, the response has no total timeline if there are several groups.
-        let whole = if series.len() == 1 { series.first() } else { None };
-        Ok(Rendered {
-            version: 1,
-            metadata: Metadata::of(&shown.sample_type, &shown.sample_unit, "single"),
-            flamebearer: graph.into(),
-            timeline: Some(lay(whole)),
-            groups,
-            heatmap: None,
-            left_ticks: None,
-            right_ticks: None,
-        })
-    }
+/// Returns a flame graph and its timeline.
+pub(crate) async fn flamegraph_with_timeline(
+    caller: &Caller,
+    merge: MergeRequest,
+    group_by: Option<String>,
+    aggregation: Aggregation,
+) -> Result<Rendered, Fault> {
+    let [from_ms, until_ms] = [merge.start_ms, merge.end_ms].map(|ms| ms.saturating_sub(merge.offset_ms));
+    let step_seconds = render_step_seconds(from_ms, until_ms);
+    let step_ms = step_seconds * 1000;
+    // The timeline has only whole steps, but only profiles in the range count. So its total equals that of the
+    // flame graph.
+    let start_ms = from_ms.div_euclid(step_ms) * step_ms;
+    let end_ms = (until_ms.div_euclid(step_ms) + i64::from(until_ms.rem_euclid(step_ms) != 0)) * step_ms;
+    let grid = Grid { start_ms, end_ms, step_ms };
+    let options =
+        SeriesOptions { group_by: group_by.iter().cloned().collect(), aggregation, ..SeriesOptions::default() };
+    let shown = merge.wanted.profile_type.clone();
+    let (graph, series) = caller.run(TimelineRequest { merge, grid, options }).await?;
 
-    /// Handles `/pyroscope/render-diff`.
-    pub async fn render_diff(&self, caller: &Caller, left: Selection, right: Selection) -> Result<Rendered, Fault> {
-        let left = self.merge_request(caller, &left, MergeForm::Flamegraph).await.map_err(|f| f.at("left"))?;
-        let right = self.merge_request(caller, &right, MergeForm::Flamegraph).await.map_err(|f| f.at("right"))?;
-        self.render_comparison(caller, left, right).await
-    }
+    let lay = |series: Option<&Series>| {
+        let points = series.into_iter().flat_map(|s| s.points.iter().map(|p| (p.time_ms, p.value)));
+        TimelineJson::from(Timeline::of(points, from_ms, until_ms, step_seconds))
+    };
+    let groups = group_by.as_ref().map(|_| {
+        let key = |s: &Series| s.labels.first().map_or_else(|| "*".to_owned(), |(_, value)| value.to_string());
+        series.iter().map(|s| (key(s), lay(Some(s)))).collect()
+    });
+    // For compatibility with Pyroscope, the response has no total timeline if there are several groups.
+    let whole = if series.len() == 1 { series.first() } else { None };
+    Ok(Rendered {
+        version: 1,
+        metadata: Metadata::of(&shown.sample_type, &shown.sample_unit, "single"),
+        flamebearer: graph.into(),
+        timeline: Some(lay(whole)),
+        groups,
+        heatmap: None,
+        left_ticks: None,
+        right_ticks: None,
+    })
+}
 
-    /// Compares two selections. Fails if their profile types differ.
-    pub(crate) async fn render_comparison(
-        &self,
-        caller: &Caller,
-        left: MergeRequest,
-        right: MergeRequest,
-    ) -> Result<Rendered, Fault> {
-        let profile_type = left.wanted.profile_type.clone();
-        if profile_type != right.wanted.profile_type {
-            return Err(Fault::invalid(format!(
-                "profile types must match: left is {profile_type}, right is {}",
-                right.wanted.profile_type
-            )));
+/// Handles `/pyroscope/render-diff`.
+pub(crate) async fn render_diff(caller: &Caller, left: Selection, right: Selection) -> Result<Rendered, Fault> {
+    let left = merge_request(caller, &left, MergeForm::Flamegraph).await.map_err(|f| f.at("left"))?;
+    let right = merge_request(caller, &right, MergeForm::Flamegraph).await.map_err(|f| f.at("right"))?;
+    render_comparison(caller, left, right).await
+}
+
+/// Compares two selections. Fails if their profile types differ.
+pub(crate) async fn render_comparison(
+    caller: &Caller,
+    left: MergeRequest,
+    right: MergeRequest,
+) -> Result<Rendered, Fault> {
+    let profile_type = left.wanted.profile_type.clone();
+    if profile_type != right.wanted.profile_type {
+        return Err(Fault::invalid(format!(
+            "profile types must match: left is {profile_type}, right is {}",
+            right.wanted.profile_type
+        )));
+    }
+    let request = DiffRequest { left, right, form: MergeForm::Flamegraph, max_nodes: None };
+    let DiffAnswer::Flamegraph(diff) = caller.run(request).await? else {
+        return Err(Fault::internal("the diff has another format than the requested flame graph"));
+    };
+    Ok(Rendered::double(diff, Metadata::of(&profile_type.sample_type, &profile_type.sample_unit, "double")))
+}
+
+/// Parses the query text. If it has a short profile type, resolves it with the types of the matching series.
+async fn merge_request(caller: &Caller, selection: &Selection, form: MergeForm) -> Result<MergeRequest, Fault> {
+    resolved(caller, QueryText::parse(&selection.query)?, selection, form).await
+}
+
+/// Resolves the profile type of the selection's query. A name like `checkout.cpu` has two meanings, and the second
+/// one applies if only it has profiles.
+pub(crate) async fn resolved(
+    caller: &Caller,
+    mut query: QueryText,
+    selection: &Selection,
+    form: MergeForm,
+) -> Result<MergeRequest, Fault> {
+    let range = range_of(caller, &query, selection)?;
+    let mut stored = stored_types(caller, &query, range).await?;
+    if stored.is_empty()
+        && let Some(other) = QueryText::other_reading(&selection.query)
+    {
+        stored = stored_types(caller, &other, range).await?;
+        if !stored.is_empty() {
+            query = other;
         }
-        let diff = self.diff(caller, &left, &right, None).await?;
-        Ok(Rendered::double(diff, Metadata::of(&profile_type.sample_type, &profile_type.sample_unit, "double")))
     }
+    let profile_type = query.profile_type.among(&stored)?;
+    Ok(selection.merge_of(query, profile_type, form))
+}
 
-    /// Parses the query text. If it has a short profile type, resolves it with the types of the matching series.
-    async fn merge_request(
-        &self,
-        caller: &Caller,
-        selection: &Selection,
-        form: MergeForm,
-    ) -> Result<MergeRequest, Fault> {
-        self.resolved(caller, QueryText::parse(&selection.query)?, selection, form).await
-    }
+/// Returns the range of a query, moved back by its offset.
+pub(crate) fn range_of(caller: &Caller, query: &QueryText, selection: &Selection) -> Result<Option<TimeRange>, Fault> {
+    let range = caller.limits.checked(selection.from_ms, selection.until_ms)?;
+    Ok(range.and_then(|range| caller.limits.moved_back(range, query.offset_ms)))
+}
 
-    /// Resolves the profile type of the selection's query. A name like `checkout.cpu` has two meanings, and the second
-    /// one applies if only it has profiles.
-    pub(crate) async fn resolved(
-        &self,
-        caller: &Caller,
-        mut query: QueryText,
-        selection: &Selection,
-        form: MergeForm,
-    ) -> Result<MergeRequest, Fault> {
-        let range = self.range_of(caller, &query, selection)?;
-        let mut stored = self.stored_types(caller, &query, range).await?;
-        if stored.is_empty()
-            && let Some(other) = QueryText::other_reading(&selection.query)
-        {
-            stored = self.stored_types(caller, &other, range).await?;
-            if !stored.is_empty() {
-                query = other;
-            }
-        }
-        let profile_type = query.profile_type.among(&stored)?;
-        Ok(selection.merge_of(query, profile_type, form))
-    }
+pub(crate) async fn type_of(
+    caller: &Caller,
+    query: &QueryText,
+    range: Option<TimeRange>,
+) -> Result<ProfileType, Fault> {
+    query.profile_type.among(&stored_types(caller, query, range).await?)
+}
 
-    /// Returns the range of a query, moved back by its offset.
-    pub(crate) fn range_of(
-        &self,
-        caller: &Caller,
-        query: &QueryText,
-        selection: &Selection,
-    ) -> Result<Option<TimeRange>, Fault> {
-        let (limits, now_ms) = (self.limits(caller), self.now_ms());
-        let range = range::checked(selection.from_ms, selection.until_ms, &limits, now_ms)?;
-        Ok(range.and_then(|range| range::moved_back(range, query.offset_ms, &limits, now_ms)))
-    }
-
-    pub(crate) async fn type_of(
-        &self,
-        caller: &Caller,
-        query: &QueryText,
-        range: Option<TimeRange>,
-    ) -> Result<ProfileType, Fault> {
-        query.profile_type.among(&self.stored_types(caller, query, range).await?)
-    }
-
-    /// Returns the profile types of the matching series if they are needed to resolve the type of the query.
-    pub(crate) async fn stored_types(
-        &self,
-        caller: &Caller,
-        query: &QueryText,
-        range: Option<TimeRange>,
-    ) -> Result<Vec<ProfileType>, Fault> {
-        let (TypeWanted::Short(_) | TypeWanted::Unsaid, Some(range)) = (&query.profile_type, range) else {
-            return Ok(Vec::new());
-        };
-        let select = Select { selector: query.selector.clone(), ..Select::everything(range) };
-        self.profile_types(caller, select).await
-    }
+/// Returns the profile types of the matching series if they are needed to resolve the type of the query.
+pub(crate) async fn stored_types(
+    caller: &Caller,
+    query: &QueryText,
+    range: Option<TimeRange>,
+) -> Result<Vec<ProfileType>, Fault> {
+    let (TypeWanted::Short(_) | TypeWanted::Unsaid, Some(range)) = (&query.profile_type, range) else {
+        return Ok(Vec::new());
+    };
+    let select = Select { selector: query.selector.clone(), ..Select::everything(range) };
+    caller.profile_types(select).await
 }
 
 impl Selection {
     pub(crate) fn merge_of(&self, query: QueryText, profile_type: ProfileType, form: MergeForm) -> MergeRequest {
-        let wanted = CheckedSelect {
-            profile_type,
-            selector: query.selector,
-            profile_ids: Vec::new(),
-            span_ids: Vec::new(),
-            trace_ids: Vec::new(),
-            stacks: StackFilter::default(),
-        };
-        MergeRequest {
-            wanted,
-            start_ms: self.from_ms,
-            end_ms: self.until_ms,
-            offset_ms: query.offset_ms,
-            max_nodes: self.max_nodes,
-            form,
-            go_pgo: None,
-        }
+        let merge = MergeRequest::new(CheckedSelect::new(profile_type, query.selector), self.from_ms, self.until_ms);
+        MergeRequest { offset_ms: query.offset_ms, max_nodes: self.max_nodes, form, ..merge }
     }
 }
 

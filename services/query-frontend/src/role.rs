@@ -26,7 +26,6 @@ use crate::grpc::QuerierRpc;
 use crate::rules::{self, RulesRpc};
 use crate::settings::SettingsRpc;
 use crate::vcs::VcsRpc;
-use flamestore_analysis::frontend::Analyzer;
 use flamestore_findings::rules::recorder::{Recorder, record};
 use flamestore_findings::watch::{self, Watch};
 
@@ -58,10 +57,10 @@ struct FrontendRole {
 
 impl FrontendRole {
     fn new(context: Arc<Context>) -> Result<Self, Fault> {
-        let frontend = Arc::new(Frontend(Arc::new(Analyzer::new(context.clone()))));
-        let watch = Arc::new(Watch::new(frontend.0.clone())?);
+        let frontend = Arc::new(Frontend::new(context.clone()));
+        let watch = Arc::new(Watch::new(context.clone(), frontend.clone())?);
         let bucket = context.bucket()?;
-        let recorder = Recorder::new(&frontend, &bucket)?;
+        let recorder = Recorder::new(&context, frontend.clone(), &bucket)?;
         Ok(FrontendRole { bucket, context, frontend, watch, recorder })
     }
 }
@@ -76,7 +75,7 @@ impl Component for FrontendRole {
         public.add_http(crate::http::compare::routes(frontend.clone()));
         public.add_http(crate::http::regressions::routes(frontend.clone()));
         public.add_http(watch::routes(self.watch.clone()));
-        public.add_http(flamestore_mcp::routes(frontend.0.clone()));
+        public.add_http(flamestore_mcp::routes(context.clone(), frontend.clone()));
         public.add_http(adhoc::routes(bucket.clone()));
         // Other roles serve these endpoints too, and a path can have only one handler.
         if !config.target.runs(Role::Distributor) {

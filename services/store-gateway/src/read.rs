@@ -1,12 +1,13 @@
 //! Answers queries from blocks that the request lists.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{Answer, BlockRef, Query, QueryResult, UnreadableBlock};
+use flamestore_api::{AnswerPart, AnswerSender, BlockRef, Query, produce};
 use flamestore_block::meta::meta_key;
 use flamestore_block::{Block, Hidden, Meta, Ulid};
-use flamestore_model::{Fault, Kind, TenantId};
+use flamestore_model::{Fault, TenantId};
 use flamestore_query::{ReadContext, ReadSnapshot};
 use flamestore_remote::StoreGatewayHandler;
 use futures::{StreamExt, TryStreamExt};
@@ -17,6 +18,8 @@ const MAX_METAS: usize = 20_000;
 
 /// Number of `meta.json` files that a query reads concurrently.
 const PARALLEL_METAS: usize = 64;
+/// A read that has nothing to send shows this often that it is still working.
+const KEEP_ALIVE_EVERY: Duration = Duration::from_secs(1);
 
 pub(crate) struct BlockReader {
     pub(crate) reads: Arc<ReadContext>,
@@ -25,12 +28,23 @@ pub(crate) struct BlockReader {
 
 #[async_trait]
 impl StoreGatewayHandler for BlockReader {
-    async fn read(&self, tenant: &TenantId, blocks: &[BlockRef], query: &Query) -> Result<Answer<QueryResult>, Fault> {
-        let opening = futures::stream::iter(blocks.to_vec()).map(|block| self.open(tenant, block));
-        let opened: Vec<Option<Arc<Block>>> = opening.buffer_unordered(PARALLEL_METAS).try_collect().await?;
-        let partial = opened.iter().any(Option::is_none);
-        let blocks = Arc::new(opened.into_iter().flatten().collect());
-        self.reads.read(tenant, ReadSnapshot { heads: Vec::new(), blocks, partial }, query).await
+    async fn read(
+        &self,
+        tenant: &TenantId,
+        blocks: &[BlockRef],
+        queries: &[Query],
+        out: &AnswerSender,
+    ) -> Result<(), Fault> {
+        let mut parts = produce(|out| async move { self.answer(tenant, blocks, queries, &out).await });
+        loop {
+            let next = tokio::select! {
+                biased;
+                part = parts.try_next() => part?,
+                () = self.reach_bucket(tenant, blocks) => Some(AnswerPart::keep_alive()),
+            };
+            let Some(part) = next else { return Ok(()) };
+            out.send(part).await;
+        }
     }
 }
 
@@ -39,16 +53,39 @@ impl BlockReader {
         BlockReader { reads, metas: Cache::new(MAX_METAS) }
     }
 
+    async fn answer(
+        &self,
+        tenant: &TenantId,
+        blocks: &[BlockRef],
+        queries: &[Query],
+        out: &AnswerSender,
+    ) -> Result<(), Fault> {
+        let opening = futures::stream::iter(blocks.to_vec()).map(|block| self.open(tenant, block));
+        let opened: Vec<Option<Arc<Block>>> = opening.buffer_unordered(PARALLEL_METAS).try_collect().await?;
+        let partial = opened.iter().any(Option::is_none);
+        let blocks = Arc::new(opened.into_iter().flatten().collect());
+        self.reads.read(tenant, ReadSnapshot { heads: Vec::new(), blocks, partial }, queries, out).await
+    }
+
+    /// Returns when the bucket has responded after a pause. A store-gateway that is cut off from the bucket stays silent, so
+    /// that the querier asks another one.
+    async fn reach_bucket(&self, tenant: &TenantId, blocks: &[BlockRef]) {
+        loop {
+            tokio::time::sleep(KEEP_ALIVE_EVERY).await;
+            let Some(block) = blocks.first() else { return };
+            if self.reads.bucket.head(&meta_key(tenant, Ulid(block.id))).await.is_ok() {
+                return;
+            }
+        }
+    }
+
     /// Returns `None` if the `meta.json` of the block is missing or damaged. That has already been reported.
     async fn open(&self, tenant: &TenantId, block: BlockRef) -> Result<Option<Arc<Block>>, Fault> {
         let ulid = Ulid(block.id);
         let meta = match self.metas.get_or_insert_async(&(tenant.clone(), ulid), self.meta(tenant, ulid)).await {
             Ok(meta) => meta,
             Err(fault) if fault.is_data_loss() => {
-                tracing::error!(%tenant, block = %ulid, %fault, "a block cannot be read: the answer is partial");
-                self.reads.observer.unreadable(tenant, &fault);
-                let is_missing = fault.kind == Kind::NotFound;
-                self.reads.unreadable.add(UnreadableBlock { tenant: tenant.clone(), id: block.id, is_missing });
+                self.reads.unreadable.found(&*self.reads.observer, tenant, ulid, &fault);
                 return Ok(None);
             }
             Err(fault) => return Err(fault),
@@ -56,6 +93,7 @@ impl BlockReader {
         let hidden: Vec<Hidden> =
             block.deleted.into_iter().map(|d| Hidden { selector: d.selector, range: d.range }).collect();
         let opened = Block::open(self.reads.bucket.clone(), tenant.clone(), meta, self.reads.cache.clone())?;
+        let opened = if block.datasets.is_empty() { opened } else { opened.shared(&block.datasets) };
         Ok(Some(Arc::new(opened.hiding(hidden.into()))))
     }
 

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use flamestore_api::Query;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries, Summary};
-use flamestore_model::{Fault, Matcher, TimeRange, TreeQuery};
+use flamestore_model::{Fault, LabelQuery, LabelsWanted, Matcher, TimeRange, TreeQuery};
 
-use crate::frontend::{Analyzer, Caller};
 use crate::instances::{instance_label, splits_processes};
-use crate::quantities::QuantitiesRequest;
+use crate::quantities::{QuantitiesRequest, finished};
+use crate::session::Session;
 use crate::stacktraces::MergeRequest;
 
-/// Maximum numbers of slices and of single instances. Each is one query.
+/// Maximum numbers of slices and of single instances.
 const SLICES: i64 = 6;
 const INSTANCES: usize = 6;
 /// The number of steps that the costs of the slices are computed from.
@@ -32,14 +33,6 @@ pub(super) struct Parts {
     pub(super) parts: Vec<Part>,
 }
 
-impl Parts {
-    /// Whether both sides have mostly the same instances.
-    pub(super) fn has_instances_of(&self, other: &Parts) -> bool {
-        let shared = self.names.intersection(&other.names).count();
-        shared > 0 && shared as f64 >= MIN_SAME_INSTANCES * self.names.len().max(other.names.len()) as f64
-    }
-}
-
 #[derive(Debug, Clone)]
 pub(super) struct Part {
     pub(super) query: TreeQuery,
@@ -48,19 +41,50 @@ pub(super) struct Part {
     pub(super) is_slice: bool,
 }
 
-impl Analyzer {
-    pub(super) async fn parts(&self, caller: &Caller, side: &MergeRequest) -> Result<Parts, Fault> {
-        let Some(range) = side.range(&self.limits(caller), self.now_ms())? else { return Ok(Parts::default()) };
-        let [start_ms, end_ms] = [range.from_nanos, range.to_nanos].map(|nanos| nanos.div_euclid(1_000_000));
-        let end_ms = end_ms.max(start_ms + 1);
-        let every_name = Caller { utf8_names: true, ..caller.clone() };
-        let label = instance_label(&self.label_sets(&every_name, side.wanted.over(range).select, &[]).await?, &[]);
-        let step_ms = (end_ms - start_ms) / STEPS + 1;
-        let group_by = label.into_iter().collect();
-        let options = QuantityOptions { step_ms: Some(step_ms), group_by, points_limit: 1, ..Default::default() };
-        let request = QuantitiesRequest { wanted: side.wanted.clone(), start_ms: side.start_ms, end_ms, options };
-        let quantities = self.select_quantities(caller, request).await?;
+impl Session {
+    pub(super) async fn parts_of_sides(&self, sides: [&MergeRequest; 2]) -> Result<[Parts; 2], Fault> {
+        // A side that is older than the maximum lookback has no parts.
+        let mut readable = Vec::new();
+        for (index, (side, name)) in sides.into_iter().zip(["left", "right"]).enumerate() {
+            readable.extend(side.range(&self.limits).map_err(|f| f.at(name))?.map(|range| (index, name, side, range)));
+        }
+        let mut label_queries = Vec::new();
+        for (.., side, range) in &readable {
+            label_queries
+                .push(Query::Labels(LabelQuery { select: side.wanted.over(*range).select, wanted: LabelsWanted::All }));
+        }
+        let (mut series, mut queries) = (self.read_all(&label_queries), Vec::new());
+        for (_, name, side, range) in &readable {
+            let label = instance_label(&series.next().await.map_err(|f| f.at(name))?.labels()?.value, &[]);
+            let ([start_ms, end_ms], group_by) = (limits_ms(*range), Vec::from_iter(label));
+            let step_ms = Some((end_ms - start_ms) / STEPS + 1);
+            let options = QuantityOptions { step_ms, group_by, points_limit: 1, ..Default::default() };
+            let request = QuantitiesRequest { wanted: side.wanted.clone(), start_ms: side.start_ms, end_ms, options };
+            queries.push(Query::Quantities(request.query(&self.limits).map_err(|f| f.at(name))?));
+        }
+        drop(series);
+        let (mut sums, mut parts) = (self.read_all(&queries), <[Parts; 2]>::default());
+        for (index, name, side, range) in readable {
+            parts[index] = Parts::new(side, range, &finished(sums.next().await.map_err(|f| f.at(name))?).await?);
+        }
+        Ok(parts)
+    }
+}
 
+fn limits_ms(range: TimeRange) -> [i64; 2] {
+    let [start_ms, end_ms] = [range.from_nanos, range.to_nanos].map(|nanos| nanos.div_euclid(1_000_000));
+    [start_ms, end_ms.max(start_ms + 1)]
+}
+
+impl Parts {
+    /// Whether both sides have mostly the same instances.
+    pub(super) fn has_instances_of(&self, other: &Parts) -> bool {
+        let shared = self.names.intersection(&other.names).count();
+        shared > 0 && shared as f64 >= MIN_SAME_INSTANCES * self.names.len().max(other.names.len()) as f64
+    }
+
+    fn new(side: &MergeRequest, range: TimeRange, quantities: &Quantities) -> Parts {
+        let [start_ms, end_ms] = limits_ms(range);
         let summary = quantities.total.summary;
         let query = |from_ms: i64, until_ms: i64| {
             let TimeRange { from_nanos, to_nanos } = TimeRange::from_millis(from_ms, until_ms);
@@ -73,7 +97,7 @@ impl Analyzer {
             Part { query: query(limits[0], limits[1]), cost, is_slice: true }
         };
         let mut parts: Vec<Part> = slice_limits(start_ms, end_ms, &summary).windows(2).map(slice).collect();
-        let groups = instances(&quantities);
+        let groups = instances(quantities);
         let count = groups.len().min(INSTANCES);
         for group in (0..count).map(|n| groups[n * groups.len() / count]) {
             let mut query = query(start_ms, end_ms);
@@ -81,7 +105,7 @@ impl Analyzer {
             parts.push(Part { query, cost: group.summary.per_instance, is_slice: false });
         }
         let names = groups.iter().flat_map(|group| &group.labels).map(|(_, value)| value.clone()).collect();
-        Ok(Parts { summary, names, instances: if count > 0 { groups.len() as f64 } else { summary.instances }, parts })
+        Parts { summary, names, instances: if count > 0 { groups.len() as f64 } else { summary.instances }, parts }
     }
 }
 

@@ -3,15 +3,15 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use flamestore_api::{Answer, Query};
+use flamestore_api::Query;
 use flamestore_flamegraph::frame_name::function_of;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, FrameFilter, Label, LabelSet, Labels, Matcher, TreeQuery};
 
 use super::MAX_BUILDS;
-use crate::fan_out::Admitted;
 use crate::regressions::version_label;
-use crate::steps::Steps;
+use crate::session::Session;
+use crate::totals::TotalsRequest;
 
 pub(super) const REPOSITORY: &str = "service_repository";
 pub(super) const GIT_REF: &str = "service_git_ref";
@@ -19,7 +19,7 @@ pub(super) const ROOT_PATH: &str = "service_root_path";
 
 pub(super) struct ReadPlan {
     /// The labels of each part, and its query.
-    pub(super) reads: Vec<(Labels, TreeQuery)>,
+    pub(super) reads: Vec<(Labels, Query)>,
     /// The total of the other parts.
     pub(super) unread_total: i64,
     /// The number of other parts that may have the function.
@@ -28,20 +28,15 @@ pub(super) struct ReadPlan {
     pub(super) version_label: String,
 }
 
-pub(super) async fn plan(
-    querier: &Admitted<'_>,
-    query: TreeQuery,
-    function: &str,
-    version_labels: &[String],
-) -> Result<ReadPlan, Fault> {
+pub(super) async fn plan(session: &Session, query: TreeQuery, function: &str) -> Result<ReadPlan, Fault> {
+    let version_labels = &session.limits.version_labels;
     let names = version_labels.iter().map(String::as_str).chain([SERVICE_NAME, REPOSITORY, GIT_REF, ROOT_PATH]);
     let names: BTreeSet<&str> = names.collect();
-    let grouped = TreeQuery { group_by: Some(names.iter().map(|name| (*name).to_owned()).collect()), ..query.clone() };
-    let all = totals(querier, grouped.clone()).await?;
+    let all = totals(session, query.clone(), &names).await?;
     // Reading samples to rank the parts is worthwhile only if some must be left out.
-    let with_function = if all.len() > MAX_BUILDS { containing(grouped, function) } else { None };
+    let with_function = if all.len() > MAX_BUILDS { containing(query.clone(), function) } else { None };
     let mut ranked = Vec::from_iter(match with_function {
-        Some(query) => totals(querier, query).await?,
+        Some(query) => totals(session, query, &names).await?,
         None => all.clone(),
     });
     ranked.sort_by_key(|(_, total)| Reverse(*total));
@@ -58,7 +53,7 @@ pub(super) async fn plan(
             let matchers = used.iter().map(|name| Matcher::equal(*name, labels.get(name).unwrap_or_default()));
             query.select.selector.matchers.extend(matchers);
         }
-        (labels, query)
+        (labels, Query::Profile(query))
     };
     let candidates: Vec<String> = version_labels.iter().filter(|name| *name != GIT_REF).cloned().collect();
     Ok(ReadPlan {
@@ -70,27 +65,20 @@ pub(super) async fn plan(
 }
 
 /// Returns the total of each group that has samples.
-async fn totals(querier: &Admitted<'_>, query: TreeQuery) -> Result<BTreeMap<LabelSet, i64>, Fault> {
-    let mut totals: BTreeMap<LabelSet, i64> = BTreeMap::new();
-    let mut steps = Steps::new(query.select.range);
-    while let Some(range) = steps.next() {
-        let mut step = query.clone();
-        step.select.range = range;
-        let found = match querier.read(Query::Points(step)).await.and_then(Answer::points) {
-            Ok(answer) => answer.value,
-            Err(fault) => {
-                steps.split(range, fault)?;
-                continue;
-            }
-        };
-        for series in found {
-            let is_wanted = |label: &&Label| query.group_by.iter().flatten().any(|name| **name == *label.name);
-            let total = totals.entry(series.labels.iter().filter(is_wanted).cloned().collect()).or_default();
-            *total = series.points.iter().fold(*total, |sum, point| sum.saturating_add(point.total));
-        }
-    }
-    totals.retain(|_, total| *total != 0);
-    Ok(totals)
+async fn totals(
+    session: &Session,
+    profiles: TreeQuery,
+    names: &BTreeSet<&str>,
+) -> Result<BTreeMap<LabelSet, i64>, Fault> {
+    let group_by = names.iter().map(|name| ((*name).to_owned(), String::new())).collect();
+    let windows =
+        session.totals(TotalsRequest { profiles, group_by, ends_nanos: vec![i64::MAX], max_groups: 0 }).await?;
+    let set_of = |values: &[String]| {
+        let pairs = names.iter().zip(values).filter(|(_, value)| !value.is_empty());
+        pairs.map(|(name, value)| Label { name: (*name).into(), value: value.as_str().into() }).collect()
+    };
+    let groups = windows.into_iter().flatten().flatten().filter(|(_, total)| *total != 0);
+    Ok(groups.map(|(group, total)| (set_of(&group), i64::try_from(total).unwrap_or(i64::MAX))).collect())
 }
 
 /// Restricts a query to the stacks with a function. Returns `None` if its filter has no room for another pattern.

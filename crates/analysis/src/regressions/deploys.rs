@@ -7,8 +7,7 @@ use flamestore_flamegraph::quantity::QuantitySeries;
 use flamestore_model::Fault;
 use flamestore_report::regressions::DeployMark;
 
-use super::StoredHistory;
-use super::history::group_name;
+use super::history::{StoredHistory, group_name};
 
 /// This time before a range shows which versions ran at its start.
 pub(super) const LOOKBACK_MS: i64 = 3_600_000;

@@ -1,25 +1,24 @@
 //! Reads the stored profiles of one subject for the detection.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use flamestore_api::Query;
+use flamestore_api::{QuantityQuery, Query, blocking};
 use flamestore_detect::{Detection, History, HistoryScope, InstanceSpan, LoadPoint, ValueMeaning, VersionSeries};
 use flamestore_flamegraph::Tree;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
 use flamestore_model::labels::names;
 use flamestore_model::{
-    Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, Selector, StackFilter, TimeRange, TreeQuery, Unit,
+    Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, Selector, SeriesPoints, TimeRange, TreeQuery, Unit,
 };
-use flamestore_report::Quantity;
 
 use super::subjects::{is_about_type, value};
-use super::{LoadedPoints, RegressionRequest, Subject};
-use crate::fan_out::Admitted;
-use crate::frontend::{Analyzer, Caller};
+use super::{RegressionRequest, Subject};
 use crate::instances::{instance_label, splits_processes};
-use crate::quantities::without_end;
-use crate::range;
+use crate::metadata::BoundsRequest;
+use crate::quantities::{finished, quantity_query, without_end};
 use crate::select::CheckedSelect;
+use crate::session::Session;
 
 /// Maximum numbers of versions and of instances that are read. The largest ones are kept.
 const MAX_VERSIONS: usize = 200;
@@ -29,14 +28,20 @@ const MAX_DETECTION_BYTES: usize = 32 << 20;
 /// A longer range may start long before the first profile.
 const LONG_RANGE_MS: i64 = 3 * 86_400_000;
 
-/// The profiles of a subject. It holds a place in the query queue, so its owner must not wait for another one.
-pub struct StoredHistory<'a> {
-    pub(super) frontend: &'a Analyzer,
-    querier: Admitted<'a>,
+/// The points of a subject in a range, read together with those of other subjects.
+pub(super) struct LoadedPoints {
+    pub(super) from_ms: i64,
+    pub(super) until_ms: i64,
+    pub(super) series: Arc<[SeriesPoints]>,
+}
+
+/// The profiles of a subject.
+pub(super) struct StoredHistory<'a> {
+    session: &'a Session,
     pub(super) subject: Subject,
     /// The service, and the conditions of the request that are about neither the type nor the version.
     selector: Selector,
-    pub version_label: Option<String>,
+    pub(super) version_label: Option<String>,
     /// The number of values of the version label. Its absence counts as one.
     pub(super) versions: usize,
     instance_label: Option<String>,
@@ -46,71 +51,52 @@ pub struct StoredHistory<'a> {
     loaded: Option<LoadedPoints>,
 }
 
-impl Analyzer {
-    /// Opens the history of a subject. Its series in the range decide which labels name versions and instances.
-    pub async fn history<'a>(
-        &'a self,
-        caller: &'a Caller,
-        subject: &Subject,
-        from_ms: i64,
-        until_ms: i64,
-    ) -> Result<StoredHistory<'a>, Fault> {
-        self.history_for(caller, subject, &RegressionRequest::everything(from_ms, until_ms), 0).await
-    }
-
-    /// Opens the history of a subject for the screen. `known_label` stays the version label while no other one changes.
-    pub async fn history_with<'a>(
-        &'a self,
-        caller: &'a Caller,
-        subject: &Subject,
-        points: LoadedPoints,
-        known_label: Option<&String>,
-    ) -> Result<StoredHistory<'a>, Fault> {
-        let mut candidates = self.limits(caller).version_labels.clone();
-        candidates.sort_by_key(|name| Some(name) != known_label);
-        let mut history = self.open_history(caller, subject, Vec::new()).await?;
-        history.choose_labels(&points.label_sets(), &candidates);
-        history.loaded = Some(points);
-        Ok(history)
-    }
-
-    pub(super) async fn history_for<'a>(
-        &'a self,
-        caller: &'a Caller,
+impl Session {
+    /// Opens the history of a subject. Its series in the range, and in `lookback_ms` before it, decide which labels name
+    /// versions and instances.
+    pub(super) async fn history(
+        &self,
         subject: &Subject,
         request: &RegressionRequest,
         lookback_ms: i64,
-    ) -> Result<StoredHistory<'a>, Fault> {
-        let limits = self.limits(caller);
-        let candidates = &limits.version_labels;
+    ) -> Result<StoredHistory<'_>, Fault> {
+        let candidates = &self.limits.version_labels;
         let applies = |matcher: &&Matcher| {
             !is_about_type(matcher) && matcher.name != names::SERVICE_NAME && !candidates.contains(&matcher.name)
         };
-        let matchers = request.selector.matchers.iter().filter(applies).cloned().collect();
-        let mut history = self.open_history(caller, subject, matchers).await?;
+        let mut history =
+            self.open_history(subject, request.selector.matchers.iter().filter(applies).cloned().collect());
         if request.until_ms.saturating_sub(request.from_ms) > LONG_RANGE_MS {
-            let bounds = history.querier.read(Query::Bounds { from_nanos: 0 }).await?.bounds()?.value;
-            history.oldest_ms = bounds.map_or(0, |range| range.from_nanos / 1_000_000);
+            let bounds = self.bounds(BoundsRequest {}).await?;
+            history.oldest_ms = bounds.map_or(0, |range| range.from_nanos.max(0) / 1_000_000);
         }
-        if let Some(range) = readable(self, caller, request.from_ms.saturating_sub(lookback_ms), request.until_ms) {
-            let select = history.wanted(history.selector.clone()).over(without_end(range)).select;
-            let query = Query::Labels(LabelQuery { select, wanted: LabelsWanted::All });
-            let series = history.querier.read(query).await?.labels()?.value;
-            history.choose_labels(&series, candidates);
-        }
+        let range = self.limits.readable(request.from_ms.saturating_sub(lookback_ms), request.until_ms);
+        let select = history.wanted(&HistoryScope::default()).within(range.map(without_end)).select;
+        history.choose_labels(&self.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?, candidates);
         Ok(history)
     }
 
-    async fn open_history<'a>(
-        &'a self,
-        caller: &'a Caller,
+    /// Opens the history of a subject for the screen. `known_label` stays the version label while no other one changes.
+    pub(super) fn history_with(
+        &self,
         subject: &Subject,
-        mut matchers: Vec<Matcher>,
-    ) -> Result<StoredHistory<'a>, Fault> {
+        points: LoadedPoints,
+        known_label: Option<&String>,
+    ) -> StoredHistory<'_> {
+        let mut candidates = self.limits.version_labels.clone();
+        candidates.sort_by_key(|name| Some(name) != known_label);
+        let mut history = self.open_history(subject, Vec::new());
+        let series: Vec<LabelSet> =
+            points.series.iter().map(|series| series.labels.iter().cloned().collect()).collect();
+        history.choose_labels(&series, &candidates);
+        history.loaded = Some(points);
+        history
+    }
+
+    fn open_history(&self, subject: &Subject, mut matchers: Vec<Matcher>) -> StoredHistory<'_> {
         matchers.insert(0, Matcher::equal(names::SERVICE_NAME, &subject.service));
-        Ok(StoredHistory {
-            frontend: self,
-            querier: self.admit(caller).await?,
+        StoredHistory {
+            session: self,
             subject: subject.clone(),
             selector: Selector { matchers },
             version_label: None,
@@ -118,7 +104,7 @@ impl Analyzer {
             instance_label: None,
             oldest_ms: 0,
             loaded: None,
-        })
+        }
     }
 }
 
@@ -130,8 +116,8 @@ impl StoredHistory<'_> {
         self.instance_label = instance_label(series, candidates);
     }
 
-    pub async fn detect(&self, from_ms: i64, until_ms: i64) -> Result<Detection, Fault> {
-        let max_bytes = match self.frontend.context.config.querier.max_query_bytes {
+    pub(super) async fn detect(&self, from_ms: i64, until_ms: i64) -> Result<Detection, Fault> {
+        let max_bytes = match self.session.max_bytes {
             0 => MAX_DETECTION_BYTES,
             bytes => MAX_DETECTION_BYTES.min(bytes / 2),
         };
@@ -139,13 +125,10 @@ impl StoredHistory<'_> {
         flamestore_detect::detect(self, self.measure(), from_ms, until_ms, max_bytes).await
     }
 
-    pub fn measure(&self) -> ValueMeaning {
+    pub(super) fn measure(&self) -> ValueMeaning {
         let profile_type = &self.subject.profile_type;
         ValueMeaning {
-            quantity: match QuantityKind::of(profile_type) {
-                QuantityKind::Rate => Quantity::Rate,
-                QuantityKind::Level => Quantity::Level,
-            },
+            quantity: QuantityKind::of(profile_type),
             unit_seconds: match Unit::parse(&profile_type.sample_unit) {
                 Unit::Time(nanos) => Some(nanos as f64 / 1e9),
                 Unit::Bytes(_) | Unit::Count => None,
@@ -153,15 +136,10 @@ impl StoredHistory<'_> {
         }
     }
 
-    /// Whether any read was partial.
-    pub fn is_partial(&self) -> bool {
-        self.querier.is_partial()
-    }
-
     /// Leaves out the future and the time before all profiles, which would only make the steps of a search coarse.
     pub(super) fn stored_part(&self, from_ms: i64, until_ms: i64) -> (i64, i64) {
-        let (from_ms, until_ms) = (from_ms.max(self.oldest_ms), until_ms.min(self.frontend.now_ms()));
-        let range = readable(self.frontend, self.querier.caller, from_ms, until_ms);
+        let (from_ms, until_ms) = (from_ms.max(self.oldest_ms), until_ms.min(self.session.limits.now_ms));
+        let range = self.session.limits.readable(from_ms, until_ms);
         (range.map_or(from_ms, |range| range.from_nanos / 1_000_000).min(until_ms - 1), until_ms)
     }
 
@@ -172,31 +150,33 @@ impl StoredHistory<'_> {
         matchers.fold(self.selector.clone(), Selector::and)
     }
 
-    fn wanted(&self, selector: Selector) -> CheckedSelect {
-        CheckedSelect {
-            profile_type: self.subject.profile_type.clone(),
-            selector,
-            profile_ids: Vec::new(),
-            span_ids: Vec::new(),
-            trace_ids: Vec::new(),
-            stacks: StackFilter::default(),
-        }
+    fn wanted(&self, scope: &HistoryScope) -> CheckedSelect {
+        CheckedSelect::new(self.subject.profile_type.clone(), self.selector_of(scope))
     }
 
     fn readable(&self, scope: &HistoryScope) -> Option<TimeRange> {
-        readable(self.frontend, self.querier.caller, scope.from_ms, scope.until_ms)
+        self.session.limits.readable(scope.from_ms, scope.until_ms)
+    }
+
+    fn quantity_query(&self, scope: &HistoryScope, options: QuantityOptions) -> QuantityQuery {
+        let asked = TimeRange::from_millis(scope.from_ms, scope.until_ms);
+        quantity_query(&self.wanted(scope), asked, self.readable(scope), options)
     }
 
     async fn quantities(&self, scope: &HistoryScope, options: QuantityOptions) -> Result<Quantities, Fault> {
-        let (wanted, asked) =
-            (self.wanted(self.selector_of(scope)), TimeRange::from_millis(scope.from_ms, scope.until_ms));
-        let readable = self.readable(scope);
-        match (self.loaded.as_ref().filter(|points| points.cover(scope)), readable) {
-            (Some(points), Some(range)) => {
-                points.quantities(self.frontend.quantity_sum(&wanted, asked, options), range).await
-            }
-            _ => self.frontend.quantities_in(&self.querier, &wanted, asked, readable, options).await,
-        }
+        let query = self.quantity_query(scope, options);
+        let is_whole_service = scope.version.is_none() && scope.instance.is_none() && self.readable(scope).is_some();
+        let covers = |points: &&LoadedPoints| points.from_ms <= scope.from_ms && scope.until_ms <= points.until_ms;
+        let Some(points) = self.loaded.as_ref().filter(|_| is_whole_service).filter(covers) else {
+            return finished(self.session.read(Query::Quantities(query)).await?).await;
+        };
+        let (series, mut sum) = (points.series.clone(), query.empty_sum(self.session.max_bytes));
+        blocking(move || {
+            sum.check(&series)?;
+            sum.add(query.steps.window, &series)?;
+            Ok(sum.finish())
+        })
+        .await?
     }
 
     /// Returns a series for each version.
@@ -222,35 +202,38 @@ impl History for StoredHistory<'_> {
         Ok(self.by_version(scope, step_ms).await?.iter().map(convert).collect())
     }
 
-    async fn instances(&self, scope: &HistoryScope) -> Result<Vec<InstanceSpan>, Fault> {
-        let Some(label) = &self.instance_label else { return Ok(Vec::new()) };
+    async fn instances(&self, scopes: &[HistoryScope]) -> Result<Vec<Vec<InstanceSpan>>, Fault> {
+        let Some(label) = &self.instance_label else { return Ok(vec![Vec::new(); scopes.len()]) };
         let options = QuantityOptions { group_by: vec![label.clone()], limit: MAX_INSTANCES, ..Default::default() };
-        let quantities = self.quantities(scope, options).await?;
-        if splits_processes(&quantities) {
-            return Ok(Vec::new());
+        let queries: Vec<Query> =
+            scopes.iter().map(|scope| Query::Quantities(self.quantity_query(scope, options.clone()))).collect();
+        let (mut sums, mut found) = (self.session.read_all(&queries), Vec::new());
+        for _ in scopes {
+            let quantities = finished(sums.next().await?).await?;
+            let span = |group: &QuantitySeries| InstanceSpan {
+                name: group_name(group).to_owned(),
+                first_ms: group.summary.first_ms,
+                last_ms: group.summary.last_ms,
+            };
+            let groups = if splits_processes(&quantities) { &[][..] } else { &quantities.groups };
+            found.push(groups.iter().filter(|group| !group.labels.is_empty()).map(span).collect());
         }
-        let span = |group: &QuantitySeries| InstanceSpan {
-            name: group_name(group).to_owned(),
-            first_ms: group.summary.first_ms,
-            last_ms: group.summary.last_ms,
+        Ok(found)
+    }
+
+    async fn trees(&self, scopes: &[HistoryScope], mut each: impl FnMut(Tree) + Send) -> Result<(), Fault> {
+        let query = |scope: &HistoryScope| {
+            // The screen reads each window of each service once. It looks at a new version several times.
+            let uncached = self.loaded.is_some() && scope.version.is_none();
+            Query::Tree(TreeQuery { uncached, ..self.wanted(scope).within(self.readable(scope).map(without_end)) })
         };
-        Ok(quantities.groups.iter().filter(|group| !group.labels.is_empty()).map(span).collect())
+        let queries: Vec<Query> = scopes.iter().map(query).collect();
+        let mut trees = self.session.read_all(&queries);
+        for _ in scopes {
+            each(trees.next().await?.tree()?.value);
+        }
+        Ok(())
     }
-
-    async fn tree(&self, scope: &HistoryScope) -> Result<Tree, Fault> {
-        let Some(range) = self.readable(scope) else { return Ok(Tree::default()) };
-        // The screen reads each window of each service once. It looks at a new version several times.
-        let uncached = self.loaded.is_some() && scope.version.is_none();
-        let query = TreeQuery { uncached, ..self.wanted(self.selector_of(scope)).over(without_end(range)) };
-        Ok(self.querier.read(Query::Tree(query)).await?.tree()?.value)
-    }
-}
-
-/// Returns the part of a range that the retention and the maximum lookback allow. The maximum length applies to the
-/// range of a request, but not to its baseline.
-pub(super) fn readable(frontend: &Analyzer, caller: &Caller, from_ms: i64, until_ms: i64) -> Option<TimeRange> {
-    let range = (from_ms < until_ms).then(|| TimeRange::from_millis(from_ms, until_ms))?;
-    range::moved_back(range, 0, &frontend.limits(caller), frontend.now_ms())
 }
 
 /// Returns the value of the one label of a group. It is empty if the series lack the label.
@@ -260,7 +243,7 @@ pub(super) fn group_name(group: &QuantitySeries) -> &str {
 
 /// Returns the first candidate that has several values, or else the first one that the series have. The number is that
 /// of its values, where absence counts as one.
-pub fn version_label<'a>(series: &[LabelSet], candidates: &'a [String]) -> Option<(&'a str, usize)> {
+pub(crate) fn version_label<'a>(series: &[LabelSet], candidates: &'a [String]) -> Option<(&'a str, usize)> {
     let ranked = candidates.iter().filter_map(|name| {
         let values: BTreeSet<Option<&str>> = series.iter().map(|set| value(set, name)).collect();
         let present = values.iter().flatten().count();

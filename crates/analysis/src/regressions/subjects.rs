@@ -2,37 +2,35 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use flamestore_api::Query;
-use flamestore_flamegraph::quantity::QuantityKind;
 use flamestore_model::labels::names;
 use flamestore_model::measure::{Gauge, Measure};
 use flamestore_model::{Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, Select};
 use flamestore_report::regressions::{CheckStatus, ServiceCheck};
+use serde::{Deserialize, Serialize};
 
-use super::history::readable;
 use super::{RegressionRequest, deploys};
-use crate::frontend::{Analyzer, Caller};
+use crate::caller::Caller;
 
 /// A short range can lie within a profile that starts this long before it.
 const MAX_PROFILE_MS: i64 = 300_000;
 
 /// One profile type of one service.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Subject {
     pub service: String,
     pub profile_type: ProfileType,
 }
 
 impl Subject {
-    pub(super) fn check(&self, status: CheckStatus, reason: Option<String>) -> ServiceCheck {
+    pub fn check(&self, status: CheckStatus, reason: Option<String>) -> ServiceCheck {
         ServiceCheck { service: self.service.clone(), profile_type: self.profile_type.to_string(), status, reason }
     }
 }
 
-impl Analyzer {
+impl Caller {
     /// Returns the subjects that have profiles in the range, by service. The CPU type of a service is first.
-    pub async fn subjects(&self, caller: &Caller, request: &RegressionRequest) -> Result<Vec<Subject>, Fault> {
-        let series = self.service_series(caller, request, MAX_PROFILE_MS, &[]).await?;
+    pub async fn subjects(&self, request: &RegressionRequest) -> Result<Vec<Subject>, Fault> {
+        let series = self.service_series(request, MAX_PROFILE_MS, &[]).await?;
         let names_type = request.selector.matchers.iter().any(is_about_type);
         let subjects = types_by_service(&series).into_iter().flat_map(|(service, stored)| {
             let usual = usual_types(&stored);
@@ -43,27 +41,18 @@ impl Analyzer {
     }
 
     /// Returns the services that have profiles in a range, which can be longer than a request may be.
-    pub async fn services_between(
-        &self,
-        caller: &Caller,
-        from_ms: i64,
-        until_ms: i64,
-    ) -> Result<BTreeSet<String>, Fault> {
+    pub async fn services_between(&self, from_ms: i64, until_ms: i64) -> Result<BTreeSet<String>, Fault> {
         let end = RegressionRequest::everything(until_ms - 1, until_ms);
-        let series = self.service_series(caller, &end, end.from_ms - from_ms, &[]).await?;
+        let series = self.service_series(&end, end.from_ms - from_ms, &[]).await?;
         Ok(series.iter().filter_map(|set| value(set, names::SERVICE_NAME)).map(str::to_owned).collect())
     }
 
     /// Returns one subject of each service that has had several versions in the range or shortly before it.
-    pub(super) async fn subjects_with_versions(
-        &self,
-        caller: &Caller,
-        request: &RegressionRequest,
-    ) -> Result<Vec<Subject>, Fault> {
-        let labels = self.limits(caller).version_labels.clone();
+    pub async fn subjects_with_versions(&self, request: &RegressionRequest) -> Result<Vec<Subject>, Fault> {
+        let labels = self.limits.version_labels.clone();
         let mut request = request.clone();
         request.selector.matchers.retain(|matcher| !labels.contains(&matcher.name));
-        let series = self.service_series(caller, &request, deploys::LOOKBACK_MS, &labels).await?;
+        let series = self.service_series(&request, deploys::LOOKBACK_MS, &labels).await?;
         let mut versions: BTreeMap<&str, BTreeSet<Vec<Option<&str>>>> = BTreeMap::new();
         for set in &series {
             let of_service = versions.entry(value(set, names::SERVICE_NAME).unwrap_or_default()).or_default();
@@ -80,17 +69,18 @@ impl Analyzer {
     /// Returns the distinct combinations of service, profile type and further labels.
     async fn service_series(
         &self,
-        caller: &Caller,
         request: &RegressionRequest,
         lookback_ms: i64,
         further: &[String],
     ) -> Result<Vec<LabelSet>, Fault> {
-        let range = readable(self, caller, request.from_ms.saturating_sub(lookback_ms), request.until_ms);
-        let (true, Some(range)) = (self.is_readable(caller, request)?, range) else { return Ok(Vec::new()) };
+        let range = self.limits.readable(request.from_ms.saturating_sub(lookback_ms), request.until_ms);
+        let (true, Some(range)) = (self.limits.checked(request.from_ms, request.until_ms)?.is_some(), range) else {
+            return Ok(Vec::new());
+        };
         let select = Select { selector: request.selector.clone(), ..Select::everything(range) };
         let labels = [names::SERVICE_NAME, names::PROFILE_TYPE].map(str::to_owned);
         let wanted = LabelsWanted::Of([&labels, further].concat());
-        Ok(self.read(caller, Query::Labels(LabelQuery { select, wanted })).await?.labels()?.value)
+        self.run(LabelQuery { select, wanted }).await
     }
 }
 
@@ -114,13 +104,9 @@ fn types_by_service(series: &[LabelSet]) -> BTreeMap<&str, BTreeSet<ProfileType>
     found
 }
 
-pub(super) fn gauge(profile_type: &ProfileType) -> Gauge {
-    Gauge::of(profile_type, QuantityKind::of(profile_type) == QuantityKind::Rate)
-}
-
 /// Returns at most one type for CPU and one for memory in use. Further ones would repeat their findings.
 fn usual_types(stored: &BTreeSet<ProfileType>) -> Vec<ProfileType> {
-    let cpu_rank = |one: &ProfileType| match (gauge(one), one.name.as_str(), one.sample_type.as_str()) {
+    let cpu_rank = |one: &ProfileType| match (Gauge::of_type(one), one.name.as_str(), one.sample_type.as_str()) {
         (Gauge::Cores(_), "process_cpu", "cpu") => Some(0),
         (Gauge::Cores(_), ..) => Some(1),
         (Gauge::Rate(Measure::Count), "process_cpu", "samples") if one.period_type != "wall" => Some(2),
@@ -128,7 +114,8 @@ fn usual_types(stored: &BTreeSet<ProfileType>) -> Vec<ProfileType> {
         _ => None,
     };
     let memory_rank = |one: &ProfileType| {
-        matches!(gauge(one), Gauge::Level(Measure::Bytes(_))).then_some(u8::from(one.sample_type != "inuse_space"))
+        matches!(Gauge::of_type(one), Gauge::Level(Measure::Bytes(_)))
+            .then_some(u8::from(one.sample_type != "inuse_space"))
     };
     let best = |rank: &dyn Fn(&ProfileType) -> Option<u8>| {
         stored.iter().filter_map(|one| Some((rank(one)?, one))).min().map(|(_, one)| one.clone())

@@ -3,11 +3,12 @@
 
 use flamestore_model::{Fault, Filter};
 use futures::future::BoxFuture;
-use futures::{StreamExt, TryStreamExt};
+use futures::{FutureExt, StreamExt, TryStreamExt};
 
 use crate::layout::{Resolution, Table};
 use crate::read::Block;
 use crate::read::cache::{CachedItem, Entry, Key};
+use crate::read::pick::Matching;
 
 /// Maximum number of rows of samples or symbols in a batch. Larger datasets are read alone.
 const BATCH_ROWS: u64 = 1 << 20;
@@ -15,10 +16,18 @@ const BATCH_ROWS: u64 = 1 << 20;
 pub(crate) const ROWS_PER_PROFILE: u64 = 8;
 const ROWS_PER_SERIES: u64 = 32;
 /// Number of batches of one block that are read concurrently.
-const MAX_PARALLEL_BATCHES: usize = 4;
+pub(crate) const MAX_PARALLEL_BATCHES: usize = 4;
 
 /// Divides items into consecutive batches, given the number of rows of each.
 pub(crate) fn batches<T>(items: impl IntoIterator<Item = T>, rows: impl Fn(&T) -> u64) -> Vec<Vec<T>> {
+    batches_of(BATCH_ROWS, items, rows)
+}
+
+pub(crate) fn batches_of<T>(
+    max_rows: u64,
+    items: impl IntoIterator<Item = T>,
+    rows: impl Fn(&T) -> u64,
+) -> Vec<Vec<T>> {
     let (mut batches, mut remaining_rows) = (Vec::<Vec<T>>::new(), 0);
     for item in items {
         let needs = rows(&item).max(1);
@@ -29,7 +38,7 @@ pub(crate) fn batches<T>(items: impl IntoIterator<Item = T>, rows: impl Fn(&T) -
             }
             None => {
                 batches.push(vec![item]);
-                remaining_rows = BATCH_ROWS.saturating_sub(needs);
+                remaining_rows = max_rows.saturating_sub(needs);
             }
         }
     }
@@ -55,6 +64,33 @@ impl Block {
         self.series_batches(self.candidates(filter).map(|(dataset, _)| dataset), keeps)
     }
 
+    /// Finds the matching series of several batches concurrently.
+    pub(crate) async fn matching_of(
+        &self,
+        batches: &[Vec<usize>],
+        filter: &Filter<'_>,
+    ) -> Result<Vec<Matching>, Fault> {
+        read_all(batches.iter().map(|batch| self.matching(batch, filter).boxed()).collect()).await
+    }
+
+    /// Calls `read` concurrently for batches of the matching series, and concatenates the results. The size of a batch
+    /// follows the profiles of these series, and not those of their datasets.
+    pub(crate) async fn read_profiles<'a, T>(
+        &'a self,
+        filter: &'a Filter<'a>,
+        read: impl Fn(Vec<Matching>) -> BoxFuture<'a, Result<Vec<T>, Fault>>,
+    ) -> Result<Vec<T>, Fault> {
+        let mut found = Vec::new();
+        for some in self.candidate_batches(filter, Keeps::Series).chunks(MAX_PARALLEL_BATCHES) {
+            let (matching, ()) = futures::join!(self.matching_of(some, filter), self.open_ahead(vec![Table::Profiles]));
+            let selected = matching?.into_iter().filter(|of| !of.pieces.is_empty());
+            let reads =
+                batches(selected, |of| of.profile_rows().saturating_mul(ROWS_PER_PROFILE)).into_iter().map(&read);
+            found.extend(read_all(reads.collect()).await?);
+        }
+        Ok(found)
+    }
+
     pub(crate) fn series_batches(&self, datasets: impl IntoIterator<Item = usize>, keeps: Keeps) -> Vec<Vec<usize>> {
         batches(datasets, |dataset| {
             let rows = self.rows_of(*dataset);
@@ -68,8 +104,8 @@ impl Block {
         })
     }
 
-    /// Returns a cache entry for each dataset. `load` gets the datasets without one and returns their entries, which are
-    /// then cached. Concurrent queries for a single dataset load it only once.
+    /// Returns a cache entry for each dataset or row group. `load` gets those without one and returns their entries, which
+    /// are then cached. Concurrent queries for a single entry load it only once.
     pub(crate) async fn cached<'a>(
         &'a self,
         datasets: &[usize],

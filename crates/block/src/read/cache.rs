@@ -18,7 +18,8 @@ use quick_cache::Weighter;
 use quick_cache::sync::Cache;
 
 use crate::layout::{Resolution, Table};
-use crate::read::file::Footer;
+use crate::read::file::OpenFile;
+use crate::read::footer::PageIndex;
 use crate::read::naming::NameSources;
 use crate::read::rollup::Buckets;
 use crate::read::series::SeriesRows;
@@ -56,6 +57,8 @@ pub(crate) struct Key {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum CachedItem {
     Footer(Table),
+    /// The page index of a row group of a large file.
+    Pages(Table, u32),
     Series(u32),
     /// Only the symbols that flame graphs need.
     Names(u32),
@@ -67,7 +70,8 @@ pub(crate) enum CachedItem {
 
 #[derive(Clone)]
 pub(crate) enum Entry {
-    Footer(Arc<Footer>),
+    Footer(Arc<OpenFile>),
+    Pages(Arc<PageIndex>),
     Series(Arc<SeriesRows>),
     Names(Arc<Symbols>, NameSources),
     Symbols(Arc<AllSymbols>, NameSources),
@@ -79,7 +83,7 @@ impl Entry {
     pub(crate) fn sources(&self) -> Option<&NameSources> {
         match self {
             Entry::Names(_, sources) | Entry::Symbols(_, sources) | Entry::SharedNames(_, sources) => Some(sources),
-            Entry::Footer(_) | Entry::Series(_) | Entry::RollUp(_) => None,
+            Entry::Footer(_) | Entry::Pages(_) | Entry::Series(_) | Entry::RollUp(_) => None,
         }
     }
 }
@@ -103,6 +107,7 @@ impl Weighter<Key, Entry> for Bytes {
     fn weight(&self, _: &Key, entry: &Entry) -> u64 {
         let content = match entry {
             Entry::Footer(f) => f.bytes(),
+            Entry::Pages(p) => p.bytes(),
             Entry::Series(s) => s.bytes(),
             Entry::Names(s, _) => s.bytes(),
             Entry::Symbols(s, _) => s.bytes(),

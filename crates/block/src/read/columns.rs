@@ -1,7 +1,7 @@
 //! Decodes columns of fetched rows.
 
 use std::any::Any;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -14,15 +14,19 @@ use parquet::data_type::{
 };
 use parquet::file::reader::SerializedPageReader;
 
-use crate::read::file::Footer;
+use crate::read::footer::{Footer, PageIndex};
 use crate::read::object::{Fetched, Sparse};
 use crate::read::pages::counted;
 use crate::read::source::Local;
 use crate::refusal::{corrupt, unreadable};
 
+/// Page indexes by row group.
+pub(crate) type PageIndexes = BTreeMap<usize, Arc<PageIndex>>;
+
 /// Encoded parts of columns. They can be sent to another thread.
 pub(crate) struct Columns {
     footer: Arc<Footer>,
+    indexes: PageIndexes,
     source: BlockSource,
     pages: Arc<AtomicU64>,
 }
@@ -33,12 +37,12 @@ enum BlockSource {
 }
 
 impl Columns {
-    pub(crate) fn fetched(footer: Arc<Footer>, fetched: Fetched, pages: Arc<AtomicU64>) -> Self {
-        Columns { footer, source: BlockSource::Fetched(fetched), pages }
+    pub(crate) fn fetched(footer: Arc<Footer>, indexes: PageIndexes, fetched: Fetched, pages: Arc<AtomicU64>) -> Self {
+        Columns { footer, indexes, source: BlockSource::Fetched(fetched), pages }
     }
 
-    pub(crate) fn cached(footer: Arc<Footer>, whole: Arc<Sparse>, pages: Arc<AtomicU64>) -> Self {
-        Columns { footer, source: BlockSource::Checked(whole), pages }
+    pub(crate) fn cached(footer: Arc<Footer>, indexes: PageIndexes, whole: Arc<Sparse>, pages: Arc<AtomicU64>) -> Self {
+        Columns { footer, indexes, source: BlockSource::Checked(whole), pages }
     }
 
     /// Verifies the checksums. This takes CPU time, so it must not run on async worker threads.
@@ -47,13 +51,20 @@ impl Columns {
             BlockSource::Fetched(fetched) => Arc::new(fetched.check()?),
             BlockSource::Checked(sparse) => sparse,
         };
-        Ok(Checked { footer: self.footer, bytes: At::Some(sparse), cursors: Mutex::default(), pages: self.pages })
+        Ok(Checked {
+            footer: self.footer,
+            indexes: self.indexes,
+            bytes: At::Some(sparse),
+            cursors: Mutex::default(),
+            pages: self.pages,
+        })
     }
 }
 
 /// Parts of columns whose checksums were verified.
 pub(crate) struct Checked {
     footer: Arc<Footer>,
+    indexes: PageIndexes,
     bytes: At,
     /// The cursor at the last position that was read, by column. So if consecutive reads are in ascending order, a page
     /// with rows for several of them is decoded only once.
@@ -90,7 +101,8 @@ impl Checked {
     /// Opens all columns of a local file. Reads its footer.
     pub(crate) fn local(file: Local, pages: Arc<AtomicU64>) -> Result<Self, Fault> {
         let footer = Arc::new(Footer::read(&file, &file.key)?);
-        Ok(Checked { footer, bytes: At::Whole(Arc::new(file)), cursors: Mutex::default(), pages })
+        let indexes = footer.read_indexes(&file, &file.key)?.into_iter().enumerate().collect();
+        Ok(Checked { footer, indexes, bytes: At::Whole(Arc::new(file)), cursors: Mutex::default(), pages })
     }
 
     /// Takes the cursor that the last read of a column has left.
@@ -124,6 +136,11 @@ impl Checked {
 
     pub(crate) fn footer(&self) -> &Arc<Footer> {
         &self.footer
+    }
+
+    /// Memory of the footer and the page indexes.
+    pub(crate) fn footer_bytes(&self) -> usize {
+        self.footer.bytes() + self.indexes.values().map(|index| index.bytes()).sum::<usize>()
     }
 
     pub(crate) fn u32s(&self, path: &str, rows: &[Range<u64>]) -> Result<Vec<i32>, Fault> {
@@ -227,19 +244,15 @@ impl<T: DataType> Cursor<T> {
 
     fn open(columns: &Checked, path: &str, group: usize) -> Result<Self, Fault> {
         let name = columns.name().to_owned();
-        let parquet = &columns.footer.parquet;
         let column =
             columns.footer.column(path).ok_or_else(|| corrupt(&name, format_args!("it has no column {path}")))?;
-        let chunk = parquet
-            .row_groups()
-            .get(group)
-            .and_then(|g| g.columns().get(column))
-            .ok_or_else(|| corrupt(&name, "it has too few row groups"))?;
+        let index = columns.indexes.get(&group).ok_or_else(|| corrupt(&name, "it has too few row groups"))?;
+        let chunk = &columns.footer.describe(group, column).map_err(unreadable(&name))?;
         if chunk.column_type() != T::get_physical_type() {
             return Err(corrupt(&name, format_args!("column {path} has another type")));
         }
         let rows = columns.footer.group_rows[group + 1] - columns.footer.group_rows[group];
-        let pages = parquet.page_index_for_row_group(group).page_locations(column).cloned();
+        let pages = Some(index.pages(column).to_vec());
         let count = &columns.pages;
         let pages = match &columns.bytes {
             At::Some(sparse) => {

@@ -26,11 +26,11 @@ impl Block {
                     if exact { self.exact_costs(&batch, filter).await? } else { batch.iter().map(whole).collect() };
                 for (dataset, mut cost) in batch.into_iter().zip(costs).filter(|(_, cost)| cost.profiles > 0) {
                     let known = self.rows_of(dataset);
-                    cost.index_bytes = self.share(Table::Series, known.series.1)?;
-                    cost.profile_bytes = self.share(Table::Profiles, cost.profiles)?
-                        + cost.profile_bytes.min(self.share(Table::Samples, cost.samples)?);
+                    cost.index_bytes = self.bytes_of(Table::Series, known.series.1)?;
+                    cost.profile_bytes = self.bytes_of(Table::Profiles, cost.profiles)?
+                        + cost.profile_bytes.min(self.bytes_of(Table::Samples, cost.samples)?);
                     for table in [Table::Stacktraces, Table::FnTree, Table::Locations, Table::Functions] {
-                        cost.symbol_bytes += self.share(table, known.of(table).1)?;
+                        cost.symbol_bytes += self.bytes_of(table, known.of(table).1)?;
                     }
                     sum += cost;
                 }
@@ -49,9 +49,9 @@ impl Block {
         let rest = self.pick(&matching, filter, Detail::Samples).await?;
         let mut costs = Vec::with_capacity(batch.len());
         for ((all, totals), rest) in all.iter().zip(totals).zip(rest) {
-            let mut profile_bytes = self.share(Table::Samples, row_count(&rest.samples))?;
+            let mut profile_bytes = self.bytes_of(Table::Samples, row_count(&rest.samples))?;
             for (resolution, rows) in totals {
-                profile_bytes += self.share(Table::RollUpSamples(resolution), row_count(&rows))?;
+                profile_bytes += self.bytes_of(Table::RollUpSamples(resolution), row_count(&rows))?;
             }
             let profiles = all.series.iter().map(|series| series.profiles as u64).sum();
             let (series, samples) = (all.series.len() as u64, row_count(&all.samples));
@@ -61,7 +61,7 @@ impl Block {
     }
 
     /// The average size of `rows` rows of a file.
-    fn share(&self, table: Table, rows: u64) -> Result<u64, Fault> {
+    fn bytes_of(&self, table: Table, rows: u64) -> Result<u64, Fault> {
         // The rows of the datasets are consecutive.
         let all =
             self.meta.datasets.iter().rev().map(|d| d.rows.of(table).range().end).find(|end| *end > 0).unwrap_or(0);

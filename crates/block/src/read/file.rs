@@ -5,97 +5,42 @@ use std::sync::Arc;
 
 use flamestore_model::{Fault, Filter};
 use flamestore_objstore::Account;
-use parquet::file::metadata::{PageIndexPolicy, ParquetMetaData, ParquetMetaDataReader};
 use parquet::file::reader::ChunkReader;
 
 use crate::layout::{Resolution, Table};
+use crate::read::batches::contents;
 use crate::read::cache::{CachedItem, Entry, Key};
-use crate::read::columns::Columns;
+use crate::read::columns::{Columns, PageIndexes};
+use crate::read::footer::{Footer, PageIndex, metadata_range};
 use crate::read::object::Sparse;
 use crate::read::{Block, blocking};
-use crate::refusal::{corrupt, unreadable};
+use crate::refusal::corrupt;
 
 /// Files up to this size are fetched completely with their footer, and cached with it.
 pub const WHOLE_FILE_BYTES: u64 = 128 << 10;
+/// A page index is fetched and cached with its footer if both have at most this size. That saves a request.
+const WHOLE_TAIL_BYTES: u64 = 256 << 10;
 
-/// The parsed footer of a file.
+/// The cached parts of a file.
 #[derive(Debug)]
-pub(crate) struct Footer {
-    pub(crate) parquet: ParquetMetaData,
-    /// The first row of each row group, and the total number of rows.
-    pub(crate) group_rows: Vec<u64>,
-    /// The dotted path of each leaf column.
-    paths: Vec<String>,
+pub(crate) struct OpenFile {
+    pub(crate) footer: Arc<Footer>,
+    /// The page index of each row group. Empty if they are cached one by one.
+    indexes: Vec<Arc<PageIndex>>,
     /// The content of the file if it is small.
     whole: Option<Arc<Sparse>>,
-    bytes: usize,
 }
 
-impl Footer {
-    /// Reads the footer of `file`. `key` is used in errors.
-    pub(crate) fn read(file: &impl ChunkReader, key: &str) -> Result<Self, Fault> {
-        let parquet = ParquetMetaDataReader::new()
-            .with_page_index_policy(PageIndexPolicy::Required)
-            .parse_and_finish(file)
-            .map_err(unreadable(key))?;
-        let mut group_rows = vec![0u64];
-        for group in parquet.row_groups() {
-            let last = group_rows.last().copied().unwrap_or(0);
-            let rows = u64::try_from(group.num_rows()).ok().and_then(|n| last.checked_add(n));
-            group_rows.push(rows.ok_or_else(|| corrupt(key, "a row group has an invalid size"))?);
-        }
-        let bytes = parquet.memory_size() + group_rows.capacity() * 8;
-        let paths = parquet.file_metadata().schema_descr().columns().iter().map(|c| c.path().string()).collect();
-        Ok(Footer { parquet, group_rows, paths, whole: None, bytes })
-    }
-
+impl OpenFile {
     pub(crate) fn bytes(&self) -> usize {
-        self.bytes
-    }
-
-    /// The index of a leaf column. `None` if the file does not have it.
-    pub(crate) fn column(&self, path: &str) -> Option<usize> {
-        self.paths.iter().position(|known| known == path)
-    }
-
-    /// Splits a range of rows by row group. Returns (group, rows within it).
-    pub(crate) fn by_group(&self, rows: &Range<u64>) -> impl Iterator<Item = (usize, Range<u64>)> + '_ {
-        let rows = rows.clone();
-        let first = self.group_rows.partition_point(|start| *start <= rows.start).saturating_sub(1);
-        self.group_rows.windows(2).enumerate().skip(first).map_while(move |(g, bounds)| {
-            let (start, end) = (rows.start.max(bounds[0]), rows.end.min(bounds[1]));
-            (start < rows.end).then(|| (g, start - bounds[0]..end.max(start) - bounds[0]))
-        })
-    }
-
-    /// The byte ranges of the pages with these rows and columns, including dictionaries.
-    fn pages(&self, columns: &[usize], rows: &[Range<u64>]) -> Option<Vec<Range<u64>>> {
-        let mut out = Vec::new();
-        for rows in rows {
-            for (g, rows) in self.by_group(rows) {
-                let index = self.parquet.page_index_for_row_group(g);
-                for column in columns {
-                    let pages = index.page_locations(*column)?;
-                    let (start, _) = self.parquet.row_group(g).columns().get(*column)?.byte_range();
-                    let first_page = u64::try_from(pages.first()?.offset).ok()?;
-                    if start < first_page {
-                        out.push(start..first_page);
-                    }
-                    let from = pages.partition_point(|p| p.first_row_index as u64 <= rows.start).saturating_sub(1);
-                    for page in pages.get(from..)?.iter().take_while(|p| (p.first_row_index as u64) < rows.end) {
-                        let at = u64::try_from(page.offset).ok()?;
-                        out.push(at..at + u64::try_from(page.compressed_page_size).ok()?);
-                    }
-                }
-            }
-        }
-        Some(out)
+        let indexes: usize = self.indexes.iter().map(|index| index.bytes()).sum();
+        self.footer.bytes() + indexes + self.whole.as_ref().map_or(0, |whole| whole.bytes())
     }
 }
 
 impl Block {
-    pub(crate) async fn footer(&self, table: Table) -> Result<Arc<Footer>, Fault> {
-        self.footer_for(self.account(), table).await
+    pub(crate) async fn open_file(&self, table: Table) -> Result<Arc<OpenFile>, Fault> {
+        self.open_file_for(self.account(), table).await
     }
 
     /// Preloads the footers that are needed to find samples or roll-ups of a dataset, concurrently instead of one after
@@ -113,50 +58,90 @@ impl Block {
         tables.extend((!whole).then_some(Table::Profiles));
         tables.extend(self.uses_span_filters(filter).then_some(Table::SpanFilters));
         tables.extend((!whole || resolutions.is_empty()).then_some(Table::Samples));
-        drop(futures::future::join_all(tables.into_iter().map(|table| self.footer_for(None, table))).await);
+        self.open_ahead(tables).await;
     }
 
-    async fn footer_for(&self, account: Option<&Account>, table: Table) -> Result<Arc<Footer>, Fault> {
+    pub(crate) async fn open_ahead(&self, tables: Vec<Table>) {
+        drop(futures::future::join_all(tables.into_iter().map(|table| self.open_file_for(None, table))).await);
+    }
+
+    async fn open_file_for(&self, account: Option<&Account>, table: Table) -> Result<Arc<OpenFile>, Fault> {
         let key = Key { tenant: self.tenant.clone(), block: self.meta.ulid, item: CachedItem::Footer(table) };
-        let load = Box::pin(async { self.load_footer(table).await.map(|f| Entry::Footer(Arc::new(f))) });
+        let load = Box::pin(async { self.load_footer(table).await.map(|file| Entry::Footer(Arc::new(file))) });
         match self.cache.get(account, key, load).await? {
-            Entry::Footer(footer) => Ok(footer),
+            Entry::Footer(file) => Ok(file),
             _ => Err(Fault::internal("block cache: the entry of a footer has another type")),
         }
     }
 
-    async fn load_footer(&self, table: Table) -> Result<Footer, Fault> {
+    async fn load_footer(&self, table: Table) -> Result<OpenFile, Fault> {
         let file = self.meta.file(table)?;
         let key = self.meta.key(&file.path);
-        let small = file.size <= WHOLE_FILE_BYTES;
-        let from = if small { 0 } else { file.size - file.tail_bytes.min(file.size) };
-        let fetched = self.fetch(key.clone(), file, std::slice::from_ref(&(from..file.size))).await?;
+        let (is_small, has_small_tail) = (file.size <= WHOLE_FILE_BYTES, file.tail_bytes <= WHOLE_TAIL_BYTES);
+        let bytes = if is_small { file.size } else { file.tail_bytes.min(WHOLE_TAIL_BYTES).min(file.size) };
+        let mut fetched = self.fetch(key.clone(), file, std::slice::from_ref(&(file.size - bytes..file.size))).await?;
+        if !has_small_tail {
+            // Only the last bytes of a file tell where its footer starts.
+            let end = fetched.clone();
+            let end = blocking(move || end.check()).await?;
+            let start = metadata_range(&end, &key)?.start;
+            if end.get_bytes(start, 1).is_err() {
+                fetched = self.fetch(key.clone(), file, std::slice::from_ref(&(start..file.size))).await?;
+            }
+        }
         blocking(move || {
             let sparse = fetched.check()?;
-            let mut footer = Footer::read(&sparse, &key)?;
-            if small {
-                footer.bytes += sparse.bytes();
-                footer.whole = Some(Arc::new(sparse));
-            }
-            Ok(footer)
+            let footer = Arc::new(Footer::read(&sparse, &key)?);
+            let indexes = if has_small_tail { footer.read_indexes(&sparse, &key)? } else { Vec::new() };
+            Ok(OpenFile { footer, indexes, whole: is_small.then(|| Arc::new(sparse)) })
         })
         .await
     }
 
+    /// Returns the page indexes of the row groups that have some of the rows.
+    async fn page_indexes(&self, table: Table, open: &OpenFile, rows: &[Range<u64>]) -> Result<PageIndexes, Fault> {
+        let mut groups: Vec<usize> = rows.iter().flat_map(|rows| open.footer.by_group(rows)).map(|(g, _)| g).collect();
+        groups.sort_unstable();
+        groups.dedup();
+        if !open.indexes.is_empty() {
+            return Ok(groups.into_iter().map(|group| (group, open.indexes[group].clone())).collect());
+        }
+        let load = async |missing: Vec<usize>| {
+            let (file, footer) = (self.meta.file(table)?, open.footer.clone());
+            let ranges: Vec<_> = missing.iter().flat_map(|group| footer.index_ranges(*group)).collect();
+            let fetched = self.fetch(self.meta.key(&file.path), file, &ranges).await?;
+            blocking(move || {
+                let sparse = fetched.check()?;
+                missing.iter().map(|group| footer.read_index(&sparse, *group, &sparse.key).map(Entry::Pages)).collect()
+            })
+            .await
+        };
+        let item = |group: usize| CachedItem::Pages(table, group as u32);
+        let entries = self.cached(&groups, item, |missing| Box::pin(load(missing))).await?;
+        let indexes = contents(entries, |entry| if let Entry::Pages(index) = entry { Some(index) } else { None })?;
+        Ok(groups.into_iter().zip(indexes).collect())
+    }
+
     /// Fetches the pages with these rows and columns. Columns that the file does not have are skipped.
     pub(crate) async fn columns(&self, table: Table, paths: &[&str], rows: &[Range<u64>]) -> Result<Columns, Fault> {
-        let footer = self.footer(table).await?;
-        let file = self.meta.file(table)?;
-        let key = self.meta.key(&file.path);
-        let all = footer.group_rows.last().copied().unwrap_or(0);
+        let open = self.open_file(table).await?;
+        let (footer, file) = (open.footer.clone(), self.meta.file(table)?);
+        let (key, all) = (self.meta.key(&file.path), footer.rows());
         if rows.iter().any(|r| r.start > r.end || r.end > all) {
             return Err(corrupt(&key, format_args!("it has {all} rows, but others refer to rows beyond")));
         }
-        if let Some(whole) = &footer.whole {
-            return Ok(Columns::cached(footer.clone(), whole.clone(), self.cache.pages.clone()));
+        let indexes = Box::pin(self.page_indexes(table, &open, rows)).await?;
+        if let Some(whole) = &open.whole {
+            return Ok(Columns::cached(footer, indexes, whole.clone(), self.cache.pages.clone()));
         }
         let columns: Vec<usize> = paths.iter().filter_map(|p| footer.column(p)).collect();
-        let pages = footer.pages(&columns, rows).ok_or_else(|| corrupt(&key, "its page index is incomplete"))?;
-        Ok(Columns::fetched(footer, self.fetch(key, file, &pages).await?, self.cache.pages.clone()))
+        let mut pages = Vec::new();
+        for (group, rows) in rows.iter().flat_map(|rows| footer.by_group(rows)) {
+            for column in &columns {
+                let added = footer.add_pages((group, &indexes[&group]), *column, &rows, &mut pages);
+                added.ok_or_else(|| corrupt(&key, "its page index is incomplete"))?;
+            }
+        }
+        Ok(Columns::fetched(footer, indexes, self.fetch(key, file, &pages).await?, self.cache.pages.clone()))
     }
 }

@@ -5,6 +5,7 @@ use serde::Serialize;
 
 use crate::layout::Table;
 use crate::read::Block;
+use crate::read::footer::{Footer, metadata};
 use crate::refusal::corrupt;
 
 /// The layout of a Parquet file.
@@ -42,12 +43,14 @@ impl Block {
     /// the file.
     pub async fn inside(&self, file: &str) -> Result<Option<ParquetLayout>, Fault> {
         let Some(table) = Table::known().find(|t| t.file() == file) else { return Ok(None) };
-        let footer = self.footer(table).await?;
-        let number =
-            |n: i64| u64::try_from(n).map_err(|_| corrupt(&self.meta.key(file), "its footer has a negative number"));
+        let (stored, key) = (self.meta.file(table)?, self.meta.key(file));
+        let tail = stored.size.saturating_sub(stored.tail_bytes)..stored.size;
+        let tail = self.fetch(key.clone(), stored, std::slice::from_ref(&tail)).await?.check()?;
+        let (footer, parquet) = (Footer::read(&tail, &key)?, metadata(&tail, &key)?);
+        let number = |n: i64| u64::try_from(n).map_err(|_| corrupt(&key, "its footer has a negative number"));
         let mut row_groups = Vec::new();
-        for (g, group) in footer.parquet.row_groups().iter().enumerate() {
-            let index = footer.parquet.page_index_for_row_group(g);
+        for (g, group) in parquet.row_groups().iter().enumerate() {
+            let index = footer.read_index(&tail, g, &key)?;
             let mut columns = Vec::with_capacity(group.columns().len());
             for (c, column) in group.columns().iter().enumerate() {
                 columns.push(ColumnChunk {
@@ -55,7 +58,7 @@ impl Block {
                     physical_type: column.column_type().to_string(),
                     compression: column.compression_codec().to_string(),
                     encodings: column.encodings().map(|e| e.to_string()).collect(),
-                    pages: index.page_locations(c).map_or(0, Vec::len),
+                    pages: index.pages(c).len(),
                     values: number(column.num_values())?,
                     bytes: number(column.compressed_size())?,
                     uncompressed_bytes: number(column.uncompressed_size())?,
@@ -63,6 +66,6 @@ impl Block {
             }
             row_groups.push(RowGroup { rows: number(group.num_rows())?, columns });
         }
-        Ok(Some(ParquetLayout { rows: footer.group_rows.last().copied().unwrap_or(0), row_groups }))
+        Ok(Some(ParquetLayout { rows: footer.rows(), row_groups }))
     }
 }

@@ -4,7 +4,7 @@ use flamestore_model::labels::names;
 use flamestore_model::{Fault, Filter, Label, LabelQuery, LabelSet, LabelsWanted, Matcher, StackFilter};
 
 use crate::meta::DatasetMeta;
-use crate::read::batches::Keeps;
+use crate::read::batches::{Keeps, MAX_PARALLEL_BATCHES};
 use crate::read::pick::{Detail, Matching};
 use crate::read::{Block, hidden};
 
@@ -21,8 +21,8 @@ impl Block {
             }
         }
         let keeps = if filter.looks_at_samples() { Keeps::Profiles } else { Keeps::Series };
-        for batch in self.series_batches(unknown, keeps) {
-            let mut matching = self.matching(&batch, filter).await?;
+        for some in self.series_batches(unknown, keeps).chunks(MAX_PARALLEL_BATCHES) {
+            let mut matching = self.matching_of(some, filter).await?;
             if !filter.looks_at_samples() {
                 for Matching { rows, pieces, .. } in &mut matching {
                     let certain = pieces.extract_if(.., |piece| {

@@ -45,20 +45,25 @@ impl Block {
 /// The indexes of the pieces that cover `wanted`, as sorted ranges that are not adjacent.
 fn pieces(key: &str, file: &FileMeta, wanted: &[Range<u64>]) -> Result<Vec<Range<u64>>, Fault> {
     let piece = file.piece_bytes.max(1);
-    let mut pieces: Vec<Range<u64>> =
-        wanted.iter().filter(|r| r.start < r.end).map(|r| r.start / piece..r.end.div_ceil(piece)).collect();
-    pieces.sort_unstable_by_key(|r| r.start);
-    let mut merged: Vec<Range<u64>> = Vec::new();
-    for r in pieces {
-        match merged.last_mut() {
-            Some(last) if r.start <= last.end => last.end = last.end.max(r.end),
-            _ => merged.push(r),
-        }
-    }
+    let merged =
+        united(wanted.iter().filter(|r| r.start < r.end).map(|r| r.start / piece..r.end.div_ceil(piece)).collect());
     if merged.last().is_some_and(|last| last.end > file.piece_crc32c.len() as u64) {
         return Err(corrupt(key, "its footer refers to bytes after its end"));
     }
     Ok(merged)
+}
+
+/// Sorts ranges, and joins those that touch or overlap.
+pub(crate) fn united(mut ranges: Vec<Range<u64>>) -> Vec<Range<u64>> {
+    ranges.sort_unstable_by_key(|rows| rows.start);
+    ranges.dedup_by(|next, last| {
+        let touches = next.start <= last.end;
+        if touches {
+            last.end = last.end.max(next.end);
+        }
+        touches
+    });
+    ranges
 }
 
 /// Describes the file for the disk cache.
@@ -74,6 +79,7 @@ fn immutable(key: &str, file: &FileMeta) -> Immutable {
 }
 
 /// Fetched bytes whose checksums are not verified yet.
+#[derive(Clone)]
 pub(crate) struct Fetched {
     sparse: Sparse,
     piece: u64,

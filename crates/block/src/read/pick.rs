@@ -1,15 +1,18 @@
 //! Finds the matching profiles of a query and the rows of their samples.
 
+use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::Arc;
 
 use flamestore_model::{Annotation, Fault, Filter, ProfileId, TimeRange};
+use futures::FutureExt;
+use parquet::data_type::FixedLenByteArray;
 
 use crate::layout::Table;
-use crate::read::batches::{ROWS_PER_PROFILE, batches};
+use crate::read::batches::{ROWS_PER_PROFILE, batches, read_all};
+use crate::read::object::united;
 use crate::read::rollup::joined;
 use crate::read::series::{SeriesRow, SeriesRows};
-use crate::read::sums::row_count;
 use crate::read::{Block, annotations, blocking, hidden};
 use crate::refusal::corrupt;
 
@@ -61,9 +64,12 @@ pub(crate) struct Piece {
     pub(crate) samples: Range<u64>,
 }
 
-/// A piece, and the time ranges of its deleted profiles if the time of each profile must be checked. `None` if all
-/// profiles match.
-type Decided = (Piece, Option<Vec<TimeRange>>);
+/// A piece of one query.
+struct Wanted {
+    piece: Piece,
+    /// The time ranges of its deleted profiles if each profile must be checked. `None` if all profiles match.
+    deleted: Option<Vec<TimeRange>>,
+}
 
 /// The series of a dataset that may have matching profiles.
 pub(crate) struct Matching {
@@ -71,6 +77,19 @@ pub(crate) struct Matching {
     pub(crate) rows: Arc<SeriesRows>,
     /// The profiles that are left to be read, in the order of their rows.
     pub(crate) pieces: Vec<Piece>,
+}
+
+impl Matching {
+    pub(crate) fn profile_rows(&self) -> u64 {
+        self.pieces.iter().map(|piece| piece.profiles.end - piece.profiles.start).sum()
+    }
+}
+
+/// The series that one query selects in the datasets of a batch.
+#[derive(Clone, Copy)]
+pub(crate) struct Selected<'a> {
+    pub(crate) datasets: &'a [Matching],
+    pub(crate) filter: &'a Filter<'a>,
 }
 
 impl Block {
@@ -105,61 +124,91 @@ impl Block {
         filter: &Filter<'_>,
         detail: Detail,
     ) -> Result<Vec<Picked>, Fault> {
-        let profiles = detail != Detail::Samples;
-        let decide = |rows: &SeriesRows, piece: &Piece| {
-            let deleted = hidden::times(&self.hidden, rows, piece.row);
-            // Profiles are read only if the series may match partly.
-            let must_read = profiles || !deleted.is_empty() || !filter.takes_all(rows[piece.row].range);
-            (piece.clone(), must_read.then_some(deleted))
-        };
-        let decided: Vec<Vec<Decided>> =
-            datasets.iter().map(|of| of.pieces.iter().map(|piece| decide(&of.rows, piece)).collect()).collect();
-        let mut picked = Vec::with_capacity(datasets.len());
-        for batch in batches(decided, |pieces| row_count(&rows_to_read(pieces)).saturating_mul(ROWS_PER_PROFILE)) {
-            let ranges = joined(batch.iter().flat_map(|pieces| rows_to_read(pieces)));
-            let mut columns = if ranges.is_empty() {
-                FilterColumns::default()
-            } else {
-                self.read_columns(ranges, filter, detail).await?
-            };
-            for pieces in batch {
-                picked.push(columns.pick(pieces, filter, profiles)?);
-            }
-        }
-        Ok(picked)
+        Ok(self.pick_each(&[Selected { datasets, filter }], detail).await?.pop().unwrap_or_default())
     }
 
-    /// Reads the columns that decide whether a profile matches, and those of the requested detail.
+    /// Like [`Block::pick`] for several queries with the same datasets. Their times are decoded once. Several queries can
+    /// ask neither for profiles nor for ids.
+    pub(crate) async fn pick_each(&self, queries: &[Selected<'_>], detail: Detail) -> Result<Vec<Vec<Picked>>, Fault> {
+        let wanted = |query: &Selected<'_>, of: &Matching| -> Vec<Wanted> {
+            let decide = |piece: &Piece| {
+                let deleted = hidden::times(&self.hidden, &of.rows, piece.row);
+                // Profiles are read only if the series may match partly.
+                let must_read = detail != Detail::Samples
+                    || !deleted.is_empty()
+                    || !query.filter.takes_all(of.rows[piece.row].range);
+                Wanted { piece: piece.clone(), deleted: must_read.then_some(deleted) }
+            };
+            of.pieces.iter().map(decide).collect()
+        };
+        let count = queries.first().map_or(0, |query| query.datasets.len());
+        let by_dataset = (0..count).map(|at| queries.iter().map(|query| wanted(query, &query.datasets[at])).collect());
+        let most_rows = |each: &Vec<Vec<Wanted>>| {
+            let rows =
+                |pieces: &Vec<Wanted>| to_read(pieces).map(|it| it.profiles.end - it.profiles.start).sum::<u64>();
+            each.iter().map(rows).max().unwrap_or(0).saturating_mul(ROWS_PER_PROFILE)
+        };
+        let reads =
+            batches(by_dataset, most_rows).into_iter().map(|batch| self.pick_batch(batch, queries, detail).boxed());
+        let mut by_query: Vec<Vec<Picked>> = queries.iter().map(|_| Vec::with_capacity(count)).collect();
+        for (at, picked) in read_all(reads.collect()).await?.into_iter().enumerate() {
+            by_query[at % queries.len()].push(picked);
+        }
+        Ok(by_query)
+    }
+
+    /// `batch` has the pieces of each query in each dataset. The result has the same order.
+    async fn pick_batch(
+        &self,
+        batch: Vec<Vec<Vec<Wanted>>>,
+        queries: &[Selected<'_>],
+        detail: Detail,
+    ) -> Result<Vec<Picked>, Fault> {
+        let mut reads = Vec::new();
+        for (pieces, query) in batch.iter().flat_map(|each| each.iter().zip(queries)) {
+            reads.extend(to_read(pieces).map(|piece| (piece.clone(), query.filter.select().range)));
+        }
+        let has_ids = detail != Detail::Samples || queries.iter().any(|query| query.filter.looks_at_ids());
+        let mut columns = match reads.is_empty() {
+            true => FilterColumns::default(),
+            false => self.read_columns(reads, has_ids, detail).await?,
+        };
+        let each = batch.into_iter().flat_map(|each| each.into_iter().zip(queries));
+        each.map(|(pieces, query)| columns.pick(pieces, query.filter, detail != Detail::Samples)).collect()
+    }
+
+    /// Reads the times of the pieces, and the other columns only of the profiles in the time range of each.
     async fn read_columns(
         &self,
-        ranges: Vec<Range<u64>>,
-        filter: &Filter<'_>,
+        pieces: Vec<(Piece, TimeRange)>,
+        has_ids: bool,
         detail: Detail,
     ) -> Result<FilterColumns, Fault> {
         let (points, durations) = (detail != Detail::Samples, detail == Detail::Durations);
-        let ids = points || filter.looks_at_ids();
         let mut paths = vec!["time", "sample_count"];
-        paths.extend(ids.then_some("profile_id"));
+        paths.extend(has_ids.then_some("profile_id"));
         paths.extend(points.then_some("total_value"));
         paths.extend(durations.then_some("duration_nanos"));
         paths.extend(points.then_some(annotations::PATHS).into_iter().flatten());
-        let columns = self.columns(Table::Profiles, &paths, &ranges).await?;
+        let all = united(pieces.iter().map(|(piece, _)| piece.profiles.clone()).collect());
+        let columns = self.columns(Table::Profiles, &paths, &all).await?;
         blocking(move || {
             let columns = columns.check()?;
-            let mut ids_of = Vec::new();
-            if ids {
-                for id in columns.fixed("profile_id", &ranges)? {
-                    let id = <[u8; 16]>::try_from(id.data());
-                    ids_of.push(ProfileId(id.map_err(|_| corrupt(columns.name(), "a profile id is too short"))?));
-                }
-            }
+            let (times, samples) = (columns.i64s("time", &all)?, columns.u32s("sample_count", &all)?);
+            let (runs, rows): (VecDeque<Run>, Vec<_>) = in_range(&pieces, &all, &times, &samples).unzip();
+            let rows = joined(rows.into_iter().filter(|rows| !rows.is_empty()));
+            let id = |id: FixedLenByteArray| {
+                id.data().try_into().map(ProfileId).map_err(|_| corrupt(columns.name(), "a profile id is too short"))
+            };
+            let ids = if has_ids { columns.fixed("profile_id", &rows)? } else { Vec::new() };
             Ok(FilterColumns {
-                times: columns.i64s("time", &ranges)?,
-                samples: columns.u32s("sample_count", &ranges)?,
-                ids: ids_of,
-                totals: if points { columns.i64s("total_value", &ranges)? } else { Vec::new() },
-                durations: if durations { columns.i64s("duration_nanos", &ranges)? } else { Vec::new() },
-                annotations: if points { annotations::of(&columns, &ranges)? } else { Vec::new() },
+                times,
+                samples,
+                runs,
+                ids: ids.into_iter().map(id).collect::<Result<_, _>>()?,
+                totals: if points { columns.i64s("total_value", &rows)? } else { Vec::new() },
+                durations: if durations { columns.i64s("duration_nanos", &rows)? } else { Vec::new() },
+                annotations: if points { annotations::of(&columns, &rows)? } else { Vec::new() },
                 next: 0,
             })
         })
@@ -167,24 +216,56 @@ impl Block {
     }
 }
 
-/// Columns of the profiles of several consecutive series.
+/// The profiles of a piece that are in the time range of its query.
+struct Run {
+    /// Indexes in [`FilterColumns::times`] and [`FilterColumns::samples`].
+    at: Range<usize>,
+    first_sample: u64,
+}
+
+/// Returns the run of each piece, with its rows in the file. `times` and `samples` have the rows `all`.
+fn in_range<'a>(
+    pieces: &'a [(Piece, TimeRange)],
+    all: &'a [Range<u64>],
+    times: &'a [i64],
+    samples: &'a [i32],
+) -> impl Iterator<Item = (Run, Range<u64>)> + 'a {
+    let lengths = all.iter().map(|rows| rows.end - rows.start);
+    let offsets: Vec<u64> = lengths.scan(0, |sum, rows| Some(std::mem::replace(sum, *sum + rows))).collect();
+    pieces.iter().map(move |(Piece { profiles, samples: sample_rows, .. }, range)| {
+        let within = all.partition_point(|rows| rows.start <= profiles.start) - 1;
+        let start = (offsets[within] + profiles.start - all[within].start) as usize;
+        // The profiles of a series are sorted by time.
+        let times = &times[start..][..(profiles.end - profiles.start) as usize];
+        let first = times.partition_point(|time| *time < range.from_nanos);
+        let end = first + times[first..].partition_point(|time| *time <= range.to_nanos);
+        let skipped: u64 = samples[start..start + first].iter().map(|count| u64::from(*count as u32)).sum();
+        let run = Run { at: start + first..start + end, first_sample: sample_rows.start.saturating_add(skipped) };
+        (run, profiles.start + first as u64..profiles.start + end as u64)
+    })
+}
+
+/// Columns of the profiles of several pieces.
 #[derive(Default)]
 struct FilterColumns {
     times: Vec<i64>,
     samples: Vec<i32>,
+    /// The runs that are not picked yet. The columns below have only the profiles of all runs.
+    runs: VecDeque<Run>,
     ids: Vec<ProfileId>,
     totals: Vec<i64>,
     durations: Vec<i64>,
     /// Empty if the file has none.
     annotations: Vec<Vec<Annotation>>,
+    /// The index of the next run in these columns.
     next: usize,
 }
 
 impl FilterColumns {
     /// The matching profiles of the next dataset.
-    fn pick(&mut self, pieces: Vec<Decided>, filter: &Filter<'_>, profiles: bool) -> Result<Picked, Fault> {
+    fn pick(&mut self, pieces: Vec<Wanted>, filter: &Filter<'_>, profiles: bool) -> Result<Picked, Fault> {
         let mut picked = Picked::default();
-        for (piece, deleted) in pieces {
+        for Wanted { piece, deleted } in pieces {
             if let Some(deleted) = deleted {
                 let n = self.take(&piece, filter, &deleted, profiles, &mut picked)?;
                 if n > 0 {
@@ -199,7 +280,7 @@ impl FilterColumns {
         Ok(picked)
     }
 
-    /// Adds the matching profiles of the next series to `picked`, and returns their number.
+    /// Adds the matching profiles of the next run to `picked`, and returns their number.
     fn take(
         &mut self,
         piece: &Piece,
@@ -208,15 +289,15 @@ impl FilterColumns {
         profiles: bool,
         picked: &mut Picked,
     ) -> Result<usize, Fault> {
-        let range = self.next..self.next + (piece.profiles.end - piece.profiles.start) as usize;
-        self.next = range.end;
-        let (mut sample, mut taken) = (piece.samples.start, 0);
-        for i in range {
-            let end = sample + u64::from(self.samples[i] as u32);
+        let Some(Run { at, first_sample }) = self.runs.pop_front() else { return Ok(0) };
+        let (mut sample, mut taken, first) = (first_sample, 0, self.next);
+        self.next += at.len();
+        for (at, i) in at.zip(first..) {
+            let (time_nanos, end) = (self.times[at], sample.saturating_add(u64::from(self.samples[at] as u32)));
             if end > piece.samples.end {
                 return Err(Fault::corrupt("a block's profiles have more samples than their series"));
             }
-            if filter.takes(self.times[i], self.ids.get(i)) && !hidden::is_in(deleted, self.times[i]) {
+            if filter.takes(time_nanos, self.ids.get(i)) && !hidden::is_in(deleted, time_nanos) {
                 taken += 1;
                 match picked.samples.last_mut().filter(|last| !profiles && last.end == sample) {
                     Some(last) => last.end = end,
@@ -224,7 +305,7 @@ impl FilterColumns {
                 }
                 if profiles {
                     picked.profiles.push(PickedProfile {
-                        time_nanos: self.times[i],
+                        time_nanos,
                         duration_nanos: self.durations.get(i).copied().unwrap_or(0),
                         total: self.totals[i],
                         profile_id: self.ids[i],
@@ -238,8 +319,8 @@ impl FilterColumns {
     }
 }
 
-fn rows_to_read(pieces: &[Decided]) -> Vec<Range<u64>> {
-    pieces.iter().filter(|(_, deleted)| deleted.is_some()).map(|(piece, _)| piece.profiles.clone()).collect()
+fn to_read(pieces: &[Wanted]) -> impl Iterator<Item = &Piece> {
+    pieces.iter().filter(|wanted| wanted.deleted.is_some()).map(|wanted| &wanted.piece)
 }
 
 fn profile_rows(row: &SeriesRow) -> Range<u64> {

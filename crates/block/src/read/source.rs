@@ -51,7 +51,7 @@ impl Block {
             let key = self.meta.key(table.file());
             let pages = self.cache.pages.clone();
             let checked = blocking(move || Checked::local(Local { key, content }, pages)).await?;
-            held += checked.footer().bytes();
+            held += checked.footer_bytes();
             tables.insert(table, Arc::new(checked));
         }
         Ok(BlockSource { meta: self.meta.clone(), hidden: self.hidden.clone(), tables, held })
@@ -116,7 +116,7 @@ impl BlockSource {
         let found = DatasetSource { source: self.clone(), rows: datasets[at].rows };
         for table in Table::ALL {
             let (columns, rows) = (found.columns(table)?, found.range(table));
-            let all = columns.footer().group_rows.last().copied().unwrap_or(0);
+            let all = columns.footer().rows();
             if rows.end > all {
                 return Err(corrupt(
                     columns.name(),

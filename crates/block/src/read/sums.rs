@@ -11,14 +11,17 @@ use futures::FutureExt;
 
 use crate::layout::Table;
 use crate::read::batches::{batches, read_all};
-use crate::read::pick::{Detail, Matching, Picked};
-use crate::read::rollup::joined;
+use crate::read::pick::{Detail, Matching, Picked, Selected};
+use crate::read::rollup::{Totals, joined};
 use crate::read::samples::{Ids, SampleBatch};
 use crate::read::{Block, blocking};
 use crate::refusal::corrupt;
 
 /// The sums of a profile by span and trace.
 pub(crate) type SpanSums = BTreeMap<(u64, u128), i64>;
+
+/// The totals of the matching samples of a dataset by stack id, limited to `i64::MAX`. `None` if no profile matches.
+pub(crate) type StackSums = Option<Vec<i64>>;
 
 /// The rows of samples and totals that a query reads of one dataset.
 struct Reads {
@@ -43,50 +46,87 @@ pub(crate) fn row_count(ranges: &[Range<u64>]) -> u64 {
     ranges.iter().map(|rows| rows.end.saturating_sub(rows.start)).sum()
 }
 
+/// Cuts ranges that may overlap into sorted ones that do not. Each has the positions of the ranges that it is a part of.
+fn disjoint(wanted: &[(Range<u64>, usize)]) -> (Vec<Range<u64>>, Vec<Vec<usize>>) {
+    let mut limits: Vec<u64> = wanted.iter().flat_map(|(rows, _)| [rows.start, rows.end]).collect();
+    limits.sort_unstable();
+    limits.dedup();
+    let mut positions = vec![Vec::new(); limits.len()];
+    for (rows, position) in wanted {
+        let [first, end] = [rows.start, rows.end].map(|row| limits.partition_point(|limit| *limit < row));
+        positions[first..end].iter_mut().for_each(|positions| positions.push(*position));
+    }
+    let parts = limits.windows(2).map(|pair| pair[0]..pair[1]).zip(positions);
+    parts.filter(|(_, positions)| !positions.is_empty()).unzip()
+}
+
 impl Block {
-    /// Returns the totals of the matching samples of each dataset by stack id, limited to `i64::MAX`. `None` if no profile
-    /// of a dataset matches.
+    /// Returns the sums of each dataset for each filter. Samples that several filters select are read once. Several
+    /// filters can select neither profiles, spans nor traces by id.
     pub(crate) async fn stack_sums(
         &self,
         batch: &[usize],
-        filter: &Filter<'_>,
-    ) -> Result<Vec<Option<Vec<i64>>>, Fault> {
-        let Some(&first) = batch.first() else { return Ok(Vec::new()) };
-        let (matching, ()) = futures::join!(self.matching(batch, filter), self.footers_ahead(first, filter));
-        let mut matching = matching?;
-        let totals = self.roll_up(&mut matching, filter).await?;
-        let picked = self.pick(&matching, filter, Detail::Samples).await?;
-        let reads = batch.iter().zip(totals).zip(picked).map(|((&dataset, totals), picked)| {
-            let samples = (!picked.samples.is_empty()).then(|| (Table::Samples, joined(picked.samples)));
-            let totals = totals.into_iter().map(|(resolution, rows)| (Table::RollUpSamples(resolution), rows));
-            Reads { dataset, rows: totals.chain(samples).collect() }
-        });
-        let reads = batches(reads, |reads| reads.rows.iter().map(|(_, rows)| row_count(rows)).sum());
-        read_all(reads.into_iter().map(|reads| self.scan_stack_sums(reads, filter).boxed()).collect()).await
+        filters: &[&Filter<'_>],
+    ) -> Result<Vec<Vec<StackSums>>, Fault> {
+        let (Some(&first), Some(&filter)) = (batch.first(), filters.first()) else {
+            return Ok(vec![Vec::new(); filters.len()]);
+        };
+        let rolled_up = async {
+            let mut each = Vec::with_capacity(filters.len());
+            for filter in filters {
+                let mut matching = self.matching(batch, filter).await?;
+                each.push((self.roll_up(&mut matching, filter).await?, matching));
+            }
+            Ok::<_, Fault>(each)
+        };
+        let (rolled_up, ()) = futures::join!(rolled_up, self.footers_ahead(first, filter));
+        let (mut totals, matching): (Vec<_>, Vec<_>) = rolled_up?.into_iter().unzip();
+        let selected: Vec<_> =
+            matching.iter().zip(filters).map(|(datasets, filter)| Selected { datasets, filter }).collect();
+        let mut picked = self.pick_each(&selected, Detail::Samples).await?;
+        let reads_of = |(at, &dataset): (usize, &usize)| -> Vec<Reads> {
+            let of_filter = |(totals, picked): (&mut Vec<Totals>, &mut Vec<Picked>)| {
+                let samples = std::mem::take(&mut picked[at].samples);
+                let samples = (!samples.is_empty()).then(|| (Table::Samples, joined(samples)));
+                let totals = totals[at].drain(..).map(|(resolution, rows)| (Table::RollUpSamples(resolution), rows));
+                Reads { dataset, rows: totals.chain(samples).collect() }
+            };
+            totals.iter_mut().zip(&mut picked).map(of_filter).collect()
+        };
+        let rows = |each: &Vec<Reads>| each.iter().flat_map(|reads| &reads.rows).map(|(_, rows)| row_count(rows)).sum();
+        let scans = batches(batch.iter().enumerate().map(reads_of), rows).into_iter();
+        let scans =
+            scans.map(|reads| self.scan_stack_sums(reads.into_iter().flatten().collect(), filter).boxed()).collect();
+        let mut by_filter = vec![Vec::new(); filters.len()];
+        for (at, sums) in read_all(scans).await?.into_iter().enumerate() {
+            by_filter[at % filters.len()].push(sums);
+        }
+        Ok(by_filter)
     }
 
-    async fn scan_stack_sums(&self, reads: Vec<Reads>, filter: &Filter<'_>) -> Result<Vec<Option<Vec<i64>>>, Fault> {
+    async fn scan_stack_sums(&self, reads: Vec<Reads>, filter: &Filter<'_>) -> Result<Vec<StackSums>, Fault> {
         let mut sums = Vec::with_capacity(reads.len());
-        // For each table, the ranges in ascending order, and for each range the position of its dataset.
-        let mut by_table: BTreeMap<Table, (Vec<Range<u64>>, Vec<usize>)> = BTreeMap::new();
+        // For each table, the ranges, each with the position of its sums.
+        let mut by_table: BTreeMap<Table, Vec<(Range<u64>, usize)>> = BTreeMap::new();
         for (position, Reads { dataset, rows }) in reads.into_iter().enumerate() {
             sums.push(if rows.is_empty() { None } else { Some(vec![0i64; self.stack_count(dataset)?]) });
             for (table, rows) in rows {
-                let (ranges, positions) = by_table.entry(table).or_default();
-                positions.extend(rows.iter().map(|_| position));
-                ranges.extend(rows);
+                by_table.entry(table).or_default().extend(rows.into_iter().map(|rows| (rows, position)));
             }
         }
-        for (table, (ranges, positions)) in by_table {
-            let object = self.meta.key(table.file());
-            let add = move |sums: &mut Vec<Option<Vec<i64>>>, range: usize, samples: SampleBatch<'_>| {
-                let Some(Some(sums)) = positions.get(range).and_then(|at| sums.get_mut(*at)) else { return Ok(()) };
-                samples.each(|stack, value| {
-                    let sum =
-                        sums.get_mut(stack as usize).ok_or_else(|| corrupt(&object, "a stack id is too large"))?;
-                    *sum = sum.saturating_add(value);
-                    Ok(())
-                })
+        for (table, wanted) in by_table {
+            let (object, (ranges, positions)) = (self.meta.key(table.file()), disjoint(&wanted));
+            let add = move |sums: &mut Vec<StackSums>, range: usize, samples: SampleBatch<'_>| {
+                for position in &positions[range] {
+                    let Some(sums) = &mut sums[*position] else { continue };
+                    samples.each(|stack, value| {
+                        let sum =
+                            sums.get_mut(stack as usize).ok_or_else(|| corrupt(&object, "a stack id is too large"))?;
+                        *sum = sum.saturating_add(value);
+                        Ok(())
+                    })?;
+                }
+                Ok(())
             };
             sums = self.scan(table, &ranges, filter, Ids::AsFiltered, sums, add).await?;
         }

@@ -143,7 +143,7 @@ impl Block {
 
     /// Checks that the footer can be read and that the rows of the datasets are contiguous and complete.
     async fn verify_footer(&self, table: Table) -> Result<(), Fault> {
-        let footer = self.footer(table).await?;
+        let rows = self.open_file(table).await?.footer.rows();
         let filters = self.meta.stats.samples.div_ceil(SPAN_FILTER_SAMPLES);
         let mut next = if table == Table::SpanFilters { filters } else { 0 };
         for dataset in self.meta.datasets.iter() {
@@ -158,7 +158,7 @@ impl Block {
             }
             next = rows.end;
         }
-        match footer.group_rows.last().copied().unwrap_or(0) {
+        match rows {
             all if all == next => Ok(()),
             all => Err(corrupt(
                 &self.meta.key(table.file()),

@@ -99,7 +99,7 @@ async fn shared_trees_that_results_refer_to_do_not_exceed_the_cache() {
     let mut results = Vec::new();
     for query in (0..100).map(of_service) {
         let (mut tree, mut shared) = (TreeMerger::default(), SharedSums::default());
-        block.add_shared_tree(&query, &mut tree, &mut shared).await.unwrap();
+        block.add_shared_tree(&query, None, &mut tree, &mut shared).await.unwrap();
         assert!(cache.bytes() <= 1 << 20, "{} bytes after {} queries", cache.bytes(), results.len());
         results.push((query, tree, shared));
     }

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Poll, Waker};
 
 use flamestore_detect::{
-    Detection, History, HistoryScope, InstanceSpan, LoadPoint, Quantity, ValueMeaning, VersionSeries,
+    Detection, History, HistoryScope, InstanceSpan, LoadPoint, QuantityKind, ValueMeaning, VersionSeries,
 };
 use flamestore_flamegraph::{Tree, TreeMerger};
 
@@ -102,7 +102,7 @@ fn overlap(a: &Range<usize>, b: &Range<usize>) -> Range<usize> {
 
 impl Service {
     pub(crate) fn measure(&self) -> ValueMeaning {
-        let quantity = if self.is_level { Quantity::Level } else { Quantity::Rate };
+        let quantity = if self.is_level { QuantityKind::Level } else { QuantityKind::Rate };
         ValueMeaning { quantity, unit_seconds: (!self.is_level).then_some(1e-9) }
     }
 
@@ -205,16 +205,29 @@ impl History for Service {
         Ok(versions.into_iter().map(series).collect())
     }
 
-    async fn instances(&self, scope: &HistoryScope) -> Result<Vec<InstanceSpan>, Infallible> {
+    async fn instances(&self, scopes: &[HistoryScope]) -> Result<Vec<Vec<InstanceSpan>>, Infallible> {
         let span = |(number, _, minutes): (usize, &Pod, Range<usize>)| InstanceSpan {
             name: number.to_string(),
             first_ms: ms(minutes.start),
             last_ms: ms(minutes.end),
         };
-        Ok(self.select(scope).into_iter().filter(|_| self.has_pods).map(span).collect())
+        Ok(scopes
+            .iter()
+            .map(|scope| self.select(scope).into_iter().filter(|_| self.has_pods).map(span).collect())
+            .collect())
     }
 
-    async fn tree(&self, scope: &HistoryScope) -> Result<Tree, Infallible> {
+    async fn trees(&self, scopes: &[HistoryScope], each: impl FnMut(Tree) + Send) -> Result<(), Infallible> {
+        scopes
+            .iter()
+            .map(|scope| if scope.from_ms < scope.until_ms { self.tree(scope) } else { Tree::default() })
+            .for_each(each);
+        Ok(())
+    }
+}
+
+impl Service {
+    fn tree(&self, scope: &HistoryScope) -> Tree {
         self.trees_read.fetch_add(1, Ordering::Relaxed);
         let mut random = Random(foldhash::quality::FixedState::with_seed(self.seed).hash_one(scope));
         let pods = self.select(scope);
@@ -222,11 +235,11 @@ impl History for Service {
             self.sample(build, &pods.iter().filter(|(_, pod, _)| pod.build == build).collect::<Vec<_>>(), &mut random)
         });
         let first = trees.next().unwrap_or_default();
-        Ok(trees.fold(first, |sum, tree| {
+        trees.fold(first, |sum, tree| {
             let mut merger = TreeMerger::default();
             merger.add_tree(&sum);
             merger.add_tree(&tree);
             merger.finish()
-        }))
+        })
     }
 }

@@ -1,33 +1,20 @@
 //! The query of a recording rule, and the series that result from it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
-use flamestore_api::Query;
+use flamestore_analysis::Caller;
+use flamestore_analysis::select::{CheckedSelect, SelectFields};
+use flamestore_analysis::totals::{Group, TotalsRequest, WindowTotals};
 use flamestore_limits::recording_rule::RecordingRule;
 use flamestore_model::labels::names;
-use flamestore_model::{
-    Fault, FaultId, FrameFilter, FramePatterns, Labels, MatchOp, Selector, SeriesPoints, StackFilter, TenantId,
-    TreeQuery,
-};
-use flamestore_query::blocking;
-use flamestore_rpc::QueryReport;
+use flamestore_model::{Fault, FaultId, FrameFilter, FramePatterns, MatchOp, Selector, StackFilter, TreeQuery};
 
 use super::remote_write::Samples;
 use super::windows::Windows;
-use flamestore_analysis::frontend::{Analyzer, Caller};
-use flamestore_analysis::select::{CheckedSelect, SelectFields};
-use flamestore_analysis::steps::Steps;
 
 const METRIC_LABEL: &str = "__name__";
 /// This label keeps the series of rules with the same metric name apart.
 const RULE_LABEL: &str = "profiles_rule_id";
-
-/// The values of the labels in `group_by`. A value is empty if the external label applies, or none.
-type Group = Arc<[String]>;
-
-/// The sums of one window. `None` if it has too many series.
-pub(super) type WindowSums = Option<BTreeMap<Group, i128>>;
 
 /// A validated rule.
 pub(super) struct RuleQuery {
@@ -79,67 +66,42 @@ impl RuleQuery {
         all.filter(|(_, value)| !value.is_empty()).map(|(name, value)| (name.as_str(), value.as_str())).collect()
     }
 
-    /// Groups that would get the same labels are one group.
-    fn group_of(&self, labels: &Labels) -> Group {
-        let value = |name: &String| {
-            let external = self.fixed.get(name).map(String::as_str);
-            labels.get(name).filter(|value| Some(*value) != external).unwrap_or_default().to_owned()
-        };
-        self.group_by.iter().map(value).collect()
+    /// Returns the labels of the groups. A series without one gets the external label of that name, so groups that would get
+    /// the same labels are one group.
+    fn groups(&self) -> Vec<(String, String)> {
+        self.group_by.iter().map(|name| (name.clone(), self.fixed.get(name).cloned().unwrap_or_default())).collect()
     }
 
-    fn add(&self, sums: &mut [WindowSums], windows: &Windows, found: &[SeriesPoints], max_series: u64) {
-        for series in found {
-            let group = self.group_of(&series.labels);
-            for point in &series.points {
-                let Some(window) = sums.get_mut(windows.index_of(point.time_nanos)) else { continue };
-                let Some(groups) = window else { continue };
-                *groups.entry(group.clone()).or_default() += i128::from(point.total);
-                if max_series > 0 && groups.len() as u64 > max_series {
-                    *window = None;
-                }
-            }
-        }
-    }
-}
-
-/// Returns the sums of each window.
-///
-/// # Errors
-/// `PartialResult` if profiles may be missing, and the errors of queries.
-pub(super) async fn evaluate(
-    frontend: &Analyzer,
-    tenant: &TenantId,
-    rule: &Arc<RuleQuery>,
-    windows: &Windows,
-) -> Result<Vec<WindowSums>, Fault> {
-    let caller = Caller { tenants: vec![tenant.clone()], utf8_names: true, report: QueryReport::default() };
-    let max_series = frontend.limits(&caller).max_recording_rule_series;
-    let querier = frontend.admit(&caller).await?;
-    let mut sums = vec![Some(BTreeMap::new()); windows.ends_ms.len()];
-    let mut steps = Steps::new(windows.range());
-    while let Some(range) = steps.next() {
+    /// Returns the sums of each window. One with more than `max_series` has none.
+    ///
+    /// # Errors
+    /// `PartialResult` if profiles may be missing, and the errors of queries.
+    pub(super) async fn evaluate(
+        &self,
+        caller: &Caller,
+        windows: &Windows,
+        max_series: u64,
+    ) -> Result<Vec<WindowTotals>, Fault> {
         // With `timed`, a profile without the function counts as 0.
-        let (group_by, timed) = (Some(rule.group_by.clone()), !rule.wanted.stacks.wants_all());
-        let answer = match querier.read(Query::Points(TreeQuery { group_by, timed, ..rule.wanted.over(range) })).await {
-            Ok(answer) => answer.points()?,
-            Err(fault) => {
-                steps.split(range, fault)?;
-                continue;
+        let profiles = TreeQuery { timed: !self.wanted.stacks.wants_all(), ..self.wanted.over(windows.range()) };
+        let request = TotalsRequest {
+            profiles,
+            group_by: self.groups(),
+            ends_nanos: windows.ends_nanos(),
+            max_groups: max_series,
+        };
+        let sums = caller.run(request).await?;
+        match caller.report.totals().filter(|totals| totals.is_partial) {
+            None => Ok(sums),
+            Some(totals) => {
+                let missing = Some(Vec::from_iter(totals.missing).join(", ")).filter(|names| !names.is_empty());
+                Err(Fault::of(
+                    FaultId::PartialResult,
+                    format!("cannot read {}", missing.as_deref().unwrap_or("a block")),
+                ))
             }
-        };
-        if answer.partial {
-            let missing = if answer.missing.is_empty() { "a block".to_owned() } else { answer.missing.join(", ") };
-            return Err(Fault::of(FaultId::PartialResult, format!("cannot read {missing}")));
         }
-        let (rule, windows) = (rule.clone(), windows.clone());
-        let add = move || {
-            rule.add(&mut sums, &windows, &answer.value, max_series);
-            sums
-        };
-        sums = blocking(add).await?;
     }
-    Ok(sums)
 }
 
 #[cfg(test)]
@@ -164,14 +126,12 @@ mod tests {
     fn labels_are_sorted_unique_and_not_empty() {
         let external = [("zone", "none"), ("__name__", "x"), ("profiles_rule_id", "x"), ("empty", ""), ("Team", "a")];
         let rule = RuleQuery::new(&rule("a:b:c:d:e", &["zone", "pod", "zone", "__name__"], &external)).unwrap();
-        let group = rule.group_of(&Labels::from_pairs([("__name__", "cpu"), ("zone", "eu"), ("other", "x")]));
+        let group = [String::new(), "eu".to_owned()];
         assert_eq!(
             Vec::from_iter(rule.labels(&group)),
             [("Team", "a"), ("__name__", "profiles_recorded_x"), ("profiles_rule_id", "one"), ("zone", "eu")]
         );
-        let without_zone = rule.group_of(&Labels::from_pairs([("other", "x")]));
-        assert_eq!(rule.labels(&without_zone)["zone"], "none");
-        assert_eq!(without_zone, rule.group_of(&Labels::from_pairs([("zone", "none")])));
+        assert_eq!(rule.groups(), [("pod".into(), String::new()), ("zone".into(), "none".into())]);
     }
 
     #[test]

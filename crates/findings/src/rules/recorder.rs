@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use flamestore_analysis::{Caller, Queriers};
 use flamestore_limits::recording_rule::RecordingRule;
 use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_objstore::Bucket;
@@ -14,19 +15,19 @@ use flamestore_server::Context;
 use flamestore_storage::document::{Document, EditLocks, settings_folder};
 use parking_lot::Mutex;
 
-use super::query::{RuleQuery, evaluate};
+use super::query::RuleQuery;
 use super::remote_write::{Delivery, RemoteWriter};
 use super::windows::{RuleProgress, Schedule};
 use super::{rules_document, with_provisioned};
 use crate::periodic::{self, TenantJob};
-use flamestore_analysis::frontend::Analyzer;
 
 /// A process without remote write looks for configured rules at this period, because the limits are reloaded.
 const IDLE_CHECK_PERIOD: Duration = Duration::from_secs(60);
 
 /// Evaluates recording rules.
 pub struct Recorder {
-    frontend: Arc<Analyzer>,
+    context: Arc<Context>,
+    queriers: Arc<dyn Queriers>,
     bucket: Bucket,
     locks: EditLocks,
     writer: RemoteWriter,
@@ -88,9 +89,10 @@ pub async fn record(context: &Context, recorder: Option<&Recorder>) {
 
 impl Recorder {
     /// Returns `None` if remote write is not configured.
-    pub fn new(frontend: &Arc<Analyzer>, bucket: &Bucket) -> Result<Option<Self>, Fault> {
-        Ok(RemoteWriter::new(&frontend.context)?.map(|writer| Recorder {
-            frontend: frontend.clone(),
+    pub fn new(context: &Arc<Context>, queriers: Arc<dyn Queriers>, bucket: &Bucket) -> Result<Option<Self>, Fault> {
+        Ok(RemoteWriter::new(context)?.map(|writer| Recorder {
+            context: context.clone(),
+            queriers,
             bucket: bucket.clone(),
             locks: EditLocks::default(),
             writer,
@@ -98,17 +100,13 @@ impl Recorder {
         }))
     }
 
-    fn context(&self) -> &Context {
-        &self.frontend.context
-    }
-
     /// Stored rules apply only with their API, because they could otherwise be neither seen nor deleted.
     async fn rules(&self, tenant: &TenantId) -> Result<Vec<RecordingRule>, Fault> {
-        let stored = match self.context().config.recording_rules_enabled {
+        let stored = match self.context.config.recording_rules_enabled {
             true => rules_document(&self.bucket, &self.locks, tenant).read().await?,
             false => Vec::new(),
         };
-        Ok(with_provisioned(stored, &self.context().overrides.of(tenant)).into_iter().map(|(rule, _)| rule).collect())
+        Ok(with_provisioned(stored, &self.context.overrides.of(tenant)).into_iter().map(|(rule, _)| rule).collect())
     }
 
     /// Writes all due windows in passes, and stores the progress after each pass. Fails only for errors of the bucket.
@@ -117,7 +115,7 @@ impl Recorder {
         if rules.is_empty() && !self.reported.lock().contains(tenant) {
             return Ok(());
         }
-        let Context { config, clock, .. } = self.context();
+        let Context { config, clock, .. } = &*self.context;
         let config = &config.recording;
         let schedule = Schedule::at(clock.now_millis(), config.interval, config.delay, config.max_catch_up);
         let document = progress_document(&self.bucket, &self.locks, tenant);
@@ -168,8 +166,10 @@ impl Recorder {
         until_ms: &mut i64,
     ) -> Result<(), (Failure, Fault)> {
         let Some(windows) = schedule.after(*until_ms) else { return Ok(()) };
-        let query = Arc::new(RuleQuery::new(rule).map_err(|fault| (Failure::InvalidRule, fault))?);
-        let sums = evaluate(&self.frontend, tenant, &query, &windows).await.map_err(|fault| match fault.id {
+        let query = RuleQuery::new(rule).map_err(|fault| (Failure::InvalidRule, fault))?;
+        let caller = Caller::new(self.queriers.clone(), std::slice::from_ref(tenant));
+        let max_series = self.context.overrides.of(tenant).max_recording_rule_series;
+        let sums = query.evaluate(&caller, &windows, max_series).await.map_err(|fault| match fault.id {
             FaultId::PartialResult => (Failure::Partial, fault),
             _ => (Failure::Query, fault),
         })?;
@@ -182,7 +182,7 @@ impl Recorder {
                     .map_err(|f| (Failure::RemoteWrite, f))?
                 {
                     Delivery::Accepted => {
-                        self.context().metrics.recording.evaluations_total.with([tenant.as_str()]).inc();
+                        self.context.metrics.recording.evaluations_total.with([tenant.as_str()]).inc();
                     }
                     Delivery::Rejected(problem) => self.skipped(tenant, rule, 1, "rejected", &problem),
                 }
@@ -195,19 +195,19 @@ impl Recorder {
     }
 
     fn count(&self, tenant: &TenantId, failure: Failure) {
-        self.context().metrics.recording.failures_total.with([tenant.as_str(), failure.label()]).inc();
+        self.context.metrics.recording.failures_total.with([tenant.as_str(), failure.label()]).inc();
     }
 
     fn skipped(&self, tenant: &TenantId, rule: &RecordingRule, windows: u64, reason: &str, cause: &str) {
         if windows > 0 {
             tracing::warn!(%tenant, rule = %rule.id, windows, reason, cause, "a recording rule has skipped windows");
-            self.context().metrics.recording.skipped_windows_total.with([tenant.as_str(), reason]).inc_by(windows);
+            self.context.metrics.recording.skipped_windows_total.with([tenant.as_str(), reason]).inc_by(windows);
         }
     }
 
     /// `None` removes the gauge of a tenant without rules.
     fn report_lag(&self, tenant: &TenantId, seconds: Option<i64>) {
-        let metrics = &self.context().metrics.recording;
+        let metrics = &self.context.metrics.recording;
         let mut reported = self.reported.lock();
         if let Some(seconds) = seconds {
             reported.insert(tenant.clone());
@@ -222,7 +222,7 @@ impl TenantJob for Recorder {
     const NAME: &'static str = "recording_rules";
 
     fn interval(&self) -> Duration {
-        self.context().config.recording.interval
+        self.context.config.recording.interval
     }
 
     async fn run(&self, tenant: &TenantId) -> Result<(), Fault> {

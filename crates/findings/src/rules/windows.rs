@@ -83,9 +83,9 @@ impl Windows {
         TimeRange { from_nanos: self.start_ms * NANOS_PER_MILLI + 1, to_nanos: end_ms * NANOS_PER_MILLI }
     }
 
-    /// Returns the index of the window for a time in [`Windows::range`].
-    pub(super) fn index_of(&self, time_nanos: i64) -> usize {
-        self.ends_ms.partition_point(|end_ms| end_ms * NANOS_PER_MILLI < time_nanos)
+    /// Returns the last time of each window.
+    pub(super) fn ends_nanos(&self) -> Vec<i64> {
+        self.ends_ms.iter().map(|end_ms| end_ms * NANOS_PER_MILLI).collect()
     }
 }
 
@@ -135,7 +135,7 @@ mod tests {
         let windows = schedule(104 * MINUTE).after(100 * MINUTE + 15_000).unwrap();
         assert_eq!(windows.ends_ms, [101 * MINUTE, 102 * MINUTE]);
         assert_eq!(windows.range(), TimeRange { from_nanos: 6_015_000_000_001, to_nanos: 6_120_000_000_000 });
-        assert_eq!([6_060_000_000_000, 6_060_000_000_001].map(|nanos| windows.index_of(nanos)), [0, 1]);
+        assert_eq!(windows.ends_nanos(), [6_060_000_000_000, 6_120_000_000_000]);
     }
 
     fn progress(rules: &[(&str, i64)]) -> RuleProgress {

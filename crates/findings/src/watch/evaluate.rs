@@ -1,18 +1,25 @@
 //! One evaluation of a tenant. A cheap screen looks at each service; only suspects get the full analysis.
+//!
+//! A service is watched while it has profiles in the last [`RECENT_MS`]. A finding that rechecks cannot decide is analysed
+//! that often. The work runs in waves of one request for each querier.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_detect::{BASELINE_MS, Recheck, Screen, recheck};
+use flamestore_analysis::regressions::{
+    AnalyseRequest, RECENT_MS, RecheckRequest, RegressionRequest, ScreenOutcome, ScreenRequest, ScreenState, Sighting,
+    Subject,
+};
+use flamestore_analysis::{Caller, Queriers};
+use flamestore_detect::{BASELINE_MS, Screen};
 use flamestore_model::{Fault, TenantId};
-use flamestore_rpc::QueryReport;
+use flamestore_server::Context;
+use futures::future::join_all;
 
-use super::state::{Observation, Sighting, Tracked};
-use flamestore_analysis::frontend::{Analyzer, Caller};
-use flamestore_analysis::regressions::{LoadedPoints, RegressionRequest, Subject};
+use super::state::{Observation, Tracked};
+use crate::link::link;
 
-/// A service is watched while it has profiles in this time. A finding that rechecks cannot decide is analysed this often.
-const RECENT_MS: i64 = 3_600_000;
 /// An analysis reports the regressions of this time. It includes the end of a finding since the analysis before.
 const ANALYSED_MS: i64 = 3 * RECENT_MS;
 /// The newest profiles are left out, because those of some instances are still being recorded.
@@ -22,7 +29,7 @@ const CATCH_UP_DIVISOR: u32 = 10;
 /// An evaluation pauses for other queries for at most the interval divided by this number.
 const PAUSE_DIVISOR: u32 = 10;
 const PAUSE_STEP: Duration = Duration::from_millis(20);
-/// Maximum number of services whose timelines are read with one query.
+/// Maximum number of services that one request screens.
 const BATCH_SERVICES: usize = 100;
 
 /// A service and the id of a profile type.
@@ -33,9 +40,7 @@ pub(super) type Screens = BTreeMap<SubjectKey, Screened>;
 
 #[derive(Default)]
 pub(super) struct Screened {
-    screen: Screen,
-    /// The label that has the versions of the screen.
-    version_label: Option<String>,
+    state: ScreenState,
     due: Option<Due>,
     analysed_ms: i64,
 }
@@ -61,7 +66,8 @@ impl Due {
 }
 
 pub(super) struct Evaluation<'a> {
-    frontend: &'a Analyzer,
+    context: &'a Context,
+    queriers: &'a Arc<dyn Queriers>,
     tenant: &'a TenantId,
     interval: Duration,
     until_ms: i64,
@@ -73,10 +79,15 @@ pub(super) struct Evaluation<'a> {
 }
 
 impl<'a> Evaluation<'a> {
-    pub(super) fn new(frontend: &'a Analyzer, tenant: &'a TenantId, interval: Duration) -> Self {
-        let until_ms = frontend.now_ms() - SETTLING.min(interval).as_millis() as i64;
+    pub(super) fn new(
+        context: &'a Context,
+        queriers: &'a Arc<dyn Queriers>,
+        tenant: &'a TenantId,
+        interval: Duration,
+    ) -> Self {
+        let until_ms = context.clock.now_millis() - SETTLING.min(interval).as_millis() as i64;
         let (paused, analysed, observations) = Default::default();
-        Evaluation { frontend, tenant, interval, until_ms, paused, analysed, observations, failure: None }
+        Evaluation { context, queriers, tenant, interval, until_ms, paused, analysed, observations, failure: None }
     }
 
     pub(super) async fn run(
@@ -90,10 +101,12 @@ impl<'a> Evaluation<'a> {
         self.add_screens(screens, max_screens, &subjects).await;
         let mut watched: Vec<_> = subjects.iter().filter(|(key, _)| screens.contains_key(*key)).collect();
         watched.sort_by_key(|((_, profile_type), _)| profile_type);
-        for of_type in watched.chunk_by(|a, b| a.1.profile_type == b.1.profile_type) {
-            for batch in of_type.chunks(BATCH_SERVICES) {
-                self.screen_batch(batch, screens).await;
-            }
+        let queriers = self.queriers.count();
+        let of_types = watched.chunk_by(|a, b| a.1.profile_type == b.1.profile_type);
+        let batches: Vec<_> =
+            of_types.flat_map(|all| all.chunks(all.len().div_ceil(queriers).min(BATCH_SERVICES))).collect();
+        for wave in batches.chunks(queriers) {
+            self.screen(wave, screens).await;
         }
         for tracked in known {
             let key = (tracked.regression.service.clone(), tracked.regression.profile_type.clone());
@@ -124,29 +137,29 @@ impl<'a> Evaluation<'a> {
     }
 
     async fn analyse_due(&mut self, screens: &mut Screens, subjects: &BTreeMap<SubjectKey, Subject>) {
-        let mut due: Vec<(Due, SubjectKey)> =
-            screens.iter().filter_map(|(key, screened)| Some((screened.due?, key.clone()))).collect();
+        let mut due: Vec<(Due, &SubjectKey, &Subject)> =
+            subjects.iter().filter_map(|(key, subject)| Some((screens.get(key)?.due?, key, subject))).collect();
         due.sort();
-        let clock = self.frontend.context.clock.clone();
-        let mut catching_up = Duration::ZERO;
-        for (reason, key) in due {
-            let (Some(subject), Some(screened)) = (subjects.get(&key), screens.get_mut(&key)) else { continue };
+        let (clock, mut catching_up) = (&self.context.clock, Duration::ZERO);
+        for wave in due.chunks(self.queriers.count()) {
             if catching_up > self.interval / CATCH_UP_DIVISOR {
                 return;
             }
             self.pause_for_queries().await;
             let started = clock.monotonic_nanos();
-            self.frontend.context.metrics.regressions.analyses_total.with([reason.label()]).inc();
-            let analysis = self.analyse(subject).await;
-            match self.note(&key, analysis).flatten() {
-                Some(sightings) => {
-                    self.observations.push(Observation::Analysis(sightings));
-                    self.analysed.insert(key);
-                    screened.analysed_ms = self.until_ms;
+            let analyses: Vec<_> = wave.iter().map(|(reason, _, subject)| self.analyse(*reason, subject)).collect();
+            for ((_, key, _), analysis) in wave.iter().zip(join_all(analyses).await) {
+                let Some(screened) = screens.get_mut(*key) else { continue };
+                match self.note(key, analysis).flatten() {
+                    Some(sightings) => {
+                        self.observations.push(Observation::Analysis(sightings));
+                        self.analysed.insert((*key).clone());
+                        screened.analysed_ms = self.until_ms;
+                    }
+                    None => screened.due = Some(Due::Retry),
                 }
-                None => screened.due = Some(Due::Retry),
             }
-            if reason != Due::Suspect {
+            if wave.iter().any(|(reason, ..)| *reason != Due::Suspect) {
                 catching_up += clock.since(started);
             }
         }
@@ -154,7 +167,7 @@ impl<'a> Evaluation<'a> {
 
     /// Leaves the cores to the queries of users, who wait for them.
     async fn pause_for_queries(&mut self) {
-        while self.frontend.context.queue.running() > 0 && self.paused < self.interval / PAUSE_DIVISOR {
+        while self.queriers.running() > 0 && self.paused < self.interval / PAUSE_DIVISOR {
             tokio::time::sleep(PAUSE_STEP).await;
             self.paused += PAUSE_STEP;
         }
@@ -167,13 +180,13 @@ impl<'a> Evaluation<'a> {
 
     /// Each step has its own caller, so that partial data of one service does not affect the others.
     fn caller(&self) -> Caller {
-        Caller { tenants: vec![self.tenant.clone()], utf8_names: true, report: QueryReport::default() }
+        Caller::new(self.queriers.clone(), std::slice::from_ref(self.tenant))
     }
 
     /// Returns the subjects with profiles in a range, and whether some may be missing.
     async fn subjects(&self, from_ms: i64, until_ms: i64) -> Result<(BTreeMap<SubjectKey, Subject>, bool), Fault> {
         let caller = self.caller();
-        let found = self.frontend.subjects(&caller, &RegressionRequest::everything(from_ms, until_ms)).await?;
+        let found = caller.subjects(&RegressionRequest::everything(from_ms, until_ms)).await?;
         let keyed =
             found.into_iter().map(|subject| ((subject.service.clone(), subject.profile_type.to_string()), subject));
         Ok((keyed.collect(), caller.report.is_partial()))
@@ -197,7 +210,7 @@ impl<'a> Evaluation<'a> {
             return;
         }
         let (caller, from_ms) = (self.caller(), self.until_ms - ANALYSED_MS - BASELINE_MS);
-        let old = self.frontend.services_between(&caller, from_ms, self.until_ms - Screen::SHORT_HISTORY_MS).await;
+        let old = caller.services_between(from_ms, self.until_ms - Screen::SHORT_HISTORY_MS).await;
         let old = old.ok().filter(|_| !caller.report.is_partial());
         for key in new {
             let has_history = old.as_ref().is_none_or(|old| old.contains(&key.0));
@@ -205,69 +218,44 @@ impl<'a> Evaluation<'a> {
         }
     }
 
-    /// Screens subjects of one profile type. If their timelines cannot be read together, each is read alone, so that a
-    /// large or damaged service does not affect the others.
-    async fn screen_batch(&mut self, batch: &[(&SubjectKey, &Subject)], screens: &mut Screens) {
-        let starts = batch.iter().filter_map(|(key, _)| Some(screens.get(*key)?.screen.next_from_ms(self.until_ms)));
-        let Some(from_ms) = starts.min() else { return };
+    /// Screens some batches at the same time. The subjects of a batch have the same profile type.
+    async fn screen(&mut self, batches: &[&[(&SubjectKey, &Subject)]], screens: &mut Screens) {
         self.pause_for_queries().await;
-        let (caller, subjects) = (self.caller(), batch.iter().map(|(_, subject)| *subject).collect::<Vec<_>>());
-        let points = self.frontend.points_of(&caller, &subjects, from_ms, self.until_ms).await;
-        let mut points = points.ok().filter(|_| !caller.report.is_partial()).into_iter().flatten();
-        for (key, subject) in batch {
-            let (loaded, Some(screened)) = (points.next(), screens.get_mut(*key)) else { continue };
-            self.pause_for_queries().await;
-            let result = self.screen(subject, screened, loaded).await;
-            self.note(key, result);
+        let (caller, mut calls) = (self.caller(), Vec::new());
+        for batch in batches {
+            let subjects =
+                batch.iter().map(|(key, subject)| ((*subject).clone(), screens[*key].state.clone())).collect();
+            calls.push(caller.run(ScreenRequest { subjects, until_ms: self.until_ms }));
         }
-    }
-
-    async fn screen(
-        &self,
-        subject: &Subject,
-        screened: &mut Screened,
-        points: Option<LoadedPoints>,
-    ) -> Result<(), Fault> {
-        let (frontend, caller) = (self.frontend, self.caller());
-        let history = match points {
-            Some(points) => frontend.history_with(&caller, subject, points, screened.version_label.as_ref()).await?,
-            None => frontend.history(&caller, subject, self.until_ms - RECENT_MS, self.until_ms).await?,
-        };
-        let mut screen = screened.screen.clone();
-        let is_suspect = screen.advance(&history, history.measure(), self.until_ms).await?;
-        if !history.is_partial() {
-            (screened.screen, screened.due) = (screen, if is_suspect { Some(Due::Suspect) } else { screened.due });
-            screened.version_label.clone_from(&history.version_label);
+        for (batch, outcomes) in batches.iter().zip(join_all(calls).await) {
+            let outcomes = self.note(batch[0].0, outcomes).unwrap_or_default();
+            for ((key, _), outcome) in batch.iter().zip(outcomes) {
+                match (outcome, screens.get_mut(*key)) {
+                    (ScreenOutcome::Advanced { state, is_suspect }, Some(screened)) => {
+                        (screened.state, screened.due) = (state, is_suspect.then_some(Due::Suspect).or(screened.due));
+                    }
+                    (ScreenOutcome::Failed(message), _) => _ = self.note::<()>(key, Err(Fault::unavailable(message))),
+                    _ => {}
+                }
+            }
         }
-        Ok(())
     }
 
     /// Returns `None` if the data is partial.
-    async fn analyse(&self, subject: &Subject) -> Result<Option<Vec<Sighting>>, Fault> {
-        let (caller, from_ms) = (self.caller(), self.until_ms - ANALYSED_MS);
-        let history = self.frontend.history(&caller, subject, from_ms - BASELINE_MS, self.until_ms).await?;
-        let mut found = history.detect(from_ms, self.until_ms).await?.regressions;
-        // Only the last occurrence of a regression counts.
-        found.sort_by_key(|detected| std::cmp::Reverse(detected.since_ms));
-        let mut sightings: Vec<Sighting> = Vec::new();
-        for detected in found {
-            let regression = history.describe(&detected);
-            if sightings.iter().all(|later| later.regression.id != regression.id) {
-                let recheck = match detected.ended_ms {
-                    Some(_) => Recheck::Ended,
-                    None => recheck(&history, history.measure(), &detected, self.until_ms).await?,
-                };
-                sightings.push(Sighting { regression, detected, recheck });
-            }
+    async fn analyse(&self, reason: Due, subject: &Subject) -> Result<Option<Vec<Sighting>>, Fault> {
+        self.context.metrics.regressions.analyses_total.with([reason.label()]).inc();
+        let (caller, subject, until_ms) = (self.caller(), subject.clone(), self.until_ms);
+        let mut sightings = caller.run(AnalyseRequest { subject, from_ms: until_ms - ANALYSED_MS, until_ms }).await?;
+        for Sighting { regression, .. } in &mut sightings {
+            regression.link = link(&self.context.config.external_url, regression, &[]);
         }
-        Ok((!history.is_partial()).then_some(sightings))
+        Ok((!caller.report.is_partial()).then_some(sightings))
     }
 
     async fn recheck(&self, subject: &Subject, tracked: &Tracked) -> Result<Option<Observation>, Fault> {
-        let caller = self.caller();
-        let history = self.frontend.history(&caller, subject, self.until_ms - RECENT_MS, self.until_ms).await?;
-        let result = recheck(&history, history.measure(), &tracked.detected, self.until_ms).await?;
-        Ok((!history.is_partial()).then(|| Observation::Rechecked { id: tracked.regression.id.clone(), result }))
+        let (caller, subject, detected) = (self.caller(), subject.clone(), tracked.detected.clone());
+        let result = caller.run(RecheckRequest { subject, detected, until_ms: self.until_ms }).await?;
+        Ok((!caller.report.is_partial()).then(|| Observation::Rechecked { id: tracked.regression.id.clone(), result }))
     }
 
     /// Distinguishes a service that sends nothing at the moment from one whose profiles were deleted.

@@ -8,13 +8,13 @@ use axum::{Extension, Json};
 use flamestore_model::{Fault, Kind, TenantId};
 use flamestore_report::regressions::{Regression, RegressionState};
 use flamestore_rpc::{Access, AuditDetail, HttpRoutes, RequestBudget, Requester, Tenants, plain_response, read_body};
+use flamestore_server::Context;
 use flamestore_storage::document::{EditLocks, WriteLimit};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::state::{Findings, Tracked};
 use super::{Watch, document};
-use flamestore_analysis::frontend::Analyzer;
 
 const MAX_BODY_BYTES: usize = 256 << 10;
 
@@ -54,29 +54,29 @@ fn rows(tracked: &[Tracked]) -> Vec<Row<'_>> {
 }
 
 /// Without the evaluation, stored findings are outdated and count as absent.
-async fn stored(frontend: &Analyzer, tenant: &TenantId) -> Result<Findings, Fault> {
-    if !frontend.context.config.regressions.enabled {
+async fn stored(context: &Context, tenant: &TenantId) -> Result<Findings, Fault> {
+    if !context.config.regressions.enabled {
         return Ok(Findings::default());
     }
-    document(&frontend.context.bucket()?, &EditLocks::default(), tenant).read().await
+    document(&context.bucket()?, &EditLocks::default(), tenant).read().await
 }
 
 /// Returns the response of `/api/v1/regressions/current`.
-async fn current(frontend: &Analyzer, tenant: &TenantId) -> Result<Value, Fault> {
-    let Findings { evaluated_at_ms, tracked } = stored(frontend, tenant).await?;
-    let enabled = frontend.context.config.regressions.enabled;
+async fn current(context: &Context, tenant: &TenantId) -> Result<Value, Fault> {
+    let Findings { evaluated_at_ms, tracked } = stored(context, tenant).await?;
+    let enabled = context.config.regressions.enabled;
     Ok(json!({"enabled": enabled, "evaluatedAtMs": evaluated_at_ms, "regressions": rows(&tracked)}))
 }
 
 /// Returns the service, the profile type, the function and the start of each accepted finding.
-pub async fn accepted(frontend: &Analyzer, tenant: &TenantId) -> Result<Vec<(String, String, String, i64)>, Fault> {
-    let findings = stored(frontend, tenant).await?.tracked.into_iter().map(|tracked| tracked.regression);
+pub async fn accepted(context: &Context, tenant: &TenantId) -> Result<Vec<(String, String, String, i64)>, Fault> {
+    let findings = stored(context, tenant).await?.tracked.into_iter().map(|tracked| tracked.regression);
     let accepted = findings.filter(|finding| finding.state == RegressionState::Accepted);
     Ok(accepted.map(|finding| (finding.service, finding.profile_type, finding.function, finding.since_ms)).collect())
 }
 
 async fn list(State(watch): State<Arc<Watch>>, tenants: Tenants) -> Response {
-    match async { current(&watch.frontend, tenants.single()?).await }.await {
+    match async { current(&watch.context, tenants.single()?).await }.await {
         Ok(findings) => Json(findings).into_response(),
         Err(fault) => plain_response(fault).into_response(),
     }
@@ -133,8 +133,8 @@ async fn accept(State(watch): State<Arc<Watch>>, tenants: Tenants, requester: Re
     let answer = async {
         let tenant = tenants.single()?;
         let body = read_body(&parts.headers, body, MAX_BODY_BYTES, &RequestBudget::of(&parts.extensions)).await?;
-        let (acceptance, now_ms) = (Acceptance::parse(&body)?, watch.frontend.now_ms());
-        let bytes_per_hour = watch.frontend.context.overrides.of(tenant).max_settings_bytes_per_hour;
+        let (acceptance, now_ms) = (Acceptance::parse(&body)?, watch.context.clock.now_millis());
+        let bytes_per_hour = watch.context.overrides.of(tenant).max_settings_bytes_per_hour;
         let change = |findings: &mut Findings| acceptance.apply(findings, requester.name(), now_ms);
         let selected = watch.document(tenant).edit_within(WriteLimit { bytes_per_hour, now_ms }, change).await?;
         Ok::<_, Fault>((acceptance.undo, selected))

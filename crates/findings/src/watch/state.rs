@@ -1,6 +1,7 @@
 //! The stored findings of a tenant, and the rules by which they open, resolve and expire.
 //! `docs/reference/findings-format.md` describes the format.
 
+use flamestore_analysis::regressions::Sighting;
 use flamestore_detect::{Detected, Recheck};
 use flamestore_report::regressions::{Regression, RegressionKind, RegressionState};
 use serde::{Deserialize, Serialize};
@@ -52,14 +53,6 @@ pub(super) enum Observation {
     Deleted {
         id: String,
     },
-}
-
-#[derive(Debug, Clone)]
-pub(super) struct Sighting {
-    pub regression: Regression,
-    pub detected: Detected,
-    /// The result for the newest profiles alone.
-    pub recheck: Recheck,
 }
 
 impl Tracked {

@@ -1,12 +1,13 @@
 //! Profiles for Go's profile-guided optimisation, with short stacks and without the lines of callees.
 
 use flamestore_symbols::tables::ROOT;
+use serde::{Deserialize, Serialize};
 
 use crate::profile_merge::index::Index;
 use crate::profile_merge::{NONE, ProfileMerge};
 
 /// Options for profiles that Go's profile-guided optimisation reads.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct GoPgo {
     /// Number of locations to keep of each stack, starting at the leaf. 0: all.
     pub keep_locations: u32,

@@ -1,12 +1,13 @@
 //! Half-open ranges of time, and their division into steps.
 
 use flamestore_model::TimeRange;
+use serde::{Deserialize, Serialize};
 
 pub(super) const MILLISECOND: i64 = 1_000_000;
 pub(super) const SECOND: i64 = 1_000_000_000;
 
 /// `from ≤ t < until`, in nanoseconds since the epoch.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Extent {
     pub(super) from: i64,
     pub(super) until: i64,
@@ -54,7 +55,7 @@ pub(super) fn unite(extents: &mut Vec<Extent>) {
 }
 
 /// A range in steps of equal length. The last step ends with the range.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(super) struct Steps {
     pub(super) range: Extent,
     nanos: i64,

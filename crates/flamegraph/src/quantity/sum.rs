@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_model::{Annotation, Fault, SeriesPoints, TimeRange};
+use serde::{Deserialize, Serialize};
 
 use super::extent::{Extent, MILLISECOND, SECOND, Steps};
 use super::instances::{Part, Service, by_service};
@@ -19,7 +20,7 @@ const MAX_INTERVAL: i64 = 310 * SECOND;
 /// Long windows recognise intervals up to this fraction of their length.
 const WINDOW_FRACTION: i64 = 32;
 /// Memory for each point of the service that is being added: its part, its reading, and its place in a schedule.
-const BYTES_PER_POINT: usize = size_of::<Part<'_>>() + size_of::<Tick<'_>>() + size_of::<Reading<'_>>();
+pub const BYTES_PER_POINT: usize = size_of::<Part<'_>>() + size_of::<Tick<'_>>() + size_of::<Reading<'_>>();
 
 fn max_interval(window: Extent) -> i64 {
     MAX_INTERVAL.max(window.nanos() / WINDOW_FRACTION)
@@ -35,12 +36,14 @@ pub fn read_range(window: TimeRange) -> TimeRange {
     }
 }
 
-/// Computes the quantities of a range. The range can be added in several windows.
-#[derive(Debug)]
+/// Computes the quantities of a range. The range can be added in several windows, and sums of different services or
+/// tenants can be merged.
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct QuantitySum {
     kind: QuantityKind,
     steps: Steps,
     options: QuantityOptions,
+    #[serde(skip)]
     max_bytes: usize,
     total: Totals,
     /// The index in `groups` by labels.
@@ -189,6 +192,27 @@ impl QuantitySum {
         }
     }
 
+    /// Adds a sum with the same range and options.
+    ///
+    /// # Errors
+    /// The groups need more than `max_bytes`.
+    pub fn merge(&mut self, other: QuantitySum, max_bytes: usize) -> Result<(), Fault> {
+        self.max_bytes = max_bytes;
+        self.total.merge(&other.total);
+        for (labels, number) in other.numbers {
+            let (group, more) = (self.group(labels)?, other.groups.get(number));
+            self.groups[group].merge(more.ok_or_else(|| Fault::corrupt("a sum of quantities lacks a group"))?);
+        }
+        for (step, more) in other.annotations {
+            more.iter().for_each(|annotation| annotate(self.annotations.entry(step).or_default(), annotation));
+        }
+        if let Some((weights, more)) = self.weights.as_mut().zip(other.weights) {
+            weights.merge(more);
+            budget::within(weights.bytes(), max_bytes)?;
+        }
+        Ok(())
+    }
+
     /// The reads for a flame graph with the weights of the added profiles. It has no parts without
     /// [`QuantitySum::with_weights`].
     pub fn tree_plan(&self) -> TreePlan {
@@ -210,7 +234,8 @@ impl QuantitySum {
         let total_groups = groups.len();
         let rest = (options.limit > 0 && total_groups > options.limit).then(|| {
             let mut rest = Totals::new(steps, false);
-            groups.drain(options.limit..).for_each(|(_, _, group)| rest.merge(&group, &total));
+            groups.drain(options.limit..).for_each(|(_, _, group)| rest.merge(&group));
+            rest.limit_to(&total);
             rest.finish(whole, has_steps)
         });
         let listed = |(at, (_, labels, totals)): (usize, (f32, LabelList, Totals))| {

@@ -1,10 +1,13 @@
 //! The integrals of one group over the steps of a range, and the means that follow from them.
 
+use serde::{Deserialize, Serialize};
+
 use super::extent::{Extent, MILLISECOND, Steps, unite};
 use super::{QuantityPoint, QuantitySeries, StepExemplar, Summary};
 
 /// The integrals of one step.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+#[serde(from = "[f64; 3]", into = "[f64; 3]")]
 struct Cell {
     /// The rate or level, times seconds.
     amount: f64,
@@ -14,6 +17,19 @@ struct Cell {
     profiled: f64,
 }
 
+/// Cells are most of a message, so they have no field names.
+impl From<Cell> for [f64; 3] {
+    fn from(Cell { amount, alive, profiled }: Cell) -> Self {
+        [amount, alive, profiled]
+    }
+}
+
+impl From<[f64; 3]> for Cell {
+    fn from([amount, alive, profiled]: [f64; 3]) -> Self {
+        Cell { amount, alive, profiled }
+    }
+}
+
 /// The times of one instance within a range. Each extent has a number of instances.
 #[derive(Debug, Default)]
 pub(super) struct Presence {
@@ -21,7 +37,7 @@ pub(super) struct Presence {
     pub(super) profiled: Vec<(Extent, f64)>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Totals {
     steps: Steps,
     cells: Vec<Cell>,
@@ -63,11 +79,15 @@ impl Totals {
         for &(step, seconds) in overlaps {
             let amount = value * seconds;
             self.cells[step].amount += amount;
-            if let Some(best) = self.exemplars.get_mut(step)
-                && best.is_none_or(|(most, known)| (amount, known.profile_id) > (most, profile.profile_id))
-            {
-                *best = Some((amount, profile));
-            }
+            self.offer_exemplar(step, amount, profile);
+        }
+    }
+
+    fn offer_exemplar(&mut self, step: usize, amount: f64, profile: StepExemplar) {
+        if let Some(best) = self.exemplars.get_mut(step)
+            && best.is_none_or(|(most, known)| (amount, known.profile_id) > (most, profile.profile_id))
+        {
+            *best = Some((amount, profile));
         }
     }
 
@@ -89,16 +109,28 @@ impl Totals {
         self.covered.push(extent);
     }
 
-    /// Adds another group of `all`. An instance can be in both groups, so counts are limited to those of `all`.
-    pub(super) fn merge(&mut self, other: &Totals, all: &Totals) {
-        for ((cell, other), all) in self.cells.iter_mut().zip(&other.cells).zip(&all.cells) {
+    /// Adds the totals of other profiles.
+    pub(super) fn merge(&mut self, other: &Totals) {
+        for (cell, other) in self.cells.iter_mut().zip(&other.cells) {
             cell.amount += other.amount;
-            cell.alive = all.alive.min(cell.alive + other.alive);
-            cell.profiled = all.profiled.min(cell.profiled + other.profiled);
+            cell.alive += other.alive;
+            cell.profiled += other.profiled;
+        }
+        for (step, (amount, profile)) in other.exemplars.iter().enumerate().filter_map(|(at, it)| Some((at, (*it)?))) {
+            self.offer_exemplar(step, amount, profile);
         }
         other.covered.iter().for_each(|extent| self.cover(*extent));
         self.sum += other.sum;
-        self.profiles = all.profiles.min(self.profiles + other.profiles);
+        self.profiles += other.profiles;
+    }
+
+    /// Limits the counts of merged groups to those of `all`, because an instance can be in several groups.
+    pub(super) fn limit_to(&mut self, all: &Totals) {
+        for (cell, all) in self.cells.iter_mut().zip(&all.cells) {
+            cell.alive = cell.alive.min(all.alive);
+            cell.profiled = cell.profiled.min(all.profiled);
+        }
+        self.profiles = self.profiles.min(all.profiles);
     }
 
     /// Returns the series without labels. `whole_amount` is the amount of the whole selection.

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use flamestore_model::{Labels, MatchOp, Matcher, TimeRange};
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
+use serde::{Deserialize, Serialize};
 
 use super::extent::Extent;
 use super::gaps::MAX_GAP;
@@ -51,14 +52,14 @@ impl TreePart {
 }
 
 /// Profiles of one series with the same weight.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 struct Entry {
     times: TimeRange,
     stored: f64,
     weighted: f64,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct SeriesWeights {
     /// The profiles far from both ends of the range.
     inner: Vec<Entry>,
@@ -73,7 +74,7 @@ struct SeriesWeights {
 }
 
 /// Collects the weights of profiles.
-#[derive(Debug)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Weights {
     range: Extent,
     /// The start of the profiles that are kept one by one because they may straddle the end of the range.
@@ -82,6 +83,8 @@ pub(super) struct Weights {
     straddling_from: i64,
     /// The times of the profiles with a weight.
     times: Option<TimeRange>,
+    /// The index in `series`. It is empty after a transfer to another process.
+    #[serde(skip)]
     numbers: HashMap<Labels, usize, RandomState>,
     series: Vec<(Labels, SeriesWeights)>,
     entries: usize,
@@ -113,13 +116,7 @@ impl Weights {
         readings: impl Iterator<Item = &'a Reading<'a>>,
         covered: &[Extent],
     ) {
-        let mut number = |labels: &&Labels| {
-            *self.numbers.entry((*labels).clone()).or_insert_with(|| {
-                self.series.push(((*labels).clone(), SeriesWeights::default()));
-                self.series.len() - 1
-            })
-        };
-        let numbers: Vec<usize> = series.iter().map(&mut number).collect();
+        let numbers: Vec<usize> = series.iter().map(|labels| self.number_of(labels)).collect();
         let range = self.range;
         let covered: Vec<Extent> = range.within(covered).collect();
         for reading in readings {
@@ -143,6 +140,32 @@ impl Weights {
                 let is_inner = (range.from..self.outer_from).contains(&time);
                 self.entries += usize::from(to.add(Entry { times, stored, weighted: stored * weight }, is_inner));
             }
+        }
+    }
+
+    fn number_of(&mut self, labels: &Labels) -> usize {
+        if self.numbers.is_empty() {
+            self.numbers.extend(self.series.iter().map(|(labels, _)| labels.clone()).zip(0..));
+        }
+        *self.numbers.entry(labels.clone()).or_insert_with(|| {
+            self.series.push((labels.clone(), SeriesWeights::default()));
+            self.series.len() - 1
+        })
+    }
+
+    /// Adds the weights of other profiles in the same range.
+    pub(super) fn merge(&mut self, other: Weights) {
+        self.straddling_from = self.straddling_from.min(other.straddling_from);
+        self.times = self.times.into_iter().chain(other.times).reduce(TimeRange::span);
+        for (labels, more) in other.series {
+            let number = self.number_of(&labels);
+            let to = &mut self.series[number].1;
+            to.stored += more.stored;
+            to.nominal += more.nominal;
+            to.timed += more.timed;
+            self.entries += more.inner.len() + more.outer.len();
+            to.inner.extend(more.inner);
+            to.outer.extend(more.outer);
         }
     }
 

@@ -167,7 +167,7 @@ table! {
         "The server is stopping.", "retry the request after a moment";
     MemoryFull = "memory-full", Unavailable, None,
         ["ingester.max_head_bytes", "distributor.max_inflight_bytes", "distributor.max_decoding_bytes"],
-        "The memory for request bodies, decoding or unflushed profiles is in use, and none was released in time.",
+        "The memory for request bodies, decoding, unflushed profiles or large responses is in use.",
         "retry the request after a moment";
     TooManyQueries = "too-many-queries", Unavailable, None, ["querier.max_queued", "frontend_worker.max_concurrent"],
         "The query queue is full.", "retry the query after a moment";

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use flamestore_api::{Answer, MISSING_BUCKET, UnreadableBlock};
+use flamestore_api::{Answer, MISSING_BUCKET};
 use flamestore_block::Block;
 use flamestore_memory::{Budget, Reservation};
-use flamestore_model::{Fault, FaultId, Kind, TenantId, TimeRange};
+use flamestore_model::{Fault, FaultId, TenantId, TimeRange};
 use flamestore_objstore::Account;
 use flamestore_symbols::native::{AddedNames, UsedTables};
 use futures::StreamExt;
@@ -39,12 +39,29 @@ impl ReadContext {
         snapshot: ReadSnapshot,
         query: &G::Query,
     ) -> Result<Answer<G>, Fault> {
+        self.gather_within(tenant, snapshot, query, self.bounds.clone()).await
+    }
+
+    pub(super) async fn gather_within<G: Gather>(
+        &self,
+        tenant: &TenantId,
+        snapshot: ReadSnapshot,
+        query: &G::Query,
+        bounds: Arc<Bounds>,
+    ) -> Result<Answer<G>, Fault> {
         let tables = QueryTables::new(self.naming.clone(), tenant.clone());
-        let (bounds, memory) = (self.bounds.clone(), self.memory.clone());
-        let heads = gather_heads::<G>(snapshot.heads, query.clone(), tables.clone(), bounds, memory);
+        let heads =
+            gather_heads::<G>(snapshot.heads, query.clone(), tables.clone(), bounds.clone(), self.memory.clone());
         let account = self.bucket.open_account();
-        let block_query =
-            Arc::new(BlockQuery::<G>::new(self, tenant, query, &snapshot.blocks, tables, account.clone()));
+        let block_query = Arc::new(BlockQuery::<G>::new(
+            self,
+            tenant,
+            query,
+            &snapshot.blocks,
+            tables,
+            account.clone(),
+            bounds.clone(),
+        ));
         let started = self.clock.monotonic_nanos();
         let gathered = futures::try_join!(heads, block_query.clone().run());
         let reads = account.reads();
@@ -55,7 +72,6 @@ impl ReadContext {
         let value = match value {
             None => of_heads,
             Some(sum) => {
-                let bounds = self.bounds.clone();
                 let complete = move || {
                     let mut sum = merged(sum, Arc::new(of_heads.into_part()), &bounds)?;
                     sum.complete(&bounds)?;
@@ -120,6 +136,7 @@ impl<G: Gather> BlockQuery<G> {
         blocks: &[Arc<Block>],
         tables: Arc<QueryTables>,
         account: Arc<Account>,
+        bounds: Arc<Bounds>,
     ) -> Self {
         let select = G::select(query);
         let asked = blocks.iter().filter(|block| block.meta().may_have(select, None));
@@ -137,7 +154,7 @@ impl<G: Gather> BlockQuery<G> {
             results: context.results.clone(),
             observer: context.observer.clone(),
             unreadable: context.unreadable.clone(),
-            bounds: context.bounds.clone(),
+            bounds,
             memory: context.memory.clone(),
             parallel,
             permits: Semaphore::new(parallel),
@@ -265,7 +282,7 @@ impl<G: Gather> BlockQuery<G> {
         let permit = self.permits.acquire().await;
         let _permit = permit.map_err(|e| Fault::internal("a query has been closed while it runs").caused_by(e))?;
         let mut sum = Sum::new(None, &self.bounds);
-        for step in steps(block, G::select(&self.query), G::COSTS, &self.memory) {
+        for step in steps(block, G::select(&self.query), G::COSTS, self.memory.max_bytes()) {
             let memory = reserve(&self.memory, step.bytes).await?;
             let naming = BlockNaming::new(self.tables.clone(), G::COSTS, memory);
             let Some(more) = self.read_some(&block.with_datasets(step.datasets).named_by(naming.clone())).await? else {
@@ -330,11 +347,7 @@ impl<G: Gather> BlockQuery<G> {
         };
         match read {
             Err(fault) if fault.is_data_loss() => {
-                let tenant = &self.tenant;
-                tracing::error!(%tenant, %fault, "a block cannot be read: the answer is partial");
-                self.observer.unreadable(tenant, &fault);
-                let is_missing = fault.kind == Kind::NotFound;
-                self.unreadable.add(UnreadableBlock { tenant: tenant.clone(), id: block.meta().ulid.0, is_missing });
+                self.unreadable.found(&*self.observer, &self.tenant, block.meta().ulid, &fault);
                 Ok(None)
             }
             read => read.map(Some),
@@ -384,7 +397,7 @@ async fn gather_heads<G: Gather>(
     let gathered = blocking(move || {
         let mut sum = G::empty();
         let mut reservation = bounds.memory.empty();
-        for dataset in heads.iter().flat_map(|heads| heads.matching(G::select(&query))) {
+        for (_, dataset) in heads.iter().flat_map(|heads| heads.matching(G::select(&query))) {
             if flag.load(Ordering::Relaxed) {
                 break;
             }
@@ -409,7 +422,7 @@ async fn gather_heads<G: Gather>(
 
 /// Sets a flag when it is dropped. Blocking work cannot be aborted, so it checks the flag.
 #[derive(Default)]
-struct CancelOnDrop(Arc<AtomicBool>);
+pub(super) struct CancelOnDrop(pub(super) Arc<AtomicBool>);
 
 impl Drop for CancelOnDrop {
     fn drop(&mut self) {

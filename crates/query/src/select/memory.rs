@@ -4,6 +4,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use flamestore_api::QueryResult;
 use flamestore_block::Block;
 use flamestore_block::meta::DatasetMeta;
 use flamestore_flamegraph::budget;
@@ -12,6 +13,7 @@ use flamestore_memory::{Budget, Reservation, Scratch};
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, FaultId, Select};
 use flamestore_symbols::native::AddedNames;
+use tokio::sync::mpsc;
 
 /// Maximum time that a query waits for memory.
 const MAX_WAIT: Duration = Duration::from_secs(30);
@@ -47,6 +49,10 @@ impl Costs {
     pub(super) const OF_EXPORTS: Costs =
         Costs { per_stack: 112, per_function_node: 16, per_function: 256, ..Costs::NONE };
     pub(super) const OF_PROFILES: Costs = Costs { per_profile: 128, ..Costs::NONE };
+
+    /// Samples need the names of a flame graph, and a list of the profiles.
+    pub(super) const OF_SAMPLES: Costs =
+        Costs { per_profile: Costs::OF_PROFILES.per_profile, ..Costs::OF_FLAME_GRAPHS };
 
     fn of(self, stacks: u64, function_nodes: u64, functions: u64, profiles: u64) -> usize {
         let Costs { per_stack, per_function_node, per_function, per_profile } = self;
@@ -86,12 +92,24 @@ pub(crate) struct Bounds {
     /// Memory budget for the results of all queries.
     pub(crate) memory: Budget,
     pub(crate) scratch: Scratch,
+    /// Takes the parts of a list that gets large.
+    pub(crate) overflow: Option<mpsc::Sender<QueryResult>>,
 }
 
 impl Bounds {
-    /// Returns whether a result of this size should be moved to a file, if this is supported.
+    /// Returns whether a result of this size should be moved to a file or to the caller, if this is supported.
     pub(super) fn is_large(&self, bytes: usize) -> bool {
-        bytes > self.max_bytes / LARGE_SHARE || (bytes > LARGE_BYTES && self.memory.is_full())
+        bytes > self.large_bytes() || (bytes > LARGE_BYTES && self.memory.is_full())
+    }
+
+    pub(super) fn large_bytes(&self) -> usize {
+        self.max_bytes / LARGE_SHARE
+    }
+
+    /// Passes a part of a list to the caller. This blocks until the caller has taken the part before.
+    pub(super) fn send(&self, part: QueryResult) -> Result<(), Fault> {
+        let sent = self.overflow.as_ref().and_then(|overflow| overflow.blocking_send(part).ok());
+        sent.ok_or_else(|| Fault::unavailable("the query was cancelled"))
     }
 
     pub(super) fn refuse_over(&self, bytes: usize) -> Result<(), Fault> {
@@ -106,14 +124,13 @@ pub(super) struct Step {
     pub(super) bytes: usize,
 }
 
-/// Divides the services of a block into steps, so that each step needs only a small part of the memory for reading.
-pub(super) fn steps(block: &Block, select: &Select, costs: Costs, memory: &Budget) -> Vec<Step> {
-    let datasets = block.meta().datasets.iter();
-    let bytes = datasets.map(|dataset| {
-        let is_read = select.selector.admits(names::SERVICE_NAME, &dataset.service_name);
+/// Divides the services of a block into steps, so that each step needs only a small part of `max_bytes`.
+pub(super) fn steps(block: &Block, select: &Select, costs: Costs, max_bytes: usize) -> Vec<Step> {
+    let bytes = block.meta().datasets.iter().enumerate().map(|(at, dataset)| {
+        let is_read = block.has_dataset(at) && select.selector.admits(names::SERVICE_NAME, &dataset.service_name);
         if is_read { costs.of_dataset(dataset) } else { 0 }
     });
-    divide(bytes, memory.max_bytes() / STEP_SHARE)
+    divide(bytes, max_bytes / STEP_SHARE)
 }
 
 fn divide(bytes: impl Iterator<Item = usize>, max_bytes: usize) -> Vec<Step> {

@@ -4,25 +4,78 @@
 use std::io;
 use std::sync::Arc;
 
-use flamestore_block::Block;
+use flamestore_api::Query;
+use flamestore_block::{Block, QueryPlace, SumsAhead};
 use flamestore_flamegraph::runs::{heaviest, merge_runs};
 use flamestore_flamegraph::{SharedSums, Tree, TreeMerger};
 use flamestore_head::DatasetHead;
 use flamestore_memory::{Scratch, ScratchFile};
-use flamestore_model::{Fault, Select, StackFilter, TreeQuery};
+use flamestore_model::{Fault, Select, StackFilter, TenantId, TreeQuery};
 use flamestore_symbols::{Reinterner, sum_by_id};
 
 use crate::naming::SharedHead;
-use crate::results::canonical_query;
+use crate::read_context::ReadContext;
+use crate::results::{Key, PartCache, canonical_query};
 use crate::select::Gather;
 use crate::select::memory::{Bounds, Costs};
 
 /// Maximum number of runs. Before another one is written, they are merged into one.
 const MAX_RUNS: usize = 32;
+/// The kind of query in the keys of cached results.
+const KIND: &str = "tree";
+
+/// The queries for trees of one read. They decode the samples of a block once.
+pub(crate) struct TreeBatch {
+    tenant: TenantId,
+    /// The index of each query in the read, its selection and its canonical text.
+    queries: Vec<(usize, Select, Option<Arc<str>>)>,
+    results: Arc<PartCache>,
+    ahead: SumsAhead,
+}
+
+/// A query for a tree, with its batch and its index in the read.
+#[derive(Clone)]
+pub(crate) struct PlacedTree {
+    pub(super) query: TreeQuery,
+    pub(super) place: Option<(Arc<TreeBatch>, usize)>,
+}
+
+impl TreeBatch {
+    /// Returns `None` unless there are several queries for trees.
+    pub(crate) fn of(context: &ReadContext, tenant: &TenantId, queries: &[Query]) -> Option<Arc<Self>> {
+        let trees = queries.iter().enumerate().filter_map(|(index, query)| match query {
+            Query::Tree(query) => Some((index, query)),
+            _ => None,
+        });
+        trees.clone().nth(1)?;
+        let entry = |(index, query): (usize, &TreeQuery)| {
+            (index, query.select.clone(), canonical_query(KIND, query).map(Arc::from))
+        };
+        Some(Arc::new(TreeBatch {
+            tenant: tenant.clone(),
+            queries: trees.map(entry).collect(),
+            results: context.results.clone(),
+            ahead: SumsAhead::new(context.bounds.large_bytes(), context.bounds.memory.empty()),
+        }))
+    }
+
+    /// Returns the queries after one that need a block, and have no cached result for it.
+    fn later(&self, own: usize, block: &Block) -> Vec<(usize, &Select)> {
+        let is_cached = |select: &Select, text: &Arc<str>| {
+            self.results.has(&Key::new(&self.tenant, text.clone(), select.range, &[block]))
+        };
+        let later = self.queries.iter().filter(|(index, select, text)| {
+            *index > own
+                && select.range.overlaps(block.meta().range())
+                && !text.iter().any(|text| is_cached(select, text))
+        });
+        later.map(|(index, select, _)| (*index, select)).collect()
+    }
+}
 
 /// The sum of several trees, in memory and in runs.
 #[derive(Default)]
-pub(super) struct TreeSum {
+pub(crate) struct TreeSum {
     merger: TreeMerger,
     /// The sums of small datasets in blocks. They become part of the tree at the end.
     shared: SharedSums,
@@ -31,7 +84,7 @@ pub(super) struct TreeSum {
     runs: Vec<Arc<ScratchFile>>,
 }
 
-pub(super) struct TreePart {
+pub(crate) struct TreePart {
     tree: Tree,
     shared: SharedSums,
     stacks: StackFilter,
@@ -91,40 +144,43 @@ fn unusable(e: io::Error) -> Fault {
 }
 
 impl Gather for TreeSum {
-    type Query = TreeQuery;
+    type Query = PlacedTree;
     type Part = TreePart;
     const COSTS: Costs = Costs::OF_FLAME_GRAPHS;
 
-    fn select(query: &TreeQuery) -> &Select {
+    fn select(PlacedTree { query, .. }: &PlacedTree) -> &Select {
         &query.select
     }
 
-    fn canonical_query(query: &TreeQuery) -> Option<String> {
-        canonical_query("tree", query)
+    fn canonical_query(PlacedTree { query, .. }: &PlacedTree) -> Option<String> {
+        canonical_query(KIND, query)
     }
 
     fn empty() -> Self {
         Self::default()
     }
 
-    fn add_head(&mut self, query: &TreeQuery, head: &DatasetHead) {
+    fn add_head(&mut self, PlacedTree { query, .. }: &PlacedTree, head: &DatasetHead) {
         head.add_tree(query, &mut self.merger);
     }
 
-    fn uses_names(_: &TreeQuery) -> bool {
+    fn uses_names(_: &PlacedTree) -> bool {
         true
     }
 
-    fn add_named_head(&mut self, query: &TreeQuery, head: &SharedHead, names: &Reinterner) {
+    fn add_named_head(&mut self, PlacedTree { query, .. }: &PlacedTree, head: &SharedHead, names: &Reinterner) {
         let Some(sums) = head.read().sums_of_stacks(&query.select, names.stack_ids().len()) else { return };
         let symbols = names.symbols();
         let sums = sum_by_id(names.function_nodes(), &sums, symbols.fn_tree.parent.len());
         self.merger.add(&symbols.strings, &symbols.fn_tree, sums, &query.stacks);
     }
 
-    async fn of_block(query: &TreeQuery, block: &Block) -> Result<Self, Fault> {
+    async fn of_block(PlacedTree { query, place }: &PlacedTree, block: &Block) -> Result<Self, Fault> {
         let mut sum = TreeSum { stacks: query.stacks.clone(), ..TreeSum::default() };
-        block.add_shared_tree(query, &mut sum.merger, &mut sum.shared).await?;
+        let later = || place.as_ref().map_or_else(Vec::new, |(batch, index)| batch.later(*index, block));
+        let place =
+            place.as_ref().map(|(batch, index)| QueryPlace { ahead: &batch.ahead, index: *index, later: &later });
+        block.add_shared_tree(query, place, &mut sum.merger, &mut sum.shared).await?;
         Ok(sum)
     }
 

@@ -2,8 +2,9 @@
 
 use std::io::{self, Write};
 
+use flamestore_model::QuantityKind;
 use flamestore_model::measure::{Gauge, gaps, instances};
-use flamestore_report::{Conclusion, Quantity, Report, Row, RowKind, Warning};
+use flamestore_report::{Conclusion, Report, Row, RowKind, Warning};
 
 use crate::merged::Selection;
 use crate::paint::Paint;
@@ -23,7 +24,7 @@ pub(crate) fn write(
     limit: usize,
     paint: Paint,
 ) -> io::Result<()> {
-    let gauge = Gauge::of(&right.profile_type, report.quantity == Quantity::Rate);
+    let gauge = Gauge::of(&right.profile_type, report.quantity == QuantityKind::Rate);
     writeln!(out, "{}", right.profile_type)?;
     for (name, selection, side) in [("left ", left, report.left), ("right", right, report.right)] {
         let (cost, instances, gaps) = (gauge.show(side.cost), instances(side.instances), gaps(side.coverage));
@@ -44,14 +45,12 @@ pub(crate) fn write(
     let findings = report.rows.iter().take_while(|row| row.kind != RowKind::Noise).count();
     let count = if limit == 0 { usize::MAX } else { limit.min(findings + MAX_NOISE_ROWS) }.min(report.rows.len());
     for row in &report.rows[..count] {
-        let (word, colour): (&str, fn(Paint, &str) -> String) = match row.kind {
-            RowKind::Slower => ("slower", Paint::bad),
-            RowKind::Faster => ("faster", Paint::good),
-            RowKind::Moved => ("moved", Paint::faint),
-            RowKind::Follows => ("follows", Paint::faint),
-            RowKind::Noise => ("noise", Paint::faint),
+        let colour: fn(Paint, &str) -> String = match row.kind {
+            RowKind::Slower => Paint::bad,
+            RowKind::Faster => Paint::good,
+            RowKind::Moved | RowKind::Follows | RowKind::Noise => Paint::faint,
         };
-        let change = colour(paint, &format!("{:>8} {word:7}", signed(row.change, 2)));
+        let change = colour(paint, &format!("{:>8} {:7}", signed(row.change, 2), row.kind.word()));
         let [left, right] = [row.total.left, row.total.right];
         write!(out, "{change} {:>6.2}% {:>6.2}% ", left.share * 100.0, right.share * 100.0)?;
         writeln!(out, "{:>14} {:>14}  {}{}", gauge.show(left.cost), gauge.show(right.cost), row.name, relation(row))?;

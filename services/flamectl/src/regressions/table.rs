@@ -2,8 +2,7 @@
 
 use std::io::{self, Write};
 
-use flamestore_model::measure::{Measure, number};
-use flamestore_report::regressions::{BYTES, CheckStatus, Regression, RegressionReport, RegressionState};
+use flamestore_report::regressions::{CheckStatus, Regression, RegressionReport, RegressionState};
 
 use crate::columns::plain;
 use crate::paint::Paint;
@@ -46,15 +45,11 @@ pub(super) fn write(out: &mut impl Write, report: &RegressionReport, url: &str, 
 }
 
 fn row(regression: &Regression) -> [String; 9] {
-    let Regression { cost, cost_unit, before, after, instances, .. } = regression;
-    let cost = match cost_unit.strip_prefix(BYTES) {
-        Some(per_time) => format!("+{}{per_time}", Measure::BYTES.show_mean(*cost)),
-        None => format!("+{} {cost_unit}", number(*cost)),
-    };
+    let Regression { before, after, instances, .. } = regression;
     let [before, after] = [before, after].map(|one| format!("{:.1}% ±{:.1}", one.share * 100.0, one.error * 100.0));
     [
-        state(regression).to_owned(),
-        cost,
+        regression.state.word().to_owned(),
+        regression.increase(regression.cost),
         before,
         after,
         format!("{}/{}", instances.affected, instances.total),
@@ -63,12 +58,4 @@ fn row(regression: &Regression) -> [String; 9] {
         plain(regression.version.as_deref().unwrap_or("-")),
         plain(&regression.function),
     ]
-}
-
-pub(super) fn state(regression: &Regression) -> &'static str {
-    match regression.state {
-        RegressionState::Open => "open",
-        RegressionState::Resolved => "resolved",
-        RegressionState::Accepted => "accepted",
-    }
 }

@@ -1,100 +1,146 @@
-//! Distributes the blocks that a query needs over the store-gateways.
+//! Divides the blocks that a read needs among the store-gateways.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_api::{BlockRef, DeletedProfiles, Query, Scope};
+use flamestore_api::{AnswerStream, BlockRef, DeletedProfiles, Query, Scope, produce};
 use flamestore_block::Meta;
-use flamestore_index::{Snapshot, hidden};
+use flamestore_index::hidden;
+use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, TenantId};
-use flamestore_query::ReceivedAnswer;
-use flamestore_remote::{can_try_another, no_member};
-use flamestore_ring::{Role, key};
-use futures::stream::{FuturesUnordered, StreamExt};
+use flamestore_remote::{Failover, STREAMS_SINCE, no_member};
+use flamestore_ring::{Ring, Role};
 
-use super::{ClusterReader, PendingAnswer};
+use super::layout::{Layout, Owner, window_of};
+use super::sources::Sources;
 
-/// Length of a time window. Blocks that start in the same window are assigned to the same store-gateway, so that it can
-/// cache their tables.
-const WINDOW_NANOS: i64 = 6 * 3_600_000_000_000;
-/// If a store-gateway has not responded after this time, the same request is also sent to another one.
+/// If a store-gateway has sent nothing for this time, not even a sign of life, another one gets the same read.
 const HEDGE_AFTER: Duration = Duration::from_secs(3);
 /// Maximum number of store-gateways that are tried for the same blocks.
 const MAX_GATEWAYS: usize = 3;
 
-/// The blocks that one store-gateway reads.
-struct Share {
-    /// A ring key that the store-gateway owns. The next owners of the key are tried if it fails.
-    key: u64,
+/// The unit that one store-gateway reads.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Division {
+    /// All services of a time window.
+    Time,
+    ServicesAndTime,
+    /// Some services at all times.
+    Services,
+}
+
+impl Division {
+    pub(super) fn of(queries: &[Query]) -> Division {
+        // A sample label can name a service, so one profile can be in several.
+        let needs_whole_blocks = |query: &Query| match query {
+            Query::Series(query) => query.options.needs_whole_profiles(),
+            Query::Cost { .. } | Query::Bounds { .. } => true,
+            _ => false,
+        };
+        if queries.iter().any(needs_whole_blocks) { Division::Time } else { Division::ServicesAndTime }
+    }
+}
+
+/// The work of one store-gateway.
+pub(super) struct Share {
+    ring: Arc<Ring>,
+    pub(super) owner: Owner,
     blocks: Vec<BlockRef>,
 }
 
-impl ClusterReader {
-    /// Reads the blocks that may have matching profiles, each from the store-gateway that owns it. Returns one answer
-    /// per store-gateway.
-    pub(super) fn read_gateways<'a>(
-        &'a self,
-        tenant: &'a TenantId,
-        listed: &Snapshot,
-        query: &'a Query,
-    ) -> Result<Vec<PendingAnswer<'a>>, Fault> {
-        let ring = self.cluster.ring(Role::StoreGateway);
-        let hidden = hidden(listed);
-        let mut shares: BTreeMap<String, Share> = BTreeMap::new();
-        for meta in listed.blocks.iter().filter(|meta| may_have(meta, query)) {
-            let window = meta.min_time_nanos.div_euclid(WINDOW_NANOS).to_string();
-            let key = key(&[tenant.as_str(), &window]);
-            let Some(owner) = ring.owners(key).next() else {
-                return Err(no_member(Role::StoreGateway));
-            };
-            let deleted = hidden.get(&meta.ulid).into_iter().flat_map(|hidden| hidden.iter());
-            let deleted = deleted.map(|h| DeletedProfiles { selector: h.selector.clone(), range: h.range }).collect();
-            let share = shares.entry(owner.id.clone()).or_insert_with(|| Share { key, blocks: Vec::new() });
-            share.blocks.push(BlockRef { id: meta.ulid.0, deleted });
+pub(super) struct Shares {
+    pub(super) shares: Vec<Share>,
+    /// The layout of all blocks, if they are divided by services only.
+    pub(super) layout: Option<Layout>,
+}
+
+impl Sources<'_> {
+    /// Divides the blocks that may have matching profiles. While a store-gateway of an earlier version runs, they are divided
+    /// only by time.
+    pub(super) fn shares(&self, tenant: &TenantId, queries: &[Query], division: Division) -> Result<Shares, Fault> {
+        let ring = self.shared.cluster.ring(Role::StoreGateway);
+        let division = if ring.members().all(|it| it.protocol >= STREAMS_SINCE) { division } else { Division::Time };
+        let may_have =
+            |meta: &&Meta| queries.iter().any(|it| it.select().is_none_or(|it| meta.may_have(it, Some(it.range))));
+        let blocks: Vec<&Meta> = self.listed.blocks.iter().filter(may_have).collect();
+        let Some(newest) = blocks.iter().map(|meta| window_of(meta)).max() else {
+            return Ok(Shares { shares: Vec::new(), layout: None });
+        };
+        if ring.is_empty() {
+            return Err(no_member(Role::StoreGateway));
         }
-        let read = |share| Box::pin(self.read_gateway(tenant, share, query)) as PendingAnswer<'a>;
-        Ok(shares.into_values().map(read).collect())
+        let is_divided = division != Division::Time && ring.len() > 1;
+        let (hidden, mut layouts, mut shares) = (hidden(self.listed), BTreeMap::new(), BTreeMap::new());
+        for meta in blocks {
+            let window = if division == Division::Services { newest } else { window_of(meta) };
+            let layout = layouts.entry(window).or_insert_with(|| {
+                let cuts =
+                    if is_divided { self.shared.ranges.cuts(tenant, self.listed, window) } else { Arc::default() };
+                Layout::new(tenant, window, cuts, &ring)
+            });
+            let deleted = hidden.get(&meta.ulid).into_iter().flat_map(|hidden| hidden.iter());
+            let deleted: Vec<_> =
+                deleted.map(|h| DeletedProfiles { selector: h.selector.clone(), range: h.range }).collect();
+            for (owner, datasets) in
+                if is_divided { divide(meta, queries, layout) } else { vec![(layout.owner(""), Vec::new())] }
+            {
+                let share = shares.entry(owner.member).or_insert_with(|| Share {
+                    ring: ring.clone(),
+                    owner,
+                    blocks: Vec::new(),
+                });
+                share.blocks.push(BlockRef { id: meta.ulid.0, deleted: deleted.clone(), datasets });
+            }
+        }
+        let layout = layouts.remove(&newest).filter(|_| division == Division::Services);
+        Ok(Shares { shares: shares.into_values().collect(), layout })
     }
 
-    async fn read_gateway(&self, tenant: &TenantId, share: Share, query: &Query) -> Result<ReceivedAnswer, Fault> {
-        let ring = self.cluster.ring(Role::StoreGateway);
-        let mut members: Vec<_> = ring.owners(share.key).take(MAX_GATEWAYS).collect();
-        members.sort_by_cached_key(|member| self.peers.is_avoided(member));
-        let scope = &Scope::Blocks(share.blocks);
-        let read =
-            move |(order, member)| async move { (order, self.peers.of(member).read(tenant, scope, query).await) };
-        let mut untried = members.clone().into_iter().enumerate();
-        let mut running = FuturesUnordered::new();
-        let mut best = Err(no_member(Role::StoreGateway));
-        loop {
-            if running.is_empty() {
-                match untried.next() {
-                    Some(next) => running.push(read(next)),
-                    None => return best,
+    /// Reads a share from its owner, or else from the next store-gateways on the ring.
+    pub(super) fn gateway<'a>(
+        &'a self,
+        tenant: &'a TenantId,
+        share: Share,
+        queries: Cow<'a, [Query]>,
+    ) -> AnswerStream<'a> {
+        produce(move |out| async move {
+            let (Share { ring, owner, blocks }, peers) = (share, &*self.shared.peers);
+            let mut members = Vec::from_iter(ring.members().nth(owner.member));
+            for other in ring.owners(owner.key) {
+                if members.len() < MAX_GATEWAYS && members[0].id != other.id {
+                    members.push(other);
                 }
             }
-            tokio::select! {
-                biased;
-                Some((order, answer)) = running.next() => match answer {
-                    Err(fault) if can_try_another(&fault) => {
-                        tracing::debug!(%tenant, %fault, "sending the query to the next store-gateway");
-                        best = best.or(Err(fault));
-                    }
-                    Ok(received) if received.answer.lacks_bucket() => best = best.or(Ok(received)),
-                    answer => {
-                        members[..order].iter().for_each(|slower| self.peers.avoid(slower));
-                        return answer;
-                    }
-                },
-                () = tokio::time::sleep(HEDGE_AFTER), if untried.len() > 0 => {
-                    running.extend(untried.next().map(read));
-                }
-            }
-        }
+            members.sort_by_cached_key(|member| peers.is_avoided(member));
+            let scope = &Scope::Blocks(blocks);
+            let failover = Failover { peers, role: Role::StoreGateway, members, scope, hedge_after: Some(HEDGE_AFTER) };
+            failover.read(tenant, &queries, &out).await
+        })
     }
 }
 
-/// Returns whether a block may have matching profiles, according to its meta.
-fn may_have(meta: &Meta, query: &Query) -> bool {
-    query.select().is_none_or(|select| meta.may_have(select, Some(select.range)))
+/// Returns the owners of the selected services of a block, each with its datasets. A single owner gets the whole block, so
+/// that its cached results do not depend on the layout.
+fn divide(meta: &Meta, queries: &[Query], layout: &Layout) -> Vec<(Owner, Vec<Range<usize>>)> {
+    let mut owners: BTreeMap<usize, (Owner, Vec<Range<usize>>)> = BTreeMap::new();
+    let mut previous = None;
+    for (at, dataset) in meta.datasets.iter().enumerate() {
+        let service = &dataset.service_name;
+        if !queries.iter().filter_map(Query::select).any(|select| select.selector.admits(SERVICE_NAME, service)) {
+            continue;
+        }
+        let owner = layout.owner(service);
+        let (_, ranges) = owners.entry(owner.member).or_insert((owner, Vec::new()));
+        let open = ranges.pop_if(|_| previous == Some(owner.member));
+        ranges.push(open.map_or(at, |open| open.start)..at + 1);
+        previous = Some(owner.member);
+    }
+    let mut owners: Vec<_> = owners.into_values().collect();
+    if let [(_, ranges)] = &mut owners[..] {
+        ranges.clear();
+    }
+    owners
 }

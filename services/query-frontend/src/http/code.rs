@@ -6,8 +6,11 @@ use std::sync::Arc;
 
 use axum::extract::{Request, State};
 use axum::response::Response;
-use flamestore_model::{Fault, TimeRange};
-use flamestore_query::blocking;
+use flamestore_analysis::Caller;
+use flamestore_analysis::lines::LinesRequest;
+use flamestore_analysis::missing_names::MissingNamesRequest;
+use flamestore_api::blocking;
+use flamestore_model::{BuildId, Fault, TimeRange};
 use flamestore_rpc::{RequestBudget, read_body};
 use http::Method;
 use serde::Deserialize;
@@ -16,7 +19,7 @@ use serde_json::value::RawValue;
 use super::compare::{MAX_BODY_BYTES, selection};
 use super::{Parameters, json, refused};
 use crate::frontend::Frontend;
-use flamestore_analysis::frontend::Caller;
+use crate::text_query::single_selection;
 use flamestore_analysis::quantities::without_end;
 use flamestore_analysis::select::CheckedSelect;
 use flamestore_analysis::stacktraces::MergeForm;
@@ -27,7 +30,7 @@ pub(super) async fn lines(State(frontend): State<Arc<Frontend>>, request: Reques
     let answer = async {
         let CodeRequest { caller, wanted, range, function } = CodeRequest::read(&frontend, request).await?;
         let function = function.ok_or_else(|| Fault::invalid(format!("{FUNCTION:?} is required")))?;
-        json(&frontend.lines(&caller, &wanted, range, &function).await?)
+        json(&caller.run(LinesRequest { wanted, range, function }).await?)
     };
     answer.await.unwrap_or_else(refused)
 }
@@ -38,9 +41,25 @@ pub(super) async fn missing_names(State(frontend): State<Arc<Frontend>>, request
         if function.is_some() {
             return Err(Fault::invalid(format!("{FUNCTION}: no such parameter")));
         }
-        json(&frontend.missing_names(&caller, &wanted, range).await?)
+        let mut missing = caller.run(MissingNamesRequest { wanted, range }).await?;
+        missing.uploads_enabled = frontend.context.config.debug_info.enabled;
+        for binary in &mut missing.binaries {
+            if let Some(Ok(build_id)) = binary.build_id.as_deref().map(BuildId::parse) {
+                binary.stored = stored_quality(&frontend, &caller, &build_id).await?;
+            }
+        }
+        json(&missing)
     };
     answer.await.unwrap_or_else(refused)
+}
+
+/// With several tenants, returns the worst quality, and none if one of them lacks the file.
+async fn stored_quality(frontend: &Frontend, caller: &Caller, build_id: &BuildId) -> Result<Option<String>, Fault> {
+    let (debuginfo, mut qualities) = (frontend.context.debuginfo()?, Vec::new());
+    for tenant in &caller.limits.tenants() {
+        qualities.push(debuginfo.state(tenant, build_id).await?.map(|stored| stored.quality));
+    }
+    Ok(qualities.into_iter().min().flatten().map(|quality| quality.as_str().to_owned()))
 }
 
 struct CodeRequest {
@@ -59,14 +78,15 @@ struct Body<'a> {
 }
 
 impl CodeRequest {
-    async fn read(frontend: &Frontend, request: Request) -> Result<CodeRequest, Fault> {
+    async fn read(frontend: &Arc<Frontend>, request: Request) -> Result<CodeRequest, Fault> {
         let (parts, body) = request.into_parts();
-        let (caller, now_ms) = (Caller::of(&parts.extensions)?, frontend.now_ms());
+        let caller = frontend.caller(&parts.extensions)?;
         if parts.method != Method::POST {
             let query = parts.uri.query().map(str::to_owned);
             let parameters = Parameters::read(query, &["query", "from", "until", FUNCTION])?;
-            let merge = frontend.single_selection(&caller, &parameters.selection(now_ms)?, MergeForm::Pprof).await?;
-            let range = merge.range(&frontend.limits(&caller), now_ms)?;
+            let merge =
+                single_selection(&caller, &parameters.selection(caller.limits.now_ms)?, MergeForm::Pprof).await?;
+            let range = merge.range(&caller.limits)?;
             let function = parameters.get(FUNCTION).map(str::to_owned);
             return Ok(CodeRequest { caller, wanted: merge.wanted, range, function });
         }
@@ -78,7 +98,7 @@ impl CodeRequest {
             Ok::<_, Fault>((merge, body.function.filter(|name| !name.is_empty())))
         };
         let (merge, function) = blocking(parse).await??;
-        let range = merge.range(&frontend.limits(&caller), now_ms)?.map(without_end);
+        let range = merge.range(&caller.limits)?.map(without_end);
         Ok(CodeRequest { caller, wanted: merge.wanted, range, function })
     }
 }

@@ -4,9 +4,9 @@ use std::sync::{Arc, LazyLock};
 
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
+use flamestore_api::blocking;
 use flamestore_model::Fault;
 use flamestore_proto::querier::v1::SelectMergeStacktracesRequest;
-use flamestore_query::blocking;
 use flamestore_rpc::json::{MessageIndex, Schema, Unknown};
 use flamestore_rpc::{Access, HttpRoutes, RequestBudget, plain_response, read_body};
 use prost::Message;
@@ -16,7 +16,6 @@ use serde_json::value::RawValue;
 use crate::frontend::Frontend;
 use crate::grpc::merge_request;
 use flamestore_analysis::compare::CompareRequest;
-use flamestore_analysis::frontend::Caller;
 use flamestore_analysis::search::Search;
 use flamestore_analysis::stacktraces::MergeRequest;
 
@@ -38,10 +37,10 @@ pub(crate) fn routes(frontend: Arc<Frontend>) -> HttpRoutes {
 async fn compare(State(frontend): State<Arc<Frontend>>, request: Request) -> Response {
     let (parts, body) = request.into_parts();
     let answer = async {
-        let caller = Caller::of(&parts.extensions)?;
+        let caller = frontend.caller(&parts.extensions)?;
         let body = read_body(&parts.headers, body, MAX_BODY_BYTES, &RequestBudget::of(&parts.extensions)).await?;
         let request = blocking(move || parse(&body)).await??;
-        frontend.explain(&caller, request).await
+        caller.run(request).await
     };
     match answer.await {
         Ok(report) => axum::Json(report).into_response(),
@@ -89,4 +88,32 @@ pub(crate) fn selection(json: &RawValue) -> Result<MergeRequest, Fault> {
     schema.read(*message, json.get().as_bytes(), Unknown::Refuse, &mut bytes)?;
     let side = SelectMergeStacktracesRequest::decode(bytes.as_slice());
     merge_request(&side.map_err(|e| Fault::invalid("the selection cannot be read").caused_by(e))?)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[test]
+    fn errors_name_the_invalid_field() {
+        let side = |id: &str| json!({"profileTypeID": id, "labelSelector": "{}", "start": "1", "end": 2});
+        let with = |field: &str, value: Value| {
+            let mut body = json!({"left": side("a:b:c:d:e"), "right": side("a:b:c:d:e")});
+            body[field] = value;
+            parse(body.to_string().as_bytes())
+        };
+        assert_eq!(with("limit", json!(7)).unwrap().limit, 7);
+        for (field, value, words) in [
+            ("limit", json!(10_001), "at most 10000"),
+            ("limt", json!(1), "unknown field `limt`"),
+            ("right", side("x:b:c:d:e"), "profile types must match"),
+            ("left", json!({"selector": "{}"}), "left"),
+            ("functions", json!(vec!["f"; 1001]), "1001 names"),
+        ] {
+            let fault = with(field, value).unwrap_err();
+            assert!(fault.message.contains(words), "{fault}");
+        }
+    }
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use axum::extract::{RawQuery, State};
 use axum::response::Response;
+use flamestore_findings::search;
 use flamestore_model::{Fault, QueryText};
 use flamestore_rpc::{Access, HttpRoutes};
 
@@ -23,9 +24,8 @@ async fn regressions(
     FromCaller(caller): FromCaller,
     RawQuery(query): RawQuery,
 ) -> Response {
-    let answer = async {
-        json(&flamestore_findings::search::regressions(&frontend, &caller, &request(query, frontend.now_ms())?).await?)
-    };
+    let answer =
+        async { json(&search::regressions(&frontend.context, &caller, &request(query, caller.limits.now_ms)?).await?) };
     answer.await.unwrap_or_else(refused)
 }
 
@@ -35,7 +35,8 @@ async fn deploys(
     RawQuery(query): RawQuery,
 ) -> Response {
     let answer = async {
-        let (deploys, partial) = frontend.deploys(&caller, &request(query, frontend.now_ms())?).await?;
+        let (deploys, partial) =
+            search::deploys(&frontend.context, &caller, &request(query, caller.limits.now_ms)?).await?;
         json(&serde_json::json!({"deploys": deploys, "partial": partial}))
     };
     answer.await.unwrap_or_else(refused)

@@ -1,24 +1,25 @@
 //! Answers a query in the formats other than JSON.
 
-use std::convert::Infallible;
+use std::io;
 use std::sync::Arc;
 
-use axum::body::Body;
+use axum::body::{Body, Bytes};
 use axum::response::{IntoResponse, Response};
-use flamestore_flamegraph::Tree;
+use flamestore_analysis::Caller;
+use flamestore_api::blocking;
 use flamestore_flamegraph::collapsed::Lines;
+use flamestore_memory::Reservation;
 use flamestore_model::Fault;
-use flamestore_query::blocking;
 use futures::stream;
 use http::header::{CONTENT_DISPOSITION, CONTENT_SECURITY_POLICY, CONTENT_TYPE};
 
 use crate::frontend::Frontend;
-use crate::render::{Selection, page};
-use flamestore_analysis::export::CHUNK_BYTES;
-use flamestore_analysis::frontend::Caller;
-use flamestore_analysis::range;
+use crate::render::{Selection, page, pprof};
+use crate::text_query::single_selection;
 use flamestore_analysis::stacktraces::{MergeAnswer, MergeForm, MergeRequest};
 
+/// Approximate size of a chunk of a body.
+pub(super) const CHUNK_BYTES: usize = 64 << 10;
 const TEXT: &str = "text/plain; charset=utf-8";
 
 /// A value of the parameter `format`, other than JSON.
@@ -58,11 +59,11 @@ impl Frontend {
         selection: &Selection,
         format: FileFormat,
     ) -> Result<Response, Fault> {
-        let merge = self.single_selection(caller, selection, MergeForm::Flamegraph).await?;
+        let merge = single_selection(caller, selection, MergeForm::Flamegraph).await?;
         match format {
             FileFormat::Dot => {
                 let merge = MergeRequest { form: MergeForm::Dot, ..merge };
-                let MergeAnswer::Dot(text) = self.select_merge_stacktraces(caller, merge).await? else {
+                let MergeAnswer::Dot(text) = caller.run(merge).await? else {
                     return Err(Fault::internal("the merge has another format than the requested DOT"));
                 };
                 Ok(([(CONTENT_TYPE, TEXT)], text.unwrap_or_default()).into_response())
@@ -70,8 +71,15 @@ impl Frontend {
             FileFormat::Pprof => {
                 let file = "attachment; filename=\"profile.pb.gz\"";
                 let headers = [(CONTENT_TYPE, "application/octet-stream"), (CONTENT_DISPOSITION, file)];
-                let merge = MergeRequest { form: MergeForm::Pprof, ..merge };
-                Ok((headers, self.export(caller, merge).await?).into_response())
+                let (profile, meta, memory) = self
+                    .compute(caller, async |session| {
+                        let (profile, meta) = session.whole_profile(&merge).await?;
+                        let memory = self.context.responses.hold(profile.bytes())?;
+                        Ok((profile, meta, memory))
+                    })
+                    .await?;
+                let mut file = pprof::File::new(profile.into_chunks(meta));
+                Ok((headers, streamed(memory, move || file.next_chunk().transpose())).into_response())
             }
             FileFormat::Arrow => {
                 let file = "attachment; filename=\"samples.arrows\"";
@@ -79,22 +87,27 @@ impl Frontend {
                 Ok((headers, self.export_samples(caller, merge).await?).into_response())
             }
             FileFormat::Collapsed => {
-                let tree = self.whole_tree(caller, &merge).await?;
-                let mut lines = blocking(move || Lines::of(tree)).await?;
-                let chunks = std::iter::from_fn(move || {
+                let (mut lines, memory) = self
+                    .compute(caller, async |session| {
+                        let tree = session.whole_tree(&merge).await?;
+                        let memory = self.context.responses.hold(tree.bytes())?;
+                        blocking(move || (Lines::of(tree), memory)).await
+                    })
+                    .await?;
+                let next_chunk = move || {
                     let mut chunk = lines.next()?;
                     while chunk.len() < CHUNK_BYTES
                         && let Some(line) = lines.next()
                     {
                         chunk.push_str(&line);
                     }
-                    Some(Ok::<_, Infallible>(chunk))
-                });
-                Ok(([(CONTENT_TYPE, TEXT)], Body::from_stream(stream::iter(chunks))).into_response())
+                    Some(Ok(chunk.into()))
+                };
+                Ok(([(CONTENT_TYPE, TEXT)], streamed(memory, next_chunk)).into_response())
             }
             FileFormat::Html => {
                 let (title, profile_type) = (selection.query.clone(), merge.wanted.profile_type.clone());
-                let MergeAnswer::Flamegraph(graph) = self.select_merge_stacktraces(caller, merge).await? else {
+                let MergeAnswer::Flamegraph(graph) = caller.run(merge).await? else {
                     return Err(Fault::internal("the merge has another format than the requested flame graph"));
                 };
                 let text = blocking(move || page::of(&graph, &title, &profile_type)).await?;
@@ -103,19 +116,12 @@ impl Frontend {
             }
         }
     }
+}
 
-    /// Merges the stacks of a request. Like a pprof, they are truncated only if the request has a limit.
-    async fn whole_tree(&self, caller: &Caller, merge: &MergeRequest) -> Result<Tree, Fault> {
-        let limits = self.limits(caller);
-        let max_nodes = match merge.max_nodes {
-            None | Some(0) if !limits.max_flamegraph_nodes_on_select_merge_profile => 0,
-            asked => range::max_nodes(asked, &limits)?,
-        };
-        let mut tree = self.tree(caller, &merge.wanted, merge.range(&limits, self.now_ms())?).await?;
-        blocking(move || {
-            tree.truncate(max_nodes);
-            tree
-        })
-        .await
-    }
+/// Encodes each chunk after the previous one was sent. `memory` counts their source until the body ends.
+fn streamed(memory: Reservation, mut next_chunk: impl FnMut() -> Option<io::Result<Bytes>> + Send + 'static) -> Body {
+    Body::from_stream(stream::iter(std::iter::from_fn(move || {
+        let _counted = &memory;
+        next_chunk()
+    })))
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use flamestore_api::Query;
+use flamestore_api::{Query, produce, whole};
 use flamestore_block::{Block, BlockCache, BlockMeta, Meta, Origin, upload, write_block};
 use flamestore_engine::HeadInput;
 use flamestore_head::DatasetHead;
@@ -22,7 +22,9 @@ async fn tree(store: &Store, block: &Block, tables_of: u8) -> Stacks {
         let blocks = Arc::new(vec![Arc::new(block.clone())]);
         let snapshot = ReadSnapshot { heads: Vec::new(), blocks, partial: false };
         let query = Query::Tree(TreeQuery { uncached, ..TreeQuery::whole(Select::everything(everything())) });
-        let answer = store.engine.reads().read(&tenant(tables_of), snapshot, &query).await.unwrap().tree().unwrap();
+        let (tenant, queries) = (&tenant(tables_of), &[query]);
+        let mut parts = produce(|out| async move { store.engine.reads().read(tenant, snapshot, queries, &out).await });
+        let answer = whole(&queries[0], &mut parts, usize::MAX).await.unwrap().tree().unwrap();
         assert!(!answer.partial);
         paths(&answer.value)
     };

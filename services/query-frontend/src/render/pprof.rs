@@ -1,52 +1,28 @@
-//! Streams a merged profile as a file, `profile.pb.gz`. The submodules stream single samples.
-
-mod arrow;
-mod listing;
-mod samples;
+//! Encodes a merged profile as a file, `profile.pb.gz`, in chunks.
 
 use std::io::{self, Write};
 
-use axum::body::{Body, Bytes};
+use axum::body::Bytes;
 use flamestore_flamegraph::{PprofChunks, ProfileMerge};
-use flamestore_model::Fault;
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use futures::stream;
 
-use crate::frontend::{Analyzer, Caller};
-use crate::stacktraces::MergeRequest;
+use super::files::CHUNK_BYTES;
 
-pub use samples::ExportSlots;
-
-/// Approximate size of a chunk of the body.
-pub const CHUNK_BYTES: usize = 64 << 10;
-
-impl Analyzer {
-    /// Returns the merged profile of a selection as a streamed body. Besides the merged profile, only one or two chunks
-    /// are in memory, because a chunk is encoded after the previous one was sent.
-    pub async fn export(&self, caller: &Caller, request: MergeRequest) -> Result<Body, Fault> {
-        let (profile, meta) = self.merged_profile(caller, &request).await?;
-        let file = File::new(profile.into_chunks(meta));
-        Ok(Body::from_stream(stream::unfold(file, |mut file| async move {
-            let chunk = file.next_chunk().transpose()?;
-            Some((chunk, file))
-        })))
-    }
-}
-
-struct File {
+/// Besides the merged profile, only one or two chunks are in memory.
+pub(super) struct File {
     chunks: PprofChunks<ProfileMerge>,
     /// `None` after the last chunk.
     gzip: Option<GzEncoder<Vec<u8>>>,
 }
 
 impl File {
-    fn new(chunks: PprofChunks<ProfileMerge>) -> Self {
+    pub(super) fn new(chunks: PprofChunks<ProfileMerge>) -> Self {
         // Higher levels hardly reduce the size, because most of the content is repeated names.
         File { chunks, gzip: Some(GzEncoder::new(Vec::new(), Compression::fast())) }
     }
 
-    fn next_chunk(&mut self) -> io::Result<Option<Bytes>> {
+    pub(super) fn next_chunk(&mut self) -> io::Result<Option<Bytes>> {
         let Some(gzip) = &mut self.gzip else { return Ok(None) };
         while gzip.get_ref().len() < CHUNK_BYTES {
             match self.chunks.next() {

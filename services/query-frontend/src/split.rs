@@ -12,7 +12,9 @@ const MAX_PARTS: i128 = 32;
 /// its answer cannot be merged from those of the parts.
 pub(crate) fn split(query: &Query, interval: Duration) -> Vec<Query> {
     let select = match query {
-        Query::Points(_) | Query::Spans(_) | Query::Tree(_) | Query::Profile(_) if !interval.is_zero() => {
+        Query::Points(_) | Query::Spans(_) | Query::Tree(_) | Query::Profile(_) | Query::Series(_)
+            if !interval.is_zero() =>
+        {
             query.select()
         }
         _ => None,

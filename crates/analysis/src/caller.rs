@@ -1,0 +1,54 @@
+//! The side of a request that waits for its response.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use flamestore_api::Answer;
+use flamestore_model::{Fault, QueryReport, TenantId};
+
+use crate::limits::QueryLimits;
+use crate::request::{AnyRequest, AnyResponse, Request};
+
+/// The processes that run requests.
+#[async_trait]
+pub trait Queriers: Send + Sync {
+    /// Returns the current limits of these tenants.
+    fn limits(&self, tenants: &[TenantId]) -> QueryLimits;
+
+    /// Waits until a querier has room, and runs the request there.
+    async fn run(&self, limits: &Arc<QueryLimits>, request: AnyRequest) -> Result<Answer<AnyResponse>, Fault>;
+
+    /// The number of queriers, at least 1.
+    fn count(&self) -> usize;
+
+    /// The number of requests that they can run at the same time.
+    fn slots(&self) -> usize;
+
+    /// The number of requests that they run now.
+    fn running(&self) -> usize;
+}
+
+/// A client, or a step of background work.
+#[derive(Clone)]
+pub struct Caller {
+    pub queriers: Arc<dyn Queriers>,
+    pub limits: Arc<QueryLimits>,
+    /// Whether the client accepts label names with characters other than ASCII letters, digits and underscores.
+    pub utf8_names: bool,
+    /// Receives what the requests of the caller have read and missed.
+    pub report: QueryReport,
+}
+
+impl Caller {
+    /// `tenants` must not be empty.
+    pub fn new(queriers: Arc<dyn Queriers>, tenants: &[TenantId]) -> Self {
+        let limits = Arc::new(queriers.limits(tenants));
+        Caller { queriers, limits, utf8_names: true, report: QueryReport::default() }
+    }
+
+    pub async fn run<R: Request>(&self, request: R) -> Result<R::Response, Fault> {
+        let Answer { value, partial, missing, reads } = self.queriers.run(&self.limits, request.into()).await?;
+        self.report.add(reads, partial, &missing);
+        R::response(value).ok_or_else(|| Fault::internal("the response does not match the kind of the request"))
+    }
+}

@@ -1,0 +1,161 @@
+//! The requests of the continuous evaluation: a cheap screen of many subjects, the analysis of a suspect, and the recheck of
+//! a finding.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use flamestore_api::Query;
+use flamestore_detect::{BASELINE_MS, Detected, Recheck, Screen, recheck};
+use flamestore_flamegraph::quantity::read_range;
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::{Fault, MatchOp, Matcher, Selector, SeriesPoints, TreeQuery};
+use flamestore_report::regressions::Regression;
+use serde::{Deserialize, Serialize};
+
+use super::history::{LoadedPoints, StoredHistory};
+use super::{RegressionRequest, Subject};
+use crate::quantities::without_end;
+use crate::select::CheckedSelect;
+use crate::session::Session;
+
+/// The series of this time decide which labels name the versions and instances of a subject.
+pub const RECENT_MS: i64 = 3_600_000;
+
+/// Asks to advance the screens of subjects that have the same profile type.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct ScreenRequest {
+    pub subjects: Vec<(Subject, ScreenState)>,
+    pub until_ms: i64,
+}
+
+/// What the evaluation keeps of a subject between its rounds.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct ScreenState {
+    screen: Screen,
+    /// The label that has the versions of the screen.
+    version_label: Option<String>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub enum ScreenOutcome {
+    Advanced {
+        state: ScreenState,
+        is_suspect: bool,
+    },
+    /// Some profiles could not be read.
+    Partial,
+    Failed(String),
+}
+
+/// Asks for the last occurrence of each regression in a range.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct AnalyseRequest {
+    pub subject: Subject,
+    pub from_ms: i64,
+    pub until_ms: i64,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Sighting {
+    /// It has no link.
+    pub regression: Regression,
+    pub detected: Detected,
+    /// The result for the newest profiles alone.
+    pub recheck: Recheck,
+}
+
+/// Asks whether the newest profiles still show a regression.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct RecheckRequest {
+    pub subject: Subject,
+    pub detected: Detected,
+    pub until_ms: i64,
+}
+
+impl Session {
+    /// If the timelines cannot be read together, each is read alone, so that a large or damaged service does not affect the
+    /// others.
+    pub(crate) async fn screen(
+        &self,
+        ScreenRequest { subjects, until_ms }: ScreenRequest,
+    ) -> Result<Vec<ScreenOutcome>, Fault> {
+        let from_ms = subjects.iter().map(|(_, state)| state.screen.next_from_ms(until_ms)).min().unwrap_or(until_ms);
+        let mut loaded = self.points_of(&subjects, from_ms, until_ms).await.ok().filter(|_| !self.is_partial());
+        let mut outcomes = Vec::new();
+        for (subject, state) in subjects {
+            let series = loaded.as_mut().map(|all| all.remove(&subject.service).unwrap_or_default().into());
+            let (points, session) = (series.map(|series| LoadedPoints { from_ms, until_ms, series }), self.fork());
+            outcomes.push(match session.advance(&subject, state, points, until_ms).await {
+                Ok(_) if session.is_partial() => ScreenOutcome::Partial,
+                Ok(outcome) => outcome,
+                Err(fault) => ScreenOutcome::Failed(fault.to_string()),
+            });
+        }
+        Ok(outcomes)
+    }
+
+    /// Returns the points by service. Services share the pages of blocks, which a query for each would decode again.
+    async fn points_of(
+        &self,
+        subjects: &[(Subject, ScreenState)],
+        from_ms: i64,
+        until_ms: i64,
+    ) -> Result<BTreeMap<String, Vec<SeriesPoints>>, Fault> {
+        let mut by_service: BTreeMap<String, Vec<SeriesPoints>> = BTreeMap::new();
+        let Some((first, _)) = subjects.first() else { return Ok(by_service) };
+        let services: Vec<String> = subjects.iter().map(|(subject, _)| regex::escape(&subject.service)).collect();
+        let selector = Selector::default().and(Matcher::new(SERVICE_NAME, MatchOp::Regex, services.join("|"))?);
+        let range = self.limits.readable(from_ms, until_ms).map(|range| read_range(without_end(range)));
+        let query = CheckedSelect::new(first.profile_type.clone(), selector).within(range);
+        for series in
+            self.read(Query::Points(TreeQuery { timed: true, uncached: true, ..query })).await?.points()?.value
+        {
+            by_service.entry(series.labels.get(SERVICE_NAME).unwrap_or_default().to_owned()).or_default().push(series);
+        }
+        Ok(by_service)
+    }
+
+    async fn advance(
+        &self,
+        subject: &Subject,
+        mut state: ScreenState,
+        points: Option<LoadedPoints>,
+        until_ms: i64,
+    ) -> Result<ScreenOutcome, Fault> {
+        let history = match points {
+            Some(points) => self.history_with(subject, points, state.version_label.as_ref()),
+            None => self.recent_history(subject, until_ms).await?,
+        };
+        let is_suspect = state.screen.advance(&history, history.measure(), until_ms).await?;
+        state.version_label = history.version_label;
+        Ok(ScreenOutcome::Advanced { state, is_suspect })
+    }
+
+    async fn recent_history(&self, subject: &Subject, until_ms: i64) -> Result<StoredHistory<'_>, Fault> {
+        self.history(subject, &RegressionRequest::everything(until_ms - RECENT_MS, until_ms), 0).await
+    }
+
+    pub(crate) async fn analyse(&self, request: AnalyseRequest) -> Result<Vec<Sighting>, Fault> {
+        let AnalyseRequest { subject, from_ms, until_ms } = request;
+        let history = self.history(&subject, &RegressionRequest::everything(from_ms, until_ms), BASELINE_MS).await?;
+        let mut found = history.detect(from_ms, until_ms).await?.regressions;
+        found.sort_by_key(|detected| Reverse(detected.since_ms));
+        let mut sightings: Vec<Sighting> = Vec::new();
+        for detected in found {
+            let regression = history.describe(&detected);
+            if sightings.iter().all(|later| later.regression.id != regression.id) {
+                let recheck = match detected.ended_ms {
+                    Some(_) => Recheck::Ended,
+                    None => recheck(&history, history.measure(), &detected, until_ms).await?,
+                };
+                sightings.push(Sighting { regression, detected, recheck });
+            }
+        }
+        Ok(sightings)
+    }
+
+    pub(crate) async fn recheck(&self, request: RecheckRequest) -> Result<Recheck, Fault> {
+        let history = self.recent_history(&request.subject, request.until_ms).await?;
+        recheck(&history, history.measure(), &request.detected, request.until_ms).await
+    }
+}

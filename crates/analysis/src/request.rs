@@ -1,0 +1,116 @@
+//! All requests that a querier runs. They travel as MessagePack, by the names of their variants and fields.
+
+use bytes::Bytes;
+use flamestore_detect::Recheck;
+use flamestore_flamegraph::Flamegraph;
+use flamestore_flamegraph::heatmap::Heatmap;
+use flamestore_flamegraph::quantity::Quantities;
+use flamestore_flamegraph::series::Series;
+use flamestore_model::{Fault, LabelQuery, LabelSet, QueryCost, TimeRange};
+use flamestore_report::Report;
+use flamestore_report::regressions::{DeployMark, RegressionReport};
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use serde::{Deserialize, Serialize};
+
+use crate::compare::CompareRequest;
+use crate::diff::{DiffAnswer, DiffRequest};
+use crate::heatmap::HeatmapRequest;
+use crate::lines::{LineReport, LinesRequest};
+use crate::metadata::{BoundsRequest, CostRequest};
+use crate::missing_names::{MissingNames, MissingNamesRequest};
+use crate::quantities::{QuantitiesRequest, TreeQuantity, WeightedTree, WeightedTreeRequest};
+use crate::regressions::{
+    AnalyseRequest, DeploysRequest, ExamineRequest, RecheckRequest, ScreenOutcome, ScreenRequest, Sighting,
+};
+use crate::series::{SeriesRequest, TimelineRequest};
+use crate::session::Session;
+use crate::stacktraces::{MergeAnswer, MergeRequest, PprofRequest, WeightedRequest};
+use crate::totals::{TotalsRequest, WindowTotals};
+
+/// A request with the type of its response.
+pub trait Request: Into<AnyRequest> + Send {
+    type Response;
+
+    /// Returns `None` for the response to another kind of request.
+    fn response(any: AnyResponse) -> Option<Self::Response>;
+}
+
+/// Each line has a name, the request, its response, and the method of [`Session`] that computes it.
+macro_rules! requests {
+    ($($name:ident($request:ty) -> $response:ty = $method:ident;)*) => {
+        #[derive(Debug, Clone, Serialize, Deserialize)]
+        pub enum AnyRequest {
+            $($name(Box<$request>),)*
+        }
+
+        #[derive(Debug, Serialize, Deserialize)]
+        pub enum AnyResponse {
+            $($name(Box<$response>),)*
+        }
+
+        $(impl From<$request> for AnyRequest {
+            fn from(request: $request) -> Self {
+                AnyRequest::$name(Box::new(request))
+            }
+        }
+
+        impl Request for $request {
+            type Response = $response;
+
+            fn response(any: AnyResponse) -> Option<$response> {
+                if let AnyResponse::$name(response) = any { Some(*response) } else { None }
+            }
+        })*
+
+        impl Session {
+            pub(crate) fn respond(&self, request: AnyRequest) -> BoxFuture<'_, Result<AnyResponse, Fault>> {
+                match request {
+                    $(AnyRequest::$name(request) => {
+                        self.$method(*request).map(|response| Ok(AnyResponse::$name(Box::new(response?)))).boxed()
+                    })*
+                }
+            }
+        }
+    };
+}
+
+requests! {
+    Labels(LabelQuery) -> Vec<LabelSet> = labels;
+    Bounds(BoundsRequest) -> Option<TimeRange> = bounds;
+    Cost(CostRequest) -> (QueryCost, u64) = cost;
+    Stacks(MergeRequest) -> MergeAnswer = stacks;
+    WeightedStacks(WeightedRequest) -> (MergeAnswer, TreeQuantity) = weighted_stacks;
+    WeightedTree(WeightedTreeRequest) -> WeightedTree = weighted_tree;
+    Pprof(PprofRequest) -> Bytes = pprof;
+    Diff(DiffRequest) -> DiffAnswer = diff;
+    Series(SeriesRequest) -> Vec<Series> = series;
+    Timeline(TimelineRequest) -> (Flamegraph, Vec<Series>) = timeline;
+    Quantities(QuantitiesRequest) -> Quantities = quantities;
+    Totals(TotalsRequest) -> Vec<WindowTotals> = totals;
+    Heatmap(HeatmapRequest) -> Heatmap = heatmap;
+    Compare(CompareRequest) -> Report = compare;
+    Lines(LinesRequest) -> LineReport = lines;
+    MissingNames(MissingNamesRequest) -> MissingNames = missing_names;
+    Examine(ExamineRequest) -> RegressionReport = examine;
+    Deploys(DeploysRequest) -> Vec<DeployMark> = deploys;
+    Screen(ScreenRequest) -> Vec<ScreenOutcome> = screen;
+    Analyse(AnalyseRequest) -> Vec<Sighting> = analyse;
+    Recheck(RecheckRequest) -> Recheck = recheck;
+}
+
+impl AnyRequest {
+    /// Returns the length of the longest range, if the reads of the request can be split by time.
+    pub fn splittable_ms(&self) -> Option<i64> {
+        let of_merge = |merge: &MergeRequest| merge.end_ms.saturating_sub(merge.start_ms);
+        match self {
+            AnyRequest::Stacks(merge) => Some(of_merge(merge)),
+            AnyRequest::Pprof(request) => Some(of_merge(&request.0)),
+            AnyRequest::Timeline(request) => Some(of_merge(&request.merge)),
+            AnyRequest::Diff(request) => Some(of_merge(&request.left).max(of_merge(&request.right))),
+            AnyRequest::Series(request) => Some(request.end_ms.saturating_sub(request.start_ms)),
+            AnyRequest::Heatmap(request) => Some(request.end_ms.saturating_sub(request.start_ms)),
+            _ => None,
+        }
+    }
+}

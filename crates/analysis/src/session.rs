@@ -1,0 +1,161 @@
+//! Reads for one request: from one snapshot, for all its tenants, and only what their limits let them see.
+
+use std::slice;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use flamestore_api::{
+    Answer, AnswerPart, AnswerStream, MergeLimits, Query, QueryResult, Reader, blocking, combine, produce, whole,
+};
+use flamestore_model::labels::names;
+use flamestore_model::{Fault, FaultId, Matcher, QueryReport, TenantId};
+use futures::{StreamExt, TryStreamExt};
+
+use crate::limits::{QueryLimits, TenantLimits};
+use crate::request::{AnyRequest, AnyResponse};
+
+/// Maximum number of tenants that one query reads concurrently.
+const MAX_FAN_OUT: usize = 16;
+/// The same limit for queries whose answers may each use the whole memory limit of a query.
+const MAX_MERGES: usize = 4;
+/// Value of the label `__sampled__` of stripped profiles, which have totals but no stack traces.
+const STRIPPED: &str = "true";
+
+pub struct Session {
+    reader: Arc<dyn Reader>,
+    pub(crate) limits: Arc<QueryLimits>,
+    /// The memory for one result.
+    pub(crate) max_bytes: usize,
+    report: QueryReport,
+    is_partial: AtomicBool,
+}
+
+/// The results of one read, in the order of its queries.
+pub(crate) struct Results<'a> {
+    queries: slice::Iter<'a, Query>,
+    parts: AnswerStream<'a>,
+    max_bytes: usize,
+}
+
+impl Session {
+    pub fn new(reader: Arc<dyn Reader>, limits: Arc<QueryLimits>, max_bytes: usize) -> Self {
+        let reader = reader.for_request().unwrap_or(reader);
+        Session { reader, limits, max_bytes, report: QueryReport::default(), is_partial: AtomicBool::new(false) }
+    }
+
+    pub async fn answer(self, request: AnyRequest) -> Result<Answer<AnyResponse>, Fault> {
+        let response = self.respond(request).await?;
+        Ok(self.finish(response))
+    }
+
+    /// Adds to a result what the session has read and missed.
+    pub fn finish<T>(self, value: T) -> Answer<T> {
+        let totals = self.report.totals().unwrap_or_default();
+        Answer { value, partial: totals.is_partial, missing: Vec::from_iter(totals.missing), reads: totals.reads }
+    }
+
+    /// Returns a session for a part of the request, so that [`Session::is_partial`] concerns only that part.
+    pub(crate) fn fork(&self) -> Session {
+        let (reader, limits, report) = (self.reader.clone(), self.limits.clone(), self.report.clone());
+        Session { reader, limits, max_bytes: self.max_bytes, report, is_partial: AtomicBool::new(false) }
+    }
+
+    pub(crate) fn is_partial(&self) -> bool {
+        self.is_partial.load(Ordering::Relaxed)
+    }
+
+    pub(crate) async fn read(&self, query: Query) -> Result<Answer<QueryResult>, Fault> {
+        self.read_all(&[query]).next().await
+    }
+
+    /// Runs several queries with one read. Only one of their results is in memory at a time.
+    pub(crate) fn read_all<'a>(&'a self, queries: &'a [Query]) -> Results<'a> {
+        Results { queries: queries.iter(), parts: self.parts(queries), max_bytes: self.max_bytes }
+    }
+
+    /// Adds each part of a [list](Query::is_list) to `sum`, so the list need not fit into memory.
+    pub(crate) async fn fold<S: Send + 'static>(
+        &self,
+        query: Query,
+        mut sum: S,
+        add: fn(&mut S, Answer<QueryResult>) -> Result<(), Fault>,
+    ) -> Result<S, Fault> {
+        let queries = [query];
+        let mut parts = self.parts(&queries);
+        while let Some(AnswerPart { answer, memory: _memory, .. }) = parts.try_next().await? {
+            let Some(result) = answer.value else { continue };
+            sum = blocking(move || add(&mut sum, Answer::whole(result)).map(|()| sum)).await??;
+        }
+        Ok(sum)
+    }
+
+    /// Returns the parts of a list for each tenant. A stream reads only when it is polled.
+    pub fn parts_by_tenant<'a>(&'a self, query: &'a Query) -> Vec<(&'a TenantId, AnswerStream<'a>)> {
+        let of_tenant = |tenant: &'a TenantLimits| (&tenant.id, self.parts_of(tenant, slice::from_ref(query)));
+        self.limits.tenants.iter().map(of_tenant).collect()
+    }
+
+    /// An error for one tenant fails the whole read, because an incomplete result would look exact.
+    fn parts<'a>(&'a self, queries: &'a [Query]) -> AnswerStream<'a> {
+        if let [only] = &self.limits.tenants[..] {
+            return self.parts_of(only, queries);
+        }
+        let sources = self.limits.tenants.iter().map(|tenant| self.parts_of(tenant, queries)).collect();
+        let is_small = |query: &Query| matches!(query, Query::Labels(_) | Query::Cost { .. } | Query::Bounds { .. });
+        let parallel = if queries.iter().all(is_small) { MAX_FAN_OUT } else { MAX_MERGES };
+        let limits = MergeLimits { max_bytes: self.max_bytes, parallel };
+        let read: Vec<Query> = queries.iter().filter(|query| has_range(query)).cloned().collect();
+        produce(|out| async move { combine(&read, sources, limits, &out).await })
+    }
+
+    /// Queries without a range get no part.
+    fn parts_of<'a>(&'a self, tenant: &'a TenantLimits, queries: &'a [Query]) -> AnswerStream<'a> {
+        let read: Vec<Query> = queries.iter().filter(|it| has_range(it)).map(|it| visible(it, tenant)).collect();
+        if read.is_empty() {
+            return futures::stream::empty().boxed();
+        }
+        let note = move |part: Result<AnswerPart, Fault>| {
+            let part = part?;
+            if part.answer.partial && tenant.fails_if_partial {
+                let missing = part.answer.missing_text();
+                let message =
+                    format!("the result would be incomplete (limits.fail_partial_queries): cannot read {missing}");
+                return Err(Fault::of(FaultId::PartialResult, message));
+            }
+            self.is_partial.fetch_or(part.answer.partial, Ordering::Relaxed);
+            self.report.add(part.answer.reads, part.answer.partial, &part.answer.missing);
+            Ok(part)
+        };
+        produce(|out| async move { self.reader.read(&tenant.id, &read, &out).await }).map(note).boxed()
+    }
+}
+
+impl Results<'_> {
+    pub(crate) async fn next(&mut self) -> Result<Answer<QueryResult>, Fault> {
+        match self.queries.next() {
+            Some(query) if has_range(query) => whole(query, &mut self.parts, self.max_bytes).await,
+            Some(query) => Ok(Answer::whole(query.empty_result())),
+            None => Err(Fault::internal("a read has no further query")),
+        }
+    }
+}
+
+fn has_range(query: &Query) -> bool {
+    query.select().is_none_or(|select| !select.range.is_empty())
+}
+
+/// Hides expired profiles, which are deleted only with their whole block, and stripped profiles if the tenant's limits
+/// exclude them.
+fn visible(query: &Query, tenant: &TenantLimits) -> Query {
+    let mut query = query.clone();
+    if let Some(select) = query.select_mut() {
+        select.range.from_nanos = select.range.from_nanos.max(tenant.kept_from_nanos);
+        if !tenant.includes_stripped {
+            select.selector.matchers.push(Matcher::not_equal(names::SAMPLED, STRIPPED));
+        }
+    }
+    if let Query::Bounds { from_nanos } = &mut query {
+        *from_nanos = tenant.kept_from_nanos.max(*from_nanos);
+    }
+    query
+}

@@ -1,0 +1,55 @@
+//! Exact totals of groups of series in consecutive windows, for recording rules and for the builds of a line report.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use flamestore_api::Query;
+use flamestore_model::{Fault, SeriesPoints, TreeQuery};
+use serde::{Deserialize, Serialize};
+
+use crate::session::Session;
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct TotalsRequest {
+    pub profiles: TreeQuery,
+    /// The name of each label that tells groups apart, and the value of series that lack it.
+    pub group_by: Vec<(String, String)>,
+    /// The last time of each window, ascending.
+    pub ends_nanos: Vec<i64>,
+    /// Maximum number of groups in a window. 0 means unlimited.
+    pub max_groups: u64,
+}
+
+/// The values of the labels of a group.
+pub type Group = Arc<[String]>;
+/// `None` if the window has too many groups.
+pub type WindowTotals = Option<BTreeMap<Group, i128>>;
+
+impl Session {
+    pub(crate) async fn totals(&self, request: TotalsRequest) -> Result<Vec<WindowTotals>, Fault> {
+        let group_by = Some(request.group_by.iter().map(|(name, _)| name.clone()).collect());
+        let query = Query::Points(TreeQuery { group_by, ..request.profiles.clone() });
+        let windows = vec![Some(BTreeMap::new()); request.ends_nanos.len()];
+        let added = self.fold(query, (request, windows), |(request, windows), part| {
+            part.points()?.value.iter().for_each(|series| request.add(windows, series));
+            Ok(())
+        });
+        Ok(added.await?.1)
+    }
+}
+
+impl TotalsRequest {
+    fn add(&self, windows: &mut [WindowTotals], series: &SeriesPoints) {
+        let value = |(name, absent): &(String, String)| series.labels.get(name).unwrap_or(absent).to_owned();
+        let group: Group = self.group_by.iter().map(value).collect();
+        for point in &series.points {
+            let index = self.ends_nanos.partition_point(|end_nanos| *end_nanos < point.time_nanos);
+            let Some(window) = windows.get_mut(index) else { continue };
+            let Some(groups) = window else { continue };
+            *groups.entry(group.clone()).or_default() += i128::from(point.total);
+            if self.max_groups > 0 && groups.len() as u64 > self.max_groups {
+                *window = None;
+            }
+        }
+    }
+}

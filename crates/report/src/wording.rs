@@ -1,0 +1,148 @@
+//! The words for results, so that the API, MCP and flamectl agree.
+
+use chrono::DateTime;
+use flamestore_model::measure::{Gauge, Measure, number};
+use flamestore_model::{Labels, ProfileType};
+
+use crate::comparison::RowKind;
+use crate::regressions::{BYTES, CORES, Regression, RegressionState};
+
+impl RowKind {
+    pub fn word(self) -> &'static str {
+        match self {
+            RowKind::Slower => "slower",
+            RowKind::Faster => "faster",
+            RowKind::Moved => "moved",
+            RowKind::Follows => "follows",
+            RowKind::Noise => "noise",
+        }
+    }
+}
+
+impl RegressionState {
+    pub fn word(self) -> &'static str {
+        match self {
+            RegressionState::Open => "open",
+            RegressionState::Resolved => "resolved",
+            RegressionState::Accepted => "accepted",
+        }
+    }
+}
+
+impl Regression {
+    /// Formats an increase in the unit of the cost, such as `+3.20 cores` or `+1.00 MiB/s`.
+    pub fn increase(&self, value: f64) -> String {
+        match self.cost_unit.strip_prefix(BYTES) {
+            Some(per_time) => format!("+{}{per_time}", Measure::BYTES.show_mean(value)),
+            None => format!("+{} {}", number(value), self.cost_unit),
+        }
+    }
+}
+
+/// Returns the id of a regression.
+pub fn id(regression: &Regression) -> String {
+    let Regression { service, profile_type, function, version, .. } = regression;
+    let pairs = [("service", service), ("type", profile_type), ("function", function)];
+    let labels = Labels::from_pairs(pairs.into_iter().chain(version.iter().map(|version| ("version", version))));
+    format!("{:016x}", labels.fingerprint().0)
+}
+
+/// Returns the factor from the unit of a profile to that of a cost, and the name of this unit.
+pub fn cost_unit(gauge: Gauge) -> (f64, &'static str) {
+    match gauge {
+        Gauge::Cores(seconds) => (seconds, CORES),
+        Gauge::Level(Measure::Bytes(bytes)) => (bytes, BYTES),
+        Gauge::Level(Measure::Time(seconds)) => (seconds, "seconds"),
+        Gauge::Level(Measure::Count) => (1.0, "count"),
+        Gauge::Rate(Measure::Bytes(bytes)) => (bytes, "bytes/s"),
+        Gauge::Rate(Measure::Time(seconds)) => (seconds, "seconds/s"),
+        Gauge::Rate(Measure::Count) => (1.0, "count/s"),
+    }
+}
+
+/// Returns the summary of a regression.
+pub fn sentence(regression: &Regression, profile_type: &ProfileType) -> String {
+    let Regression { service, function, before, after, instances, .. } = regression;
+    let gauge = Gauge::of_type(profile_type);
+    let amount = |value: f64| gauge.show(value / cost_unit(gauge).0);
+    let resource = match (gauge, profile_type.sample_type.as_str()) {
+        (Gauge::Cores(_), _) => "CPU",
+        (Gauge::Level(Measure::Bytes(_)), _) => "memory in use",
+        (_, "wall") => "wall time",
+        (_, other) => other,
+    };
+    let version = regression.version.as_ref().map_or(String::new(), |version| format!(" {version}"));
+    let change = match regression.growth_per_hour {
+        Some(growth) => format!("{resource} of {function} grows by {} an hour in an instance", amount(growth)),
+        None => {
+            // Close shares get a decimal, so that they are not shown as equal.
+            let decimals = usize::from(after.share - before.share < 0.03);
+            let [before, after] = [before, after].map(|one| format!("{:.decimals$} %", one.share * 100.0));
+            format!("{function} takes {after} of {resource} instead of {before}")
+        }
+    };
+    let period = match regression.ended_ms {
+        Some(ended_ms) => format!("from {} to {} UTC", time(regression.since_ms), time(ended_ms)),
+        None => format!("since {} UTC", time(regression.since_ms)),
+    };
+    let place = match instances.total {
+        0 | 1 => String::new(),
+        total => format!(", in {} of {total} instances", instances.affected),
+    };
+    format!("{service}{version}: {change}, {} more, {period}{place}", amount(regression.cost))
+}
+
+fn time(ms: i64) -> String {
+    DateTime::from_timestamp_millis(ms).unwrap_or_default().format("%Y-%m-%d %H:%M").to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::regressions::{InstanceCount, ShareEstimate};
+
+    const CPU: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
+
+    fn slower() -> Regression {
+        Regression {
+            service: "checkout".into(),
+            profile_type: CPU.into(),
+            function: "xml.Encode".into(),
+            version: Some("1.8.2".into()),
+            since_ms: 1_795_010_700_000,
+            before: ShareEstimate { share: 0.06, error: 0.002 },
+            after: ShareEstimate { share: 0.14, error: 0.003 },
+            cost: 3.2,
+            instances: InstanceCount { affected: 40, total: 40 },
+            ..Regression::default()
+        }
+    }
+
+    #[test]
+    fn a_sentence_has_the_version_the_function_the_cost_and_the_time() {
+        assert_eq!(
+            sentence(&slower(), &ProfileType::parse(CPU).unwrap()),
+            "checkout 1.8.2: xml.Encode takes 14 % of CPU instead of 6 %, 3.20 cores more, since 2026-11-18 14:05 UTC, \
+             in 40 of 40 instances"
+        );
+        let leak = Regression {
+            version: None,
+            ended_ms: Some(1_795_014_300_000),
+            cost: 3_145_728.0,
+            growth_per_hour: Some(2048.0),
+            instances: InstanceCount { affected: 1, total: 1 },
+            ..slower()
+        };
+        assert_eq!(
+            sentence(&leak, &ProfileType::parse("memory:inuse_space:kilobytes:space:bytes").unwrap()),
+            "checkout: memory in use of xml.Encode grows by 2.00 KiB an hour in an instance, 3.00 MiB more, from \
+             2026-11-18 14:05 to 2026-11-18 15:05 UTC"
+        );
+    }
+
+    #[test]
+    fn an_id_depends_on_the_version_but_not_on_the_time() {
+        assert_eq!(id(&slower()), id(&Regression { since_ms: 1, cost: 9.0, ..slower() }));
+        assert_ne!(id(&slower()), id(&Regression { version: None, ..slower() }));
+    }
+}
