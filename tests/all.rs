@@ -10,6 +10,7 @@ mod deploy;
 mod docs;
 mod flamectl;
 mod memory;
+mod mutations;
 mod native;
 mod open_format;
 mod security;

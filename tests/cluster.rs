@@ -4,6 +4,7 @@ mod faults;
 mod identity;
 mod partial;
 mod programs;
+mod reads;
 mod recording;
 mod regressions;
 mod retries;

@@ -107,8 +107,8 @@ fn total(stream: impl Read, mut each: impl FnMut()) -> Result<i64, String> {
 }
 
 /// Starts an ingester, and last a process with the other roles.
-fn cluster(bucket: &std::path::Path) -> Vec<Member> {
-    let flags = shared_directory(bucket);
+fn cluster(bucket: &std::path::Path, has_tenants: bool) -> Vec<Member> {
+    let flags = [shared_directory(bucket), vec![format!("-auth.multitenancy-enabled={has_tenants}")]].concat();
     let mut members = vec![Member::start("ingester-0", "ingester", &flags, &[])];
     members.push(Member::start("front-0", "distributor,query-frontend,querier,store-gateway", &flags, &members));
     members
@@ -187,7 +187,7 @@ fn exports_larger_than_the_memory_wait_for_their_clients_and_hold_up_no_query() 
     let now = now_nanos() / SECOND;
     assert_eq!(server.client().cpu("{}", now - 600, now).total, expected);
     let refusal = open(&server, "a", "wide").err().expect("a refusal");
-    assert!(refusal.starts_with("503") && refusal.contains("2 exports are running"), "{refusal}");
+    assert!(refusal.starts_with("503") && refusal.contains("all exports"), "{refusal}");
 
     drop(abandoned);
     until("the end of the abandoned export", || open(&server, "a", "nothing").map(drop));
@@ -196,10 +196,20 @@ fn exports_larger_than_the_memory_wait_for_their_clients_and_hold_up_no_query() 
     assert!(peak < MEMORY, "{peak} bytes");
 }
 
-/// Returns what a client has received of an export during which the only ingester died.
+#[test]
+fn one_tenant_cannot_take_all_exports() {
+    let server = Server::start(&["-auth.multitenancy-enabled=true", "-querier.max-concurrent=1"]);
+    push_wide(&server.client().tenant("a"), 200);
+    let _kept = open(&server, "a", "wide").unwrap();
+    assert!(open(&server, "a", "wide").is_err_and(|refusal| refusal.starts_with("503")));
+    assert_eq!(total(open(&server, "b", "wide").unwrap(), || ()), Ok(0));
+}
+
+/// Returns what a client has received of an export of two tenants, during the first of which the only ingester died.
 fn broken_export(members: &mut [Member]) -> Vec<u8> {
-    push_wide(&members[1].server.client(), 200);
-    let mut stream = open(&members[1].server, "a", "wide").unwrap();
+    push_wide(&members[1].server.client().tenant("a"), 200);
+    push_wide(&members[1].server.client().tenant("b"), 1);
+    let mut stream = open(&members[1].server, "a|b", "wide").unwrap();
     members[0].server.kill();
     let mut received = Vec::new();
     stream.read_to_end(&mut received).expect_err("the response is broken off");
@@ -209,7 +219,7 @@ fn broken_export(members: &mut [Member]) -> Vec<u8> {
 #[test]
 fn an_export_that_lacks_profiles_is_no_valid_stream() {
     let bucket = tempfile::tempdir().unwrap();
-    let mut members = cluster(bucket.path());
+    let mut members = cluster(bucket.path(), true);
     let received = broken_export(&mut members);
     total(received.as_slice(), || ()).expect_err("the stream ends within a message");
     members[1].server.wait_for_log("the export would be incomplete: cannot read ingester ingester-0");
@@ -223,7 +233,7 @@ fn pyarrow_runs_the_example_of_the_manual_and_refuses_a_broken_stream() {
     }
     let python = |code: &str| run(Command::new(tools::python()).args(["-c", code]), LIMIT);
     let (bucket, one_process) = (tempfile::tempdir().unwrap(), Server::start(&[]));
-    let mut members = cluster(bucket.path());
+    let members = cluster(bucket.path(), false);
     for server in [&one_process, &members[1].server] {
         let (client, start) = (server.client(), now_nanos() - 600 * SECOND);
         // These rows fill several batches, with different dictionaries.
@@ -238,7 +248,7 @@ fn pyarrow_runs_the_example_of_the_manual_and_refuses_a_broken_stream() {
         assert_eq!(python(&example), expected);
     }
     let file = bucket.path().join("broken.arrows");
-    std::fs::write(&file, broken_export(&mut members)).unwrap();
+    std::fs::write(&file, broken_export(&mut cluster(&bucket.path().join("other"), true))).unwrap();
     let read = format!("pyarrow.ipc.open_stream({file:?}).read_all()");
     let said = python(&format!("import pyarrow.ipc\ntry: {read}\nexcept Exception as error: print(error)"));
     assert!(said.contains("Expected to"), "{said}");

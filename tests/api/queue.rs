@@ -1,9 +1,11 @@
 //! Tests the query queue and the memory limit of queries.
 
 use std::collections::BTreeMap;
+use std::io::{Read, Write};
+use std::net::TcpStream;
 use std::thread;
 
-use flamestore_clock::{Clock, SystemClock};
+use flamestore_clock::{Clock, Rng, SeededRng, SystemClock};
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
 use flamestore_tests::client::CPU;
 use flamestore_tests::{Server, until};
@@ -92,7 +94,7 @@ fn a_query_that_needs_too_much_memory_returns_the_largest_stacks() {
 }
 
 #[test]
-fn series_and_heatmaps_of_more_profiles_than_fit_into_memory_are_read_in_steps() {
+fn series_and_heatmaps_of_more_profiles_than_fit_into_memory_are_read_in_parts() {
     // 100 profiles need at least twice as much memory as this limit allows.
     let (small, large) = (Server::start(&["-querier.max-query-bytes=2000"]), Server::start(&[]));
     let now = SystemClock::default().now_nanos() / 1_000_000_000;
@@ -128,5 +130,38 @@ fn series_and_heatmaps_of_more_profiles_than_fit_into_memory_are_read_in_steps()
         let counts = slots.iter().flat_map(|slot| slot["counts"].as_array().expect("counts"));
         assert_eq!(counts.filter_map(Value::as_u64).sum::<u64>(), observations, "{answer}");
         assert_eq!(answer, ask(&large, "SelectHeatmap", query_type));
+    }
+}
+
+#[test]
+fn large_responses_count_until_their_clients_have_read_them() {
+    let server = Server::start(&["-memory-limit=268435456", "-distributor.ingestion-burst-size-mb=100"]);
+    let (now, rng) = (SystemClock::default().now_nanos() / 1_000_000_000, SeededRng::new(1));
+    // Each response is larger than the buffers of a connection, also if it is compressed.
+    let name = || (0..56).map(|_| format!("{:016x}", rng.next_u64())).collect::<String>();
+    for _ in 0..12 {
+        let stacks: String = (0..1000).map(|_| format!("main;{} 1\n", name())).collect();
+        until("a push", || match server.client().push_folded("large", now, &stacks)? {
+            (200, _) => Ok(()),
+            refused => Err(format!("{refused:?}")),
+        });
+    }
+    let begin = |parameters: &str| {
+        let mut stream = TcpStream::connect(server.http()).unwrap();
+        write!(stream, "GET /api/v1/query?query=large&{parameters} HTTP/1.1\r\nHost: localhost\r\n\r\n").unwrap();
+        let mut status = [0; 12];
+        stream.read_exact(&mut status).unwrap();
+        (status.ends_with(b"200"), stream)
+    };
+    for parameters in ["format=pprof", "format=collapsed", "max-nodes=20000"] {
+        let first = until("room for a response", || {
+            Some(begin(parameters)).filter(|(is_ok, _)| *is_ok).ok_or_else(String::new)
+        });
+        let more: Vec<_> = (0..4).map(|_| begin(parameters)).take_while(|(is_ok, _)| *is_ok).collect();
+        assert!(more.len() < 4, "{parameters}");
+        let (status, text) = server.client().try_get(&format!("/api/v1/query?query=large&{parameters}")).unwrap();
+        assert!(status == 503 && text.contains("slow clients"), "{parameters}: {status} {text:.200}");
+        assert!(server.client().get("/api/v1/query?query=large&max-nodes=10").is_ok(), "small responses pass");
+        drop((first, more));
     }
 }

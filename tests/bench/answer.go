@@ -35,7 +35,7 @@ func (r reply) decode() (answer, error) {
 	return decodeProto(r.query.method, body)
 }
 
-// decodeJSON knows the methods that are sent as JSON. An answer has only one of these fields.
+// decodeJSON knows the methods that are sent as JSON. An answer has only some of these fields.
 func decodeJSON(body []byte) (answer, error) {
 	var a struct {
 		Names      []string
@@ -47,9 +47,10 @@ func decodeJSON(body []byte) (answer, error) {
 			Total int64 `json:",string"`
 		}
 		Flamebearer struct{ NumTicks int64 }
+		Left, Right struct{ Sum int64 }
 	}
 	err := json.Unmarshal(body, &a)
-	figure := int64(len(a.Names)+len(a.LabelsSet)) + a.Flamegraph.Total + a.Flamebearer.NumTicks
+	figure := int64(len(a.Names)+len(a.LabelsSet)) + a.Flamegraph.Total + a.Flamebearer.NumTicks + a.Left.Sum + a.Right.Sum
 	for _, g := range a.Groups {
 		figure += int64(g.Summary.Sum)
 	}

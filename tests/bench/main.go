@@ -24,6 +24,8 @@ var scenarios = []scenario{
 	{"fleet", "push, query, replay and compaction with one of seven shapes of fleets", declareFleet},
 	{"steady", "a fleet that pushes in real time, while a user queries", declareSteady},
 	{"month", "a month of profiles, queried over 1, 7 and 30 days", declareMonth},
+	{"scale", "how concurrent queries spread over queriers and store-gateways", declareScale},
+	{"analysis", "CPU of comparisons, analyses and exports, against another build", declareAnalysis},
 	{"regressions", "CPU of the search for regressions, against that of the pushes", declareRegressions},
 	{"rollout", "the time until a slower version is reported, in real time", declareRollout},
 	{"symbols", "the conversion of debug information, and queries with addresses against names", declareSymbols},

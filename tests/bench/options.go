@@ -22,6 +22,7 @@ type target struct {
 	binary                   string
 	flags                    []string
 	ingesters, storeGateways int
+	queriers                 int // 0 = in the process of the query-frontend
 	memoryBytes              int64
 	s3                       bool
 	s3Delay                  time.Duration
@@ -34,6 +35,7 @@ func (o *options) declare(flags *flag.FlagSet) {
 	flags.StringVar(&o.binary, "binary", "", "the Flamestore `program` to start; flags after -- go to it")
 	flags.IntVar(&o.ingesters, "ingesters", 0, "start a cluster with this many ingesters; 0 = one process")
 	flags.IntVar(&o.storeGateways, "store-gateways", 1, "store-gateways of a cluster")
+	flags.IntVar(&o.queriers, "queriers", 0, "queriers of a cluster; 0 = one in the process of the query-frontend")
 	flags.Func("memory", "memory limit of each process, as a `size` such as 4GiB", func(text string) (err error) {
 		o.memoryBytes, err = parseSize(text)
 		return err

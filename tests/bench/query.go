@@ -13,18 +13,19 @@ const cpuProfileType = "process_cpu:cpu:nanoseconds:cpu:nanoseconds"
 // sparklineSteps is the number of steps of a timeline that the web UI joins to one step of a sparkline.
 const sparklineSteps = 3
 
-// A method is one of querier.v1.QuerierService, or the route /pyroscope/render.
+// A method is one of querier.v1.QuerierService, or one of the routes /pyroscope/render and /api/v1/compare.
 type method string
 
 const (
-	flameGraph  method = "SelectMergeStacktraces"
-	spanProfile method = "SelectMergeSpanProfile"
-	timeSeries  method = "SelectSeries"
-	exportPprof method = "SelectMergeProfile"
-	diffHalves  method = "Diff"
-	podValues   method = "LabelValues"
-	listSeries  method = "Series"
-	render      method = "render"
+	flameGraph    method = "SelectMergeStacktraces"
+	spanProfile   method = "SelectMergeSpanProfile"
+	timeSeries    method = "SelectSeries"
+	exportPprof   method = "SelectMergeProfile"
+	diffHalves    method = "Diff"
+	podValues     method = "LabelValues"
+	listSeries    method = "Series"
+	render        method = "render"
+	compareHalves method = "compare"
 	// quantities is an extension of Flamestore. A server without it is asked for a time series instead.
 	quantities method = "SelectQuantities"
 )
@@ -119,7 +120,7 @@ func (q query) parameters() parameters {
 	case spanProfile:
 		return append(selection, parameter{"spanSelector", 3, []string{spanID(q.span)}},
 			parameter{"start", 4, q.start.UnixMilli()}, parameter{"end", 5, q.end.UnixMilli()})
-	case diffHalves:
+	case diffHalves, compareHalves:
 		middle := q.start.Add(q.end.Sub(q.start) / 2).Truncate(time.Second)
 		left := query{method: flameGraph, service: q.service, start: q.start, end: middle}
 		right := query{method: flameGraph, service: q.service, start: middle, end: q.end}
@@ -149,6 +150,9 @@ func (q query) parameters() parameters {
 func (s *server) ask(q query) reply {
 	base, r := s.urlOf("query-frontend"), reply{query: q}
 	route, begin := base+"/querier.v1.QuerierService/"+string(q.method), s.bench.clock.now()
+	if q.method == compareHalves {
+		route = base + "/api/v1/compare"
+	}
 	switch {
 	case q.method == render:
 		values := url.Values{"query": {cpuProfileType + q.selector()}, "format": {"json"},

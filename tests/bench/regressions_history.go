@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"syscall"
 	"time"
 )
 
@@ -19,52 +18,62 @@ func (e *evaluation) storeHistory(services int, every time.Duration) {
 	e.withHistory = services
 	e.store(s, e.podsOf(services, 0), e.begin.Add(-historyLength).Truncate(time.Hour), e.begin, every, time.Hour)
 	s.checkAccepted()
-	// A run may leave blocks that the next one merges.
-	for merges := -1; merges != 0; merges = s.compact() {
-		s.stop(syscall.SIGTERM)
-	}
+	s.compactFully()
 	s.bench.say("history of %d services: %v; %s", services, s.ledger.totals(), byLevel(must(s.blocks())))
 }
 
 // analyse asks for the regressions of all services with a history.
 func (e *evaluation) analyse(services int) {
 	s := e.server
-	values := url.Values{"from": {fmt.Sprint(e.begin.Add(-analysedLength).UnixMilli())}, "until": {fmt.Sprint(e.begin.UnixMilli())}}
 	s.restart()
 	for _, caches := range []string{"cold", "warm"} {
-		var body []byte
-		spent := s.measure(func() {
-			body = must(s.client.get(s.urlOf("query-frontend") + "/api/v1/regressions?" + values.Encode()))
-		})
-		var report struct {
-			Regressions []finding
-			Services    []struct{ Service, Status, Reason string }
-		}
-		check(json.Unmarshal(body, &report))
-		s.bench.say("analysis of %d services, %s: %v; %d findings", services, caches, spent, len(report.Regressions))
-		if want := services * len(e.kinds()); len(report.Services) != want {
-			s.bench.fail("WRONG analysis: got %d profile types of services, want %d", len(report.Services), want)
-		}
-		for _, one := range report.Services {
-			if one.Status != "examined" {
-				s.bench.fail("WRONG analysis: %s is %s: %s", one.Service, one.Status, one.Reason)
-			}
-		}
+		spent, findings := s.analyse(query{start: e.begin.Add(-analysedLength), end: e.begin}, services*len(e.kinds()))
+		s.bench.say("analysis of %d services, %s: %v; %d findings", services, caches, spent, findings)
 		if caches == "cold" {
 			e.analysisMS = spent.cpuMS / float64(services)
 		}
 	}
 }
 
-// export reads the CPU samples of the first service's history as Arrow. A failed export is a broken response.
+// analyse asks for the regressions of a selection, all of whose subjects must be examined. It returns their number.
+func (s *server) analyse(q query, subjects int) (cost, int) {
+	values := url.Values{"query": {q.selector()}, "from": {fmt.Sprint(q.start.UnixMilli())}, "until": {fmt.Sprint(q.end.UnixMilli())}}
+	var body []byte
+	spent := s.measure(func() {
+		body = must(s.client.get(s.urlOf("query-frontend") + "/api/v1/regressions?" + values.Encode()))
+	})
+	var report struct {
+		Regressions []finding
+		Services    []struct{ Service, Status, Reason string }
+	}
+	check(json.Unmarshal(body, &report))
+	if len(report.Services) != subjects {
+		s.bench.fail("WRONG analysis: got %d profile types of services, want %d", len(report.Services), subjects)
+	}
+	for _, one := range report.Services {
+		if one.Status != "examined" {
+			s.bench.fail("WRONG analysis: %s is %s: %s", one.Service, one.Status, one.Reason)
+		}
+	}
+	return spent, len(report.Regressions)
+}
+
+// export reads the CPU samples of the first service's history.
 func (e *evaluation) export() {
 	s := e.server
 	q := query{service: serviceName(0), start: e.begin.Add(-historyLength), end: e.begin}
+	s.restart()
+	idleMiB := s.sumOverProcesses((*process).residentMiB)
+	spent, bytes := s.export(q)
+	profiles := q.expected(s.ledger.records(), false) / int64(e.events*cpuPeriod)
+	s.bench.say("export of %d profiles as Arrow, cold: %s MB; %v, of which %s before it", profiles, figure(float64(bytes)/1e6), spent, figure(idleMiB))
+}
+
+// export reads CPU samples as Arrow, and returns their size. A failed export is a broken response.
+func (s *server) export(q query) (spent cost, bytes int64) {
 	values := url.Values{"query": {cpuProfileType + q.selector()}, "format": {"arrow"},
 		"from": {fmt.Sprint(q.start.UnixMilli())}, "until": {fmt.Sprint(q.end.UnixMilli())}}
-	s.restart()
-	idleMiB, bytes := s.sumOverProcesses((*process).residentMiB), int64(0)
-	spent := s.measure(func() {
+	spent = s.measure(func() {
 		// The client of the server has a timeout, and keeps whole responses.
 		streaming := http.Client{Transport: s.client.http.Transport}
 		answer := must(streaming.Get(s.urlOf("query-frontend") + "/api/v1/query?" + values.Encode()))
@@ -74,6 +83,5 @@ func (e *evaluation) export() {
 		}
 		bytes = must(io.Copy(io.Discard, answer.Body))
 	})
-	profiles := q.expected(s.ledger.records(), false) / int64(e.events*cpuPeriod)
-	s.bench.say("export of %d profiles as Arrow, cold: %s MB; %v, of which %s before it", profiles, figure(float64(bytes)/1e6), spent, figure(idleMiB))
+	return spent, bytes
 }

@@ -98,8 +98,12 @@ func (s *server) roles() []string {
 	if s.ingesters <= 0 {
 		return []string{"all"}
 	}
+	readers := []string{"querier,query-frontend"}
+	if s.queriers > 0 {
+		readers = append([]string{"query-frontend"}, slices.Repeat([]string{"querier"}, s.queriers)...)
+	}
 	return slices.Concat([]string{"distributor"}, slices.Repeat([]string{"ingester"}, s.ingesters),
-		[]string{"querier,query-frontend", "compactor"}, slices.Repeat([]string{"store-gateway"}, max(s.storeGateways, 1)))
+		readers, []string{"compactor"}, slices.Repeat([]string{"store-gateway"}, max(s.storeGateways, 1)))
 }
 
 type compaction bool
@@ -115,7 +119,7 @@ func (s *server) start(compaction compaction) {
 	ports, begin := freePorts(3*len(roles)), b.clock.now()
 	for i, role := range roles {
 		name := role
-		if first := slices.Index(roles, role); role == "ingester" || role == "store-gateway" {
+		if first := slices.Index(roles, role); role == "ingester" || role == "querier" || role == "store-gateway" {
 			name = fmt.Sprint(role, "-", i-first+1)
 		}
 		args := []string{"-target=" + role,
@@ -213,6 +217,13 @@ func (s *server) compact() int {
 		s.bench.fail("ERROR compaction failed, see the log")
 	}
 	return int(m.sum("pyroscope_compactor_compactions_total"))
+}
+
+// compactFully merges until a run finds nothing to do, because one may leave blocks that the next one merges.
+func (s *server) compactFully() {
+	for merges := -1; merges != 0; merges = s.compact() {
+		s.stop(syscall.SIGTERM)
+	}
 }
 
 func (s *server) String() string {

@@ -204,8 +204,8 @@ func (t *turns) addStorage(side int, stage string, st storage) {
 	}
 }
 
-// query measures each query with warm caches.
-func (t *turns) query(stage string, queries []query, withExternal bool) {
+// query measures each query with warm caches. Queries of blocks are also measured after a restart.
+func (t *turns) query(stage string, queries []query, inHeads bool) {
 	const perTurn = 5
 	for _, q := range queries {
 		var spent [2]cost
@@ -213,11 +213,16 @@ func (t *turns) query(stage string, queries []query, withExternal bool) {
 		// Turn 0 warms the caches.
 		for turn := 0; (turn-1)*perTurn < t.repeats; turn++ {
 			for side, s := range t.order(turn) {
-				if s.isExternal() && !withExternal {
+				if s.isExternal() && !inHeads {
 					continue
 				}
-				if turn == 0 {
+				if turn == 0 && inHeads {
 					s.measureQuery(q, 1)
+					continue
+				} else if turn == 0 {
+					s.restart()
+					cold, _ := s.measureQuery(q, 1)
+					t.figures.add(side, stage+": "+q.name+": cold CPU ms", cold.cpuMS)
 					continue
 				}
 				cost, replies := s.measureQuery(q, min(perTurn, t.repeats-len(waits[side])))

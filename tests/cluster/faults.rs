@@ -1,14 +1,19 @@
 //! Upgrades, kills and suspends every process of a cluster under load.
 
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
+use flamestore_tests::history::Past;
+use flamestore_tests::kinds::{self, Kind};
 use flamestore_tests::load::Load;
 use flamestore_tests::member::Member;
 use flamestore_tests::server::binary;
 use flamestore_tests::stores::S3;
 use flamestore_tests::{Client, Server, until};
+use serde_json::Value;
 
 const ROLES: [(&str, usize); 6] = [
     ("store-gateway", 2),
@@ -23,7 +28,8 @@ const PAUSE: Duration = Duration::from_millis(20);
 /// Time for which processes are suspended.
 const SUSPENDED: Duration = Duration::from_secs(30);
 
-const FLAGS: [&str; 5] = [
+const FLAGS: [&str; 6] = [
+    "-validation.reject-older-than=0",
     "-ingester.max-head-bytes=300000",
     "-compactor.compaction-interval=2s",
     "-compactor.cleanup-interval=2s",
@@ -34,6 +40,8 @@ const FLAGS: [&str; 5] = [
 struct Cluster {
     members: Vec<Member>,
     load: Load,
+    /// Requests about older profiles, and their answers, which must never change.
+    fixed: Arc<[(Kind, Value)]>,
 }
 
 #[test]
@@ -65,6 +73,7 @@ fn every_profile_counts_once_during_upgrades_and_faults() {
     let Some(store) = S3::start() else { return };
     let mut cluster =
         Cluster::start(&store, |name, role, flags, others| Member::start_as(other.clone(), name, role, flags, others));
+    cluster.fix_answers();
     for (what, program) in [("an upgrade", binary()), ("a downgrade", other)] {
         cluster.restart_each(what, |server| {
             server.stop();
@@ -87,7 +96,29 @@ impl Cluster {
                 members.push(start(&format!("{role}-{n}"), role, &flags, &members));
             }
         }
-        Cluster { members, load: Load::new() }
+        Cluster { members, load: Load::new(), fixed: Arc::default() }
+    }
+
+    /// Stores a history, and notes the answer to a request of each kind.
+    fn fix_answers(&mut self) {
+        let (past, distributor, frontend) =
+            (Past::start(), &self.clients("distributor")[0], &self.clients("query-frontend")[0]);
+        kinds::push_older(&past, distributor);
+        kinds::push_newer(&past, distributor);
+        let answered = |kind: Kind| (kind.clone(), until(kind.name, || kind.ask(frontend)));
+        self.fixed = kinds::all(&past).into_iter().map(answered).collect();
+    }
+
+    /// Repeats the fixed requests until `stop` is set. They may fail or be partial, but not differ.
+    fn watch_fixed(&self, stop: Arc<AtomicBool>) -> thread::JoinHandle<()> {
+        let (fixed, clients) = (self.fixed.clone(), self.clients("query-frontend"));
+        thread::spawn(move || {
+            for (kind, expected) in fixed.iter().cycle().take_while(|_| !stop.load(Ordering::Relaxed)) {
+                for answer in clients.iter().filter_map(|client| kind.ask(client).ok()) {
+                    assert_eq!(answer, *expected, "{}", kind.name);
+                }
+            }
+        })
     }
 
     /// Ends and starts one process after the other.
@@ -108,12 +139,19 @@ impl Cluster {
         println!("{what}");
         let running = self.load.run_with(&self.clients("distributor"), PAUSE);
         let watching = self.load.watch(&self.clients("query-frontend"));
+        let stop = Arc::new(AtomicBool::new(false));
+        let fixed = self.watch_fixed(stop.clone());
         self.load.exceeds(self.load.acknowledged() + 20);
         happen(self);
         running.end();
         watching.end();
+        stop.store(true, Ordering::Relaxed);
+        fixed.join().expect("every answer is unchanged");
         for client in self.clients("query-frontend") {
             until(&format!("a complete response after {what}"), || self.load.check(&client));
+            for (kind, expected) in self.fixed.iter() {
+                assert_eq!(until(kind.name, || kind.ask(&client)), *expected, "{} after {what}", kind.name);
+            }
         }
     }
 

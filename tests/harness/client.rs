@@ -70,6 +70,14 @@ impl Client {
         self.ask(self.agent.get(format!("{}{path}", self.url)))
     }
 
+    /// Sends a GET and returns the unchanged response.
+    pub fn fetch(&self, path: &str) -> Result<http::Response<Vec<u8>>, String> {
+        let request = self.agent.get(format!("{}{path}", self.url));
+        let request = self.headers.iter().fold(request, |request, (name, value)| request.header(name, value));
+        let (parts, mut body) = request.call().map_err(|e| e.to_string())?.into_parts();
+        Ok(http::Response::from_parts(parts, body.read_to_vec().map_err(|e| e.to_string())?))
+    }
+
     pub fn delete(&self, path: &str) -> Reply {
         self.ask(self.agent.delete(format!("{}{path}", self.url)))
     }

@@ -76,6 +76,11 @@ impl Past {
         Past { start: now / 300 * 300 - 60 * END, rng: SeededRng::new(1) }
     }
 
+    /// Returns a past that pushes the same profiles as this one did from its start.
+    pub fn again(&self) -> Past {
+        Past { start: self.start, rng: SeededRng::new(1) }
+    }
+
     pub fn time_ms(&self, minute: i64) -> i64 {
         (self.start + 60 * minute) * 1000
     }

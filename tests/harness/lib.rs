@@ -8,6 +8,7 @@ mod files;
 pub mod golden;
 pub mod gzip;
 pub mod history;
+pub mod kinds;
 pub mod load;
 pub mod member;
 pub mod ports;

@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -11,8 +12,8 @@ use flamestore_config::security::{ClusterSection, SecretMode};
 use flamestore_memory::Budget;
 use flamestore_model::{Fault, FaultId, LabelSet, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_query::QueryQueue;
-use flamestore_remote::{LocalRoles, Outcome, Peer, Peers, StoreServer, TcpNetwork, Timeouts};
-use flamestore_ring::{Member, PROTOCOL};
+use flamestore_remote::{Failover, LocalRoles, Outcome, Peer, Peers, StoreServer, TcpNetwork, Timeouts};
+use flamestore_ring::{Member, PROTOCOL, Role};
 use flamestore_rpc::{DecodeBudget, RequestBudget};
 use flamestore_trust::ClusterSecret;
 use tokio::net::TcpListener;
@@ -165,4 +166,41 @@ async fn a_call_without_the_secret_is_refused_and_has_no_effect() {
     }
     let peers = peers_in(with_secret("a", SecretMode::Send), Budget::unlimited());
     read_from(&peers.of(&strict), QUERY).await.unwrap();
+}
+
+/// Its first read takes a minute, and may send a sign of life each second.
+struct SlowAtFirst {
+    reads: AtomicUsize,
+    is_silent: bool,
+}
+
+#[async_trait]
+impl Reader for SlowAtFirst {
+    async fn read(&self, _: &TenantId, _: &[Query], out: &AnswerSender) -> Result<(), Fault> {
+        for _ in 0..if self.reads.fetch_add(1, Ordering::Relaxed) == 0 { 60 } else { 0 } {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            if !self.is_silent {
+                out.send(AnswerPart::keep_alive()).await;
+            }
+        }
+        out.send(AnswerPart::last(Answer::whole(QueryResult::Bounds(None)))).await;
+        Ok(())
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_read_is_hedged_on_silence_but_not_on_duration() {
+    for (is_silent, reads, seconds) in [(true, 2, 3), (false, 1, 60)] {
+        let (peers, reader) =
+            (peers(Budget::unlimited()), Arc::new(SlowAtFirst { reads: AtomicUsize::new(0), is_silent }));
+        peers.local.querier.set(reader.clone());
+        let (me, tenant) = (Member { id: peers.local.id.clone(), ..Member::default() }, &TenantId::anonymous());
+        let (members, hedge_after) = (vec![&me, &me], Some(Duration::from_secs(3)));
+        let failover =
+            &Failover { peers: &peers, role: Role::Querier, members, scope: &Scope::Everything, hedge_after };
+        let started = tokio::time::Instant::now();
+        let answer = next_part(&mut produce(|out| async move { failover.read(tenant, &[QUERY], &out).await })).await;
+        assert!(answer.unwrap().is_last);
+        assert_eq!((reader.reads.load(Ordering::Relaxed), started.elapsed().as_secs()), (reads, seconds));
+    }
 }

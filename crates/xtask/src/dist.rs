@@ -273,4 +273,15 @@ mod tests {
         let page = man_page(".TH x\n-target=all \\ 'y'");
         assert!(page.contains("\n\\&.TH x\n\\&\\-target=all \\e 'y'\n"), "{page}");
     }
+
+    #[test]
+    fn a_release_optimises_every_package_fully() {
+        let manifest = std::fs::read_to_string(root().join("Cargo.toml")).unwrap();
+        let levels = |profile: &str| -> Vec<(&str, &str)> {
+            let section = manifest.split_once(&format!("[profile.{profile}.package]\n")).unwrap().1;
+            section.lines().map_while(|line| line.split_once(".opt-level = ")).collect()
+        };
+        let lowered: Vec<_> = levels("release").into_iter().map(|(name, _)| (name, "3")).collect();
+        assert_eq!(levels("release-lto"), lowered);
+    }
 }

@@ -34,7 +34,8 @@ pub(crate) fn run(seconds: u32) -> Result<(), Failure> {
         fs::create_dir_all(&corpus)?;
         fs::create_dir_all(&artifacts)?;
         println!("fuzzing {name} for {seconds} s");
-        let ran = Command::new(out.join(&target).join("release").join(&name))
+        let ran = Command::new(out.join(&target).join("release/flamestore-fuzz"))
+            .env("FLAMESTORE_FUZZ_TARGET", &name)
             .arg(&corpus)
             .arg(home.join("seeds").join(&name))
             .args([format!("-max_total_time={seconds}"), format!("-max_len={MAX_INPUT_BYTES}")])
@@ -57,7 +58,7 @@ pub(crate) fn run(seconds: u32) -> Result<(), Failure> {
 }
 
 fn targets(home: &Path) -> Result<Vec<String>, Failure> {
-    let mut names: Vec<String> = fs::read_dir(home.join("targets"))?
+    let mut names: Vec<String> = fs::read_dir(home.join("seeds"))?
         .filter_map(|entry| Some(entry.ok()?.path().file_stem()?.to_str()?.to_owned()))
         .collect();
     names.sort();

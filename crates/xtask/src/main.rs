@@ -23,6 +23,7 @@ const USAGE: &str = "\
 cargo xtask run [flags]   build and start flamestore on port 4040, data in ./data (flags go to flamestore)
 cargo xtask test [names]  run the tests that need only Rust, a C compiler and make (names: parts of test names)
 cargo xtask test --all    also run those with SDKs, object stores, containers and long faults (tools: .ci/install)
+cargo xtask build-tests   only build the programs and their tests
 cargo xtask upgrade-test REV
                           build a git revision, and move a cluster under load to it and back
 cargo xtask check         check format, lints, dependencies, rust-version, type names, docs/WALK.md and docs/reference
@@ -44,6 +45,7 @@ fn main() -> ExitCode {
     let done = match words.as_slice() {
         ["run", flags @ ..] => run(flags),
         ["test", args @ ..] => test_run::run(args),
+        ["build-tests"] => shell::build_for_tests().map(drop),
         ["upgrade-test", revision] => upgrade::test(revision),
         ["check"] => check(),
         ["references"] => references::write(),

@@ -14,6 +14,7 @@ mod report;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
+use std::time::Instant;
 
 pub(crate) use list::{Test, Tier, all_tests};
 use process::Outcome;
@@ -36,8 +37,8 @@ pub(crate) fn run(args: &[&str]) -> Result<(), Failure> {
     let cores = thread::available_parallelism().map_or(1, usize::from);
     let (quick, heavy): (Vec<&Test>, Vec<&Test>) = selected.iter().partition(|test| test.tier == Tier::Quick);
     // Many quick tests wait for a timer or the disk. The others run compilers and whole clusters.
-    let mut outcomes = run_concurrently(&quick, 2 * cores);
-    outcomes.extend(run_concurrently(&heavy, cores));
+    let mut outcomes = run_concurrently("quick", &quick, 2 * cores);
+    outcomes.extend(run_concurrently("other", &heavy, cores));
     print!("{}", report::summary(&outcomes, &left_out));
     report::verdict(&outcomes, std::env::var_os("CI").is_some()).and(examples)
 }
@@ -59,18 +60,21 @@ fn select<'a>(tests: &'a [Test], all: bool, filters: &[&str]) -> (Vec<&'a Test>,
     })
 }
 
-fn run_concurrently<'a>(tests: &[&'a Test], workers: usize) -> Vec<Outcome<'a>> {
-    let next = AtomicUsize::new(0);
+#[expect(clippy::disallowed_methods, reason = "the time is only printed")]
+fn run_concurrently<'a>(tier: &str, tests: &[&'a Test], workers: usize) -> Vec<Outcome<'a>> {
+    let (next, started) = (AtomicUsize::new(0), Instant::now());
     let work = || -> Vec<Outcome<'a>> {
         std::iter::from_fn(|| tests.get(next.fetch_add(1, Ordering::Relaxed)))
             .map(|test| process::run(test, &[]))
             .inspect(|outcome| print!("{}", report::line(outcome)))
             .collect()
     };
-    thread::scope(|scope| {
+    let outcomes = thread::scope(|scope| {
         let workers: Vec<_> = (0..workers).map(|_| scope.spawn(work)).collect();
         workers.into_iter().flat_map(|worker| worker.join().expect("a worker does not panic")).collect()
-    })
+    });
+    println!("{} {tier} tests took {} s", tests.len(), started.elapsed().as_secs());
+    outcomes
 }
 
 #[cfg(test)]

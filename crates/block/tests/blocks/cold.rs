@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use flamestore_block::read::WHOLE_FILE_BYTES;
 use flamestore_block::{Block, BlockCache, Meta, upload};
 use flamestore_flamegraph::TreeMerger;
-use flamestore_model::{Fault, Reads, Select, TenantId, TimeRange, TreeQuery};
+use flamestore_model::{Fault, Matcher, ProfileType, Reads, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::disk_cache::{self, DiskCache};
 use flamestore_objstore::{Bucket, BucketOperation, Faulty, Verdict};
 use futures::FutureExt;
@@ -158,6 +158,29 @@ fn a_cold_query_on_large_files_needs_three_round_trips_and_a_warm_one_two() {
         let warm = answer.unwrap().1;
         assert!(waited <= 2 && gets <= 6, "{gets} requests in {waited} rounds");
         assert!(warm.bytes < cold.bytes && warm.cached_tables == warm.tables, "{warm:?}");
+    });
+}
+
+#[test]
+fn a_thousand_services_need_few_round_trips_and_their_footers_are_read_once() {
+    runtime().block_on(async {
+        let size = Size { functions: 10, stacks: 20, pods: 2, profiles: 120, samples: 3, links: false };
+        let datasets: Vec<_> = (0..1000).map(|i| made::dataset(&format!("s{i:03}"), i, size)).collect();
+        let rounds = Arc::new(Rounds::default());
+        let bucket = rounds.bucket();
+        let block = open(&bucket, stored(&bucket, &datasets).await);
+        let mut sparklines = TreeQuery { timed: true, ..cut() };
+        sparklines.select.profile_type = ProfileType::parse(made::TYPES[1]).ok();
+        let (points, waited, _) = rounds.count(block.points(&sparklines)).await;
+        assert!(points.unwrap().len() > 1800 && waited <= 10, "{waited} rounds");
+
+        let mut one = sparklines;
+        one.select.selector.matchers.push(Matcher::equal("service_name", "s500"));
+        let first = rounds.count(tree(&block, &one)).await.0.unwrap().1;
+        one.select.range.from_nanos += STEP_NANOS;
+        let (answer, second) = rounds.count(tree(&block, &one)).await.0.unwrap();
+        assert_eq!(answer, naive::tree(&datasets, &one));
+        assert!(first.cached_tables < first.tables && second.cached_tables == second.tables, "{first:?}, {second:?}");
     });
 }
 

@@ -1,16 +1,33 @@
-//! Fuzzes log records. A decoded record must be the same after it is encoded and decoded again.
+//! Fuzzes the target that `FLAMESTORE_FUZZ_TARGET` names.
 #![no_main]
+
+// Records are private to the engine, which has their property tests.
+#[path = "../../crates/engine/src/record.rs"]
+mod record;
+mod targets;
+
+use std::sync::LazyLock;
 
 use bytes::Bytes;
 use libfuzzer_sys::fuzz_target;
 
-// Records are private to the engine.
-#[path = "../../../crates/engine/src/record.rs"]
-mod record;
-
 use record::Logged;
+use targets::{Check, TARGETS};
 
-fuzz_target!(|bytes: &[u8]| {
+static CHECK: LazyLock<Check> = LazyLock::new(|| {
+    let wanted = std::env::var("FLAMESTORE_FUZZ_TARGET").expect("the name of a target");
+    TARGETS
+        .iter()
+        .chain([&("record", log_record as Check)])
+        .find(|(name, _)| *name == wanted)
+        .expect("a known target")
+        .1
+});
+
+fuzz_target!(|bytes: &[u8]| CHECK(bytes));
+
+/// Log records. A decoded record must be the same after it is encoded and decoded again.
+fn log_record(bytes: &[u8]) {
     let Ok(logged) = Logged::decode(Bytes::copy_from_slice(bytes)) else { return };
     let (epoch, tenant) = (logged.epoch, logged.tenant.clone());
     let Ok(profile) = logged.into_profile() else { return };
@@ -26,4 +43,4 @@ fuzz_target!(|bytes: &[u8]| {
     for (again, series) in again.series.iter().zip(&profile.series) {
         assert_eq!((&again.labels, again.group, again.column), (&series.labels, series.group, series.column));
     }
-});
+}

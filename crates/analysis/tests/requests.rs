@@ -1,0 +1,159 @@
+//! Runs requests on an engine in this process, and counts their reads.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use async_trait::async_trait;
+use flamestore_analysis::compare::CompareRequest;
+use flamestore_analysis::regressions::{ExamineRequest, RegressionRequest, Subject};
+use flamestore_analysis::search::Search;
+use flamestore_analysis::select::CheckedSelect;
+use flamestore_analysis::stacktraces::MergeRequest;
+use flamestore_analysis::totals::TotalsRequest;
+use flamestore_analysis::{QueryLimits, Request, Session};
+use flamestore_api::{AnswerSender, Ingester, PushedProfile, Query, Reader, pack, unpack};
+use flamestore_block::BlockCache;
+use flamestore_clock::{ManualClock, Rng, SeededRng};
+use flamestore_engine::{Engine, EngineConfig, EngineParts, SilentEngineObserver};
+use flamestore_limits::Limits;
+use flamestore_memory::Budget;
+use flamestore_model::{Fault, Labels, ProfileId, ProfileType, Selector, StoredSeries, TenantId, TimeRange};
+use flamestore_objstore::Bucket;
+use flamestore_pprof::encode::PprofWriter;
+use flamestore_query::{ReadConfig, ReadContext};
+use flamestore_report::RowKind;
+use flamestore_wal::SilentWalObserver;
+use tempfile::TempDir;
+
+const CPU: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
+const MINUTE_MS: i64 = 60_000;
+const HOUR_MS: i64 = 60 * MINUTE_MS;
+const END_MS: i64 = 1_763_697_600_000;
+const INTERVAL_MS: i64 = 5 * MINUTE_MS;
+/// The version 2 runs from this time on.
+const DEPLOY_MS: i64 = END_MS - 2 * HOUR_MS;
+
+/// Two days of three pods, whose function `encode` takes 1 of 10 cores before the deploy, and 2 of 11 after it.
+struct Store {
+    engine: Engine,
+    reads: AtomicUsize,
+    _dir: TempDir,
+}
+
+#[async_trait]
+impl Reader for Store {
+    async fn read(&self, tenant: &TenantId, queries: &[Query], out: &AnswerSender) -> Result<(), Fault> {
+        self.reads.fetch_add(1, Ordering::Relaxed);
+        self.engine.read(tenant, queries, out).await
+    }
+}
+
+fn profile(time_ms: i64, pod: u8, rng: &SeededRng) -> PushedProfile {
+    let (version, time_nanos) = (1 + i64::from(time_ms >= DEPLOY_MS), time_ms * 1_000_000);
+    let mut writer = PprofWriter::new();
+    writer.sample_type("cpu", "nanoseconds");
+    writer.time_nanos(time_nanos);
+    writer.duration_nanos(INTERVAL_MS * 1_000_000);
+    // Up to 20 samples of 10 ms move between two functions, so the total is exact.
+    let noise = (rng.next_u64() % 41) as i64 - 20;
+    for (function, cores, noise) in [("encode", version, noise), ("parse", 4, -noise), ("wait", 5, 0)] {
+        let frames = [writer.frame(function), writer.frame("main")];
+        writer.sample(&frames, &[cores * INTERVAL_MS * 1_000_000 + noise * 10_000_000], &[]);
+    }
+    let (pod, version) = (format!("{version}-{pod}"), version.to_string());
+    let labels = [("__profile_type__", CPU), ("service_name", "shop"), ("pod", &pod), ("version", &version)];
+    PushedProfile {
+        profile_id: ProfileId::v7(0, u128::from(rng.next_u64())),
+        time_nanos,
+        raw: writer.finish().into(),
+        options: Default::default(),
+        series: vec![StoredSeries { labels: Labels::from_pairs(labels), group: 0, column: 0 }],
+        annotations: Vec::new(),
+        decoded: None,
+    }
+}
+
+impl Store {
+    /// The last hour is in a head, and the rest in a block.
+    async fn start() -> Arc<Store> {
+        let (dir, bucket, rng) = (tempfile::tempdir().unwrap(), Bucket::in_memory(), Arc::new(SeededRng::new(1)));
+        let (clock, memory, cache) =
+            (ManualClock::at_nanos(END_MS * 1_000_000), Budget::unlimited(), BlockCache::new(16 << 20));
+        let engine = Engine::new(EngineParts {
+            reads: ReadContext::new(
+                &ReadConfig::in_dir(dir.path()),
+                bucket.clone(),
+                cache,
+                &memory,
+                clock.clone(),
+                Arc::new(()),
+            ),
+            config: EngineConfig::in_dir(dir.path().to_owned()),
+            memory,
+            bucket,
+            clock,
+            rng: rng.clone(),
+            observer: Arc::new(SilentEngineObserver),
+            wal_observer: Arc::new(SilentWalObserver),
+        });
+        engine.start().await.unwrap();
+        for range in [END_MS - 48 * HOUR_MS..END_MS - HOUR_MS, END_MS - HOUR_MS..END_MS] {
+            engine.flush().await.unwrap();
+            let times = range.step_by(INTERVAL_MS as usize);
+            let profiles = times.flat_map(|time_ms| [0, 1, 2].map(|pod| profile(time_ms, pod, &rng))).collect();
+            assert!(engine.push(&TenantId::anonymous(), profiles).await.iter().all(Result::is_ok));
+        }
+        Arc::new(Store { engine, reads: AtomicUsize::new(0), _dir: dir })
+    }
+
+    /// Returns the response and the number of reads. Both messages are encoded as between processes.
+    async fn run<R: Request>(self: &Arc<Self>, request: R) -> (R::Response, usize) {
+        let limits = QueryLimits::new([(&TenantId::anonymous(), &Limits::default())], END_MS * 1_000_000);
+        let (limits, request) = unpack(&pack(&(limits, request.into())).unwrap()).unwrap();
+        let answer = Session::new(self.clone(), Arc::new(limits), 64 << 20).answer(request).await.unwrap();
+        let response = R::response(unpack(&pack(&answer.value).unwrap()).unwrap()).unwrap();
+        (response, self.reads.swap(0, Ordering::Relaxed))
+    }
+}
+
+fn everything() -> CheckedSelect {
+    CheckedSelect::new(ProfileType::parse(CPU).unwrap(), Selector::default())
+}
+
+#[tokio::test]
+async fn a_comparison_makes_three_reads() {
+    let side = |start_ms| MergeRequest::new(everything(), start_ms, start_ms + 2 * HOUR_MS);
+    let (left, right) = (side(DEPLOY_MS - 2 * HOUR_MS), side(DEPLOY_MS));
+    let request = CompareRequest { left, right, limit: 10, search: Search::new("", Vec::new()) };
+    let (report, reads) = Store::start().await.run(request).await;
+    assert_eq!((&*report.rows[0].name, report.rows[0].kind, reads), ("encode", RowKind::Slower, 3));
+    assert_eq!([report.left.sum, report.right.sum], [10, 11].map(|cores| 3 * cores * 2 * HOUR_MS * 1_000_000));
+    assert!((report.change.unwrap() - 0.1).abs() < 1e-9, "{report:?}");
+}
+
+#[tokio::test]
+async fn an_analysis_of_a_day_makes_at_most_twelve_reads() {
+    let subject = Subject { service: "shop".into(), profile_type: everything().profile_type };
+    let request = RegressionRequest::everything(END_MS - 24 * HOUR_MS, END_MS);
+    let (report, reads) = Store::start().await.run(ExamineRequest { request, subject, lists_deploys: true }).await;
+    let [found] = &report.regressions[..] else { panic!("{report:?}") };
+    assert_eq!((&*found.function, found.version.as_deref(), found.since_ms), ("encode", Some("2"), DEPLOY_MS));
+    assert!(reads <= 12 && report.deploys.len() == 1, "{reads} reads for {report:?}");
+}
+
+#[tokio::test]
+async fn totals_include_the_end_of_a_window_and_limit_its_groups() {
+    let ends_ms = [DEPLOY_MS - INTERVAL_MS, DEPLOY_MS];
+    let request = |ends_ms: &[i64]| TotalsRequest {
+        profiles: everything().over(TimeRange::from_millis(DEPLOY_MS - 2 * INTERVAL_MS, DEPLOY_MS)),
+        group_by: vec![("version".into(), String::new()), ("zone".into(), "none".into())],
+        ends_nanos: ends_ms.iter().map(|ms| ms * 1_000_000).collect(),
+        max_groups: 1,
+    };
+    let window = |version: &str, cores: i128| {
+        Some([([version.to_owned(), "none".to_owned()].into(), 3 * cores * i128::from(INTERVAL_MS) * 1_000_000)].into())
+    };
+    let store = Store::start().await;
+    assert_eq!(store.run(request(&ends_ms)).await.0, [window("1", 20), window("2", 11)]);
+    assert_eq!(store.run(request(&ends_ms[1..])).await.0, [None]);
+}

@@ -1,0 +1,144 @@
+//! Tests how requests spread over queriers and store-gateways, and what they read.
+
+use std::thread;
+
+use flamestore_tests::history::{CAUSE, FLAGS, Past};
+use flamestore_tests::kinds::{self, Kind};
+use flamestore_tests::member::{Member, shared_directory};
+use flamestore_tests::{Client, Server, until};
+use tempfile::TempDir;
+
+use super::support::{at, is, metric};
+
+const GATEWAYS: usize = 3;
+const QUERIERS: usize = 2;
+
+/// Has the older profiles of [`kinds`] in a block, and the newer ones in an ingester.
+struct Cluster {
+    members: Vec<Member>,
+    kinds: Vec<Kind>,
+    frontend: Client,
+    flags: Vec<String>,
+    _bucket: TempDir,
+}
+
+impl Cluster {
+    fn start(past: &Past, more: &[&str]) -> Cluster {
+        let bucket = tempfile::tempdir().unwrap();
+        let own = FLAGS.iter().chain(more).map(|flag| (*flag).to_owned());
+        let flags: Vec<String> = shared_directory(bucket.path()).into_iter().chain(own).collect();
+        let mut members = Vec::new();
+        let roles = [
+            ("store-gateway", GATEWAYS),
+            ("ingester", 1),
+            ("querier", QUERIERS),
+            ("query-frontend", 1),
+            ("distributor", 1),
+        ];
+        for (role, count) in roles {
+            for n in 0..count {
+                members.push(Member::start(&format!("{role}-{n}"), role, &flags, &members));
+            }
+        }
+        let (distributor, gossip) = (at(&mut members, "distributor").server.client(), members[0].gossip());
+        kinds::push_older(past, &distributor);
+        at(&mut members, "ingester").server.stop();
+        at(&mut members, "ingester").start_again(&[gossip]);
+        until("a push to the new ingester", || {
+            match distributor.push_folded("probe", past.time_ms(0) / 1000, "main 1")? {
+                (200, _) => Ok(()),
+                refused => Err(format!("{refused:?}")),
+            }
+        });
+        kinds::push_newer(past, &distributor);
+        let (kinds, frontend) = (kinds::all(past), at(&mut members, "query-frontend").server.client());
+        for _ in 0..QUERIERS {
+            until("complete answers", || kinds::answers(&kinds, &frontend));
+        }
+        Cluster { members, kinds, frontend, flags, _bucket: bucket }
+    }
+
+    fn kind(&self, name: &str) -> &Kind {
+        self.kinds.iter().find(|kind| kind.name == name).unwrap()
+    }
+
+    fn of_role(&self, role: &str) -> impl Iterator<Item = &Member> {
+        self.members.iter().filter(move |member| member.name.rsplit_once('-').unwrap().0 == role)
+    }
+
+    /// Returns the number of calls of an internal method that each process of a role has begun.
+    fn calls(&self, role: &str, method: &str) -> Vec<i64> {
+        let count = |member: &Member| {
+            let metrics = member.server.client().get("/metrics").unwrap();
+            let is_count = |line: &&str| {
+                ["pyroscope_request_duration_seconds_count", "pyroscope_inflight_requests"]
+                    .iter()
+                    .any(|name| line.starts_with(name))
+                    && line.contains(&format!("/{method}\""))
+            };
+            metrics.lines().filter(is_count).map(|line| line.rsplit(' ').next().unwrap().parse::<i64>().unwrap()).sum()
+        };
+        self.of_role(role).map(count).collect()
+    }
+
+    /// Returns the reads that a request causes in each store-gateway and in the ingester, and the queriers' requests to the
+    /// bucket.
+    fn reads_of(&self, name: &str) -> (Vec<i64>, i64) {
+        let counts = || {
+            let bucket =
+                |querier: &Member| metric(&querier.server.client(), "objstore_bucket_operations_total").unwrap();
+            let reads = [self.calls("store-gateway", "Read"), self.calls("ingester", "Read")].concat();
+            (reads, self.of_role("querier").map(bucket).sum::<i64>())
+        };
+        let before = counts();
+        self.kind(name).ask(&self.frontend).unwrap();
+        let after = counts();
+        (after.0.iter().zip(before.0).map(|(after, before)| after - before).collect(), after.1 - before.1)
+    }
+}
+
+#[test]
+fn a_cluster_gives_the_answers_of_one_process_with_few_reads() {
+    let (past, single) = (Past::start(), Server::start(&FLAGS));
+    let again = past.again();
+    kinds::push_older(&again, &single.client());
+    kinds::push_newer(&again, &single.client());
+    let mut cluster = Cluster::start(&past, &[]);
+    let expected = kinds::answers(&cluster.kinds, &single.client()).unwrap();
+    assert_eq!(expected["regressions"]["regressions"][0]["function"], CAUSE);
+    assert_eq!([&expected["arrow"][1], &expected["render"]["flamebearer"]["numTicks"]], [&expected["pprof"]; 2]);
+
+    let flags = [&cluster.flags[..], &["-querier.split-queries-by-interval=20m".to_owned()]].concat();
+    cluster.members.push(Member::start("splitting-0", "query-frontend", &flags, &cluster.members));
+    for frontend in [&cluster.frontend, &at(&mut cluster.members, "splitting").server.client()] {
+        for kind in &cluster.kinds {
+            assert_eq!(kind.ask(frontend).unwrap(), expected[kind.name], "{}", kind.name);
+        }
+    }
+
+    let (reads, of_index) = cluster.reads_of("comparison");
+    assert!(reads.iter().all(|reads| *reads <= 3) && of_index == 1, "{reads:?}, {of_index}");
+    for name in ["flame graph", "quantities", "arrow"] {
+        assert_eq!(cluster.reads_of(name), (vec![1; GATEWAYS + 1], 1), "{name}");
+    }
+}
+
+#[test]
+fn the_slots_of_all_queriers_are_used() {
+    let mut cluster = Cluster::start(&Past::start(), &["-querier.max-concurrent=2"]);
+    let before = cluster.calls("querier", "Run");
+    // Requests wait for the ingester, and keep their slots.
+    at(&mut cluster.members, "ingester").signal("STOP");
+    thread::scope(|scope| {
+        let calls: Vec<_> =
+            (0..6).map(|_| scope.spawn(|| cluster.kind("flame graph").ask(&cluster.frontend))).collect();
+        until("two waiting requests", || is(2, metric(&cluster.frontend, "pyroscope_query_scheduler_queue_length")));
+        until("two requests in each querier", || {
+            let begun: Vec<_> =
+                cluster.calls("querier", "Run").iter().zip(&before).map(|(now, before)| now - before).collect();
+            if begun == [2; QUERIERS] { Ok(()) } else { Err(format!("{begun:?}")) }
+        });
+        cluster.of_role("ingester").for_each(|ingester| ingester.signal("CONT"));
+        calls.into_iter().for_each(|call| drop(call.join().unwrap().unwrap()));
+    });
+}

@@ -1,6 +1,0 @@
-//! Fuzzes the binary trie format.
-#![no_main]
-
-use libfuzzer_sys::fuzz_target;
-
-fuzz_target!(|bytes: &[u8]| flamestore_fuzz::upload("trie", "", bytes));
