@@ -135,7 +135,11 @@ fn series_and_heatmaps_of_more_profiles_than_fit_into_memory_are_read_in_parts()
 
 #[test]
 fn large_responses_count_until_their_clients_have_read_them() {
-    let server = Server::start(&["-memory-limit=268435456", "-distributor.ingestion-burst-size-mb=100"]);
+    let server = Server::start(&[
+        "-memory-limit=805306368",
+        "-querier.max-concurrent=1",
+        "-distributor.ingestion-burst-size-mb=100",
+    ]);
     let (now, rng) = (SystemClock::default().now_nanos() / 1_000_000_000, SeededRng::new(1));
     // Each response is larger than the buffers of a connection, also if it is compressed.
     let name = || (0..56).map(|_| format!("{:016x}", rng.next_u64())).collect::<String>();
@@ -157,11 +161,11 @@ fn large_responses_count_until_their_clients_have_read_them() {
         let first = until("room for a response", || {
             Some(begin(parameters)).filter(|(is_ok, _)| *is_ok).ok_or_else(String::new)
         });
-        let more: Vec<_> = (0..4).map(|_| begin(parameters)).take_while(|(is_ok, _)| *is_ok).collect();
-        assert!(more.len() < 4, "{parameters}");
+        let more: Vec<_> = (0..12).map(|_| begin(parameters)).take_while(|(is_ok, _)| *is_ok).collect();
+        assert!(more.len() < 12, "{parameters}");
         let (status, text) = server.client().try_get(&format!("/api/v1/query?query=large&{parameters}")).unwrap();
         assert!(status == 503 && text.contains("slow clients"), "{parameters}: {status} {text:.200}");
-        assert!(server.client().get("/api/v1/query?query=large&max-nodes=10").is_ok(), "small responses pass");
+        assert!(server.client().get("/api/v1/query?query=other").is_ok(), "small responses pass");
         drop((first, more));
     }
 }

@@ -63,7 +63,7 @@ fn profile(time_ms: i64, pod: u8, rng: &SeededRng) -> PushedProfile {
     let (pod, version) = (format!("{version}-{pod}"), version.to_string());
     let labels = [("__profile_type__", CPU), ("service_name", "shop"), ("pod", &pod), ("version", &version)];
     PushedProfile {
-        profile_id: ProfileId::v7(0, u128::from(rng.next_u64())),
+        profile_id: ProfileId::v7(0, u128::from(rng.next_u64()) << 50),
         time_nanos,
         raw: writer.finish().into(),
         options: Default::default(),
@@ -99,9 +99,12 @@ impl Store {
         engine.start().await.unwrap();
         for range in [END_MS - 48 * HOUR_MS..END_MS - HOUR_MS, END_MS - HOUR_MS..END_MS] {
             engine.flush().await.unwrap();
-            let times = range.step_by(INTERVAL_MS as usize);
-            let profiles = times.flat_map(|time_ms| [0, 1, 2].map(|pod| profile(time_ms, pod, &rng))).collect();
-            assert!(engine.push(&TenantId::anonymous(), profiles).await.iter().all(Result::is_ok));
+            for time_ms in range.step_by(INTERVAL_MS as usize) {
+                let profiles = [0, 1, 2].map(|pod| profile(time_ms, pod, &rng)).into();
+                for pushed in engine.push(&TenantId::anonymous(), profiles).await {
+                    pushed.unwrap();
+                }
+            }
         }
         Arc::new(Store { engine, reads: AtomicUsize::new(0), _dir: dir })
     }

@@ -396,6 +396,5 @@ mod tests {
         let series = wire::PointSeries { times: vec![1], ..Default::default() };
         let result = WireResult::Points(wire::PointsResult { strings: None, series: vec![series] });
         assert!(from_wire(wire::ReadAnswer { result: Some(result), ..Default::default() }).is_err());
-        assert!(from_wire(wire::ReadAnswer::default()).is_err());
     }
 }

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use flamestore_api::{Ingester, PushedProfile, Reader};
-use flamestore_model::{FaultId, Kind, ProfileId};
+use flamestore_model::{Kind, ProfileId};
 use flamestore_pprof::{decode, normalize};
 
 use crate::support::{Disk, Model, Spec, everything, query, runtime, shared_fail_points, tenant};
@@ -41,8 +41,9 @@ fn a_merge_over_its_budget_keeps_its_total_and_its_heaviest_nodes() {
             assert_eq!(below, 30, "{source}: each of them is heavier than all other functions");
             let profile = engine.profile(&tenant(0), &all).await.unwrap().value;
             assert_eq!(profile.total(), total, "{source}");
-            let spans = engine.spans(&tenant(0), &all.select).await.unwrap_err();
-            assert_eq!(spans.id, FaultId::MergeTooLarge, "{source}: {spans}");
+            let spans = engine.spans(&tenant(0), &all.select).await.unwrap().value;
+            let in_spans: i64 = spans.iter().flat_map(|series| &series.observed).map(|span| span.value).sum();
+            assert_eq!(in_spans, total, "{source}: a list arrives in parts");
             engine.flush().await.unwrap();
         }
     });
