@@ -197,6 +197,26 @@ fn exports_larger_than_the_memory_wait_for_their_clients_and_hold_up_no_query() 
 }
 
 #[test]
+fn an_export_outlasts_the_idle_timeout_of_connections_between_members() {
+    let bucket = tempfile::tempdir().unwrap();
+    let flags = shared_directory(bucket.path());
+    let impatient = [&flags[..], &["-server.http-idle-timeout=1s".to_owned()]].concat();
+    let mut members = vec![Member::start("ingester-0", "ingester", &impatient, &[])];
+    let no_rate = [flags, vec!["-distributor.ingestion-burst-size-mb=100".to_owned()]].concat();
+    members.push(Member::start("front-0", "distributor,query-frontend,querier,store-gateway", &no_rate, &members));
+    let client = members[1].server.client();
+    // The parts of these services are more than a connection buffers.
+    for service in 0..12 {
+        let stacks: Vec<String> = (0..1500).map(|n| format!("main;{n:0>900}")).collect();
+        let samples: Vec<Sample<'_>> = stacks.iter().map(|stack| (stack.as_str(), 1, &[][..])).collect();
+        push(&client, &format!("s{service}"), now_nanos() - 60 * SECOND, &samples);
+    }
+    let stream = open(&members[1].server, "a", "{}").unwrap();
+    std::thread::sleep(Duration::from_secs(3));
+    assert_eq!(total(stream, || ()), Ok(12 * 1500));
+}
+
+#[test]
 fn one_tenant_cannot_take_all_exports() {
     let server = Server::start(&["-auth.multitenancy-enabled=true", "-querier.max-concurrent=1"]);
     push_wide(&server.client().tenant("a"), 200);

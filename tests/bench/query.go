@@ -111,6 +111,9 @@ func (q query) parameters() parameters {
 	bounds := parameters{{"start", 3, q.start.UnixMilli()}, {"end", 4, q.end.UnixMilli()}}
 	switch q.method {
 	case podValues:
+		if q.service != "" {
+			bounds = append(bounds, parameter{"matchers", 2, []string{q.selector()}})
+		}
 		return append(bounds, parameter{"name", 1, "pod"})
 	case listSeries:
 		if q.byServices {

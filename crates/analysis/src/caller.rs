@@ -19,12 +19,12 @@ pub trait Queriers: Send + Sync {
     async fn run(&self, limits: &Arc<QueryLimits>, request: AnyRequest) -> Result<Answer<AnyResponse>, Fault>;
 
     /// The number of queriers, at least 1.
-    fn count(&self) -> usize;
+    fn processes(&self) -> usize;
 
     /// The number of requests that they can run at the same time.
     fn slots(&self) -> usize;
 
-    /// The number of requests that they run now.
+    /// The number of slots that the requests of this process use now.
     fn running(&self) -> usize;
 }
 

@@ -77,7 +77,7 @@ impl QueryLimits {
         self.moved_back((from_ms < until_ms).then(|| TimeRange::from_millis(from_ms, until_ms))?, 0)
     }
 
-    /// Restricts a range, in milliseconds and with its end included,. Returns `None` if the whole
+    /// Restricts a range, in milliseconds and with its end included, to the limits. Returns `None` if the whole
     /// range is older than the maximum lookback or the retention.
     pub fn checked(&self, start_ms: i64, end_ms: i64) -> Result<Option<TimeRange>, Fault> {
         if start_ms == 0 || end_ms == 0 {

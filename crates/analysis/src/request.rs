@@ -25,7 +25,7 @@ use crate::regressions::{
 };
 use crate::series::{SeriesRequest, TimelineRequest};
 use crate::session::Session;
-use crate::stacktraces::{MergeAnswer, MergeRequest, PprofRequest, WeightedRequest};
+use crate::stacktraces::{MergeAnswer, MergeForm, MergeRequest, PprofRequest, WeightedRequest};
 use crate::totals::{TotalsRequest, WindowTotals};
 
 /// A request with the type of its response.
@@ -100,6 +100,12 @@ requests! {
 }
 
 impl AnyRequest {
+    /// Whether the response can be many times as large as the merged data that it is made of.
+    pub fn expands(&self) -> bool {
+        matches!(self, AnyRequest::Pprof(_))
+            || matches!(self, AnyRequest::Stacks(merge) if merge.form == MergeForm::Pprof)
+    }
+
     /// Returns the length of the longest range, if the reads of the request can be split by time.
     pub fn splittable_ms(&self) -> Option<i64> {
         let of_merge = |merge: &MergeRequest| merge.end_ms.saturating_sub(merge.start_ms);

@@ -100,12 +100,20 @@ impl Session {
         if let [only] = &self.limits.tenants[..] {
             return self.parts_of(only, queries);
         }
-        let sources = self.limits.tenants.iter().map(|tenant| self.parts_of(tenant, queries)).collect();
-        let is_small = |query: &Query| matches!(query, Query::Labels(_) | Query::Cost { .. } | Query::Bounds { .. });
-        let parallel = if queries.iter().all(is_small) { MAX_FAN_OUT } else { MAX_MERGES };
-        let limits = MergeLimits { max_bytes: self.max_bytes, parallel };
-        let read: Vec<Query> = queries.iter().filter(|query| has_range(query)).cloned().collect();
-        produce(|out| async move { combine(&read, sources, limits, &out).await })
+        // A stream with several queries would work ahead, and those of all tenants would be open at the same time.
+        produce(|out| async move {
+            for query in queries.iter().filter(|query| has_range(query)) {
+                let is_small = matches!(query, Query::Labels(_) | Query::Cost { .. } | Query::Bounds { .. });
+                let limits = MergeLimits {
+                    max_bytes: self.max_bytes,
+                    parallel: if is_small { MAX_FAN_OUT } else { MAX_MERGES },
+                };
+                let one = slice::from_ref(query);
+                let sources = self.limits.tenants.iter().map(|tenant| self.parts_of(tenant, one)).collect();
+                combine(one, sources, limits, &out).await?;
+            }
+            Ok(())
+        })
     }
 
     /// Queries without a range get no part.

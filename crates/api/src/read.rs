@@ -222,8 +222,8 @@ pub enum QueryResult {
 /// Implementations provide only [`Reader::read`]. The methods for single queries call it and convert the result.
 #[async_trait]
 pub trait Reader: Send + Sync {
-    /// Sends the answers in the order of the queries: one part for each, or several for [lists](Query::is_list). Queries
-    /// of one read share work.
+    /// Sends the answers in the order of the queries: one or more parts for each, among which can be signs of life.
+    /// Queries of one read share work.
     async fn read(&self, tenant: &TenantId, queries: &[Query], out: &AnswerSender) -> Result<(), Fault>;
 
     /// Returns a reader for the reads of one request, if they can share work too.

@@ -47,8 +47,7 @@ impl AnswerPart {
 pub struct AnswerSender(mpsc::UnboundedSender<(AnswerPart, oneshot::Sender<()>)>);
 
 impl AnswerSender {
-    /// Returns when the receiver asks for the next part. So a slow receiver stops its sender here, and not in the middle
-    /// of a read that other queries wait for.
+    /// Returns when the receiver asks for the next part. So a slow receiver stops its sender here.
     pub async fn send(&self, part: AnswerPart) {
         let (taken, wait) = oneshot::channel();
         // The receiver lives as long as this future, and ends the wait by dropping `taken`.

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::blocking;
 use crate::merge::whole;
 use crate::read::{Answer, Query, QueryResult, Reader};
-use crate::stream::produce;
+use crate::stream::{AnswerPart, AnswerSender, AnswerStream, produce};
 
 /// Shorter windows are not divided, because most of their profiles are those around them.
 const MIN_DIVIDED_NANOS: i64 = 300_000_000_000;
@@ -59,12 +59,16 @@ impl SeriesQuery {
         SeriesSum::new(self.grid, self.options.clone())
     }
 
-    /// Computes the sum from the points of a reader.
-    pub async fn sum(&self, reader: &dyn Reader, tenant: &TenantId) -> Result<Answer<QueryResult>, Fault> {
-        let queries = &[Query::Points(self.points.clone())];
-        let mut parts = produce(|out| async move { reader.read(tenant, queries, &out).await });
+    /// Computes the sum from the answer to its points. Whenever it exceeds `part_bytes`, it is sent, and a new one begins.
+    /// Returns the last one.
+    pub async fn sum(
+        &self,
+        mut points: AnswerStream<'_>,
+        part_bytes: usize,
+        out: &AnswerSender,
+    ) -> Result<Answer<QueryResult>, Fault> {
         let (mut sum, mut merged) = (self.empty_sum(), Answer::whole(()));
-        while let Some(part) = parts.try_next().await? {
+        while let Some(part) = points.try_next().await? {
             let Some(result) = merged.add(part.answer) else { continue };
             let points = Answer::whole(result).points()?.value;
             let add = move || {
@@ -72,6 +76,11 @@ impl SeriesQuery {
                 sum
             };
             sum = blocking(add).await?;
+            if sum.bytes() > part_bytes {
+                for piece in std::mem::replace(&mut sum, self.empty_sum()).into_pieces(part_bytes) {
+                    out.send(AnswerPart::more(QueryResult::Series(piece))).await;
+                }
+            }
         }
         Ok(merged.map(|()| QueryResult::Series(sum)))
     }

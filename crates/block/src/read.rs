@@ -103,20 +103,20 @@ impl Block {
 
     /// Returns the same block without the datasets outside of some sorted ranges of indexes in [`Meta::datasets`].
     #[must_use]
-    pub fn shared(&self, ranges: &[Range<usize>]) -> Self {
+    pub fn restricted_to(&self, ranges: &[Range<usize>]) -> Self {
         let all = 0..usize::MAX;
-        let before = self.share().unwrap_or(std::slice::from_ref(&all));
+        let before = self.restriction().unwrap_or(std::slice::from_ref(&all));
         let common = before.iter().flat_map(|a| ranges.iter().map(move |b| a.start.max(b.start)..a.end.min(b.end)));
         Block { share: Some(common.filter(|range| !range.is_empty()).collect()), ..self.clone() }
     }
 
-    pub fn share(&self) -> Option<&[Range<usize>]> {
+    pub fn restriction(&self) -> Option<&[Range<usize>]> {
         self.share.as_deref()
     }
 
     /// Returns whether a dataset is in the share.
     pub fn has_dataset(&self, dataset: usize) -> bool {
-        self.share().is_none_or(|ranges| ranges.iter().any(|range| range.contains(&dataset)))
+        self.restriction().is_none_or(|ranges| ranges.iter().any(|range| range.contains(&dataset)))
     }
 
     /// Returns the same block for one step of a query, which reads only some of its datasets.

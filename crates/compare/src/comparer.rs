@@ -105,10 +105,19 @@ impl Comparer {
     fn insert(&mut self, tree: &Tree) -> Vec<[f64; 1]> {
         // The joined node of each node, and whether that stands for an ancestor.
         let mut nodes = vec![(ROOT, false); tree.parents().len()];
+        let (mut functions, mut next) = (vec![None; tree.name_count()], 1);
         for node in 1..nodes.len() {
             let (parent, is_cut) = nodes[tree.parents()[node] as usize];
-            let is_cut = is_cut || tree.is_cut(node as u32);
-            let child = if is_cut { None } else { self.child(parent, tree.name_of(node as u32)) };
+            let function = &mut functions[tree.name_ids()[node] as usize];
+            // Trees have their nodes in a similar order, so the next one is the most likely.
+            let is_next =
+                self.stacks.parent.get(next) == Some(&parent) && *function == Some(self.stacks.function[next]);
+            let child = match is_cut || tree.is_cut(node as u32) {
+                true => None,
+                false if is_next => Some(next as u32),
+                false => self.child(parent, function, tree, node as u32),
+            };
+            next = child.map_or(next, |child| child as usize + 1);
             self.is_truncated |= child.is_none();
             nodes[node] = (child.unwrap_or(parent), child.is_none());
         }
@@ -122,15 +131,16 @@ impl Comparer {
         own
     }
 
-    /// Returns a child. Creates it if the memory allows that.
-    fn child(&mut self, parent: u32, name: &str) -> Option<u32> {
-        let known = self.functions.get(name).copied();
+    /// Returns the joined child for a node of a tree. Creates it if the memory allows that. `known` remembers its function.
+    fn child(&mut self, parent: u32, known: &mut Option<u32>, tree: &Tree, node: u32) -> Option<u32> {
+        *known = known.or_else(|| self.functions.get(tree.name_of(node)).copied());
         if let Some(node) = known.and_then(|function| self.stacks.find(parent, function)) {
             return Some(node);
         }
+        let name = tree.name_of(node);
         let bytes = BYTES_PER_NODE + if known.is_some() { 0 } else { BYTES_PER_FUNCTION + 2 * name.len() };
         self.free_bytes = self.free_bytes.checked_sub(bytes)?;
-        let function = known.unwrap_or_else(|| {
+        let function = *known.get_or_insert_with(|| {
             let (name, function) = (Arc::<str>::from(name), self.names.len() as u32);
             self.names.push(name.clone());
             self.functions.insert(name, function);

@@ -1,5 +1,7 @@
 //! Estimates the value of one sample. Stored profiles do not have it, and sampling noise depends on it.
 
+use std::collections::BTreeSet;
+
 /// With fewer different values in few stacks, a common divisor may be a coincidence.
 const MIN_DISTINCT: usize = 8;
 /// With this many stacks, a sampled profile has some with a single sample.
@@ -22,14 +24,14 @@ pub(crate) struct Values {
 impl Values {
     pub(crate) fn of(values: &[i64]) -> Values {
         let mut values: Vec<u64> = values.iter().filter(|v| **v > 0).map(|v| v.unsigned_abs()).collect();
-        values.sort_unstable();
-        Values {
-            total: values.iter().map(|value| *value as f64).sum(),
-            divisor: values.iter().fold(0, |divisor, value| gcd(*value, divisor)).max(1) as f64,
-            is_coincidence: values.chunk_by(|a, b| a == b).count() < MIN_DISTINCT && values.len() < MIN_STACKS,
-            smallest: values.first().map_or(1.0, |value| *value as f64),
-            median: (values.len() >= MIN_STACKS).then(|| values[values.len() / 2] as f64),
-        }
+        let (count, smallest) = (values.len(), values.iter().min().map_or(1.0, |value| *value as f64));
+        let total = values.iter().map(|value| *value as f64).sum();
+        // Most values are equal to the divisor, and need no division.
+        let divisor =
+            values.iter().fold(0, |divisor, value| if *value == divisor { divisor } else { gcd(*value, divisor) });
+        let median = (count >= MIN_STACKS).then(|| *values.select_nth_unstable(count / 2).1 as f64);
+        let is_coincidence = count < MIN_STACKS && BTreeSet::from_iter(values).len() < MIN_DISTINCT;
+        Values { total, divisor: divisor.max(1) as f64, is_coincidence, smallest, median }
     }
 
     /// Samples of allocations and locks have different values. If the variation within a side is known, it shows their

@@ -62,49 +62,54 @@ impl Cell {
 
     /// Summarises the stacks that belong to none of the keys. `sample` is the value of one sample.
     pub(crate) fn without(tree: &Tree, skipped: &[Key], sample: f64) -> Cell {
-        let parents = tree.parents();
-        let functions: Vec<Key> = (0..parents.len() as u32).map(|node| Key::total(tree.name_of(node))).collect();
-        let keys_of = |node: usize| [functions[node], functions[parents[node] as usize].call(functions[node])];
-        let (mut own, mut is_skipped) = (vec![0.0; parents.len()], vec![false; parents.len()]);
-        for node in 1..parents.len() {
-            is_skipped[node] = is_skipped[parents[node] as usize] || keys_of(node).iter().any(|k| skipped.contains(k));
-            if !is_skipped[node] && !skipped.contains(&functions[node].own()) {
-                own[node] = tree.self_values()[node].max(0) as f64;
-            }
-        }
-        let mut sizes = vec![1usize; parents.len()];
-        // The children of a node form a list. 0 ends it.
-        let (mut totals, mut first, mut next) = (own.clone(), vec![0; parents.len()], vec![0; parents.len()]);
-        for node in (1..parents.len()).rev() {
-            let parent = parents[node] as usize;
-            totals[parent] += totals[node];
-            if totals[node] > 0.0 && !tree.is_cut(node as u32) {
-                next[node] = std::mem::replace(&mut first[parent], node);
-                sizes[parent] += sizes[node];
-            }
-        }
-        // The sum of each key, and the position in the walk until which an ancestor has counted it.
-        let mut sums: HashMap<Key, (f64, usize)> = HashMap::with_capacity(sizes[0].min(4 * MAX_KEYS));
-        let (mut pending, mut position) = (vec![first[0]], 0);
-        while let Some(node) = pending.pop() {
-            if node == 0 {
-                continue;
-            }
-            for key in keys_of(node) {
-                let (sum, counted_until) = sums.entry(key).or_default();
-                if position >= *counted_until {
-                    (*sum, *counted_until) = (*sum + totals[node], position + sizes[node]);
+        let (parents, names) = (tree.parents(), tree.name_ids());
+        let mut keys = vec![None; tree.name_count()];
+        let mut key_of =
+            |node: usize| *keys[names[node] as usize].get_or_insert_with(|| Key::total(tree.name_of(node as u32)));
+        let mut own: Vec<f64> = tree.self_values().iter().map(|value| (*value).max(0) as f64).collect();
+        own[0] = 0.0;
+        if !skipped.is_empty() {
+            let mut is_skipped = vec![false; parents.len()];
+            for node in 1..parents.len() {
+                let (parent, function) = (parents[node] as usize, key_of(node));
+                let keys = [function, key_of(parent).call(function)];
+                is_skipped[node] = is_skipped[parent] || keys.iter().any(|key| skipped.contains(key));
+                if is_skipped[node] || skipped.contains(&function.own()) {
+                    own[node] = 0.0;
                 }
             }
-            if own[node] > 0.0 {
-                sums.entry(functions[node].own()).or_default().0 += own[node];
-            }
-            pending.extend([next[node], first[node]]);
-            position += 1;
         }
+        let (totals, walk) = walk(tree, &own);
         let total = totals[0];
-        let shares = sums.into_iter().map(|(key, (sum, _))| (key, sum / total));
-        let mut shares: Vec<(Key, f64)> = shares.filter(|(_, share)| *share >= MIN_SHARE).collect();
+
+        // By name: the sum with callees, the self value, and one of its nodes.
+        let mut functions = vec![(Counted::default(), 0.0, 0); tree.name_count()];
+        for (position, (node, size)) in walk.iter().copied().enumerate() {
+            let (sum, own_sum, example) = &mut functions[names[node] as usize];
+            sum.add(totals[node], position, size);
+            (*own_sum, *example) = (*own_sum + own[node], node);
+        }
+        // No call is larger than its callee.
+        let mut calls: HashMap<[u32; 2], (Counted, usize)> = HashMap::with_capacity(walk.len().min(MAX_KEYS));
+        let is_large = |sum: f64| sum / total >= MIN_SHARE;
+        for (position, (node, size)) in walk.iter().copied().enumerate() {
+            if is_large(functions[names[node] as usize].0.sum) {
+                let (sum, _) =
+                    calls.entry([names[parents[node] as usize], names[node]]).or_insert((Counted::default(), node));
+                sum.add(totals[node], position, size);
+            }
+        }
+
+        let mut shares: Vec<(Key, f64)> = Vec::new();
+        for (Counted { sum, .. }, own_sum, node) in
+            functions.into_iter().filter(|(with_callees, ..)| is_large(with_callees.sum))
+        {
+            shares.push((key_of(node), sum / total));
+            shares.extend(is_large(own_sum).then(|| (key_of(node).own(), own_sum / total)));
+        }
+        for (Counted { sum, .. }, node) in calls.into_values().filter(|(call, _)| is_large(call.sum)) {
+            shares.push((key_of(parents[node] as usize).call(key_of(node)), sum / total));
+        }
         if shares.len() > MAX_KEYS {
             shares.select_nth_unstable_by(MAX_KEYS, |a, b| b.1.total_cmp(&a.1).then(a.0.cmp(&b.0)));
             shares.truncate(MAX_KEYS);
@@ -133,6 +138,43 @@ impl Cell {
     pub(crate) fn bytes(&self) -> usize {
         self.keys.len() * (size_of::<Key>() + size_of::<f32>())
     }
+}
+
+/// A sum of nodes, in which a stack counts once, also if it is recursive.
+#[derive(Clone, Copy, Default)]
+struct Counted {
+    sum: f64,
+    /// The position in the walk until which an ancestor has counted the nodes.
+    until: usize,
+}
+
+impl Counted {
+    fn add(&mut self, total: f64, position: usize, size: usize) {
+        if position >= self.until {
+            *self = Counted { sum: self.sum + total, until: position + size };
+        }
+    }
+}
+
+/// Returns the total of each node, and the nodes that have one in the order of a depth-first walk, each with the size of its
+/// subtree. The root and truncated nodes are left out.
+fn walk(tree: &Tree, own: &[f64]) -> (Vec<f64>, Vec<(usize, usize)>) {
+    let parents = tree.parents();
+    let (mut totals, mut sizes) = (own.to_vec(), vec![0; parents.len()]);
+    for node in (1..parents.len()).rev() {
+        let parent = parents[node] as usize;
+        totals[parent] += totals[node];
+        sizes[node] += usize::from(totals[node] > 0.0 && !tree.is_cut(node as u32));
+        sizes[parent] += sizes[node];
+    }
+    // The position of the next child of each node.
+    let (mut walk, mut next) = (vec![(0, 0); sizes[0]], vec![0; parents.len()]);
+    for node in (1..parents.len()).filter(|node| sizes[*node] > 0) {
+        let position = next[parents[node] as usize];
+        (next[parents[node] as usize], next[node], walk[position]) =
+            (position + sizes[node], position + 1, (node, sizes[node]));
+    }
+    (totals, walk)
 }
 
 #[cfg(test)]

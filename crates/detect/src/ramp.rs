@@ -30,11 +30,15 @@ impl Ramp {
     pub(crate) fn fit(points: &[(f64, f64)], load: &[f64]) -> Option<Ramp> {
         let end_ms = points.last()?.0;
         let relative = |at: usize| if load[0] > 0.0 { (load[at] / load[0]).max(0.1) } else { 1.0 };
+        // Each point with the factor of its load, and with the inverse of that.
+        let weighted = [false, true].map(|follows_load| -> Vec<_> {
+            let factors = (0..points.len()).map(|at| if follows_load { relative(at) } else { 1.0 });
+            points.iter().zip(factors).map(|((time, level), factor)| (*time, *level, factor, factor.recip())).collect()
+        });
         let at_start = |(first_cell, start_ms): (usize, f64)| {
             [false, true].map(|follows_load| {
-                let scaled = points.iter().enumerate().map(|(at, (time, level))| {
-                    let factor = if follows_load { relative(at) } else { 1.0 };
-                    ((time - start_ms).max(0.0) / factor, level / factor, factor)
+                let scaled = weighted[usize::from(follows_load)].iter().map(|(time, level, factor, inverse)| {
+                    ((time - start_ms).max(0.0) * inverse, level * inverse, *factor)
                 });
                 let (base, slope) = line(scaled.clone().map(|(x, y, _)| (x, y)));
                 let squares: f64 = scaled.map(|(x, y, factor)| ((y - base - slope * x) * factor).powi(2)).sum();
@@ -65,8 +69,8 @@ impl Ramp {
 
 /// Returns the intercept and the slope of the least-squares line.
 fn line(points: impl Iterator<Item = (f64, f64)> + Clone) -> (f64, f64) {
-    let count = points.clone().count() as f64;
-    let (x, y) = points.clone().fold((0.0, 0.0), |mean, (x, y)| (mean.0 + x / count, mean.1 + y / count));
+    let (count, x, y) = points.clone().fold((0.0, 0.0, 0.0), |sum, (x, y)| (sum.0 + 1.0, sum.1 + x, sum.2 + y));
+    let (x, y) = (x / count, y / count);
     let centred = points.map(|point| (point.0 - x, point.1 - y));
     let (xx, xy) = centred.fold((0.0, 0.0), |(xx, xy), (x, y)| (xx + x * x, xy + x * y));
     let slope = if xx > 0.0 { xy / xx } else { 0.0 };

@@ -182,6 +182,27 @@ impl SeriesSum {
         }
     }
 
+    /// Approximate heap memory.
+    pub fn bytes(&self) -> usize {
+        self.groups.values().map(Group::bytes).sum()
+    }
+
+    /// Divides the groups into sums of about `max_bytes`.
+    pub fn into_pieces(self, max_bytes: usize) -> Vec<SeriesSum> {
+        let (mut pieces, mut room) = (Vec::<SeriesSum>::new(), 0usize);
+        for (labels, group) in self.groups {
+            if pieces.is_empty() || group.bytes() > room {
+                pieces.push(SeriesSum::new(self.grid, self.options.clone()));
+                room = max_bytes;
+            }
+            room = room.saturating_sub(group.bytes());
+            if let Some(piece) = pieces.last_mut() {
+                piece.groups.insert(labels, group);
+            }
+        }
+        pieces
+    }
+
     /// Adds a sum of other profiles with the same grid and options.
     pub fn merge(&mut self, other: SeriesSum) {
         for (labels, more) in other.groups {
@@ -226,7 +247,23 @@ struct Group {
     exemplars: BTreeMap<i64, Exemplar>,
 }
 
+/// Slots are most of a message, so they have no field names.
+type SlotFields = (i128, u64, BTreeSet<Annotation>);
+
+impl From<Slot> for SlotFields {
+    fn from(Slot { sum, count, annotations }: Slot) -> Self {
+        (sum, count, annotations)
+    }
+}
+
+impl From<SlotFields> for Slot {
+    fn from((sum, count, annotations): SlotFields) -> Self {
+        Slot { sum, count, annotations }
+    }
+}
+
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(from = "SlotFields", into = "SlotFields")]
 struct Slot {
     sum: i128,
     /// Number of profiles. Only averages need it.
@@ -245,6 +282,10 @@ pub(crate) fn annotate(annotations: &mut BTreeSet<Annotation>, annotation: &Anno
 }
 
 impl Group {
+    fn bytes(&self) -> usize {
+        self.slots.len() * size_of::<(i64, Slot)>() + self.exemplars.len() * size_of::<(i64, Exemplar)>()
+    }
+
     /// The choice does not depend on the order of profiles.
     fn is_new_exemplar(&self, point: i64, value: i64, profile_id: ProfileId) -> bool {
         self.exemplars

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use flamestore_analysis::quantities::WeightedTree;
 use flamestore_api::blocking;
 use flamestore_flamegraph::{FunctionTable, Half, HalfNode, Sandwich};
 use flamestore_model::Fault;
@@ -13,7 +14,6 @@ use crate::page::{Page, Table, fraction, header, percentage};
 use crate::scope::HOUR_MS;
 use crate::tools::Tool;
 use crate::{Toolbox, names};
-use flamestore_analysis::quantities::WeightedTree;
 
 /// The size of each half of the sandwich. Lighter calls are counted together.
 const MAX_NODES: usize = 50_000;

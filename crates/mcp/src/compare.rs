@@ -1,5 +1,8 @@
 //! The tool `compare`.
 
+use flamestore_analysis::compare::CompareRequest;
+use flamestore_analysis::search::Search;
+use flamestore_analysis::stacktraces::MergeRequest;
 use flamestore_model::measure::{gaps, instances};
 use flamestore_model::{Fault, Matcher};
 use flamestore_report::{Conclusion, Report, Row, RowKind, SideSummary, Warning};
@@ -10,9 +13,6 @@ use crate::page::{Page, Table, header, percentage};
 use crate::scope::{HOUR_MS, Period, Scope};
 use crate::tools::{MAX_ROWS, Tool};
 use crate::{Toolbox, names};
-use flamestore_analysis::compare::CompareRequest;
-use flamestore_analysis::search::Search;
-use flamestore_analysis::stacktraces::MergeRequest;
 
 /// The default range for two versions. The older one has often ended more than an hour ago.
 const VERSIONS_RANGE_MS: i64 = 24 * HOUR_MS;

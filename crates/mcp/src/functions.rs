@@ -2,6 +2,8 @@
 
 use std::cmp::Reverse;
 
+use flamestore_analysis::quantities::WeightedTree;
+use flamestore_analysis::search::Search;
 use flamestore_api::blocking;
 use flamestore_flamegraph::frame_name::unnamed_binary;
 use flamestore_flamegraph::{FunctionTable, FunctionTableRow};
@@ -12,8 +14,6 @@ use crate::page::{Page, Table, fraction, header, percentage};
 use crate::scope::HOUR_MS;
 use crate::tools::Tool;
 use crate::{Toolbox, names};
-use flamestore_analysis::quantities::WeightedTree;
-use flamestore_analysis::search::Search;
 
 /// A smaller share of frames without names is not mentioned.
 const MIN_UNNAMED: f64 = 0.01;

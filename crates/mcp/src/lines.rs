@@ -3,6 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use flamestore_analysis::lines::{Build, LineReport, LinesRequest, SourceFile, SourceLine};
+use flamestore_analysis::quantities::{WeightedTree, without_end};
 use flamestore_api::blocking;
 use flamestore_flamegraph::FunctionTable;
 use flamestore_flamegraph::frame_name::function_of;
@@ -15,8 +17,6 @@ use crate::page::{Page, Table, fraction, header, percentage};
 use crate::scope::HOUR_MS;
 use crate::tools::Tool;
 use crate::{Toolbox, names};
-use flamestore_analysis::lines::{Build, LineReport, LinesRequest, SourceFile, SourceLine};
-use flamestore_analysis::quantities::{WeightedTree, without_end};
 
 impl Toolbox {
     pub(crate) async fn lines(&self, arguments: &Arguments) -> Result<Page, Fault> {

@@ -1,5 +1,6 @@
 //! The tool `regressions`.
 
+use flamestore_analysis::regressions::RegressionRequest;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::time_text::rfc3339;
 use flamestore_model::{Fault, ProfileType, QueryText};
@@ -12,7 +13,6 @@ use crate::page::{Page, Table, header, percentage};
 use crate::scope::{self, HOUR_MS, Period};
 use crate::tools::Tool;
 use crate::{Toolbox, names};
-use flamestore_analysis::regressions::RegressionRequest;
 
 const MAX_LISTED_SERVICES: usize = 3;
 

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use flamestore_analysis::quantities::{WeightedTree, WeightedTreeRequest};
+use flamestore_analysis::select::CheckedSelect;
 use flamestore_flamegraph::quantity::Summary;
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::measure::{Gauge, gaps, instances};
@@ -13,8 +15,6 @@ use flamestore_model::{
 use crate::arguments::Arguments;
 use crate::links::pair;
 use crate::{Toolbox, names};
-use flamestore_analysis::quantities::{WeightedTree, WeightedTreeRequest};
-use flamestore_analysis::select::CheckedSelect;
 
 pub(crate) const HOUR_MS: i64 = 3_600_000;
 /// The longest usual duration of a profile. A short range can lie within a profile that starts before it.

@@ -1,5 +1,6 @@
 //! The tool `series`.
 
+use flamestore_analysis::quantities::QuantitiesRequest;
 use flamestore_api::blocking;
 use flamestore_flamegraph::FunctionTable;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantityPoint, QuantitySeries};
@@ -13,7 +14,6 @@ use crate::page::{Page, Table, header, percentage};
 use crate::scope::{HOUR_MS, Scope, public_labels};
 use crate::tools::Tool;
 use crate::{Toolbox, names};
-use flamestore_analysis::quantities::QuantitiesRequest;
 
 const STEPS_SECONDS: [i64; 12] = [15, 30, 60, 120, 300, 600, 900, 1800, 3600, 10_800, 21_600, 43_200];
 const DAY_SECONDS: i64 = 86_400;

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use flamestore_analysis::search::Search;
 use flamestore_analysis::select::CheckedSelect;
 use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
 use flamestore_model::labels::names::SERVICE_NAME;
@@ -12,7 +13,6 @@ use crate::page::{Page, Table, header, percentage};
 use crate::scope::{self, HOUR_MS, Scope};
 use crate::tools::Tool;
 use crate::{Toolbox, names};
-use flamestore_analysis::search::Search;
 
 const MAX_LISTED_TYPES: usize = 8;
 const MAX_LISTED_VERSIONS: usize = 3;

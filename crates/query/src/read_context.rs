@@ -5,7 +5,7 @@ use std::iter::repeat_n;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use flamestore_api::{AnswerPart, AnswerSender, Query, QueryResult, Reader};
+use flamestore_api::{AnswerPart, AnswerSender, Query, QueryResult, Reader, produce};
 use flamestore_block::BlockCache;
 use flamestore_clock::Clock;
 use flamestore_memory::{Budget, Scratch};
@@ -109,6 +109,8 @@ impl ReadContext {
     ) -> BoxFuture<'a, Result<(), Fault>> {
         Box::pin(async move {
             let trees = TreeBatch::of(self, tenant, queries);
+            let is_repeated = queries.len() > 1 || matches!(queries, [Query::Quantities(_)]);
+            let snapshot = if is_repeated { snapshot.with_heads_of(queries) } else { snapshot };
             // The last query gets the snapshot itself, so that it can release the heads.
             for (index, (query, snapshot)) in queries.iter().zip(repeat_n(snapshot, queries.len())).enumerate() {
                 let answer = match query {
@@ -124,7 +126,11 @@ impl ReadContext {
                         self.cost(tenant, snapshot, select, *exact).await?.map(QueryResult::Cost)
                     }
                     Query::Bounds { from_nanos } => self.bounds(snapshot, *from_nanos).await?.map(QueryResult::Bounds),
-                    Query::Series(query) => query.sum(&SnapshotReader(self, snapshot), tenant).await?,
+                    Query::Series(query) => {
+                        let points = [Query::Points(query.points.clone())];
+                        let points = produce(|out| async move { self.read(tenant, snapshot, &points, &out).await });
+                        query.sum(points, self.bounds.large_bytes(), out).await?
+                    }
                     Query::Quantities(query) => self.quantities(tenant, snapshot, query).await?,
                     Query::Samples(query) => self.samples(tenant, snapshot, query, out).await?,
                 };

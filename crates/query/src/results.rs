@@ -211,7 +211,7 @@ impl Key {
         Key {
             tenant: tenant.clone(),
             blocks: blocks.clone().map(|block| block.meta().ulid).collect(),
-            shares: blocks.enumerate().filter_map(|(at, block)| Some((at, block.share()?.to_vec()))).collect(),
+            shares: blocks.enumerate().filter_map(|(at, block)| Some((at, block.restriction()?.to_vec()))).collect(),
             cut,
             query,
             hidden,

@@ -4,9 +4,10 @@
 use std::collections::BTreeSet;
 
 use async_trait::async_trait;
-use flamestore_api::{Answer, AnswerPart, AnswerSender, Query, QueryResult, Reader, Scope};
+use flamestore_api::{Answer, AnswerPart, AnswerSender, AnswerStream, Query, QueryResult, Reader, Scope, produce};
 use flamestore_flamegraph::SampleTable;
-use flamestore_model::{Fault, FaultId, Matcher, TenantId, TimeRange, TreeQuery};
+use flamestore_model::{Fault, FaultId, Matcher, Select, TenantId, TimeRange, TreeQuery};
+use futures::TryStreamExt;
 
 use crate::client::GrpcPeer;
 
@@ -14,6 +15,8 @@ use crate::client::GrpcPeer;
 pub const STREAMS_SINCE: u32 = 3;
 /// The first protocol with durations of points.
 const DURATIONS_SINCE: u32 = 2;
+/// Shorter ranges are not halved.
+const MIN_HALVED_NANOS: i64 = 1_000_000_000;
 
 pub(crate) struct OlderPeer<'a> {
     pub(crate) peer: &'a GrpcPeer,
@@ -30,7 +33,12 @@ impl Reader for OlderPeer<'_> {
                     let message = format!("{id} runs an older version without rates and levels: finish the upgrade");
                     return Err(Fault::of(FaultId::PartUnreachable, message));
                 }
-                Query::Series(query) => AnswerPart::last(query.sum(self, tenant).await?),
+                Query::Points(_) | Query::Spans(_) => self.list(tenant, query, out).await?,
+                Query::Series(query) => {
+                    let (points, part_bytes) =
+                        (self.points_in_parts(tenant, &query.points), self.peer.memory.max_bytes());
+                    AnswerPart::last(query.sum(points, part_bytes, out).await?)
+                }
                 Query::Quantities(query) => {
                     AnswerPart::last(query.sum(self, tenant, self.peer.memory.max_bytes()).await?)
                 }
@@ -44,6 +52,33 @@ impl Reader for OlderPeer<'_> {
 }
 
 impl OlderPeer<'_> {
+    /// Reads halves of the range while the member refuses it as too large. Returns the last part.
+    async fn list(&self, tenant: &TenantId, query: &Query, out: &AnswerSender) -> Result<AnswerPart, Fault> {
+        let (mut query, mut later) = (query.clone(), Vec::new());
+        loop {
+            let part = self.peer.read_one(tenant, self.scope, &query).await;
+            let Some(Select { range, .. }) = query.select_mut() else { return part };
+            let length = range.to_nanos.saturating_sub(range.from_nanos);
+            match part {
+                Err(fault) if fault.id == FaultId::MergeTooLarge && length > MIN_HALVED_NANOS => {
+                    let middle = range.from_nanos + length / 2;
+                    later.push(TimeRange { from_nanos: middle + 1, ..*range });
+                    range.to_nanos = middle;
+                }
+                part => {
+                    let Some(next) = later.pop() else { return part };
+                    *range = next;
+                    out.send(AnswerPart { is_last: false, ..part? }).await;
+                }
+            }
+        }
+    }
+
+    fn points_in_parts<'s>(&'s self, tenant: &'s TenantId, query: &TreeQuery) -> AnswerStream<'s> {
+        let queries = [Query::Points(query.clone())];
+        produce(|out| async move { self.read(tenant, &queries, &out).await })
+    }
+
     /// Lists the profiles, and sends the tree of each. The returned answer has no samples.
     async fn samples(
         &self,
@@ -51,22 +86,35 @@ impl OlderPeer<'_> {
         query: &TreeQuery,
         out: &AnswerSender,
     ) -> Result<Answer<QueryResult>, Fault> {
-        let mut merged = Answer::whole(());
-        let listed = merged.add(self.points(tenant, query).await?);
-        let names: BTreeSet<&str> = listed.iter().flat_map(|series| series.labels.iter()).map(|it| &*it.name).collect();
-        let mut profiles = BTreeSet::new();
-        for series in &listed {
-            profiles.extend(series.points.iter().map(|point| (&series.labels, point.time_nanos, point.profile_id)));
-        }
-        for (labels, time_nanos, id) in profiles {
-            // The labels that the series lacks exclude the other series of the profile.
-            let own = names.iter().map(|name| Matcher::equal(*name, labels.get(name).unwrap_or_default()));
-            let mut one = query.clone();
-            one.select.selector.matchers.extend(own);
-            one.select.range = TimeRange { from_nanos: time_nanos, to_nanos: time_nanos };
-            one.select.profile_ids = vec![id];
-            let table = SampleTable::of_tree(labels.clone(), time_nanos, merged.add(self.tree(tenant, &one).await?));
-            out.send(AnswerPart::more(QueryResult::Samples(table))).await;
+        let (mut merged, mut parts) = (Answer::whole(()), self.points_in_parts(tenant, query));
+        while let Some(part) = parts.try_next().await? {
+            let Some(listed) = merged.add(part.answer) else { continue };
+            let listed = Answer::whole(listed).points()?.value;
+            let (mut names, mut profiles) = (BTreeSet::new(), BTreeSet::new());
+            for series in &listed {
+                names.extend(series.labels.iter().map(|label| &*label.name));
+                profiles.extend(series.points.iter().map(|point| (&series.labels, point.time_nanos, point.profile_id)));
+            }
+            for (labels, time_nanos, id) in profiles {
+                // The labels that the series lacks exclude the other series of the profile.
+                let own = names.iter().map(|name| Matcher::equal(*name, labels.get(name).unwrap_or_default()));
+                let mut one = query.clone();
+                one.select.selector.matchers.extend(own);
+                one.select.range = TimeRange { from_nanos: time_nanos, to_nanos: time_nanos };
+                one.select.profile_ids = vec![id];
+                let tree = merged.add(self.tree(tenant, &one).await?);
+                if (1..=tree.len() as u32).any(|node| tree.is_cut(node)) {
+                    let message =
+                        "a single profile of the export exceeds the memory of a query (querier.max_query_bytes)";
+                    return Err(Fault::of(FaultId::MergeTooLarge, message));
+                }
+                out.send(AnswerPart::more(QueryResult::Samples(SampleTable::of_tree(
+                    labels.clone(),
+                    time_nanos,
+                    tree,
+                ))))
+                .await;
+            }
         }
         Ok(merged.map(|()| QueryResult::Samples(SampleTable::default())))
     }

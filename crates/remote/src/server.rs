@@ -105,8 +105,10 @@ impl ReadCall {
     }
 
     async fn send(&self, part: AnswerPart) -> Result<(), Fault> {
-        // The send fails only if the caller has gone, which ends this task.
-        drop(self.messages.send(encode(answer::to_wire(part)?, &self.local).await?).await);
+        // This fails only if the caller has gone, which ends this task.
+        if let Ok(room) = self.messages.reserve().await {
+            room.send(encode(answer::to_wire(part)?, &self.local).await?);
+        }
         Ok(())
     }
 }

@@ -221,6 +221,8 @@ impl ProcessService {
                 (body, Some(reservation))
             }
         };
+        let budget = inner.response_budget.as_ref().filter(|_| target.access == Access::Read);
+        let budget = budget.and_then(|budget| Some((budget, parts.extensions.get::<Tenants>()?.all().to_vec())));
         let request = Request::from_parts(parts, body);
         let response = match (target.protocol, target.connect) {
             (Protocol::Grpc, _) => grpc::answer(inner, request).await,
@@ -228,11 +230,9 @@ impl ProcessService {
             (Protocol::Other, Some(method)) => connect::answer(inner, method, request).await,
             (Protocol::Other, None) => plain::answer(inner, request, target.is_streamed).await,
         };
-        let Some(budget) = inner.response_budget.as_ref().filter(|_| target.access == Access::Read) else {
-            return response;
-        };
+        let Some((budget, tenants)) = budget else { return response };
         let (parts, body) = response.into_parts();
-        match budget.limit(body) {
+        match budget.limit(tenants, body).await {
             Ok(body) => Response::from_parts(parts, body),
             Err(fault) => target.error(&HeaderMap::new(), fault),
         }

@@ -12,7 +12,8 @@ use crate::body_budget::BodyBudget;
 /// Prefix of the paths of these calls.
 const PACKAGE: &str = "/flamestore.internal.";
 
-pub(crate) fn is_internal(path: &str) -> bool {
+/// Whether a path is that of a call between members.
+pub fn is_internal(path: &str) -> bool {
     path.starts_with(PACKAGE)
 }
 

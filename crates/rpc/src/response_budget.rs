@@ -1,66 +1,109 @@
 //! Counts large responses in the memory of the process until their clients have read them.
 
+use std::collections::HashMap;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use axum::body::{Body, Bytes};
 use flamestore_memory::{Budget, Reservation};
-use flamestore_model::{Fault, FaultId};
+use flamestore_model::{Fault, FaultId, TenantId};
 use http_body::{Body as _, Frame, SizeHint};
-
-use crate::errors::to_status;
+use http_body_util::BodyExt;
+use parking_lot::Mutex;
 
 /// Smaller responses are not counted, so slow clients of large ones cannot keep them out.
 const FREE_BYTES: usize = 256 << 10;
 const RETRY_AFTER_SECS: u32 = 1;
 
-/// The memory for responses that are being sent.
+/// The memory for responses that are being sent. It cannot be taken back, so a tenant gets more only while it holds less than
+/// is free. The last response may exceed the budget, so each size can be sent.
 #[derive(Debug, Clone)]
-pub struct ResponseBudget(pub Budget);
-
-/// The connection keeps these bytes after the body has ended.
-struct Counted {
-    bytes: Bytes,
-    _memory: Reservation,
+pub struct ResponseBudget {
+    memory: Budget,
+    /// The bytes of each tenant that has some.
+    held: Arc<Mutex<HashMap<TenantId, usize>>>,
 }
 
-impl AsRef<[u8]> for Counted {
-    fn as_ref(&self) -> &[u8] {
-        &self.bytes
-    }
+/// Counts a response until it is dropped.
+#[derive(Debug)]
+pub struct ResponseMemory {
+    budget: ResponseBudget,
+    tenants: Vec<TenantId>,
+    memory: Reservation,
 }
 
 impl ResponseBudget {
-    /// Counts the memory of a response. The last one that is accepted may exceed the budget, so each size can be sent.
-    pub fn hold(&self, bytes: usize) -> Result<Reservation, Fault> {
-        self.check(bytes).map(|()| self.0.count(bytes))
+    pub fn new(memory: Budget) -> Self {
+        ResponseBudget { memory, held: Arc::default() }
     }
 
-    fn check(&self, bytes: usize) -> Result<(), Fault> {
-        if bytes <= FREE_BYTES || self.0.used_bytes() < self.0.max_bytes() {
+    /// Counts the source of a streamed response.
+    pub fn hold(&self, tenants: &[TenantId], bytes: usize) -> Result<ResponseMemory, Fault> {
+        self.check(tenants, bytes).map(|()| self.count(tenants, bytes))
+    }
+
+    fn check(&self, tenants: &[TenantId], bytes: usize) -> Result<(), Fault> {
+        let (held, used) = (self.held.lock(), self.memory.used_bytes());
+        let own = tenants.iter().filter_map(|tenant| held.get(tenant).copied()).max().unwrap_or(0);
+        if bytes <= FREE_BYTES || own < self.memory.max_bytes().saturating_sub(used) {
             return Ok(());
         }
-        let message = format!("{} bytes of other responses wait for slow clients", self.0.used_bytes());
+        let message = format!("{used} bytes of other responses wait for slow clients");
         Err(Fault::of(FaultId::MemoryFull, message).again_after(RETRY_AFTER_SECS))
     }
 
-    /// Fails if the size of the body is known and there is no room. Otherwise, a large frame without room ends the body
-    /// with an error, which is how gRPC clients learn of it.
-    pub(crate) fn limit(&self, body: Body) -> Result<Body, Fault> {
-        let size = body.size_hint().exact().map(|size| usize::try_from(size).unwrap_or(usize::MAX));
-        match size {
+    fn count(&self, tenants: &[TenantId], bytes: usize) -> ResponseMemory {
+        let mut held = self.held.lock();
+        tenants.iter().for_each(|tenant| *held.entry(tenant.clone()).or_default() += bytes);
+        drop(held);
+        ResponseMemory { budget: self.clone(), tenants: tenants.to_vec(), memory: self.memory.count(bytes) }
+    }
+
+    /// Fails if the body is large and there is no room. Without a known size, its first frame decides, because a stream that
+    /// has begun is not broken off.
+    pub(crate) async fn limit(&self, tenants: Vec<TenantId>, mut body: Body) -> Result<Body, Fault> {
+        let mut first = None;
+        let size = match body.size_hint().exact().map(|size| usize::try_from(size).unwrap_or(usize::MAX)) {
             Some(..=FREE_BYTES) => return Ok(body),
-            Some(size) => self.check(size)?,
-            None => {}
+            Some(size) => size,
+            None => {
+                let Some(frame) = body.frame().await else { return Ok(Body::empty()) };
+                first.insert(frame).as_ref().ok().and_then(Frame::data_ref).map_or(0, Bytes::len)
+            }
+        };
+        self.check(&tenants, size)?;
+        Ok(Body::new(CountedBody { first, body, budget: self.clone(), tenants }))
+    }
+}
+
+impl Drop for ResponseMemory {
+    fn drop(&mut self) {
+        let mut held = self.budget.held.lock();
+        for tenant in &self.tenants {
+            held.entry(tenant.clone()).and_modify(|bytes| *bytes -= self.memory.bytes());
         }
-        Ok(Body::new(CountedBody { body, budget: self.clone(), is_checked: size.is_some() }))
+        held.retain(|_, bytes| *bytes > 0);
     }
 }
 
 struct CountedBody {
+    first: Option<Result<Frame<Bytes>, axum::Error>>,
     body: Body,
     budget: ResponseBudget,
-    is_checked: bool,
+    tenants: Vec<TenantId>,
+}
+
+/// The connection keeps these bytes after the body has ended.
+struct CountedBytes {
+    bytes: Bytes,
+    _memory: ResponseMemory,
+}
+
+impl AsRef<[u8]> for CountedBytes {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
 }
 
 impl http_body::Body for CountedBody {
@@ -71,24 +114,38 @@ impl http_body::Body for CountedBody {
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
-        let frame = ready!(Pin::new(&mut self.body).poll_frame(context)?);
-        let size = frame.as_ref().and_then(Frame::data_ref).map_or(0, Bytes::len);
-        if size <= FREE_BYTES {
-            return Poll::Ready(frame.map(Ok));
-        }
-        // A stream that has begun is not broken off.
-        if !std::mem::replace(&mut self.is_checked, true) {
-            self.budget.check(size).map_err(|fault| axum::Error::new(to_status(fault)))?;
-        }
-        let count = |bytes| Bytes::from_owner(Counted { bytes, _memory: self.budget.0.count(size) });
-        Poll::Ready(frame.map(|frame| Ok(frame.map_data(count))))
+        let frame = match self.first.take() {
+            None => ready!(Pin::new(&mut self.body).poll_frame(context)),
+            first => first,
+        };
+        let count = |bytes: Bytes| match bytes.len() {
+            ..=FREE_BYTES => bytes,
+            size => Bytes::from_owner(CountedBytes { bytes, _memory: self.budget.count(&self.tenants, size) }),
+        };
+        Poll::Ready(frame.map(|frame| Ok(frame?.map_data(count))))
     }
 
     fn is_end_stream(&self) -> bool {
-        self.body.is_end_stream()
+        self.first.is_none() && self.body.is_end_stream()
     }
 
     fn size_hint(&self) -> SizeHint {
-        self.body.size_hint()
+        if self.first.is_some() { SizeHint::default() } else { self.body.size_hint() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_tenant_with_slow_clients_leaves_room_for_others() {
+        let (budget, mib) = (ResponseBudget::new(Budget::new("responses", 8 << 20)), 1 << 20);
+        let [a, b] = ["a", "b"].map(|name| [TenantId::parse(name).unwrap()]);
+        let of_a: Vec<_> = (0..8).map_while(|_| budget.hold(&a, mib).ok()).collect();
+        assert_eq!(of_a.len(), 4);
+        assert!(budget.hold(&a, FREE_BYTES).is_ok() && budget.hold(&b, 100 * mib).is_ok());
+        drop(of_a);
+        assert!(budget.held.lock().is_empty() && budget.hold(&a, mib).is_ok());
     }
 }

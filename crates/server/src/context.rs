@@ -101,7 +101,7 @@ impl Context {
         Ok(Arc::new(Context {
             peers: Peers::new(LocalRoles::new(&membership.me().id, answers), timeouts, network, clock.clone()),
             queue: QueryQueue::new(querier.max_concurrent, querier.max_queued, clock.clone(), observer),
-            responses: ResponseBudget(memory.budget.part("responses", memory.parts.queries / 2)),
+            responses: ResponseBudget::new(memory.budget.part("responses", memory.parts.queries)),
             decode_budget: DecodeBudget::within(
                 &decoding,
                 distributor.max_decoding_bytes,

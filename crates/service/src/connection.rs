@@ -5,9 +5,10 @@ use std::io;
 use std::pin::pin;
 
 use axum::body::Body;
-use flamestore_rpc::Connection;
+use flamestore_rpc::{Connection, is_internal};
 use http::header::{CONNECTION, EXPECT, HeaderValue};
 use http::{Request, Response};
+use http_body_util::BodyExt;
 use hyper::body::{Body as _, Incoming};
 use hyper::server::conn::{http1, http2};
 use hyper::service::service_fn;
@@ -55,7 +56,8 @@ where
     let body_idle = config.body_idle;
     let answer = service_fn(|mut request: Request<Incoming>| {
         request.extensions_mut().insert(peer.clone());
-        let active = requests.start();
+        let (active, requests, is_internal) = (requests.start(), requests.clone(), is_internal(request.uri().path()));
+        let is_http2 = request.version() == http::Version::HTTP_2;
         let must_close = MustClose::default();
         // An unread body has to be discarded only on HTTP/1.1, where it blocks the next request. A client that waits
         // for `100 Continue` may never send its body.
@@ -73,8 +75,18 @@ where
             if let (Ok(response), true) = (&mut response, must_close.is_set()) {
                 response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
             }
-            drop(active);
-            response
+            // A member can pause a stream for long. That of a client keeps its connection open only while it moves.
+            let active = is_internal.then_some(active);
+            let keep_open = |body: Body| {
+                if !is_http2 || body.size_hint().exact().is_some() {
+                    return body;
+                }
+                Body::new(body.map_frame(move |frame| {
+                    let _while_it_lives = (&active, requests.start());
+                    frame
+                }))
+            };
+            response.map(|response| response.map(keep_open))
         }
     });
     // A macro, because the connection types of the two versions have the same methods but no common trait.

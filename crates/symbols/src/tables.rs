@@ -47,6 +47,7 @@ impl Default for Strings {
 }
 
 impl Strings {
+    #[inline]
     pub fn get(&self, id: u32) -> &str {
         let i = id as usize;
         let start = if i == 0 { 0 } else { self.ends[i - 1] as usize };

@@ -141,7 +141,7 @@ impl Reader for ClusterReader {
         while !queries.is_empty() {
             tries += 1;
             let Listing { snapshot, missing } = self.listing(tenant, tries > 1).await?;
-            let sources = &Sources { shared: &self.shared, listed: &snapshot };
+            let sources = &Sources { shared: &self.shared, listed: &snapshot, cluster: self };
             let mut parts = produce(|out| async move { sources.read(tenant, queries, &out).await });
             // A query can start again only as long as no part of its answer has been sent.
             let (mut can_restart, mut are_writers_checked) = (tries < MAX_TRIES, false);

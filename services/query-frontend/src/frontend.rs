@@ -6,7 +6,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use bytes::Bytes;
 use flamestore_analysis::{AnyRequest, AnyResponse, Caller, Queriers, QueryLimits, Session};
-use flamestore_api::{Answer, blocking, pack, unpack};
+use flamestore_api::{Answer, MISSING_BUCKET, blocking, pack, unpack};
 use flamestore_memory::TenantSlots;
 use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_query::{QueryPermit, QueryQueue};
@@ -27,23 +27,25 @@ pub struct Frontend {
     pub(crate) context: Arc<Context>,
     pool: Arc<QuerierPool>,
     queue: Arc<QueryQueue>,
+    /// Requests that this process computes wait here first, so that they do not take the slots of the others meanwhile.
+    own_queue: Arc<QueryQueue>,
     /// The number of requests at each querier that has some.
-    running: Mutex<HashMap<String, usize>>,
+    assigned: Mutex<HashMap<String, usize>>,
     /// Limits the number of exports, because each one holds memory for as long as its client reads.
     pub(crate) exports: TenantSlots,
 }
 
 /// Counts a request at a querier.
 struct Assignment<'a> {
-    running: &'a Mutex<HashMap<String, usize>>,
+    assigned: &'a Mutex<HashMap<String, usize>>,
     querier: Member,
 }
 
 impl Drop for Assignment<'_> {
     fn drop(&mut self) {
-        let mut running = self.running.lock();
-        running.entry(self.querier.id.clone()).and_modify(|count| *count -= 1);
-        running.retain(|_, count| *count > 0);
+        let mut assigned = self.assigned.lock();
+        assigned.entry(self.querier.id.clone()).and_modify(|count| *count -= 1);
+        assigned.retain(|_, count| *count > 0);
     }
 }
 
@@ -51,7 +53,10 @@ impl Frontend {
     pub(crate) fn new(context: Arc<Context>) -> Self {
         let exports = TenantSlots::new(max_exports(&context), context.config.multitenancy_enabled);
         let (pool, queue) = (Arc::new(QuerierPool::new(context.clone())), context.frontend_queue());
-        Frontend { context, pool, queue, running: Mutex::default(), exports }
+        let querier = &context.config.querier;
+        let own_queue =
+            QueryQueue::new(querier.max_concurrent, querier.max_queued, context.clock.clone(), Arc::new(()));
+        Frontend { context, pool, queue, own_queue, assigned: Mutex::default(), exports }
     }
 
     /// Returns the client of a request that has passed the RPC layer.
@@ -69,6 +74,15 @@ impl Frontend {
         self.queue.acquire(tenants).await
     }
 
+    /// Waits until this process has room too.
+    async fn admit_here(&self, tenants: &[TenantId]) -> Result<[QueryPermit; 3], Fault> {
+        Ok([
+            self.own_queue.acquire(tenants).await?,
+            self.admit(tenants).await?,
+            self.context.queue.acquire(tenants).await?,
+        ])
+    }
+
     /// Returns a session in this process, which reads through the queriers.
     pub(crate) fn session(&self, limits: &Arc<QueryLimits>) -> Session {
         Session::new(self.pool.clone(), limits.clone(), self.context.config.querier.max_query_bytes)
@@ -80,8 +94,7 @@ impl Frontend {
         caller: &Caller,
         work: impl AsyncFnOnce(&Session) -> Result<T, Fault>,
     ) -> Result<T, Fault> {
-        let tenants = caller.limits.tenants();
-        let _permits = (self.admit(&tenants).await?, self.context.queue.acquire(&tenants).await?);
+        let _permits = self.admit_here(&caller.limits.tenants()).await?;
         let session = self.session(&caller.limits);
         let answer = self.count_partial(work(&session).await.map(|value| session.finish(value)))?;
         caller.report.add(answer.reads, answer.partial, &answer.missing);
@@ -111,7 +124,10 @@ impl Frontend {
                     tracing::warn!(%fault, querier = querier.id, "a querier cannot answer");
                     best = best.or(Err(fault));
                 }
-                Err(fault) if fault.id == FaultId::PartialResult => best = best.or(Err(fault)),
+                Err(fault) if fault.id == FaultId::PartialResult && fault.message.contains(MISSING_BUCKET) => {
+                    self.context.peers.avoid(querier);
+                    best = best.or(Err(fault));
+                }
                 Ok(answer) if answer.lacks_bucket() => {
                     self.context.peers.avoid(querier);
                     best = best.or(Ok(answer));
@@ -124,14 +140,14 @@ impl Frontend {
 
     /// Takes the first querier among those whose slots are used least.
     fn assign(&self, queriers: &mut Vec<Member>) -> Option<Assignment<'_>> {
-        let mut running = self.running.lock();
+        let mut assigned = self.assigned.lock();
         let load = |querier: &Member| {
-            let used = running.get(&querier.id).map_or(0, |count| count * 1000 / self.slots_of(querier));
+            let used = assigned.get(&querier.id).map_or(0, |count| count * 1000 / self.slots_of(querier));
             (self.context.peers.is_avoided(querier), used)
         };
         let querier = queriers.remove((0..queriers.len()).min_by_key(|at| load(&queriers[*at]))?);
-        *running.entry(querier.id.clone()).or_default() += 1;
-        Some(Assignment { running: &self.running, querier })
+        *assigned.entry(querier.id.clone()).or_default() += 1;
+        Some(Assignment { assigned: &self.assigned, querier })
     }
 
     fn slots_of(&self, querier: &Member) -> usize {
@@ -174,19 +190,19 @@ impl Queriers for Frontend {
 
     async fn run(&self, limits: &Arc<QueryLimits>, request: AnyRequest) -> Result<Answer<AnyResponse>, Fault> {
         let tenants = limits.tenants();
-        let _permit = self.admit(&tenants).await?;
         let is_split = |length_ms: i64| {
             let intervals = tenants.iter().map(|tenant| self.pool.split_interval(tenant).as_millis());
             intervals.filter(|ms| *ms > 0).any(|ms| u128::from(length_ms.unsigned_abs()) > ms)
         };
-        if !self.has_older_querier() && !request.splittable_ms().is_some_and(is_split) {
-            return self.count_partial(self.dispatch(limits, &request).await);
+        if self.has_older_querier() || request.expands() || request.splittable_ms().is_some_and(is_split) {
+            let _permits = self.admit_here(&tenants).await?;
+            return self.count_partial(self.session(limits).answer(request).await);
         }
-        let _memory = self.context.queue.acquire(&tenants).await?;
-        self.count_partial(self.session(limits).answer(request).await)
+        let _permit = self.admit(&tenants).await?;
+        self.count_partial(self.dispatch(limits, &request).await)
     }
 
-    fn count(&self) -> usize {
+    fn processes(&self) -> usize {
         self.context.cluster.ring(Role::Querier).len().max(1)
     }
 

@@ -6,7 +6,12 @@ mod quantities;
 use std::sync::Arc;
 
 use flamestore_analysis::Caller;
+use flamestore_analysis::diff::{DiffAnswer, DiffRequest};
+use flamestore_analysis::heatmap::{HeatmapRequest, HeatmapValue};
 use flamestore_analysis::metadata::BoundsRequest;
+use flamestore_analysis::select::SelectFields;
+use flamestore_analysis::series::SeriesRequest;
+use flamestore_analysis::stacktraces::{MergeAnswer, MergeForm, MergeRequest, PprofRequest, WeightedRequest};
 use flamestore_flamegraph::group::LabelList;
 use flamestore_flamegraph::heatmap::{CellExemplar, Heatmap, HeatmapOptions, Slot};
 use flamestore_flamegraph::series::{Aggregation, Exemplar, Series, SeriesOptions};
@@ -23,11 +28,6 @@ use tonic::{Request, Response, Status};
 
 use crate::analyze::{Analysis, AnalyzeRequest};
 use crate::frontend::Frontend;
-use flamestore_analysis::diff::{DiffAnswer, DiffRequest};
-use flamestore_analysis::heatmap::{HeatmapRequest, HeatmapValue};
-use flamestore_analysis::select::SelectFields;
-use flamestore_analysis::series::SeriesRequest;
-use flamestore_analysis::stacktraces::{MergeAnswer, MergeForm, MergeRequest, PprofRequest, WeightedRequest};
 
 /// The gRPC service of a [`Frontend`]. The Connect layer calls it too.
 #[derive(Clone)]

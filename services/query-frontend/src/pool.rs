@@ -1,4 +1,4 @@
-//! Reads through the queriers, for the requests that the query-frontend computes itself: files, ranges that are split by time,
+//! Reads through the queriers, for the requests that the query-frontend computes itself: files and pprofs, ranges that are split by time,
 //! and all requests while a querier runs an older version.
 
 use std::slice;

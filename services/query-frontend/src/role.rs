@@ -4,6 +4,8 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use flamestore_admin::Admin;
+use flamestore_findings::rules::recorder::{Recorder, record};
+use flamestore_findings::watch::{self, Watch};
 use flamestore_memory::MemoryUse;
 use flamestore_model::Fault;
 use flamestore_objstore::Bucket;
@@ -26,8 +28,6 @@ use crate::grpc::QuerierRpc;
 use crate::rules::{self, RulesRpc};
 use crate::settings::SettingsRpc;
 use crate::vcs::VcsRpc;
-use flamestore_findings::rules::recorder::{Recorder, record};
-use flamestore_findings::watch::{self, Watch};
 
 pub const ROLE: RoleSpec = RoleSpec {
     role: Role::QueryFrontend,

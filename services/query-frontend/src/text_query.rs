@@ -1,13 +1,13 @@
 //! Handles `/api/v1/query`: text queries for a flame graph or a comparison.
 
 use flamestore_analysis::Caller;
+use flamestore_analysis::stacktraces::{MergeForm, MergeRequest};
 use flamestore_flamegraph::series::Aggregation;
 use flamestore_model::{Fault, ProfileType, QueryText, Question};
 
 use crate::render::{
     Rendered, Selection, flamegraph_with_timeline, range_of, render_comparison, resolved, stored_types,
 };
-use flamestore_analysis::stacktraces::{MergeForm, MergeRequest};
 
 /// Runs a text query. The response has the format of `/pyroscope/render`, or of `/pyroscope/render-diff` for a
 /// comparison.

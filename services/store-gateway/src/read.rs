@@ -73,7 +73,8 @@ impl BlockReader {
         loop {
             tokio::time::sleep(KEEP_ALIVE_EVERY).await;
             let Some(block) = blocks.first() else { return };
-            if self.reads.bucket.head(&meta_key(tenant, Ulid(block.id))).await.is_ok() {
+            let response = self.reads.bucket.head(&meta_key(tenant, Ulid(block.id))).await;
+            if response.err().is_none_or(|fault| fault.is_data_loss()) {
                 return;
             }
         }
@@ -93,7 +94,7 @@ impl BlockReader {
         let hidden: Vec<Hidden> =
             block.deleted.into_iter().map(|d| Hidden { selector: d.selector, range: d.range }).collect();
         let opened = Block::open(self.reads.bucket.clone(), tenant.clone(), meta, self.reads.cache.clone())?;
-        let opened = if block.datasets.is_empty() { opened } else { opened.shared(&block.datasets) };
+        let opened = if block.datasets.is_empty() { opened } else { opened.restricted_to(&block.datasets) };
         Ok(Some(Arc::new(opened.hiding(hidden.into()))))
     }
 

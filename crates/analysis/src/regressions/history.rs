@@ -117,10 +117,7 @@ impl StoredHistory<'_> {
     }
 
     pub(super) async fn detect(&self, from_ms: i64, until_ms: i64) -> Result<Detection, Fault> {
-        let max_bytes = match self.session.max_bytes {
-            0 => MAX_DETECTION_BYTES,
-            bytes => MAX_DETECTION_BYTES.min(bytes / 2),
-        };
+        let max_bytes = MAX_DETECTION_BYTES.min(self.session.max_bytes / 2);
         let (from_ms, until_ms) = self.stored_part(from_ms, until_ms);
         flamestore_detect::detect(self, self.measure(), from_ms, until_ms, max_bytes).await
     }

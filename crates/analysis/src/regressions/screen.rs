@@ -3,6 +3,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use flamestore_api::Query;
 use flamestore_detect::{BASELINE_MS, Detected, Recheck, Screen, recheck};
@@ -11,6 +12,7 @@ use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, MatchOp, Matcher, Selector, SeriesPoints, TreeQuery};
 use flamestore_report::regressions::Regression;
 use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
 
 use super::history::{LoadedPoints, StoredHistory};
 use super::{RegressionRequest, Subject};
@@ -21,7 +23,11 @@ use crate::session::Session;
 /// The series of this time decide which labels name the versions and instances of a subject.
 pub const RECENT_MS: i64 = 3_600_000;
 
-/// Asks to advance the screens of subjects that have the same profile type.
+/// A request holds its slot, and has one timeout. So it begins no further subject after this time.
+const MAX_SCREEN_TIME: Duration = Duration::from_secs(1);
+
+/// Asks to advance the screens of subjects that have the same profile type. The response has the outcomes of the first ones,
+/// at least of one.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ScreenRequest {
     pub subjects: Vec<(Subject, ScreenState)>,
@@ -81,7 +87,7 @@ impl Session {
     ) -> Result<Vec<ScreenOutcome>, Fault> {
         let from_ms = subjects.iter().map(|(_, state)| state.screen.next_from_ms(until_ms)).min().unwrap_or(until_ms);
         let mut loaded = self.points_of(&subjects, from_ms, until_ms).await.ok().filter(|_| !self.is_partial());
-        let mut outcomes = Vec::new();
+        let (mut outcomes, deadline) = (Vec::new(), Instant::now() + MAX_SCREEN_TIME);
         for (subject, state) in subjects {
             let series = loaded.as_mut().map(|all| all.remove(&subject.service).unwrap_or_default().into());
             let (points, session) = (series.map(|series| LoadedPoints { from_ms, until_ms, series }), self.fork());
@@ -90,6 +96,9 @@ impl Session {
                 Ok(outcome) => outcome,
                 Err(fault) => ScreenOutcome::Failed(fault.to_string()),
             });
+            if Instant::now() >= deadline {
+                break;
+            }
         }
         Ok(outcomes)
     }

@@ -8,7 +8,8 @@ pub(super) const KEYS: &[Key] = &[
         "querier.max-concurrent",
         Int,
         "4",
-        "Maximum concurrent queries. Further queries are queued and scheduled fairly across tenants.",
+        "Maximum concurrent queries of a querier. Further queries are queued and scheduled fairly across tenants. A query-frontend \
+         computes as many pprofs and files, and runs twice as many exports.",
     )
     .also(&["querier.max_concurrent"]),
     Key::ours(

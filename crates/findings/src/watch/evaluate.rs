@@ -35,6 +35,8 @@ const BATCH_SERVICES: usize = 100;
 /// A service and the id of a profile type.
 type SubjectKey = (String, String);
 
+type Batch<'a> = &'a [(&'a SubjectKey, &'a Subject)];
+
 /// The screens of a tenant. They are only in memory: a new owner analyses each service's history once instead.
 pub(super) type Screens = BTreeMap<SubjectKey, Screened>;
 
@@ -101,12 +103,13 @@ impl<'a> Evaluation<'a> {
         self.add_screens(screens, max_screens, &subjects).await;
         let mut watched: Vec<_> = subjects.iter().filter(|(key, _)| screens.contains_key(*key)).collect();
         watched.sort_by_key(|((_, profile_type), _)| profile_type);
-        let queriers = self.queriers.count();
+        let queriers = self.queriers.processes();
         let of_types = watched.chunk_by(|a, b| a.1.profile_type == b.1.profile_type);
-        let batches: Vec<_> =
+        let mut batches: Vec<_> =
             of_types.flat_map(|all| all.chunks(all.len().div_ceil(queriers).min(BATCH_SERVICES))).collect();
-        for wave in batches.chunks(queriers) {
-            self.screen(wave, screens).await;
+        while !batches.is_empty() {
+            let wave = batches.split_off(batches.len().saturating_sub(queriers));
+            batches.extend(self.screen(wave, screens).await);
         }
         for tracked in known {
             let key = (tracked.regression.service.clone(), tracked.regression.profile_type.clone());
@@ -141,7 +144,7 @@ impl<'a> Evaluation<'a> {
             subjects.iter().filter_map(|(key, subject)| Some((screens.get(key)?.due?, key, subject))).collect();
         due.sort();
         let (clock, mut catching_up) = (&self.context.clock, Duration::ZERO);
-        for wave in due.chunks(self.queriers.count()) {
+        for wave in due.chunks(self.queriers.processes()) {
             if catching_up > self.interval / CATCH_UP_DIVISOR {
                 return;
             }
@@ -218,17 +221,20 @@ impl<'a> Evaluation<'a> {
         }
     }
 
-    /// Screens some batches at the same time. The subjects of a batch have the same profile type.
-    async fn screen(&mut self, batches: &[&[(&SubjectKey, &Subject)]], screens: &mut Screens) {
+    /// Screens some batches at the same time. The subjects of a batch have the same profile type. Returns those that
+    /// were not reached.
+    async fn screen<'b>(&mut self, batches: Vec<Batch<'b>>, screens: &mut Screens) -> Vec<Batch<'b>> {
         self.pause_for_queries().await;
         let (caller, mut calls) = (self.caller(), Vec::new());
-        for batch in batches {
+        for batch in &batches {
             let subjects =
                 batch.iter().map(|(key, subject)| ((*subject).clone(), screens[*key].state.clone())).collect();
             calls.push(caller.run(ScreenRequest { subjects, until_ms: self.until_ms }));
         }
-        for (batch, outcomes) in batches.iter().zip(join_all(calls).await) {
-            let outcomes = self.note(batch[0].0, outcomes).unwrap_or_default();
+        let mut rest = Vec::new();
+        for (batch, outcomes) in batches.into_iter().zip(join_all(calls).await) {
+            let Some(outcomes) = self.note(batch[0].0, outcomes) else { continue };
+            rest.extend(batch.get(outcomes.len().max(1)..).filter(|rest| !rest.is_empty()));
             for ((key, _), outcome) in batch.iter().zip(outcomes) {
                 match (outcome, screens.get_mut(*key)) {
                     (ScreenOutcome::Advanced { state, is_suspect }, Some(screened)) => {
@@ -239,6 +245,7 @@ impl<'a> Evaluation<'a> {
                 }
             }
         }
+        rest
     }
 
     /// Returns `None` if the data is partial.

@@ -102,7 +102,7 @@ impl Bounds {
         bytes > self.large_bytes() || (bytes > LARGE_BYTES && self.memory.is_full())
     }
 
-    pub(super) fn large_bytes(&self) -> usize {
+    pub(crate) fn large_bytes(&self) -> usize {
         self.max_bytes / LARGE_SHARE
     }
 

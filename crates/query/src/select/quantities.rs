@@ -5,15 +5,14 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use flamestore_api::{Answer, Merger, QuantityQuery, Query, QueryResult};
+use flamestore_api::{Answer, Merger, QuantityQuery, Query, QueryResult, Reader};
 use flamestore_block::Block;
 use flamestore_block::meta::DatasetMeta;
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, Point, Select, SeriesPoints, TenantId, TimeRange};
+use flamestore_model::{Fault, Point, SeriesPoints, TenantId, TimeRange};
 
-use crate::naming::SharedHead;
 use crate::read_context::{ReadContext, SnapshotReader};
-use crate::snapshot::{Heads, ReadSnapshot};
+use crate::snapshot::ReadSnapshot;
 
 /// The first and the last name of consecutive services.
 type Services = RangeInclusive<Arc<str>>;
@@ -29,11 +28,17 @@ impl ReadContext {
         let Some(groups) = groups(&snapshot, query, (self.bounds.large_bytes() / size_of::<Point>()) as f64) else {
             return query.sum(&SnapshotReader(self, snapshot), tenant, max_bytes).await;
         };
-        let (mut merger, mut merged) = (Merger::new(max_bytes), Answer::whole(()));
+        // The heads are read first and released, because the blocks take long.
+        let (ReadSnapshot { heads, blocks, partial }, mut merged) = (snapshot, Answer::whole(()));
+        let of_heads = SnapshotReader(self, ReadSnapshot { heads, blocks: Arc::default(), partial });
+        let recent = merged.add(of_heads.points(tenant, &query.points).await?);
+        drop(of_heads);
+        let mut merger = Merger::new(max_bytes);
         for services in groups {
-            let more = query.more.iter().filter(|series| has(&services, service_of(series))).cloned().collect();
+            let more =
+                query.more.iter().chain(&recent).filter(|series| has(&services, service_of(series))).cloned().collect();
             let query = QuantityQuery { more, ..query.clone() };
-            let sum = query.sum(&SnapshotReader(self, restricted(&snapshot, services)), tenant, max_bytes).await?;
+            let sum = query.sum(&SnapshotReader(self, restricted(&blocks, &services)), tenant, max_bytes).await?;
             merger = merger.add(merged.add(sum)).await?;
         }
         Ok(merged.map(|()| merger.finish(&Query::Quantities(query.clone()))))
@@ -83,32 +88,12 @@ fn has(services: &Services, service: &str) -> bool {
     (&**services.start()..=&**services.end()).contains(&service)
 }
 
-fn restricted(snapshot: &ReadSnapshot, services: Services) -> ReadSnapshot {
+fn restricted(blocks: &[Arc<Block>], services: &Services) -> ReadSnapshot {
     let of_block = |block: &Arc<Block>| {
         let datasets = &block.meta().datasets;
         let first = datasets.partition_point(|dataset| *dataset.service_name < **services.start());
         let end = datasets.partition_point(|dataset| *dataset.service_name <= **services.end());
-        (first < end).then(|| Arc::new(block.shared(std::slice::from_ref(&(first..end)))))
+        (first < end).then(|| Arc::new(block.restricted_to(std::slice::from_ref(&(first..end)))))
     };
-    let blocks = Arc::new(snapshot.blocks.iter().filter_map(of_block).collect());
-    let heads = SomeHeads { all: snapshot.heads.clone(), services };
-    ReadSnapshot { heads: vec![Arc::new(heads)], blocks, partial: snapshot.partial }
-}
-
-/// The heads of some services.
-struct SomeHeads {
-    all: Vec<Arc<dyn Heads>>,
-    services: Services,
-}
-
-impl Heads for SomeHeads {
-    fn matching(&self, select: &Select) -> Vec<(Arc<str>, Arc<SharedHead>)> {
-        let matching = self.all.iter().flat_map(|heads| heads.matching(select));
-        matching.filter(|(service, _)| has(&self.services, service)).collect()
-    }
-
-    fn range_since(&self, from_nanos: i64) -> Option<TimeRange> {
-        let heads = self.matching(&Select::everything(TimeRange { from_nanos, to_nanos: i64::MAX }));
-        heads.iter().filter_map(|(_, head)| head.read().range_since(from_nanos)).reduce(TimeRange::span)
-    }
+    ReadSnapshot { heads: Vec::new(), blocks: Arc::new(blocks.iter().filter_map(of_block).collect()), partial: false }
 }

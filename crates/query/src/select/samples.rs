@@ -2,8 +2,10 @@
 //! that other queries wait for.
 
 use std::ops::Range;
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use flamestore_api::{Answer, AnswerPart, AnswerSender, MISSING_BUCKET, QueryResult, pack, unpack};
 use flamestore_block::{Block, SampleRead};
@@ -23,6 +25,7 @@ use crate::snapshot::ReadSnapshot;
 const MAX_PART_ROWS: usize = 256 << 10;
 /// A part has one sample for this many bytes of the memory of a query.
 const QUERY_BYTES_PER_ROW: usize = 256;
+const PROGRESS_EVERY: Duration = Duration::from_secs(1);
 
 impl ReadContext {
     /// Sends all samples. The returned answer has none, and tells whether some were missing.
@@ -61,6 +64,7 @@ impl ReadContext {
                 }
                 Err(fault) => return Err(fault),
             };
+            self.send_progress(out).await;
         }
         answer.reads = account.reads();
         self.observer.read(tenant, &answer.reads, self.clock.since(started));
@@ -74,6 +78,11 @@ impl ReadContext {
     async fn send_table(&self, table: SampleTable, out: &AnswerSender) {
         let _memory = self.bounds.memory.count(table.bytes());
         out.send(AnswerPart::more(QueryResult::Samples(table))).await;
+    }
+
+    /// Each part has a timeout, so work that finds no samples sends empty ones.
+    async fn send_progress(&self, out: &AnswerSender) {
+        self.send_table(SampleTable::default(), out).await;
     }
 
     /// The memory of a head is free only after its last query, and pushes wait for it. So its samples go to a file first.
@@ -99,7 +108,13 @@ impl ReadContext {
             }
             Ok::<_, Fault>(Arc::new(spool))
         };
-        let spool = blocking(write).await??;
+        let mut writing = pin!(blocking(write));
+        let spool = loop {
+            match tokio::time::timeout(PROGRESS_EVERY, &mut writing).await {
+                Ok(written) => break written??,
+                Err(_) => self.send_progress(out).await,
+            }
+        };
         for part in spool.parts.clone() {
             let spool = spool.clone();
             self.send_table(blocking(move || spool.read(part)).await??, out).await;

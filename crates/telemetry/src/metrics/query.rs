@@ -61,7 +61,7 @@ impl QueryMetrics {
             cache_hits_total: r.counter_by("flamestore_query_cache_hits_total", "Cache hits", ["cache"]),
             cache_bytes: r.gauge_by("flamestore_query_cache_bytes", "Cache size", ["cache"]),
             partial_responses_total: r
-                .counter("flamestore_partial_responses_total", "Query results that lacked an ingester or a block"),
+                .counter("flamestore_partial_responses_total", "Requests whose result lacked an ingester or a block"),
             damaged_pages_total: r.counter(
                 "flamestore_disk_cache_damaged_pages_total",
                 "Corrupt disk cache pages that were fetched from the bucket again",

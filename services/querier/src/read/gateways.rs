@@ -79,7 +79,8 @@ impl Sources<'_> {
             let layout = layouts.entry(window).or_insert_with(|| {
                 let cuts =
                     if is_divided { self.shared.ranges.cuts(tenant, self.listed, window) } else { Arc::default() };
-                Layout::new(tenant, window, cuts, &ring)
+                // A range of services keeps its owner, and its cached results, when a new window begins.
+                Layout::new(tenant, if division == Division::Services { 0 } else { window }, cuts, &ring)
             });
             let deleted = hidden.get(&meta.ulid).into_iter().flat_map(|hidden| hidden.iter());
             let deleted: Vec<_> =

@@ -112,7 +112,7 @@ impl Sources<'_> {
     /// Reads the points of all sources, in as many windows as they need.
     async fn sum_here(&self, tenant: &TenantId, sums: &[&QuantityQuery], out: &AnswerSender) -> Result<(), Fault> {
         for query in sums {
-            out.send(AnswerPart::last(query.sum(self, tenant, self.shared.max_merge_bytes).await?)).await;
+            out.send(AnswerPart::last(query.sum(self.cluster, tenant, self.shared.max_merge_bytes).await?)).await;
         }
         Ok(())
     }

@@ -13,6 +13,8 @@ use super::gateways::Division;
 pub(super) struct Sources<'a> {
     pub(super) shared: &'a Shared,
     pub(super) listed: &'a Snapshot,
+    /// For further reads, which may need a newer snapshot.
+    pub(super) cluster: &'a dyn Reader,
 }
 
 #[async_trait]

@@ -1,5 +1,8 @@
 //! Converts requests for quantities and their results.
 
+use flamestore_analysis::quantities::{QuantitiesRequest, TreeQuantity};
+use flamestore_analysis::select::SelectFields;
+use flamestore_analysis::series::step_ms;
 use flamestore_flamegraph::quantity::{
     Quantities, QuantityKind, QuantityOptions, QuantityPoint, QuantitySeries, Summary,
 };
@@ -9,9 +12,6 @@ use flamestore_proto::querier::v1 as wire;
 use flamestore_proto::types::v1 as types;
 
 use super::{annotation, pairs, stack_selector};
-use flamestore_analysis::quantities::{QuantitiesRequest, TreeQuantity};
-use flamestore_analysis::select::SelectFields;
-use flamestore_analysis::series::step_ms;
 
 pub(super) fn request(r: &wire::SelectQuantitiesRequest) -> Result<QuantitiesRequest, Fault> {
     let fields = SelectFields {

@@ -9,6 +9,9 @@ use axum::response::Response;
 use flamestore_analysis::Caller;
 use flamestore_analysis::lines::LinesRequest;
 use flamestore_analysis::missing_names::MissingNamesRequest;
+use flamestore_analysis::quantities::without_end;
+use flamestore_analysis::select::CheckedSelect;
+use flamestore_analysis::stacktraces::MergeForm;
 use flamestore_api::blocking;
 use flamestore_model::{BuildId, Fault, TimeRange};
 use flamestore_rpc::{RequestBudget, read_body};
@@ -20,9 +23,6 @@ use super::compare::{MAX_BODY_BYTES, selection};
 use super::{Parameters, json, refused};
 use crate::frontend::Frontend;
 use crate::text_query::single_selection;
-use flamestore_analysis::quantities::without_end;
-use flamestore_analysis::select::CheckedSelect;
-use flamestore_analysis::stacktraces::MergeForm;
 
 const FUNCTION: &str = "function";
 

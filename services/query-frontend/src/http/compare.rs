@@ -4,6 +4,9 @@ use std::sync::{Arc, LazyLock};
 
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
+use flamestore_analysis::compare::CompareRequest;
+use flamestore_analysis::search::Search;
+use flamestore_analysis::stacktraces::MergeRequest;
 use flamestore_api::blocking;
 use flamestore_model::Fault;
 use flamestore_proto::querier::v1::SelectMergeStacktracesRequest;
@@ -15,9 +18,6 @@ use serde_json::value::RawValue;
 
 use crate::frontend::Frontend;
 use crate::grpc::merge_request;
-use flamestore_analysis::compare::CompareRequest;
-use flamestore_analysis::search::Search;
-use flamestore_analysis::stacktraces::MergeRequest;
 
 pub(crate) const MAX_BODY_BYTES: usize = 4 << 20;
 const DEFAULT_ROWS: usize = 100;

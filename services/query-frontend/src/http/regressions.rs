@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use axum::extract::{RawQuery, State};
 use axum::response::Response;
+use flamestore_analysis::regressions::RegressionRequest;
 use flamestore_findings::search;
 use flamestore_model::{Fault, QueryText};
 use flamestore_rpc::{Access, HttpRoutes};
 
 use crate::frontend::Frontend;
 use crate::http::{FromCaller, Parameters, json, refused};
-use flamestore_analysis::regressions::RegressionRequest;
 
 pub(crate) fn routes(frontend: Arc<Frontend>) -> HttpRoutes {
     HttpRoutes::new()

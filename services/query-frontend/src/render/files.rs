@@ -6,17 +6,17 @@ use std::sync::Arc;
 use axum::body::{Body, Bytes};
 use axum::response::{IntoResponse, Response};
 use flamestore_analysis::Caller;
+use flamestore_analysis::stacktraces::{MergeAnswer, MergeForm, MergeRequest};
 use flamestore_api::blocking;
 use flamestore_flamegraph::collapsed::Lines;
-use flamestore_memory::Reservation;
 use flamestore_model::Fault;
+use flamestore_rpc::ResponseMemory;
 use futures::stream;
 use http::header::{CONTENT_DISPOSITION, CONTENT_SECURITY_POLICY, CONTENT_TYPE};
 
 use crate::frontend::Frontend;
 use crate::render::{Selection, page, pprof};
 use crate::text_query::single_selection;
-use flamestore_analysis::stacktraces::{MergeAnswer, MergeForm, MergeRequest};
 
 /// Approximate size of a chunk of a body.
 pub(super) const CHUNK_BYTES: usize = 64 << 10;
@@ -74,7 +74,7 @@ impl Frontend {
                 let (profile, meta, memory) = self
                     .compute(caller, async |session| {
                         let (profile, meta) = session.whole_profile(&merge).await?;
-                        let memory = self.context.responses.hold(profile.bytes())?;
+                        let memory = self.context.responses.hold(&caller.limits.tenants(), profile.bytes())?;
                         Ok((profile, meta, memory))
                     })
                     .await?;
@@ -90,7 +90,7 @@ impl Frontend {
                 let (mut lines, memory) = self
                     .compute(caller, async |session| {
                         let tree = session.whole_tree(&merge).await?;
-                        let memory = self.context.responses.hold(tree.bytes())?;
+                        let memory = self.context.responses.hold(&caller.limits.tenants(), tree.bytes())?;
                         blocking(move || (Lines::of(tree), memory)).await
                     })
                     .await?;
@@ -119,7 +119,10 @@ impl Frontend {
 }
 
 /// Encodes each chunk after the previous one was sent. `memory` counts their source until the body ends.
-fn streamed(memory: Reservation, mut next_chunk: impl FnMut() -> Option<io::Result<Bytes>> + Send + 'static) -> Body {
+fn streamed(
+    memory: ResponseMemory,
+    mut next_chunk: impl FnMut() -> Option<io::Result<Bytes>> + Send + 'static,
+) -> Body {
     Body::from_stream(stream::iter(std::iter::from_fn(move || {
         let _counted = &memory;
         next_chunk()

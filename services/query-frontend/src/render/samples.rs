@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::{Body, Bytes};
+use flamestore_analysis::Caller;
 use flamestore_analysis::arrow::ArrowEncoder;
 use flamestore_analysis::stacktraces::MergeRequest;
-use flamestore_analysis::{Caller, QueryLimits};
 use flamestore_api::{Answer, AnswerPart, AnswerStream, Query, next_part};
 use flamestore_flamegraph::SampleTable;
 use flamestore_model::{Fault, FaultId, Kind};
@@ -48,11 +48,12 @@ impl Frontend {
         let (sender, mut chunks) = mpsc::channel(1);
         let export = Export {
             frontend: self.clone(),
-            limits: caller.limits.clone(),
+            caller: caller.clone(),
             encoder: ArrowEncoder::new(&request.wanted.profile_type)?,
             sender: sender.clone(),
             sent_nanos: self.context.clock.monotonic_nanos(),
         };
+        let partial_responses = self.context.metrics.query.partial_responses_total.clone();
         tokio::spawn(async move {
             let ended = tokio::select! {
                 () = sender.closed() => return,
@@ -61,6 +62,7 @@ impl Frontend {
             drop(slot);
             if let Err(fault) = &ended {
                 tracing::warn!(%fault, "an export has failed");
+                partial_responses.inc_by((fault.id == FaultId::PartialResult).into());
             }
             // The send fails only if the client has gone.
             let _ = sender.send(ended.map(Chunk::Last)).await;
@@ -86,7 +88,7 @@ async fn next(chunks: &mut mpsc::Receiver<Result<Chunk, Fault>>) -> Result<Chunk
 
 struct Export {
     frontend: Arc<Frontend>,
-    limits: Arc<QueryLimits>,
+    caller: Caller,
     encoder: ArrowEncoder,
     sender: mpsc::Sender<Result<Chunk, Fault>>,
     /// Monotonic time of the last chunk.
@@ -97,7 +99,7 @@ impl Export {
     /// Sends all chunks but the last one, which it returns.
     async fn run(mut self, query: Option<Query>) -> Result<Bytes, Fault> {
         let Some(query) = query else { return self.encoder.finish() };
-        let session = self.frontend.session(&self.limits);
+        let session = self.frontend.session(&self.caller.limits);
         let of_tenants = session.parts_by_tenant(&query);
         let names_tenants = of_tenants.len() > 1;
         for (tenant, mut parts) in of_tenants {
@@ -129,7 +131,7 @@ impl Export {
     async fn next_part(&self, parts: &mut AnswerStream<'_>) -> Result<AnswerPart, Fault> {
         let read = async {
             let _permit = loop {
-                match self.frontend.admit(&self.limits.tenants()).await {
+                match self.frontend.admit(&self.caller.limits.tenants()).await {
                     Err(fault) if fault.id == FaultId::TooManyQueries => {}
                     admitted => break admitted?,
                 }
@@ -139,10 +141,10 @@ impl Export {
         };
         let part = self.within_timeout("a query of the export", read).await??;
         if part.answer.partial {
-            self.frontend.context.metrics.query.partial_responses_total.inc();
             let message = format!("the export would be incomplete: cannot read {}", part.answer.missing_text());
             return Err(Fault::of(FaultId::PartialResult, message));
         }
+        self.caller.report.add(part.answer.reads, false, &[]);
         Ok(part)
     }
 
