@@ -54,7 +54,7 @@ func encode(p *profile, v variation) *pprof {
 	e.deflate.Write(e.out)
 	e.deflate.Flush()
 	return &pprof{deflated: bytes.Clone(e.deflated.Bytes()), crc: crc32.ChecksumIEEE(e.out), size: uint32(len(e.out)),
-		texts: len(e.texts), types: len(p.sampleTypes), samples: len(p.samples), cpuNanos: p.cpuNanos()}
+		texts: len(e.texts), types: p.storedTypes(), samples: len(p.samples), cpuNanos: p.cpuNanos()}
 }
 
 func (e *encoder) profile(p *profile, v variation) {

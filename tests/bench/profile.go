@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -125,4 +126,14 @@ func decodeProfile(b []byte) (*profile, error) {
 		p.samples = append(p.samples, s)
 	}
 	return p, err
+}
+
+// storedTypes returns the number of sample types that have a value. A server keeps no series for the others.
+func (p *profile) storedTypes() (count int) {
+	for column := range p.sampleTypes {
+		if slices.ContainsFunc(p.samples, func(s sample) bool { return s.values[column] != 0 }) {
+			count++
+		}
+	}
+	return count
 }

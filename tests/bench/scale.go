@@ -27,17 +27,18 @@ type spread struct {
 }
 
 func declareScale(flags *flag.FlagSet) func(*bench) {
-	services := countFlag(flags, "services", 40, "services")
+	services := countFlag(flags, "services", 120, "services")
 	pods := countFlag(flags, "pods", 2, "pods of a service")
-	every := flags.Duration("every", 2*time.Minute, "time between two profiles of a pod in the blocks")
+	every := flags.Duration("every", time.Minute, "time between two profiles of a pod in the blocks")
 	many := countFlag(flags, "processes", 4, "queriers and store-gateways to compare with one of each")
 	clients := countFlag(flags, "c", 64, "concurrent queries")
-	count := countFlag(flags, "n", 1200, "queries")
+	count := countFlag(flags, "n", 3000, "queries")
 	return func(b *bench) {
 		if b.url != "" || *every < time.Second {
 			abortf("this scenario restarts the server, so it needs -binary; -every must be at least 1s")
 		}
 		r, end := newReleases(b, *services, *pods, 0), b.dataEnd()
+		r.memory = false // the queries ask only for CPU
 		target := b.target
 		target.ingesters, target.queriers, target.storeGateways = 0, 0, 1
 		target.flags = append(target.flags, "-regressions.enabled=false")
