@@ -70,15 +70,14 @@ impl SeriesQuery {
         let (mut sum, mut merged) = (self.empty_sum(), Answer::whole(()));
         while let Some(part) = points.try_next().await? {
             let Some(result) = merged.add(part.answer) else { continue };
-            let points = Answer::whole(result).points()?.value;
-            let add = move || {
-                sum.add(&points);
-                sum
-            };
-            sum = blocking(add).await?;
-            if sum.bytes() > part_bytes {
-                for piece in std::mem::replace(&mut sum, self.empty_sum()).into_pieces(part_bytes) {
-                    out.send(AnswerPart::more(QueryResult::Series(piece))).await;
+            let mut groups = sum.by_group(Answer::whole(result).points()?.value);
+            while !groups.is_empty() {
+                let is_full;
+                (is_full, sum, groups) =
+                    blocking(move || (sum.add_within(&mut groups, part_bytes), sum, groups)).await?;
+                if is_full {
+                    out.send(AnswerPart::more(QueryResult::Series(std::mem::replace(&mut sum, self.empty_sum()))))
+                        .await;
                 }
             }
         }

@@ -187,20 +187,26 @@ impl SeriesSum {
         self.groups.values().map(Group::bytes).sum()
     }
 
-    /// Divides the groups into sums of about `max_bytes`.
-    pub fn into_pieces(self, max_bytes: usize) -> Vec<SeriesSum> {
-        let (mut pieces, mut room) = (Vec::<SeriesSum>::new(), 0usize);
-        for (labels, group) in self.groups {
-            if pieces.is_empty() || group.bytes() > room {
-                pieces.push(SeriesSum::new(self.grid, self.options.clone()));
-                room = max_bytes;
-            }
-            room = room.saturating_sub(group.bytes());
-            if let Some(piece) = pieces.last_mut() {
-                piece.groups.insert(labels, group);
-            }
+    /// Divides profiles into those of each group, for [`SeriesSum::add_within`].
+    pub fn by_group(&self, series: Vec<SeriesPoints>) -> BTreeMap<LabelList, Vec<SeriesPoints>> {
+        let mut groups: BTreeMap<LabelList, Vec<SeriesPoints>> = BTreeMap::new();
+        series
+            .into_iter()
+            .for_each(|one| groups.entry(key_of(&one.labels, &self.options.group_by)).or_default().push(one));
+        groups
+    }
+
+    /// Takes groups and adds them until the sum exceeds `max_bytes`. Returns whether it does.
+    pub fn add_within(&mut self, groups: &mut BTreeMap<LabelList, Vec<SeriesPoints>>, max_bytes: usize) -> bool {
+        let mut bytes = self.bytes();
+        while bytes <= max_bytes
+            && let Some((labels, members)) = groups.pop_first()
+        {
+            bytes -= self.groups.get(&labels).map_or(0, Group::bytes);
+            self.add(&members);
+            bytes += self.groups.get(&labels).map_or(0, Group::bytes);
         }
-        pieces
+        bytes > max_bytes
     }
 
     /// Adds a sum of other profiles with the same grid and options.
@@ -283,7 +289,9 @@ pub(crate) fn annotate(annotations: &mut BTreeSet<Annotation>, annotation: &Anno
 
 impl Group {
     fn bytes(&self) -> usize {
-        self.slots.len() * size_of::<(i64, Slot)>() + self.exemplars.len() * size_of::<(i64, Exemplar)>()
+        let labels = self.exemplars.values().flat_map(|exemplar| &exemplar.labels);
+        let texts: usize = labels.map(|pair| size_of_val(pair) + pair.0.len() + pair.1.len()).sum();
+        self.slots.len() * size_of::<(i64, Slot)>() + self.exemplars.len() * size_of::<(i64, Exemplar)>() + texts
     }
 
     /// The choice does not depend on the order of profiles.
@@ -315,5 +323,25 @@ impl Group {
             annotations: slot.annotations.into_iter().collect(),
         };
         self.slots.into_iter().map(point).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_sum_stops_taking_groups_when_their_exemplars_fill_it() {
+        let point = Point { time_nanos: 0, total: 1, profile_id: ProfileId::v7(0, 1), duration_nanos: 0 };
+        let of_pod = |pod: u8| SeriesPoints {
+            labels: flamestore_model::Labels::from_pairs([("pod", pod.to_string()), ("long", "x".repeat(1000))]),
+            points: vec![point],
+            notes: Vec::new(),
+        };
+        let options = SeriesOptions { group_by: vec!["pod".into()], exemplars: true, ..SeriesOptions::default() };
+        let mut sum = SeriesSum::new(Grid { start_ms: 0, end_ms: 1, step_ms: 1 }, options);
+        let mut groups = sum.by_group((0..5).map(of_pod).collect());
+        assert!(sum.add_within(&mut groups, 2000));
+        assert_eq!((sum.finish().len(), groups.len()), (2, 3));
     }
 }

@@ -23,6 +23,9 @@ use crate::select::trees::TreeBatch;
 use crate::snapshot::ReadSnapshot;
 use crate::unreadable::UnreadableBlocks;
 
+/// A part of a sum of series is in memory up to this often while it is encoded and sent.
+const SERIES_COPIES: usize = 4;
+
 /// The dependencies and limits of queries.
 pub struct ReadContext {
     pub bucket: Bucket,
@@ -129,7 +132,7 @@ impl ReadContext {
                     Query::Series(query) => {
                         let points = [Query::Points(query.points.clone())];
                         let points = produce(|out| async move { self.read(tenant, snapshot, &points, &out).await });
-                        query.sum(points, self.bounds.large_bytes(), out).await?
+                        query.sum(points, self.bounds.large_bytes() / SERIES_COPIES, out).await?
                     }
                     Query::Quantities(query) => self.quantities(tenant, snapshot, query).await?,
                     Query::Samples(query) => self.samples(tenant, snapshot, query, out).await?,

@@ -49,7 +49,8 @@ impl ResponseBudget {
         if bytes <= FREE_BYTES || own < self.memory.max_bytes().saturating_sub(used) {
             return Ok(());
         }
-        let message = format!("{used} bytes of other responses wait for slow clients");
+        let message =
+            format!("{used} bytes of other responses wait for slow clients: retry, or raise the memory limit");
         Err(Fault::of(FaultId::MemoryFull, message).again_after(RETRY_AFTER_SECS))
     }
 

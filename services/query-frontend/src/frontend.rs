@@ -1,6 +1,5 @@
 //! Queues requests, and sends each to the querier with the least work.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
 use async_trait::async_trait;
@@ -14,7 +13,6 @@ use flamestore_remote::{RunOutput, STREAMS_SINCE, can_try_another, no_member};
 use flamestore_ring::{Member, Role};
 use flamestore_rpc::{Capabilities, Tenants};
 use flamestore_server::Context;
-use parking_lot::Mutex;
 
 use crate::pool::{MAX_TRIES, QuerierPool};
 
@@ -29,24 +27,8 @@ pub struct Frontend {
     queue: Arc<QueryQueue>,
     /// Requests that this process computes wait here first, so that they do not take the slots of the others meanwhile.
     own_queue: Arc<QueryQueue>,
-    /// The number of requests at each querier that has some.
-    assigned: Mutex<HashMap<String, usize>>,
     /// Limits the number of exports, because each one holds memory for as long as its client reads.
     pub(crate) exports: TenantSlots,
-}
-
-/// Counts a request at a querier.
-struct Assignment<'a> {
-    assigned: &'a Mutex<HashMap<String, usize>>,
-    querier: Member,
-}
-
-impl Drop for Assignment<'_> {
-    fn drop(&mut self) {
-        let mut assigned = self.assigned.lock();
-        assigned.entry(self.querier.id.clone()).and_modify(|count| *count -= 1);
-        assigned.retain(|_, count| *count > 0);
-    }
 }
 
 impl Frontend {
@@ -56,7 +38,7 @@ impl Frontend {
         let querier = &context.config.querier;
         let own_queue =
             QueryQueue::new(querier.max_concurrent, querier.max_queued, context.clock.clone(), Arc::new(()));
-        Frontend { context, pool, queue, own_queue, assigned: Mutex::default(), exports }
+        Frontend { context, pool, queue, own_queue, exports }
     }
 
     /// Returns the client of a request that has passed the RPC layer.
@@ -117,7 +99,7 @@ impl Frontend {
     async fn dispatch(&self, limits: &Arc<QueryLimits>, request: &AnyRequest) -> Result<Answer<AnyResponse>, Fault> {
         let (mut untried, mut best) = (self.pool.queriers(), Err(no_member(Role::Querier)));
         for _ in 0..MAX_TRIES {
-            let Some(assignment) = self.assign(&mut untried) else { break };
+            let Some(assignment) = self.pool.assign(&mut untried) else { break };
             let querier = &assignment.querier;
             match self.run_at(querier, limits, request).await {
                 Err(fault) if can_try_another(&fault) => {
@@ -136,22 +118,6 @@ impl Frontend {
             }
         }
         best
-    }
-
-    /// Takes the first querier among those whose slots are used least.
-    fn assign(&self, queriers: &mut Vec<Member>) -> Option<Assignment<'_>> {
-        let mut assigned = self.assigned.lock();
-        let load = |querier: &Member| {
-            let used = assigned.get(&querier.id).map_or(0, |count| count * 1000 / self.slots_of(querier));
-            (self.context.peers.is_avoided(querier), used)
-        };
-        let querier = queriers.remove((0..queriers.len()).min_by_key(|at| load(&queriers[*at]))?);
-        *assigned.entry(querier.id.clone()).or_default() += 1;
-        Some(Assignment { assigned: &self.assigned, querier })
-    }
-
-    fn slots_of(&self, querier: &Member) -> usize {
-        querier.query_slots.unwrap_or(self.context.config.querier.max_concurrent).max(1)
     }
 
     async fn run_at(
@@ -212,7 +178,7 @@ impl Queriers for Frontend {
             return own;
         }
         let ring = self.context.cluster.ring(Role::Querier);
-        ring.members().map(|querier| self.slots_of(querier)).reduce(usize::saturating_add).unwrap_or(own)
+        ring.members().map(|querier| self.pool.slots_of(querier)).reduce(usize::saturating_add).unwrap_or(own)
     }
 
     fn running(&self) -> usize {

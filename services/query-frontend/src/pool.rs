@@ -1,6 +1,7 @@
-//! Reads through the queriers, for the requests that the query-frontend computes itself: files and pprofs, ranges that are split by time,
-//! and all requests while a querier runs an older version.
+//! Chooses queriers by their load. Reads through them for the requests that the query-frontend computes itself: files and
+//! pprofs, ranges that are split by time, and all requests while a querier runs an older version.
 
+use std::collections::HashMap;
 use std::slice;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -12,6 +13,7 @@ use flamestore_model::{Fault, TenantId};
 use flamestore_remote::Failover;
 use flamestore_ring::{Member, Role};
 use flamestore_server::Context;
+use parking_lot::Mutex;
 
 use crate::split::split;
 
@@ -24,11 +26,27 @@ pub(crate) struct QuerierPool {
     context: Arc<Context>,
     /// Number of lists so far, which determines the first querier of the next one.
     turn: AtomicUsize,
+    /// The number of requests and reads at each querier that has some.
+    assigned: Mutex<HashMap<String, usize>>,
+}
+
+/// Counts a request or a read at a querier.
+pub(crate) struct Assignment<'a> {
+    assigned: &'a Mutex<HashMap<String, usize>>,
+    pub(crate) querier: Member,
+}
+
+impl Drop for Assignment<'_> {
+    fn drop(&mut self) {
+        let mut assigned = self.assigned.lock();
+        assigned.entry(self.querier.id.clone()).and_modify(|count| *count -= 1);
+        assigned.retain(|_, count| *count > 0);
+    }
 }
 
 impl QuerierPool {
     pub(crate) fn new(context: Arc<Context>) -> Self {
-        QuerierPool { context, turn: AtomicUsize::new(0) }
+        QuerierPool { context, turn: AtomicUsize::new(0), assigned: Mutex::default() }
     }
 
     /// Returns the querier of this process, and then the others round-robin. Those that have failed lately are last.
@@ -44,6 +62,22 @@ impl QuerierPool {
         queriers
     }
 
+    /// Takes the first querier among those whose slots are used least.
+    pub(crate) fn assign(&self, queriers: &mut Vec<Member>) -> Option<Assignment<'_>> {
+        let mut assigned = self.assigned.lock();
+        let load = |querier: &Member| {
+            let used = assigned.get(&querier.id).map_or(0, |count| count * 1000 / self.slots_of(querier));
+            (self.context.peers.is_avoided(querier), used)
+        };
+        let querier = queriers.remove((0..queriers.len()).min_by_key(|at| load(&queriers[*at]))?);
+        *assigned.entry(querier.id.clone()).or_default() += 1;
+        Some(Assignment { assigned: &self.assigned, querier })
+    }
+
+    pub(crate) fn slots_of(&self, querier: &Member) -> usize {
+        querier.query_slots.unwrap_or(self.context.config.querier.max_concurrent).max(1)
+    }
+
     /// Zero if queries are not split.
     pub(crate) fn split_interval(&self, tenant: &TenantId) -> Duration {
         let Context { config, overrides, .. } = &*self.context;
@@ -55,8 +89,9 @@ impl QuerierPool {
     }
 
     async fn read_at_one(&self, tenant: &TenantId, queries: &[Query], out: &AnswerSender) -> Result<(), Fault> {
-        let (peers, queriers) = (&self.context.peers, self.queriers());
-        let members = queriers.iter().take(MAX_TRIES).collect();
+        let (peers, mut others) = (&self.context.peers, self.queriers());
+        let first = self.assign(&mut others);
+        let members = first.iter().map(|first| &first.querier).chain(&others).take(MAX_TRIES).collect();
         let failover = Failover { peers, role: Role::Querier, members, scope: &Scope::Everything, hedge_after: None };
         failover.read(tenant, queries, out).await
     }

@@ -42,8 +42,12 @@ impl Frontend {
         }
         let range = request.range(&caller.limits)?;
         let slot = self.exports.try_take(&caller.limits.tenants()).ok_or_else(|| {
-            let found = "all exports that the tenant may run are running";
-            Fault::over(FaultId::TooManyQueries, found, max_exports(&self.context)).again_after(RETRY_AFTER_SECS)
+            let message = format!(
+                "all exports that the tenant may run are running: tenants share {}, twice frontend_worker.max_concurrent, which \
+                 a small memory limit lowers",
+                max_exports(&self.context)
+            );
+            Fault::of(FaultId::TooManyQueries, message).again_after(RETRY_AFTER_SECS)
         })?;
         let (sender, mut chunks) = mpsc::channel(1);
         let export = Export {
