@@ -82,3 +82,13 @@ fn another_server_finds_profiles_in_gcs() {
     let is_expected = |key: &String| key.starts_with("a/b/anonymous/") || key.starts_with("a/b/recovery@flamestore/");
     assert!(store.keys().iter().all(is_expected), "{:?}", store.keys());
 }
+
+#[test]
+fn the_server_warns_if_the_copy_of_the_log_is_billed_after_its_deletion() {
+    let store = Emulator::start(StoreFaults { keeps_deleted: true, ..StoreFaults::default() });
+    let flags = store.flags();
+    for (mode, warns) in [("-ingester.log-copy=async", true), ("-ingester.log-copy=none", false)] {
+        let server = Server::start(&flags.iter().map(String::as_str).chain([mode]).collect::<Vec<_>>());
+        assert_eq!(server.log().contains("is billed after its deletion"), warns, "{}", server.log());
+    }
+}

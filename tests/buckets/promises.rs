@@ -50,6 +50,36 @@ fn throttled_requests_are_retried() {
     let server = Emulator::start(StoreFaults { throttles: 2, ..StoreFaults::default() });
     let bucket = gcs::open(&server.gcs(), "", NOTHING).expect("a bucket");
     assert_eq!(wait(bucket.put_create("k", "v".into())).expect("a put"), Put::Created);
+    // Once the store has responded, the number of retries has no limit.
+    server.set(StoreFaults { throttles: MAX_RETRIES as u32 + 1, ..StoreFaults::default() });
+    assert_eq!(wait(bucket.get("k")).expect("a get"), "v");
+}
+
+#[test]
+fn a_store_that_comes_up_during_the_self_test_passes_it() {
+    let late = StoreFaults { throttles: MAX_RETRIES as u32 + 1, ..StoreFaults::default() };
+    for faults in [late, StoreFaults { conflicts: 2, ..StoreFaults::default() }] {
+        let server = Emulator::start(faults);
+        wait(self_test::run(&s3::open(&server.s3(), "", NOTHING).expect("a bucket"), 7)).expect("the self-test");
+    }
+}
+
+#[test]
+fn uploads_get_checksums_if_the_store_asks_for_them() {
+    let server = Emulator::start(StoreFaults { needs_checksums: true, ..StoreFaults::default() });
+    wait(self_test::run(&s3::open(&server.s3(), "", NOTHING).expect("a bucket"), 7)).expect("the self-test");
+}
+
+#[test]
+fn each_page_of_a_listing_is_a_request_with_its_own_timeout() {
+    let server = Emulator::start(StoreFaults::default());
+    let bucket = s3::open(&server.s3(), "", NOTHING).expect("a bucket");
+    wait(bucket.put("a/k", "v".into())).expect("a put");
+    server.set(StoreFaults { empty_pages: 50, hanging_pages: 1, ..StoreFaults::default() });
+    assert_eq!(wait(bucket.list("a").try_collect::<Vec<_>>()).expect("a listing").len(), 1);
+    assert_eq!(server.first_pages(), 1, "only the page without a response is sent again");
+    server.set(StoreFaults { empty_pages: 50, ..StoreFaults::default() });
+    assert_eq!(wait(bucket.list_dirs("")).expect("the folders"), ["a"]);
 }
 
 #[test]
@@ -107,7 +137,10 @@ fn a_bucket_tells_whether_it_keeps_deleted_objects() {
         wait(s3.delete("k")).expect("a deletion");
         assert_eq!(wait(s3.keeps_deleted()), Some(keeps_deleted));
         assert_eq!(wait(gcs.keeps_deleted()), Some(keeps_deleted));
+        assert_eq!([&s3, &gcs].map(|bucket| wait(bucket.bills_deleted()).is_some()), [keeps_deleted; 2]);
     }
+    server.set(StoreFaults { has_cold_class: true, ..StoreFaults::default() });
+    assert_eq!(wait(gcs.bills_deleted()), Some("the store bills a minimum storage duration"));
     server.set(StoreFaults { keeps_deleted: true, hides_settings: true, ..StoreFaults::default() });
     assert_eq!(wait(gcs.keeps_deleted()), None);
 }

@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use flamestore_model::Fault;
-use object_store::ObjectStore;
 use object_store::azure::{AzureConfigKey, MicrosoftAzureBuilder};
 
 use crate::deleted::{DeletedObjects, Dialect, WatchedResponses};
 use crate::endpoint::Endpoint;
 use crate::environment::Environment;
-use crate::{Bucket, refusal, remote};
+use crate::outage::Outage;
+use crate::remote::{self, Remote};
+use crate::{Bucket, refusal};
 
 mod connection;
 
@@ -37,12 +38,12 @@ pub struct AzureSettings {
 
 /// Opens a container without sending a request.
 pub fn open(settings: &AzureSettings, prefix: &str, env: Environment<'_>) -> Result<Bucket, Fault> {
-    let responses = WatchedResponses::new(Dialect::Azure);
-    let builder = builder(settings, env)?.with_http_connector(responses.clone());
-    let store = builder.build().map_err(|e| refusal::unusable("storage.azure", e))?;
+    let (responses, outage) = (WatchedResponses::new(Dialect::Azure), Arc::<Outage>::default());
+    let builder = builder(settings, env)?.with_http_connector(outage.around(responses.clone()));
+    let store = Arc::new(builder.build().map_err(|e| refusal::unusable("storage.azure", e))?);
     let deleted = DeletedObjects::Watched(responses);
     // Accounts with a hierarchical namespace keep empty folders.
-    Ok(Bucket::remote(Arc::new(store) as Arc<dyn ObjectStore>, prefix, deleted)?.keeping_folders())
+    Ok(Bucket::remote(store.clone(), Remote::new(store, outage), prefix, deleted)?.keeping_folders())
 }
 
 fn builder(settings: &AzureSettings, env: Environment<'_>) -> Result<MicrosoftAzureBuilder, Fault> {

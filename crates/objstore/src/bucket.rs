@@ -1,5 +1,6 @@
 //! The interface to all object stores.
 
+mod list;
 mod local;
 mod parts;
 mod read;
@@ -12,8 +13,6 @@ use bytes::Bytes;
 use flamestore_clock::Clock;
 use flamestore_model::Fault;
 use futures::future::BoxFuture;
-use futures::stream::BoxStream;
-use futures::{FutureExt, StreamExt};
 use object_store::memory::InMemory;
 use object_store::path::Path;
 use object_store::{Error, ObjectStore, ObjectStoreExt, PutMode, PutOptions};
@@ -23,8 +22,10 @@ use crate::deleted::DeletedObjects;
 pub use parts::PART_BYTES;
 
 use crate::observe::{BucketCall, BucketObserver, BucketOperation};
+use crate::remote::{self, Remote};
 use crate::request_slots::{RequestSlot, RequestSlots};
-use crate::{hedge, refusal, remote};
+use crate::s3::Checksums;
+use crate::{hedge, refusal};
 use local::Local;
 
 /// Ranges of an object at most this far apart are read in one request from a remote store. Transferring this many bytes
@@ -62,8 +63,9 @@ pub struct Bucket {
     local: Option<Arc<Local>>,
     /// Whether the store keeps folders after their last object was deleted.
     keeps_folders: bool,
+    remote: Option<Arc<Remote>>,
     /// Limits concurrent requests. Only for remote stores.
-    remote: Option<Arc<RequestSlots>>,
+    request_slots: Option<Arc<RequestSlots>>,
     observer: Option<(Arc<dyn BucketObserver>, Arc<dyn Clock>)>,
     /// The account of the query that uses this bucket.
     account: Option<Arc<Account>>,
@@ -82,63 +84,54 @@ impl Bucket {
         let prefix = Path::parse(prefix).map_err(|e| {
             Fault::invalid(format!("the bucket prefix {prefix:?} is not a path such as `a/b`")).caused_by(e)
         })?;
-        Ok(Bucket {
+        Ok(Bucket { prefix, gap_bytes: REMOTE_GAP_BYTES, deleted: DeletedObjects::Unknown, ..Self::nearby(store) })
+    }
+
+    /// Creates a bucket for a store on this machine.
+    fn nearby(store: Arc<dyn ObjectStore>) -> Self {
+        Bucket {
             store,
-            prefix,
-            gap_bytes: REMOTE_GAP_BYTES,
+            prefix: Path::default(),
+            gap_bytes: LOCAL_GAP_BYTES,
             local: None,
             keeps_folders: false,
             remote: None,
+            request_slots: None,
             observer: None,
             account: None,
-            deleted: DeletedObjects::Unknown,
-        })
+            deleted: DeletedObjects::Gone,
+        }
     }
 
     /// Creates a bucket for a remote store.
-    pub(crate) fn remote(store: Arc<dyn ObjectStore>, prefix: &str, deleted: DeletedObjects) -> Result<Self, Fault> {
-        let request_slots = Arc::new(RequestSlots::new(remote::MAX_REQUESTS));
-        Ok(Bucket { remote: Some(request_slots), deleted, ..Self::new(store, prefix)? })
+    pub(crate) fn remote(
+        store: Arc<dyn ObjectStore>,
+        remote: Remote,
+        prefix: &str,
+        deleted: DeletedObjects,
+    ) -> Result<Self, Fault> {
+        let request_slots = Some(Arc::new(RequestSlots::new(remote::MAX_REQUESTS)));
+        Ok(Bucket { remote: Some(Arc::new(remote)), request_slots, deleted, ..Self::new(store, prefix)? })
     }
 
     /// Sets the maximum number of concurrent requests of all clones, instead of [`remote::MAX_REQUESTS`]. The minimum
     /// is one. It has no effect on local and in-memory buckets.
     #[must_use]
     pub fn with_max_requests(self, max_requests: usize) -> Self {
-        let remote = self.remote.map(|_| Arc::new(RequestSlots::new(max_requests)));
-        Bucket { remote, ..self }
+        let request_slots = self.request_slots.map(|_| Arc::new(RequestSlots::new(max_requests)));
+        Bucket { request_slots, ..self }
     }
 
     /// Creates a bucket in a local directory, which is created if necessary. A put is durable when it returns: the file
     /// and its parent directories are synced.
     pub fn filesystem(dir: impl Into<PathBuf>) -> Result<Self, Fault> {
         let local = Arc::new(Local::open(&dir.into())?);
-        Ok(Bucket {
-            store: local.store.clone(),
-            prefix: Path::default(),
-            gap_bytes: LOCAL_GAP_BYTES,
-            local: Some(local),
-            keeps_folders: false,
-            remote: None,
-            observer: None,
-            account: None,
-            deleted: DeletedObjects::Gone,
-        })
+        Ok(Bucket { local: Some(local.clone()), ..Self::nearby(local.store.clone()) })
     }
 
     /// Creates a bucket in memory.
     pub fn in_memory() -> Self {
-        Bucket {
-            store: Arc::new(InMemory::new()),
-            prefix: Path::default(),
-            gap_bytes: LOCAL_GAP_BYTES,
-            local: None,
-            keeps_folders: false,
-            remote: None,
-            observer: None,
-            account: None,
-            deleted: DeletedObjects::Gone,
-        }
+        Self::nearby(Arc::new(InMemory::new()))
     }
 
     /// Wraps the store of the bucket, for tests that inject faults.
@@ -173,9 +166,18 @@ impl Bucket {
         self.deleted.are_kept().await
     }
 
+    /// Returns why the store bills objects after their deletion. `None` if it does not, or if that is unknown.
+    pub async fn bills_deleted(&self) -> Option<&'static str> {
+        if self.keeps_deleted().await == Some(true) {
+            return Some("the bucket has versioning or soft delete");
+        }
+        let by_provider = self.remote.as_ref().is_some_and(|remote| remote.has_minimum_duration);
+        (by_provider || self.deleted.are_in_cold_class().await).then_some("the store bills a minimum storage duration")
+    }
+
     /// Creates an account for one query.
     pub fn open_account(&self) -> Arc<Account> {
-        Arc::new(Account::new(self.remote.as_ref().map_or(1, |request_slots| request_slots.per_query)))
+        Arc::new(Account::new(self.request_slots.as_ref().map_or(1, |request_slots| request_slots.per_query)))
     }
 
     /// Returns the same bucket with reads counted in the account of one query.
@@ -259,53 +261,6 @@ impl Bucket {
         })
     }
 
-    /// Lists all objects under a folder at any depth, in unspecified order. An empty name lists the whole bucket.
-    pub fn list(&self, folder: &str) -> BoxStream<'static, Result<Object, Fault>> {
-        let path = match self.path(folder) {
-            Ok(path) => path,
-            Err(fault) => return futures::stream::once(async { Err(fault) }).boxed(),
-        };
-        let (this, name) = (self.clone(), folder.to_owned());
-        // Reported as one call when the stream ends or is dropped.
-        let watch = self.watch(BucketOperation::List, 0);
-        let begun = async move {
-            // Only the first page is hedged, because it is usually the only one.
-            let begin = || async {
-                let mut pages = this.store.list(Some(&path)).fuse();
-                let first = pages.next().await.transpose()?;
-                Ok(futures::stream::iter(first.map(Ok)).chain(pages))
-            };
-            let objects = match this.send(begin).await {
-                Ok(objects) => objects.boxed(),
-                Err(e) => futures::stream::once(async { Err(e) }).boxed(),
-            };
-            objects.map(move |r| {
-                let _ = &watch;
-                r.map(|meta| this.object(meta)).map_err(|e| refusal::of(e, "list", &name))
-            })
-        };
-        begun.flatten_stream().boxed()
-    }
-
-    /// Returns the sorted names of the direct subfolders, without slashes.
-    pub fn list_dirs<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Vec<String>, Fault>> {
-        Box::pin(async move {
-            let path = self.path(folder)?;
-            let watch = self.watch(BucketOperation::List, 0);
-            let _slot = self.slot().await;
-            let listed = match self.send(|| self.store.list_with_delimiter(Some(&path))).await {
-                Ok(l) => Ok(l.common_prefixes),
-                // A missing folder counts as empty.
-                Err(Error::NotFound { .. }) => Ok(Vec::new()),
-                Err(e) => Err(refusal::of(e, "list folders of", folder)),
-            };
-            watch.done(listed.is_err());
-            let mut names: Vec<String> = listed?.iter().filter_map(|p| p.filename().map(str::to_owned)).collect();
-            names.sort();
-            Ok(names)
-        })
-    }
-
     /// Deletes an object. A missing object is not an error.
     pub fn delete<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<(), Fault>> {
         Box::pin(async move {
@@ -351,7 +306,7 @@ impl Bucket {
     /// Waits for a request slot. Listings do not use one, because their readers may send other requests while the
     /// listing is open, which could deadlock.
     async fn slot(&self) -> Option<RequestSlot<'_>> {
-        match &self.remote {
+        match &self.request_slots {
             Some(request_slots) => Some(request_slots.any().await),
             None => None,
         }
@@ -359,7 +314,7 @@ impl Bucket {
 
     /// Waits for a request slot for reads.
     async fn read_slot(&self) -> Option<RequestSlot<'_>> {
-        match &self.remote {
+        match &self.request_slots {
             Some(request_slots) => Some(request_slots.read(self.account()).await),
             None => None,
         }
@@ -396,8 +351,8 @@ impl Bucket {
     where
         F: Future<Output = Result<T, Error>>,
     {
-        match self.remote {
-            Some(_) => hedge::first_answer(request).await,
+        match &self.remote {
+            Some(remote) => remote.send(request).await,
             None => request().await,
         }
     }
@@ -406,9 +361,22 @@ impl Bucket {
     async fn send_body(&self, path: &Path, content: Bytes, mode: PutMode) -> Result<(), Error> {
         let put = || async {
             let options = PutOptions::from(mode.clone());
-            self.store.put_opts(path, content.clone().into(), options).await.map(drop)
+            self.writer().put_opts(path, content.clone().into(), options).await.map(drop)
         };
-        if content.len() <= hedge::MAX_BODY_BYTES { self.send(put).await } else { put().await }
+        let send = || async { if content.len() <= hedge::MAX_BODY_BYTES { self.send(put).await } else { put().await } };
+        match send().await {
+            Err(e) if self.checksums().is_some_and(|checksums| checksums.turn_on_after(&e)) => send().await,
+            sent => sent,
+        }
+    }
+
+    /// The client for uploads.
+    fn writer(&self) -> &dyn ObjectStore {
+        self.checksums().and_then(Checksums::client).unwrap_or(&*self.store)
+    }
+
+    fn checksums(&self) -> Option<&Checksums> {
+        self.remote.as_ref()?.checksums.as_ref()
     }
 
     fn watch(&self, op: BucketOperation, bytes: u64) -> Watch {

@@ -84,6 +84,11 @@ async fn listings_are_limited_to_a_folder(bucket: &Bucket) {
     all.sort_by(|a, b| a.key.cmp(&b.key));
     assert_eq!(all.iter().map(|o| o.key.as_str()).collect::<Vec<_>>(), ["t/1/x", "t/1/y/z", "t/2/x"]);
     assert!(all.iter().all(|o| o.bytes == 2 && o.modified_ms > 1_500_000_000_000));
+    for (after, expected) in [("t/1/x", &["t/1/y/z", "t/2/x"][..]), ("t/1/z", &["t/2/x"]), ("t/3", &[])] {
+        let mut keys: Vec<_> = bucket.list_after("t", Some(after)).map_ok(|o| o.key).try_collect().await.expect("list");
+        keys.sort();
+        assert_eq!(keys, expected, "after {after}");
+    }
     assert_eq!(bucket.list_dirs("t").await.expect("dirs"), ["1", "2"]);
     assert!(bucket.list_dirs("").await.expect("dirs of the root").contains(&"t2".to_owned()));
     assert!(bucket.list_dirs("nowhere").await.expect("dirs of nothing").is_empty());

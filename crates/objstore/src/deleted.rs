@@ -33,6 +33,11 @@ impl DeletedObjects {
             DeletedObjects::InSettings(settings) => settings.keep_deleted().await,
         }
     }
+
+    /// Whether the storage class of the bucket is known to have a minimum storage duration.
+    pub(crate) async fn are_in_cold_class(&self) -> bool {
+        matches!(self, DeletedObjects::InSettings(settings) if settings.has_cold_class().await)
+    }
 }
 
 #[derive(Debug, Clone, Copy)]

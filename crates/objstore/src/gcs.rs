@@ -3,13 +3,15 @@
 use std::sync::Arc;
 
 use flamestore_model::Fault;
-use object_store::ObjectStore;
+use object_store::client::ReqwestConnector;
 use object_store::gcp::GoogleCloudStorageBuilder;
 
 use crate::deleted::DeletedObjects;
 use crate::endpoint::Endpoint;
 use crate::environment::Environment;
-use crate::{Bucket, refusal, remote};
+use crate::outage::Outage;
+use crate::remote::{self, Remote};
+use crate::{Bucket, refusal};
 
 mod settings;
 
@@ -34,7 +36,9 @@ pub fn open(settings: &GcsSettings, prefix: &str, env: Environment<'_>) -> Resul
         .then(|| Endpoint::parse(KEY, &settings.endpoint)?.without_bucket(KEY, &settings.bucket))
         .transpose()?;
     let plain = at.as_ref().is_some_and(|at| at.plain);
+    let outage = Arc::<Outage>::default();
     let mut builder = GoogleCloudStorageBuilder::new()
+        .with_http_connector(outage.around(ReqwestConnector::default()))
         .with_bucket_name(&settings.bucket)
         .with_retry(remote::retries(remote::MAX_RETRIES))
         .with_client_options(remote::client(plain));
@@ -55,7 +59,7 @@ pub fn open(settings: &GcsSettings, prefix: &str, env: Environment<'_>) -> Resul
     } else if let Some(file) = env("GOOGLE_APPLICATION_CREDENTIALS") {
         builder = builder.with_application_credentials(file);
     }
-    let store = builder.build().map_err(|e| match key {
+    let store = builder.build().map(Arc::new).map_err(|e| match key {
         "" => refusal::unusable("storage.gcs", e),
         // The cause is omitted, because the parser may quote the secret.
         _ => Fault::invalid("storage.gcs.service_account is not the JSON of a service account's key"),
@@ -64,7 +68,7 @@ pub fn open(settings: &GcsSettings, prefix: &str, env: Environment<'_>) -> Resul
     let bucket = BucketSettings::new(&url, &settings.bucket, &remote::client(plain), store.credentials().clone())
         .map_err(|e| refusal::unusable("storage.gcs", e))?;
     let deleted = DeletedObjects::InSettings(Arc::new(bucket));
-    Bucket::remote(Arc::new(store) as Arc<dyn ObjectStore>, prefix, deleted)
+    Bucket::remote(store.clone(), Remote::new(store, outage), prefix, deleted)
 }
 
 #[cfg(test)]

@@ -9,6 +9,8 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use object_store::Error;
 
+use crate::outage::Outage;
+
 /// Delay before the second request. It doubles with each further one.
 const FIRST_WAIT: Duration = Duration::from_secs(2);
 /// Maximum number of concurrent copies of a request.
@@ -19,7 +21,7 @@ const GIVE_UP_AFTER: Duration = Duration::from_secs(45);
 pub(crate) const MAX_BODY_BYTES: usize = 64 << 10;
 
 /// Returns the first response to `request`, which is sent again if there is none for a while.
-pub(crate) async fn first_answer<T, F>(request: impl Fn() -> F) -> Result<T, Error>
+pub(crate) async fn first_answer<T, F>(outage: &Outage, request: impl Fn() -> F) -> Result<T, Error>
 where
     F: Future<Output = Result<T, Error>>,
 {
@@ -35,7 +37,8 @@ where
             let source = format!("no response within {} seconds", waited.as_secs()).into();
             return Err(Error::Generic { store: "remote", source });
         }
-        if under_way.len() < MAX_REQUESTS {
+        // Further copies would add to the load of a store that throttles.
+        if under_way.len() < MAX_REQUESTS && !outage.is_repeating() {
             under_way.push(request());
         }
         wait = (wait * 2).min(GIVE_UP_AFTER - waited);

@@ -10,6 +10,7 @@ mod deleted;
 mod durable;
 mod endpoint;
 mod hedge;
+mod outage;
 mod ranges;
 mod refusal;
 mod request_slots;

@@ -1,9 +1,14 @@
-//! Limits and timeouts for all remote stores.
+//! Limits, timeouts and state of remote stores.
 
-use std::sync::Once;
+use std::sync::{Arc, Once};
 use std::time::Duration;
 
-use object_store::{BackoffConfig, ClientOptions, RetryConfig};
+use object_store::list::PaginatedListStore;
+use object_store::{BackoffConfig, ClientOptions, Error, RetryConfig};
+
+use crate::hedge;
+use crate::outage::Outage;
+use crate::s3::Checksums;
 
 /// Maximum number of concurrent requests to one bucket. Other requests wait.
 pub const MAX_REQUESTS: usize = 64;
@@ -17,7 +22,9 @@ pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Timeout for one request including its content. It is long enough for a large file over a slow connection. Small
 /// requests without a response are sent again after a few seconds; see [`crate::hedge`].
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
-/// Maximum number of retries of a request that failed in the store or was throttled.
+/// A request that failed in the store or was throttled is repeated for this long; see [`crate::outage`].
+pub const MAX_OUTAGE: Duration = Duration::from_secs(30);
+/// Number of quick retries that the client library adds, also in a longer outage.
 pub const MAX_RETRIES: usize = 5;
 /// Retries start only within this time after the first attempt, so a request that timed out is retried once. After
 /// that, the caller has to repeat the call, which then uses new credentials.
@@ -26,6 +33,31 @@ pub const RETRY_FOR: Duration = Duration::from_secs(150);
 pub const FIRST_PAUSE: Duration = Duration::from_millis(100);
 /// Maximum delay between two attempts.
 pub const LONGEST_PAUSE: Duration = Duration::from_secs(5);
+
+/// The parts of a bucket that only a remote store has.
+pub(crate) struct Remote {
+    pub(crate) pages: Arc<dyn PaginatedListStore>,
+    pub(crate) outage: Arc<Outage>,
+    /// Only for S3.
+    pub(crate) checksums: Option<Checksums>,
+    /// Whether the provider bills every object for weeks, even if it is deleted earlier.
+    pub(crate) has_minimum_duration: bool,
+}
+
+impl Remote {
+    /// The HTTP clients of the store must report to `outage`.
+    pub(crate) fn new(pages: Arc<dyn PaginatedListStore>, outage: Arc<Outage>) -> Self {
+        Remote { pages, outage, checksums: None, has_minimum_duration: false }
+    }
+
+    /// Sends a small request, and sends it again if there is no response for a while.
+    pub(crate) async fn send<T, F>(&self, request: impl Fn() -> F) -> Result<T, Error>
+    where
+        F: Future<Output = Result<T, Error>>,
+    {
+        hedge::first_answer(&self.outage, request).await
+    }
+}
 
 pub(crate) fn retries(max_retries: usize) -> RetryConfig {
     RetryConfig {

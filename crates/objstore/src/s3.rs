@@ -3,17 +3,23 @@
 use std::sync::Arc;
 
 use flamestore_model::Fault;
-use object_store::ObjectStore;
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
 
 use crate::deleted::{DeletedObjects, Dialect, WatchedResponses};
 use crate::endpoint::Endpoint;
 use crate::environment::Environment;
-use crate::{Bucket, aws_profile, refusal, remote};
+use crate::outage::Outage;
+use crate::remote::{self, Remote};
+use crate::{Bucket, aws_profile, refusal};
+
+mod checksums;
+
+pub(crate) use checksums::Checksums;
 
 /// The default region. Stores without regions ignore it.
 const DEFAULT_REGION: &str = "us-east-1";
 const AMAZON: [&str; 2] = [".amazonaws.com", ".amazonaws.com.cn"];
+const WASABI: &str = ".wasabisys.com";
 
 /// Environment variables with credentials. Others, such as the endpoint, are ignored because they would override the
 /// configuration.
@@ -64,10 +70,15 @@ pub struct S3Settings {
 
 /// Opens a bucket without sending a request.
 pub fn open(settings: &S3Settings, prefix: &str, env: Environment<'_>) -> Result<Bucket, Fault> {
-    let responses = WatchedResponses::new(Dialect::S3);
-    let builder = builder(settings, env)?.with_http_connector(responses.clone());
-    let store = builder.build().map_err(|e| refusal::unusable("storage.s3", e))?;
-    Bucket::remote(Arc::new(store) as Arc<dyn ObjectStore>, prefix, DeletedObjects::Watched(responses))
+    let (responses, outage) = (WatchedResponses::new(Dialect::S3), Arc::<Outage>::default());
+    let builder = builder(settings, env)?.with_http_connector(outage.around(responses.clone()));
+    let store = Arc::new(builder.clone().build().map_err(|e| refusal::unusable("storage.s3", e))?);
+    let remote = Remote {
+        checksums: Some(Checksums::new(builder.with_credentials(store.credentials().clone()))),
+        has_minimum_duration: settings.endpoint.contains(WASABI),
+        ..Remote::new(store.clone(), outage)
+    };
+    Bucket::remote(store, remote, prefix, DeletedObjects::Watched(responses))
 }
 
 fn builder(settings: &S3Settings, env: Environment<'_>) -> Result<AmazonS3Builder, Fault> {
@@ -303,6 +314,14 @@ mod tests {
         assert_eq!(value(&own, NOTHING, "aws_server_side_encryption").unwrap(), "AES256");
         for settings in [kms, own, settings()] {
             assert!(open(&settings, "p", NOTHING).is_ok());
+        }
+    }
+
+    #[tokio::test]
+    async fn wasabi_bills_deleted_objects() {
+        for (endpoint, bills) in [("https://s3.eu-central-1.wasabisys.com/b", true), ("minio:9000", false)] {
+            let bucket = open(&S3Settings { endpoint: endpoint.into(), ..settings() }, "", NOTHING).unwrap();
+            assert_eq!(bucket.bills_deleted().await.is_some(), bills, "{endpoint}");
         }
     }
 }

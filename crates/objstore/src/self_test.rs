@@ -57,10 +57,7 @@ pub async fn run(bucket: &Bucket, unique: u128) -> Result<(), Fault> {
 }
 
 async fn attempt(bucket: &Bucket, folder: &str, key: &str) -> Result<(), Fault> {
-    let first = match bucket.put_create(key, FIRST).await {
-        Ok(first) => first,
-        Err(e) => return Err(cannot_create(bucket, key, e).await),
-    };
+    let first = create(bucket, key).await?;
     let read = bucket.get(key).await.map_err(|e| needs(Right::Read, e))?;
     // If the client repeated the put, it may find its own object.
     if read != FIRST {
@@ -129,22 +126,34 @@ async fn listing(bucket: &Bucket, folder: &str, key: &str) -> Result<(), Fault> 
     }
 }
 
-/// Finds the reason why an object could not be created: a missing bucket, a missing permission, or no support for
+/// Creates the object, or finds the reason why that fails: a missing bucket, a missing permission, or no support for
 /// create-only puts.
-async fn cannot_create(bucket: &Bucket, key: &str, e: Fault) -> Fault {
+async fn create(bucket: &Bucket, key: &str) -> Result<Put, Fault> {
+    let e = match bucket.put_create(key, FIRST).await {
+        Ok(put) => return Ok(put),
+        Err(e) => e,
+    };
     if e.kind == Kind::NotFound {
         let said = "the bucket's self-test: the bucket or container does not exist: create it, or correct its name";
-        return Fault::invalid(said).caused_by(e);
+        return Err(Fault::invalid(said).caused_by(e));
     }
     if e.kind == Kind::Internal || bucket.put(key, FIRST).await.is_err() {
-        return needs(Right::Write, e);
+        return Err(needs(Right::Write, e));
     }
-    broken(
+    // The store may have come up between the two puts. It lacks the feature only if it fails between two that work.
+    let e = match bucket.put_create(key, FIRST).await {
+        Ok(put) => return Ok(put),
+        Err(e) => e,
+    };
+    if bucket.put(key, FIRST).await.is_err() {
+        return Err(needs(Right::Write, e));
+    }
+    Err(broken(
         "can write an object but not create it only if absent (If-None-Match: *; on GCS x-goog-if-generation-match: 0), \
          without which two writers would destroy each other's data; use a store, or a version of it, with conditional \
          writes",
     )
-    .caused_by(e)
+    .caused_by(e))
 }
 
 /// The error for a failed call that needs a permission.

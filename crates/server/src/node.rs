@@ -23,9 +23,8 @@ use crate::{absent_writers, ring_metrics, same_bucket, services};
 pub(crate) const TICK: Duration = Duration::from_millis(500);
 /// Delay after this process has announced that it is leaving. Other processes then stop sending profiles to it.
 const LEAVING_DELAY: Duration = Duration::from_secs(2);
-/// Number of attempts to reach the bucket at the start. An object store that starts at the same time may need a few
-/// seconds.
-const BUCKET_TRIES: u32 = 10;
+/// Time in which the bucket must come up at the start. An object store may start at the same time.
+const BUCKET_WAIT: Duration = Duration::from_secs(35);
 const BUCKET_PAUSE: Duration = Duration::from_secs(2);
 
 /// The roles of one process. Dropping it and its futures at any moment is like killing the process.
@@ -50,6 +49,7 @@ impl Node {
             components.push(component);
         }
         test_bucket(&context).await?;
+        warn_if_log_copy_is_billed(&context).await;
         same_bucket::identify(&context).await?;
         for component in &components {
             component.may_join().await?;
@@ -158,19 +158,33 @@ async fn join(running: &mut JoinSet<Result<(), Fault>>) -> Result<(), Fault> {
 
 async fn test_bucket(context: &Context) -> Result<(), Fault> {
     let Some(bucket) = context.opened_bucket.get() else { return Ok(()) };
-    let mut tries = 1;
+    let started = context.clock.monotonic_nanos();
     loop {
         match self_test::run(bucket, context.rng.next_u128()).await {
             Err(fault) if flamestore_objstore::is_disk_full(&fault) => {
                 tracing::error!(%fault, "the bucket is full: queries work, and new profiles stay in the log");
                 return Ok(());
             }
-            Err(fault) if fault.kind == Kind::Unavailable && tries < BUCKET_TRIES => {
+            Err(fault) if fault.kind == Kind::Unavailable && context.clock.since(started) < BUCKET_WAIT => {
                 tracing::warn!(%fault, "the bucket does not answer: trying again");
                 tokio::time::sleep(BUCKET_PAUSE).await;
-                tries += 1;
             }
             tested => return tested,
         }
+    }
+}
+
+/// Call this after the self-test, whose deletions show whether the bucket keeps deleted objects.
+async fn warn_if_log_copy_is_billed(Context { config, opened_bucket, .. }: &Context) {
+    if config.target.runs(Role::Ingester)
+        && config.ingester.log_copy != "none"
+        && let Some(bucket) = opened_bucket.get()
+        && let Some(reason) = bucket.bills_deleted().await
+    {
+        tracing::warn!(
+            reason,
+            "the copy of the log, which has every profile as it was sent, is billed after its deletion: limit that in \
+             the store, or set ingester.log_copy to none"
+        );
     }
 }

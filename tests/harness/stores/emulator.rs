@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use axum::body::{Body, to_bytes};
@@ -50,6 +51,14 @@ pub struct StoreFaults {
     pub keeps_deleted: bool,
     /// Denies access to the settings of the bucket, like roles that only allow access to objects.
     pub hides_settings: bool,
+    /// Reports a storage class with a minimum storage duration (Google Cloud Storage).
+    pub has_cold_class: bool,
+    /// Rejects uploads without a checksum, like a bucket with a default retention of Object Lock.
+    pub needs_checksums: bool,
+    /// Number of pages of listings that are empty, as if they had passed only deleted objects.
+    pub empty_pages: u32,
+    /// Number of later pages of listings without a response.
+    pub hanging_pages: u32,
 }
 
 /// Permissions that can be denied.
@@ -75,6 +84,7 @@ struct Inside {
     objects: Mutex<BTreeMap<String, Object>>,
     /// Parts of unfinished multipart uploads, by key and number.
     parts: Mutex<BTreeMap<(String, u32), axum::body::Bytes>>,
+    first_pages: AtomicUsize,
 }
 
 #[derive(Clone)]
@@ -89,8 +99,12 @@ impl Emulator {
         let runtime = runtime.expect("a runtime");
         let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).expect("a free port");
         let addr = listener.local_addr().expect("its address");
-        let inside =
-            Arc::new(Inside { faults: Mutex::new(faults), objects: Mutex::default(), parts: Mutex::default() });
+        let inside = Arc::new(Inside {
+            faults: Mutex::new(faults),
+            objects: Mutex::default(),
+            parts: Mutex::default(),
+            first_pages: 0.into(),
+        });
         let app = axum::Router::new().fallback(answer).with_state(inside.clone());
         runtime.spawn(async move { axum::serve(listener, app).await });
         Emulator { addr, inside, _runtime: runtime }
@@ -128,6 +142,11 @@ impl Emulator {
     /// Replaces the simulated faults.
     pub fn set(&self, faults: StoreFaults) {
         self.inside.set(faults);
+    }
+
+    /// Returns the number of listings that were started.
+    pub fn first_pages(&self) -> usize {
+        self.inside.first_pages.load(Relaxed)
     }
 
     /// Returns the keys of all objects.
@@ -188,6 +207,13 @@ async fn answer(State(inside): State<Arc<Inside>>, request: Request) -> Response
     if faults.forbids == Some(right) || hidden {
         return refuse(403, "AccessDenied");
     }
+    if faults.needs_checksums && head.method == Method::PUT && !head.headers.contains_key("x-amz-checksum-sha256") {
+        let message = "Content-MD5 OR x-amz-checksum- HTTP header is required";
+        return (StatusCode::BAD_REQUEST, format!("<Error><Message>{message}</Message></Error>")).into_response();
+    }
+    if query.contains_key("continuation-token") && inside.takes(|h| &mut h.hanging_pages) {
+        std::future::pending::<()>().await;
+    }
     match right {
         Right::List => list(&inside, faults, &query),
         Right::Read => read(&inside, faults, &head.method, &head.headers, key),
@@ -209,7 +235,9 @@ fn settings(faults: StoreFaults) -> Response {
         return refuse(403, "AccessDenied");
     }
     let seconds = if faults.keeps_deleted { "604800" } else { "0" };
-    axum::Json(serde_json::json!({ "softDeletePolicy": { "retentionDurationSeconds": seconds } })).into_response()
+    let class = if faults.has_cold_class { "NEARLINE" } else { "STANDARD" };
+    let policy = serde_json::json!({ "retentionDurationSeconds": seconds });
+    axum::Json(serde_json::json!({ "softDeletePolicy": policy, "storageClass": class })).into_response()
 }
 
 fn write(inside: &Inside, faults: StoreFaults, headers: &HeaderMap, key: &str, content: axum::body::Bytes) -> Response {
@@ -304,7 +332,9 @@ fn parts(
 
 fn list(inside: &Inside, faults: StoreFaults, query: &BTreeMap<String, String>) -> Response {
     let text = |name: &str| query.get(name).map_or("", String::as_str);
-    let (prefix, delimiter, after) = (text("prefix"), text("delimiter"), text("continuation-token"));
+    let (prefix, delimiter, after) =
+        (text("prefix"), text("delimiter"), text("continuation-token").max(text("start-after")));
+    inside.first_pages.fetch_add(text("continuation-token").is_empty().into(), Relaxed);
     let mut entries = BTreeMap::new();
     for (key, object) in inside.objects().iter().filter(|(key, _)| key.starts_with(prefix) && !faults.lists_nothing) {
         let folder = (!delimiter.is_empty()).then(|| key[prefix.len()..].find(delimiter)).flatten();
@@ -315,8 +345,9 @@ fn list(inside: &Inside, faults: StoreFaults, query: &BTreeMap<String, String>) 
     }
     let mut left = entries.into_iter().filter(|(key, _)| key.as_str() > after).peekable();
     let mut xml = String::from("<ListBucketResult>");
-    let mut last = String::new();
-    for (key, object) in left.by_ref().take(PAGE) {
+    // `!` sorts before all keys.
+    let mut last = escaped(after.max("!"));
+    for (key, object) in left.by_ref().take(if inside.takes(|h| &mut h.empty_pages) { 0 } else { PAGE }) {
         let name = escaped(&key);
         xml += &match object {
             None => format!("<CommonPrefixes><Prefix>{name}</Prefix></CommonPrefixes>"),

@@ -125,7 +125,13 @@ pub(super) const KEYS: &[Key] = &[
         "",
         "Client secret of the service principal.",
     ),
-    Key::active("storage.azure.max_retries", "storage.azure.max-retries", Int, "3", "Maximum retries of a request."),
+    Key::active(
+        "storage.azure.max_retries",
+        "storage.azure.max-retries",
+        Int,
+        "3",
+        "Quick retries of a request, beside the 30 s for which an outage is waited out.",
+    ),
     Key::active("pyroscopedb.data_path", "pyroscopedb.data-path", Text, "./data", "Directory of the write-ahead log."),
     Key::active(
         "pyroscopedb.max_block_duration",

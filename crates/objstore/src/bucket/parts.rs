@@ -42,7 +42,7 @@ impl Bucket {
     ) -> Result<(), Fault> {
         let mut upload = {
             let _slot = self.slot().await;
-            self.store.put_multipart(path).await.map_err(|e| refusal::of(e, "put", key))?
+            self.writer().put_multipart(path).await.map_err(|e| refusal::of(e, "put", key))?
         };
         let send = async {
             let mut parts = std::pin::pin!(parts);

@@ -23,6 +23,7 @@ pub(crate) struct BucketSettings {
 struct Settings {
     versioning: Versioning,
     soft_delete_policy: SoftDeletePolicy,
+    storage_class: String,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -52,14 +53,22 @@ impl BucketSettings {
         credentials: GcpCredentialProvider,
     ) -> object_store::Result<Self> {
         let client = ReqwestConnector::default().connect(options)?;
-        let url = format!("{api}/storage/v1/b/{bucket}?fields=versioning,softDeletePolicy");
+        let url = format!("{api}/storage/v1/b/{bucket}?fields=versioning,softDeletePolicy,storageClass");
         Ok(BucketSettings { url, client, credentials })
     }
 
-    /// Returns `None` if the settings cannot be read, usually because `storage.buckets.get` is not granted.
     pub(crate) async fn keep_deleted(&self) -> Option<bool> {
+        Some(self.get().await?.keep_deleted())
+    }
+
+    pub(crate) async fn has_cold_class(&self) -> bool {
+        self.get().await.is_some_and(|settings| matches!(&*settings.storage_class, "NEARLINE" | "COLDLINE" | "ARCHIVE"))
+    }
+
+    /// Returns `None` if the settings cannot be read, usually because `storage.buckets.get` is not granted.
+    async fn get(&self) -> Option<Settings> {
         match tokio::time::timeout(TIMEOUT, self.read()).await {
-            Ok(Ok(settings)) => Some(settings.keep_deleted()),
+            Ok(Ok(settings)) => Some(settings),
             Ok(Err(cause)) => {
                 tracing::debug!(%cause, "the settings of the bucket cannot be read");
                 None
