@@ -200,6 +200,7 @@ impl LogCopier {
             let last = numbers.pop();
             self.folder.delete(numbers).await?;
             self.bucket.delete(&self.folder.parts_key()).await?;
+            self.bucket.delete(&self.folder.trimmed_key()).await?;
             self.folder.delete(last.into_iter().collect()).await?;
         }
         self.record.delete(&self.bucket).await
@@ -249,7 +250,7 @@ impl LogCopier {
                 older.take_while(|(_, last_lsn)| *last_lsn < needed_lsn).map(|(number, _)| *number).collect()
             };
             let count = flushed.len();
-            match self.folder.delete(flushed).await {
+            match self.folder.trim(flushed).await {
                 Ok(()) => drop(self.objects.lock().drain(..count)),
                 Err(fault) => tracing::warn!(%fault, "cannot delete flushed parts of the log copy; will retry"),
             }

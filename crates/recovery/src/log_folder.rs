@@ -4,6 +4,8 @@
 //! a fence, so the bucket decides between an owner and a successor. The owner deletes old objects, and therefore a
 //! fence counts only as the last object.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use crc32c::crc32c;
 use flamestore_model::{Fault, Kind};
@@ -93,12 +95,34 @@ impl LogFolder {
         format!("{}/replay-parts", self.folder)
     }
 
+    /// The key of the highest number that was deleted with all lower ones.
+    pub fn trimmed_key(&self) -> String {
+        format!("{}/trimmed", self.folder)
+    }
+
     /// The numbers of the objects, sorted. They start at 1.
     pub async fn numbers(&self) -> Result<Vec<u64>, Fault> {
-        let objects: Vec<_> = self.bucket.list(&self.folder).try_collect().await?;
-        let mut numbers: Vec<u64> = objects.iter().filter_map(|o| o.key.rsplit('/').next()?.parse().ok()).collect();
-        numbers.sort_unstable();
-        Ok(numbers)
+        Ok(self.sizes().await?.into_keys().collect())
+    }
+
+    /// The sizes of the objects, by number.
+    ///
+    /// A bucket with versioning needs minutes to list past the deleted objects of a day, so the listing starts at the
+    /// last of them. If that one exists, or no later one, the bucket was restored and the whole folder is listed.
+    pub async fn sizes(&self) -> Result<BTreeMap<u64, u64>, Fault> {
+        let trimmed = existing(self.bucket.get(&self.trimmed_key()).await)?;
+        if let Some(trimmed) = trimmed.and_then(|text| str::from_utf8(&text).ok()?.parse::<u64>().ok()) {
+            let sizes = self.sizes_after(Some(&self.key(trimmed.saturating_sub(1)))).await?;
+            if sizes.first_key_value().is_some_and(|(first, _)| *first > trimmed) {
+                return Ok(sizes);
+            }
+        }
+        self.sizes_after(None).await
+    }
+
+    async fn sizes_after(&self, key: Option<&str>) -> Result<BTreeMap<u64, u64>, Fault> {
+        let objects: Vec<_> = self.bucket.list_after(&self.folder, key).try_collect().await?;
+        Ok(objects.iter().filter_map(|o| Some((o.key.rsplit('/').next()?.parse().ok()?, o.bytes))).collect())
     }
 
     pub async fn create(&self, number: u64, object: Bytes) -> Result<Put, Fault> {
@@ -159,7 +183,14 @@ impl LogFolder {
             self.bucket.put(&self.key(number), fence.to_bytes()).await?;
         }
         self.bucket.delete(&self.parts_key()).await?;
-        self.delete(self.numbers().await?.into_iter().filter(|older| older + 1 < number).collect()).await
+        self.trim(self.numbers().await?.into_iter().filter(|older| older + 1 < number).collect()).await
+    }
+
+    /// Deletes the oldest objects, and lets later listings start after them. `numbers` must be sorted.
+    pub async fn trim(&self, numbers: Vec<u64>) -> Result<(), Fault> {
+        let Some(last) = numbers.last().copied() else { return Ok(()) };
+        self.delete(numbers).await?;
+        self.bucket.put(&self.trimmed_key(), last.to_string().into()).await
     }
 
     pub async fn delete(&self, numbers: Vec<u64>) -> Result<(), Fault> {
@@ -214,6 +245,18 @@ mod tests {
         assert_eq!(folder.read(5).await.unwrap().unwrap().len(), CopyHeader::BYTES);
         let (_, last) = folder.last().await.unwrap();
         assert!(last.is_fence && last.is_flushed() && last.last_lsn == 50);
+    }
+
+    #[tokio::test]
+    async fn a_listing_starts_after_the_trimmed_objects_unless_the_bucket_was_restored() {
+        let folder = folder(1..=5).await;
+        folder.trim(vec![1, 2, 3]).await.unwrap();
+        folder.create(1, Bytes::new()).await.unwrap();
+        assert_eq!(folder.numbers().await.unwrap(), [4, 5]);
+        for wrong in ["4", "9", "0", "", "x"] {
+            folder.bucket.put(&folder.trimmed_key(), wrong.into()).await.unwrap();
+            assert_eq!(folder.numbers().await.unwrap(), [1, 4, 5], "{wrong:?}");
+        }
     }
 
     #[test]
