@@ -35,8 +35,21 @@ const ALLOWED: &[(&str, &[&str])] = &[
     (
         "engine",
         &[
-            "api", "block", "clock", "codec", "head", "index", "memory", "model", "objstore", "pprof", "query",
-            "recovery", "symbols", "wal",
+            "api",
+            "block",
+            "clock",
+            "codec",
+            "compaction",
+            "head",
+            "index",
+            "memory",
+            "model",
+            "objstore",
+            "pprof",
+            "query",
+            "recovery",
+            "symbols",
+            "wal",
         ],
     ),
     // Protocols. These crates do not know blocks.
