@@ -4,7 +4,7 @@ use std::thread;
 
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::member::{Member, shared_directory};
-use flamestore_tests::until;
+use flamestore_tests::{Server, until};
 
 use super::containers::USUAL;
 use super::profiles::{Shape, profile};
@@ -46,4 +46,27 @@ fn an_ingester_with_little_memory_accepts_large_profiles() {
     let peak = watch.peak_bytes();
     println!("{LIMIT_MIB} MiB: at most {} MiB", peak / MIB);
     assert!(peak < LIMIT_MIB * MIB / 10 * 9, "{peak} bytes");
+}
+
+#[test]
+fn a_replacement_with_little_memory_takes_over_large_heads() {
+    const SERVICES: i64 = 60;
+    let flags =
+        ["-ingester.log-copy=sync", "-ingester.max-head-bytes=1000000000", "-distributor.ingestion-rate-limit-mb=1000"];
+    let (mut server, now) = (Server::start(&flags), SystemClock::default().now_millis() / 1000);
+    // Long names make heads large at little cost: more than 2 MB for each service.
+    let shape = Shape { stacks: 100, depth: 100, functions: 2500, shared: 0 };
+    let (body, total) = profile(shape, &"x".repeat(900), 1, now * 1_000_000_000);
+    for n in 0..SERVICES {
+        let path = format!("/ingest?name=service{n}&format=pprof&from={now}&until={now}");
+        let (status, text) = server.client().post(&path, "application/octet-stream", &[], &body).expect("an answer");
+        assert_eq!(status, 200, "{text}");
+    }
+    assert!(server.memory_bytes("RssAnon") > LIMIT_MIB * MIB);
+    server.lose_disk();
+    server.set_flags(vec![flags[0].to_owned(), format!("-memory-limit={}", LIMIT_MIB * MIB)]);
+    server.start_again();
+    let peak = server.memory_bytes("VmHWM") - server.memory_bytes("RssFile");
+    assert!(peak < LIMIT_MIB * MIB / 2, "{peak} bytes");
+    assert_eq!(server.client().cpu(r#"{service_name=~"service(0|59)"}"#, now - 60, now + 60).total, 2 * total);
 }

@@ -3,12 +3,15 @@
 //! Every step can be repeated, and successors may compete: each writes blocks at its own keys but with the origins of
 //! the ingester, and the index lists one block for each origin.
 
+mod parts;
+
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use flamestore_block::ulid::block_id;
-use flamestore_block::{BlockMeta, Origin, upload};
+use flamestore_block::{BlockMeta, Origin, Written, upload};
 use flamestore_index::writers::{PARALLEL_METAS, PARALLEL_TENANTS};
 use flamestore_index::{Index, Snapshot, registrations, retire};
 use flamestore_memory::Budget;
@@ -21,13 +24,15 @@ use futures::{StreamExt, TryStreamExt};
 use crate::cuts::Cuts;
 use crate::engine::{Engine, EngineParts};
 use crate::epoch::Epoch;
+use crate::flush_limits::FlushLimits;
 use crate::recent_blocks::Blocks;
 use crate::replay::{Flushed, LogSummary, Replay};
 use crate::{catalog, flush, small_file};
+use parts::Parts;
 
 /// The folder for the downloaded log, in the data folder.
 const FOLDER: &str = "takeover";
-/// Number of objects that are downloaded concurrently: at most this share of the memory for heads, at full size.
+/// Number of objects that are downloaded concurrently, if they fit into the memory.
 const PARALLEL_DOWNLOADS: usize = 16;
 
 impl Engine {
@@ -40,7 +45,7 @@ impl Engine {
         let mut profiles = 0;
         if !fence.is_flushed() {
             let dir = TemporaryFolder::create(self.parts.config.data_dir.join(FOLDER))?;
-            download(&folder, number, fence, &dir.0).await?;
+            download(&folder, number, fence, &dir.0, self.takeover_bytes()).await?;
             // Another successor deletes objects only after it has marked the fence.
             if !folder.last().await.map(|(last, header)| last != number || header.is_flushed())? {
                 profiles = Box::pin(self.write_blocks(writer, &folder, fence, &dir.0)).await?;
@@ -56,7 +61,7 @@ impl Engine {
         Ok(profiles)
     }
 
-    /// Replays one epoch after the other. Each had room in the memory of the ingester.
+    /// Replays one epoch after the other.
     async fn write_blocks(
         &self,
         writer: &WriterRecord,
@@ -71,9 +76,9 @@ impl Engine {
             read => Cuts::parse(&String::from_utf8_lossy(&read?))
                 .ok_or_else(|| Fault::corrupt(format!("{} cannot be read", folder.parts_key())))?,
         };
-        let dir = dir.to_owned();
+        let log_dir = dir.to_owned();
         let summarize =
-            move || Recovered::read(&dir).map(|log| (LogSummary::of(&log.segments, fence.flushed_below), log));
+            move || Recovered::read(&log_dir).map(|log| (LogSummary::of(&log.segments, fence.flushed_below), log));
         let (LogSummary { epochs, newest_ids }, log) = blocking(summarize).await??;
         let flushed = Flushed {
             committed,
@@ -85,13 +90,9 @@ impl Engine {
         for number in epochs {
             let _memory = self.reserve_for_epoch().await?;
             let flushed = Flushed { only_epoch: Some(number), ..flushed.clone() };
-            let mut replay = Replay::new(log.clone(), flushed, cuts.clone(), Budget::unlimited(), usize::MAX, 1);
-            let (round, replay) = blocking(move || (replay.round(), replay)).await?;
-            for epoch in round?.epochs {
-                let writes = futures::stream::iter(epoch.tenants())
-                    .map(|tenant| self.write_block(writer, epoch.clone(), tenant));
-                writes.buffer_unordered(PARALLEL_TENANTS).try_collect::<()>().await?;
-            }
+            let replay = Replay::new(log.clone(), flushed, cuts.clone(), Budget::unlimited(), self.takeover_bytes(), 1);
+            let origin = Origin { ingester: writer.name.clone(), epoch: number };
+            let replay = self.write_epoch(&origin, replay, dir).await?;
             profiles += replay.found().profiles;
             let ids = [replay.restored_ids, replay.committed_ids].concat();
             IdFiles { bucket: bucket.clone(), clock: clock.clone() }.save(&writer.name, &ids).await?;
@@ -110,31 +111,86 @@ impl Engine {
         found
     }
 
-    /// A running store shares its memory for heads with the takeover.
+    /// The memory of a takeover. A running store shares its memory for heads.
+    fn takeover_bytes(&self) -> usize {
+        let config = &self.parts.config;
+        self.store()
+            .map_or(config.max_replay_head_bytes, |store| config.max_head_bytes.min(store.budget.max_bytes() / 2))
+    }
+
     async fn reserve_for_epoch(&self) -> Result<Option<flamestore_memory::Reservation>, Fault> {
         let Some(store) = self.store() else { return Ok(None) };
-        let bytes = store.config.max_head_bytes.min(store.budget.max_bytes() / 2);
-        let reserved = store.budget.reserve(bytes, store.config.shutdown_flush_timeout).await;
+        let reserved = store.budget.reserve(self.takeover_bytes(), store.config.shutdown_flush_timeout).await;
         reserved
             .map(Some)
             .ok_or_else(|| Fault::of(FaultId::MemoryFull, "there is no memory for the profiles of a takeover"))
     }
 
-    async fn write_block(&self, writer: &WriterRecord, epoch: Arc<Epoch>, tenant: TenantId) -> Result<(), Fault> {
-        let EngineParts { bucket, clock, rng, .. } = &self.parts;
+    /// Writes one block for each tenant of an epoch.
+    async fn write_epoch(&self, origin: &Origin, mut replay: Replay, dir: &Path) -> Result<Replay, Fault> {
+        let mut parts = None;
+        loop {
+            let round;
+            (round, replay) = blocking(move || (replay.round(), replay)).await?;
+            let round = round?;
+            if round.stopped_at.is_some() && parts.is_none() {
+                parts = Some(Parts::create(dir, self.takeover_bytes(), self.parts.config.pacing.clone())?);
+            }
+            let limits = FlushLimits::default();
+            for epoch in round.epochs {
+                let writes = futures::stream::iter(epoch.tenants())
+                    .map(|tenant| self.write_heads(origin, epoch.clone(), tenant, &limits, parts.as_ref()));
+                writes.buffer_unordered(PARALLEL_TENANTS).try_collect::<()>().await?;
+            }
+            if round.stopped_at.is_none() {
+                break;
+            }
+        }
+        let Some(parts) = parts else { return Ok(replay) };
+        for tenant in parts.tenants() {
+            if let Some(written) = parts.merge(self.new_block(origin, &tenant)).await? {
+                self.commit_block(tenant, &written).await?;
+            }
+        }
+        Ok(replay)
+    }
+
+    /// Writes the heads of a tenant to `parts`, or else to the bucket.
+    async fn write_heads(
+        &self,
+        origin: &Origin,
+        epoch: Arc<Epoch>,
+        tenant: TenantId,
+        limits: &FlushLimits,
+        parts: Option<&Parts>,
+    ) -> Result<(), Fault> {
         let Some(heads) = epoch.remove(&tenant) else { return Ok(()) };
-        let block = BlockMeta {
-            ulid: block_id(epoch.number, &[&rng.next_u128().to_le_bytes()]),
+        let (_admitted, encoding) = (limits.admit(heads.bytes()).await?, limits.encoding.lock().await);
+        let (block, pacing) = (self.new_block(origin, &tenant), self.parts.config.pacing.clone());
+        let mut memory = self.parts.memory.empty();
+        let (written, _memory) = blocking(move || (flush::write(&heads, &block, &mut memory, &pacing), memory)).await?;
+        drop(encoding);
+        match (written?, parts) {
+            (None, _) => Ok(()),
+            (Some(written), Some(parts)) => parts.add(&tenant, &written).await,
+            (Some(written), None) => self.commit_block(tenant, &written).await,
+        }
+    }
+
+    fn new_block(&self, origin: &Origin, tenant: &TenantId) -> BlockMeta {
+        BlockMeta {
+            ulid: block_id(origin.epoch, &[&self.parts.rng.next_u128().to_le_bytes()]),
             tenant: tenant.clone(),
             level: 0,
-            origin: Origin { ingester: writer.name.clone(), epoch: epoch.number },
+            origin: origin.clone(),
             sources: vec![],
             origins: vec![],
-        };
-        let (mut memory, pacing) = (self.parts.memory.empty(), self.parts.config.pacing.clone());
-        let (written, _memory) = blocking(move || (flush::write(&heads, &block, &mut memory, &pacing), memory)).await?;
-        let Some(written) = written? else { return Ok(()) };
-        let meta = upload(bucket, &tenant, &written).await?.meta;
+        }
+    }
+
+    async fn commit_block(&self, tenant: TenantId, written: &Written) -> Result<(), Fault> {
+        let EngineParts { bucket, clock, .. } = &self.parts;
+        let meta = upload(bucket, &tenant, written).await?.meta;
         let list = |snapshot: &mut Snapshot| {
             snapshot.list_new([&meta]);
             Ok(())
@@ -144,10 +200,19 @@ impl Engine {
 }
 
 /// Saves the objects before the fence that have unflushed records as segments.
-async fn download(folder: &LogFolder, fence_number: u64, fence: CopyHeader, dir: &Path) -> Result<(), Fault> {
-    let mut numbers = folder.numbers().await?;
-    numbers.retain(|number| *number < fence_number);
-    let save = |number: u64| async move {
+async fn download(
+    folder: &LogFolder,
+    fence_number: u64,
+    fence: CopyHeader,
+    dir: &Path,
+    max_bytes: usize,
+) -> Result<(), Fault> {
+    let mut sizes = folder.sizes().await?;
+    sizes.retain(|number, _| *number < fence_number);
+    let memory = &Budget::new("download", max_bytes);
+    let save = |(number, bytes): (u64, u64)| async move {
+        // An object is in memory twice while its pieces are joined.
+        let _memory = memory.reserve((2 * bytes as usize).min(max_bytes), Duration::MAX).await;
         let Some(object) = folder.read(number).await? else { return Ok(()) };
         let dir = dir.to_owned();
         let saved = blocking(move || match CopyHeader::decode(&object)? {
@@ -162,7 +227,7 @@ async fn download(folder: &LogFolder, fence_number: u64, fence: CopyHeader, dir:
             Ok(())
         })
     };
-    futures::stream::iter(numbers).map(save).buffer_unordered(PARALLEL_DOWNLOADS).try_collect().await
+    futures::stream::iter(sizes).map(save).buffer_unordered(PARALLEL_DOWNLOADS).try_collect().await
 }
 
 /// An empty folder that is deleted at the end.

@@ -22,3 +22,5 @@ mod results;
 mod start;
 #[path = "engine/support.rs"]
 mod support;
+#[path = "engine/takeover.rs"]
+mod takeover;

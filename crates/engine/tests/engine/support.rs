@@ -9,7 +9,7 @@ use std::time::Duration;
 use flamestore_api::{Ingester, PushedProfile, Reader};
 use flamestore_block::BlockCache;
 use flamestore_clock::{ManualClock, SeededRng};
-use flamestore_engine::{Engine, EngineConfig, EngineParts, SilentEngineObserver};
+use flamestore_engine::{CopyMode, Engine, EngineConfig, EngineParts, Recovery, SilentEngineObserver};
 use flamestore_flamegraph::Tree;
 use flamestore_memory::Budget;
 use flamestore_model::{
@@ -188,18 +188,24 @@ impl Disk {
     }
 
     pub(crate) fn engine_with(&self, change: impl FnOnce(&mut EngineConfig)) -> Arc<Engine> {
-        self.engine(change, |_| {})
+        Arc::new(self.engine(change, |_| {}))
+    }
+
+    /// A store in its own data folder that copies its log before it acknowledges a push.
+    pub(crate) fn copying(&self, folder: &str, change: impl FnOnce(&mut EngineConfig)) -> Engine {
+        let in_folder = |config: &mut EngineConfig| {
+            config.data_dir = self.dir.path().join(folder);
+            change(config);
+        };
+        let recovery = Recovery { mode: CopyMode::Sync, copy_interval: Duration::ZERO, ..Recovery::default() };
+        self.engine(in_folder, |_| {}).with_recovery(recovery)
     }
 
     pub(crate) fn reading_with(&self, change: impl FnOnce(&mut ReadConfig)) -> Arc<Engine> {
-        self.engine(|_| {}, change)
+        Arc::new(self.engine(|_| {}, change))
     }
 
-    fn engine(
-        &self,
-        change: impl FnOnce(&mut EngineConfig),
-        change_reads: impl FnOnce(&mut ReadConfig),
-    ) -> Arc<Engine> {
+    fn engine(&self, change: impl FnOnce(&mut EngineConfig), change_reads: impl FnOnce(&mut ReadConfig)) -> Engine {
         let mut reads = ReadConfig::in_dir(&self.dir.path().join("data"));
         let mut config = EngineConfig::in_dir(self.dir.path().join("data"));
         config.wal.segment_bytes = 2000;
@@ -215,7 +221,7 @@ impl Disk {
             Some(tables) => ReadContext::with_symbolizers(&reads, bucket, cache, memory, clock, observer, tables),
             None => ReadContext::new(&reads, bucket, cache, memory, clock, observer),
         };
-        Arc::new(Engine::new(EngineParts {
+        Engine::new(EngineParts {
             memory: Budget::unlimited(),
             config,
             bucket: self.bucket.clone(),
@@ -224,7 +230,7 @@ impl Disk {
             rng: Arc::new(SeededRng::from_system()),
             observer: Arc::new(SilentEngineObserver),
             wal_observer: Arc::new(flamestore_wal::SilentWalObserver),
-        }))
+        })
     }
 
     pub(crate) async fn start(&self) -> Arc<Engine> {

@@ -1,0 +1,46 @@
+//! Tests takeovers by stores with less memory than the lost one had.
+
+use std::sync::atomic::Ordering::SeqCst;
+
+use flamestore_index::Index;
+use flamestore_recovery::WriterRecord;
+
+use crate::support::{Disk, Model, Spec, runtime, shared_fail_points, tenant};
+
+#[test]
+fn successors_with_any_memory_write_one_block_for_each_tenant_of_an_epoch() {
+    let _shared = shared_fail_points();
+    // The first successor fails after some puts, and a second one with other memory completes the takeover.
+    for (first_bytes, puts, second_bytes) in [(1, 0, 1), (1, 14, usize::MAX), (usize::MAX, 14, 20_000)] {
+        runtime().block_on(async {
+            let (disk, mut model) = (Disk::in_memory(), Model::default());
+            let lost = disk.copying("lost", |_| {});
+            lost.start().await.unwrap();
+            let push = async {
+                for n in 0..10 {
+                    let samples = vec![(vec![1, n], 1, 2), (vec![n, 4], 3, 0)];
+                    let spec = Spec { tenant: n % 2, service: n % 3, pod: n % 4, second: n.into(), samples };
+                    model.push(&lost, spec).await.unwrap();
+                }
+            };
+            tokio::select! {
+                () = push => {}
+                _ = lost.run(std::future::pending()) => unreachable!(),
+            }
+            let writer = WriterRecord::read(&disk.bucket, &lost.name().unwrap()).await.unwrap().unwrap();
+            let successor = |bytes| disk.copying("new", |config| config.max_replay_head_bytes = bytes);
+            disk.puts_left.store(puts, SeqCst);
+            successor(first_bytes).take_over(&writer).await.unwrap_err();
+            disk.heal();
+            let second = successor(second_bytes);
+            second.take_over(&writer).await.unwrap();
+            second.start().await.unwrap();
+            model.check(&second, &format!("{first_bytes} and {second_bytes} bytes")).await;
+            for tenant in [0, 1].map(tenant) {
+                let live = Index::new(disk.bucket.clone(), tenant, disk.clock.clone()).view(1).await.unwrap().live;
+                assert!(matches!(&live[..], [one] if one.level == 0 && one.origin.ingester == writer.name), "{live:?}");
+            }
+            assert!(!disk.data_dir().join("new/takeover").exists());
+        });
+    }
+}
