@@ -7,8 +7,8 @@ use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use flamestore_memory::{Budget, Reservation, Scratch};
-use flamestore_model::{Fault, FaultId, Kind};
+use flamestore_memory::{Budget, Reservation, Scratch, TenantSlot, TenantSlots};
+use flamestore_model::{Fault, FaultId, Kind, TenantId};
 use flamestore_objstore::PART_BYTES;
 use flamestore_symtab::{ConvertOptions, FileInfo, MIN_MEMORY_BYTES, Quality};
 use futures::stream::BoxStream;
@@ -35,7 +35,7 @@ pub(crate) struct Received {
     file: File,
     pub(crate) bytes: u64,
     pub(crate) info: FileInfo,
-    slot: OwnedSemaphorePermit,
+    slot: TenantSlot,
 }
 
 /// A lookup table on the disk.
@@ -44,7 +44,7 @@ pub(crate) struct Table {
     pub(crate) bytes: u64,
     pub(crate) quality: Quality,
     pub(crate) index: Range<u64>,
-    _slot: OwnedSemaphorePermit,
+    _slot: TenantSlot,
 }
 
 pub(crate) struct Converter {
@@ -53,31 +53,34 @@ pub(crate) struct Converter {
     scratch: Scratch,
     memory: Budget,
     /// One for each upload with files on the disk.
-    slots: Arc<Semaphore>,
+    slots: TenantSlots,
     conversions: Arc<Semaphore>,
 }
 
 impl Converter {
     pub(crate) fn new(config: DebuginfoConfig, parts: Arc<DebuginfoParts>) -> Self {
-        let semaphore = |permits: usize| Arc::new(Semaphore::new(permits.clamp(1, Semaphore::MAX_PERMITS)));
         let max_bytes = (parts.memory.max_bytes() / MEMORY_SHARE).max(MIN_MEMORY_BYTES);
         Converter {
             scratch: Scratch::new(&config.scratch_dir, "pyroscopedb.data_path"),
             memory: parts.memory.part("debug_conversion", max_bytes),
-            slots: semaphore(config.max_concurrent_uploads),
-            conversions: semaphore(config.max_concurrent_conversions),
+            slots: TenantSlots::new(config.max_concurrent_uploads, config.multitenancy),
+            conversions: Arc::new(Semaphore::new(config.max_concurrent_conversions.clamp(1, Semaphore::MAX_PERMITS))),
             config,
             parts,
         }
     }
 
     /// Writes a file to the disk and reads its headers. A `max_bytes` of 0 means no limit.
-    pub(crate) async fn receive(&self, file: IncomingFile, max_bytes: u64) -> Result<Received, Fault> {
+    pub(crate) async fn receive(
+        &self,
+        tenant: &TenantId,
+        file: IncomingFile,
+        max_bytes: u64,
+    ) -> Result<Received, Fault> {
         check_size(file.declared_bytes.unwrap_or(0), max_bytes)?;
         let max_time = self.config.receive_timeout;
         let deadline = Instant::now() + max_time;
-        let slot = timeout_at(deadline, self.slots.clone().acquire_owned()).await.ok().and_then(Result::ok);
-        let slot = slot.ok_or_else(|| {
+        let slot = timeout_at(deadline, self.slots.take(std::slice::from_ref(tenant))).await.map_err(|_| {
             Fault::unavailable(
                 "too many uploads of debug information (debug_info.max_concurrent_uploads): try again later",
             )

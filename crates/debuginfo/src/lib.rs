@@ -53,6 +53,8 @@ pub struct DebuginfoConfig {
     pub convert_timeout: Duration,
     /// Files that are received or converted at a time. It bounds the use of the disk.
     pub max_concurrent_uploads: usize,
+    /// Whether tenants share the uploads.
+    pub multitenancy: bool,
     pub max_concurrent_conversions: usize,
     /// Size of the cache of indexes and chunks.
     pub cache_bytes: usize,

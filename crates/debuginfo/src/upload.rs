@@ -112,7 +112,7 @@ impl Uploads {
         file: IncomingFile,
     ) -> Result<Uploaded, Failure> {
         let (tenant, limits) = (&catalog.tenant, self.parts.overrides.of(&catalog.tenant));
-        let received = self.converter.receive(file, limits.max_debug_info_size_bytes).await?;
+        let received = self.converter.receive(tenant, file, limits.max_debug_info_size_bytes).await?;
         check_build_id(received.info.build_id.as_ref(), build_id)?;
         let Some(quality) = received.info.quality else {
             let message = "the file has neither DWARF, nor a Go table, nor symbols: upload it before it is stripped";

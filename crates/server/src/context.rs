@@ -170,6 +170,7 @@ impl Context {
             receive_timeout: debug_info.upload_timeout,
             convert_timeout: debug_info.upload_stale_period,
             max_concurrent_uploads: debug_info.max_concurrent_uploads,
+            multitenancy: self.config.multitenancy_enabled,
             max_concurrent_conversions: (cores / 2).clamp(1, MAX_CONVERSIONS),
             cache_bytes: querier.block_cache_bytes / 2,
         };

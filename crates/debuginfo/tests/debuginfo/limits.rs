@@ -109,3 +109,24 @@ async fn an_unlisted_table_is_deleted_late_and_not_while_the_catalog_is_damaged(
     assert_eq!(world.keys("tables").await.len(), 1);
     assert_eq!(name(&world.process(), 1).await.as_deref(), Some("f:2"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn slow_uploads_of_one_tenant_do_not_delay_another_tenant() {
+    let mut world = World::new();
+    world.multitenancy = true;
+    let (process, slow, file) = (world.process(), TenantId::parse("slow").unwrap(), with_lines(1, "f"));
+    let hang = async |n| {
+        process.offer(&slow, &id(n), of_agent("a")).await.unwrap();
+        let file = IncomingFile { declared_bytes: None, chunks: futures::stream::pending().boxed() };
+        process.upload(&slow, &id(n), file).await
+    };
+    let other = async {
+        settle().await;
+        store(&process, 1, file).await
+    };
+    tokio::select! {
+        ended = hang(1) => panic!("{ended:?}"),
+        ended = hang(2) => panic!("{ended:?}"),
+        stored = other => assert_eq!(stored.unwrap(), Uploaded::Stored),
+    }
+}

@@ -112,6 +112,7 @@ pub(crate) struct World {
     pub(crate) events: Arc<Events>,
     pub(crate) memory: Budget,
     pub(crate) servers: Vec<Arc<dyn DebugFileServer>>,
+    pub(crate) multitenancy: bool,
     overrides: Arc<Overrides>,
     rng: Arc<SeededRng>,
     scratch: TempDir,
@@ -125,6 +126,7 @@ impl World {
             events: Arc::default(),
             memory: Budget::new("process", 256 << 20),
             servers: Vec::new(),
+            multitenancy: false,
             overrides: Arc::new(Overrides::new(Limits::default())),
             rng: Arc::new(SeededRng::new(1)),
             scratch: tempfile::tempdir().unwrap(),
@@ -151,6 +153,7 @@ impl World {
             receive_timeout: 2 * MINUTE,
             convert_timeout: 5 * MINUTE,
             max_concurrent_uploads: 2,
+            multitenancy: self.multitenancy,
             max_concurrent_conversions: 1,
             cache_bytes: 64 << 20,
         };
