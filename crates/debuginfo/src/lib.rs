@@ -118,7 +118,7 @@ impl Debuginfo {
 
     /// Returns the stored file of a build id as queries see it: the catalog may be a few seconds old.
     pub async fn state(&self, tenant: &TenantId, build_id: &BuildId) -> Result<Option<Stored>, Fault> {
-        let recent = self.catalogs.of(tenant).recent().await;
+        let (recent, _) = self.catalogs.of(tenant).recent().await;
         let snapshot = recent.ok_or_else(|| Fault::unavailable("the catalog of debug information cannot be read"))?;
         Ok(snapshot.catalog.files.get(build_id.as_str()).cloned())
     }

@@ -16,6 +16,8 @@ use crate::catalogs::{Snapshot, TenantCatalog};
 const REFRESH_AFTER: Duration = Duration::from_secs(10);
 /// Queries wait this long for a check, counted from its start, and then use the last known catalog.
 const MAX_WAIT: Duration = Duration::from_secs(2);
+/// A catalog that was not checked for this long may lack files.
+const MAX_AGE: Duration = Duration::from_secs(120);
 /// Age at which the versions are listed again. Asking only for the next version does not notice a restored or deleted folder.
 const LIST_AFTER: Duration = Duration::from_secs(300);
 
@@ -26,6 +28,8 @@ pub(crate) struct Reads {
     /// Locked during a read. Holds the number of calls that had been made when the last successful read began.
     answered: tokio::sync::Mutex<u64>,
     refresh: Mutex<Option<Refresh>>,
+    /// Monotonic time of the last successful read.
+    checked_nanos: Mutex<Option<u64>>,
 }
 
 /// The last check for queries.
@@ -47,6 +51,7 @@ impl TenantCatalog {
         let calls = self.reads.calls.load(SeqCst);
         let snapshot = self.read(known).await?;
         *answered = calls;
+        *self.reads.checked_nanos.lock() = Some(self.parts.clock.monotonic_nanos());
         Ok(snapshot)
     }
 
@@ -61,10 +66,12 @@ impl TenantCatalog {
         Ok(self.publish(known.as_ref(), document.read_numbered().await?))
     }
 
-    /// Returns a version that is a few seconds old at most, or the last known one if the bucket fails or is slow.
-    pub(crate) async fn recent(self: &Arc<Self>) -> Option<Arc<Snapshot>> {
+    /// Returns a version that is a few seconds old at most, or the last known one if the bucket fails or is slow. The flag
+    /// tells whether it has all files but those of the last minutes.
+    pub(crate) async fn recent(self: &Arc<Self>) -> (Option<Arc<Snapshot>>, bool) {
         self.refresh_if_due().await;
-        self.known()
+        let checked_nanos = *self.reads.checked_nanos.lock();
+        (self.known(), checked_nanos.is_some_and(|checked| self.parts.clock.since(checked) < MAX_AGE))
     }
 
     fn refresh_if_due(self: &Arc<Self>) -> Shared<BoxFuture<'static, ()>> {

@@ -79,7 +79,8 @@ pub type TableRead<'a, T> = Pin<Box<dyn Future<Output = Result<T, Fault>> + Send
 
 /// The lookup tables of one tenant at one moment.
 pub trait Symbolizer: Send + Sync {
-    /// `None` if the tenant has no table for the build id. A download from debuginfod may then start.
+    /// `None` if the tenant has no table for the build id. A download from debuginfod may then start. If that is
+    /// unknown, there is a version whose lookups fail.
     fn version(&self, build_id: &BuildId) -> Option<TableVersion>;
 
     /// Returns the frames at each address, the innermost first. An unknown address has none.

@@ -63,10 +63,9 @@ async fn the_last_known_catalog_serves_while_the_bucket_fails_or_hangs() {
     world.events.is_down.store(true, SeqCst);
     world.clock.advance(REFRESH);
     assert_eq!(name(&process, 1).await.as_deref(), Some("f:2"));
-    assert_eq!(name(&world.process(), 1).await, None, "a process without a catalog still answers");
     let symbolizer = process.of(&tenant()).await.unwrap().unwrap();
     let uncached = symbolizer.frames(&id(2), &[CodeAddress::Virtual(TEXT)]).await;
-    assert_eq!((uncached.unwrap_err().kind, *world.events.failed_reads.lock()), (Kind::Unavailable, 3));
+    assert_eq!((uncached.unwrap_err().kind, *world.events.failed_reads.lock()), (Kind::Unavailable, 2));
 
     world.events.is_down.store(false, SeqCst);
     world.events.hangs.store(true, SeqCst);
@@ -78,6 +77,27 @@ async fn the_last_known_catalog_serves_while_the_bucket_fails_or_hangs() {
     assert_eq!(started.elapsed().as_secs(), 2, "only the first query waits");
     let uncached = symbolizer.frames(&id(2), &[CodeAddress::Virtual(TEXT)]).await;
     assert_eq!((uncached.unwrap_err().kind, started.elapsed().as_secs()), (Kind::Unavailable, 2 + 15));
+}
+
+#[tokio::test(start_paused = true)]
+async fn lookups_fail_if_an_unread_or_old_catalog_may_lack_their_table() {
+    let world = World::new();
+    let [uploader, idle, restarted] = [(); 3].map(|()| world.process());
+    assert_eq!(name(&idle, 1).await, None);
+    store(&uploader, 1, with_lines(1, "f")).await.unwrap();
+    world.clock.advance(2 * MINUTE);
+    world.events.is_down.store(true, SeqCst);
+    for process in [&idle, &restarted] {
+        let symbolizer = process.of(&tenant()).await.unwrap().unwrap();
+        assert!(symbolizer.version(&id(1)).is_some(), "a query looks the address up");
+        let frames = symbolizer.frames(&id(1), &[CodeAddress::Virtual(TEXT)]).await;
+        assert_eq!(frames.unwrap_err().kind, Kind::Unavailable);
+    }
+    world.events.is_down.store(false, SeqCst);
+    world.clock.advance(REFRESH);
+    for process in [&idle, &restarted] {
+        assert_eq!((name(process, 1).await.as_deref(), name(process, 2).await), (Some("f:2"), None));
+    }
 }
 
 #[tokio::test(start_paused = true)]
