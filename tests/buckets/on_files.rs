@@ -1,7 +1,6 @@
 //! Tests a bucket in a local directory.
 
 use std::fs;
-use std::process::Command;
 
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::{Server, until};
@@ -27,11 +26,7 @@ int fsync(int file) {
 #[test]
 fn the_server_warns_if_directories_cannot_be_synced() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (source, library) = (dir.path().join("sync.c"), dir.path().join("sync.so"));
-    fs::write(&source, NO_DIRECTORY_SYNC).expect("a file");
-    let built = Command::new("cc").args(["-shared", "-fPIC", "-o"]).arg(&library).arg(&source).arg("-ldl").output();
-    assert!(built.as_ref().is_ok_and(|b| b.status.success()), "the C compiler failed: {built:?}");
-    let library = library.display().to_string();
+    let library = flamestore_tests::preload::library(dir.path(), NO_DIRECTORY_SYNC);
     let mut server = Server::start_with(&[], &[("LD_PRELOAD", &library)]);
     assert!(server.log().contains("cannot sync directories"), "{}", server.log());
     let now = SystemClock::default().now_nanos() / 1_000_000_000;

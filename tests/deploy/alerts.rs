@@ -6,8 +6,9 @@ use std::fs;
 use std::process::Command;
 use std::time::Duration;
 
+use flamestore_tests::member::{Member, shared_directory};
 use flamestore_tests::run::run;
-use flamestore_tests::{Server, until};
+use flamestore_tests::{Server, preload, until};
 use serde_json::{Value, json};
 
 use super::monitored::{CPU, HOUR, Monitored, pprof};
@@ -127,6 +128,7 @@ fn health_alerts_fire_after_their_faults() {
     break_log_copy(&cluster);
     overflow_heads(&cluster);
     break_credentials(&cluster);
+    set_clock_ahead(&cluster);
     replace_targets(&cluster);
 
     let fired = cluster.prometheus.label_values(EVER_FIRED, "alertname").unwrap();
@@ -227,6 +229,23 @@ fn break_credentials(cluster: &Monitored) {
     until_fired(cluster, &["FlamestorePushesUnauthorized", "FlamestoreSecretsNotReloaded"], || {
         assert_eq!(server.client().push_folded("shop", now_seconds(), "main 1\n").unwrap().0, 401);
     });
+}
+
+fn set_clock_ahead(cluster: &Monitored) {
+    const AHEAD: &str = "#include <sys/syscall.h>\n#include <time.h>\n#include <unistd.h>
+        int clock_gettime(clockid_t clock, struct timespec *time) {
+            int failed = syscall(SYS_clock_gettime, clock, time);
+            if (clock == CLOCK_REALTIME) time->tv_sec += 600;
+            return failed;
+        }";
+    let dir = tempfile::tempdir().unwrap();
+    let flags = shared_directory(dir.path());
+    let right = [Member::start("right", "compactor", &flags, &[])];
+    let mut wrong = Member::start("wrong", "compactor", &flags, &right).server;
+    wrong.kill();
+    wrong.start_again_with(&[("LD_PRELOAD", &preload::library(dir.path(), AHEAD))]);
+    scrape_only(cluster, &wrong);
+    until_fired(cluster, &["FlamestoreClockSkew"], || ());
 }
 
 /// Lets Prometheus scrape a server that lacks a working disk and file descriptors, and then nothing.

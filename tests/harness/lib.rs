@@ -12,6 +12,7 @@ pub mod kinds;
 pub mod load;
 pub mod member;
 pub mod ports;
+pub mod preload;
 pub mod prometheus;
 pub mod protobuf;
 pub mod raw;

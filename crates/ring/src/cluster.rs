@@ -15,7 +15,7 @@ use crate::member::{Member, MemberState};
 use crate::ring::Ring;
 
 /// Interval at which a cached ring is checked for expired heartbeats. They expire without a change of the member table.
-const HEALTH_CHECK_MS: i64 = 1_000;
+const HEALTH_CHECK: Duration = Duration::from_secs(1);
 
 /// The members that gossip reports, and the hash rings computed from them.
 pub struct Cluster {
@@ -32,7 +32,8 @@ struct Cached {
     ring: Arc<Ring>,
     /// Version of the member table from which the ring was computed. `None` if it has not been computed yet.
     table_version: Option<u64>,
-    checked_ms: i64,
+    /// Monotonic time.
+    checked_nanos: u64,
 }
 
 impl Cluster {
@@ -40,7 +41,7 @@ impl Cluster {
     /// `heartbeat_timeout`.
     pub fn new(gossip: Arc<dyn Gossip>, clock: Arc<dyn Clock>, heartbeat_timeout: Duration) -> Self {
         let table_version = gossip.changed();
-        let none = || ArcSwap::from_pointee(Cached { ring: Arc::default(), table_version: None, checked_ms: 0 });
+        let none = || ArcSwap::from_pointee(Cached { ring: Arc::default(), table_version: None, checked_nanos: 0 });
         let rings = std::array::from_fn(|_| none());
         Cluster { gossip, clock, heartbeat_timeout, excluded_zones: Vec::new(), table_version, rings }
     }
@@ -85,7 +86,17 @@ impl Cluster {
 
     /// The time since the last heartbeat of a member.
     pub fn silence(&self, member: &Member) -> Duration {
-        Duration::from_millis(self.clock.now_millis().saturating_sub(member.heartbeat_ms).try_into().unwrap_or(0))
+        member.silence
+    }
+
+    /// By how much the clock of this process is ahead of the median of the other healthy members, in milliseconds. Of two
+    /// medians the nearer one counts, so that one wrong clock among three does not show on the right ones.
+    pub fn clock_skew_ms(&self, me: &str) -> i64 {
+        let others = self.members().into_iter().filter(|member| member.id != me && self.is_healthy(member));
+        let mut skews: Vec<i64> = others.map(|member| member.clock_skew_ms.saturating_neg()).collect();
+        skews.sort_unstable();
+        let medians = [skews.len().saturating_sub(1) / 2, skews.len() / 2];
+        medians.iter().filter_map(|at| skews.get(*at).copied()).min_by_key(|skew| skew.unsigned_abs()).unwrap_or(0)
     }
 
     /// Returns whether most members have been silent for half the heartbeat timeout, so that they will soon consider
@@ -114,19 +125,18 @@ impl Cluster {
     /// the ring contains all active members, because it is more likely that this process is partitioned than that all
     /// others failed.
     ///
-    /// The ring is cached until its members change, so their `heartbeat_ms` may be old.
+    /// The ring is cached until its members change, so their `heartbeat_ms` and `silence` may be old.
     pub fn ring(&self, role: Role) -> Arc<Ring> {
         let slot = &self.rings[role as usize];
-        let (table_version, now) = (*self.table_version.borrow(), self.clock.now_millis());
+        let (table_version, now) = (*self.table_version.borrow(), self.clock.monotonic_nanos());
         let cached = slot.load();
-        // A negative age means that the clock was set back. The ring is then checked too.
-        let is_recent = (0..HEALTH_CHECK_MS).contains(&now.saturating_sub(cached.checked_ms));
+        let is_recent = Duration::from_nanos(now.saturating_sub(cached.checked_nanos)) < HEALTH_CHECK;
         if cached.table_version == Some(table_version) && is_recent {
             return cached.ring.clone();
         }
         let members = self.ring_members(role);
         let ring = if cached.ring.has_members(&members) { cached.ring.clone() } else { Arc::new(Ring::new(members)) };
-        slot.store(Arc::new(Cached { ring: ring.clone(), table_version: Some(table_version), checked_ms: now }));
+        slot.store(Arc::new(Cached { ring: ring.clone(), table_version: Some(table_version), checked_nanos: now }));
         ring
     }
 
@@ -187,6 +197,29 @@ mod tests {
         nodes[1].leave().await;
         assert_eq!(on_ring(&clusters[2]), ["a", "c"]);
         assert_eq!(ids(&clusters[2].members()), ["a", "c"]);
+    }
+
+    #[tokio::test]
+    async fn a_wrong_clock_shows_as_the_skew_of_its_member_and_changes_no_health() {
+        let [right, wrong] = [(); 2].map(|()| ManualClock::at_nanos(1_800_000_000_000_000_000));
+        let (network, mut clusters) = (SimulatedNetwork::new(right.clone()), Vec::new());
+        for (id, clock) in [("a", &right), ("b", &right), ("c", &wrong)] {
+            let node = network.node_with_clock(clock.clone());
+            node.publish(ingester(id)).await;
+            clusters.push((id, Cluster::new(node, clock.clone(), TIMEOUT)));
+        }
+        let check = |expected: [i64; 3]| {
+            network.heartbeat();
+            for ((id, cluster), skew_ms) in clusters.iter().zip(expected) {
+                assert_eq!((cluster.clock_skew_ms(id), cluster.healthy(Role::Ingester).len()), (skew_ms, 3), "{id}");
+            }
+        };
+        wrong.jump_ahead(10 * TIMEOUT);
+        check([0, 0, 600_000]);
+        wrong.jump_back(15 * TIMEOUT);
+        check([0, 0, -300_000]);
+        wrong.jump_ahead(5 * TIMEOUT);
+        check([0, 0, 0]);
     }
 
     #[tokio::test]

@@ -1,6 +1,7 @@
 //! The record of a cluster member.
 
 use std::fmt;
+use std::time::Duration;
 
 use flamestore_config::Role;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -55,8 +56,15 @@ pub struct Member {
     pub zone: String,
     pub state: MemberState,
     pub started_ms: i64,
-    /// Time of the last heartbeat according to the member's own clock. Set by [`Gossip`](crate::Gossip).
+    /// Time of the last heartbeat by the member's clock, but not later than its arrival. 0 if there was none.
+    /// [`Gossip`](crate::Gossip) sets this field and the next two.
     pub heartbeat_ms: i64,
+    /// Time since the last heartbeat when the table was read, by the monotonic clock of this process.
+    #[serde(skip)]
+    pub silence: Duration,
+    /// By how much the clock of the member was ahead of that of this process at its last heartbeat.
+    #[serde(skip)]
+    pub clock_skew_ms: i64,
     #[serde(default)]
     pub version: String,
     #[serde(default)]
@@ -76,7 +84,8 @@ impl Member {
 
     /// Whether two records of a member are equal except for the heartbeat.
     pub(crate) fn equals_except_heartbeat(&self, other: &Member) -> bool {
-        *self == Member { heartbeat_ms: self.heartbeat_ms, ..other.clone() }
+        let Member { heartbeat_ms, silence, clock_skew_ms, .. } = *self;
+        *self == Member { heartbeat_ms, silence, clock_skew_ms, ..other.clone() }
     }
 }
 

@@ -93,7 +93,7 @@ impl Placement {
             return Placed { ring, key, first: None };
         }
         let distributors = self.cluster.ring(flamestore_config::Role::Distributor).len().max(1);
-        let now = self.cluster.clock().now_millis();
+        let now = (self.cluster.clock().monotonic_nanos() / 1_000_000) as i64;
         let mut state = self.state.lock();
         if !Arc::ptr_eq(&state.ring, &ring) {
             state.change_ring(&ring);

@@ -17,7 +17,6 @@ pub struct SimulatedNetwork {
     nodes: Mutex<Vec<Arc<Node>>>,
 }
 
-#[derive(Default)]
 struct Node {
     table: Table,
     me: Mutex<Option<Member>>,
@@ -37,7 +36,12 @@ impl SimulatedNetwork {
 
     /// Adds a node. It knows all members immediately, and becomes a member when it calls [`Gossip::publish`].
     pub fn node(self: &Arc<Self>) -> Arc<SimulatedGossip> {
-        let node = Arc::<Node>::default();
+        self.node_with_clock(self.clock.clone())
+    }
+
+    /// Like [`SimulatedNetwork::node`], for a process with its own clock.
+    pub fn node_with_clock(self: &Arc<Self>, clock: Arc<dyn Clock>) -> Arc<SimulatedGossip> {
+        let node = Arc::new(Node { table: Table::new(clock), me: Mutex::default(), is_partitioned: Mutex::default() });
         self.nodes.lock().push(node.clone());
         self.exchange();
         Arc::new(SimulatedGossip { network: self.clone(), node })
@@ -47,7 +51,7 @@ impl SimulatedNetwork {
     pub fn heartbeat(&self) {
         for node in &*self.nodes.lock() {
             if let Some(me) = node.me.lock().clone() {
-                node.table.record_heartbeat(me, String::new(), self.clock.now_millis());
+                node.table.record_heartbeat(me, String::new());
             }
         }
         self.exchange();
@@ -96,12 +100,12 @@ impl Gossip for SimulatedGossip {
 
     async fn publish(&self, me: Member) {
         *self.node.me.lock() = Some(me.clone());
-        self.node.table.record_heartbeat(me, String::new(), self.network.clock.now_millis());
+        self.node.table.record_heartbeat(me, String::new());
         self.network.exchange();
     }
 
     async fn forget(&self, id: &str) {
-        self.node.table.forget(id, self.network.clock.now_millis());
+        self.node.table.forget(id);
         self.network.exchange();
     }
 

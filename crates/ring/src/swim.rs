@@ -77,7 +77,7 @@ impl SwimGossip {
         rng: &dyn Rng,
     ) -> Result<Arc<Self>, Fault> {
         let joining = Joining::new(settings)?;
-        let table = Arc::<Table>::default();
+        let table = Arc::new(Table::new(clock.clone()));
         let messages = Arc::new(Messages::new(settings.retransmit_factor));
         let nodes = start_nodes(settings, ring, Arc::new(Envelope::new(secret)), rng, || {
             CompositeDelegate::new().with_node_delegate(TableDelegate::new(table.clone(), messages.clone()))
@@ -153,7 +153,7 @@ impl Gossip for SwimGossip {
     }
 
     async fn forget(&self, id: &str) {
-        if let Some(entry) = self.shared.table.forget(id, self.shared.clock.now_millis()) {
+        if let Some(entry) = self.shared.table.forget(id) {
             self.shared.messages.broadcast(&entry);
         }
     }
@@ -193,7 +193,7 @@ impl Shared {
         let me = self.me.lock();
         if let Some(me) = &*me {
             let address = self.nodes.advertise_address().to_string();
-            let entry = self.table.record_heartbeat(me.clone(), address, self.clock.now_millis());
+            let entry = self.table.record_heartbeat(me.clone(), address);
             self.messages.broadcast(&entry);
         }
     }
@@ -203,7 +203,7 @@ async fn heartbeats(shared: Arc<Shared>, period: Duration, timeout: Duration, go
     loop {
         tokio::time::sleep(period).await;
         shared.heartbeat();
-        shared.table.clean(shared.clock.now_millis(), timeout, gone_timeout);
+        shared.table.clean(timeout, gone_timeout);
     }
 }
 

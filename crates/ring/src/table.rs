@@ -1,9 +1,13 @@
 //! The member table of one process. It keeps the newest record of each member, in whatever order records arrive.
+//!
+//! The age of a record is measured by monotonic clocks only: each process adds the time for which it has had the record.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
+use flamestore_clock::Clock;
 use flamestore_config::Role;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -14,7 +18,7 @@ use crate::member::Member;
 /// Maximum number of members. Records of further members are rejected.
 const MAX_MEMBERS: usize = 10_000;
 /// Number of heartbeat timeouts after which a member without local profiles is removed.
-const SILENT_TIMEOUTS: i64 = 10;
+const SILENT_TIMEOUTS: u32 = 10;
 
 /// The gossip record of a member.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,6 +32,21 @@ pub(crate) struct Entry {
     /// records of the member would add it again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) gone_ms: Option<i64>,
+    /// Time since the heartbeat or the removal. Members of version 0.2.0 drop this field and the next one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    age_ms: Option<u64>,
+    /// The member's clock at the heartbeat, if `heartbeat_ms` is later because the clock was set back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    clock_ms: Option<i64>,
+}
+
+/// A record in the table.
+#[derive(Debug)]
+struct Known {
+    /// Has its age at `since_nanos`.
+    entry: Entry,
+    since_nanos: u64,
+    clock_skew_ms: i64,
 }
 
 /// The effect of a record on the table.
@@ -49,19 +68,26 @@ impl Entry {
     }
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Table {
-    entries: Mutex<BTreeMap<String, Entry>>,
+    clock: Arc<dyn Clock>,
+    entries: Mutex<BTreeMap<String, Known>>,
     /// Id and start time of this process, after its first heartbeat.
     own: Mutex<Option<(String, i64)>>,
     changes: watch::Sender<u64>,
 }
 
 impl Table {
+    pub(crate) fn new(clock: Arc<dyn Clock>) -> Self {
+        Table { clock, entries: Mutex::default(), own: Mutex::default(), changes: watch::Sender::default() }
+    }
+
     /// Merges a record, if it is newer than the present one.
     pub(crate) fn merge(&self, entry: Entry) -> Merged {
         let member = &entry.member;
-        if self.own.lock().as_ref().is_some_and(|(id, started)| *id == member.id && *started < member.started_ms) {
+        // A start in the future is that of an earlier process with a wrong clock.
+        let is_later = |started: i64| started < member.started_ms && member.started_ms <= self.clock.now_millis();
+        if self.own.lock().as_ref().is_some_and(|(id, started)| *id == member.id && is_later(*started)) {
             tracing::error!(
                 member = member.id,
                 other = member.grpc_address,
@@ -71,8 +97,8 @@ impl Table {
         self.merge_into(&mut self.entries.lock(), entry)
     }
 
-    fn merge_into(&self, entries: &mut BTreeMap<String, Entry>, entry: Entry) -> Merged {
-        let before = entries.get(&entry.member.id);
+    fn merge_into(&self, entries: &mut BTreeMap<String, Known>, mut entry: Entry) -> Merged {
+        let before = entries.get(&entry.member.id).map(|known| &known.entry);
         if before.is_some_and(|before| before.version() >= entry.version()) {
             return Merged::Old;
         }
@@ -84,7 +110,14 @@ impl Table {
             Some(before) => before.is_gone() == entry.is_gone() && before.member.equals_except_heartbeat(&entry.member),
             None => entry.is_gone(),
         };
-        entries.insert(entry.member.id.clone(), entry);
+        let now_ms = self.clock.now_millis();
+        // A record without an age is new if it follows another heartbeat. Otherwise only its time tells.
+        let is_news = before.is_some_and(|before| before.member.heartbeat_ms > 0);
+        let by_time = now_ms.saturating_sub(entry.gone_ms.unwrap_or(entry.member.heartbeat_ms));
+        let age_ms = *entry.age_ms.get_or_insert(if is_news { 0 } else { by_time.try_into().unwrap_or(0) });
+        let their_now_ms = entry.clock_ms.unwrap_or(entry.member.heartbeat_ms).saturating_add_unsigned(age_ms);
+        let (since_nanos, clock_skew_ms) = (self.clock.monotonic_nanos(), their_now_ms.saturating_sub(now_ms));
+        entries.insert(entry.member.id.clone(), Known { entry, since_nanos, clock_skew_ms });
         if same {
             return Merged::Heartbeat;
         }
@@ -93,63 +126,67 @@ impl Table {
     }
 
     /// Stores the record of this process with a new heartbeat, and returns it.
-    pub(crate) fn record_heartbeat(&self, mut me: Member, gossip_address: String, now_ms: i64) -> Entry {
+    pub(crate) fn record_heartbeat(&self, mut me: Member, gossip_address: String) -> Entry {
         *self.own.lock() = Some((me.id.clone(), me.started_ms));
-        let mut entries = self.entries.lock();
+        let (mut entries, now_ms) = (self.entries.lock(), self.clock.now_millis());
         // If the clock was set back, the other members know a later heartbeat. The new one must be later still.
-        let last = entries.get(&me.id).map_or(i64::MIN, |e| e.member.heartbeat_ms);
+        let last = entries.get(&me.id).map_or(i64::MIN, |known| known.entry.member.heartbeat_ms);
         me.heartbeat_ms = now_ms.max(last.saturating_add(1));
-        let entry = Entry { member: me, gossip_address, gone_ms: None };
+        let clock_ms = (me.heartbeat_ms != now_ms).then_some(now_ms);
+        let entry = Entry { member: me, gossip_address, gone_ms: None, age_ms: Some(0), clock_ms };
         self.merge_into(&mut entries, entry.clone());
         entry
     }
 
     /// Adds a member with a record that is older than any other one. Returns the record to broadcast if it is new.
     pub(crate) fn recall(&self, silent: Member) -> Option<Entry> {
-        let entry =
-            Entry { member: Member { heartbeat_ms: 0, ..silent }, gossip_address: String::new(), gone_ms: None };
+        let member = Member { heartbeat_ms: 0, ..silent };
+        let entry = Entry { member, gossip_address: String::new(), gone_ms: None, age_ms: None, clock_ms: None };
         (self.merge_into(&mut self.entries.lock(), entry.clone()) != Merged::Old).then_some(entry)
     }
 
     /// Marks a member as removed, and returns the record to broadcast.
-    pub(crate) fn forget(&self, id: &str, now_ms: i64) -> Option<Entry> {
+    pub(crate) fn forget(&self, id: &str) -> Option<Entry> {
         let mut entries = self.entries.lock();
-        let known = entries.get(id).filter(|e| !e.is_gone())?;
-        let entry = Entry { gone_ms: Some(now_ms), ..known.clone() };
+        let entry = self.tombstone(entries.get(id).filter(|known| !known.entry.is_gone())?);
         self.merge_into(&mut entries, entry.clone());
         Some(entry)
+    }
+
+    fn tombstone(&self, known: &Known) -> Entry {
+        Entry { gone_ms: Some(self.clock.now_millis()), age_ms: Some(0), ..known.entry.clone() }
     }
 
     /// Deletes old tombstones, and removes members that have sent no heartbeat for a long time. Ingesters are never
     /// removed, because they may have profiles on their disks. Nothing is removed if most members are silent, because
     /// this process is then probably partitioned.
-    pub(crate) fn clean(&self, now_ms: i64, heartbeat_timeout: Duration, gone_timeout: Duration) {
-        let millis = |duration: Duration| i64::try_from(duration.as_millis()).unwrap_or(i64::MAX);
-        let (timeout, gone_timeout) = (millis(heartbeat_timeout), millis(gone_timeout));
-        let long = timeout.saturating_mul(SILENT_TIMEOUTS);
+    pub(crate) fn clean(&self, heartbeat_timeout: Duration, gone_timeout: Duration) {
         let mut entries = self.entries.lock();
-        entries.retain(|_, entry| entry.gone_ms.is_none_or(|gone| now_ms.saturating_sub(gone) < gone_timeout));
-        let silent = |entry: &Entry, ms| now_ms.saturating_sub(entry.member.heartbeat_ms) >= ms;
-        let members = entries.values().filter(|e| !e.is_gone());
-        let (all, heard) = members.fold((0, 0), |(all, heard), e| (all + 1, heard + usize::from(!silent(e, timeout))));
-        if 2 * heard <= all {
+        entries.retain(|_, known| !known.entry.is_gone() || self.age(known) < gone_timeout);
+        let members = || entries.values().filter(|known| !known.entry.is_gone());
+        if 2 * members().filter(|known| self.age(known) < heartbeat_timeout).count() <= members().count() {
             return;
         }
-        let mut forgotten = 0;
-        for entry in entries.values_mut() {
-            if !entry.is_gone() && !entry.member.has(Role::Ingester) && silent(entry, long) {
-                tracing::info!(member = entry.member.id, "removed a member that sent no heartbeats");
-                entry.gone_ms = Some(now_ms);
-                forgotten += 1;
-            }
-        }
-        if forgotten > 0 {
-            self.changes.send_modify(|n| *n += 1);
+        let long = heartbeat_timeout.saturating_mul(SILENT_TIMEOUTS);
+        let silent = members().filter(|known| !known.entry.member.has(Role::Ingester) && self.age(known) >= long);
+        for entry in silent.map(|known| self.tombstone(known)).collect::<Vec<_>>() {
+            tracing::info!(member = entry.member.id, "removed a member that sent no heartbeats");
+            self.merge_into(&mut entries, entry);
         }
     }
 
+    fn age(&self, known: &Known) -> Duration {
+        Duration::from_millis(known.entry.age_ms.unwrap_or(0)).saturating_add(self.clock.since(known.since_nanos))
+    }
+
     pub(crate) fn members(&self) -> Vec<Member> {
-        self.entries.lock().values().filter(|e| !e.is_gone()).map(|e| e.member.clone()).collect()
+        let now_ms = self.clock.now_millis();
+        let member = |known: &Known| {
+            let (member, silence) = (known.entry.member.clone(), self.age(known));
+            let heartbeat_ms = member.heartbeat_ms.min(now_ms.saturating_sub_unsigned(millis(silence)));
+            Member { heartbeat_ms, silence, clock_skew_ms: known.clock_skew_ms, ..member }
+        };
+        self.entries.lock().values().filter(|known| !known.entry.is_gone()).map(member).collect()
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -158,12 +195,15 @@ impl Table {
 
     /// All records, including tombstones.
     pub(crate) fn entries(&self) -> Vec<Entry> {
-        self.entries.lock().values().cloned().collect()
+        let entry = |known: &Known| Entry { age_ms: Some(millis(self.age(known))), ..known.entry.clone() };
+        self.entries.lock().values().map(entry).collect()
     }
 
     /// The gossip addresses of the members.
     pub(crate) fn gossip_addresses(&self) -> Vec<SocketAddr> {
-        self.entries.lock().values().filter(|e| !e.is_gone()).filter_map(|e| e.gossip_address.parse().ok()).collect()
+        let entries = self.entries.lock();
+        let members = entries.values().map(|known| &known.entry).filter(|entry| !entry.is_gone());
+        members.filter_map(|entry| entry.gossip_address.parse().ok()).collect()
     }
 
     pub(crate) fn changed(&self) -> watch::Receiver<u64> {
@@ -171,16 +211,36 @@ impl Table {
     }
 }
 
+fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
+
 #[cfg(test)]
 mod tests {
+    use flamestore_clock::ManualClock;
+
     use super::*;
     use crate::testing::ingester;
 
-    const TIMEOUT: Duration = Duration::from_secs(60);
-    const MINUTE: i64 = 60_000;
+    const MINUTE: Duration = Duration::from_secs(60);
+
+    fn table() -> (Table, Arc<ManualClock>) {
+        let clock = ManualClock::at_nanos(1_800_000_000_000_000_000);
+        (Table::new(clock.clone()), clock)
+    }
+
+    fn beat(table: &Table, member: Member) -> Entry {
+        table.record_heartbeat(member, String::new())
+    }
 
     fn ids(table: &Table) -> Vec<String> {
         table.members().into_iter().map(|m| m.id).collect()
+    }
+
+    /// The silence and the skew of the only member, in seconds.
+    fn seen(table: &Table) -> (u64, i64) {
+        let [member] = &table.members()[..] else { panic!("{table:?}") };
+        (member.silence.as_secs(), member.clock_skew_ms / 1000)
     }
 
     fn querier(id: &str) -> Member {
@@ -189,37 +249,71 @@ mod tests {
 
     #[test]
     fn the_newest_record_wins_in_any_order() {
-        let (one, two) = (Table::default(), Table::default());
-        let mut records = vec![one.record_heartbeat(ingester("a"), String::new(), 100)];
-        records.push(one.record_heartbeat(ingester("a"), String::new(), 90));
-        records.extend(one.forget("a", 95));
+        let ((one, clock), (two, _)) = (table(), table());
+        let mut records = vec![beat(&one, ingester("a"))];
+        clock.jump_back(MINUTE);
+        records.push(beat(&one, ingester("a")));
+        records.extend(one.forget("a"));
         assert!(records[0].member.heartbeat_ms < records[1].member.heartbeat_ms);
         records.reverse();
         let merged: Vec<_> = records.into_iter().map(|r| two.merge(r)).collect();
         assert_eq!(merged, [Merged::Heartbeat, Merged::Old, Merged::Old]);
         assert!(ids(&two).is_empty());
         // The member is still running.
-        assert_eq!(two.merge(one.record_heartbeat(ingester("a"), String::new(), 120)), Merged::Change);
-        assert_eq!(two.merge(one.record_heartbeat(ingester("a"), String::new(), 130)), Merged::Heartbeat);
+        assert_eq!(two.merge(beat(&one, ingester("a"))), Merged::Change);
+        assert_eq!(two.merge(beat(&one, ingester("a"))), Merged::Heartbeat);
         assert_eq!(ids(&two), ["a"]);
     }
 
     #[test]
     fn silent_members_are_removed_except_ingesters() {
-        let table = Table::default();
+        let (table, clock) = table();
+        let clean_after = |time| {
+            clock.advance(time);
+            table.clean(MINUTE, 5 * MINUTE);
+        };
         for member in [querier("q-0"), ingester("i-0")] {
-            table.record_heartbeat(member, String::new(), 0);
+            beat(&table, member);
         }
-        let now = 20 * MINUTE;
-        table.clean(now, TIMEOUT, 5 * TIMEOUT);
+        clean_after(20 * MINUTE);
         assert_eq!(ids(&table), ["i-0", "q-0"]);
         for id in ["q-1", "q-2", "q-3"] {
-            table.record_heartbeat(querier(id), String::new(), now);
+            beat(&table, querier(id));
         }
-        table.clean(now, TIMEOUT, 5 * TIMEOUT);
-        assert_eq!(ids(&table), ["i-0", "q-1", "q-2", "q-3"]);
-        assert_eq!(table.len(), 5);
-        table.clean(now + 5 * MINUTE, TIMEOUT, 5 * TIMEOUT);
+        for _ in 0..2 {
+            clean_after(Duration::ZERO);
+            assert_eq!(ids(&table), ["i-0", "q-1", "q-2", "q-3"]);
+            assert_eq!(table.len(), 5);
+            clock.jump_ahead(60 * MINUTE);
+        }
+        clean_after(5 * MINUTE);
         assert_eq!(table.len(), 4);
+    }
+
+    #[test]
+    fn silence_does_not_depend_on_any_wall_clock() {
+        let ((sender, its_clock), (receiver, clock), (late, late_clock)) = (table(), table(), table());
+        its_clock.jump_ahead(10 * MINUTE);
+        receiver.merge(beat(&sender, ingester("a")));
+        assert_eq!(seen(&receiver), (0, 600));
+        its_clock.jump_back(10 * MINUTE);
+        receiver.merge(beat(&sender, ingester("a")));
+        clock.advance(2 * MINUTE);
+        clock.jump_back(60 * MINUTE);
+        assert_eq!(seen(&receiver), (120, 0));
+        assert_eq!(receiver.members()[0].heartbeat_ms, clock.now_millis() - 120_000);
+        late_clock.advance(2 * MINUTE);
+        late.merge(receiver.entries().remove(0));
+        assert_eq!(seen(&late), (120, 0), "a process that joins later learns the age");
+    }
+
+    #[test]
+    fn a_record_of_an_old_version_is_dated_by_its_time_until_the_next_one() {
+        let ((sender, its_clock), (receiver, _)) = (table(), table());
+        its_clock.jump_back(5 * MINUTE);
+        for expected in [(300, 0), (0, -299)] {
+            receiver.merge(Entry { age_ms: None, clock_ms: None, ..beat(&sender, ingester("a")) });
+            assert_eq!(seen(&receiver), expected);
+        }
     }
 }

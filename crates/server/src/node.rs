@@ -102,7 +102,7 @@ impl Node {
             Err(fault) = join(&mut running) => return Err(fault),
             fault = self.watch() => return Err(fault),
             () = absent_writers::run(&self.context) => {}
-            () = ring_metrics::run(cluster, &self.context.metrics) => {}
+            () = ring_metrics::run(&self.context) => {}
         }
         tracing::info!("stopping");
         self.not_stopping.fails("stopping");

@@ -8,13 +8,17 @@ use flamestore_telemetry::Metrics;
 use flamestore_telemetry::metrics::gauge;
 use flamestore_telemetry::metrics::ring::RingMember;
 
+use crate::context::Context;
+
 /// Interval between updates.
 const INTERVAL: Duration = Duration::from_secs(5);
 
 /// Updates the metrics periodically.
-pub(crate) async fn run(cluster: &Cluster, metrics: &Metrics) {
+pub(crate) async fn run(context: &Context) {
+    let (Context { cluster, metrics, .. }, me) = (context, context.me().id);
     loop {
         observe(cluster, metrics);
+        metrics.ring.clock_skew_seconds.set(cluster.clock_skew_ms(&me) / 1000);
         tokio::time::sleep(INTERVAL).await;
     }
 }

@@ -139,6 +139,7 @@ impl Page {
                 "version": member.version,
                 "started_ms": member.started_ms,
                 "heartbeat_ms": member.heartbeat_ms,
+                "clock_skew_ms": member.clock_skew_ms,
                 "share": share,
             })
         };
@@ -172,7 +173,7 @@ impl Page {
                 html_text(&member.grpc_address),
                 html_text(&member.version),
                 if is_known { span(now - member.started_ms) } else { String::new() },
-                if is_known { format!("{} ago", span(now - member.heartbeat_ms)) } else { "unknown".into() },
+                if is_known { format!("{} ago", span(member.silence.as_millis() as i64)) } else { "unknown".into() },
             );
             if let Some(share) = share {
                 let _ = write!(html, "<td>{:.1} %", share * 100.0);

@@ -428,6 +428,26 @@ tests:
               description: Profiles that only they have are missing from answers.
               runbook: docs/operations/runbook.md#flamestoremembersunhealthy
 
+  - name: FlamestoreClockSkew
+    interval: 1m
+    input_series:
+      - series: 'flamestore_clock_skew_seconds{instance="flamestore:4040", job="flamestore"}'
+        values: '1x60 -300x60'
+    alert_rule_test:
+      - alertname: FlamestoreClockSkew
+        eval_time: 55m
+      - alertname: FlamestoreClockSkew
+        eval_time: 1h30m
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: flamestore:4040
+              job: flamestore
+            exp_annotations:
+              summary: The clock of flamestore:4040 differs from those of the other members by 300 s
+              description: Profiles may get wrong times, and recording rules may skip or repeat windows.
+              runbook: docs/operations/runbook.md#flamestoreclockskew
+
   - name: FlamestoreFilesShort
     interval: 1m
     input_series:

@@ -139,27 +139,31 @@ mod tests {
     use crate::member::Member;
     use crate::testing::ingester;
 
+    fn new_table() -> Arc<Table> {
+        Arc::new(Table::new(flamestore_clock::ManualClock::at_nanos(1_800_000_000_000_000_000)))
+    }
+
     fn of_size(bytes: Bytes) -> (usize, Bytes) {
         (bytes.len() + 8, bytes)
     }
 
     #[tokio::test]
     async fn a_hundred_members_fit_in_one_round() {
-        let (table, messages) = (Arc::<Table>::default(), Arc::new(Messages::new(1)));
+        let (table, messages) = (new_table(), Arc::new(Messages::new(1)));
         for n in 0..100 {
             let me = Member { id: format!("flamestore-ingester-{n}.flamestore-headless"), ..ingester("i") };
-            messages.broadcast(&table.record_heartbeat(me, "10.0.0.1:7946".into(), 1_800_000_000_000));
+            messages.broadcast(&table.record_heartbeat(me, "10.0.0.1:7946".into()));
         }
         let packet = messages.take(super::super::MAX_PACKET_BYTES, 100, of_size);
         assert_eq!(packet.len(), 100);
 
-        let from_packet = TableDelegate::new(Arc::default(), Arc::new(Messages::new(1)));
+        let from_packet = TableDelegate::new(new_table(), Arc::new(Messages::new(1)));
         for message in packet {
             from_packet.notify_message(Cow::Owned(message.to_vec())).await;
         }
         assert_eq!(from_packet.table.members(), table.members());
 
-        let from_state = TableDelegate::new(Arc::default(), Arc::new(Messages::new(1)));
+        let from_state = TableDelegate::new(new_table(), Arc::new(Messages::new(1)));
         let state = TableDelegate::new(table.clone(), messages).local_state(true).await;
         from_state.merge_remote_state(&state, true).await;
         assert_eq!(from_state.table.members(), table.members());
@@ -172,8 +176,8 @@ mod tests {
     #[tokio::test]
     async fn a_record_is_sent_a_limited_number_of_times() {
         let messages = Messages::new(4);
-        let table = Table::default();
-        messages.broadcast(&table.record_heartbeat(ingester("a"), String::new(), 1));
+        let table = new_table();
+        messages.broadcast(&table.record_heartbeat(ingester("a"), String::new()));
         assert!(messages.take(10, 1, of_size).is_empty());
         let sent = (0..100).take_while(|_| !messages.take(1000, 12, of_size).is_empty()).count();
         assert_eq!(sent, 8);

@@ -13,6 +13,7 @@ pub struct RingMetrics {
     pub oldest_member_timestamp: GaugeBy<2>,
     pub cluster_members_count: Gauge,
     pub cluster_node_health_score: Gauge,
+    pub clock_skew_seconds: Gauge,
 }
 
 /// A member as the metrics count it.
@@ -42,6 +43,10 @@ impl RingMetrics {
             cluster_node_health_score: r.gauge(
                 "pyroscope_memberlist_client_cluster_node_health_score",
                 "Gossip health score of this process: 0 is healthy, higher is worse",
+            ),
+            clock_skew_seconds: r.gauge(
+                "flamestore_clock_skew_seconds",
+                "By how much the clock of this process is ahead of the median of the other members; negative if it is behind",
             ),
         }
     }

@@ -620,6 +620,15 @@ spec:
             summary: "{{ $value }} members of the ring {{ $labels.name }} are unhealthy"
             description: "Profiles that only they have are missing from answers."
             runbook: docs/operations/runbook.md#flamestoremembersunhealthy
+        - alert: FlamestoreClockSkew
+          expr: abs(flamestore_clock_skew_seconds{job=~".*flamestore.*"}) > 10
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: "The clock of {{ $labels.instance }} differs from those of the other members by {{ $value }} s"
+            description: "Profiles may get wrong times, and recording rules may skip or repeat windows."
+            runbook: docs/operations/runbook.md#flamestoreclockskew
         - alert: FlamestoreFilesShort
           expr: process_open_fds{job=~".*flamestore.*"} / process_max_fds{job=~".*flamestore.*"} > 0.8
           for: 10m
