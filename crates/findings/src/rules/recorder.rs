@@ -119,7 +119,8 @@ impl Recorder {
         let config = &config.recording;
         let schedule = Schedule::at(clock.now_millis(), config.interval, config.delay, config.max_catch_up);
         let document = progress_document(&self.bucket, &self.locks, tenant);
-        let stored: RuleProgress = document.read().await?;
+        let mut stored: RuleProgress = document.read().await?;
+        stored.discard_future(tenant, clock.now_millis());
         let (mut progress, mut pending) = (RuleProgress::default(), Vec::new());
         for rule in &rules {
             let mut until_ms = stored.written_until_ms.get(&rule.id).copied().unwrap_or(schedule.start_ms());
@@ -145,6 +146,7 @@ impl Recorder {
                 }
             }
             let store = |stored: &mut RuleProgress| {
+                stored.discard_future(tenant, clock.now_millis());
                 stored.update(&progress);
                 Ok(stored.clone())
             };

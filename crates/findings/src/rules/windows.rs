@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use flamestore_model::TimeRange;
+use flamestore_model::{TenantId, TimeRange};
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of windows in one query.
@@ -18,6 +18,16 @@ pub(super) struct RuleProgress {
 }
 
 impl RuleProgress {
+    /// Forgets the progress that a process with a wrong clock has stored, so that these rules start like new ones.
+    pub(super) fn discard_future(&mut self, tenant: &TenantId, now_ms: i64) {
+        for (rule, until_ms) in self.written_until_ms.extract_if(.., |_, until_ms| *until_ms > now_ms) {
+            tracing::warn!(
+                %tenant, rule, seconds_ahead = until_ms.saturating_sub(now_ms) / 1000,
+                "a recording rule restarts with the newest window, because its progress is in the future: check the clocks"
+            );
+        }
+    }
+
     /// Takes the rules of `newer`. No rule moves back, because another process may have written more.
     pub(super) fn update(&mut self, newer: &RuleProgress) {
         let stored = std::mem::replace(&mut self.written_until_ms, newer.written_until_ms.clone());
@@ -91,7 +101,6 @@ impl Windows {
 
 #[cfg(test)]
 mod tests {
-    use flamestore_model::TenantId;
     use flamestore_objstore::Bucket;
     use flamestore_storage::document::EditLocks;
 
@@ -117,9 +126,9 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_went_back_repeats_no_window() {
-        assert!(ends(90 * MINUTE, 100 * MINUTE).is_empty());
-        assert_eq!(schedule(90 * MINUTE).lag_seconds(100 * MINUTE), 0);
+    fn a_clock_that_went_back_by_less_than_the_delay_repeats_no_window() {
+        assert!(ends(101 * MINUTE, 100 * MINUTE).is_empty());
+        assert_eq!(schedule(101 * MINUTE).lag_seconds(100 * MINUTE), 0);
     }
 
     #[test]
@@ -147,6 +156,14 @@ mod tests {
         let mut stored = progress(&[("ahead", 9), ("behind", 1), ("deleted", 5)]);
         stored.update(&progress(&[("ahead", 3), ("behind", 3), ("new", 3)]));
         assert_eq!(stored, progress(&[("ahead", 9), ("behind", 3), ("new", 3)]));
+    }
+
+    #[test]
+    fn progress_in_the_future_is_replaced() {
+        let mut stored = progress(&[("future", 10), ("past", 9)]);
+        stored.discard_future(&TenantId::anonymous(), 9);
+        stored.update(&progress(&[("future", 3), ("past", 3)]));
+        assert_eq!(stored, progress(&[("future", 3), ("past", 9)]));
     }
 
     #[tokio::test]
