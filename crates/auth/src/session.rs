@@ -21,6 +21,8 @@ use crate::secret::{Verifier, random};
 /// The time from a login to the end of its session.
 pub const SESSION_LIFETIME: Duration = Duration::from_secs(12 * 3600);
 
+/// Allowed difference between the clocks of two processes.
+const MAX_SKEW: Duration = Duration::from_secs(3600);
 const VERSION: u8 = 1;
 /// The content is padded to a multiple of this, which hides the length of a password.
 const PADDED_BYTES: usize = 96;
@@ -87,7 +89,9 @@ impl Sessions {
         let (end_ms, rest) = content.split_first_chunk()?;
         let (length, padded) = rest.split_first_chunk()?;
         let secret = padded.get(..usize::from(u16::from_be_bytes(*length)))?;
-        (now_ms < i64::from_be_bytes(*end_ms)).then(|| secret.to_vec())
+        // A session that ends much later than a new one was started with a wrong clock.
+        let left_ms = i64::from_be_bytes(*end_ms).saturating_sub(now_ms);
+        (1..=(SESSION_LIFETIME + MAX_SKEW).as_millis() as i64).contains(&left_ms).then(|| secret.to_vec())
     }
 
     fn key(&self, verifier: &Verifier) -> Option<LessSafeKey> {

@@ -5,7 +5,7 @@ use flamestore_model::{BuildId, Fault};
 use flamestore_symtab::Quality;
 
 use crate::catalog::{Catalog, FileLabels, Pending, PendingState, Stored};
-use crate::retention::{displaced, is_forgotten};
+use crate::retention::{apart_ms, displaced, is_forgotten};
 
 /// Longer labels are cut.
 const MAX_LABEL_BYTES: usize = 255;
@@ -60,7 +60,7 @@ pub(crate) struct Rules<'a> {
 
 impl Rules<'_> {
     fn is_in_progress(&self, pending: &Pending) -> bool {
-        pending.state == PendingState::Running && self.now_ms.saturating_sub(pending.started_ms) < self.stale_after_ms
+        pending.state == PendingState::Running && apart_ms(self.now_ms, pending.started_ms) < self.stale_after_ms
     }
 }
 
@@ -86,7 +86,7 @@ impl Offer {
             return quality > stored.quality;
         }
         let tries = stored.offers.iter().filter(|known| **known == self.fingerprint).count();
-        let is_paused = now_ms.saturating_sub(stored.offered_ms) < EQUAL_OFFER_PAUSE_MS;
+        let is_paused = apart_ms(now_ms, stored.offered_ms) < EQUAL_OFFER_PAUSE_MS;
         let may_differ = tries == 0 || (!self.is_exact && tries < MAX_EQUAL_OFFERS && !is_paused);
         stored.quality < Quality::Dwarf && stored.offers.len() < MAX_OFFERS && may_differ
     }

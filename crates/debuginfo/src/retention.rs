@@ -12,6 +12,11 @@ const DAY_MS: i64 = 86_400_000;
 /// An upload that has not succeeded is forgotten after this time.
 const KEEP_PENDING_MS: i64 = DAY_MS;
 
+/// The distance to a stored time. A time far in the future comes from a wrong clock, and must not count as recent.
+pub(crate) fn apart_ms(now_ms: i64, stored_ms: i64) -> i64 {
+    now_ms.saturating_sub(stored_ms).saturating_abs()
+}
+
 /// A use is recorded only if the recorded one is at least this old.
 pub(crate) fn use_precision_ms(limits: &Limits) -> i64 {
     limits.debug_info_retention_period.enabled().map_or(DAY_MS, |period| DAY_MS.min(millis(period) / 4))
@@ -24,7 +29,7 @@ fn is_unused(stored: &Stored, period: Option<Duration>, limits: &Limits, now_ms:
 }
 
 pub(crate) fn is_forgotten(pending: &Pending, now_ms: i64) -> bool {
-    now_ms.saturating_sub(pending.started_ms) >= KEEP_PENDING_MS
+    apart_ms(now_ms, pending.started_ms) >= KEEP_PENDING_MS
 }
 
 /// Removes expired files and old uploads. Returns the number of files.

@@ -225,7 +225,8 @@ impl Document<'_> {
     }
 
     fn check(&self, limit: WriteLimit, versions: &[Version]) -> Result<(), Fault> {
-        let recent = versions.iter().filter(|version| version.modified_ms > limit.now_ms - KEEP_MS);
+        // Versions far in the future were written with a wrong clock.
+        let recent = versions.iter().filter(|version| (limit.now_ms - version.modified_ms).abs() < KEEP_MS);
         let written: u64 = recent.map(|version| version.bytes.max(MIN_COUNTED_BYTES)).sum();
         if limit.bytes_per_hour > 0 && written >= limit.bytes_per_hour {
             let found = format_args!("the changes of {} in the last hour count as {written} bytes", self.what);

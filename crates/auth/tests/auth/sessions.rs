@@ -87,3 +87,13 @@ async fn a_new_session_key_ends_all_sessions() {
     assert_eq!(authenticator.reload(), Ok(true));
     assert_eq!(brief(session(&cookie).to(&authenticator).await), Err(SessionEnded));
 }
+
+#[tokio::test]
+async fn a_session_from_a_clock_that_was_ahead_ends_with_the_correction() {
+    let site = site();
+    let (authenticator, ahead) = (site.start(), Duration::from_secs(86_400));
+    site.clock.jump_ahead(ahead);
+    let cookie = login(&authenticator, "", "the-token").await;
+    site.clock.jump_back(ahead);
+    assert_eq!(brief(session(&cookie).to(&authenticator).await), Err(SessionEnded));
+}

@@ -130,3 +130,13 @@ async fn slow_uploads_of_one_tenant_do_not_delay_another_tenant() {
         stored = other => assert_eq!(stored.unwrap(), Uploaded::Stored),
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_upload_that_was_started_by_a_clock_ahead_blocks_no_other() {
+    let world = World::new();
+    let process = world.process();
+    world.clock.jump_ahead(1000 * DAY);
+    process.offer(&tenant(), &id(2), of_agent("a")).await.unwrap();
+    world.clock.jump_back(1000 * DAY);
+    assert!(process.offer(&tenant(), &id(2), of_agent("a")).await.unwrap().should_upload());
+}

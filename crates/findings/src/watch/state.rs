@@ -128,6 +128,12 @@ impl Tracked {
             && starts_together(own, other)
     }
 
+    /// Times from a clock that was ahead would delay the expiry, and keep a closed finding firing.
+    fn discard_future(&mut self, now_ms: i64) {
+        self.opened_at_ms = self.opened_at_ms.min(now_ms);
+        self.closed_at_ms = self.closed_at_ms.map(|closed_ms| closed_ms.min(now_ms));
+    }
+
     fn has_expired(&self, now_ms: i64) -> bool {
         let age_ms = now_ms.saturating_sub(self.confirmed_at_ms.max(self.closed_at_ms.unwrap_or(i64::MIN)));
         match self.regression.state {
@@ -148,6 +154,7 @@ fn progress(known_ms: i64, now_ms: i64) -> i64 {
 impl Findings {
     /// Applies the results of an evaluation. A repetition changes nothing.
     pub(super) fn apply(&mut self, observations: &[Observation], now_ms: i64) {
+        self.tracked.iter_mut().for_each(|known| known.discard_future(now_ms));
         for observation in observations {
             match observation {
                 Observation::Analysis(all) => all.iter().for_each(|sighting| self.note(sighting, all, now_ms)),

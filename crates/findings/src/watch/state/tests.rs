@@ -70,6 +70,16 @@ fn a_finding_opens_once_and_follows_later_analyses() {
 }
 
 #[test]
+fn a_finding_that_was_closed_by_a_clock_ahead_expires_a_day_after_the_correction() {
+    let mut findings = opened();
+    recheck(&mut findings, Recheck::Ended, 365 * DAY);
+    findings.apply(&[], DAY);
+    assert_eq!((findings.tracked[0].closed_at_ms, findings.evaluated_at_ms), (Some(DAY), Some(DAY)));
+    findings.apply(&[], 2 * DAY + 1);
+    assert!(findings.tracked.is_empty());
+}
+
+#[test]
 fn a_finding_outlasts_its_baseline_and_gaps_until_it_ends() {
     let mut findings = opened();
     for day in 1..30 {
