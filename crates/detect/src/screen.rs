@@ -85,6 +85,10 @@ impl Screen {
         measure: ValueMeaning,
         until_ms: i64,
     ) -> Result<bool, H::Error> {
+        if until_ms + WINDOW < self.seen_ms {
+            // The clock was ahead. The screen would otherwise be blind until that time.
+            *self = Screen::default();
+        }
         if until_ms <= self.seen_ms {
             return Ok(false);
         }

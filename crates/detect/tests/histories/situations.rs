@@ -219,6 +219,16 @@ fn the_screen_reports_a_deploy_within_15_minutes_and_a_step_within_90() {
     assert_eq!(service.detect(later - HOUR..later).regressions.len(), 2);
 }
 
+#[test]
+fn a_screen_goes_on_after_its_clock_was_ahead() {
+    let (mut plan, _) = with_slow_build(4 * HOUR, 0.1, 1..9);
+    plan.roll_out(1, 2 * HOUR, 20, ALL);
+    let service = plan.finish();
+    let mut screen: Screen = serde_json::from_value(serde_json::json!({"seenMs": ms(24 * HOUR)})).unwrap();
+    let asks = |minute: usize| now(screen.advance(&service, service.measure(), ms(minute)));
+    assert!((HOUR..3 * HOUR).step_by(5).any(asks));
+}
+
 /// Returns the memory of a service in which a function holds more as its process gets older.
 fn heap(by_age: fn(f64) -> f64, edit: impl FnOnce(&mut Plan)) -> (Service, String) {
     let (mut plan, function) = plan(DAY);
