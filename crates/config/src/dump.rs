@@ -48,7 +48,7 @@ fn tree(
     Value::Object(root)
 }
 
-/// The value without users and passwords in addresses.
+/// The value without credentials in addresses.
 fn without_users(value: &Value) -> Value {
     match value {
         Value::String(text) => masked(text).into(),

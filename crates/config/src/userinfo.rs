@@ -1,17 +1,29 @@
-//! Addresses with a user and a password in them, for logs and status pages.
+//! Addresses with credentials in them, for logs and status pages.
 
 use std::borrow::Cow;
 
-/// Masks the user and password of each `scheme://user:password@host` in a text.
+/// Masks the user, the password and the values of parameters of each `scheme://user:password@host/path?key=value` in a
+/// text.
 pub(crate) fn masked(text: &str) -> Cow<'_, str> {
     let Some((before, rest)) = text.split_once("://") else { return Cow::Borrowed(text) };
     let end = rest.find(|c: char| matches!(c, '/' | '?' | '#') || c.is_whitespace()).unwrap_or(rest.len());
-    let (authority, after) = rest.split_at(end);
-    let host = match authority.rsplit_once('@') {
-        Some((_, host)) => Cow::Owned(format!("{MASK}@{host}")),
-        None => Cow::Borrowed(authority),
+    let (authority, rest) = rest.split_at(end);
+    let host = authority.rsplit_once('@').map_or(authority.to_owned(), |(_, host)| format!("{MASK}@{host}"));
+    let (path, after) = rest.split_at(rest.find(char::is_whitespace).unwrap_or(rest.len()));
+    let path = match path.split_once('?') {
+        Some((path, query)) => format!("{}?{}", masked(path), masked_query(query)).into(),
+        None => masked(path),
     };
-    Cow::Owned(format!("{before}://{host}{}", masked(after)))
+    Cow::Owned(format!("{before}://{host}{path}{}", masked(after)))
+}
+
+/// A parameter without a value may itself be the secret, also with the padding of Base64.
+fn masked_query(query: &str) -> String {
+    let mask = |parameter: &str| match parameter.trim_end_matches('=').split_once('=') {
+        Some((name, _)) => format!("{name}={MASK}"),
+        None => MASK.to_owned(),
+    };
+    query.split('&').map(mask).collect::<Vec<_>>().join("&")
 }
 
 /// Replaces a secret in printed configuration.
@@ -22,9 +34,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn users_and_passwords_are_masked_wherever_they_stand() {
+    fn credentials_are_masked_wherever_they_stand() {
         for (text, shown) in [
-            ("https://u:p@host:1/a?b=c@d", "https://********@host:1/a?b=c@d"),
+            ("https://u:p@host:1/a?b=c@d", "https://********@host:1/a?b=********"),
+            ("http://h?api_key=a=b&c2VjcmV0==&secret", "http://h?api_key=********&********&********"),
+            ("cannot read http://h/a?k=s: is it up?", "cannot read http://h/a?k=******** is it up?"),
+            ("http://a/,http://u:p@b/?k=s", "http://a/,http://********@b/?k=********"),
             ("http://token@host", "http://********@host"),
             ("http://u:p@ss@host/", "http://********@host/"),
             ("cannot read http://u:p@a: see http://x:y@b/c", "cannot read http://********@a: see http://********@b/c"),
