@@ -1,9 +1,11 @@
 //! The order in which the credentials of a request are checked.
 
+use std::collections::HashMap;
 use std::fmt;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use flamestore_clock::Clock;
@@ -20,6 +22,9 @@ use crate::refusal::{AuthRefusal, RefusalReason};
 use crate::secret::{MAX_TOKEN_BYTES, Secret, Verifier, sha256};
 use crate::session::SealedCookie;
 
+/// A secret is revoked if its file is empty or absent for this long. A file that is being replaced is so for a moment.
+pub const REVOKE_AFTER: Duration = Duration::from_secs(5);
+
 pub struct AuthSettings {
     /// The credentials file.
     pub file: PathBuf,
@@ -34,8 +39,9 @@ pub struct AuthSettings {
 pub struct Authenticator {
     settings: AuthSettings,
     credentials: ArcSwap<Credentials>,
-    /// Keeps a slow reload from replacing the result of a later one.
-    reloading: Mutex<()>,
+    /// The monotonic times since which files of secrets are empty or absent. The lock also keeps a slow reload from
+    /// replacing the result of a later one.
+    blank_since: Mutex<HashMap<String, u64>>,
     passwords: Arc<Passwords>,
 }
 
@@ -51,23 +57,40 @@ impl Authenticator {
     /// # Errors
     /// A file is missing or invalid.
     pub fn load(settings: AuthSettings) -> Result<Self, CredentialsError> {
-        let credentials = ArcSwap::from_pointee(Credentials::load(&settings, &Credentials::default())?);
-        Ok(Authenticator { settings, credentials, reloading: Mutex::new(()), passwords: Passwords::new()? })
+        let loaded = Credentials::load(&settings, &Credentials::default())?;
+        if let Some(error) = loaded.blank_files.values().next() {
+            return Err(error.clone());
+        }
+        let credentials = ArcSwap::from_pointee(loaded);
+        Ok(Authenticator { settings, credentials, blank_since: Mutex::default(), passwords: Passwords::new()? })
     }
 
     /// Reads all files again, and returns whether their content has changed. This blocks.
     ///
     /// # Errors
-    /// A file is missing or invalid. The previous credentials then stay in force.
+    /// A file is missing or invalid. The previous credentials then stay in force. The empty or absent file of a secret is
+    /// an error only for [`REVOKE_AFTER`]; then the secret is left out.
     pub fn reload(&self) -> Result<bool, CredentialsError> {
-        let _reloading = self.reloading.lock();
+        let (mut blank_since, clock) = (self.blank_since.lock(), &self.settings.clock);
         let previous = self.credentials.load_full();
         let loaded = Credentials::load(&self.settings, &previous)?;
+        let since = |path: &String| blank_since.get(path).copied().unwrap_or_else(|| clock.monotonic_nanos());
+        *blank_since = loaded.blank_files.keys().map(|path| (path.clone(), since(path))).collect();
+        if let Some((_, error)) =
+            loaded.blank_files.iter().find(|(path, _)| clock.since(blank_since[*path]) < REVOKE_AFTER)
+        {
+            return Err(error.clone());
+        }
         let has_changed = loaded.fingerprint != previous.fingerprint;
         if has_changed {
             self.credentials.store(Arc::new(loaded));
         }
         Ok(has_changed)
+    }
+
+    /// Returns whether a secret is revoked because its file is empty or absent. A start would fail.
+    pub fn lacks_secrets(&self) -> bool {
+        !self.credentials.load().blank_files.is_empty()
     }
 
     /// Returns the problems that do not make the file invalid.

@@ -1,6 +1,6 @@
 //! The checked content of the credentials file. A reload replaces it as a whole.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use flamestore_model::TenantId;
@@ -46,6 +46,8 @@ pub(crate) struct Credentials {
     pub anonymous: Option<Principal>,
     pub sessions: Sessions,
     pub warnings: Vec<String>,
+    /// The secrets that were left out because their files are empty or absent, by path as written.
+    pub blank_files: BTreeMap<String, CredentialsError>,
     /// A hash of all files that were read.
     pub fingerprint: Vec<u8>,
 }
@@ -80,7 +82,7 @@ impl Credentials {
         for entry in document.credentials.iter().flatten() {
             check_name(&entry.value.name).map_err(|e| e.at(line_of(entry)))?;
             let place = format!("{}: credential {}", line_of(entry), entry.value.name);
-            loaded.add(&entry.value, settings, files).map_err(|e| e.at(place))?;
+            loaded.add(&entry.value, &place, settings, files).map_err(|e| e.at(place))?;
         }
         for entry in document.issuers.iter().flatten() {
             let issuer = Issuer::read(&entry.value, settings, &previous.issuers, files);
@@ -97,6 +99,7 @@ impl Credentials {
     fn add(
         &mut self,
         entry: &CredentialEntry,
+        entry_place: &str,
         settings: &AuthSettings,
         files: &mut Files,
     ) -> Result<(), CredentialsError> {
@@ -111,7 +114,19 @@ impl Credentials {
         let mut secrets = Vec::new();
         for (position, written) in (1..).zip(entry.secrets.iter().flatten()) {
             let place = || format!("secret {position} in {}", line_of(written));
-            let secret = Secret::read(&written.value, position, files).map_err(|e| e.at(place()))?;
+            let blank_file = written.value.file.as_ref().filter(|path| files.is_blank(path));
+            let secret = match (Secret::read(&written.value, position, files), blank_file) {
+                (Err(error), Some(path)) => {
+                    self.blank_files
+                        .insert(path.clone(), error.at(place()).at(entry_place).at(settings.file.display()));
+                    self.warnings.push(format!(
+                        "secret {position} of the credential {name} is revoked, because its file is empty or absent: \
+                         remove the entry before the next start"
+                    ));
+                    continue;
+                }
+                (read, _) => read.map_err(|e| e.at(place()))?,
+            };
             if let Verifier::Token(hash) = &secret.verifier
                 && let Some(other) = self.by_token.get(hash)
             {

@@ -1,7 +1,7 @@
 //! Reads the credentials file and the files that it names, and notices changes of their content.
 
 use std::fs::File;
-use std::io::Read;
+use std::io::{ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 use ring::digest::{Context, SHA256};
@@ -27,10 +27,7 @@ impl Files {
 
     /// Reads a file. The error does not have the path.
     pub(crate) fn bytes(&mut self, path: &Path) -> Result<Vec<u8>, CredentialsError> {
-        let mut bytes = Vec::new();
-        if let Err(error) = File::open(path).and_then(|file| file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)) {
-            return fail(format!("the file cannot be read: {error}"));
-        }
+        let bytes = read(path).or_else(|error| fail(format!("the file cannot be read: {error}")))?;
         let length = bytes.len() as u64;
         if length > MAX_FILE_BYTES {
             return fail(format!("the file has more than {MAX_FILE_BYTES} bytes"));
@@ -53,10 +50,27 @@ impl Files {
         parsed.map_err(|error| if is_path { error.at(path.display()) } else { error })
     }
 
+    /// Returns whether a file that the credentials file names is absent or has only white space. That counts as content.
+    pub(crate) fn is_blank(&mut self, written: &str) -> bool {
+        let is_blank = match read(&self.directory.join(written)) {
+            Ok(bytes) => decode_text(&bytes).is_ok_and(|text| text.trim().is_empty()),
+            Err(error) => error.kind() == ErrorKind::NotFound,
+        };
+        self.content.update(&[is_blank.into()]);
+        is_blank
+    }
+
     /// Returns a hash of everything that was read.
     pub(crate) fn fingerprint(self) -> Vec<u8> {
         self.content.finish().as_ref().to_vec()
     }
+}
+
+/// Reads at most one byte more than the limit.
+fn read(path: &Path) -> std::io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    File::open(path)?.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)?;
+    Ok(bytes)
 }
 
 /// Decodes a file in UTF-8, or in UTF-16 with a byte-order mark. The result has no such mark.

@@ -22,7 +22,7 @@ mod role;
 mod secret;
 mod session;
 
-pub use authenticator::{AuthSettings, Authenticator};
+pub use authenticator::{AuthSettings, Authenticator, REVOKE_AFTER};
 pub use edit::{NewCredential, NewSecret};
 pub use error::CredentialsError;
 pub use files::decode_text;

@@ -42,6 +42,10 @@ impl Reloadable for Authenticator {
         }
         Ok(changed)
     }
+
+    fn is_complete(&self) -> bool {
+        !self.lacks_secrets()
+    }
 }
 
 fn invalid(error: impl std::fmt::Display) -> Fault {

@@ -1,6 +1,6 @@
 //! Reading and reloading of the credentials file.
 
-use flamestore_auth::{AccessRole, AuthSettings, Authenticator, RefusalReason, TenantScope};
+use flamestore_auth::{AccessRole, AuthSettings, Authenticator, REVOKE_AFTER, RefusalReason, TenantScope};
 
 use crate::support::{FILE, Site, bcrypt, bearer, brief, one_writer, sha256};
 
@@ -128,6 +128,29 @@ async fn a_reload_takes_all_changes_or_none() {
     assert_eq!((authenticator.reload(), authenticator.reload()), (Ok(true), Ok(false)));
     assert!(bearer("first").to(&authenticator).await.is_err());
     assert!(bearer("second").to(&authenticator).await.is_ok());
+}
+
+#[tokio::test]
+async fn a_secret_whose_file_stays_empty_or_absent_is_revoked() {
+    for blank in [None, Some(""), Some("\u{feff}\r\n")] {
+        let site = Site::new(&one_writer(&format!("{{file: token}}, {{{}}}", sha256("other"))));
+        let path = site.write("token", "first");
+        let authenticator = site.start();
+        let accepts = async |token| bearer(token).to(&authenticator).await.is_ok();
+        for is_replaced in [true, false] {
+            blank.map_or_else(|| std::fs::remove_file(&path), |text| std::fs::write(&path, text)).unwrap();
+            assert!(authenticator.reload().is_err() && accepts("first").await, "{blank:?}");
+            if is_replaced {
+                site.write("token", "first");
+            }
+            site.clock.advance(REVOKE_AFTER);
+            assert_eq!((authenticator.reload(), accepts("first").await), (Ok(!is_replaced), is_replaced), "{blank:?}");
+        }
+        assert_eq!(brief(bearer("other").to(&authenticator).await).unwrap(), "a/token/2");
+        assert!(authenticator.lacks_secrets() && Authenticator::load(site.settings()).is_err());
+        site.write("token", "second");
+        assert!(authenticator.reload() == Ok(true) && accepts("second").await && !authenticator.lacks_secrets());
+    }
 }
 
 #[test]
