@@ -140,3 +140,22 @@ fn function_tables_work_with_servers_that_do_not_support_them() {
         assert_eq!(json["functions"][1], json!({"name": "main", "self": 10_000_000, "total": 40_000_000}));
     }
 }
+
+#[test]
+fn text_for_a_terminal_has_no_control_characters_of_names() {
+    let (server, name) = (Server::start(&[]), "work\x1b[2J\u{9b}0m\x07\u{202e}forged");
+    let url = format!("http://{}", server.http());
+    let args = ["push", "-", "--service", "demo", "--label", &format!("team={name}")];
+    run_at(&url, &args, format!("main;{name} 3\n").as_bytes()).text();
+    push(&server, "other", "main 1\n");
+    for command in
+        ["query demo", "query demo -o tree", "labels team", "series", "diff other demo", "diff other demo -o sums"]
+    {
+        let ran = run(&server, &command.split(' ').collect::<Vec<_>>());
+        let is_plain = !ran.text().contains(['\x1b', '\u{9b}', '\x07', '\u{202e}']);
+        assert!(is_plain && ran.text().contains("forged"), "{command}: {:?}", ran.text());
+    }
+    assert_eq!(run(&server, &["labels", "team", "-o", "json"]).json(), json!([name]));
+    let series = run(&server, &["series", "demo"]);
+    assert_eq!(run(&server, &["series", series.text().trim()]).text(), series.text(), "the output is a selector");
+}

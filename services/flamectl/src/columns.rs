@@ -15,7 +15,25 @@ pub(crate) fn write<const N: usize>(out: &mut impl Write, titles: [&str; N], row
     Ok(())
 }
 
-/// Replaces the characters that a terminal would obey: control characters, and those that change the direction of text.
+/// Replaces the characters that a terminal would obey by spaces.
 pub(crate) fn plain(text: &str) -> String {
-    text.replace(|c: char| c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}'), " ")
+    text.replace(is_obeyed, " ")
+}
+
+/// Writes the characters that a terminal would obey as `\u001b`, which keeps the meaning of JSON and of selectors. Those
+/// in `kept` stay.
+pub(crate) fn escaped(text: &str, kept: &[char]) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for c in text.chars() {
+        match is_obeyed(c) && !kept.contains(&c) {
+            true => escaped.push_str(&format!("\\u{:04x}", u32::from(c))),
+            false => escaped.push(c),
+        }
+    }
+    escaped
+}
+
+/// Control characters, and those that change the direction of text.
+fn is_obeyed(c: char) -> bool {
+    c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }

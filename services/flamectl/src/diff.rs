@@ -127,7 +127,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     if (&wanted_left.labels, left) == (&wanted_right.labels, right) {
         return Err(Failure::usage("both sides are the same: name a second selector, or give --offset or --left-from"));
     }
-    let mut out = Output::open(args.file.as_deref())?;
+    let mut out = Output::open_painted(args.file.as_deref())?;
     let right = Selection::of(client, wanted_right, right).map_err(|e| e.at("right"))?;
     let mut left = Selection { range: left, labels: wanted_left.labels.clone(), ..right.clone() };
     if wanted_left.type_word.is_some() {

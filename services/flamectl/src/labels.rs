@@ -7,6 +7,7 @@ use flamestore_proto::types::v1::{LabelNamesRequest, LabelNamesResponse, LabelVa
 use serde_json::json;
 
 use crate::client::Client;
+use crate::columns::plain;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::series::{Listing, labels_alone, write_json};
@@ -51,7 +52,7 @@ pub(crate) fn run(client: &Client, args: &Labels) -> Result<Exit, Failure> {
 pub(crate) fn list(words: &[String], form: Listing) -> Result<Exit, Failure> {
     let mut out = Output::open(None)?;
     match form {
-        Listing::Text => words.iter().try_for_each(|word| writeln!(out, "{word}"))?,
+        Listing::Text => words.iter().try_for_each(|word| writeln!(out, "{}", plain(word)))?,
         Listing::Json => write_json(&mut out, &json!(words))?,
     }
     out.finish()?;

@@ -122,7 +122,7 @@ pub(crate) fn run(client: &Client, args: &Lines, color: ColorChoice) -> Result<E
     if report.builds.is_empty() {
         (response, report) = fetch(client, &selection, &whole_name(client, &selection, &args.function)?)?;
     }
-    let mut out = Output::open(None)?;
+    let mut out = Output::open_painted(None)?;
     match args.output {
         Form::Json => write_json(&mut out, &response)?,
         Form::Table => {

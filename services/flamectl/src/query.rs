@@ -106,6 +106,7 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
     let mut out = match args.output {
         Form::Pprof => Output::open_binary(file, "a pprof")?,
         Form::Arrow => Output::open_binary(file, "an Arrow stream")?,
+        Form::Table | Form::Tree => Output::open_painted(file)?,
         _ => Output::open(file)?,
     };
     let selection = Selection::of(client, wanted, range)?;

@@ -166,7 +166,7 @@ fn fetch(client: &Client, args: &Regressions, selector: &Selector, range: Range)
 }
 
 fn write(client: &Client, report: &RegressionReport, form: Form, color: ColorChoice) -> Result<(), Failure> {
-    let mut out = Output::open(None)?;
+    let mut out = Output::open_painted(None)?;
     match form {
         Form::Table => table::write(&mut out, report, client.url(), Paint::for_stdout(color))?,
         Form::Json => write_json(&mut out, &json!(report))?,

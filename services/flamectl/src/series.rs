@@ -10,6 +10,7 @@ use flamestore_proto::querier::v1::{SeriesRequest, SeriesResponse};
 use serde_json::{Map, Value};
 
 use crate::client::Client;
+use crate::columns::escaped;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::selector;
@@ -66,7 +67,7 @@ pub(crate) fn run(client: &Client, args: &Series) -> Result<Exit, Failure> {
     match args.output {
         Listing::Text => {
             for set in sets {
-                writeln!(out, "{}", text(set.into_iter()))?;
+                writeln!(out, "{}", escaped(&text(set.into_iter()), &[]))?;
             }
         }
         Listing::Json => {

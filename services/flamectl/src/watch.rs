@@ -74,10 +74,10 @@ pub(crate) fn run(client: &Client, args: &Watch, color: ColorChoice) -> Result<E
                 found = Some(answer.quantity);
             }
             // Temporary errors are shown and retried; errors in the query end the command.
-            Err(failure) if is_passing(failure.exit) => writeln!(screen, "{}", paint.bad(&failure.message))?,
+            Err(failure) if is_passing(failure.exit) => writeln!(screen, "{}", paint.bad(&failure.to_string()))?,
             Err(failure) => return Err(failure),
         }
-        let mut out = Output::open(None)?;
+        let mut out = Output::open_painted(None)?;
         if in_place {
             write!(out, "{HOME}")?;
         } else if shown > 0 {

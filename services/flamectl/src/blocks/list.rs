@@ -13,6 +13,7 @@ use crate::blocks::row::{Row, State};
 use crate::blocks::store::Store;
 use crate::cli::Connection;
 use crate::client::Client;
+use crate::columns::plain;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::series::write_json;
@@ -201,7 +202,7 @@ pub(crate) fn write_columns<const N: usize>(
     let width = |c: usize| lines.iter().map(|line| line[c].chars().count()).max().unwrap_or(0);
     let widths: [usize; N] = std::array::from_fn(width);
     for line in lines {
-        let cells = line.iter().zip(widths).skip(skip).map(|(cell, width)| format!("{cell:width$}"));
+        let cells = line.iter().zip(widths).skip(skip).map(|(cell, width)| format!("{:width$}", plain(cell)));
         writeln!(out, "{}", cells.collect::<Vec<_>>().join("  ").trim_end())?;
     }
     Ok(())

@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use crate::columns::plain;
 use crate::diff::Compared;
 use crate::diff::changes::Pair;
 use crate::diff::verdict::signed_percent;
@@ -13,12 +14,12 @@ pub(crate) fn write(out: &mut dyn Write, compared: &Compared, limit: usize, pain
     let (measure, changes) = (compared.measure(), &compared.changes);
     let (left, right) = (&compared.left, &compared.right);
     let whole = changes.whole;
-    writeln!(out, "{}", right.profile_type)?;
-    writeln!(out, "left  {} {}, total {}", left.labels, left.range, measure.show(whole.left))?;
+    writeln!(out, "{}", plain(&right.profile_type.to_string()))?;
+    writeln!(out, "left  {} {}, total {}", plain(&left.labels), left.range, measure.show(whole.left))?;
     writeln!(
         out,
         "right {} {}, total {} ({})",
-        right.labels,
+        plain(&right.labels),
         right.range,
         measure.show(whole.right),
         shown(whole, paint, 0)
@@ -37,7 +38,7 @@ pub(crate) fn write(out: &mut dyn Write, compared: &Compared, limit: usize, pain
             let [left, right] = [pair.left, pair.right].map(|v| measure.show(v));
             write!(out, "{left:>11} {right:>11} {} ", shown(pair, paint, 11))?;
         }
-        writeln!(out, " {}", row.name)?;
+        writeln!(out, " {}", plain(&row.name))?;
     }
     if count < changed.len() {
         let left = format!("… and {} more; --limit 0 shows all", changed.len() - count);

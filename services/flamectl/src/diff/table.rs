@@ -6,6 +6,7 @@ use flamestore_model::QuantityKind;
 use flamestore_model::measure::{Gauge, gaps, instances};
 use flamestore_report::{Conclusion, Report, Row, RowKind, Warning};
 
+use crate::columns::plain;
 use crate::merged::Selection;
 use crate::paint::Paint;
 
@@ -25,10 +26,15 @@ pub(crate) fn write(
     paint: Paint,
 ) -> io::Result<()> {
     let gauge = Gauge::of(&right.profile_type, report.quantity == QuantityKind::Rate);
-    writeln!(out, "{}", right.profile_type)?;
+    writeln!(out, "{}", plain(&right.profile_type.to_string()))?;
     for (name, selection, side) in [("left ", left, report.left), ("right", right, report.right)] {
         let (cost, instances, gaps) = (gauge.show(side.cost), instances(side.instances), gaps(side.coverage));
-        writeln!(out, "{name} {} {}, {cost} per instance, {instances}{gaps}", selection.labels, selection.range)?;
+        writeln!(
+            out,
+            "{name} {} {}, {cost} per instance, {instances}{gaps}",
+            plain(&selection.labels),
+            selection.range
+        )?;
     }
     writeln!(out, "{}", result(report))?;
     if report.warnings.contains(&Warning::Truncated) {
@@ -53,7 +59,8 @@ pub(crate) fn write(
         let change = colour(paint, &format!("{:>8} {:7}", signed(row.change, 2), row.kind.word()));
         let [left, right] = [row.total.left, row.total.right];
         write!(out, "{change} {:>6.2}% {:>6.2}% ", left.share * 100.0, right.share * 100.0)?;
-        writeln!(out, "{:>14} {:>14}  {}{}", gauge.show(left.cost), gauge.show(right.cost), row.name, relation(row))?;
+        let name = plain(&format!("{}{}", row.name, relation(row)));
+        writeln!(out, "{:>14} {:>14}  {name}", gauge.show(left.cost), gauge.show(right.cost))?;
         for detail in details(row) {
             writeln!(out, "{}", paint.faint(&format!("{:9}{detail}", "")))?;
         }
@@ -105,7 +112,7 @@ fn details(row: &Row) -> Vec<String> {
     }
     let lines = [("called by", &row.callers), ("calls", &row.callees)].into_iter().flat_map(|(word, calls)| {
         let calls = calls.iter().filter(|call| call.change / row.change >= MIN_CALL_PART).take(MAX_CALLS);
-        calls.map(move |call| format!("{:>7} {word} {}", signed(call.change, 2), call.name))
+        calls.map(move |call| format!("{:>7} {word} {}", signed(call.change, 2), plain(&call.name)))
     });
     lines.collect()
 }

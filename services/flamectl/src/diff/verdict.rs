@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use flamestore_model::measure::{Measure, percent};
 use flamestore_report::Report;
 
+use crate::columns::plain;
 use crate::diff::changes::{Change, Changes, Pair};
 use crate::diff::condition::{Column, Condition, Finding, Unit, What};
 use crate::diff::explained;
@@ -42,7 +43,7 @@ pub(crate) fn write(out: &mut dyn Write, verdicts: &[Verdict], paint: Paint) -> 
             (false, false) => paint.bad("warn"),
             (false, true) => paint.good("ok  "),
         };
-        writeln!(out, "{word} {}: {}", verdict.condition, verdict.says)?;
+        writeln!(out, "{word} {}: {}", verdict.condition, plain(&verdict.says))?;
     }
     Ok(())
 }

@@ -5,13 +5,14 @@ use std::io::{self, Write};
 use flamestore_model::measure::percent;
 
 use crate::answer::Functions;
+use crate::columns::plain;
 use crate::paint::Paint;
 
 /// Writes the selection and the `limit` functions with the largest self values. If `limit` is 0, writes all functions.
 pub(crate) fn write(out: &mut dyn Write, answer: &Functions, limit: usize, paint: Paint) -> io::Result<()> {
     let (Functions { selection, table, .. }, values) = (answer, answer.values());
     let (whole, width) = (table.total, values.width());
-    writeln!(out, "{} {}", selection.profile_type, selection.labels)?;
+    writeln!(out, "{}", plain(&format!("{} {}", selection.profile_type, selection.labels)))?;
     writeln!(out, "{}, {}, {} functions", selection.range, values.summary(), table.functions)?;
     writeln!(out)?;
     let head = format!("{:>width$} {:>7} {:>width$} {:>7}  {}", "SELF", "SELF %", "TOTAL", "TOTAL %", "FUNCTION");
@@ -20,7 +21,7 @@ pub(crate) fn write(out: &mut dyn Write, answer: &Functions, limit: usize, paint
     for row in table.rows.iter().take(shown) {
         let (own, total) = (percent(row.self_value, whole), percent(row.total, whole));
         let own = paint.heat(own, &format!("{:>width$} {own:>6.2}%", values.show(row.self_value)));
-        writeln!(out, "{own} {:>width$} {total:>6.2}%  {}", values.show(row.total), row.name)?;
+        writeln!(out, "{own} {:>width$} {total:>6.2}%  {}", values.show(row.total), plain(&row.name))?;
     }
     if shown < table.functions {
         let left = format!("… and {} more; --limit 0 shows all", table.functions - shown);

@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use flamestore_model::measure::percent;
 
 use crate::answer::{Order, Stacks, walk};
+use crate::columns::plain;
 use crate::paint::Paint;
 
 /// Writes a line for each node. Callees are below their caller, and those with the largest totals are first.
@@ -31,7 +32,7 @@ pub(crate) fn write(out: &mut dyn Write, answer: &Stacks, paint: Paint) -> io::R
         }
         rails.truncate(step.depth - 1);
         let branch = if step.is_last { "└─ " } else { "├─ " };
-        writeln!(out, "{}{}", paint.faint(&format!("{}{branch}", rails.concat())), tree.name_of(step.node))?;
+        writeln!(out, "{}{}", paint.faint(&format!("{}{branch}", rails.concat())), plain(tree.name_of(step.node)))?;
         rails.push(if step.is_last { "   " } else { "│  " });
     }
     Ok(())
