@@ -7,7 +7,7 @@ use flamestore_api::Answer;
 use flamestore_model::{Fault, QueryReport, TenantId};
 
 use crate::limits::QueryLimits;
-use crate::request::{AnyRequest, AnyResponse, Request};
+use crate::request::{AnyRequest, AnyResponse, QuerierRequest};
 
 /// The processes that run requests.
 #[async_trait]
@@ -46,7 +46,7 @@ impl Caller {
         Caller { queriers, limits, utf8_names: true, report: QueryReport::default() }
     }
 
-    pub async fn run<R: Request>(&self, request: R) -> Result<R::Response, Fault> {
+    pub async fn run<R: QuerierRequest>(&self, request: R) -> Result<R::Response, Fault> {
         let Answer { value, partial, missing, reads } = self.queriers.run(&self.limits, request.into()).await?;
         self.report.add(reads, partial, &missing);
         R::response(value).ok_or_else(|| Fault::internal("the response does not match the kind of the request"))

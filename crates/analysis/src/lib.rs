@@ -1,6 +1,6 @@
 //! Answers whole requests from stored profiles. It knows only a [`Reader`](flamestore_api::Reader), and no process.
 //!
-//! A [`Caller`] sends a [`Request`] to the [`Queriers`]. One of them runs it in a [`Session`], and returns the small result.
+//! A [`Caller`] sends a [`QuerierRequest`] to the [`Queriers`]. One of them runs it in a [`Session`], and returns the small result.
 //! `request.rs` lists all requests. To follow a query for a flame graph, start at [`Session::stacks`].
 
 pub mod arrow;
@@ -25,5 +25,5 @@ pub mod totals;
 
 pub use caller::{Caller, Queriers};
 pub use limits::QueryLimits;
-pub use request::{AnyRequest, AnyResponse, Request};
+pub use request::{AnyRequest, AnyResponse, QuerierRequest};
 pub use session::Session;

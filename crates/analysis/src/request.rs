@@ -29,7 +29,7 @@ use crate::stacktraces::{MergeAnswer, MergeForm, MergeRequest, PprofRequest, Wei
 use crate::totals::{TotalsRequest, WindowTotals};
 
 /// A request with the type of its response.
-pub trait Request: Into<AnyRequest> + Send {
+pub trait QuerierRequest: Into<AnyRequest> + Send {
     type Response;
 
     /// Returns `None` for the response to another kind of request.
@@ -55,7 +55,7 @@ macro_rules! requests {
             }
         }
 
-        impl Request for $request {
+        impl QuerierRequest for $request {
             type Response = $response;
 
             fn response(any: AnyResponse) -> Option<$response> {

@@ -21,9 +21,9 @@ pub struct TotalsRequest {
 }
 
 /// The values of the labels of a group.
-pub type Group = Arc<[String]>;
+pub type GroupValues = Arc<[String]>;
 /// `None` if the window has too many groups.
-pub type WindowTotals = Option<BTreeMap<Group, i128>>;
+pub type WindowTotals = Option<BTreeMap<GroupValues, i128>>;
 
 impl Session {
     pub(crate) async fn totals(&self, request: TotalsRequest) -> Result<Vec<WindowTotals>, Fault> {
@@ -41,7 +41,7 @@ impl Session {
 impl TotalsRequest {
     fn add(&self, windows: &mut [WindowTotals], series: &SeriesPoints) {
         let value = |(name, absent): &(String, String)| series.labels.get(name).unwrap_or(absent).to_owned();
-        let group: Group = self.group_by.iter().map(value).collect();
+        let group: GroupValues = self.group_by.iter().map(value).collect();
         for point in &series.points {
             let index = self.ends_nanos.partition_point(|end_nanos| *end_nanos < point.time_nanos);
             let Some(window) = windows.get_mut(index) else { continue };

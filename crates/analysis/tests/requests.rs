@@ -10,7 +10,7 @@ use flamestore_analysis::search::Search;
 use flamestore_analysis::select::CheckedSelect;
 use flamestore_analysis::stacktraces::MergeRequest;
 use flamestore_analysis::totals::TotalsRequest;
-use flamestore_analysis::{QueryLimits, Request, Session};
+use flamestore_analysis::{QuerierRequest, QueryLimits, Session};
 use flamestore_api::{AnswerSender, Ingester, PushedProfile, Query, Reader, pack, unpack};
 use flamestore_block::BlockCache;
 use flamestore_clock::{ManualClock, Rng, SeededRng};
@@ -110,7 +110,7 @@ impl Store {
     }
 
     /// Returns the response and the number of reads. Both messages are encoded as between processes.
-    async fn run<R: Request>(self: &Arc<Self>, request: R) -> (R::Response, usize) {
+    async fn run<R: QuerierRequest>(self: &Arc<Self>, request: R) -> (R::Response, usize) {
         let limits = QueryLimits::new([(&TenantId::anonymous(), &Limits::default())], END_MS * 1_000_000);
         let (limits, request) = unpack(&pack(&(limits, request.into())).unwrap()).unwrap();
         let answer = Session::new(self.clone(), Arc::new(limits), 64 << 20).answer(request).await.unwrap();

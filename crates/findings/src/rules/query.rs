@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_analysis::Caller;
 use flamestore_analysis::select::{CheckedSelect, SelectFields};
-use flamestore_analysis::totals::{Group, TotalsRequest, WindowTotals};
+use flamestore_analysis::totals::{GroupValues, TotalsRequest, WindowTotals};
 use flamestore_limits::recording_rule::RecordingRule;
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, FaultId, FrameFilter, FramePatterns, MatchOp, Selector, StackFilter, TreeQuery};
@@ -56,7 +56,7 @@ impl RuleQuery {
     }
 
     /// Returns the labels and the value of each series.
-    pub(super) fn samples<'a>(&'a self, sums: &'a BTreeMap<Group, i128>) -> Samples<'a> {
+    pub(super) fn samples<'a>(&'a self, sums: &'a BTreeMap<GroupValues, i128>) -> Samples<'a> {
         Box::new(sums.iter().map(|(group, sum)| (self.labels(group), *sum as f64)))
     }
 
