@@ -1486,6 +1486,7 @@ components:
         blocksToDelete: { type: integer, format: int64 }
         bucketKeepsDeleted: { type: boolean }
         promise: { type: string }
+        remains: { type: array, items: { type: object, properties: { place: { type: string }, until: { type: string } } } }
     Members:
       type: object
       properties:

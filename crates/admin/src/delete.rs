@@ -1,99 +1,32 @@
 //! Deletion of profiles on request. Queries no longer see the profiles at once. Their bytes are deleted after the
 //! blocks were rewritten and the deletion delay is over.
 //!
-//! All profiles acknowledged before the request are flushed first, so a request applies to a fixed list of blocks.
-//! Matching profiles that are pushed later are not deleted. Until a block is rewritten, readers skip its deleted
-//! profiles.
+//! A request flushes the tenant and names the blocks that may have matching profiles. Until a block is rewritten, readers
+//! skip them. The index also applies the request to earlier profiles that appear later, but not to new pushes.
 
-use flamestore_block::Ulid;
 use flamestore_block::ulid::block_id;
+use flamestore_block::{Meta, Ulid};
 use flamestore_index::{Deletion, Index, Request, Snapshot, View, hidden};
 use flamestore_model::{Fault, FaultId, Kind, QueryText, Select, Selector, TenantId, TimeRange};
-use serde::Serialize;
 
 use crate::admin::Admin;
+use crate::receipt::{DeletionReceipt, DeletionState};
 
 /// Maximum number of unfinished requests per tenant. Every query has to apply them.
 pub const MAX_OPEN_DELETIONS: usize = 100;
-/// A request is tried this many times if compactions replace its blocks before it is committed.
-const MAX_ATTEMPTS: usize = 5;
 /// Time for which finished requests are listed.
 const KEEP_RECEIPTS_MS: i64 = 30 * 86_400_000;
+/// Maximum number of older requests that stay in the index, for disks that return late.
+const MAX_OLD_REQUESTS: usize = 1000;
 
-/// The state of a deletion request. Times are in Unix milliseconds. The range includes both ends.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct DeletionReceipt {
-    pub id: String,
-    pub selector: String,
-    pub from_ms: i64,
-    pub until_ms: i64,
-    pub asked_at_ms: i64,
-    /// Number of matching profiles. Each sample type of a pprof counts as one. Absent if they were not counted.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub profiles: Option<u64>,
-    pub state: DeletionState,
-    /// Number of blocks that still have the deleted profiles.
-    pub blocks_to_rewrite: usize,
-    /// Number of rewritten blocks whose old objects still exist.
-    pub blocks_to_delete: usize,
-    /// Whether the bucket keeps deleted objects, as old versions or by soft delete. Absent if that is unknown.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub bucket_keeps_deleted: Option<bool>,
-    /// A sentence about the bytes of the profiles.
-    pub promise: String,
-}
-
-/// The progress of a deletion. In every state, queries no longer return the profiles.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub enum DeletionState {
-    /// The profiles are still in live blocks.
-    Hidden,
-    /// The live blocks were rewritten. The old blocks are deleted after `deletion_delay`.
-    Rewritten,
-    /// The profiles were deleted from the bucket.
-    Done,
-}
-
-impl DeletionState {
-    fn of(deletion: &Deletion, snapshot: &Snapshot) -> Self {
-        match (deletion.blocks.len(), blocks_to_delete(deletion, snapshot)) {
-            (0, 0) => DeletionState::Done,
-            (0, _) => DeletionState::Rewritten,
-            _ => DeletionState::Hidden,
-        }
-    }
-
-    /// Says only what the server knows: a store may keep objects that the server has deleted.
-    fn promise(self, bucket_keeps_deleted: Option<bool>) -> String {
-        let server = match self {
-            DeletionState::Done => "the server has deleted the profiles from the bucket",
-            _ => {
-                "no query returns the profiles; their bytes are deleted from the bucket after the next compaction and \
-                 compactor.deletion_delay"
-            }
-        };
-        let bucket = match bucket_keeps_deleted {
-            Some(false) => "the bucket keeps no deleted objects; copies of it, such as backups, are not changed",
-            Some(true) => {
-                "the bucket keeps deleted objects (versioning or soft delete): the bytes can be restored until its own \
-                 rules remove them"
-            }
-            None => {
-                "the server cannot see whether the bucket keeps deleted objects: look at its versioning and soft delete"
-            }
-        };
-        format!("{server}; {bucket}")
-    }
-}
-
-fn blocks_to_delete(deletion: &Deletion, snapshot: &Snapshot) -> usize {
-    deletion.replaced.iter().filter(|b| snapshot.is_dead(**b)).count()
+/// Returns whether a request is listed and counts for the limit.
+fn has_receipt(deletion: &Deletion, snapshot: &Snapshot, now_ms: i64) -> bool {
+    deletion.asked_ms >= now_ms - KEEP_RECEIPTS_MS || DeletionState::of(deletion, snapshot) != DeletionState::Done
 }
 
 /// Fails if the tenant cannot have another request. `max_requests` is 0 if only unfinished requests are limited.
-fn check_room(stored: &[Deletion], max_requests: u64) -> Result<(), Fault> {
+fn check_room(snapshot: &Snapshot, max_requests: u64, now_ms: i64) -> Result<(), Fault> {
+    let stored: Vec<&Deletion> = snapshot.deletions.iter().filter(|d| has_receipt(d, snapshot, now_ms)).collect();
     if stored.iter().filter(|d| !d.blocks.is_empty()).count() >= MAX_OPEN_DELETIONS {
         return Err(Fault::new(
             Kind::Limited,
@@ -108,25 +41,6 @@ fn check_room(stored: &[Deletion], max_requests: u64) -> Result<(), Fault> {
         return Err(Fault::over(FaultId::TooManyDeletions, found, max_requests));
     }
     Ok(())
-}
-
-impl DeletionReceipt {
-    fn of(deletion: &Deletion, snapshot: &Snapshot, bucket_keeps_deleted: Option<bool>) -> Self {
-        let state = DeletionState::of(deletion, snapshot);
-        DeletionReceipt {
-            id: deletion.id.to_string(),
-            selector: deletion.selector.clone(),
-            from_ms: deletion.from_nanos / 1_000_000,
-            until_ms: deletion.until_nanos / 1_000_000,
-            asked_at_ms: deletion.asked_ms,
-            profiles: deletion.profiles,
-            state,
-            blocks_to_rewrite: deletion.blocks.len(),
-            blocks_to_delete: blocks_to_delete(deletion, snapshot),
-            bucket_keeps_deleted,
-            promise: state.promise(bucket_keeps_deleted),
-        }
-    }
 }
 
 impl Admin {
@@ -151,76 +65,62 @@ impl Admin {
                 format!("from ({from_ms}) is after until ({until_ms}): give both, in milliseconds since the epoch"),
             ));
         }
-        let range = TimeRange::from_millis(from_ms, until_ms);
-        self.parts.peers.flush(tenant).await?;
-        for _ in 0..MAX_ATTEMPTS {
-            if let Some(receipt) = Box::pin(self.hide(tenant, &parsed, range)).await? {
-                return Ok(receipt);
-            }
-        }
-        Err(Fault::unavailable("blocks were compacted during each attempt to delete from them: send the request again"))
+        Box::pin(self.hide(tenant, &parsed, TimeRange::from_millis(from_ms, until_ms))).await
     }
 
-    /// Adds a request to the index. Returns `None` if a compaction has replaced one of its blocks in the meantime.
-    async fn hide(
-        &self,
-        tenant: &TenantId,
-        parsed: &Selector,
-        range: TimeRange,
-    ) -> Result<Option<DeletionReceipt>, Fault> {
-        let selector = parsed.to_string();
-        let index = self.index(tenant);
-        let view = self.view(&index).await?;
-        let overlapping: Vec<Ulid> = view.listed().filter(|b| b.range().overlaps(range)).map(|b| b.ulid).collect();
+    /// Flushes the tenant and adds a request to its index.
+    async fn hide(&self, tenant: &TenantId, parsed: &Selector, range: TimeRange) -> Result<DeletionReceipt, Fault> {
+        // The flush opens epochs that are not earlier than this.
         let asked_ms = self.parts.clock.now_millis();
+        self.parts.peers.flush(tenant).await?;
+        let (selector, index) = (parsed.to_string(), self.index(tenant));
+        let view = self.view(&index).await?;
+        let profiles = self.matching(tenant, &view, parsed, range).await?;
         let numbers =
             [range.from_nanos.to_le_bytes(), range.to_nanos.to_le_bytes(), self.parts.rng.next_u64().to_le_bytes()];
-        let blocks: Vec<u8> = overlapping.iter().flat_map(|b| b.0.to_le_bytes()).collect();
-        let id_parts = [b"deletion".as_slice(), numbers.as_flattened(), selector.as_bytes(), &blocks];
-        let mut deletion = Deletion {
-            id: block_id(u64::try_from(asked_ms).unwrap_or(0), &id_parts),
-            listed_in: 0,
-            selector: selector.clone(),
-            from_nanos: range.from_nanos,
-            until_nanos: range.to_nanos,
-            asked_ms,
-            profiles: self.matching(tenant, &view, parsed, range).await?,
-            blocks: overlapping,
-            replaced: Vec::new(),
-        };
+        let id_parts =
+            [b"deletion".as_slice(), numbers.as_flattened(), selector.as_bytes(), &view.snapshot.seq.to_le_bytes()];
+        let asked_epoch = u64::try_from(asked_ms).unwrap_or(0);
+        let id = block_id(asked_epoch, &id_parts);
         let max_requests = self.parts.overrides.of(tenant).max_deletion_requests;
-        let mut is_outdated = false;
-        let edited = self
-            .edit(&index, &view, |snapshot| {
-                if snapshot.deletions.iter().any(|d| d.id == deletion.id) {
-                    return Ok(());
-                }
-                check_room(&snapshot.deletions, max_requests)?;
-                view.list_in(snapshot);
-                is_outdated = deletion.blocks.iter().any(|block| snapshot.block(*block).is_none());
-                if is_outdated {
-                    return Err(Fault::new(Kind::Conflict, "a block was compacted in the meantime"));
-                }
-                // If a lost block is restored later, the deletion applies to it too.
-                let lost = snapshot.lost.iter().filter(|lost| lost.range().overlaps(range));
-                deletion.replaced = lost.map(|lost| lost.ulid).collect();
-                deletion.listed_in = snapshot.seq + 1;
-                snapshot.deletions.push(deletion.clone());
-                Ok(())
-            })
-            .await;
-        if is_outdated {
-            return Ok(None);
-        }
-        let edited = edited?;
-        index.keep(&Request::of(&deletion, &edited)).await?;
+        let add = |snapshot: &mut Snapshot| {
+            if snapshot.deletions.iter().any(|d| d.id == id) {
+                return Ok(());
+            }
+            check_room(snapshot, max_requests, asked_ms)?;
+            view.list_in(snapshot);
+            // The clock of an ingester may be ahead.
+            let after_blocks = snapshot.origins().map(|origin| origin.epoch.saturating_add(1)).max().unwrap_or(0);
+            let lost = snapshot.lost.iter().filter(|lost| lost.range().overlaps(range)).map(|lost| lost.ulid);
+            let mut deletion = Deletion {
+                id,
+                listed_in: snapshot.seq + 1,
+                selector: selector.clone(),
+                from_nanos: range.from_nanos,
+                until_nanos: range.to_nanos,
+                asked_ms,
+                before_epoch: asked_epoch.max(after_blocks),
+                profiles,
+                blocks: snapshot.blocks.iter().filter(|b| b.range().overlaps(range)).map(|b| b.ulid).collect(),
+                // The index does not know the time range of dead blocks.
+                replaced: snapshot.dead.iter().map(|dead| dead.ulid).chain(lost).collect(),
+                done_ms: None,
+            };
+            deletion.done_ms = is_finished(&deletion, snapshot, &view).then_some(asked_ms);
+            snapshot.deletions.push(deletion);
+            Ok(())
+        };
+        let edited = self.edit(&index, &view, add).await?;
+        let deletion = edited.deletions.iter().find(|d| d.id == id);
+        let deletion =
+            deletion.ok_or_else(|| Fault::internal("a deletion is missing in the snapshot that has added it"))?;
+        index.keep(&Request::of(deletion, &edited)).await?;
         self.parts.peers.refresh_queriers(tenant).await;
         tracing::info!(
-            target: "compactor", %tenant, deletion = %deletion.id, selector, blocks = deletion.blocks.len(),
-            profiles = deletion.profiles,
+            target: "compactor", %tenant, deletion = %id, selector, blocks = deletion.blocks.len(), profiles,
             "compactor: deletion on request: hidden from queries"
         );
-        Ok(Some(DeletionReceipt::of(&deletion, &edited, self.parts.bucket.keeps_deleted().await)))
+        Ok(self.copies(&view).await.receipt(deletion, &edited))
     }
 
     /// Counts the matching profiles that were not deleted before. Returns `None` if a block cannot be read.
@@ -273,31 +173,67 @@ impl Admin {
         self.edit(index, view, edit).await.map(drop)
     }
 
+    /// Marks the requests as done whose objects are all deleted.
+    pub async fn finish_requests(&self, index: &Index, view: &View) -> Result<(), Fault> {
+        let now_ms = self.parts.clock.now_millis();
+        let finish = |snapshot: &mut Snapshot| {
+            view.list_in(snapshot);
+            let mut deletions = std::mem::take(&mut snapshot.deletions);
+            for deletion in deletions.iter_mut().filter(|d| d.awaits_cleanup() && is_finished(d, snapshot, view)) {
+                deletion.done_ms = Some(now_ms);
+                deletion.replaced.retain(|block| snapshot.is_lost(*block));
+            }
+            snapshot.deletions = deletions;
+            Ok(())
+        };
+        self.edit(index, view, finish).await.map(drop)
+    }
+
     /// The deletion requests of a tenant, newest first.
     pub async fn deletions(&self, tenant: &TenantId) -> Result<Vec<DeletionReceipt>, Fault> {
-        let snapshot = self.view(&self.index(tenant)).await?.snapshot;
+        let (view, now_ms) = (self.view(&self.index(tenant)).await?, self.parts.clock.now_millis());
+        let snapshot = &view.snapshot;
         if snapshot.deletions.is_empty() {
             return Ok(Vec::new());
         }
-        let keeps_deleted = self.parts.bucket.keeps_deleted().await;
-        Ok(snapshot.deletions.iter().rev().map(|d| DeletionReceipt::of(d, &snapshot, keeps_deleted)).collect())
+        let copies = self.copies(&view).await;
+        let listed = snapshot.deletions.iter().rev().filter(|d| has_receipt(d, snapshot, now_ms));
+        Ok(listed.map(|d| copies.receipt(d, snapshot)).collect())
+    }
+
+    /// Returns the time at which the next finished request can be removed, if there is any. Returns `None` if a request
+    /// is not finished.
+    pub fn next_expiry(&self, tenant: &TenantId, snapshot: &Snapshot) -> Option<Option<i64>> {
+        let all_done = snapshot.deletions.iter().all(|d| DeletionState::of(d, snapshot) == DeletionState::Done);
+        all_done.then(|| snapshot.deletions.iter().map(|d| self.expires_ms(tenant, d)).min())
+    }
+
+    /// Returns the finished requests that can be removed from the index.
+    pub fn expired_requests(&self, tenant: &TenantId, snapshot: &Snapshot) -> Vec<(Ulid, u64)> {
+        let now_ms = self.deletion_clock.now_millis();
+        // A request that applies to a lost block is kept, because the block may be restored.
+        let is_old =
+            |d: &&Deletion| !has_receipt(d, snapshot, now_ms) && !d.replaced.iter().any(|b| snapshot.is_lost(*b));
+        let old = snapshot.deletions.iter().rev().filter(is_old).enumerate();
+        let expired = old.filter(|(newer, d)| *newer >= MAX_OLD_REQUESTS || self.expires_ms(tenant, d) <= now_ms);
+        expired.map(|(_, d)| (d.id, d.listed_in)).collect()
+    }
+
+    /// A request outlasts its receipt until retention hides its profiles too.
+    fn expires_ms(&self, tenant: &TenantId, deletion: &Deletion) -> i64 {
+        let retention = self.parts.overrides.of(tenant).retention();
+        let retention_ms = retention.and_then(|period| i64::try_from(period.as_millis()).ok()).unwrap_or(i64::MAX);
+        let newest_ms = deletion.asked_ms.min(deletion.until_nanos / 1_000_000).max(0);
+        newest_ms.saturating_add(retention_ms).max(deletion.asked_ms.saturating_add(KEEP_RECEIPTS_MS + 1))
     }
 }
 
-/// Returns the time at which the next finished request can be removed, if there is any. Returns `None` if a request is
-/// not finished.
-pub fn next_old(snapshot: &Snapshot) -> Option<Option<i64>> {
-    let is_done = |d: &Deletion| DeletionState::of(d, snapshot) == DeletionState::Done;
-    let all_done = snapshot.deletions.iter().all(is_done);
-    all_done.then(|| snapshot.deletions.iter().map(|d| d.asked_ms.saturating_add(KEEP_RECEIPTS_MS + 1)).min())
-}
-
-/// Returns the finished requests that are old enough to be removed from the index.
-pub fn expired_requests(snapshot: &Snapshot, now_ms: i64) -> Vec<(Ulid, u64)> {
-    // A request that applies to a lost block is kept, because the block may be restored.
-    let needed = |d: &Deletion| d.replaced.iter().any(|b| snapshot.is_lost(*b));
-    let expired_requests = |d: &&Deletion| {
-        d.asked_ms < now_ms - KEEP_RECEIPTS_MS && DeletionState::of(d, snapshot) == DeletionState::Done && !needed(d)
-    };
-    snapshot.deletions.iter().filter(expired_requests).map(|d| (d.id, d.listed_in)).collect()
+/// Returns whether no live block, dead block or leftover may have the profiles of a request.
+fn is_finished(deletion: &Deletion, snapshot: &Snapshot, view: &View) -> bool {
+    let has_profiles = |meta: &&Meta| meta.range().overlaps(deletion.range()) && !meta.deletions.contains(&deletion.id);
+    let mut leftovers =
+        view.orphans.iter().filter(has_profiles).map(|meta| meta.ulid).chain(view.partial.iter().copied());
+    deletion.blocks.is_empty()
+        && !deletion.replaced.iter().any(|block| snapshot.is_dead(*block))
+        && !leftovers.any(|block| deletion.may_concern(block))
 }

@@ -6,5 +6,6 @@ pub mod delete;
 pub mod deletion_clock;
 mod http;
 mod process;
+pub mod receipt;
 
 pub use admin::{Admin, AdminConfig, AdminObserver, AdminParts, DeletionPeers};

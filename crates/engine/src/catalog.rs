@@ -11,6 +11,7 @@ use flamestore_objstore::Bucket;
 use flamestore_query::ReadObserver;
 use futures::{StreamExt, TryStreamExt};
 
+use crate::deleted::Deleted;
 use crate::recent_blocks::{Blocks, RecentBlocks};
 use crate::store::TenantBlocks;
 
@@ -20,7 +21,8 @@ pub(crate) struct Catalog {
     pub(crate) blocks: HashMap<TenantId, TenantBlocks>,
     /// (epoch, part, tenant) of this store that are in blocks and need no replay.
     pub(crate) committed: HashSet<(u64, u32, TenantId)>,
-    /// The highest epoch of this store in any block, or 0.
+    pub(crate) deleted: Deleted,
+    /// The highest epoch that this store has in a block or that precedes a deletion, or 0.
     pub(crate) last_epoch: u64,
     pub(crate) recent_blocks: RecentBlocks,
     /// Blocks that this store wrote recently but that are not in the bucket. This happens if the bucket was restored
@@ -28,6 +30,8 @@ pub(crate) struct Catalog {
     pub(crate) absent: HashSet<Ulid>,
     /// Tenants whose index lists this store as retired.
     pub(crate) retired_in: Vec<TenantId>,
+    /// Tenants whose index lists this store as a writer.
+    pub(crate) writer_in: HashSet<TenantId>,
     /// Whether the bucket has no tenants.
     pub(crate) is_empty: bool,
 }
@@ -62,7 +66,10 @@ struct Tenant {
     recent_blocks: BTreeSet<Ulid>,
     /// Recently written blocks that are not in the bucket.
     absent: Vec<Ulid>,
+    deleted: Deleted,
+    last_epoch: u64,
     is_retired: bool,
+    is_writer: bool,
 }
 
 /// Loads the live blocks of every tenant. Blocks in `recent_blocks` are also looked up if no listing shows them.
@@ -77,15 +84,16 @@ pub(crate) async fn load(source: Source<'_>, mut recent_blocks: Blocks) -> Resul
         load_tenant(&source, tenant, known)
     });
     let mut loaded = futures::stream::iter(loads.collect::<Vec<_>>()).buffer_unordered(PARALLEL_TENANTS);
-    while let Some(Tenant { name, blocks, committed, recent_blocks: live, absent, is_retired }) =
-        loaded.try_next().await?
-    {
-        catalog.absent.extend(absent);
-        catalog.retired_in.extend(is_retired.then(|| name.clone()));
+    while let Some(tenant) = loaded.try_next().await? {
+        let Tenant { name, blocks, committed, recent_blocks: live, .. } = tenant;
+        catalog.absent.extend(tenant.absent);
+        catalog.deleted.extend(tenant.deleted);
+        catalog.retired_in.extend(tenant.is_retired.then(|| name.clone()));
+        catalog.writer_in.extend(tenant.is_writer.then(|| name.clone()));
         if let Some(known) = recent_blocks.get_mut(&name) {
             *known = live;
         }
-        catalog.last_epoch = committed.iter().map(|(epoch, _)| *epoch).fold(catalog.last_epoch, u64::max);
+        catalog.last_epoch = catalog.last_epoch.max(tenant.last_epoch);
         catalog.committed.extend(committed.into_iter().map(|(epoch, part)| (epoch, part, name.clone())));
         if !blocks.blocks.is_empty() || blocks.partial {
             catalog.blocks.insert(name, blocks);
@@ -117,8 +125,9 @@ async fn load_tenant(
         tracing::error!(%tenant, %fault, "the bucket index cannot be read: it is made again from the blocks");
         observer.unreadable(&tenant, fault);
     }
-    let committed =
+    let committed: Vec<(u64, u32)> =
         view.snapshot.origins().filter_map(|origin| Some((origin.epoch, part_of(origin, ingester)?))).collect();
+    let last_deleted = view.snapshot.first_epoch_after_deletions().saturating_sub(1);
     let mut blocks = TenantBlocks { oldest_snapshot: view.snapshot.seq, ..TenantBlocks::default() };
     for (block, fault) in &view.unreadable {
         tracing::error!(%tenant, %block, %fault, "a block cannot be read: answers are partial");
@@ -134,12 +143,15 @@ async fn load_tenant(
     // Missing blocks stay in the list, so that answers over their time range are partial.
     blocks.blocks = Arc::new(view.live.into_iter().chain(view.missing).map(open).collect::<Result<_, _>>()?);
     Ok(Tenant {
+        deleted: Deleted::of(&tenant, &view.snapshot, ingester),
+        last_epoch: committed.iter().map(|(epoch, _)| *epoch).fold(last_deleted, u64::max),
+        is_retired: view.snapshot.is_retired(ingester),
+        is_writer: view.snapshot.writer(ingester).is_some(),
         name: tenant,
         blocks,
         committed,
         recent_blocks,
         absent,
-        is_retired: view.snapshot.is_retired(ingester),
     })
 }
 

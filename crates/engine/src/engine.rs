@@ -131,6 +131,16 @@ impl Engine {
         self.started()?.flush_now().await
     }
 
+    /// Keeps new profiles apart from those that precede the deletions in a snapshot.
+    pub fn note_deletions(&self, snapshot: &Snapshot) {
+        self.store().inspect(|store| store.continue_from(snapshot.first_epoch_after_deletions()));
+    }
+
+    /// Returns whether the index of a tenant listed this store as a writer at its start.
+    pub fn was_writer(&self, tenant: &TenantId) -> bool {
+        self.store().is_some_and(|store| store.writer_in.contains(tenant))
+    }
+
     pub fn reads(&self) -> &ReadContext {
         &self.parts.reads
     }

@@ -130,6 +130,11 @@ impl Epoch {
         self.heads.read().is_empty()
     }
 
+    /// Returns whether it has neither profiles nor running pushes. The caller must hold the lock that a cut takes.
+    pub(crate) fn is_unused(&self) -> bool {
+        self.pushes.load(Ordering::Acquire) == 0 && self.is_empty()
+    }
+
     /// Returns whether [`Self::append`] would find its locks free. The result can be outdated immediately.
     pub(crate) fn is_unlocked(&self, tenant: &TenantId, profile: &PushedProfile) -> bool {
         self.get(tenant).is_none_or(|heads| heads.is_unlocked(profile))

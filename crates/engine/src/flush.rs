@@ -42,8 +42,14 @@ impl Store {
         }
     }
 
+    /// Also removes the flushed records from the log, because a deletion may follow.
     pub(crate) async fn flush_now(&self) -> Result<(), Fault> {
-        self.cut_current(CutReason::Request);
+        // The log reports a failure itself, and has then ended its segment too.
+        let _ = self.wal.end_segment().await;
+        let current = self.state.read().current.clone();
+        self.cut(&current, CutReason::Request);
+        self.continue_from(current.number + 1);
+        self.needs_trim.store(true, Ordering::Release);
         self.flush_all().await
     }
 

@@ -10,6 +10,7 @@ mod budget;
 mod catalog;
 mod config;
 mod cuts;
+mod deleted;
 mod demand;
 mod duplicates;
 mod engine;

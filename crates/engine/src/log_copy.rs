@@ -28,6 +28,7 @@ const MAX_OBJECT_BYTES: usize = 8 << 20;
 /// Interval at which an ingester of a cluster checks that it still owns its log.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
+const DELETE_RETRY_DELAY: Duration = Duration::from_secs(60);
 /// The bucket counts as failing if a check or an upload takes this much longer than its interval.
 const MAX_DELAY: Duration = Duration::from_secs(10);
 
@@ -242,7 +243,6 @@ impl LogCopier {
 
     async fn keep_deleting(&self) -> Evicted {
         loop {
-            self.wake_deleter.notified().await;
             let needed_lsn = self.uploader.lock().await.header.needed_lsn;
             let flushed: Vec<u64> = {
                 let objects = self.objects.lock();
@@ -251,8 +251,14 @@ impl LogCopier {
             };
             let count = flushed.len();
             match self.folder.trim(flushed).await {
-                Ok(()) => drop(self.objects.lock().drain(..count)),
-                Err(fault) => tracing::warn!(%fault, "cannot delete flushed parts of the log copy; will retry"),
+                Ok(()) => {
+                    self.objects.lock().drain(..count);
+                    self.wake_deleter.notified().await;
+                }
+                Err(fault) => {
+                    tracing::warn!(%fault, "cannot delete flushed parts of the log copy; will retry");
+                    tokio::time::sleep(DELETE_RETRY_DELAY).await;
+                }
             }
         }
     }

@@ -117,9 +117,11 @@ pub(crate) struct Logged {
     pub(crate) epoch: u64,
     pub(crate) tenant: TenantId,
     pub(crate) profile_id: ProfileId,
-    time_nanos: i64,
+    pub(crate) time_nanos: i64,
     options: NormalizeOptions,
     annotations: Vec<Annotation>,
+    /// If set, it replaces the series in `rest`.
+    retained: Option<Vec<StoredSeries>>,
     rest: Bytes,
 }
 
@@ -178,7 +180,7 @@ impl Logged {
         };
         let (epoch, profile_id, time_nanos, options, tenant, annotations) = read(&mut from).ok_or(malformed)?;
         let rest = payload.slice_ref(from.bytes);
-        Ok(Logged { epoch, tenant, profile_id, time_nanos, options, annotations, rest })
+        Ok(Logged { epoch, tenant, profile_id, time_nanos, options, annotations, retained: None, rest })
     }
 
     /// The pprof as it was received. This is cheaper than [`Logged::into_profile`].
@@ -198,12 +200,19 @@ impl Logged {
         Some(from.bytes)
     }
 
+    /// Returns whether any series is left. A malformed record stays unchanged, so that the replay reports it.
+    pub(crate) fn retain_series(&mut self, keep: impl Fn(&StoredSeries) -> bool) -> bool {
+        let Some(mut series) = read_series(&mut Reader { bytes: &self.rest }) else { return true };
+        series.retain(keep);
+        !self.retained.insert(series).is_empty()
+    }
+
     /// The profile as it was pushed.
     pub(crate) fn into_profile(self) -> Result<PushedProfile, RecordError> {
-        let Logged { profile_id, time_nanos, options, annotations, rest, .. } = self;
+        let Logged { profile_id, time_nanos, options, annotations, retained, rest, .. } = self;
         let mut from = Reader { bytes: &rest };
         let series = read_series(&mut from).ok_or(RecordError::Malformed)?;
-        let raw = rest.slice_ref(from.bytes);
+        let (series, raw) = (retained.unwrap_or(series), rest.slice_ref(from.bytes));
         Ok(PushedProfile { profile_id, time_nanos, raw, options, series, annotations, decoded: None })
     }
 }

@@ -21,6 +21,7 @@ use flamestore_wal::{Records, Recovered, Segment};
 use parking_lot::{Condvar, Mutex};
 
 use crate::cuts::{Cuts, REST};
+use crate::deleted::Deleted;
 use crate::epoch::Epoch;
 use crate::observe::Replayed;
 use crate::push::{MEMORY_PER_INFLATED_BYTE, decode_logged};
@@ -56,6 +57,7 @@ pub(crate) struct Flushed {
     pub(crate) copied: (u64, u64),
     /// Profiles whose retry another ingester has stored.
     pub(crate) elsewhere: HashSet<ProfileId>,
+    pub(crate) deleted: Deleted,
     /// If set, records of other epochs are skipped.
     pub(crate) only_epoch: Option<u64>,
 }
@@ -251,7 +253,7 @@ impl Replay {
                     continue;
                 }
             };
-            let logged = match Logged::decode(record.payload) {
+            let mut logged = match Logged::decode(record.payload) {
                 Ok(logged) => logged,
                 Err(why @ (RecordError::Version(_) | RecordError::GroupOrder(_))) => return Err(why.into()),
                 Err(why @ RecordError::Malformed) => {
@@ -260,13 +262,15 @@ impl Replay {
                 }
             };
             self.last_epoch = self.last_epoch.max(logged.epoch);
-            let Flushed { below, copied: (copied_epoch, copied_lsn), elsewhere, only_epoch, .. } = &self.flushed;
+            let Flushed { below, copied: (copied_epoch, copied_lsn), elsewhere, deleted, only_epoch, .. } =
+                &self.flushed;
             if only_epoch.is_some_and(|epoch| epoch != logged.epoch) {
                 continue;
             }
             let is_committed = self.flushed.has(&logged, self.cuts.parts_with(logged.epoch, record.lsn));
             let is_copied = logged.epoch <= *copied_epoch && record.lsn <= *copied_lsn;
-            if is_committed || is_copied || elsewhere.contains(&logged.profile_id) {
+            if is_committed || is_copied || elsewhere.contains(&logged.profile_id) || !deleted.remove_from(&mut logged)
+            {
                 self.committed_ids.extend((is_committed && logged.epoch >= *below).then_some(logged.profile_id));
                 self.found.skipped.fetch_add(1, Ordering::Relaxed);
                 continue;

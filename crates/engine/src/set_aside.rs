@@ -80,8 +80,8 @@ impl Store {
         if let Some(json) = small_file::existing(&folder.join(FILE), json)? {
             let Covered { flushed_below, copied_epoch, copied_lsn } = sealed::open(&json)?;
             let committed = blocks.committed.iter().filter(|(epoch, ..)| *epoch > copied_epoch).cloned().collect();
-            let flushed =
-                Flushed { committed, below: flushed_below, copied: (copied_epoch, copied_lsn), ..Flushed::default() };
+            let (copied, deleted) = ((copied_epoch, copied_lsn), blocks.deleted.clone());
+            let flushed = Flushed { committed, below: flushed_below, copied, deleted, ..Flushed::default() };
             let mut replay = Replay::new(Recovered::read(folder)?, flushed, cuts.clone(), self.budget.clone(), 0, 1);
             let mut stored = 0;
             loop {

@@ -3,6 +3,7 @@
 use std::error::Error;
 use std::sync::Arc;
 
+use flamestore_index::{Index, Snapshot};
 use flamestore_model::Fault;
 use flamestore_query::blocking;
 use flamestore_recovery::RecentIds;
@@ -16,7 +17,7 @@ use crate::epoch::Epoch;
 use crate::generation::OpenedLog;
 use crate::observe::Replayed;
 use crate::replay::{Flushed, LogSummary, Replay};
-use crate::store::{State, Store};
+use crate::store::{State, Store, next_number};
 use crate::{catalog, flushed, recent_blocks, set_aside};
 
 /// Number of the last segments in which a start looks for profiles that were retried elsewhere.
@@ -33,6 +34,8 @@ impl Engine {
         let OpenedLog { name, wal, records, copier } = Box::pin(self.open_log()).await?;
         let (flushed_below, recent_blocks, cuts) =
             (flushed::load(&dir)?, recent_blocks::load(&dir)?, Cuts::load(&dir)?);
+        // The first epoch precedes the deletions that the catalog does not show yet.
+        let opened_ms = clock.now_millis();
         let has_written = !recent_blocks.is_empty();
         let found = catalog::load(self.catalog_source(&name), recent_blocks).await?;
         if found.is_empty && has_written {
@@ -46,6 +49,7 @@ impl Engine {
             committed: found.committed,
             below: flushed_below,
             absent: found.absent,
+            deleted: found.deleted,
             ingester: name.clone(),
             ..Flushed::default()
         };
@@ -73,6 +77,7 @@ impl Engine {
             copier,
             others: self.recovery.others.clone(),
             retired_in: found.retired_in,
+            writer_in: found.writer_in,
             recent_blocks: found.recent_blocks,
             reads,
             budget,
@@ -87,7 +92,7 @@ impl Engine {
             closing: false.into(),
         });
         store.load_ids().await?;
-        let replayed = store.replay(replay, found.last_epoch.max(flushed_below)).await?;
+        let replayed = store.replay(replay, found.last_epoch.max(flushed_below), opened_ms).await?;
         let replayed = Replayed { took: store.clock.since(started), ..replayed };
         store.observer.replayed(&replayed);
         // Skipped records are no longer needed. If records are damaged, the log stays for inspection until the next
@@ -99,6 +104,9 @@ impl Engine {
         }
         for folder in set_aside::folders(&dir)? {
             Box::pin(store.push_again(&folder, &flushed, &cuts)).await?;
+        }
+        if self.recovery.process.is_standalone {
+            Box::pin(store.leave_cluster()).await?;
         }
         *self.store.write() = Some(store);
         Ok(replayed)
@@ -112,8 +120,25 @@ impl Engine {
 }
 
 impl Store {
+    /// Removes the entries that this store has left in indexes as an ingester of a cluster.
+    async fn leave_cluster(&self) -> Result<(), Fault> {
+        for tenant in self.retired_in.iter().chain(&self.writer_in) {
+            self.flush_now().await?;
+            let index = Index::new(self.bucket.clone(), tenant.clone(), self.clock.clone());
+            let view = index.view_knowing(self.block_ids(tenant), self.config.max_parallel_metas).await?;
+            let leave = |snapshot: &mut Snapshot| {
+                view.list_in(snapshot);
+                snapshot.remove_writer(&self.ingester);
+                snapshot.end_retirement(&self.ingester);
+                Ok(())
+            };
+            self.follow(tenant, &index.edit(&view.snapshot, leave).await?)?;
+        }
+        Ok(())
+    }
+
     /// Restores the heads and opens an epoch after all earlier ones.
-    async fn replay(&self, mut replay: Replay, last_epoch: u64) -> Result<Replayed, Fault> {
+    async fn replay(&self, mut replay: Replay, last_epoch: u64, opened_ms: i64) -> Result<Replayed, Fault> {
         let rest = loop {
             let round;
             (round, replay) = blocking(move || (replay.round(), replay)).await?;
@@ -128,7 +153,7 @@ impl Store {
         replay.restored_ids.iter().chain(&replay.committed_ids).for_each(|id| ids.stored.insert(*id));
         ids.unsaved.append(&mut replay.committed_ids);
         drop(ids);
-        let current = self.next_epoch(replay.last_epoch.max(last_epoch));
+        let current = self.open_epoch(next_number(replay.last_epoch.max(last_epoch), opened_ms));
         let mut state = self.state.write();
         (state.current, state.flushing) = (current, rest);
         Ok(replay.found())

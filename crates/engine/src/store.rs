@@ -46,6 +46,8 @@ pub(crate) struct Store {
     pub(crate) others: Arc<dyn OtherIngesters>,
     /// Tenants whose index listed this store as retired at its start.
     pub(crate) retired_in: Vec<TenantId>,
+    /// Tenants whose index listed this store as a writer at its start.
+    pub(crate) writer_in: HashSet<TenantId>,
     pub(crate) recent_blocks: RecentBlocks,
     pub(crate) reads: Arc<ReadContext>,
     /// Memory for profiles that are not in blocks yet.
@@ -122,8 +124,25 @@ impl Store {
         self.cut(&current, reason);
     }
 
-    pub(crate) fn next_epoch(&self, last: u64) -> Arc<Epoch> {
-        let number = next_number(last, self.clock.now_millis());
+    /// Ends the current epoch, even an empty one, if its number is below `first`. Deletions apply to late blocks by their
+    /// epoch, so later profiles must not get into an earlier one.
+    pub(crate) fn continue_from(&self, first: u64) {
+        let mut state = self.state.write();
+        if state.current.number >= first {
+            return;
+        }
+        let old = std::mem::replace(&mut state.current, self.next_epoch(first - 1));
+        if !old.is_unused() {
+            state.flushing.push(old);
+            self.wake_flusher.notify_one();
+        }
+    }
+
+    fn next_epoch(&self, last: u64) -> Arc<Epoch> {
+        self.open_epoch(next_number(last, self.clock.now_millis()))
+    }
+
+    pub(crate) fn open_epoch(&self, number: u64) -> Arc<Epoch> {
         self.copier.iter().for_each(|copier| copier.opened(number));
         Epoch::new(number, self.wal.next_lsn(), self.budget.clone())
     }
@@ -152,6 +171,7 @@ impl Store {
     /// Also drops heads whose block the index lists: the block was committed although this store got no confirmation,
     /// and may have been compacted since.
     pub(crate) fn follow(&self, tenant: &TenantId, now: &flamestore_index::Snapshot) -> Result<(), Fault> {
+        self.continue_from(now.first_epoch_after_deletions());
         let hidden = hidden(now);
         let open = |meta: &Meta| {
             Block::open(self.bucket.clone(), tenant.clone(), meta.clone().into(), self.reads.cache.clone())

@@ -4,17 +4,14 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use flamestore_block::{Hidden, Ulid};
-use flamestore_model::{Selector, TimeRange};
 
 use crate::snapshot::Snapshot;
 
-/// Returns, by block, which profiles were deleted but are still in the block. An invalid selector is ignored; the API
-/// has validated it when the deletion was requested.
+/// Returns, by block, which profiles were deleted but are still in the block.
 pub fn hidden(snapshot: &Snapshot) -> HashMap<Ulid, Arc<[Hidden]>> {
     let mut by_block: HashMap<Ulid, Vec<Hidden>> = HashMap::new();
-    for deletion in &snapshot.deletions {
-        let range = TimeRange { from_nanos: deletion.from_nanos, to_nanos: deletion.until_nanos };
-        let Ok(selector) = Selector::parse(&deletion.selector) else { continue };
+    for deletion in snapshot.deletions.iter().filter(|deletion| !deletion.blocks.is_empty()) {
+        let Some(Hidden { selector, range }) = deletion.hidden() else { continue };
         for block in &deletion.blocks {
             by_block.entry(*block).or_default().push(Hidden { selector: selector.clone(), range });
         }

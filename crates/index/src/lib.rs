@@ -8,6 +8,7 @@
 //! are merged.
 
 pub mod cover;
+mod deletion;
 pub mod hidden;
 mod local;
 pub mod removed;
@@ -18,11 +19,12 @@ pub mod store;
 pub mod view;
 pub mod writers;
 
+pub use deletion::Deletion;
 pub use hidden::hidden;
 pub use local::LocalStore;
 pub use request::Request;
 pub use retired::{Retired, part_of, retire};
-pub use snapshot::{Dead, Deletion, Lost, Quarantined, Snapshot, Why};
+pub use snapshot::{Dead, Lost, Quarantined, Snapshot, Why};
 pub use store::Index;
 pub use view::View;
 pub use writers::{Writer, registrations};

@@ -9,12 +9,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use flamestore_block::{Meta, Origin, Ulid};
-use flamestore_model::Fault;
+use flamestore_model::{Fault, TimeRange};
 use flamestore_objstore::{Put, sealed};
 use futures::TryStreamExt;
 use serde::{Deserialize, Serialize};
 
-use crate::snapshot::{Deletion, Snapshot};
+use crate::deletion::Deletion;
+use crate::snapshot::Snapshot;
 use crate::store::Index;
 
 const VERSION: u32 = 1;
@@ -32,6 +33,8 @@ pub struct Request {
     from_nanos: i64,
     until_nanos: i64,
     asked_ms: i64,
+    #[serde(default)]
+    before_epoch: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     profiles: Option<u64>,
     /// The blocks with matching profiles at the time of the request.
@@ -57,6 +60,7 @@ impl Request {
             from_nanos: deletion.from_nanos,
             until_nanos: deletion.until_nanos,
             asked_ms: deletion.asked_ms,
+            before_epoch: deletion.before_epoch,
             profiles: deletion.profiles,
             blocks: deletion.blocks.iter().chain(&deletion.replaced).copied().collect(),
             origins,
@@ -64,11 +68,15 @@ impl Request {
     }
 
     /// Converts the stored form to a deletion, whose progress is derived from the live blocks. A block may still have
-    /// profiles to delete if it has an origin of the request and its `meta.json` does not list the request as applied.
+    /// profiles to delete if it has an origin of the request and its `meta.json` does not list the request as applied, or
+    /// if it is the flush of an earlier epoch.
     pub fn over(self, live: &[Meta]) -> Deletion {
+        let range = TimeRange { from_nanos: self.from_nanos, to_nanos: self.until_nanos };
         let may_have_deleted = |meta: &&Meta| {
             let of_it = |o: Origin| self.origins.get(&o.ingester).is_some_and(|e| e.contains(&o.epoch));
-            !meta.deletions.contains(&self.id) && meta.origins().iter().flat_map(Origin::with_ancestors).any(of_it)
+            let is_earlier = meta.level == 0 && meta.origin.epoch < self.before_epoch && meta.range().overlaps(range);
+            let is_applied = meta.deletions.contains(&self.id);
+            is_earlier || (!is_applied && meta.origins().iter().flat_map(Origin::with_ancestors).any(of_it))
         };
         let blocks: Vec<Ulid> = live.iter().filter(may_have_deleted).map(|meta| meta.ulid).collect();
         Deletion {
@@ -78,9 +86,11 @@ impl Request {
             from_nanos: self.from_nanos,
             until_nanos: self.until_nanos,
             asked_ms: self.asked_ms,
+            before_epoch: self.before_epoch,
             profiles: self.profiles,
             replaced: self.blocks.into_iter().filter(|id| !blocks.contains(id)).collect(),
             blocks,
+            done_ms: None,
         }
     }
 }
@@ -156,9 +166,11 @@ mod tests {
             from_nanos: 1,
             until_nanos: 5,
             asked_ms: 7,
+            before_epoch: 3,
             profiles: Some(12),
             blocks: blocks.iter().map(|meta| meta.ulid).collect(),
             replaced: vec![],
+            done_ms: None,
         };
         (deletion, listed)
     }

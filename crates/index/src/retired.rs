@@ -4,7 +4,7 @@
 //! missed apply to its blocks. It removes its entry when all of them are listed.
 
 use flamestore_block::{Meta, Origin};
-use flamestore_model::{Fault, TimeRange};
+use flamestore_model::Fault;
 use futures::{StreamExt, TryStreamExt};
 use serde::{Deserialize, Serialize};
 
@@ -12,12 +12,15 @@ use crate::snapshot::Snapshot;
 use crate::store::Index;
 use crate::writers::{PARALLEL_METAS, PARALLEL_TENANTS, Writer};
 
-/// Time after which an entry may be removed. Finished deletions are listed for as long.
+/// Time after which an entry may be removed. Deletions then apply to the ingester by its epochs alone.
 const KEEP_MS: i64 = 30 * 86_400_000;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Retired {
     pub ingester: String,
+    /// As in its last entry as a writer. 0 in entries of versions up to 0.2.
+    #[serde(default)]
+    pub from_epoch: u64,
     /// The number of the first snapshot without this writer.
     pub removed_in: u64,
     pub removed_ms: i64,
@@ -32,31 +35,11 @@ impl Snapshot {
         self.retired.retain(|retired| retired.ingester != ingester);
     }
 
-    fn retire(&mut self, ingester: &str, now_ms: i64) {
-        self.remove_writer(ingester);
+    fn retire(&mut self, Writer { ingester, from_epoch, .. }: Writer, now_ms: i64) {
+        self.remove_writer(&ingester);
         self.retired.retain(|retired| now_ms.saturating_sub(retired.removed_ms) < KEEP_MS);
-        if !self.is_retired(ingester) {
-            self.retired.push(Retired { ingester: ingester.to_owned(), removed_in: self.seq + 1, removed_ms: now_ms });
-        }
-    }
-
-    /// Makes the deletions that were requested from `since_ms` on apply to the blocks of an ingester that is no writer.
-    pub fn retire_since(&mut self, ingester: &str, since_ms: i64) {
-        self.retire(ingester, since_ms);
-        let missed = self.deletions.iter().filter(|deletion| deletion.asked_ms >= since_ms);
-        let before_first = missed.map(|deletion| deletion.listed_in.saturating_sub(1)).min();
-        for retired in self.retired.iter_mut().filter(|retired| retired.ingester == ingester) {
-            retired.removed_in = retired.removed_in.min(before_first.unwrap_or(u64::MAX));
-        }
-    }
-
-    pub(crate) fn apply_missed_deletions(&mut self, flushed: &Meta) {
-        let of_block = |retired: &&Retired| part_of(&flushed.origin, &retired.ingester).is_some();
-        let Some(retired) = self.retired.iter().find(of_block) else { return };
-        for deletion in self.deletions.iter_mut().filter(|deletion| deletion.listed_in > retired.removed_in) {
-            if flushed.range().overlaps(TimeRange { from_nanos: deletion.from_nanos, to_nanos: deletion.until_nanos }) {
-                deletion.blocks.push(flushed.ulid);
-            }
+        if !self.is_retired(&ingester) {
+            self.retired.push(Retired { ingester, from_epoch, removed_in: self.seq + 1, removed_ms: now_ms });
         }
     }
 }
@@ -80,43 +63,11 @@ pub async fn retire(registrations: Vec<(Index, Writer)>) -> Result<(), Fault> {
         let edit = |snapshot: &mut Snapshot| {
             snapshot.list_new(flushed.iter().copied());
             if snapshot.writer(&writer.ingester).is_some_and(|now| now.from_epoch == writer.from_epoch) {
-                snapshot.retire(&writer.ingester, index.clock().now_millis());
+                snapshot.retire(writer.clone(), index.clock().now_millis());
             }
             Ok(())
         };
         Box::pin(index.edit(&view.snapshot, edit)).await.map(drop)
     });
     edits.buffer_unordered(PARALLEL_TENANTS).try_collect().await
-}
-
-#[cfg(test)]
-mod tests {
-    use flamestore_block::Ulid;
-
-    use super::*;
-    use crate::view::tests::{deletion, meta};
-
-    #[test]
-    fn a_retirement_can_start_in_the_past() {
-        let mut snapshot = Snapshot { seq: 9, ..Snapshot::empty("t") };
-        snapshot.deletions = vec![deletion(100, 3, &[]), deletion(101, 6, &[])];
-        (snapshot.deletions[0].asked_ms, snapshot.deletions[1].asked_ms) = (10, 20);
-        snapshot.retire_since("i", 15);
-        snapshot.list_new(&[meta(1, 0)]);
-        let hidden: Vec<_> = snapshot.deletions.iter().map(|deletion| deletion.blocks.clone()).collect();
-        assert_eq!(hidden, [vec![], vec![Ulid(1)]]);
-    }
-
-    #[test]
-    fn only_deletions_after_the_retirement_apply_to_late_blocks() {
-        let mut snapshot = Snapshot { seq: 4, ..Snapshot::empty("t") };
-        snapshot.retire("i", 0);
-        snapshot.deletions = vec![deletion(100, 3, &[]), deletion(101, 6, &[])];
-        let of_another = Meta { origin: Origin { ingester: "i2".into(), epoch: 2 }, ..meta(2, 0) };
-        snapshot.list_new(&[meta(1, 0), of_another, meta(9, 0)]);
-        snapshot.end_retirement("i");
-        snapshot.list_new(&[meta(3, 0)]);
-        let hidden: Vec<_> = snapshot.deletions.iter().map(|deletion| deletion.blocks.clone()).collect();
-        assert_eq!(hidden, [vec![], vec![Ulid(1)]]);
-    }
 }

@@ -8,6 +8,7 @@ use flamestore_block::{Meta, Origin, Ulid};
 use flamestore_model::{Fault, TimeRange};
 use serde::{Deserialize, Serialize};
 
+use crate::deletion::Deletion;
 use crate::retired::Retired;
 use crate::writers::Writer;
 
@@ -17,6 +18,8 @@ const WITHOUT_WRITERS: u32 = 1;
 /// Maximum decompressed size of a snapshot. It is enough for several hundred thousand blocks.
 pub const MAX_SNAPSHOT_BYTES: usize = 1 << 30;
 const ZSTD_LEVEL: i32 = 3;
+/// Time for which a lost block can be restored.
+pub const KEEP_LOST_MS: i64 = 30 * 86_400_000;
 
 /// The live blocks of a tenant, and those that will be deleted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,28 +48,6 @@ pub struct Snapshot {
     /// Former writers that may return with profiles.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub retired: Vec<Retired>,
-}
-
-/// A deletion request and its progress.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Deletion {
-    pub id: Ulid,
-    /// Number of the first snapshot that lists the request. 0 if unknown, in requests of old versions.
-    #[serde(default)]
-    pub listed_in: u64,
-    /// The selector as it was sent.
-    pub selector: String,
-    /// The time range includes both ends.
-    pub from_nanos: i64,
-    pub until_nanos: i64,
-    pub asked_ms: i64,
-    /// Number of matching profiles. `None` if they were not counted.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub profiles: Option<u64>,
-    /// Blocks that still have the profiles. Queries skip them.
-    pub blocks: Vec<Ulid>,
-    /// Blocks that were rewritten without the profiles. The old blocks are deleted after the deletion delay.
-    pub replaced: Vec<Ulid>,
 }
 
 /// A block that new queries do not read. Its objects are deleted after the deletion delay.
@@ -262,7 +243,8 @@ impl Snapshot {
     fn list_again(&mut self, meta: Meta) {
         for deletion in &mut self.deletions {
             if let Some(at) = deletion.replaced.iter().position(|b| *b == meta.ulid) {
-                deletion.blocks.push(deletion.replaced.swap_remove(at));
+                deletion.replaced.swap_remove(at);
+                deletion.apply_to(meta.ulid);
             }
         }
         self.add(meta);

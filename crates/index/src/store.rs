@@ -17,6 +17,8 @@ use crate::snapshot::Snapshot;
 
 /// Number of old snapshots to keep for readers that have just listed them.
 pub const KEEP_SNAPSHOTS: usize = 8;
+/// The snapshot before the latest one helps to rebuild a damaged index.
+const MIN_SNAPSHOTS: usize = 2;
 /// Minimum age of a snapshot before it is trimmed. Otherwise a delayed writer could create a snapshot with a number
 /// that was already used.
 pub const KEEP_SNAPSHOTS_FOR: Duration = Duration::from_secs(3600);
@@ -314,11 +316,13 @@ impl Index {
         })
     }
 
-    /// Deletes old snapshots and returns their number.
-    pub async fn trim(&self) -> Result<usize, Fault> {
+    /// Deletes old snapshots and returns their number. Those that were written before `deleted_ms` name deleted
+    /// profiles, and are kept only as long as is necessary.
+    pub async fn trim(&self, deleted_ms: Option<i64>) -> Result<usize, Fault> {
         let numbers = self.numbers().await?;
         let oldest_kept = self.clock.now_millis() - KEEP_SNAPSHOTS_FOR.as_millis() as i64;
-        let old = numbers.len().saturating_sub(KEEP_SNAPSHOTS);
+        let clean = numbers.iter().filter(|(_, written)| Some(*written) >= deleted_ms).count();
+        let old = numbers.len().saturating_sub(clean.clamp(MIN_SNAPSHOTS, KEEP_SNAPSHOTS));
         let trimmed: Vec<u64> =
             numbers.iter().take(old).take_while(|(_, written)| *written < oldest_kept).map(|(seq, _)| *seq).collect();
         let Some(last) = trimmed.last() else { return Ok(0) };
@@ -426,15 +430,16 @@ pub(crate) mod tests {
         for i in 1..=20 {
             index.edit(&empty, adding(meta(i, 0))).await.unwrap();
         }
-        assert_eq!(index.trim().await.unwrap(), 0);
+        assert_eq!(index.trim(None).await.unwrap(), 0);
         // Write times come from the system clock, so the manual clock must be ahead of it.
         clock.advance(Duration::from_secs(1 << 33));
-        assert_eq!(index.trim().await.unwrap(), 20 - KEEP_SNAPSHOTS);
+        assert_eq!(index.trim(None).await.unwrap(), 20 - KEEP_SNAPSHOTS);
         assert_eq!(index.latest().await.unwrap().snapshot.unwrap().blocks.len(), 20);
         index
             .edit(&empty, |s| s.kill(Ulid(1), Why::Disk, 0).then_some(()).ok_or_else(|| Fault::invalid("")))
             .await
             .unwrap();
+        assert_eq!(index.trim(Some(i64::MAX)).await.unwrap(), KEEP_SNAPSHOTS + 1 - MIN_SNAPSHOTS);
     }
 
     /// Returns a view of the bucket that repeats the previous listing while the flag is set.
@@ -469,7 +474,7 @@ pub(crate) mod tests {
             stale.store(false, SeqCst);
             let other = Index::new(index.bucket.clone(), index.tenant.clone(), clock.clone());
             let listing = other.numbers().await.unwrap().len();
-            assert_eq!(other.trim().await.unwrap(), listing - KEEP_SNAPSHOTS);
+            assert_eq!(other.trim(None).await.unwrap(), listing - KEEP_SNAPSHOTS);
             for keep in 0..KEEP_SNAPSHOTS as u64 {
                 index.bucket.get(&index.key(written - keep)).await.unwrap();
             }

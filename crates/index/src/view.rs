@@ -175,6 +175,7 @@ impl Index {
             let is_new = |m: &Meta| m.level == 0 && !known.contains(&m.origin) && new.insert(m.origin.clone());
             let (flushed, orphans) = unlisted.into_iter().partition(is_new);
             view.live = flushed;
+            view.live.iter().for_each(|meta| view.snapshot.apply_deletions(meta));
             view.unlisted = view.live.len();
             view.orphans = orphans;
             for listed in &view.snapshot.blocks {
@@ -226,7 +227,7 @@ pub(crate) mod tests {
     use flamestore_objstore::Bucket;
 
     use super::*;
-    use crate::snapshot::Deletion;
+    use crate::deletion::Deletion;
     use crate::store::tests::stale;
 
     /// The `meta.json` of a flushed block.
@@ -257,9 +258,11 @@ pub(crate) mod tests {
             from_nanos: 0,
             until_nanos: 5,
             asked_ms: id as i64,
+            before_epoch: 0,
             profiles: None,
             blocks: blocks.iter().map(|id| Ulid(*id)).collect(),
             replaced: vec![],
+            done_ms: None,
         }
     }
 

@@ -60,7 +60,7 @@ impl Snapshot {
     }
 
     /// Adds flushed blocks whose profiles are in no listed block and were in none that has been deleted. Deletions that
-    /// their ingester has missed apply to them.
+    /// are later than their profiles apply to them.
     pub fn list_new<'a>(&mut self, flushed: impl IntoIterator<Item = &'a Meta>) {
         let unlisted: Vec<&Meta> = flushed.into_iter().filter(|meta| self.block(meta.ulid).is_none()).collect();
         if unlisted.is_empty() {
@@ -69,7 +69,7 @@ impl Snapshot {
         let mut known: HashSet<&Origin> = self.origins().collect();
         let new: Vec<Meta> = unlisted.into_iter().filter(|meta| known.insert(&meta.origin)).cloned().collect();
         for meta in new {
-            self.apply_missed_deletions(&meta);
+            self.apply_deletions(&meta);
             self.add(meta);
         }
     }

@@ -83,6 +83,11 @@ impl TenantLeases {
     pub fn is_free(&self, source: Ulid) -> bool {
         !self.by_others.contains(&source)
     }
+
+    /// Returns whether another compactor may be running a job.
+    pub fn has_others(&self) -> bool {
+        !self.by_others.is_empty()
+    }
 }
 
 /// A lease that this process owns.

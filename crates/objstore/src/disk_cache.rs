@@ -9,7 +9,7 @@
 mod claim;
 mod folder;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::fmt;
 use std::ops::Range;
 use std::path::Path;
@@ -54,7 +54,7 @@ pub struct Immutable {
     pub sound: Sound,
 }
 
-/// The id of a page: the hash of the object key and the page index.
+/// The id of a page: a hash of the object key and the page index, then a hash of the folder of the object. Each has 64 bits.
 type Id = u128;
 
 /// A disk cache in a folder. It is cheap to clone. Only one process can use a folder at a time.
@@ -128,6 +128,28 @@ impl DiskCache {
         }
         let joined = wanted.iter().map(|r| join(r, page_bytes, &have));
         joined.collect::<Option<_>>().ok_or_else(|| Fault::internal("disk cache: a page is missing"))
+    }
+
+    /// Deletes the pages of objects whose folder no longer exists. `existing` lists the folders; it is not awaited if the
+    /// cache is empty.
+    pub async fn retain_folders(
+        &self,
+        existing: impl Future<Output = Result<Vec<String>, Fault>>,
+    ) -> Result<(), Fault> {
+        // Pages that arrive during the listing may belong to newer folders.
+        let pages: Vec<Id> = self.inner.table.iter().map(|(id, _)| id).collect();
+        if pages.is_empty() {
+            return Ok(());
+        }
+        let existing: HashSet<u64> = existing.await?.iter().map(|folder| folder_hash(folder)).collect();
+        let inner = self.inner.clone();
+        let deleting = tokio::task::spawn_blocking(move || {
+            for id in pages.into_iter().filter(|id| !existing.contains(&(*id as u64))) {
+                inner.table.remove(&id);
+                inner.folder.remove(id);
+            }
+        });
+        deleting.await.map_err(|e| Fault::internal("a task that cleans the disk cache panicked").caused_by(e))
     }
 
     fn sort(&self, object: &Immutable, pages: &[u64]) -> PageSources {
@@ -335,8 +357,13 @@ impl Immutable {
         hasher.update(&[0]);
         hasher.update(&self.page_bytes().to_le_bytes());
         hasher.update(&page.to_le_bytes());
-        hasher.digest128()
+        let folder = self.key.rsplit_once('/').map_or("", |(folder, _)| folder);
+        Id::from(hasher.digest()) << 64 | Id::from(folder_hash(folder))
     }
+}
+
+fn folder_hash(folder: &str) -> u64 {
+    xxhash_rust::xxh3::xxh3_64(folder.as_bytes())
 }
 
 /// Joins a range from its pages. Returns `None` if a page is missing.

@@ -3,10 +3,10 @@
 
 use flamestore_model::{Fault, Kind};
 use flamestore_objstore::{Bucket, sealed};
-use futures::TryStreamExt;
+use futures::{StreamExt, TryStreamExt};
 use serde::{Deserialize, Serialize};
 
-use crate::FOLDER;
+use crate::{FOLDER, PARALLEL_OBJECTS};
 
 const SUFFIX: &str = ".json";
 
@@ -43,6 +43,13 @@ impl WriterRecord {
         let objects: Vec<_> = bucket.list(&folder()).try_collect().await?;
         let names = objects.iter().filter_map(|object| object.key.rsplit('/').next()?.strip_suffix(SUFFIX));
         Ok(names.map(str::to_owned).collect())
+    }
+
+    /// Reads the records of all ingesters.
+    pub async fn all(bucket: &Bucket) -> Result<Vec<Self>, Fault> {
+        let reads = futures::stream::iter(Self::names(bucket).await?)
+            .map(|name| async move { Self::read(bucket, &name).await });
+        reads.buffered(PARALLEL_OBJECTS).try_filter_map(async |record| Ok(record)).try_collect().await
     }
 
     /// Returns `None` if the record does not exist, or if it is damaged. Its ingester then writes it again.

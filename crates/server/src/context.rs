@@ -74,6 +74,7 @@ pub struct Context {
     pub(crate) decode_budget: Arc<DecodeBudget>,
     pub(crate) opened_bucket: OnceLock<Bucket>,
     pub(crate) opened_reads: OnceCell<Arc<ReadContext>>,
+    pub(crate) disk_cache: OnceLock<DiskCache>,
     opened_debuginfo: OnceLock<Arc<Debuginfo>>,
     debuginfod: Vec<Arc<dyn DebugFileServer>>,
     open_bucket: OpenBucket,
@@ -115,6 +116,7 @@ impl Context {
             local_store: HandlerSlot::default(),
             opened_bucket: OnceLock::new(),
             opened_reads: OnceCell::new(),
+            disk_cache: OnceLock::new(),
             opened_debuginfo: OnceLock::new(),
             debuginfod: Debuginfod::all(&config.debug_info)?,
             config,
@@ -200,6 +202,7 @@ impl Context {
                 false => tracing::info!("querier.disk_cache_bytes has no effect: the bucket is a local directory"),
             }
         }
+        let disk = disk.map(|disk| self.disk_cache.get_or_init(|| disk).clone());
         let max_bytes = querier.block_cache_bytes;
         let cache = BlockCache::within(&memory.part("block_cache", max_bytes), disk, max_bytes as u64);
         let config = ReadConfig {

@@ -6,6 +6,7 @@ mod context;
 mod credentials;
 pub mod debuginfo;
 mod debuginfod;
+mod disk_cache;
 mod forget;
 #[cfg(feature = "failpoints")]
 mod halt;

@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 use crate::context::{Context, Host};
 use crate::reload::Reloadable;
 use crate::role::{Component, RoleSpec};
-use crate::{absent_writers, ring_metrics, same_bucket, services};
+use crate::{absent_writers, disk_cache, ring_metrics, same_bucket, services};
 
 /// Interval between updates of `/ready` and of gauges.
 pub(crate) const TICK: Duration = Duration::from_millis(500);
@@ -102,6 +102,7 @@ impl Node {
             Err(fault) = join(&mut running) => return Err(fault),
             fault = self.watch() => return Err(fault),
             () = absent_writers::run(&self.context) => {}
+            () = disk_cache::run(&self.context) => {}
             () = ring_metrics::run(&self.context) => {}
         }
         tracing::info!("stopping");

@@ -86,8 +86,10 @@ impl Writer {
 
     /// Writes and syncs a batch; returns the LSN of its first record.
     fn commit(&mut self, batch: &[Entry]) -> io::Result<u64> {
+        let ends_segment = batch.iter().any(|entry| entry.records.is_empty());
+        let max_bytes = if ends_segment { HEADER_BYTES as u64 + 1 } else { self.shared.options.segment_bytes };
         let segment = match self.segment.take() {
-            Some(open) if open.bytes < self.shared.options.segment_bytes => open,
+            Some(open) if open.bytes < max_bytes => open,
             full => {
                 drop(full);
                 self.create()?
@@ -101,6 +103,9 @@ impl Writer {
             .zip(first_lsn..)
             .map(|(r, lsn)| RecordHeader::new(r.length, lsn, r.checksum, segment.salt).encode())
             .collect();
+        if headers.is_empty() {
+            return Ok(first_lsn);
+        }
         let mut slices = Vec::with_capacity(headers.len() * 3);
         for (record, header) in records().zip(&headers) {
             slices.push(IoSlice::new(header));

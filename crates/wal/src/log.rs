@@ -80,7 +80,7 @@ pub(crate) struct Queue {
     pub(crate) closed: bool,
 }
 
-/// The records of one append.
+/// The records of one append. An entry without records ends the segment.
 pub(crate) struct Entry {
     pub(crate) records: Vec<PendingRecord>,
     pub(crate) bytes: usize,
@@ -186,6 +186,11 @@ impl Wal {
         }
         shared.wake.notify_one();
         answer.await.unwrap_or_else(|_| Err(closed()))
+    }
+
+    /// Continues in a new segment, so that all records so far can be trimmed.
+    pub async fn end_segment(&self) -> Result<(), Fault> {
+        self.append(Vec::new()).await.map(drop)
     }
 
     async fn queue_permits(&self, bytes: usize) -> Result<OwnedSemaphorePermit, Fault> {
@@ -351,6 +356,18 @@ mod tests {
             }
         }
         (good, bad)
+    }
+
+    #[test]
+    fn an_ended_segment_can_be_trimmed_and_the_numbers_continue() {
+        let dir = tempfile::tempdir().unwrap();
+        let (wal, _) = open(dir.path(), WalOptions::default());
+        append(&wal, b"first");
+        (0..2).for_each(|_| runtime().block_on(wal.end_segment()).unwrap());
+        assert_eq!((wal.trim(2).unwrap(), wal.segments()), (1, 1));
+        drop(wal);
+        let (wal, found) = open(dir.path(), WalOptions::default());
+        assert_eq!((read(&found), append(&wal, b"second")), ((vec![], vec![]), 2));
     }
 
     fn payload(i: u64) -> Vec<u8> {

@@ -130,6 +130,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "limits",
             "model",
             "objstore",
+            "recovery",
             "remote",
             "rpc",
             "server",

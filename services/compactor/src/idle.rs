@@ -9,7 +9,6 @@
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
-use flamestore_admin::delete;
 use flamestore_block::{Meta, Origin, Ulid};
 use flamestore_compaction::next_due;
 use flamestore_index::View;
@@ -90,7 +89,7 @@ impl Compactor {
 
     /// Marks a tenant as idle after a cleanup if `view` shows that there is nothing to do.
     pub(crate) fn end_look(&self, tenant: &TenantId, view: &View, look: Look, has_leases: bool) {
-        let Some(clean_at_ms) = self.next_cleanup(view, has_leases) else { return };
+        let Some(clean_at_ms) = self.next_cleanup(tenant, view, has_leases) else { return };
         let oldest = |level: u32| view.live.iter().filter(|b| b.level <= level).map(|b| b.max_time_nanos).min();
         let rest = Rest {
             snapshot: view.modified_ms.map(|modified_ms| (view.snapshot.seq, modified_ms)),
@@ -123,7 +122,7 @@ impl Compactor {
     }
 
     /// Returns the time of the next necessary cleanup. Returns `None` if every round has to check the tenant.
-    fn next_cleanup(&self, view: &View, has_leases: bool) -> Option<i64> {
+    fn next_cleanup(&self, tenant: &TenantId, view: &View, has_leases: bool) -> Option<i64> {
         let View { snapshot, orphans, partial, unreadable, missing, returned, removed, damaged, .. } = view;
         let is_sound = snapshot.quarantined.is_empty() && snapshot.lost.is_empty() && damaged.is_none();
         let has_loose_ends = !(orphans.is_empty()
@@ -139,11 +138,11 @@ impl Compactor {
         let after = |from_ms: i64, delay: Duration| {
             from_ms.saturating_add(i64::try_from(delay.as_millis()).unwrap_or(i64::MAX))
         };
-        let receipts = delete::next_old(snapshot)?;
+        let receipts = self.admin.next_expiry(tenant, snapshot)?;
         let dead = snapshot.dead.iter().map(|dead| after(dead.marked_ms, self.config.admin.deletion_delay)).min();
         let leases = has_leases.then(|| after(now_ms, SWEEP_AFTER));
         let trim = Some(after(snapshot.written_ms, KEEP_SNAPSHOTS_FOR))
-            .filter(|at| snapshot.seq > KEEP_SNAPSHOTS as u64 && *at >= now_ms);
+            .filter(|at| (snapshot.seq > KEEP_SNAPSHOTS as u64 || !snapshot.deletions.is_empty()) && *at >= now_ms);
         Some([receipts, dead, leases, trim].into_iter().flatten().min().unwrap_or(i64::MAX))
     }
 

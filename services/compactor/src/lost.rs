@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_block::meta::meta_key;
 use flamestore_block::{Meta, Ulid};
+use flamestore_index::snapshot::KEEP_LOST_MS;
 use flamestore_index::{Index, Quarantined, Snapshot, View};
 use flamestore_model::{Fault, TenantId};
 use futures::{StreamExt, TryStreamExt};
@@ -17,8 +18,6 @@ use crate::run::Compactor;
 
 /// Number of consecutive cleanups that must find objects missing before a block counts as lost.
 pub const CLEANUPS_UNTIL_LOST: u32 = 3;
-/// Time for which a lost block can be restored.
-pub const KEEP_LOST_MS: i64 = 30 * 86_400_000;
 
 /// Which objects of a block exist.
 enum Presence {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_admin::{Admin, delete};
+use flamestore_admin::Admin;
 use flamestore_block::Pacing;
 use flamestore_clock::Clock;
 use flamestore_index::store::KEEP_SNAPSHOTS_FOR;
@@ -243,36 +243,47 @@ impl Compactor {
         } else {
             Ok(())
         };
+        // Orphans go first, because they count as new flushes once no dead block names their origins.
+        let orphans = Box::pin(self.sweep_orphans(&index, &view)).await;
         let (_, swept) = self.sweep(&index, &view, false).await;
-        let delay = self.admin.parts.overrides.of(tenant).compactor_partial_block_deletion_delay;
-        let orphans = match delay.enabled() {
-            Some(delay) => Box::pin(self.sweep_orphans(&index, &view, delay)).await,
-            None => Ok(()),
-        };
+        let finished = Box::pin(self.finish_requests(&index, &view)).await;
         let leases = if folders.contains("leases") { Box::pin(self.leases.sweep_leases(tenant)).await } else { Ok(0) };
         // Trimming is skipped if the index has not changed for a while, because it was trimmed before.
         let unchanged_for =
             Duration::from_millis(u64::try_from(self.clock.now_millis() - view.snapshot.written_ms).unwrap_or(0));
         let trimmed = if unchanged_for < 2 * KEEP_SNAPSHOTS_FOR + 2 * self.config.admin.cleanup_interval {
-            index.trim().await
+            index.trim(view.snapshot.deletions.iter().filter_map(|deletion| deletion.done_ms).max()).await
         } else {
             Ok(0)
         };
         self.count(tenant, &view);
         let has_leases = !matches!(leases, Ok(0));
-        let cleaned =
-            missing_checked.and(requests).and(swept).and(orphans).and(leases.map(drop)).and(trimmed.map(drop));
+        let cleaned = missing_checked
+            .and(requests)
+            .and(swept)
+            .and(orphans)
+            .and(finished)
+            .and(leases.map(drop))
+            .and(trimmed.map(drop));
         if cleaned.is_ok() {
             self.end_look(tenant, &view, look, has_leases);
         }
         cleaned
     }
 
+    /// `before` is the view from before the sweeps.
+    async fn finish_requests(&self, index: &Index, before: &View) -> Result<(), Fault> {
+        if !before.snapshot.deletions.iter().any(|deletion| deletion.awaits_cleanup() && deletion.blocks.is_empty()) {
+            return Ok(());
+        }
+        self.admin.finish_requests(index, &self.admin.view(index).await?).await
+    }
+
     /// Updates the index: adds blocks that were flushed since the last snapshot, so that a start finds them even with
     /// an outdated listing, replaces a damaged snapshot, and removes old deletion requests. The local store also receives
     /// the changes of other processes.
     async fn publish(&self, index: &Index, view: &View) -> Result<Snapshot, Fault> {
-        let expired_requests = delete::expired_requests(&view.snapshot, self.admin.deletion_clock.now_millis());
+        let expired_requests = self.admin.expired_requests(index.tenant(), &view.snapshot);
         for (_, listed_in) in &expired_requests {
             index.forget(*listed_in).await?;
         }

@@ -13,6 +13,9 @@ use crate::run::Compactor;
 
 /// Maximum number of objects of a block, with a reserve for later versions.
 const MAX_OBJECTS: usize = 64;
+/// Time after its last object in which the upload of a flush, or of a compaction, may still be running.
+const MAX_FLUSH_UPLOAD: Duration = Duration::from_secs(30);
+const MAX_MERGE_UPLOAD: Duration = Duration::from_secs(3600);
 
 /// The objects that were deleted.
 #[derive(Debug, Clone, Copy, Default)]
@@ -60,12 +63,13 @@ impl Compactor {
 
     /// Deletes blocks that the index does not list, if they are old enough that no process is still writing or about to
     /// list them.
-    pub(crate) async fn sweep_orphans(&self, index: &Index, view: &View, older_than: Duration) -> Result<(), Fault> {
+    pub(crate) async fn sweep_orphans(&self, index: &Index, view: &View) -> Result<(), Fault> {
         // While all its sources are live, another compactor may create the same block and list it at any moment.
         let counts = |source: &Ulid| view.snapshot.block(*source).is_some();
         let is_needed = |meta: &&Meta| !meta.sources.is_empty() && meta.sources.iter().all(counts);
         let orphans = view.orphans.iter().filter(|meta| !is_needed(meta)).map(|meta| meta.ulid);
         for ulid in orphans.chain(view.partial.iter().copied()) {
+            let Some(older_than) = self.orphan_delay(index.tenant(), view, ulid).await else { continue };
             let Some(written_ms) = self.last_written(index.tenant(), ulid).await? else {
                 self.bucket.remove_folder(&block_folder(index.tenant(), ulid)).await;
                 continue;
@@ -76,6 +80,18 @@ impl Compactor {
             }
         }
         Ok(())
+    }
+
+    /// Returns the age at which an unlisted block is deleted, or `None` if it is kept. A deletion request shortens it.
+    async fn orphan_delay(&self, tenant: &TenantId, view: &View, ulid: Ulid) -> Option<Duration> {
+        let usual = self.admin.parts.overrides.of(tenant).compactor_partial_block_deletion_delay.enabled();
+        if !view.snapshot.deletions.iter().any(|deletion| deletion.awaits_cleanup() && deletion.may_concern(ulid)) {
+            return usual;
+        }
+        let is_compacting = self.leases.tenant_leases(tenant).await.has_others();
+        let delay =
+            self.config.admin.deletion_delay.max(if is_compacting { MAX_MERGE_UPLOAD } else { MAX_FLUSH_UPLOAD });
+        Some(usual.map_or(delay, |usual| usual.min(delay)))
     }
 
     async fn sweep_orphan(&self, index: &Index, view: &View, ulid: Ulid) -> Result<(), Fault> {

@@ -67,6 +67,14 @@ struct Receipt {
     /// Absent in answers of older servers.
     #[serde(default)]
     promise: String,
+    #[serde(default)]
+    remains: Vec<Remainder>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Remainder {
+    place: String,
+    until: String,
 }
 
 pub(crate) fn run(client: &Client, args: &Delete) -> Result<Exit, Failure> {
@@ -108,6 +116,9 @@ fn write(out: &mut impl Write, receipt: &Receipt) -> Result<(), Failure> {
     writeln!(out, "state     {state}{blocks}")?;
     if !promise.is_empty() {
         writeln!(out, "promise   {promise}")?;
+    }
+    for Remainder { place, until } in &receipt.remains {
+        writeln!(out, "remains   {place}, until {until}")?;
     }
     Ok(())
 }

@@ -203,7 +203,7 @@ impl IngesterRole {
         loop {
             let started = async {
                 if evicted == Evicted::Superseded || self.twin().await?.is_some() {
-                    self.give_up_name().await?;
+                    self.engine.give_up_name()?;
                     return Err(Fault::invalid(
                         "another process has started from a copy of this data folder: start this one again, and it continues \
                          with a new name",
@@ -220,22 +220,6 @@ impl IngesterRole {
             tokio::time::sleep(RETRY_DELAY).await;
         }
         self.start_serving().await;
-        Ok(())
-    }
-
-    /// Leaves the name to the process that has started from a copy of the data folder, and prepares the next start.
-    async fn give_up_name(&self) -> Result<(), Fault> {
-        let Context { config, clock, rng, .. } = &*self.context;
-        let Successor { bucket, me, .. } = &self.successor;
-        let since_ms =
-            WriterRecord::read(bucket, &me.name).await?.map_or(clock.now_millis(), |twin| twin.session as i64);
-        self.engine.give_up_name()?;
-        if let Some(writer) = &self.writer {
-            let new_name = identity::load_or_make(&config.pyroscopedb.data_path, &**rng, &process_name(config))?;
-            if let Err(fault) = writer.announce_return(&new_name, since_ms).await {
-                tracing::error!(%fault, "repeat recent deletion requests after this ingester has started again");
-            }
-        }
         Ok(())
     }
 

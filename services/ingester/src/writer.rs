@@ -120,6 +120,7 @@ impl IndexWriter {
             snapshot.enter_writer(&self.name, from_epoch, Some(from_nanos));
         };
         let listed = self.update_index(tenant, list).await?;
+        self.engine.note_deletions(&listed);
         registration.from_nanos.store(from_nanos, Ordering::Release);
         self.engine.hand_over(tenant, &listed)
     }
@@ -135,8 +136,9 @@ impl IndexWriter {
             }
         }
         let retired_in = self.engine.retired_in();
-        if !retired_in.is_empty() {
-            // Deletions that this ingester has missed apply to the blocks that are listed while it is retired.
+        let is_unregistered = self.engine.tenants_with_unlisted().iter().any(|tenant| !self.engine.was_writer(tenant));
+        if is_unregistered || !retired_in.is_empty() {
+            // Deletions that this ingester has missed apply to the blocks that are listed before it is a writer again.
             self.flush(None).await?;
             let end = async |tenant: TenantId| {
                 self.update_index(&tenant, |snapshot| snapshot.end_retirement(&self.name)).await.map(drop)
@@ -200,16 +202,6 @@ impl IndexWriter {
         while leave().await.is_err() {
             tokio::time::sleep(RETRY_DELAY).await;
         }
-    }
-
-    /// Prepares the return of this ingester as `new_name`, after another process has had its name since `since_ms`. The
-    /// deletions since then apply to the profiles that it stores again.
-    pub(crate) async fn announce_return(&self, new_name: &str, since_ms: i64) -> Result<(), Fault> {
-        let tenants: Vec<TenantId> = self.registrations.lock().keys().cloned().collect();
-        let retire = async |tenant: TenantId| {
-            self.update_index(&tenant, |snapshot| snapshot.retire_since(new_name, since_ms)).await.map(drop)
-        };
-        for_each(tenants, retire).await
     }
 
     /// Flushes all profiles and adds their blocks to the index of `tenant`, or to all indexes if it is `None`.

@@ -112,7 +112,7 @@ mod tests {
             enter(&n.to_string()).await;
         }
         clock.advance(Duration::from_secs(1 << 33));
-        index.trim().await.unwrap();
+        index.trim(None).await.unwrap();
         assert_eq!(snapshots.newest(&tenant).await.unwrap().seq, 22);
     }
 }

@@ -90,6 +90,8 @@ impl Stored {
             profiles: None,
             blocks: self.blocks.iter().map(|meta| meta.ulid).collect(),
             replaced: Vec::new(),
+            before_epoch: 0,
+            done_ms: None,
         });
         self.follow();
     }

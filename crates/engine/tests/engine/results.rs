@@ -98,6 +98,8 @@ fn cached_results_follow_deletions_and_their_cancellation() {
                 profiles: None,
                 blocks: blocks.clone(),
                 replaced: vec![],
+                before_epoch: 0,
+                done_ms: None,
             }));
             engine.follow(&tenant(0), &now).unwrap();
         };

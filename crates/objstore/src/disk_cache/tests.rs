@@ -232,3 +232,20 @@ async fn unfinished_and_foreign_files_are_ignored() {
     assert_eq!(cache.bytes(), 0);
     assert!(!pages.join("new/00000000000000000000000000000001").exists() && pages.join("00/notes.txt").exists());
 }
+
+#[tokio::test]
+async fn pages_of_deleted_folders_are_deleted_also_after_a_restart() {
+    let (f, bytes) = (Fixture::new(), content(1, SIZE));
+    let (kept, deleted) = (f.put("t/blocks/a/x", &bytes).await, f.put("t/blocks/b/x", &bytes).await);
+    let cache = f.open().await;
+    for object in [&kept, &deleted] {
+        all(&cache, &f.bucket, object).await;
+    }
+    settled(&cache).await;
+    drop(cache);
+    let cache = f.open().await;
+    cache.retain_folders(async { Err(Fault::unavailable("no listing")) }).await.unwrap_err();
+    assert_eq!(f.files().len(), 8);
+    cache.retain_folders(async { Ok(vec!["t/blocks/a".into()]) }).await.unwrap();
+    assert_eq!((f.files().len(), all(&cache, &f.bucket, &kept).await, f.gets()), (4, bytes, 2));
+}

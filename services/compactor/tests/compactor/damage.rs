@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
-use flamestore_admin::delete::DeletionState;
+use flamestore_admin::receipt::DeletionState;
 use flamestore_api::Reader;
 use flamestore_block::{Block, BlockCache, Meta};
 use flamestore_clock::Clock;

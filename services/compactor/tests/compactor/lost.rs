@@ -4,9 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
-use flamestore_admin::delete::DeletionState;
+use flamestore_admin::receipt::DeletionState;
 use flamestore_block::{Meta, Ulid};
-use flamestore_compactor::lost::{CLEANUPS_UNTIL_LOST, KEEP_LOST_MS};
+use flamestore_compactor::lost::CLEANUPS_UNTIL_LOST;
+use flamestore_index::snapshot::KEEP_LOST_MS;
 use flamestore_index::{Index, Snapshot};
 use flamestore_objstore::{Bucket, BucketOperation, Faulty, Verdict};
 use futures::TryStreamExt;
@@ -191,6 +192,7 @@ fn deletions_apply_to_lost_blocks_after_they_are_restored() {
         clean(&world, 1).await;
         let states = world.compactor().admin.deletions(&tenant_of(0)).await.unwrap();
         assert!(states.iter().all(|r| r.state == DeletionState::Done), "{states:?}");
+        assert!(states.iter().all(|r| r.remains[0].place.contains(&block.ulid.to_string())), "{states:?}");
         restore_objects(&world.bucket, &removed).await;
         clean(&world, 1).await;
         world.check("restored, without the deleted profiles").await;

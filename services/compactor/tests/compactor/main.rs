@@ -2,6 +2,7 @@
 
 mod clock_jumps;
 mod damage;
+mod deletions;
 mod disk;
 mod fleet;
 mod folders;

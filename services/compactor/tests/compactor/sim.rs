@@ -12,7 +12,7 @@ use flamestore_index::Index;
 use flamestore_model::TimeRange;
 use futures::TryStreamExt;
 
-use flamestore_admin::delete::DeletionState;
+use flamestore_admin::receipt::DeletionState;
 use flamestore_compactor::lost::CLEANUPS_UNTIL_LOST;
 
 use crate::same::live;
