@@ -402,6 +402,18 @@ paths:
           content: { application/json: { schema: { $ref: "#/components/schemas/Receipt" } } }
         "404": { $ref: "#/components/responses/Error" }
         default: { $ref: "#/components/responses/Error" }
+  /api/v1/tenants/{tenant}/remove:
+    post:
+      operationId: removeTenant
+      tags: [blocks]
+      summary: Remove a tenant with all its data
+      parameters:
+        - { name: tenant, in: path, required: true, schema: { type: string }, example: anonymous, description: "The tenant of the request, again." }
+      responses:
+        "202":
+          description: The tenant is like a new one.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Receipt" } } }
+        default: { $ref: "#/components/responses/Error" }
   /api/v1/adhoc/{id}:
     delete:
       operationId: deleteAdHocProfile
@@ -1477,6 +1489,7 @@ components:
       properties:
         id: { type: string }
         selector: { type: string }
+        removesTenant: { type: boolean }
         fromMs: { type: integer, format: int64 }
         untilMs: { type: integer, format: int64 }
         askedAtMs: { type: integer, format: int64 }

@@ -15,7 +15,7 @@ use crate::api::mcp::has;
 const BUILD_ID: &str = "0123456789abcdef";
 
 /// Returns the path of a new library.
-fn library(dir: &Path, name: &str, options: &[&str]) -> String {
+pub(super) fn library(dir: &Path, name: &str, options: &[&str]) -> String {
     fs::write(dir.join("work.c"), "int work(int x) { return x * 3; }\n").unwrap();
     let mut command = Command::new("cc");
     command.args(["-shared", "-nostdlib", &format!("-Wl,--build-id=0x{BUILD_ID}"), "work.c", "-o", name]);

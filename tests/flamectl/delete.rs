@@ -1,8 +1,12 @@
-//! Tests `flamectl delete` and the receipts that it prints.
+//! Tests `flamectl delete`, `flamectl remove-tenant` and the receipts that they print.
 
-use flamestore_tests::Server;
+use flamestore_clock::{Clock, SystemClock};
+use flamestore_tests::client::CPU;
 use flamestore_tests::stores::{Emulator, StoreFaults};
+use flamestore_tests::{Server, base64, files, until};
+use serde_json::json;
 
+use super::debuginfo::library;
 use crate::flamectl::{push, run};
 
 #[test]
@@ -36,4 +40,54 @@ fn a_deletion_needs_its_time_or_a_receipt() {
     run(&server, &["delete"]).failed(2, "required");
     run(&server, &["delete", "{}", "--from", "now-1h", "--until", "now"]).failed(3, "to delete everything");
     run(&server, &["delete", "--receipt", "nope"]).failed(3, "there is no deletion");
+}
+
+#[test]
+fn a_removed_tenant_leaves_no_data_and_its_name_can_be_used_again() {
+    let server = Server::start(&[
+        "-auth.multitenancy-enabled=true",
+        "-tenant-settings.recording-rules.enabled=true",
+        "-compactor.cleanup-interval=100ms",
+        "-compactor.deletion-delay=0s",
+    ]);
+    let (dir, now) = (tempfile::tempdir().unwrap(), SystemClock::default().now_millis() / 1000);
+    let library = library(dir.path(), "shop.so", &["-g"]);
+    let [gone, stays] = ["gone", "stays"].map(|tenant| {
+        let client = server.client().tenant(tenant);
+        client.push_folded("shop", now, "main;old 1\n").unwrap();
+        client.call("settings.v1.SettingsService/Set", &json!({ "setting": { "name": "a", "value": "b" } }));
+        let rule =
+            json!({ "metricName": "profiles_recorded_a", "matchers": [format!("{{__profile_type__=\"{CPU}\"}}")] });
+        client.call("settings.v1.RecordingRulesService/UpsertRecordingRule", &rule);
+        let file = json!({ "name": "a.folded", "profile": base64(b"main 1\n") });
+        client.call("adhocprofiles.v1.AdHocProfileService/Upload", &file);
+        run(&server, &["debuginfo", "upload", &library, "--tenant", tenant]).text();
+        run(&server, &["delete", "other", "--from", "now-1h", "--until", "now", "--tenant", tenant]).text();
+        client.push_folded("shop", now, "main;unflushed 1\n").unwrap();
+        client
+    });
+    let functions =
+        |client: &flamestore_tests::Client| Vec::from_iter(client.cpu("{}", now - 9, now + 9).self_values.into_keys());
+    let folders = |tenant: &str| {
+        let objects = [server.bucket().join(tenant), server.bucket().join("debug-info@flamestore").join(tenant)];
+        let has_files = |name: &&str| objects.iter().any(|dir| !files(&dir.join(name)).is_empty());
+        Vec::from_iter(["adhoc", "blocks", "settings", "tables"].into_iter().filter(has_files))
+    };
+
+    assert_eq!(stays.post("/api/v1/tenants/gone/remove", "text/plain", &[], b"").unwrap().0, 400);
+    assert_eq!(gone.post("/api/v1/tenants/gone/remove?query=shop", "text/plain", &[], b"").unwrap().0, 400);
+    run(&server, &["remove-tenant", "gone|stays"]).failed(2, "tenant");
+    let removed = run(&server, &["remove-tenant", "gone", "--tenant", "stays"]);
+    let lines: Vec<&str> = removed.text().lines().collect();
+    assert_eq!(lines[1..3], ["removes   the whole tenant", "profiles  4"]);
+    assert_eq!(functions(&gone), [""; 0]);
+    assert_eq!(run(&server, &["debuginfo", "list", "--tenant", "gone"]).text(), "No files are stored\n");
+    gone.push_folded("shop", now, "main;new 1\n").unwrap();
+    until("the end of the removal", || {
+        let receipts: serde_json::Value = serde_json::from_str(&gone.get("/api/v1/delete")?).unwrap();
+        let states = json!([receipts["deletions"][0]["state"], receipts["deletions"][1]]);
+        if states == json!(["done", null]) { Ok(()) } else { Err(receipts.to_string()) }
+    });
+    assert_eq!((folders("gone"), folders("stays").len()), (vec![], 4));
+    assert_eq!([functions(&gone), functions(&stays)], [vec!["new"], vec!["old", "unflushed"]]);
 }

@@ -50,6 +50,10 @@ pub trait DeletionPeers: Send + Sync {
 
     /// Makes the queriers read the index now. They use their last one while the bucket is away.
     async fn refresh_queriers(&self, _tenant: &TenantId) {}
+
+    async fn remove_debug_info(&self, _tenant: &TenantId) -> Result<(), Fault> {
+        Ok(())
+    }
 }
 
 pub trait AdminObserver: Send + Sync {

@@ -11,6 +11,7 @@ use flamestore_model::{Fault, FaultId, Kind, QueryText, Select, Selector, Tenant
 
 use crate::admin::Admin;
 use crate::receipt::{DeletionReceipt, DeletionState};
+use crate::remove;
 
 /// Maximum number of unfinished requests per tenant. Every query has to apply them.
 pub const MAX_OPEN_DELETIONS: usize = 100;
@@ -68,8 +69,13 @@ impl Admin {
         Box::pin(self.hide(tenant, &parsed, TimeRange::from_millis(from_ms, until_ms))).await
     }
 
-    /// Flushes the tenant and adds a request to its index.
-    async fn hide(&self, tenant: &TenantId, parsed: &Selector, range: TimeRange) -> Result<DeletionReceipt, Fault> {
+    /// Flushes the tenant and adds a request to its index. An empty selector removes all blocks.
+    pub(crate) async fn hide(
+        &self,
+        tenant: &TenantId,
+        parsed: &Selector,
+        range: TimeRange,
+    ) -> Result<DeletionReceipt, Fault> {
         // The flush opens epochs that are not earlier than this.
         let asked_ms = self.parts.clock.now_millis();
         self.parts.peers.flush(tenant).await?;
@@ -87,8 +93,12 @@ impl Admin {
             if snapshot.deletions.iter().any(|d| d.id == id) {
                 return Ok(());
             }
-            check_room(snapshot, max_requests, asked_ms)?;
             view.list_in(snapshot);
+            let after_requests = snapshot.first_epoch_after_deletions();
+            match parsed.matchers.is_empty() {
+                true => remove::clear(snapshot, self.deletion_clock.now_millis()),
+                false => check_room(snapshot, max_requests, asked_ms)?,
+            }
             // The clock of an ingester may be ahead.
             let after_blocks = snapshot.origins().map(|origin| origin.epoch.saturating_add(1)).max().unwrap_or(0);
             let lost = snapshot.lost.iter().filter(|lost| lost.range().overlaps(range)).map(|lost| lost.ulid);
@@ -99,7 +109,7 @@ impl Admin {
                 from_nanos: range.from_nanos,
                 until_nanos: range.to_nanos,
                 asked_ms,
-                before_epoch: asked_epoch.max(after_blocks),
+                before_epoch: asked_epoch.max(after_blocks).max(after_requests),
                 profiles,
                 blocks: snapshot.blocks.iter().filter(|b| b.range().overlaps(range)).map(|b| b.ulid).collect(),
                 // The index does not know the time range of dead blocks.
@@ -115,6 +125,9 @@ impl Admin {
         let deletion =
             deletion.ok_or_else(|| Fault::internal("a deletion is missing in the snapshot that has added it"))?;
         index.keep(&Request::of(deletion, &edited)).await?;
+        for dropped in view.snapshot.deletions.iter().filter(|old| edited.deletions.iter().all(|d| d.id != old.id)) {
+            index.forget(dropped.listed_in).await?;
+        }
         self.parts.peers.refresh_queriers(tenant).await;
         tracing::info!(
             target: "compactor", %tenant, deletion = %id, selector, blocks = deletion.blocks.len(), profiles,
@@ -135,6 +148,10 @@ impl Admin {
         let select = Select { selector: selector.clone(), ..Select::everything(range) };
         let mut profiles = 0;
         for meta in view.listed().filter(|meta| meta.range().overlaps(range)) {
+            if selector.matchers.is_empty() && !hidden.contains_key(&meta.ulid) {
+                profiles += meta.stats.profiles;
+                continue;
+            }
             let block = self.open(tenant, meta)?.hiding(hidden.get(&meta.ulid).cloned().unwrap_or_default());
             match block.cost(&select, true).await {
                 Ok(cost) => profiles += cost.profiles,

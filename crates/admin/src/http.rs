@@ -1,12 +1,12 @@
-//! HTTP API for operators. `/api/v1/blocks` lists blocks, `/api/v1/retention/plan` lists the next deletions, and
-//! `/api/v1/delete` deletes profiles.
+//! HTTP API for operators. `/api/v1/blocks` lists blocks, `/api/v1/retention/plan` lists the next deletions,
+//! `/api/v1/delete` deletes profiles, and `/api/v1/tenants` removes tenants.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::rejection::QueryRejection;
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, Query, RawQuery, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
@@ -29,6 +29,7 @@ impl Admin {
             .get("/api/v1/delete", Access::Read, deletions)
             .post("/api/v1/delete", Access::Manage, delete)
             .get("/api/v1/delete/{id}", Access::Read, deletion)
+            .post("/api/v1/tenants/{tenant}/remove", Access::Admin, remove_tenant)
             .with_state(self)
     }
 }
@@ -164,6 +165,36 @@ async fn delete(
         Ok(receipt) => {
             let (id, selector, from_ms, until_ms) = (&receipt.id, &receipt.selector, receipt.from_ms, receipt.until_ms);
             let detail = AuditDetail(format!("deletion {id} of {selector} from {from_ms} ms until {until_ms} ms"));
+            (StatusCode::ACCEPTED, Extension(detail), Json(receipt)).into_response()
+        }
+        Err(fault) => plain_response(fault).into_response(),
+    }
+}
+
+/// The path repeats the tenant of the request, so that a default tenant or a proxy cannot select another one.
+async fn remove_tenant(
+    State(admin): State<Arc<Admin>>,
+    tenants: Tenants,
+    Path(name): Path<String>,
+    RawQuery(query): RawQuery,
+) -> Response {
+    let removed = async {
+        let tenant = tenants.single()?;
+        if query.is_some_and(|query| !query.is_empty()) {
+            return Err(Fault::invalid(
+                "the removal of a tenant has no parameters: /api/v1/delete deletes some profiles",
+            ));
+        }
+        if tenant.as_str() != name {
+            return Err(Fault::invalid(format!(
+                "the path names the tenant {name:?}, but the request belongs to {tenant}: send the same name in X-Scope-OrgID"
+            )));
+        }
+        admin.remove_tenant(tenant).await
+    };
+    match removed.await {
+        Ok(receipt) => {
+            let detail = AuditDetail(format!("deletion {} of the whole tenant", receipt.id));
             (StatusCode::ACCEPTED, Extension(detail), Json(receipt)).into_response()
         }
         Err(fault) => plain_response(fault).into_response(),

@@ -1,4 +1,5 @@
-//! Changes the index on request of operators, and serves their API: blocks, the retention plan and deletions.
+//! Changes the index on request of operators, and serves their API: blocks, the retention plan, deletions and
+//! the removal of tenants.
 //! Query-frontends and compactors both use it. This crate does not merge blocks or delete their objects.
 
 mod admin;
@@ -7,5 +8,6 @@ pub mod deletion_clock;
 mod http;
 mod process;
 pub mod receipt;
+mod remove;
 
 pub use admin::{Admin, AdminConfig, AdminObserver, AdminParts, DeletionPeers};

@@ -80,6 +80,10 @@ impl DeletionPeers for Context {
         }
         let _ = tokio::time::timeout(REFRESH_TIMEOUT, join_all(reads)).await;
     }
+
+    async fn remove_debug_info(&self, tenant: &TenantId) -> Result<(), Fault> {
+        self.debuginfo()?.delete_all(tenant).await
+    }
 }
 
 impl AdminObserver for Context {

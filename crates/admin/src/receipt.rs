@@ -11,6 +11,7 @@ use flamestore_recovery::{LogFolder, WriterRecord};
 use serde::Serialize;
 
 use crate::admin::Admin;
+use crate::remove::is_removal;
 
 /// The state of a deletion request. Times are in Unix milliseconds. The range includes both ends.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -18,6 +19,9 @@ use crate::admin::Admin;
 pub struct DeletionReceipt {
     pub id: String,
     pub selector: String,
+    /// The request has removed the whole tenant.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub removes_tenant: bool,
     pub from_ms: i64,
     pub until_ms: i64,
     pub asked_at_ms: i64,
@@ -133,6 +137,7 @@ impl Copies {
         DeletionReceipt {
             id: deletion.id.to_string(),
             selector: deletion.selector.clone(),
+            removes_tenant: is_removal(deletion),
             from_ms: deletion.from_nanos / 1_000_000,
             until_ms: deletion.until_nanos / 1_000_000,
             asked_at_ms: deletion.asked_ms,
@@ -170,7 +175,9 @@ impl Copies {
         }
         add("caches in memory", "their entries are evicted or the process restarts");
         add("names in old versions of the index", "an hour after the state done");
-        add("names in findings", "the findings end, and then for an hour and eight evaluations");
+        if !is_removal(deletion) {
+            add("names in findings", "the findings end, and then for an hour and eight evaluations");
+        }
         remains
     }
 }

@@ -28,6 +28,7 @@ use flamestore_limits::Overrides;
 use flamestore_memory::Budget;
 use flamestore_model::{BuildId, Fault, Kind, TenantId};
 use flamestore_objstore::Bucket;
+use futures::{StreamExt, TryStreamExt};
 
 pub use catalog::{FOLDER, FileLabels, Stored};
 pub use convert::IncomingFile;
@@ -38,12 +39,14 @@ pub use offer::{Decision, Offer};
 pub use sweep::StoredTotals;
 pub use upload::Uploaded;
 
-use crate::catalog::{PendingState, table_key};
+use crate::catalog::{Catalog, PendingState, table_key, tables_folder};
 use crate::catalogs::Catalogs;
 use crate::downloads::Downloads;
 use crate::sweep::Sweeper;
 use crate::tables::Tables;
 use crate::upload::Uploads;
+
+const PARALLEL_DELETES: usize = 32;
 
 #[derive(Debug, Clone)]
 pub struct DebuginfoConfig {
@@ -158,6 +161,21 @@ impl Debuginfo {
             tracing::warn!(%tenant, %build_id, %fault, "cannot delete a lookup table; the compactor will retry");
         }
         Ok(())
+    }
+
+    /// Deletes all tables of a tenant. An empty catalog stays, by which other processes notice the change.
+    pub async fn delete_all(&self, tenant: &TenantId) -> Result<(), Fault> {
+        let (catalog, bucket) = (self.catalogs.of(tenant), &self.parts.bucket);
+        // Tables that are written after the listing belong to later uploads.
+        let tables: Vec<_> = bucket.list(&tables_folder(tenant)).try_collect().await?;
+        let clear = |catalog: &mut Catalog| {
+            *catalog = Catalog::default();
+            Ok(())
+        };
+        catalog.edit(clear).await?;
+        let deletes = futures::stream::iter(tables).map(|table| async move { bucket.delete(&table.key).await });
+        deletes.buffer_unordered(PARALLEL_DELETES).try_collect::<()>().await?;
+        catalog.document().delete_outdated().await
     }
 
     /// Applies retention and deletes the tables that no catalog lists. `now_ms` is the time by which files expire.

@@ -47,9 +47,17 @@ impl Request {
     /// Converts a deletion to its stored form. `listed` must be a snapshot with the blocks of the deletion.
     pub fn of(deletion: &Deletion, listed: &Snapshot) -> Self {
         let mut origins: BTreeMap<String, BTreeSet<u64>> = BTreeMap::new();
-        let of_lost =
-            listed.lost.iter().filter(|lost| deletion.replaced.contains(&lost.ulid)).flat_map(|lost| &lost.origins);
-        for origin in deletion.blocks.iter().filter_map(|id| listed.block(*id)).flat_map(Meta::origins).chain(of_lost) {
+        let replaced: BTreeSet<&Ulid> = deletion.replaced.iter().collect();
+        let of_lost = listed.lost.iter().filter(|lost| replaced.contains(&lost.ulid)).flat_map(|lost| &lost.origins);
+        let of_dead = listed.dead.iter().filter(|dead| replaced.contains(&dead.ulid)).flat_map(|dead| &dead.origins);
+        for origin in deletion
+            .blocks
+            .iter()
+            .filter_map(|id| listed.block(*id))
+            .flat_map(Meta::origins)
+            .chain(of_lost)
+            .chain(of_dead)
+        {
             origins.entry(origin.ingester.clone()).or_default().insert(origin.epoch);
         }
         Request {

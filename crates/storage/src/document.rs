@@ -217,8 +217,17 @@ impl Document<'_> {
 
     /// Deletes all versions, the oldest first, so that no reader finds an outdated one.
     pub async fn delete(&self) -> Result<(), Fault> {
+        self.delete_except(0).await
+    }
+
+    /// Deletes all versions but the newest one.
+    pub async fn delete_outdated(&self) -> Result<(), Fault> {
+        self.delete_except(1).await
+    }
+
+    async fn delete_except(&self, newest: usize) -> Result<(), Fault> {
         let _one_at_a_time = self.locks.of(self.tenant).lock().await;
-        for version in self.versions().await? {
+        for version in self.versions().await?.iter().rev().skip(newest).rev() {
             self.bucket.delete(&self.key(version.number)).await?;
         }
         Ok(())

@@ -28,7 +28,7 @@ pub(crate) struct Cli {
 }
 
 /// Address of the server, and credentials.
-#[derive(Debug, Args)]
+#[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Global options")]
 pub(crate) struct Connection {
     /// URL of the server, including the path prefix of a proxy.
@@ -92,6 +92,7 @@ pub(crate) enum Command {
     Debuginfo(debuginfo::Debuginfo),
     Blocks(blocks::Blocks),
     Delete(delete::Delete),
+    RemoveTenant(delete::RemoveTenant),
     Token(token::Token),
     /// Serve the tools for coding agents on standard input and output.
     ///

@@ -1,11 +1,13 @@
-//! `flamectl delete`: deletes profiles on a Flamestore server, and shows the receipt.
+//! `flamectl delete` and `flamectl remove-tenant`: delete data on a Flamestore server, and show the receipt.
 
 use std::io::Write;
 
 use clap::{Args, ValueEnum};
+use flamestore_model::TenantId;
 use form_urlencoded::Serializer;
 use serde::Deserialize;
 
+use crate::cli::Connection;
 use crate::client::Client;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
@@ -45,6 +47,20 @@ pub(crate) struct Delete {
     output: Form,
 }
 
+/// Remove a tenant with all its data.
+///
+/// Deletes its profiles, debug information, findings, recording rules, settings and ad hoc profiles. The name can be used
+/// again at once. Needs the role `admin`. `flamectl delete --tenant NAME --receipt ID` shows the progress.
+#[derive(Debug, Args)]
+pub(crate) struct RemoveTenant {
+    /// The tenant. It replaces --tenant. A server without multi-tenancy has only `anonymous`.
+    name: String,
+
+    /// Output format.
+    #[arg(long, short, value_enum, value_name = "FORM", default_value = "text")]
+    output: Form,
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Form {
     /// One field per line.
@@ -58,6 +74,8 @@ enum Form {
 struct Receipt {
     id: String,
     selector: String,
+    #[serde(default)]
+    removes_tenant: bool,
     from_ms: i64,
     until_ms: i64,
     profiles: Option<u64>,
@@ -86,10 +104,20 @@ pub(crate) fn run(client: &Client, args: &Delete) -> Result<Exit, Failure> {
         }
         _ => return Err(Failure::usage("the time range is missing: use --from and --until")),
     };
+    show(&answer, args.output)
+}
+
+pub(crate) fn remove_tenant(connection: &Connection, args: &RemoveTenant) -> Result<Exit, Failure> {
+    let tenant = TenantId::parse(&args.name).map_err(|fault| Failure::usage(fault.message))?;
+    let client = Client::new(&Connection { tenant: Some(args.name.clone()), ..connection.clone() })?;
+    show(&client.request(&format!("/api/v1/tenants/{tenant}/remove"))?, args.output)
+}
+
+fn show(answer: &str, form: Form) -> Result<Exit, Failure> {
     let mut out = Output::open(None)?;
-    match args.output {
+    match form {
         Form::Json => writeln!(out, "{answer}")?,
-        Form::Text => write(&mut out, &serde_json::from_str(&answer).map_err(Failure::bad_answer)?)?,
+        Form::Text => write(&mut out, &serde_json::from_str(answer).map_err(Failure::bad_answer)?)?,
     }
     out.finish()?;
     Ok(Exit::Done)
@@ -112,8 +140,11 @@ fn write(out: &mut impl Write, receipt: &Receipt) -> Result<(), Failure> {
         (0, 0) => String::new(),
         (rewrite, delete) => format!(" ({rewrite} blocks to rewrite, {delete} to delete)"),
     };
-    writeln!(out, "receipt   {id}\nselector  {selector}\ntime      {range}\nprofiles  {profiles}")?;
-    writeln!(out, "state     {state}{blocks}")?;
+    match receipt.removes_tenant {
+        true => writeln!(out, "receipt   {id}\nremoves   the whole tenant")?,
+        false => writeln!(out, "receipt   {id}\nselector  {selector}\ntime      {range}")?,
+    }
+    writeln!(out, "profiles  {profiles}\nstate     {state}{blocks}")?;
     if !promise.is_empty() {
         writeln!(out, "promise   {promise}")?;
     }

@@ -77,6 +77,7 @@ fn run(cli: Cli) -> Result<Exit, Failure> {
         Command::Types(args) => read(&client()?, |client| types::run(client, args)),
         Command::Watch(args) => read(&client()?, |client| watch::run(client, args, color)),
         Command::Delete(args) => delete::run(&client()?, args),
+        Command::RemoveTenant(args) => delete::remove_tenant(&cli.connection, args),
         Command::Debuginfo(args) => read(&client()?, |client| debuginfo::run(client, args)),
         Command::Blocks(args) => blocks::run(&cli.connection, args),
         Command::Token(args) => token::run(cli.connection.tenant.as_deref(), args),

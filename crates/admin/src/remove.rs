@@ -1,0 +1,57 @@
+//! Removes a tenant: its profiles, by a deletion request for all series and all time, and its other objects.
+//!
+//! The index stays. It carries the request to disks that return later, and its numbers continue if the name is used again.
+
+use flamestore_index::{Dead, Deletion, Snapshot, Why};
+use flamestore_model::{Fault, Selector, TenantId, TimeRange};
+use futures::TryStreamExt;
+
+use crate::admin::Admin;
+use crate::receipt::DeletionReceipt;
+
+/// The folders of a tenant with ad hoc profiles, and with settings, rules and findings.
+const FOLDERS: [&str; 2] = ["adhoc", "settings"];
+
+/// The API accepts an empty selector only for a removal.
+pub(crate) fn is_removal(deletion: &Deletion) -> bool {
+    deletion.hidden().is_some_and(|hidden| hidden.selector.matchers.is_empty())
+}
+
+impl Admin {
+    /// After this returns, the tenant is like a new one. A failed call can be repeated.
+    pub async fn remove_tenant(&self, tenant: &TenantId) -> Result<DeletionReceipt, Fault> {
+        let always = TimeRange { from_nanos: i64::MIN, to_nanos: i64::MAX };
+        let receipt = Box::pin(self.hide(tenant, &Selector::default(), always)).await?;
+        for folder in FOLDERS {
+            self.delete_folder(&format!("{tenant}/{folder}")).await?;
+        }
+        self.parts.peers.remove_debug_info(tenant).await?;
+        tracing::info!(target: "compactor", %tenant, deletion = receipt.id, "compactor: tenant removed on request");
+        Ok(receipt)
+    }
+
+    /// Deletes the oldest object first, so that no reader finds an outdated version of a document.
+    async fn delete_folder(&self, folder: &str) -> Result<(), Fault> {
+        let bucket = &self.parts.bucket;
+        let mut objects: Vec<_> = bucket.list(folder).try_collect().await?;
+        objects.sort_by(|a, b| (a.modified_ms, &a.key).cmp(&(b.modified_ms, &b.key)));
+        for object in objects {
+            bucket.delete(&object.key).await?;
+        }
+        bucket.remove_folder(folder).await;
+        Ok(())
+    }
+}
+
+/// Marks all blocks as dead, and drops the earlier requests, whose selectors belong to the removed tenant.
+pub(crate) fn clear(snapshot: &mut Snapshot, now_ms: i64) {
+    for block in snapshot.blocks.iter().rev().map(|meta| meta.ulid).collect::<Vec<_>>() {
+        snapshot.kill(block, Why::Deletion, now_ms);
+    }
+    for lost in std::mem::take(&mut snapshot.lost) {
+        let (ulid, bytes, origins) = (lost.ulid, lost.bytes, lost.origins);
+        snapshot.dead.push(Dead { ulid, marked_ms: now_ms, why: Why::Deletion, bytes, origins });
+    }
+    snapshot.dead.sort_by_key(|dead| dead.ulid);
+    snapshot.deletions.retain(is_removal);
+}
