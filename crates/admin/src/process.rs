@@ -49,14 +49,20 @@ impl Admin {
 #[async_trait]
 impl DeletionPeers for Context {
     async fn flush(&self, tenant: &TenantId) -> Result<(), Fault> {
+        let latest = Index::new(self.bucket()?, tenant.clone(), self.clock.clone()).latest().await?.snapshot;
         if self.is_standalone {
-            return self.peers.local.flush(Some(tenant)).await;
+            self.peers.local.flush(Some(tenant)).await?;
         }
-        let index = Index::new(self.bucket()?, tenant.clone(), self.clock.clone());
-        for writer in index.latest().await?.snapshot?.writers {
+        // A single process finds writers only if a cluster has used its bucket.
+        let writers = match latest {
+            Err(_) if self.is_standalone => Vec::new(),
+            latest => latest?.writers,
+        };
+        for writer in writers {
             let Some(member) = self.cluster.member(&writer.ingester) else {
                 let message = format!(
-                    "ingester {} may have profiles of the tenant but is not a member of the cluster: start it again",
+                    "ingester {} may have profiles of the tenant but is not a member of the cluster: start it again, or \
+                     forget it",
                     writer.ingester
                 );
                 return Err(Fault::of(FaultId::PartUnreachable, message));

@@ -32,6 +32,8 @@ pub(crate) struct Catalog {
     pub(crate) retired_in: Vec<TenantId>,
     /// Tenants whose index lists this store as a writer.
     pub(crate) writer_in: HashSet<TenantId>,
+    /// Tenants with flushed blocks that no writer will list.
+    pub(crate) to_list: Vec<TenantId>,
     /// Whether the bucket has no tenants.
     pub(crate) is_empty: bool,
 }
@@ -70,6 +72,7 @@ struct Tenant {
     last_epoch: u64,
     is_retired: bool,
     is_writer: bool,
+    needs_listing: bool,
 }
 
 /// Loads the live blocks of every tenant. Blocks in `recent_blocks` are also looked up if no listing shows them.
@@ -90,6 +93,7 @@ pub(crate) async fn load(source: Source<'_>, mut recent_blocks: Blocks) -> Resul
         catalog.deleted.extend(tenant.deleted);
         catalog.retired_in.extend(tenant.is_retired.then(|| name.clone()));
         catalog.writer_in.extend(tenant.is_writer.then(|| name.clone()));
+        catalog.to_list.extend(tenant.needs_listing.then(|| name.clone()));
         if let Some(known) = recent_blocks.get_mut(&name) {
             *known = live;
         }
@@ -147,6 +151,7 @@ async fn load_tenant(
         last_epoch: committed.iter().map(|(epoch, _)| *epoch).fold(last_deleted, u64::max),
         is_retired: view.snapshot.is_retired(ingester),
         is_writer: view.snapshot.writer(ingester).is_some(),
+        needs_listing: view.unlisted > 0 && view.snapshot.writers.is_empty(),
         name: tenant,
         blocks,
         committed,

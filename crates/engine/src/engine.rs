@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{AnswerSender, Ingester, Presence, Pushed, PushedProfile, Query, Reader};
+use flamestore_api::{AnswerSender, Ingester, Presence, Pushed, PushedProfile, Query, Reader, produce};
 use flamestore_block::Ulid;
 use flamestore_clock::{Clock, Rng};
 use flamestore_index::{LocalStore, Snapshot};
@@ -12,6 +12,7 @@ use flamestore_memory::Budget;
 use flamestore_model::{Fault, FaultId, ProfileId, TenantId};
 use flamestore_objstore::Bucket;
 use flamestore_query::ReadContext;
+use futures::TryStreamExt;
 use parking_lot::RwLock;
 
 use crate::config::EngineConfig;
@@ -51,12 +52,14 @@ pub struct Engine {
     pub(crate) recovery: Recovery,
     /// `None` before the start and after an eviction.
     pub(crate) store: RwLock<Option<Arc<Store>>>,
+    missing: RwLock<Vec<String>>,
 }
 
 impl Engine {
     /// Does no I/O.
     pub fn new(parts: EngineParts) -> Self {
-        Engine { parts, max_series: Arc::new(|_| None), recovery: Recovery::default(), store: RwLock::default() }
+        let (recovery, store, missing) = Default::default();
+        Engine { parts, max_series: Arc::new(|_| None), recovery, store, missing }
     }
 
     /// Refuses profiles that would exceed this number of series per tenant between two cuts.
@@ -131,9 +134,20 @@ impl Engine {
         self.started()?.flush_now().await
     }
 
-    /// Keeps new profiles apart from those that precede the deletions in a snapshot.
-    pub fn note_deletions(&self, snapshot: &Snapshot) {
-        self.store().inspect(|store| store.continue_from(snapshot.first_epoch_after_deletions()));
+    /// Tells the store of a cluster the latest snapshot. New profiles stay apart from those that precede its deletions, and
+    /// queries may use it even if the index has gone back. Calls for one tenant must not overlap with a hand-over.
+    pub fn note_latest(&self, tenant: &TenantId, latest: &Snapshot) {
+        let Some(store) = self.store() else { return };
+        store.continue_from(latest.first_epoch_after_deletions());
+        if let Some(blocks) = store.state.write().blocks.get_mut(tenant) {
+            blocks.oldest_snapshot = blocks.oldest_snapshot.min(latest.seq);
+        }
+    }
+
+    /// Marks the answers of a single process as partial, because these ingesters of a cluster use its bucket. Returns
+    /// whether that is a change.
+    pub fn set_missing(&self, ingesters: &[String]) -> bool {
+        std::mem::replace(&mut *self.missing.write(), ingesters.to_vec()) != ingesters
     }
 
     /// Returns whether the index of a tenant listed this store as a writer at its start.
@@ -198,7 +212,17 @@ impl Ingester for Engine {
 impl Reader for Engine {
     async fn read(&self, tenant: &TenantId, queries: &[Query], out: &AnswerSender) -> Result<(), Fault> {
         let store = self.started()?;
-        store.reads.read(tenant, store.snapshot(tenant), queries, out).await
+        let (snapshot, missing) = (store.snapshot(tenant), self.missing.read().clone());
+        if missing.is_empty() {
+            return store.reads.read(tenant, snapshot, queries, out).await;
+        }
+        let mut parts = produce(|out| async move { store.reads.read(tenant, snapshot, queries, &out).await });
+        while let Some(mut part) = parts.try_next().await? {
+            part.answer.partial = true;
+            part.answer.missing.extend(missing.iter().map(|ingester| format!("ingester {ingester}")));
+            out.send(part).await;
+        }
+        Ok(())
     }
 }
 

@@ -3,10 +3,12 @@
 use std::error::Error;
 use std::sync::Arc;
 
+use flamestore_index::writers::PARALLEL_TENANTS;
 use flamestore_index::{Index, Snapshot};
-use flamestore_model::Fault;
+use flamestore_model::{Fault, TenantId};
 use flamestore_query::blocking;
 use flamestore_recovery::RecentIds;
+use futures::{StreamExt, TryFutureExt, TryStreamExt};
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::Notify;
 
@@ -105,8 +107,9 @@ impl Engine {
         for folder in set_aside::folders(&dir)? {
             Box::pin(store.push_again(&folder, &flushed, &cuts)).await?;
         }
-        if self.recovery.process.is_standalone {
-            Box::pin(store.leave_cluster()).await?;
+        match self.recovery.process.is_standalone {
+            true => Box::pin(store.leave_cluster()).await?,
+            false => Box::pin(store.list_blocks_of_single_process(&found.to_list)).await?,
         }
         *self.store.write() = Some(store);
         Ok(replayed)
@@ -124,17 +127,31 @@ impl Store {
     async fn leave_cluster(&self) -> Result<(), Fault> {
         for tenant in self.retired_in.iter().chain(&self.writer_in) {
             self.flush_now().await?;
-            let index = Index::new(self.bucket.clone(), tenant.clone(), self.clock.clone());
-            let view = index.view_knowing(self.block_ids(tenant), self.config.max_parallel_metas).await?;
             let leave = |snapshot: &mut Snapshot| {
-                view.list_in(snapshot);
                 snapshot.remove_writer(&self.ingester);
                 snapshot.end_retirement(&self.ingester);
-                Ok(())
             };
-            self.follow(tenant, &index.edit(&view.snapshot, leave).await?)?;
+            self.follow(tenant, &self.list_flushed(tenant, leave).await?)?;
         }
         Ok(())
+    }
+
+    /// A single process leaves its last blocks to the next cleanup, but a cluster reads only listed ones.
+    async fn list_blocks_of_single_process(&self, tenants: &[TenantId]) -> Result<(), Fault> {
+        let edits: Vec<_> = tenants.iter().map(|tenant| self.list_flushed(tenant, |_| {}).map_ok(drop)).collect();
+        futures::stream::iter(edits).buffer_unordered(PARALLEL_TENANTS).try_collect().await
+    }
+
+    /// Lists all flushed blocks of a tenant, and then applies `change` in the same edit.
+    async fn list_flushed(&self, tenant: &TenantId, change: impl Fn(&mut Snapshot)) -> Result<Snapshot, Fault> {
+        let index = Index::new(self.bucket.clone(), tenant.clone(), self.clock.clone());
+        let view = index.view_knowing(self.block_ids(tenant), self.config.max_parallel_metas).await?;
+        let edit = |snapshot: &mut Snapshot| {
+            view.list_in(snapshot);
+            change(snapshot);
+            Ok(())
+        };
+        index.edit(&view.snapshot, edit).await
     }
 
     /// Restores the heads and opens an epoch after all earlier ones.

@@ -54,6 +54,14 @@ pub struct Latest {
     lists_removed: bool,
 }
 
+/// Tells apart snapshots with the same number. Numbers are used again after the bucket was restored or emptied.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Stamp {
+    pub seq: u64,
+    bytes: u64,
+    modified_ms: i64,
+}
+
 /// The objects of the index that a listing shows.
 #[derive(Default)]
 struct Listed {
@@ -301,19 +309,10 @@ impl Index {
         )))
     }
 
-    /// Returns the newest snapshot after `known`, or `None` if `known` is the newest.
-    ///
-    /// `known` must have been the newest less than half of [`KEEP_SNAPSHOTS_FOR`] ago. Later, the next one may have
-    /// been trimmed.
-    pub fn newer(&self, known: u64) -> BoxFuture<'_, Result<Option<Snapshot>, Fault>> {
-        Box::pin(async move {
-            let (mut seq, mut newest) = (known, None);
-            while let Some(Found { snapshot, .. }) = self.read(seq + 1).await? {
-                seq += 1;
-                newest = Some(snapshot);
-            }
-            newest.transpose()
-        })
+    /// Identifies a snapshot without reading it. Returns `None` if it does not exist.
+    pub async fn stamp(&self, seq: u64) -> Result<Option<Stamp>, Fault> {
+        let object = self.bucket.head(&self.key(seq)).await?;
+        Ok(object.map(|object| Stamp { seq, bytes: object.bytes, modified_ms: object.modified_ms }))
     }
 
     /// Deletes old snapshots and returns their number. Those that were written before `deleted_ms` name deleted

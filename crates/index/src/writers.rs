@@ -7,6 +7,7 @@
 
 use std::collections::HashSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use flamestore_block::{Meta, Origin};
 use flamestore_clock::Clock;
@@ -22,6 +23,8 @@ use crate::store::Index;
 pub const PARALLEL_METAS: usize = 64;
 /// Number of indexes that are updated concurrently.
 pub const PARALLEL_TENANTS: usize = 16;
+/// An ingester writes its entry again within this time if the index has lost it.
+pub const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(300);
 
 /// One ingester of a tenant.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

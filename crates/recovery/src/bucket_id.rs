@@ -8,9 +8,18 @@ use crate::FOLDER;
 
 const DIGITS: usize = 16;
 
+fn key() -> String {
+    format!("{FOLDER}/bucket-id")
+}
+
+/// Writes the id of a running cluster into a bucket that was emptied, so that further processes can join.
+pub async fn restore_bucket_id(bucket: &Bucket, id: String) -> Result<(), Fault> {
+    bucket.put_create(&key(), id.into()).await.map(drop)
+}
+
 /// Reads the id. The first process creates it.
 pub async fn bucket_id(bucket: &Bucket, rng: &dyn Rng) -> Result<String, Fault> {
-    let key = format!("{FOLDER}/bucket-id");
+    let key = key();
     let id = match bucket.get(&key).await {
         Err(fault) if fault.kind == Kind::NotFound => {
             bucket.put_create(&key, format!("{:0DIGITS$x}", rng.next_u64()).into()).await?;

@@ -158,6 +158,13 @@ impl LogFolder {
         Ok(last)
     }
 
+    /// Returns the time at which the last object before the fence was written, or `None` if there is none.
+    pub async fn copied_until_ms(&self) -> Result<Option<i64>, Fault> {
+        let (number, last) = self.last().await?;
+        let object = self.bucket.head(&self.key(number - u64::from(last.is_fence))).await?;
+        Ok(object.map(|object| object.modified_ms))
+    }
+
     /// Ends the log, unless it has a fence already. Returns the number and the header of the fence.
     pub async fn fence(&self) -> Result<(u64, CopyHeader), Fault> {
         for _ in 0..MAX_FENCE_TRIES {

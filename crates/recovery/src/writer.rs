@@ -20,6 +20,9 @@ pub struct WriterRecord {
     pub session: u64,
     /// Whether the bucket has a copy of the log.
     pub has_copy: bool,
+    /// Whether pushes wait for the copy. Versions up to 0.2 do not tell.
+    #[serde(default)]
+    pub is_sync: bool,
     /// Whether the process has all roles and joins no cluster.
     pub is_standalone: bool,
     /// The name of the process and its data folder. A process with the same ones is its replacement.

@@ -153,8 +153,14 @@ impl GrpcPeer {
             _ => self.unresponsive.responded(),
         }
         result.map_err(|status| {
-            let message =
-                format!("{} at {} does not answer: {}", self.member.id, self.member.grpc_address, status.message());
+            let message = match &*self.member {
+                Member { id, grpc_address, .. } if grpc_address.is_empty() => {
+                    format!("{id} has not joined the cluster")
+                }
+                Member { id, grpc_address, .. } => {
+                    format!("{id} at {grpc_address} does not answer: {}", status.message())
+                }
+            };
             Fault::of(FaultId::PartUnreachable, message).caused_by(status)
         })
     }

@@ -14,12 +14,12 @@ use crate::context::Context;
 const FIRST_DELAY: Duration = Duration::from_secs(5);
 const INTERVAL: Duration = Duration::from_secs(300);
 
-/// The ingester of a record as a member that is not ready and sends no heartbeats.
+/// The ingester of a record as a member that is not ready and sends no heartbeats. It has no address: if the bucket is a
+/// restored copy, the address in the record belongs to the original cluster.
 pub fn silent_member(writer: &WriterRecord) -> Member {
     Member {
         id: writer.name.clone(),
         roles: vec![Role::Ingester],
-        grpc_address: writer.grpc_address.clone(),
         zone: writer.zone.clone(),
         protocol: PROTOCOL,
         ..Member::default()

@@ -10,6 +10,7 @@ use flamestore_model::Fault;
 use flamestore_objstore::Bucket;
 use flamestore_recovery::{LogFolder, WriterRecord};
 use flamestore_ring::Cluster;
+use flamestore_telemetry::Metrics;
 
 use crate::context::Context;
 
@@ -22,12 +23,13 @@ pub(crate) struct Forgetting {
     /// A distributor opens the bucket only for this.
     pub(crate) bucket: Arc<dyn Fn() -> Result<Bucket, Fault> + Send + Sync>,
     pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) metrics: Arc<Metrics>,
 }
 
 impl Forgetting {
     pub(crate) fn of(context: &Arc<Context>) -> Self {
         let (cluster, clock, context) = (context.cluster.clone(), context.clock.clone(), context.clone());
-        Forgetting { cluster, clock, bucket: Arc::new(move || context.bucket()) }
+        Forgetting { cluster, clock, metrics: context.metrics.clone(), bucket: Arc::new(move || context.bucket()) }
     }
 
     /// Removes a member from the tables of all members. An ingester is also removed from the index of each tenant, so
@@ -80,6 +82,13 @@ impl Forgetting {
         // A successor deletes the objects of a copy.
         if let Some(record) = record.as_ref().filter(|record| !record.has_copy) {
             record.delete(&bucket).await?;
+        }
+        if tenants > 0 && !record.as_ref().is_some_and(|record| record.has_copy) {
+            self.metrics.wal.lost_total.inc();
+            tracing::error!(
+                ingester = id,
+                "retired an ingester on request: its unflushed profiles are lost unless its disk returns"
+            );
         }
         tracing::info!(member = id, tenants, "ingester removed from the indexes");
         Ok(tenants > 0 || record.is_some())

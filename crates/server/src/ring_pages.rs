@@ -257,8 +257,12 @@ mod tests {
         clock.advance(Duration::from_secs(120));
         one.publish(member("one")).await;
         let cluster = Cluster::new(one, clock.clone(), Duration::from_secs(60));
-        let pages =
-            routes(&Forgetting { cluster: Arc::new(cluster), bucket: Arc::new(|| Ok(Bucket::in_memory())), clock });
+        let pages = routes(&Forgetting {
+            cluster: Arc::new(cluster),
+            bucket: Arc::new(|| Ok(Bucket::in_memory())),
+            clock,
+            metrics: Arc::new(flamestore_telemetry::Metrics::new(&crate::version::build())),
+        });
         flamestore_rpc::Router::new(flamestore_rpc::RpcRoutes::default()).plain(pages).build().unwrap()
     }
 

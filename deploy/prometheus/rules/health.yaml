@@ -49,8 +49,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} has replaced an ingester whose log had no copy"
-          description: "The unflushed profiles of that ingester are lost, and answers are not marked as partial."
+          summary: "{{ $labels.instance }} reports that acknowledged profiles may be lost"
+          description: "An ingester is gone without a complete copy of its log, or an index has gone back. Answers are not marked as partial."
           runbook: docs/operations/runbook.md#flamestoreloglost
       - alert: FlamestoreFlushFailing
         expr: increase(pyroscope_head_flushed_blocks_total{job=~".*flamestore.*", status="failed"}[10m]) > 0

@@ -83,8 +83,8 @@ tests:
               instance: flamestore:4040
               job: flamestore
             exp_annotations:
-              summary: flamestore:4040 has replaced an ingester whose log had no copy
-              description: The unflushed profiles of that ingester are lost, and answers are not marked as partial.
+              summary: flamestore:4040 reports that acknowledged profiles may be lost
+              description: An ingester is gone without a complete copy of its log, or an index has gone back. Answers are not marked as partial.
               runbook: docs/operations/runbook.md#flamestoreloglost
       - alertname: FlamestoreLogLost
         eval_time: 2h40m
@@ -105,8 +105,8 @@ tests:
               instance: flamestore:4040
               job: flamestore
             exp_annotations:
-              summary: flamestore:4040 has replaced an ingester whose log had no copy
-              description: The unflushed profiles of that ingester are lost, and answers are not marked as partial.
+              summary: flamestore:4040 reports that acknowledged profiles may be lost
+              description: An ingester is gone without a complete copy of its log, or an index has gone back. Answers are not marked as partial.
               runbook: docs/operations/runbook.md#flamestoreloglost
       - alertname: FlamestoreLogLost
         eval_time: 2h10m

@@ -67,6 +67,7 @@ pub(crate) fn recovery(context: &Context, bucket: &Bucket, others: Arc<dyn Other
     let process = WriterRecord {
         name: me.id,
         has_copy: mode != CopyMode::None,
+        is_sync: mode == CopyMode::Sync,
         is_standalone: context.is_standalone,
         process: process_name(&context.config),
         data_dir: std::path::absolute(data_path).as_deref().unwrap_or(data_path).display().to_string(),

@@ -12,7 +12,7 @@ use flamestore_memory::MemoryUse;
 use flamestore_model::{Fault, FaultId, Kind, TenantId};
 use flamestore_recovery::WriterRecord;
 use flamestore_remote::IngesterHandler;
-use flamestore_ring::Role;
+use flamestore_ring::{Member, Role};
 use flamestore_rpc::RequestBudget;
 use flamestore_server::{Component, Context, RoleSpec, process_name, silent_member};
 use tokio_util::sync::CancellationToken;
@@ -47,6 +47,8 @@ struct IngesterRole {
     recorder: Arc<Recorder>,
     /// False while the engine starts, also after it was taken over.
     is_serving: AtomicBool,
+    /// A single process has found ingesters of a cluster in the bucket at its start.
+    had_cluster: AtomicBool,
 }
 
 async fn build(context: Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
@@ -89,6 +91,7 @@ async fn build(context: Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
         successor,
         recorder,
         is_serving: false.into(),
+        had_cluster: false.into(),
     });
     role.context.peers.local.ingester.set(role.clone());
     Ok(role)
@@ -106,8 +109,8 @@ impl Component for IngesterRole {
     }
 
     async fn start(&self) -> Result<(), Fault> {
-        if self.writer.is_none() && self.successor.me.has_copy {
-            self.successor.take_over_standalone().await?;
+        if self.writer.is_none() {
+            self.had_cluster.store(self.successor.take_over_all().await?, Ordering::Relaxed);
         }
         self.start_engine().await?;
         self.start_serving().await;
@@ -157,7 +160,8 @@ impl IngesterRole {
         }
         let found = WriterRecord::read(bucket, &me.name).await?;
         let Some(other) = found.filter(|found| found.grpc_address != me.grpc_address) else { return Ok(None) };
-        let probed = self.context.peers.at_address(&silent_member(&other)).probe(false).await;
+        let member = Member { grpc_address: other.grpc_address.clone(), ..silent_member(&other) };
+        let probed = self.context.peers.at_address(&member).probe(false).await;
         Ok(probed.is_ok().then_some(other.grpc_address))
     }
 
@@ -185,7 +189,13 @@ impl IngesterRole {
     /// Runs until the last flush or an eviction.
     async fn serve(&self, stop: &CancellationToken) -> Result<Option<Evicted>, Fault> {
         let storing = self.engine.run(stop.cancelled());
-        let Some(writer) = &self.writer else { return storing.await };
+        let Some(writer) = &self.writer else {
+            return tokio::select! {
+                biased;
+                stored = storing => stored,
+                () = self.successor.watch_for_cluster(self.had_cluster.load(Ordering::Relaxed)) => Ok(None),
+            };
+        };
         let succeeding = async {
             stop.run_until_cancelled(self.successor.run()).await;
             std::future::pending::<()>().await;
@@ -256,7 +266,11 @@ impl IngesterHandler for IngesterRole {
         out: &AnswerSender,
     ) -> Result<(), Fault> {
         self.serving()?;
-        self.engine.read_unlisted(tenant, unlisted, queries, out).await
+        let read = self.engine.read_unlisted(tenant, unlisted, queries, out).await;
+        if read.as_ref().is_err_and(|fault| fault.id == FaultId::IndexMoved) {
+            self.writer.iter().for_each(|writer| writer.check_soon(tenant));
+        }
+        read
     }
 
     async fn flush(&self, tenant: Option<&TenantId>) -> Result<(), Fault> {

@@ -12,10 +12,11 @@ use std::time::Duration;
 
 use flamestore_engine::Engine;
 use flamestore_model::Fault;
+use flamestore_model::time_text::rfc3339;
 use flamestore_objstore::Bucket;
 use flamestore_recovery::{LogFolder, WriterRecord};
 use flamestore_ring::{Member, Role, key};
-use flamestore_server::{Context, silent_member};
+use flamestore_server::Context;
 
 use crate::lookups::Lookups;
 
@@ -24,6 +25,8 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const RECHECK: Duration = Duration::from_secs(10);
 /// Delay of each further successor after the first one in the ring, which may itself be unable to work.
 const BACKUP_DELAY: Duration = Duration::from_secs(20);
+/// Interval at which a single process looks for a cluster on its bucket.
+const CLUSTER_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 pub(crate) struct Successor {
     pub(crate) context: Arc<Context>,
@@ -41,14 +44,46 @@ struct Candidate {
 }
 
 impl Successor {
-    /// Takes over the logs of earlier standalone processes on the bucket. Call this before the store starts.
-    pub(crate) async fn take_over_standalone(&self) -> Result<(), Fault> {
-        for name in WriterRecord::names(&self.bucket).await?.iter().filter(|name| **name != self.me.name) {
-            if let Some(writer) = WriterRecord::read(&self.bucket, name).await?.filter(|writer| writer.is_standalone) {
-                self.take_over(&writer).await?;
-            }
+    /// Takes over all copied logs in the bucket, for a single process. Call this before the store starts. Returns whether
+    /// any ingester of a cluster has a record.
+    pub(crate) async fn take_over_all(&self) -> Result<bool, Fault> {
+        let mut others = WriterRecord::all(&self.bucket).await?;
+        others.retain(|writer| writer.name != self.me.name);
+        for writer in others.iter().filter(|writer| writer.has_copy) {
+            self.take_over(writer).await?;
         }
-        Ok(())
+        let has_cluster = others.iter().any(|writer| !writer.is_standalone);
+        if has_cluster {
+            self.report_cluster().await?;
+        }
+        Ok(has_cluster)
+    }
+
+    /// Looks for ingesters of a cluster on the bucket of a single process, until the future is dropped. `has_cluster` is
+    /// the result of [`Successor::take_over_all`].
+    pub(crate) async fn watch_for_cluster(&self, mut has_cluster: bool) {
+        // Ingesters that are still running write their records again after a takeover.
+        let mut delay = if has_cluster { INTERVAL } else { CLUSTER_CHECK_INTERVAL };
+        loop {
+            tokio::time::sleep(delay).await;
+            has_cluster = self.report_cluster().await.unwrap_or(has_cluster);
+            delay = if has_cluster { RECHECK } else { (delay + INTERVAL).min(CLUSTER_CHECK_INTERVAL) };
+        }
+    }
+
+    /// Marks answers as partial while ingesters of a cluster have records. Returns whether there are any.
+    async fn report_cluster(&self) -> Result<bool, Fault> {
+        let records = WriterRecord::all(&self.bucket).await?.into_iter();
+        let is_missing = |writer: &WriterRecord| !writer.is_standalone && writer.name != self.me.name;
+        let names: Vec<String> = records.filter(is_missing).map(|writer| writer.name).collect();
+        if self.engine.set_missing(&names) && !names.is_empty() {
+            tracing::error!(
+                ingesters = names.join(", "),
+                "a cluster uses the bucket of this single process, so answers are partial: join the cluster, or stop it, or \
+                 forget its ingesters"
+            );
+        }
+        Ok(!names.is_empty())
     }
 
     /// Watches the other ingesters of a cluster until the future is dropped.
@@ -111,8 +146,10 @@ impl Successor {
                 return Ok(true);
             }
         }
-        // Gossip may fail while calls work. An ingester that responds to them is left alone.
-        if peers.of(heard.unwrap_or(&silent_member(&writer))).probe(false).await.is_ok() {
+        // Gossip may fail while calls work. A member that responds to them is left alone.
+        if let Some(member) = heard
+            && peers.of(member).probe(false).await.is_ok()
+        {
             return Ok(true);
         }
         self.take_over(&writer).await?;
@@ -123,12 +160,26 @@ impl Successor {
     async fn take_over(&self, writer: &WriterRecord) -> Result<(), Fault> {
         let Context { clock, metrics, .. } = &*self.context;
         let started = clock.monotonic_nanos();
+        let copied_until_ms =
+            LogFolder::new(self.bucket.clone(), &writer.name, writer.generation).copied_until_ms().await?;
         let profiles = Box::pin(self.engine.take_over(writer)).await?;
         self.lookups.reload_absent();
         if writer.has_copy {
             metrics.wal.takeovers_total.inc();
             let seconds = clock.since(started).as_secs_f64();
             tracing::info!(ingester = writer.name, profiles, seconds, "took over the log of an ingester from its copy");
+            if !writer.is_sync {
+                metrics.wal.lost_total.inc();
+                let (from, until) =
+                    (rfc3339(copied_until_ms.unwrap_or(writer.session as i64)), rfc3339(clock.now_millis()));
+                tracing::warn!(
+                    ingester = writer.name,
+                    from,
+                    until,
+                    "the copy of a log was async: profiles that the ingester has acknowledged in this time are lost unless its \
+                     disk returns"
+                );
+            }
         } else {
             metrics.wal.lost_total.inc();
             tracing::error!(

@@ -4,9 +4,11 @@
 //! precede. It adds flushed blocks to the index within seconds; until then, it answers queries for them. It removes its
 //! registration when it shuts down and has no profiles in memory. See `flamestore_index::writers`.
 
+mod check;
+
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -22,13 +24,12 @@ use futures::StreamExt;
 use parking_lot::Mutex;
 use tokio::sync::{RwLock, RwLockReadGuard};
 
+use check::Published;
+
 /// Interval at which flushed blocks are added to the indexes.
 const LIST_INTERVAL: Duration = Duration::from_secs(1);
 /// Delay before a failed update of an index is retried.
 const RETRY_DELAY: Duration = Duration::from_secs(2);
-/// Interval at which the registrations are written again if they are missing. Processes of version 0.1 remove them
-/// without a fence.
-const REGISTRATION_CHECK_INTERVAL: Duration = Duration::from_secs(300);
 /// The age of profiles that are accepted without a change of the index.
 const USUAL_AGE_NANOS: i64 = 600_000_000_000;
 const UNREGISTERED: i64 = i64::MAX;
@@ -40,7 +41,9 @@ struct Registration {
     /// Pushes hold the read lock from their check of `from_nanos` until they are in heads.
     pushes: RwLock<()>,
     /// Held while the index is changed.
-    edit: tokio::sync::Mutex<()>,
+    edit: tokio::sync::Mutex<Published>,
+    /// Monotonic time of the last check of the entry. 0 if it is due.
+    checked_nanos: AtomicU64,
 }
 
 #[derive(Clone)]
@@ -57,12 +60,16 @@ impl IndexWriter {
         IndexWriter { name: context.me().id.into(), context, engine, bucket, registrations: Arc::default() }
     }
 
+    fn index(&self, tenant: &TenantId) -> Index {
+        Index::new(self.bucket.clone(), tenant.clone(), self.context.clock.clone())
+    }
+
     async fn update_index(
         &self,
         tenant: &TenantId,
         mut change: impl FnMut(&mut Snapshot) + Send,
     ) -> Result<Snapshot, Fault> {
-        let index = Index::new(self.bucket.clone(), tenant.clone(), self.context.clock.clone());
+        let index = self.index(tenant);
         let change = |snapshot: &mut Snapshot| {
             change(snapshot);
             Ok(())
@@ -71,8 +78,10 @@ impl IndexWriter {
     }
 
     fn registration(&self, tenant: &TenantId) -> Arc<Registration> {
-        let new =
-            || Arc::new(Registration { from_nanos: UNREGISTERED.into(), pushes: RwLock::new(()), edit: ().into() });
+        let new = || {
+            let (pushes, edit, checked_nanos) = Default::default();
+            Arc::new(Registration { from_nanos: UNREGISTERED.into(), pushes, edit, checked_nanos })
+        };
         self.registrations.lock().entry(tenant.clone()).or_insert_with(new).clone()
     }
 
@@ -90,7 +99,7 @@ impl IndexWriter {
                 return Ok(guard);
             }
             drop(guard);
-            let _editing = registration.edit.lock().await;
+            let mut published = registration.edit.lock().await;
             if is_covered() {
                 continue;
             }
@@ -100,13 +109,19 @@ impl IndexWriter {
             }
             // Twice the age, so that an import of old profiles needs few changes.
             let age = self.context.clock.now_nanos().saturating_sub(oldest_nanos).max(0);
-            self.publish(tenant, registration, oldest_nanos.saturating_sub(age)).await?;
+            self.publish(tenant, registration, &mut published, oldest_nanos.saturating_sub(age)).await?;
         }
     }
 
     /// Lists the flushed blocks of a tenant and writes the entry of this ingester, which then covers its profiles in
-    /// memory and new ones from `wanted_nanos` on. The caller holds `registration.edit`.
-    async fn publish(&self, tenant: &TenantId, registration: &Registration, wanted_nanos: i64) -> Result<(), Fault> {
+    /// memory and new ones from `wanted_nanos` on. `published` is the content of `registration.edit`.
+    async fn publish(
+        &self,
+        tenant: &TenantId,
+        registration: &Registration,
+        published: &mut Published,
+        wanted_nanos: i64,
+    ) -> Result<(), Fault> {
         let from_nanos = {
             let _no_push_runs = registration.pushes.write().await;
             let usual = self.context.clock.now_nanos().saturating_sub(USUAL_AGE_NANOS);
@@ -120,7 +135,8 @@ impl IndexWriter {
             snapshot.enter_writer(&self.name, from_epoch, Some(from_nanos));
         };
         let listed = self.update_index(tenant, list).await?;
-        self.engine.note_deletions(&listed);
+        published.update(&listed, from_epoch);
+        self.engine.note_latest(tenant, &listed);
         registration.from_nanos.store(from_nanos, Ordering::Release);
         self.engine.hand_over(tenant, &listed)
     }
@@ -138,37 +154,26 @@ impl IndexWriter {
         let retired_in = self.engine.retired_in();
         let is_unregistered = self.engine.tenants_with_unlisted().iter().any(|tenant| !self.engine.was_writer(tenant));
         if is_unregistered || !retired_in.is_empty() {
-            // Deletions that this ingester has missed apply to the blocks that are listed before it is a writer again.
-            self.flush(None).await?;
-            let end = async |tenant: TenantId| {
-                self.update_index(&tenant, |snapshot| snapshot.end_retirement(&self.name)).await.map(drop)
-            };
-            for_each(retired_in, end).await?;
+            self.rejoin(retired_in).await?;
         }
         for_each(self.engine.tenants_with_unlisted(), async |tenant| self.list(&tenant).await).await
     }
 
-    /// Adds flushed blocks to the indexes until the future is dropped.
-    pub(crate) async fn run(&self) {
-        let clock = &self.context.clock;
-        let mut checked_at = clock.monotonic_nanos();
-        loop {
-            let mut done = self.list_all().await;
-            if clock.since(checked_at) >= REGISTRATION_CHECK_INTERVAL {
-                checked_at = clock.monotonic_nanos();
-                let tenants: Vec<TenantId> = self.registrations.lock().keys().cloned().collect();
-                done = done.and(for_each(tenants, async |tenant| self.check(&tenant).await).await);
-            }
-            tokio::time::sleep(if done.is_ok() { LIST_INTERVAL } else { RETRY_DELAY }).await;
-        }
+    /// Flushes everything, and then ends the retirement in some indexes. Deletions that this ingester has missed apply to
+    /// the blocks that are listed before it is a writer again.
+    async fn rejoin(&self, tenants: Vec<TenantId>) -> Result<(), Fault> {
+        self.flush(None).await?;
+        let end = async |tenant: TenantId| {
+            self.update_index(&tenant, |snapshot| snapshot.end_retirement(&self.name)).await.map(drop)
+        };
+        for_each(tenants, end).await
     }
 
-    /// Registers this ingester again if its entry was removed.
-    async fn check(&self, tenant: &TenantId) -> Result<(), Fault> {
-        let index = Index::new(self.bucket.clone(), tenant.clone(), self.context.clock.clone());
-        match index.latest().await?.snapshot.is_ok_and(|snapshot| snapshot.writer(&self.name).is_some()) {
-            true => Ok(()),
-            false => self.list(tenant).await,
+    /// Adds flushed blocks to the indexes and checks the registrations, until the future is dropped.
+    pub(crate) async fn run(&self) {
+        loop {
+            let done = self.list_all().await.and(Box::pin(self.check_due()).await);
+            tokio::time::sleep(if done.is_ok() { LIST_INTERVAL } else { RETRY_DELAY }).await;
         }
     }
 
@@ -180,8 +185,8 @@ impl IndexWriter {
     /// Adds the flushed blocks of a tenant to its index.
     async fn list(&self, tenant: &TenantId) -> Result<(), Fault> {
         let registration = self.registration(tenant);
-        let _editing = registration.edit.lock().await;
-        self.publish(tenant, &registration, i64::MAX).await
+        let mut published = registration.edit.lock().await;
+        self.publish(tenant, &registration, &mut published, i64::MAX).await
     }
 
     /// Adds the remaining blocks to the indexes and removes all registrations, so that queries do not wait for this

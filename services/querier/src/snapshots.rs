@@ -1,118 +1,281 @@
 //! Caches the newest index snapshot of each queried tenant.
+//!
+//! A snapshot gets additional writers if its own may be incomplete after an action of an operator. Queries then ask these
+//! too, and are partial if they do not respond.
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use flamestore_clock::Clock;
-use flamestore_index::store::{KEEP_SNAPSHOTS_FOR, Latest};
-use flamestore_index::{Index, Snapshot};
-use flamestore_model::{Fault, Kind, TenantId};
+use flamestore_index::store::{Latest, Stamp};
+use flamestore_index::writers::{MAX_CHECK_INTERVAL, PARALLEL_METAS};
+use flamestore_index::{Index, Snapshot, Writer};
+use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
+use flamestore_recovery::WriterRecord;
+use futures::FutureExt;
+use futures::future::{BoxFuture, Shared};
 use parking_lot::Mutex;
 
 /// Maximum number of tenants with a cached snapshot. The least recently used one is evicted.
 const MAX_TENANTS: usize = 1000;
-/// Number of `meta.json` objects that are read concurrently if there is no index.
-const PARALLEL: usize = 64;
+/// Age at which the logs of single processes are listed again, if there were none and if there were some.
+const LIST_LOGS_AFTER: Duration = Duration::from_secs(60);
+const LIST_FOUND_LOGS_AFTER: Duration = Duration::from_secs(1);
 
 pub(crate) struct Snapshots {
-    bucket: Bucket,
-    clock: Arc<dyn Clock>,
-    cached: Mutex<HashMap<TenantId, CachedSnapshot>>,
+    single_logs: Arc<SingleLogs>,
+    /// Each with the monotonic time of its last use.
+    tenants: Mutex<HashMap<TenantId, (Arc<TenantSnapshots>, u64)>>,
 }
 
-#[derive(Clone)]
-struct CachedSnapshot {
+type Check = Shared<BoxFuture<'static, Result<Arc<Snapshot>, Arc<Fault>>>>;
+
+struct TenantSnapshots {
+    index: Index,
+    single_logs: Arc<SingleLogs>,
+    /// Locked during a check.
+    loaded: tokio::sync::Mutex<Option<Loaded>>,
+    /// The check that has not begun yet. A running one may miss a change that precedes a new query.
+    next: Mutex<Option<Check>>,
+    /// The result of the last check.
+    cached: Mutex<Option<Arc<Snapshot>>>,
+}
+
+struct Loaded {
     snapshot: Arc<Snapshot>,
-    /// Monotonic time of the last check that it is the newest.
-    checked_nanos: u64,
+    /// `None` if the tenant has no index.
+    stamp: Option<Stamp>,
+    /// Writers that the index has lost by going back, each with the monotonic time at which that was noticed.
+    lost_writers: Vec<(Writer, u64)>,
+}
+
+/// The single processes that have a log in the bucket. No index lists them as writers.
+struct SingleLogs {
+    bucket: Bucket,
+    clock: Arc<dyn Clock>,
+    /// With the monotonic time of the listing.
+    names: Mutex<Option<(Vec<String>, u64)>>,
 }
 
 impl Snapshots {
     pub(crate) fn new(bucket: Bucket, clock: Arc<dyn Clock>) -> Self {
-        Snapshots { bucket, clock, cached: Mutex::default() }
+        Snapshots {
+            single_logs: Arc::new(SingleLogs { bucket, clock, names: Mutex::default() }),
+            tenants: Mutex::default(),
+        }
     }
 
-    /// Returns the newest snapshot. If the cached one is still the newest, this costs one request, for an object that
-    /// does not exist yet.
+    /// Returns the newest snapshot. Concurrent calls share their requests, and a load continues if its callers leave.
     pub(crate) async fn newest(&self, tenant: &TenantId) -> Result<Arc<Snapshot>, Fault> {
-        let index = Index::new(self.bucket.clone(), tenant.clone(), self.clock.clone());
-        let now = self.clock.monotonic_nanos();
-        let cached = self.cached.lock().get(tenant).cloned();
-        let snapshot = match cached {
-            Some(cached) if is_recent(now, cached.checked_nanos) => match index.newer(cached.snapshot.seq).await {
-                Ok(None) => cached.snapshot,
-                Ok(Some(newer)) => Arc::new(newer),
-                Err(fault) if fault.kind == Kind::Corrupt => self.read(&index).await?,
-                Err(fault) => return Err(fault),
-            },
-            _ => self.read(&index).await?,
-        };
-        self.cache(tenant, &snapshot, now);
-        Ok(snapshot)
+        self.of(tenant).next_check().await.map_err(|fault| fault.again())
     }
 
     /// Returns the snapshot that was the newest at the last check.
     pub(crate) fn cached(&self, tenant: &TenantId) -> Option<Arc<Snapshot>> {
-        self.cached.lock().get(tenant).map(|cached| cached.snapshot.clone())
+        self.tenants.lock().get(tenant).and_then(|(snapshots, _)| snapshots.cached.lock().clone())
     }
 
-    /// Reads the index. If it does not exist or is damaged, builds a snapshot from the blocks.
-    async fn read(&self, index: &Index) -> Result<Arc<Snapshot>, Fault> {
-        match index.latest().await? {
-            Latest { seq, snapshot: Ok(snapshot), .. } if seq > 0 => Ok(Arc::new(snapshot)),
-            _ => Ok(Arc::new(Box::pin(index.view(PARALLEL)).await?.snapshot)),
+    fn of(&self, tenant: &TenantId) -> Arc<TenantSnapshots> {
+        let (SingleLogs { bucket, clock, .. }, mut tenants) = (&*self.single_logs, self.tenants.lock());
+        if tenants.len() >= MAX_TENANTS && !tenants.contains_key(tenant) {
+            let oldest = tenants.iter().min_by_key(|(_, (_, used_nanos))| used_nanos).map(|(tenant, _)| tenant.clone());
+            oldest.and_then(|oldest| tenants.remove(&oldest));
         }
-    }
-
-    fn cache(&self, tenant: &TenantId, snapshot: &Arc<Snapshot>, now: u64) {
-        let mut cached = self.cached.lock();
-        if cached.get(tenant).is_some_and(|known| known.snapshot.seq > snapshot.seq) {
-            return;
-        }
-        if cached.len() >= MAX_TENANTS && !cached.contains_key(tenant) {
-            let oldest = cached.iter().min_by_key(|(_, entry)| entry.checked_nanos).map(|(tenant, _)| tenant.clone());
-            oldest.and_then(|oldest| cached.remove(&oldest));
-        }
-        cached.insert(tenant.clone(), CachedSnapshot { snapshot: snapshot.clone(), checked_nanos: now });
+        let new = || {
+            let (index, single_logs) =
+                (Index::new(bucket.clone(), tenant.clone(), clock.clone()), self.single_logs.clone());
+            let (loaded, next, cached) = Default::default();
+            (Arc::new(TenantSnapshots { index, single_logs, loaded, next, cached }), 0)
+        };
+        let (snapshots, used_nanos) = tenants.entry(tenant.clone()).or_insert_with(new);
+        *used_nanos = clock.monotonic_nanos();
+        snapshots.clone()
     }
 }
 
-/// Returns whether all snapshots since the last check still exist, so that [`Index::newer`] can find the newest one.
-fn is_recent(now: u64, checked_nanos: u64) -> bool {
-    u128::from(now.saturating_sub(checked_nanos)) < KEEP_SNAPSHOTS_FOR.as_nanos() / 2
+impl TenantSnapshots {
+    fn next_check(self: Arc<Self>) -> Check {
+        let spawn = || {
+            let panicked = |e| Fault::internal("the task that loads an index panicked").caused_by(e);
+            let checking = tokio::spawn(self.clone().check());
+            checking.map(move |checked| checked.map_err(panicked).flatten().map_err(Arc::new)).boxed().shared()
+        };
+        self.next.lock().get_or_insert_with(spawn).clone()
+    }
+
+    async fn check(self: Arc<Self>) -> Result<Arc<Snapshot>, Fault> {
+        let mut loaded = self.loaded.lock().await;
+        *self.next.lock() = None;
+        // The logs come first, because a takeover lists its blocks before it deletes the record.
+        let single_logs = self.single_logs.names().await?;
+        let loaded = match &mut *loaded {
+            Some(known) if self.is_newest(known).await? => known,
+            known => {
+                let new = Box::pin(self.load(known.as_ref())).await?;
+                known.insert(new)
+            }
+        };
+        let clock = self.index.clock();
+        loaded.lost_writers.retain(|(_, since_nanos)| clock.since(*since_nanos) < MAX_CHECK_INTERVAL);
+        let lost = loaded.lost_writers.iter().map(|(writer, _)| writer.clone());
+        let singles = single_logs.into_iter().map(|ingester| Writer { ingester, from_epoch: 0, from_nanos: None });
+        let mut snapshot = loaded.snapshot.clone();
+        for Writer { ingester, from_epoch, from_nanos } in lost.chain(singles) {
+            if snapshot.writer(&ingester).is_none() {
+                Arc::make_mut(&mut snapshot).enter_writer(&ingester, from_epoch, from_nanos);
+            }
+        }
+        *self.cached.lock() = Some(snapshot.clone());
+        Ok(snapshot)
+    }
+
+    /// Snapshots are trimmed from the oldest on. So if one still exists and the next one does not, it is the newest.
+    async fn is_newest(&self, known: &Loaded) -> Result<bool, Fault> {
+        let seq = known.snapshot.seq;
+        let (own, next) = futures::try_join!(self.index.stamp(seq), self.index.stamp(seq + 1))?;
+        Ok(own == known.stamp && next.is_none())
+    }
+
+    async fn load(&self, known: Option<&Loaded>) -> Result<Loaded, Fault> {
+        let snapshot = match self.index.latest().await? {
+            Latest { snapshot: Ok(snapshot), .. } if !snapshot.writers.is_empty() => snapshot,
+            // The index is missing or damaged, or a single process may have left blocks that it does not list.
+            _ => self.index.view(PARALLEL_METAS).await?.snapshot,
+        };
+        let mut lost_writers = known.map(|known| known.lost_writers.clone()).unwrap_or_default();
+        if let Some(known) = known.filter(|known| snapshot.seq <= known.snapshot.seq) {
+            let (tenant, from, to) = (self.index.tenant(), known.snapshot.seq, snapshot.seq);
+            tracing::warn!(%tenant, from, to, "the index has gone back: the bucket was restored or emptied");
+            let now = self.index.clock().monotonic_nanos();
+            lost_writers.extend(known.snapshot.writers.iter().map(|writer| (writer.clone(), now)));
+        }
+        lost_writers
+            .retain(|(lost, _)| snapshot.writer(&lost.ingester).is_none() && !snapshot.is_retired(&lost.ingester));
+        Ok(Loaded { stamp: self.index.stamp(snapshot.seq).await?, snapshot: Arc::new(snapshot), lost_writers })
+    }
+}
+
+impl SingleLogs {
+    async fn names(&self) -> Result<Vec<String>, Fault> {
+        let is_recent = |(names, listed_nanos): &(Vec<String>, u64)| {
+            self.clock.since(*listed_nanos) < if names.is_empty() { LIST_LOGS_AFTER } else { LIST_FOUND_LOGS_AFTER }
+        };
+        if let Some((names, _)) = self.names.lock().clone().filter(is_recent) {
+            return Ok(names);
+        }
+        let records = WriterRecord::all(&self.bucket).await?;
+        let names: Vec<String> =
+            records.into_iter().filter(|record| record.is_standalone).map(|record| record.name).collect();
+        *self.names.lock() = Some((names.clone(), self.clock.monotonic_nanos()));
+        Ok(names)
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use flamestore_clock::ManualClock;
+    use flamestore_objstore::{BucketOperation, Faulty, Verdict};
+    use futures::TryStreamExt;
 
     use super::*;
 
-    #[tokio::test]
-    async fn the_newest_snapshot_is_found_even_if_the_next_one_was_trimmed() {
-        let (bucket, clock) = (Bucket::in_memory(), ManualClock::at_nanos(1));
-        let tenant = TenantId::parse("t").unwrap();
-        let snapshots = Snapshots::new(bucket.clone(), clock.clone());
-        assert_eq!(snapshots.newest(&tenant).await.unwrap().seq, 0);
-        let index = Index::new(bucket, tenant.clone(), clock.clone());
-        let enter = async |name: &str| {
-            let entered = index.amend(1, |s| {
-                s.enter_writer(name, 1, None);
-                Ok(())
+    struct Fixture {
+        clock: Arc<ManualClock>,
+        index: Index,
+        snapshots: Snapshots,
+        /// The keys that `snapshots` has read. Each of its requests takes a second.
+        reads: Arc<Mutex<Vec<String>>>,
+    }
+
+    impl Fixture {
+        fn new() -> Self {
+            let (bucket, clock, reads) =
+                (Bucket::in_memory(), ManualClock::at_nanos(1), Arc::<Mutex<Vec<String>>>::default());
+            let log = reads.clone();
+            let slow = bucket.clone().through(|store| {
+                let logged = Faulty::by_rule(store, move |operation, key| {
+                    log.lock().extend((operation == BucketOperation::Get).then(|| key.to_string()));
+                    Verdict::Pass
+                });
+                Arc::new(logged.delayed(|_| tokio::time::sleep(Duration::from_secs(1)).boxed()))
             });
-            entered.await.unwrap()
-        };
-        enter("a").await;
-        enter("b").await;
-        assert_eq!(snapshots.newest(&tenant).await.unwrap().writers.len(), 2);
-        for n in 0..20 {
-            enter(&n.to_string()).await;
+            let index = Index::new(bucket, TenantId::anonymous(), clock.clone());
+            Fixture { snapshots: Snapshots::new(slow, clock.clone()), clock, index, reads }
         }
-        clock.advance(Duration::from_secs(1 << 33));
-        index.trim(None).await.unwrap();
-        assert_eq!(snapshots.newest(&tenant).await.unwrap().seq, 22);
+
+        async fn enter(&self, names: &str) {
+            for name in names.split(' ') {
+                let enter = |snapshot: &mut Snapshot| {
+                    snapshot.enter_writer(name, 1, None);
+                    Ok(())
+                };
+                self.index.amend(1, enter).await.unwrap();
+            }
+        }
+
+        async fn writers(&self) -> String {
+            let newest = self.snapshots.newest(self.index.tenant()).await.unwrap();
+            Vec::from_iter(newest.writers.iter().map(|writer| writer.ingester.as_str())).join(" ")
+        }
+
+        async fn empty_bucket(&self) {
+            for object in self.index.bucket().list("").try_collect::<Vec<_>>().await.unwrap() {
+                self.index.bucket().delete(&object.key).await.unwrap();
+            }
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_the_newest_snapshot_is_read_once_even_if_its_first_caller_leaves() {
+        let f = Fixture::new();
+        f.enter("a").await;
+        assert_eq!(f.writers().await, "a");
+        f.enter("b c d").await;
+        f.reads.lock().clear();
+        tokio::time::timeout(Duration::from_millis(1500), f.writers()).await.unwrap_err();
+        assert_eq!(futures::future::join_all((0..10).map(|_| f.writers())).await, ["a b c d"; 10]);
+        // The second one does not exist.
+        assert_eq!(*f.reads.lock(), [4, 5].map(|seq| format!("anonymous/index/{seq:020}.json.zst")));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_newest_snapshot_is_found_even_if_the_next_one_was_trimmed() {
+        let f = Fixture::new();
+        assert_eq!(f.writers().await, "");
+        f.enter("a").await;
+        assert_eq!(f.writers().await, "a");
+        f.enter("b c d e f g h i j k").await;
+        f.clock.advance(Duration::from_secs(1 << 33));
+        assert_eq!(f.index.trim(None).await.unwrap(), 3);
+        assert_eq!(f.writers().await, "a b c d e f g h i j k");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_index_that_goes_back_is_noticed_at_once_and_keeps_its_writers_for_a_while() {
+        let f = Fixture::new();
+        f.enter("a b").await;
+        assert_eq!(f.writers().await, "a b");
+        f.empty_bucket().await;
+        f.enter("a the-same-number-again").await;
+        assert_eq!(f.writers().await, "a b the-same-number-again");
+        f.empty_bucket().await;
+        assert_eq!(f.snapshots.newest(f.index.tenant()).await.unwrap().seq, 0);
+        f.enter("c").await;
+        assert_eq!(f.writers().await, "a b c the-same-number-again");
+        f.clock.advance(MAX_CHECK_INTERVAL);
+        assert_eq!(f.writers().await, "c");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_single_process_is_a_writer_until_its_log_is_taken_over() {
+        let f = Fixture::new();
+        let record = WriterRecord { name: "one".into(), is_standalone: true, ..WriterRecord::default() };
+        record.write(f.index.bucket()).await.unwrap();
+        assert_eq!(f.writers().await, "one");
+        record.delete(f.index.bucket()).await.unwrap();
+        f.clock.advance(LIST_FOUND_LOGS_AFTER);
+        assert_eq!(f.writers().await, "");
     }
 }

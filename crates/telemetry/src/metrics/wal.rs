@@ -57,7 +57,7 @@ impl WalMetrics {
             takeovers_total: r.counter("flamestore_wal_takeovers_total", "Logs of other ingesters that were restored from their copy"),
             lost_total: r.counter(
                 "flamestore_wal_lost_total",
-                "Replaced ingesters that were retired without a copy of their log, so that their unflushed profiles are lost",
+                "Events that may have lost acknowledged profiles: retirements without a copy of the log, takeovers of an async copy, and indexes that went back under an ingester",
             ),
         }
     }
