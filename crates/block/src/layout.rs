@@ -16,7 +16,7 @@ pub const VERSION: u32 = 1;
 /// Revision of the writer. Increase it if a compacted block with the same rows gets different bytes, for example after an
 /// update of a library. Its id depends on the revision, so two versions of the program never write different bytes
 /// under the same id during an upgrade.
-pub const REVISION: u32 = 4;
+pub const REVISION: u32 = 5;
 
 /// Number of consecutive samples that share a row of span_filters.parquet.
 pub(crate) const SPAN_FILTER_SAMPLES: u64 = 32 << 10;

@@ -78,8 +78,8 @@ pub struct MergeCost {
 
 /// Creates the blocks that replace `sources`. The same sources always give the same ids and the same bytes.
 ///
-/// Query results do not change, with one exception: if a repeated push left a profile in two blocks under the same id,
-/// it is kept once. `deletions` are the requests whose profiles the sources hide. These profiles are removed, so the
+/// Query results do not change, with one exception: if a repeated push left a profile twice under the same id, it is
+/// kept once. `deletions` are the requests whose profiles the sources hide. These profiles are removed, so the
 /// result depends on the requests.
 ///
 /// Fails with `Corrupt` if a source is damaged, naming the file, and with `Unavailable` if the folder is full.

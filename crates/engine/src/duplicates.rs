@@ -24,11 +24,21 @@ pub(crate) struct ProfileIds {
     claimed: HashSet<ProfileId>,
     /// Ids of flushed profiles that are not saved in the bucket yet.
     pub(crate) unsaved: Vec<ProfileId>,
+    /// Ids that a retry gets again, until they are taken to be compared with other ingesters.
+    pub(crate) new: Vec<ProfileId>,
+    max_new: usize,
 }
 
 impl ProfileIds {
-    pub(crate) fn new(stored: RecentIds) -> Self {
-        ProfileIds { stored, claimed: HashSet::new(), unsaved: Vec::new() }
+    pub(crate) fn new(stored: RecentIds, max_new: usize) -> Self {
+        ProfileIds { stored, claimed: HashSet::new(), unsaved: Vec::new(), new: Vec::new(), max_new }
+    }
+
+    pub(crate) fn insert(&mut self, id: ProfileId) {
+        self.stored.insert(id);
+        if self.new.len() < self.max_new && id.series().is_some() {
+            self.new.push(id);
+        }
     }
 
     fn presence(&self, id: ProfileId) -> Presence {
@@ -154,7 +164,7 @@ impl Store {
     pub(crate) async fn load_ids(&self) -> Result<(), Fault> {
         let add = |ids: &[ProfileId]| {
             let mut known = self.ids.lock();
-            ids.iter().for_each(|id| known.stored.insert(*id));
+            ids.iter().for_each(|id| known.insert(*id));
         };
         self.id_files().load(|writer| writer == self.ingester, &mut HashSet::new(), add).await
     }

@@ -124,6 +124,18 @@ impl Engine {
         Ok(self.started()?.lookup(ids).await)
     }
 
+    /// Returns the ids that the store of a cluster has stored or loaded since the last call, if a retry gets them again.
+    pub fn take_new_ids(&self) -> Vec<ProfileId> {
+        self.store().map(|store| std::mem::take(&mut store.ids.lock().new)).unwrap_or_default()
+    }
+
+    /// Returns those ids that this store has, whether or not their push could be acknowledged yet.
+    pub fn stored_among(&self, ids: &[ProfileId]) -> Vec<ProfileId> {
+        let Some(store) = self.store() else { return Vec::new() };
+        let known = store.ids.lock();
+        ids.iter().copied().filter(|id| known.stored.contains(*id)).collect()
+    }
+
     /// Whether requests of this store to the bucket fail or take very long.
     pub fn is_bucket_failing(&self) -> bool {
         self.store().is_some_and(|store| store.copier.as_ref().is_some_and(|copier| copier.is_failing()))

@@ -126,7 +126,7 @@ impl Store {
                 let (profile, normalized) = d?;
                 let appended = guard.0.append(tenant, &profile, &normalized);
                 full |= appended.as_ref().is_err_and(|f| f.kind == Kind::Unavailable);
-                appended.inspect(|()| self.ids.lock().stored.insert(profile.profile_id))
+                appended.inspect(|()| self.ids.lock().insert(profile.profile_id))
             })
             .collect();
         guard.0.count_log_bytes(log_bytes);

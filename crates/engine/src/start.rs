@@ -65,10 +65,11 @@ impl Engine {
         let threads = std::thread::available_parallelism().map_or(1, |n| n.get());
         let replay =
             Replay::new(records, flushed.clone(), cuts.clone(), budget.clone(), config.max_replay_head_bytes, threads);
+        let max_new_ids = if self.recovery.process.is_standalone { 0 } else { config.max_recent_ids };
         // A placeholder: it is replaced after the replay, before the first push.
         let current = Epoch::new(0, wal.next_lsn(), budget.clone());
         let store = Arc::new(Store {
-            ids: Mutex::new(ProfileIds::new(RecentIds::new(config.max_recent_ids, clock.clone()))),
+            ids: Mutex::new(ProfileIds::new(RecentIds::new(config.max_recent_ids, clock.clone()), max_new_ids)),
             config,
             bucket,
             clock,
@@ -167,7 +168,7 @@ impl Store {
             }
         };
         let mut ids = self.ids.lock();
-        replay.restored_ids.iter().chain(&replay.committed_ids).for_each(|id| ids.stored.insert(*id));
+        replay.restored_ids.iter().chain(&replay.committed_ids).for_each(|id| ids.insert(*id));
         ids.unsaved.append(&mut replay.committed_ids);
         drop(ids);
         let current = self.open_epoch(next_number(replay.last_epoch.max(last_epoch), opened_ms));

@@ -1,6 +1,10 @@
 //! Profile ids: made once by the distributor and stored in log, heads and blocks.
 
 use std::fmt;
+use std::time::Duration;
+
+/// Minimum time for which the retry of a push is recognised by its id.
+pub const RETRY_WINDOW: Duration = Duration::from_secs(30 * 60);
 
 use serde::{Deserialize, Serialize};
 

@@ -6,11 +6,10 @@ use std::sync::Arc;
 
 use crc32c::crc32c;
 use flamestore_clock::Clock;
-use flamestore_model::{Fault, Kind, ProfileId};
+use flamestore_model::{Fault, Kind, ProfileId, RETRY_WINDOW};
 use flamestore_objstore::Bucket;
 use futures::{StreamExt, TryStreamExt};
 
-use crate::recent_ids::RETRY_WINDOW;
 use crate::{FOLDER, PARALLEL_OBJECTS};
 
 const MAGIC: &[u8; 8] = b"FLAMEID1";

@@ -10,7 +10,7 @@ mod writer;
 pub use bucket_id::{bucket_id, restore_bucket_id};
 pub use id_files::IdFiles;
 pub use log_folder::{CopyHeader, LogFolder};
-pub use recent_ids::{RETRY_WINDOW, RecentIds};
+pub use recent_ids::RecentIds;
 pub use writer::WriterRecord;
 
 /// The folder of all these objects. It is not a valid tenant id.

@@ -5,11 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_clock::Clock;
-use flamestore_model::ProfileId;
+use flamestore_model::{ProfileId, RETRY_WINDOW};
 use foldhash::fast::RandomState;
 
-/// Minimum time for which the retry of a push is recognised.
-pub const RETRY_WINDOW: Duration = Duration::from_secs(30 * 60);
 /// The window and the maximum number of ids are divided into this many parts, which expire as a whole.
 const PARTS: u32 = 6;
 

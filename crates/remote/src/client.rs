@@ -10,7 +10,7 @@ use flamestore_api::{AnswerPart, AnswerSender, Health, Lookup, Presence, Query, 
 use flamestore_flamegraph::budget;
 use flamestore_ingest::{Upload, UploadResult};
 use flamestore_memory::{Budget, Reservation};
-use flamestore_model::{Fault, FaultId, TenantId};
+use flamestore_model::{Fault, FaultId, ProfileId, TenantId};
 use flamestore_proto::flamestore::internal::v1 as wire;
 use flamestore_ring::Member;
 use flamestore_rpc::RequestBudget;
@@ -132,6 +132,11 @@ impl Peer for GrpcPeer {
     async fn lookup(&self, request: &Lookup) -> Result<Vec<Presence>, Fault> {
         let response = self.call(LOOKUP_TIMEOUT, self.client().lookup(lookup::to_wire(request))).await?;
         lookup::result_from_wire(response.into_inner(), request.ids.len())
+    }
+
+    async fn deduplicate(&self, ids: &[ProfileId]) -> Result<(), Fault> {
+        let request = wire::DeduplicateRequest { ids: lookup::ids_to_wire(ids) };
+        fault::check(self.call(self.timeouts.read, self.client().deduplicate(request)).await?.into_inner().fault)
     }
 }
 

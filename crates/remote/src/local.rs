@@ -9,7 +9,7 @@ use flamestore_api::{
 };
 use flamestore_ingest::{Upload, UploadResult};
 use flamestore_memory::Budget;
-use flamestore_model::{Fault, FaultId, TenantId};
+use flamestore_model::{Fault, FaultId, ProfileId, TenantId};
 use flamestore_rpc::RequestBudget;
 
 use crate::peer::{Outcome, Peer, RunOutput};
@@ -52,6 +52,7 @@ pub trait RequestHandler: Send + Sync {
 #[async_trait]
 pub trait CompactorHandler: Send + Sync {
     async fn report(&self, block: &UnreadableBlock) -> Result<(), Fault>;
+    async fn deduplicate(&self, ids: &[ProfileId]) -> Result<(), Fault>;
 }
 
 /// The handler of a role, if this process has it. The reference is weak, because handlers make calls themselves.
@@ -133,5 +134,9 @@ impl Peer for LocalRoles {
 
     async fn lookup(&self, lookup: &Lookup) -> Result<Vec<Presence>, Fault> {
         self.ingester.get()?.lookup(lookup).await
+    }
+
+    async fn deduplicate(&self, ids: &[ProfileId]) -> Result<(), Fault> {
+        self.compactor.get()?.deduplicate(ids).await
     }
 }

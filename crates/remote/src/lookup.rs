@@ -10,12 +10,20 @@ use crate::strings::malformed;
 
 const PRESENCES: [Presence; 4] = [Presence::Absent, Presence::SeriesOnly, Presence::Pending, Presence::Stored];
 
+pub(crate) fn ids_to_wire(ids: &[ProfileId]) -> Bytes {
+    ids.iter().flat_map(|id| id.0).collect()
+}
+
+pub(crate) fn ids_from_wire(ids: &[u8]) -> Vec<ProfileId> {
+    ids.as_chunks().0.iter().copied().map(ProfileId).collect()
+}
+
 pub(crate) fn to_wire(Lookup { ids, writer, in_doubt }: &Lookup) -> wire::LookupRequest {
-    wire::LookupRequest { ids: ids.iter().flat_map(|id| id.0).collect(), writer: writer.clone(), in_doubt: *in_doubt }
+    wire::LookupRequest { ids: ids_to_wire(ids), writer: writer.clone(), in_doubt: *in_doubt }
 }
 
 pub(crate) fn from_wire(wire::LookupRequest { ids, writer, in_doubt }: wire::LookupRequest) -> Lookup {
-    Lookup { ids: ids.as_chunks().0.iter().copied().map(ProfileId).collect(), writer, in_doubt }
+    Lookup { ids: ids_from_wire(&ids), writer, in_doubt }
 }
 
 pub(crate) fn result_to_wire(found: Result<Vec<Presence>, Fault>) -> wire::LookupResponse {

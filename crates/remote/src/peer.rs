@@ -5,7 +5,7 @@ use bytes::Bytes;
 use flamestore_api::{Answer, AnswerSender, Health, Lookup, Presence, Query, Scope, UnreadableBlock};
 use flamestore_ingest::{Upload, UploadResult};
 use flamestore_memory::Reservation;
-use flamestore_model::{Fault, FaultId, Kind, TenantId};
+use flamestore_model::{Fault, FaultId, Kind, ProfileId, TenantId};
 use flamestore_ring::Role;
 use flamestore_rpc::RequestBudget;
 
@@ -40,6 +40,9 @@ pub trait Peer: Send + Sync {
 
     /// Returns the state of each id in an ingester.
     async fn lookup(&self, lookup: &Lookup) -> Result<Vec<Presence>, Fault>;
+
+    /// Makes a compactor merge the recent blocks that have these profiles, so that one copy of each remains.
+    async fn deduplicate(&self, ids: &[ProfileId]) -> Result<(), Fault>;
 }
 
 /// The encoded response of a querier, with the reservation of its memory.

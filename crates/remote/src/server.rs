@@ -175,6 +175,14 @@ impl Store for StoreServer {
         Ok(Response::new(lookup::result_to_wire(found)))
     }
 
+    async fn deduplicate(
+        &self,
+        request: Request<wire::DeduplicateRequest>,
+    ) -> Result<Response<wire::DeduplicateResponse>, Status> {
+        let merged = self.local.deduplicate(&lookup::ids_from_wire(&request.into_inner().ids)).await;
+        Ok(Response::new(wire::DeduplicateResponse { fault: merged.err().as_ref().map(fault::to_wire) }))
+    }
+
     async fn flush(&self, request: Request<wire::FlushRequest>) -> Result<Response<wire::FlushResponse>, Status> {
         let tenant = request.into_inner().tenant;
         let flushed = async {

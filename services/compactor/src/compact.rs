@@ -68,7 +68,13 @@ impl Compactor {
     }
 
     /// Runs a job if its lease is available. Returns the number of finished jobs, 0 or 1.
-    async fn leased(&self, index: &Index, view: &View, job: Job, leases: &TenantLeases) -> Result<usize, Fault> {
+    pub(crate) async fn leased(
+        &self,
+        index: &Index,
+        view: &View,
+        job: Job,
+        leases: &TenantLeases,
+    ) -> Result<usize, Fault> {
         let sources = job.sources.iter().map(|source| source.ulid).collect();
         let Some(lease) = Box::pin(self.leases.lease(index.tenant(), job.id(), sources, leases)).await else {
             self.report_conflict(index.tenant(), &job);

@@ -1,25 +1,11 @@
 //! Quarantines blocks that queries found damaged. Compaction may never find them, because it does not read the largest
 //! blocks again.
 
-use async_trait::async_trait;
-use flamestore_api::UnreadableBlock;
 use flamestore_block::Ulid;
 use flamestore_index::Snapshot;
 use flamestore_model::{Fault, TenantId};
-use flamestore_remote::CompactorHandler;
 
 use crate::run::Compactor;
-
-#[async_trait]
-impl CompactorHandler for Compactor {
-    async fn report(&self, UnreadableBlock { tenant, id, is_missing }: &UnreadableBlock) -> Result<(), Fault> {
-        if *is_missing {
-            self.note_missed(tenant, Ulid(*id));
-            return Ok(());
-        }
-        self.check_reported_block(tenant, Ulid(*id)).await
-    }
-}
 
 impl Compactor {
     /// Quarantines a block if it is damaged, so that the API shows it and compaction skips it.

@@ -17,6 +17,7 @@ pub mod sweep;
 
 mod damaged;
 mod debug_info;
+mod duplicates;
 mod idle;
 mod metrics;
 mod role;

@@ -4,9 +4,12 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use flamestore_admin::Admin;
+use flamestore_api::UnreadableBlock;
+use flamestore_block::Ulid;
 use flamestore_config::Role;
 use flamestore_memory::MemoryUse;
-use flamestore_model::Fault;
+use flamestore_model::{Fault, ProfileId};
+use flamestore_remote::CompactorHandler;
 use flamestore_server::{Component, Context, Endpoints, RoleSpec};
 use tokio_util::sync::CancellationToken;
 
@@ -56,5 +59,20 @@ impl Component for CompactorRole {
         let sweeps = stop.run_until_cancelled(debug_info::sweep_periodically(&self.context, &self.compactor.admin));
         tokio::join!(self.compactor.run(stop.cancelled()), sweeps);
         Ok(())
+    }
+}
+
+#[async_trait]
+impl CompactorHandler for Compactor {
+    async fn report(&self, UnreadableBlock { tenant, id, is_missing }: &UnreadableBlock) -> Result<(), Fault> {
+        if *is_missing {
+            self.note_missed(tenant, Ulid(*id));
+            return Ok(());
+        }
+        self.check_reported_block(tenant, Ulid(*id)).await
+    }
+
+    async fn deduplicate(&self, ids: &[ProfileId]) -> Result<(), Fault> {
+        self.duplicates.send(ids).await
     }
 }

@@ -18,6 +18,7 @@ use tokio::time::{MissedTickBehavior, interval};
 
 use crate::config::CompactorConfig;
 use crate::disk::Disk;
+use crate::duplicates::DuplicateRequests;
 use crate::free_space;
 use crate::idle::{CHECK_EVERY, Idle};
 use crate::observe::{CompactorObserver, TenantTotals};
@@ -52,6 +53,7 @@ pub struct Compactor {
     /// For each [`crate::Resource`].
     pub(crate) disk: Mutex<[free_space::DiskState; 2]>,
     pub(crate) idle: Idle,
+    pub(crate) duplicates: DuplicateRequests,
     /// Start time of this process. Older unfinished files belong to other processes.
     pub(crate) started_ms: i64,
 }
@@ -73,6 +75,7 @@ impl Compactor {
             leases,
             disk: Mutex::default(),
             idle: Idle::default(),
+            duplicates: DuplicateRequests::new(),
             started_ms,
         }
     }
@@ -101,6 +104,11 @@ impl Compactor {
                         self.clean_changed(cleanups % CHECK_EVERY == 1).await
                     }
                     _ = compact.tick() => self.compact_changed().await,
+                    Some((ids, done)) = self.duplicates.next() => {
+                        // The ingester may have stopped waiting.
+                        drop(done.send(self.merge_duplicates(ids).await));
+                        Ok(())
+                    }
                 };
             }
         };

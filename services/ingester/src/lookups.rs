@@ -40,7 +40,9 @@ pub(crate) struct Lookups {
 
 impl Lookups {
     pub(crate) fn new(context: Arc<Context>, bucket: Bucket) -> Arc<Self> {
-        let absent = AbsentIds::new(bucket, context.clock.clone(), config::max_recent_ids(&context));
+        let max_ids = config::max_recent_ids(&context);
+        let absent =
+            AbsentIds::new(bucket, context.clock.clone(), max_ids, if context.is_standalone { 0 } else { max_ids });
         let (me, table_version) = (context.me().id, context.cluster.gossip().changed());
         Arc::new(Lookups {
             state: Mutex::new(LookupState::new(context.clock.clone())),
@@ -64,6 +66,18 @@ impl Lookups {
     /// Reads the ids of ingesters that are gone again, because one has been taken over.
     pub(crate) fn reload_absent(&self) {
         self.absent.invalidate();
+    }
+
+    /// The other ingesters that serve lookups.
+    pub(crate) fn ingesters(&self) -> Vec<Arc<Member>> {
+        self.state().ingesters()
+    }
+
+    /// Returns the ids of ingesters that are gone or cannot be asked, as far as no earlier call has returned them.
+    pub(crate) async fn take_absent_ids(&self) -> Vec<ProfileId> {
+        drop(self.state());
+        self.load_absent().await;
+        self.absent.take_new()
     }
 
     /// Probes the ingesters that did not respond, until the future is dropped.
@@ -154,7 +168,7 @@ impl OtherIngesters for Lookups {
         }
         let lookup = Lookup { ids: ids.to_vec(), writer: writer.to_owned(), in_doubt: true };
         self.asked(&lookup);
-        let mut others = self.state().ingesters();
+        let mut others = self.ingesters();
         others.retain(|member| member.id != writer);
         let answers = join_all(others.iter().map(|member| self.ask(member, &lookup))).await;
         self.load_absent().await;

@@ -18,6 +18,7 @@ use flamestore_server::{Component, Context, RoleSpec, process_name, silent_membe
 use tokio_util::sync::CancellationToken;
 
 use crate::config;
+use crate::duplicates::Duplicates;
 use crate::lookups::Lookups;
 use crate::metrics::{self, Recorder};
 use crate::successor::Successor;
@@ -200,10 +201,11 @@ impl IngesterRole {
             stop.run_until_cancelled(self.successor.run()).await;
             std::future::pending::<()>().await;
         };
+        let duplicates = Duplicates::new(&self.context, &self.engine, &self.lookups);
         tokio::select! {
             biased;
             stored = storing => stored,
-            _ = async { tokio::join!(writer.run(), self.lookups.run(), succeeding) } => Ok(None),
+            _ = async { tokio::join!(writer.run(), self.lookups.run(), duplicates.run(), succeeding) } => Ok(None),
         }
     }
 

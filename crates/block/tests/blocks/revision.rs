@@ -19,7 +19,7 @@ fn checksums() -> Vec<(String, u32)> {
 fn another_revision_is_due_when_the_bytes_change() {
     let checksums: Vec<(String, u32)> = checksums();
     let said: Vec<(&str, u32)> = checksums.iter().map(|(path, crc)| (path.as_str(), *crc)).collect();
-    let of_revision_4 = [
+    let of_revision_5 = [
         ("series.parquet", 144721095),
         ("profiles.parquet", 4180537132),
         ("samples.parquet", 3190003453),
@@ -34,7 +34,7 @@ fn another_revision_is_due_when_the_bytes_change() {
     ];
     assert_eq!(
         (REVISION, said.as_slice()),
-        (4, of_revision_4.as_slice()),
+        (5, of_revision_5.as_slice()),
         "the same rows are encoded differently: increase REVISION in layout.rs and update the checksums here"
     );
 }

@@ -1,9 +1,11 @@
 //! Merges the profiles of several sources in the order of series, time and id, without duplicates.
 
+use std::collections::{HashSet, VecDeque};
+
 use flamestore_block::read::source::{DatasetSource, ProfileHead, ProfileReader};
 use flamestore_block::write::ProfileInput;
 use flamestore_block::write::stream::ProfileSink;
-use flamestore_model::{Fault, Labels};
+use flamestore_model::{Fault, Labels, ProfileId, RETRY_WINDOW};
 
 use crate::merge::heap::Heap;
 use crate::merge::memory::Memory;
@@ -11,8 +13,38 @@ use crate::merge::memory::Memory;
 /// Translates the stack ids of a profile. Gets the source index and the old ids, and writes the new ones.
 pub(crate) type Stacks<'s> = dyn FnMut(usize, &[u32], &mut Vec<u32>) -> Result<(), Fault> + 's;
 
-/// Passes every series and profile that is not hidden to the sink. If several sources have a profile with the same time
-/// and id, left by a repeated push, only the first one is used.
+/// Maximum number of ids of one series that are compared.
+const MAX_RECENT_IDS: usize = 16_384;
+
+/// The ids of a series that a retry gets again, within the time in which it is recognised. A profile without a time of its
+/// own has that of its arrival, so its copies differ in it.
+#[derive(Default)]
+struct RetriedIds {
+    /// Oldest first.
+    order: VecDeque<ProfileHead>,
+    ids: HashSet<ProfileId>,
+}
+
+impl RetriedIds {
+    /// Profiles must be passed in the order of time.
+    fn is_copy(&mut self, head: ProfileHead) -> bool {
+        if head.profile_id.series().is_none() {
+            return false;
+        }
+        let oldest_nanos = head.time_nanos.saturating_sub(RETRY_WINDOW.as_nanos() as i64);
+        while let Some(old) =
+            self.order.pop_front_if(|old| old.time_nanos < oldest_nanos || self.ids.len() > MAX_RECENT_IDS)
+        {
+            self.ids.remove(&old.profile_id);
+        }
+        let is_new = self.ids.insert(head.profile_id);
+        self.order.extend(is_new.then_some(head));
+        !is_new
+    }
+}
+
+/// Passes every series and profile that is not hidden to the sink. Of the copies that a repeated push has left, only the
+/// first one is used.
 pub(crate) fn walk(
     sources: &[DatasetSource],
     memory: &Memory,
@@ -70,11 +102,11 @@ fn one_series(
     };
     let some = (0..members.len() as u32).filter(|m| heads[*m as usize].is_some());
     let mut heap = Heap::of(some, |a, b| before(&heads, a, b));
-    let mut kept: Option<(ProfileHead, u32)> = None;
+    let (mut kept, mut retried) = (None::<(ProfileHead, u32)>, RetriedIds::default());
     while let Some(member) = heap.first() {
         let source = members[member as usize] as usize;
         let Some(head) = heads[member as usize] else { break };
-        if kept.is_none_or(|(last, from)| last != head || from == member) {
+        if kept.is_none_or(|(last, from)| last != head || from == member) && !retried.is_copy(head) {
             let profile = readers[source].profile()?;
             ids.clear();
             stacks(source, profile.stacks, ids)?;

@@ -112,6 +112,30 @@ fn profiles_with_the_same_id_are_merged() {
 }
 
 #[test]
+fn copies_of_a_retry_are_merged_on_request_although_their_times_and_days_differ() {
+    runtime().block_on(async {
+        let mut world = World::new(1, Arc::default()).await;
+        let (id, minute) = (ProfileId::of_content(7, 77), 60_000_000_000);
+        // The third copy has come too late to be a retry. The fourth block has no copy.
+        for (id, minutes) in [(id, -1), (id, 1), (id, 32), (ProfileId::of_content(7, 78), 1)] {
+            world.push_one(0, 1, 1, 1, START_NANOS + minutes * minute, id, 40).await;
+            world.engine().flush().await.unwrap();
+            // After a restart without the saved ids, the store does not recognise the retry.
+            for file in world.bucket.list("recovery@flamestore").try_collect::<Vec<_>>().await.unwrap() {
+                world.bucket.delete(&file.key).await.unwrap();
+            }
+            world.crash().await;
+        }
+        for _ in 0..2 {
+            world.compactor().merge_duplicates(vec![id]).await.unwrap();
+        }
+        let mut blocks: Vec<_> = live(&world, 0).await.iter().map(|meta| (meta.level, meta.stats.profiles)).collect();
+        blocks.sort_unstable();
+        assert_eq!((blocks, world.events.compacted.load(SeqCst)), (vec![(0, 1), (1, 2)], 1));
+    });
+}
+
+#[test]
 fn a_block_compacted_before_its_flush_is_confirmed_is_not_duplicated() {
     runtime().block_on(async {
         let mut compacted = 0;

@@ -19,6 +19,9 @@ const RETRY_DELAY: Duration = Duration::from_secs(2);
 pub(super) struct AbsentIds {
     files: IdFiles,
     ids: Mutex<RecentIds>,
+    /// The ids that were loaded since they were last taken, at most `max_new`.
+    new: Mutex<Vec<ProfileId>>,
+    max_new: usize,
     /// Increases when other ingesters become absent.
     wanted_version: AtomicU64,
     loaded_version: watch::Sender<u64>,
@@ -29,10 +32,12 @@ pub(super) struct AbsentIds {
 }
 
 impl AbsentIds {
-    pub(super) fn new(bucket: Bucket, clock: Arc<dyn Clock>, max_ids: usize) -> Arc<Self> {
+    pub(super) fn new(bucket: Bucket, clock: Arc<dyn Clock>, max_ids: usize, max_new: usize) -> Arc<Self> {
         Arc::new(AbsentIds {
             ids: Mutex::new(RecentIds::new(max_ids, clock.clone())),
             files: IdFiles { bucket, clock },
+            new: Mutex::default(),
+            max_new,
             wanted_version: 1.into(),
             loaded_version: watch::Sender::new(0),
             loaded: Mutex::new(Some(HashSet::new())),
@@ -48,6 +53,10 @@ impl AbsentIds {
         let mut ids = self.ids.lock();
         ids.expire();
         ids.contains(id)
+    }
+
+    pub(super) fn take_new(&self) -> Vec<ProfileId> {
+        std::mem::take(&mut self.new.lock())
     }
 
     /// Loads the files of all ingesters that are not `present`, if that is necessary. Returns false if it takes too
@@ -72,6 +81,9 @@ impl AbsentIds {
         let add = |ids: &[ProfileId]| {
             let mut known = self.ids.lock();
             ids.iter().for_each(|id| known.insert(*id));
+            let mut new = self.new.lock();
+            let room = self.max_new - new.len();
+            new.extend(ids.iter().filter(|id| id.series().is_some()).take(room));
         };
         let result = self.files.load(|writer| !present.contains(writer), &mut keys, add).await;
         match &result {

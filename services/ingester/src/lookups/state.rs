@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use flamestore_api::{Lookup, Presence};
 use flamestore_clock::Clock;
-use flamestore_model::ProfileId;
-use flamestore_recovery::RETRY_WINDOW;
+use flamestore_model::{ProfileId, RETRY_WINDOW};
 use flamestore_ring::Member;
 
 /// Beyond this number of series, all are forgotten.

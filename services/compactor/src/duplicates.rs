@@ -1,0 +1,85 @@
+//! Merges the blocks that have copies of a retried profile. A merge keeps one copy, but the planned ones come late, and
+//! may never have both blocks.
+
+use flamestore_block::Meta;
+use flamestore_compaction::Job;
+use flamestore_compaction::plan::MAX_SOURCES;
+use flamestore_model::{Fault, ProfileId, RETRY_WINDOW, Select, TenantId, TimeRange};
+use tokio::sync::{Mutex, mpsc, oneshot};
+
+use crate::run::Compactor;
+
+type Request = (Vec<ProfileId>, oneshot::Sender<Result<(), Fault>>);
+
+/// Passes requests of ingesters to the main loop, so that they take turns with its merges and outlast their callers.
+pub(crate) struct DuplicateRequests {
+    sender: mpsc::Sender<Request>,
+    receiver: Mutex<mpsc::Receiver<Request>>,
+}
+
+impl DuplicateRequests {
+    /// Both ingesters of a duplicate may ask.
+    pub(crate) fn new() -> Self {
+        let (sender, receiver) = mpsc::channel(2);
+        DuplicateRequests { sender, receiver: Mutex::new(receiver) }
+    }
+
+    pub(crate) async fn send(&self, ids: &[ProfileId]) -> Result<(), Fault> {
+        let busy = || Fault::unavailable("the compactor is busy: try again later");
+        let (done, merged) = oneshot::channel();
+        self.sender.try_send((ids.to_vec(), done)).map_err(|_| busy())?;
+        merged.await.map_err(|_| busy())?
+    }
+
+    pub(crate) async fn next(&self) -> Option<Request> {
+        self.receiver.lock().await.recv().await
+    }
+}
+
+impl Compactor {
+    /// Merges the recent blocks of each tenant that have any of these profiles. An id does not tell its tenant. Returns the
+    /// last error.
+    pub async fn merge_duplicates(&self, ids: Vec<ProfileId>) -> Result<(), Fault> {
+        if ids.is_empty() {
+            return Ok(());
+        }
+        let always = TimeRange { from_nanos: i64::MIN, to_nanos: i64::MAX };
+        let (select, mut last) = (Select { profile_ids: ids, ..Select::everything(always) }, Ok(()));
+        for found in self.tenants().await?.iter().filter(|found| self.config.compacts(&found.tenant)) {
+            last = Box::pin(self.merge_blocks_with(&found.tenant, &select)).await.and(last);
+        }
+        last
+    }
+
+    async fn merge_blocks_with(&self, tenant: &TenantId, select: &Select) -> Result<(), Fault> {
+        let index = self.admin.index(tenant);
+        let mut view = self.admin.view(&index).await?;
+        // A retry follows within the window, and its ingester reports it within another one.
+        let since_ms = self.clock.now_millis() - (2 * RETRY_WINDOW + self.config.plan.settle).as_millis() as i64;
+        let is_recent = |meta: &&Meta| {
+            meta.max_time_nanos / 1_000_000 >= since_ms
+                || meta.origins().iter().any(|origin| origin.epoch as i64 >= since_ms)
+        };
+        let mut sources = Vec::new();
+        for meta in view.live.iter().filter(is_recent).filter(|meta| !view.snapshot.is_quarantined(meta.ulid)) {
+            match self.admin.open(tenant, meta)?.cost(select, true).await {
+                Ok(cost) => sources.extend((cost.profiles > 0).then(|| meta.clone())),
+                Err(fault) if fault.is_data_loss() => {}
+                Err(fault) => return Err(fault),
+            }
+        }
+        if sources.len() < 2 {
+            return Ok(());
+        }
+        if view.unlisted > 0 {
+            view.snapshot = Box::pin(self.list(&index, &view)).await?;
+        }
+        sources.sort_by_key(|meta| (meta.min_time_nanos, meta.ulid));
+        sources.truncate(MAX_SOURCES);
+        let job = Job { level: sources.iter().map(|meta| meta.level).fold(1, u32::max), sources };
+        match self.leased(&index, &view, job, &self.leases.tenant_leases(tenant).await).await? {
+            0 => Err(Fault::unavailable("another compactor is merging the blocks: try again later")),
+            _ => Ok(()),
+        }
+    }
+}

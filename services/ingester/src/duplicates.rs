@@ -1,0 +1,146 @@
+//! Finds profiles that two ingesters have stored, and has a compactor merge their blocks, which keeps one copy.
+//!
+//! A push is accepted if another ingester cannot be asked about it. So every ingester sends its new ids to all others
+//! afterwards, and repeats that until they respond or are gone. The ids of those that are gone come from the bucket. The
+//! ingester that has stored the second copy therefore finds the first, whatever has kept it from doing so at the push.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use flamestore_api::{Lookup, Presence};
+use flamestore_engine::Engine;
+use flamestore_model::{Fault, ProfileId, RETRY_WINDOW};
+use flamestore_remote::no_member;
+use flamestore_ring::{Member, Role};
+use flamestore_server::Context;
+use futures::future::join_all;
+
+use crate::config;
+use crate::lookups::Lookups;
+
+const INTERVAL: Duration = Duration::from_secs(5);
+/// Maximum number of ids in a lookup. Pushes wait while it is answered.
+const BATCH_IDS: usize = 4096;
+/// Maximum number of duplicates that wait for a compactor. Planned compactions merge further ones.
+const MAX_DUPLICATES: usize = 100_000;
+
+pub(crate) struct Duplicates<'a> {
+    context: &'a Context,
+    engine: &'a Engine,
+    lookups: &'a Lookups,
+    /// Oldest first.
+    batches: VecDeque<Batch>,
+    found: BTreeSet<ProfileId>,
+    /// The ingesters that may have copies of `found` in memory.
+    unflushed: BTreeSet<String>,
+}
+
+/// Ids of this ingester that some others have not seen yet.
+struct Batch {
+    lookup: Lookup,
+    /// The ingesters that have yet to respond.
+    waiting: BTreeSet<String>,
+    stored_nanos: u64,
+}
+
+impl<'a> Duplicates<'a> {
+    pub(crate) fn new(context: &'a Context, engine: &'a Engine, lookups: &'a Lookups) -> Self {
+        let (batches, found, unflushed) = Default::default();
+        Duplicates { context, engine, lookups, batches, found, unflushed }
+    }
+
+    /// Works until the future is dropped.
+    pub(crate) async fn run(mut self) {
+        loop {
+            tokio::time::sleep(INTERVAL).await;
+            self.compare_with_members().await;
+            self.compare_with_absent().await;
+            if let Err(fault) = self.merge().await {
+                tracing::debug!(%fault, "the copies of retried profiles cannot be merged; will retry");
+            }
+        }
+    }
+
+    async fn compare_with_members(&mut self) {
+        let (others, clock) = (self.lookups.ingesters(), &self.context.clock);
+        for ids in self.engine.take_new_ids().chunks(BATCH_IDS) {
+            // Without a writer, the lookup does not change whom pushes ask.
+            let lookup = Lookup { ids: ids.to_vec(), writer: String::new(), in_doubt: false };
+            let waiting = others.iter().map(|member| member.id.clone()).collect();
+            self.batches.push_back(Batch { lookup, waiting, stored_nanos: clock.monotonic_nanos() });
+        }
+        let answers = join_all(others.iter().map(|member| self.ask(member))).await;
+        for (member, answers) in others.iter().zip(answers) {
+            for (at, (copies, is_final)) in answers {
+                self.add(copies, Some(&member.id));
+                if is_final {
+                    self.batches[at].waiting.remove(&member.id);
+                }
+            }
+        }
+        self.batches.retain(|batch| {
+            others.iter().any(|member| batch.waiting.contains(&member.id))
+                && clock.since(batch.stored_nanos) < RETRY_WINDOW
+        });
+        let mut ids: usize = self.batches.iter().map(|batch| batch.lookup.ids.len()).sum();
+        while let Some(oldest) = self.batches.pop_front_if(|_| ids > config::max_recent_ids(self.context)) {
+            ids -= oldest.lookup.ids.len();
+        }
+    }
+
+    /// Returns, by the index of each batch that an ingester has answered, its copies and whether the answer is final.
+    async fn ask(&self, member: &Arc<Member>) -> BTreeMap<usize, (Vec<ProfileId>, bool)> {
+        let (peer, mut answers) = (self.context.peers.of(member), BTreeMap::new());
+        for (at, batch) in self.batches.iter().enumerate().filter(|(_, batch)| batch.waiting.contains(&member.id)) {
+            let Ok(found) = peer.lookup(&batch.lookup).await else { break };
+            let is_final = !found.contains(&Presence::Pending);
+            answers.insert(at, (stored(&batch.lookup.ids, found), is_final));
+            if !is_final {
+                break;
+            }
+        }
+        answers
+    }
+
+    async fn compare_with_absent(&mut self) {
+        for ids in self.lookups.take_absent_ids().await.chunks(BATCH_IDS) {
+            self.add(self.engine.stored_among(ids), None);
+            tokio::task::yield_now().await;
+        }
+    }
+
+    fn add(&mut self, copies: Vec<ProfileId>, other: Option<&String>) {
+        let new: Vec<ProfileId> = copies.into_iter().take(MAX_DUPLICATES - self.found.len()).collect();
+        if !new.is_empty() {
+            tracing::info!(profiles = new.len(), ingester = other, "another ingester has stored retried profiles too");
+            self.found.extend(new);
+            self.unflushed.extend(other.cloned().into_iter().chain([self.context.me().id]));
+        }
+    }
+
+    async fn merge(&mut self) -> Result<(), Fault> {
+        if self.found.is_empty() {
+            return Ok(());
+        }
+        let Context { cluster, peers, .. } = self.context;
+        // Without a compactor, a flush would be useless.
+        let compactors = cluster.ring(Role::Compactor);
+        let compactor = compactors.owners(0).min_by_key(|member| peers.is_avoided(member));
+        let compactor = compactor.ok_or_else(|| no_member(Role::Compactor))?;
+        while let Some(name) = self.unflushed.first() {
+            // An ingester that has left the cluster has its profiles in blocks.
+            if let Some(member) = cluster.member(name) {
+                peers.of(&member).flush(None).await?;
+            }
+            self.unflushed.pop_first();
+        }
+        peers.of(compactor).deduplicate(&Vec::from_iter(self.found.iter().copied())).await?;
+        self.found.clear();
+        Ok(())
+    }
+}
+
+fn stored(ids: &[ProfileId], found: Vec<Presence>) -> Vec<ProfileId> {
+    ids.iter().zip(found).filter(|(_, found)| *found == Presence::Stored).map(|(id, _)| *id).collect()
+}
