@@ -1,7 +1,8 @@
 //! The requests of clients, over the public API.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::process::Command;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use axum::body::Body;
@@ -13,6 +14,7 @@ use flamestore_proto::types::v1::LabelPair;
 use flamestore_rpc::ProcessService;
 use http::Request;
 use prost::Message;
+use serde_json::{Value, json};
 
 use crate::environment::Machine;
 use crate::model::Profile;
@@ -20,7 +22,21 @@ use crate::process::Process;
 
 /// The value of one sample of folded text, which all profiles have.
 const SAMPLE_NANOS: i64 = 10_000_000;
-const DAY_MS: i64 = 86_400_000;
+/// The length of queries and deletions.
+const RANGE_MS: i64 = 7 * 86_400_000;
+const TYPE: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
+const TIMEOUT: Duration = Duration::from_secs(10);
+const DEBUG_INFO: &str = "debuginfo.v1alpha1.DebuginfoService";
+const BUILD_ID: &str = "0123456789abcdef";
+
+/// A library with one function.
+static LIBRARY: LazyLock<Vec<u8>> = LazyLock::new(|| {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("work.c"), "void work(void) {}\n").unwrap();
+    let arguments = ["-shared", "-nostdlib", &format!("-Wl,--build-id=0x{BUILD_ID}"), "work.c", "-o", "work.so"];
+    assert!(Command::new("cc").args(arguments).current_dir(&dir).status().unwrap().success());
+    std::fs::read(dir.path().join("work.so")).unwrap()
+});
 
 #[derive(Clone)]
 pub(crate) struct Client {
@@ -49,9 +65,11 @@ impl Client {
         body: Vec<u8>,
         timeout: Duration,
     ) -> Reply {
-        let request = Request::post(path)
-            .header("content-type", content_type)
-            .header("x-scope-orgid", format!("tenant-{tenant}"));
+        self.send(tenant, Request::post(path).header("content-type", content_type), body, timeout).await
+    }
+
+    async fn send(&self, tenant: usize, request: http::request::Builder, body: Vec<u8>, timeout: Duration) -> Reply {
+        let request = request.header("x-scope-orgid", format!("tenant-{tenant}"));
         let exchange = async {
             self.machine.running().await;
             let (parts, body) = self.http.answer(request.body(Body::from(body)).unwrap()).await.into_parts();
@@ -98,9 +116,9 @@ impl Client {
     /// Returns how often each profile up to `until_ms` counts.
     pub(crate) async fn query(&self, tenant: usize, until_ms: i64) -> (Reply, BTreeMap<usize, i64>) {
         let request = SelectMergeStacktracesRequest {
-            profile_type_id: "process_cpu:cpu:nanoseconds:cpu:nanoseconds".into(),
+            profile_type_id: TYPE.into(),
             label_selector: "{}".into(),
-            start: until_ms - 3 * DAY_MS,
+            start: until_ms - RANGE_MS,
             end: until_ms,
             ..Default::default()
         };
@@ -112,16 +130,56 @@ impl Client {
         (reply, nodes.map(|node| (graph.names[node[3] as usize].parse().unwrap(), node[2] / SAMPLE_NANOS)).collect())
     }
 
-    pub(crate) async fn delete(&self, tenant: usize, service: u64, until_ms: i64) -> Reply {
-        let path = format!(
-            "/api/v1/delete?query=%7Bservice_name%3D%22s{service}%22%7D&from={}&until={until_ms}",
-            until_ms - 3 * DAY_MS
-        );
-        self.post(tenant, &path, "text/plain", Vec::new(), Duration::from_secs(10)).await
+    /// Deletes the profiles of a service. Without one, removes the tenant.
+    pub(crate) async fn delete(&self, tenant: usize, service: Option<u64>, until_ms: i64) -> Reply {
+        let path = match service {
+            Some(service) => format!("/api/v1/delete?query=s{service}&from={}&until={until_ms}", until_ms - RANGE_MS),
+            None => format!("/api/v1/tenants/tenant-{tenant}/remove"),
+        };
+        self.post(tenant, &path, "text/plain", Vec::new(), TIMEOUT).await
+    }
+
+    /// Returns the state of each deletion, or `None` if the request fails.
+    pub(crate) async fn deletion_states(&self, tenant: usize) -> Option<Vec<String>> {
+        let reply = self.send(tenant, Request::get("/api/v1/delete"), Vec::new(), TIMEOUT).await;
+        let receipts: Value = serde_json::from_slice(&reply.body).ok()?;
+        receipts["deletions"].as_array()?.iter().map(|receipt| Some(receipt["state"].as_str()?.to_owned())).collect()
+    }
+
+    async fn call(&self, tenant: usize, method: &str, request: Value) -> Result<Value, String> {
+        let reply =
+            self.post(tenant, &format!("/{method}"), "application/json", request.to_string().into(), TIMEOUT).await;
+        let response = serde_json::from_slice(&reply.body).ok().filter(|_| reply.status == 200);
+        response.ok_or_else(|| format!("{method} got {reply:?}"))
+    }
+
+    /// Stores a setting, a recording rule and debug information.
+    pub(crate) async fn store_documents(&self, tenant: usize) -> Result<(), String> {
+        let rule =
+            json!({ "metricName": "profiles_recorded_a", "matchers": [format!("{{__profile_type__={TYPE:?}}}")] });
+        let offer = json!({ "file": { "gnuBuildId": BUILD_ID, "type": "TYPE_EXECUTABLE_FULL" } });
+        self.call(tenant, "settings.v1.SettingsService/Set", json!({ "setting": { "name": "a", "value": "b" } }))
+            .await?;
+        self.call(tenant, "settings.v1.RecordingRulesService/UpsertRecordingRule", rule).await?;
+        self.call(tenant, &format!("{DEBUG_INFO}/ShouldInitiateUpload"), offer).await?;
+        let reply = self
+            .post(tenant, &format!("/{DEBUG_INFO}/Upload/{BUILD_ID}"), "text/plain", LIBRARY.clone(), TIMEOUT)
+            .await;
+        (reply.status == 200).then_some(()).ok_or_else(|| format!("an upload got {reply:?}"))
+    }
+
+    /// Returns for each of these whether the tenant has it.
+    pub(crate) async fn documents(&self, tenant: usize) -> Result<[bool; 3], String> {
+        let has = async |method: &str| self.call(tenant, method, json!({})).await.map(|found| found != json!({}));
+        Ok([
+            has("settings.v1.SettingsService/Get").await?,
+            has("settings.v1.RecordingRulesService/ListRecordingRules").await?,
+            has(&format!("{DEBUG_INFO}/ListDebuginfo")).await?,
+        ])
     }
 
     pub(crate) async fn forget(&self, member: &str) -> Reply {
         let form = format!("forget={member}").into();
-        self.post(0, "/ring?format=json", "application/x-www-form-urlencoded", form, Duration::from_secs(10)).await
+        self.post(0, "/ring?format=json", "application/x-www-form-urlencoded", form, TIMEOUT).await
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::fs::File;
 use std::io;
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -14,18 +15,25 @@ use flamestore_rpc::ProcessService;
 use flamestore_wal::LogDisk;
 use futures::FutureExt;
 use http::{Request, Response};
-use object_store::memory::InMemory;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tonic::Status;
 use tonic::body::Body;
 
-/// 2026-01-01. The store stamps objects with the later real time, so none of them is old enough for a cleanup.
+use crate::store::Store;
+
+/// 2026-01-01.
 const START_NANOS: i64 = 1_767_225_600_000_000_000;
 
+/// Tokio's paused clock, plus the time that was skipped.
 #[derive(Debug)]
-struct PausedClock(Instant);
+struct PausedClock {
+    started: Instant,
+    skipped_nanos: AtomicU64,
+    /// Gives threads without a runtime the simulated time, too.
+    runtime: tokio::runtime::Handle,
+}
 
 impl Clock for PausedClock {
     fn now_nanos(&self) -> i64 {
@@ -33,45 +41,78 @@ impl Clock for PausedClock {
     }
 
     fn monotonic_nanos(&self) -> u64 {
-        self.0.elapsed().as_nanos() as u64
+        let _runtime = self.runtime.enter();
+        self.started.elapsed().as_nanos() as u64 + self.skipped_nanos.load(Ordering::Relaxed)
     }
 }
 
-/// Gives threads without a runtime the simulated time, too.
+/// The clock of one machine.
 #[derive(Debug)]
-struct SharedClock(PausedClock, tokio::runtime::Handle);
+pub(crate) struct SettableClock {
+    right: Arc<dyn Clock>,
+    pub(crate) ahead_secs: AtomicI64,
+}
 
-impl Clock for SharedClock {
+impl Clock for SettableClock {
     fn now_nanos(&self) -> i64 {
-        let _runtime = self.1.enter();
-        self.0.now_nanos()
+        self.right.now_nanos() + self.ahead_secs.load(Ordering::Relaxed) * 1_000_000_000
     }
 
     fn monotonic_nanos(&self) -> u64 {
-        let _runtime = self.1.enter();
-        self.0.monotonic_nanos()
+        self.right.monotonic_nanos()
     }
 }
 
+/// The processes by the address of their gRPC port.
+type Listeners = Mutex<HashMap<String, (Arc<Machine>, ProcessService)>>;
+
+/// The surroundings of one cluster.
 pub(crate) struct World {
     pub(crate) seed: u64,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) gossip: Arc<SimulatedNetwork>,
-    objects: Arc<InMemory>,
-    /// The processes by the address of their gRPC port.
-    pub(crate) listeners: Mutex<HashMap<String, (Arc<Machine>, ProcessService)>>,
+    pub(crate) store: Arc<Store>,
+    pub(crate) listeners: Arc<Listeners>,
+    paused: Arc<PausedClock>,
 }
 
 impl World {
     pub(crate) fn new(seed: u64) -> Arc<Self> {
-        let clock: Arc<dyn Clock> =
-            Arc::new(SharedClock(PausedClock(Instant::now()), tokio::runtime::Handle::current()));
-        let gossip = SimulatedNetwork::new(clock.clone());
-        Arc::new(World { seed, clock, gossip, objects: Arc::default(), listeners: Mutex::default() })
+        let paused = PausedClock {
+            started: Instant::now(),
+            skipped_nanos: 0.into(),
+            runtime: tokio::runtime::Handle::current(),
+        };
+        Self::with(seed, Arc::new(paused), Arc::default())
+    }
+
+    /// Another cluster in the same network, with its own gossip and an empty store.
+    pub(crate) fn beside(&self) -> Arc<Self> {
+        Self::with(self.seed, self.paused.clone(), self.listeners.clone())
+    }
+
+    fn with(seed: u64, paused: Arc<PausedClock>, listeners: Arc<Listeners>) -> Arc<Self> {
+        let clock: Arc<dyn Clock> = paused.clone();
+        let (gossip, store) = (SimulatedNetwork::new(clock.clone()), Store::new(clock.clone()));
+        let beating = gossip.clone();
+        tokio::spawn(async move {
+            loop {
+                sleep(Duration::from_secs(2)).await;
+                beating.heartbeat();
+            }
+        });
+        Arc::new(World { seed, clock, gossip, store, listeners, paused })
     }
 
     pub(crate) fn elapsed(&self) -> Duration {
         self.clock.since(0)
+    }
+
+    /// Lets time pass in which nothing happens. Timers do not fire for it, so it costs no CPU.
+    pub(crate) async fn skip(&self, duration: Duration) {
+        self.store.until_quiet().await;
+        self.paused.skipped_nanos.fetch_add(duration.as_nanos() as u64, Ordering::Relaxed);
+        self.gossip.heartbeat();
     }
 }
 
@@ -96,7 +137,7 @@ pub(crate) struct Condition {
 pub(crate) struct Machine {
     number: u64,
     world: Weak<World>,
-    clock: Arc<dyn Clock>,
+    pub(crate) clock: Arc<SettableClock>,
     pub(crate) condition: watch::Sender<Condition>,
 }
 
@@ -106,7 +147,7 @@ impl Machine {
         Arc::new(Machine {
             number,
             world: Arc::downgrade(world),
-            clock: world.clock.clone(),
+            clock: Arc::new(SettableClock { right: world.clock.clone(), ahead_secs: 0.into() }),
             condition: Default::default(),
         })
     }
@@ -143,7 +184,7 @@ impl Machine {
     }
 
     pub(crate) fn bucket(self: &Arc<Self>) -> Bucket {
-        let (machine, objects) = (self.clone(), self.world.upgrade().unwrap().objects.clone());
+        let (machine, objects) = (self.clone(), self.world.upgrade().unwrap().store.clone());
         let faulty = Faulty::by_rule(objects, move |operation, key| {
             let purpose =
                 key.as_ref().bytes().fold(operation as u64, |sum, byte| sum.wrapping_mul(31) ^ u64::from(byte));

@@ -31,7 +31,7 @@ impl Scenario {
     }
 
     /// The pods of a kind that are running, in random order.
-    fn running(&self, target: &str) -> Vec<usize> {
+    pub(crate) fn running(&self, target: &str) -> Vec<usize> {
         let mut found: Vec<usize> = (0..self.pods.len()).collect();
         found.retain(|at| self.pods[*at].0.target == target && self.pods[*at].1.is_some());
         let first = self.random(found.len() as u64) as usize;
@@ -39,7 +39,7 @@ impl Scenario {
         found
     }
 
-    fn process(&self, at: usize) -> &Process {
+    pub(crate) fn process(&self, at: usize) -> &Process {
         self.pods[at].1.as_ref().unwrap()
     }
 
@@ -50,7 +50,7 @@ impl Scenario {
     }
 
     /// The time after which acknowledged profiles may be on one disk only.
-    fn unreplicated_after(&self) -> Option<Duration> {
+    pub(crate) fn unreplicated_after(&self) -> Option<Duration> {
         match self.mode {
             Mode::Sync => None,
             Mode::Async => Some(self.world.elapsed().saturating_sub(COPY_DELAY)),
@@ -59,11 +59,11 @@ impl Scenario {
     }
 
     /// A takeover of an `async` copy lacks the last profiles until their ingester returns.
-    fn expect_takeover(&self) {
+    pub(crate) fn expect_takeover(&self) {
         self.model.lock().stranded_after = self.unreplicated_after().filter(|_| self.mode == Mode::Async);
     }
 
-    fn kill(&mut self, at: usize) {
+    pub(crate) fn kill(&mut self, at: usize) {
         self.note(format!("kill {}", self.pods[at].0.name));
         self.replace(at, None);
         detach(&self.pods[at].0.dir);
@@ -83,8 +83,6 @@ impl Scenario {
     /// The ingesters start first. Until a front is back, clients get no response.
     async fn kill_all(&mut self) -> Result<(), String> {
         let (ingesters, fronts) = (self.running(INGESTER), self.running(FRONT));
-        // Each ingester may start before the one that has a retry.
-        self.model.lock().is_split = true;
         self.expect_takeover();
         for at in &fronts {
             self.process(*at).set(Condition { is_dead: true, ..Condition::default() }, true);
@@ -100,8 +98,6 @@ impl Scenario {
     async fn swap_addresses(&mut self) -> Result<(), String> {
         let (first, others) = (self.running(INGESTER)[0], self.running([INGESTER, FRONT][self.random(2) as usize]));
         let second = *others.iter().find(|at| **at != first).unwrap();
-        // The second process misses what the others are told about the first.
-        self.model.lock().is_split = true;
         self.expect_takeover();
         self.kill(first);
         self.kill(second);
@@ -119,6 +115,7 @@ impl Scenario {
             std::fs::remove_dir_all(&self.pods[*at].0.dir).unwrap();
         }
         self.unreplicated_after().inspect(|after| self.model.lock().allow_loss(*after));
+        self.model.lock().has_loss = self.mode != Mode::Sync;
         if count == 1 && self.random(2) == 0 {
             self.last().await?;
         }
@@ -160,6 +157,8 @@ impl Scenario {
     }
 
     async fn leave_and_join(&mut self) -> Result<(), String> {
+        // Retries must count once at any time.
+        self.model.lock().is_split = false;
         let at = self.running(INGESTER)[0];
         self.note(format!("stop {}", self.pods[at].0.name));
         let stopping = tokio::spawn(self.replace(at, None).unwrap().stop());
@@ -184,7 +183,6 @@ impl Scenario {
             return refused.map(drop).ok_or_else(|| "a copy of a running ingester has started".to_owned());
         }
         self.model.lock().stranded_after = Some(Duration::ZERO);
-        self.model.lock().is_split = true;
         self.process(original).set(Condition { is_paused: true, ..Condition::default() }, true);
         self.start(copy).await?;
         self.load(Duration::from_secs(6), 4).await?;
@@ -225,9 +223,6 @@ impl Scenario {
             _ => (healthy, true),
         };
         self.note(format!("{}: {condition:?}, without gossip: {is_isolated}", self.pods[at].0.name));
-        // A distributor that is cut off cannot tell the ingesters that a profile is in doubt.
-        let is_cut_off = condition.is_deaf || condition.is_mute || condition.is_paused;
-        self.model.lock().is_split = condition.loss > 0 || (is_cut_off && self.pods[at].0.target == FRONT);
         self.expect_takeover();
         self.process(at).set(condition, is_isolated);
         self.last().await?;

@@ -1,4 +1,5 @@
-//! Runs the real roles of a cluster in one thread, on tokio's paused clock, with faults of networks, disks and buckets.
+//! Runs the real roles of a cluster in one thread, on tokio's paused clock, with faults of networks, disks and buckets,
+//! and with actions of operators.
 //!
 //! The seed determines the steps, the faults and all delays. Work on blocking threads can still finish in another order
 //! within one instant of simulated time.
@@ -8,18 +9,23 @@
 //! | `FLAMESTORE_SEEDS=7`, or `0..10000` | other seeds for `many_seeds_keep_the_promises` |
 //! | `FLAMESTORE_SIMULATION_LOG=info` | prints the log of the roles |
 
+mod actions;
 mod client;
 mod environment;
 mod faults;
 mod model;
 mod process;
 mod scenario;
+mod store;
 
 use std::cell::Cell;
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
+
+use actions::Action;
+use scenario::Plan;
 
 thread_local! {
     /// Tokio catches the panics of tasks.
@@ -40,6 +46,52 @@ fn deletions_apply_to_an_ingester_that_has_lost_its_name_to_a_copy() {
 }
 
 #[test]
+fn a_retry_at_the_end_of_a_partition_counts_once() {
+    run(5754..5755);
+}
+
+#[test]
+fn a_retry_during_the_takeover_of_a_forgotten_ingester_counts_once() {
+    run(5736..5737);
+    run_plan(0..1, Plan::Only(Action::SlowSuccessor));
+}
+
+#[test]
+fn a_retry_beside_a_paused_ingester_counts_once() {
+    run_plan(0..1, Plan::Only(Action::RetryBesidePause));
+}
+
+#[test]
+fn an_old_disk_does_not_restore_deleted_profiles() {
+    run_plan(0..3, Plan::Only(Action::OldDisk));
+}
+
+#[test]
+fn the_name_of_a_removed_tenant_can_be_used_again() {
+    run_plan(0..1, Plan::Only(Action::RemoveTenant));
+}
+
+#[test]
+fn a_bucket_passes_between_a_cluster_and_a_single_process() {
+    run_plan(0..3, Plan::Only(Action::SingleProcess));
+}
+
+#[test]
+fn profiles_are_visible_after_a_restore_under_running_processes() {
+    run_plan(0..3, Plan::Only(Action::Restore));
+}
+
+#[test]
+fn a_cluster_on_a_restored_copy_does_not_read_from_the_original() {
+    run_plan(0..1, Plan::Only(Action::SecondInstallation));
+}
+
+#[test]
+fn a_wrong_clock_neither_restores_nor_loses_profiles() {
+    run_plan(0..1, Plan::Only(Action::WrongClock));
+}
+
+#[test]
 #[ignore = "needs minutes"]
 fn many_seeds_keep_the_promises() {
     let text = std::env::var("FLAMESTORE_SEEDS").unwrap_or_else(|_| "3..203".into());
@@ -48,6 +100,10 @@ fn many_seeds_keep_the_promises() {
 }
 
 fn run(seeds: Range<u64>) {
+    run_plan(seeds, Plan::Random);
+}
+
+fn run_plan(seeds: Range<u64>, plan: Plan) {
     if let Ok(filter) = std::env::var("FLAMESTORE_SIMULATION_LOG") {
         let _ = tracing_subscriber::fmt().with_env_filter(filter).without_time().with_ansi(false).try_init();
     }
@@ -59,7 +115,7 @@ fn run(seeds: Range<u64>) {
     let (next, failed) = (AtomicU64::new(seeds.start), Mutex::new(Vec::new()));
     let work = || {
         while let Some(seed) = Some(next.fetch_add(1, Ordering::Relaxed)).filter(|seed| seeds.contains(seed)) {
-            if let Err(why) = run_seed(seed) {
+            if let Err(why) = run_seed(seed, plan) {
                 println!("FLAMESTORE_SEEDS={seed} failed: {why}");
                 failed.lock().push(seed);
             }
@@ -74,11 +130,11 @@ fn run(seeds: Range<u64>) {
     println!("seeds {seeds:?} passed");
 }
 
-fn run_seed(seed: u64) -> Result<(), String> {
+fn run_seed(seed: u64, plan: Plan) -> Result<(), String> {
     let memory = std::path::Path::new("/dev/shm");
     let dir = tempfile::tempdir_in(memory).or_else(|_| tempfile::tempdir()).unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     HAS_PANICKED.set(false);
-    runtime.block_on(scenario::run(seed, dir.path()))?;
+    runtime.block_on(scenario::run(seed, plan, dir.path()))?;
     if HAS_PANICKED.get() { Err("a task panicked".into()) } else { Ok(()) }
 }

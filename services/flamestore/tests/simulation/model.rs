@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+pub(crate) const TENANTS: usize = 2;
+
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Profile {
     /// The name of its only frame.
@@ -23,8 +25,8 @@ pub(crate) struct Profile {
     pub(crate) has_unknown_deletion: bool,
     /// A deletion may apply to it, or the mode of the log copy allows its loss.
     pub(crate) may_be_gone: bool,
-    /// It was retried while ingesters could not reach each other, which the manual names as an exception.
-    pub(crate) may_count_twice: bool,
+    /// The number of its retries during a fault. Each may count until the cluster has healed.
+    pub(crate) risky_retries: i64,
 }
 
 #[derive(Default)]
@@ -33,8 +35,12 @@ pub(crate) struct Model {
     /// Until the current fault has healed, profiles that were acknowledged after this time may be only on a disk that
     /// the cluster has given up.
     pub(crate) stranded_after: Option<Duration>,
-    /// Ingesters may be unable to reach each other while a distributor reaches both.
+    /// Ingesters may be unable to tell each other about their profiles.
     pub(crate) is_split: bool,
+    /// By tenant, whether it has a setting, a recording rule and debug information. `None` if that is not checked.
+    pub(crate) has_documents: [Option<bool>; TENANTS],
+    /// The mode of the log copy has allowed a loss, which some process must count.
+    pub(crate) has_loss: bool,
     /// Broken promises that were found outside of queries.
     pub(crate) violations: Vec<String>,
 }
@@ -44,6 +50,8 @@ pub(crate) struct Answer {
     pub(crate) tenant: usize,
     pub(crate) until_nanos: i64,
     pub(crate) started: Duration,
+    /// The value of [`Model::stranded_after`] at the start.
+    pub(crate) stranded_after: Option<Duration>,
     pub(crate) is_partial: bool,
     pub(crate) lacks_bucket: bool,
     pub(crate) counts: BTreeMap<usize, i64>,
@@ -51,6 +59,9 @@ pub(crate) struct Answer {
 
 impl Model {
     pub(crate) fn check(&self, answer: &Answer) -> Result<(), String> {
+        if let Some((number, _)) = answer.counts.range(self.profiles.len()..).next() {
+            return Err(format!("P7: profile {number} was pushed to another installation"));
+        }
         for profile in &self.profiles {
             let count = answer.counts.get(&profile.number).copied().unwrap_or(0);
             if let Some(promise) = self.broken_promise(profile, count, answer) {
@@ -60,9 +71,16 @@ impl Model {
         Ok(())
     }
 
+    /// Describes a profile that counts more often than it was sent.
+    pub(crate) fn duplicate(&self, answer: &Answer) -> Option<String> {
+        let found = answer.counts.iter().find(|(number, count)| **count > self.profiles[**number].sent);
+        found.map(|(number, count)| format!("profile {number} counts {count} times"))
+    }
+
     fn broken_promise(&self, profile: &Profile, count: i64, answer: &Answer) -> Option<&'static str> {
-        let is_due =
-            |time: &&Duration| **time < answer.started && self.stranded_after.is_none_or(|after| **time < after);
+        let due_before =
+            [self.stranded_after, answer.stranded_after].into_iter().flatten().fold(answer.started, Duration::min);
+        let is_due = |time: &&Duration| **time < due_before;
         let due = profile.acknowledged.iter().filter(is_due).count() as i64;
         if profile.tenant != answer.tenant {
             (count > 0).then_some("P7: a tenant sees the profile of another")
@@ -71,7 +89,7 @@ impl Model {
         } else if profile.deleted.is_some_and(|deleted| deleted < answer.started) {
             let may_be_shown = answer.lacks_bucket && profile.has_unknown_deletion;
             (count > 0 && !may_be_shown).then_some("P2: a deleted profile has returned")
-        } else if count > profile.sent + i64::from(profile.may_count_twice) {
+        } else if count > profile.sent + profile.risky_retries {
             Some("P2: a profile counts twice")
         } else {
             let is_missing = count < due && !answer.is_partial && !profile.may_be_gone;

@@ -27,6 +27,8 @@ const ROLES: [RoleSpec; 6] = [
 ];
 pub(crate) const INGESTER: &str = "ingester";
 pub(crate) const FRONT: &str = "distributor,query-frontend,querier,store-gateway,compactor";
+/// A single process, which joins no cluster.
+pub(crate) const SINGLE: &str = "all";
 pub(crate) const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The settings of a process, which outlast its runs.
@@ -62,12 +64,12 @@ impl Process {
             (Machine::new(world, run), world.gossip.node(), SocketAddr::from(([127, 0, 0, pod.host], 9095)));
         let bucket = machine.bucket();
         let host = Host {
-            clock: world.clock.clone(),
+            clock: machine.clock.clone(),
             rng: Arc::new(SeededRng::new(world.seed << 20 | run)),
             open_bucket: Box::new(move |_| Ok(bucket.clone())),
             network: Arc::new(Wire(machine.clone())),
             disk: machine.clone(),
-            gossip: Some(gossip.clone()),
+            gossip: (pod.target != SINGLE).then(|| gossip.clone() as _),
             traces: Traces::off(),
             grpc,
             http_port: 4040,

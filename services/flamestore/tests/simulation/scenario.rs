@@ -1,24 +1,28 @@
-//! A run: a cluster under load goes through several faults, and must be exact after each.
+//! A run: a cluster under load goes through a fault, and then through another one or an action of an operator. It must be
+//! exact after each.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_clock::{Rng, SeededRng};
+use flamestore_model::RETRY_WINDOW;
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+use crate::actions::Action;
 use crate::client::{Client, Reply};
 use crate::environment::World;
-use crate::model::{Answer, Model, Profile};
+use crate::model::{Answer, Model, Profile, TENANTS};
 use crate::process::{FRONT, INGESTER, Pod, Process};
 
-const FAULTS: usize = 2;
-pub(crate) const TENANTS: usize = 2;
-const SERVICES: u64 = 6;
+pub(crate) const SERVICES: u64 = 6;
 /// P4: the time in which the cluster heals after a fault has ended.
 const HEALING: Duration = Duration::from_secs(60);
+/// A lost request to merge the copies of a retry is repeated after a minute.
+const MERGING: Duration = Duration::from_secs(150);
+const RETENTION_HOURS: i64 = 120;
 const HOUR_NANOS: i64 = 3_600_000_000_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,16 +41,26 @@ pub(crate) struct Scenario {
     /// The running processes that clients call.
     clients: Arc<Mutex<Vec<Client>>>,
     rng: SeededRng,
-    flags: Vec<String>,
-    runs: u64,
-    has_fault: bool,
+    pub(crate) flags: Vec<String>,
+    pub(crate) runs: u64,
+    pub(crate) has_fault: bool,
     pushes: JoinSet<()>,
+    /// Queries in the background.
+    checks: JoinSet<()>,
     history: Vec<String>,
 }
 
-pub(crate) async fn run(seed: u64, dir: &Path) -> Result<(), String> {
+/// The steps of a run.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Plan {
+    /// The seed chooses them.
+    Random,
+    Only(Action),
+}
+
+pub(crate) async fn run(seed: u64, plan: Plan, dir: &Path) -> Result<(), String> {
     let mut scenario = Scenario::new(seed, dir);
-    let result = scenario.run().await;
+    let result = scenario.run(plan).await;
     result.map_err(|why| {
         format!("{why}\n  at {:?}, after\n  {}", scenario.world.elapsed(), scenario.history.join("\n  "))
     })
@@ -61,12 +75,14 @@ impl Scenario {
             "-auth.multitenancy-enabled=true",
             "-compactor.compaction-interval=40s",
             "-compactor.cleanup-interval=30s",
-            "-compactor.blocks-retention-period=24h",
-            "-validation.reject-older-than=72h",
+            &format!("-compactor.blocks-retention-period={RETENTION_HOURS}h"),
+            "-validation.reject-older-than=0",
+            "-querier.max-query-length=0",
+            "-tenant-settings.recording-rules.enabled=true",
         ];
         let flags: Vec<String> = flags.map(String::from).into();
         let (world, history) = (World::new(seed), vec![flags[..2].join(" ")]);
-        let (pods, model, clients, pushes) = Default::default();
+        let (pods, model, clients, pushes, checks) = Default::default();
         Scenario {
             world,
             mode,
@@ -79,31 +95,42 @@ impl Scenario {
             runs: 0,
             has_fault: false,
             pushes,
+            checks,
             history,
         }
     }
 
-    async fn run(&mut self) -> Result<(), String> {
-        let gossip = self.world.gossip.clone();
-        tokio::spawn(async move {
-            loop {
-                sleep(Duration::from_secs(2)).await;
-                gossip.heartbeat();
-            }
-        });
+    async fn run(&mut self, plan: Plan) -> Result<(), String> {
         for target in [INGESTER, INGESTER, INGESTER, FRONT, FRONT] {
             let pod = self.add_pod(target);
             self.start(pod).await?;
         }
         sleep(Duration::from_secs(2)).await;
-        for _ in 0..FAULTS {
-            self.load(Duration::from_secs(3), 8).await?;
-            self.has_fault = true;
-            self.fault().await?;
-            self.heal().await?;
-            self.has_fault = false;
-        }
-        Ok(())
+        let action = match plan {
+            Plan::Only(action) => action,
+            Plan::Random => {
+                self.survive_fault().await?;
+                // The remainder of the first division selects the mode.
+                if (self.world.seed / 3).is_multiple_of(2) {
+                    return self.survive_fault().await;
+                }
+                Action::ALL[self.random(Action::ALL.len() as u64) as usize]
+            }
+        };
+        self.load(Duration::from_secs(3), 8).await?;
+        self.act(action).await?;
+        self.heal().await
+    }
+
+    pub(crate) async fn survive_fault(&mut self) -> Result<(), String> {
+        self.load(Duration::from_secs(3), 8).await?;
+        self.begin_fault();
+        self.fault().await?;
+        self.heal().await
+    }
+
+    pub(crate) fn begin_fault(&mut self) {
+        (self.has_fault, self.model.lock().is_split) = (true, true);
     }
 
     pub(crate) fn random(&self, max: u64) -> u64 {
@@ -116,7 +143,7 @@ impl Scenario {
     }
 
     pub(crate) fn add_pod(&mut self, target: &'static str) -> usize {
-        let name = format!("{}-{}", if target == INGESTER { INGESTER } else { "front" }, self.pods.len());
+        let name = format!("{}-{}", if target == FRONT { "front" } else { target }, self.pods.len());
         self.pods.push((Pod { dir: self.dir.join(&name), name, target, host: self.new_host() }, None));
         self.pods.len() - 1
     }
@@ -138,7 +165,7 @@ impl Scenario {
     /// Returns the previous process of the pod. Dropping it kills it.
     pub(crate) fn replace(&mut self, at: usize, process: Option<Process>) -> Option<Process> {
         let previous = std::mem::replace(&mut self.pods[at].1, process);
-        let fronts = self.pods.iter().filter(|(pod, _)| pod.target == FRONT);
+        let fronts = self.pods.iter().filter(|(pod, _)| pod.target != INGESTER);
         *self.clients.lock() = fronts.flat_map(|(_, process)| process).map(Client::of).collect();
         previous
     }
@@ -158,13 +185,34 @@ impl Scenario {
                 5 => self.push_folded(),
                 _ => self.push_new(),
             }
+            self.check_in_background();
         }
         Ok(())
     }
 
+    /// Checks all profiles of each tenant, without delaying the next step.
+    pub(crate) fn check_in_background(&mut self) {
+        for tenant in 0..TENANTS {
+            let (world, model, clients) = (self.world.clone(), self.model.clone(), self.clients.lock().clone());
+            let client = clients[(self.checks.len() / TENANTS + tenant) % clients.len()].clone();
+            self.checks.spawn(async move {
+                if let Err(violation) = check(&world, &model, &client, tenant, false).await {
+                    model.lock().violations.push(violation);
+                }
+            });
+        }
+    }
+
+    /// Waits for the pushes and queries in the background.
+    pub(crate) async fn settle(&mut self) -> Result<(), String> {
+        let ended = async { while self.pushes.join_next().await.or(self.checks.join_next().await).is_some() {} };
+        tokio::time::timeout(HEALING, ended).await.map_err(|_| "P4: pushes are refused".to_owned())?;
+        self.model.lock().violations.pop().map_or(Ok(()), Err)
+    }
+
     fn new_profile(&self, tenant: usize) -> Profile {
         let age_hours = match self.random(30) {
-            0 => 48,
+            0 => RETENTION_HOURS + 24,
             1 => 3,
             _ => 0,
         };
@@ -174,7 +222,7 @@ impl Scenario {
             tenant,
             service: self.random(SERVICES),
             time_nanos: self.world.clock.now_nanos() - age_hours * HOUR_NANOS,
-            is_expired: age_hours > 24,
+            is_expired: age_hours > RETENTION_HOURS,
             sent: 1,
             is_in_flight: true,
             ..Profile::default()
@@ -203,9 +251,10 @@ impl Scenario {
                     clients[(rng.next_u64() % clients.len() as u64) as usize].clone()
                 };
                 was_split |= model.lock().is_split;
-                batch.iter().for_each(|profile| {
-                    model.lock().profiles[profile.number].may_count_twice |= was_split && attempt > 0
-                });
+                for profile in &batch {
+                    let known = &mut model.lock().profiles[profile.number];
+                    known.risky_retries += i64::from(was_split && (attempt > 0 || !known.acknowledged.is_empty()));
+                }
                 let reply = client.push(&batch, timeout).await;
                 was_split |= model.lock().is_split;
                 tracing::info!(
@@ -240,12 +289,16 @@ impl Scenario {
 
     /// Pushes acknowledged profiles again, as after a lost response.
     pub(crate) fn push_again(&mut self) {
-        let is_safe = |p: &&Profile| !p.is_folded && !p.is_in_flight && !p.may_be_gone && !p.acknowledged.is_empty();
+        let is_recent = |time: &Duration| self.world.elapsed() - *time < RETRY_WINDOW;
+        let is_safe = |p: &&Profile| {
+            !p.is_folded && !p.is_in_flight && !p.may_be_gone && p.acknowledged.first().is_some_and(is_recent)
+        };
         let stored: Vec<Profile> = self.model.lock().profiles.iter().filter(is_safe).cloned().collect();
         for tenant in 0..TENANTS {
             let batch: Vec<Profile> =
                 stored.iter().filter(|p| p.tenant == tenant && self.random(3) == 0).cloned().collect();
             if !batch.is_empty() {
+                batch.iter().for_each(|profile| self.model.lock().profiles[profile.number].is_in_flight = true);
                 self.push(batch);
             }
         }
@@ -253,28 +306,34 @@ impl Scenario {
 
     pub(crate) async fn delete(&mut self) {
         let (tenant, service) = (self.random(TENANTS as u64) as usize, self.random(SERVICES));
+        self.delete_from(tenant, Some(service)).await;
+    }
+
+    /// Deletes the profiles of a service. Without one, removes the tenant. Returns whether that was confirmed.
+    pub(crate) async fn delete_from(&mut self, tenant: usize, service: Option<u64>) -> bool {
         let (started, until_ms) = (self.world.elapsed(), self.world.clock.now_millis());
         let is_selected = |profile: &&mut Profile| {
-            (profile.tenant, profile.service) == (tenant, service) && profile.time_nanos / 1_000_000 <= until_ms
+            let is_in_range = profile.time_nanos / 1_000_000 <= until_ms;
+            profile.tenant == tenant && service.is_none_or(|service| service == profile.service && is_in_range)
         };
+        // Queries in the background can miss the profiles before the response.
+        self.model.lock().profiles.iter_mut().filter(is_selected).for_each(|profile| profile.may_be_gone = true);
         let reply = self.client().delete(tenant, service, until_ms).await;
-        // Profiles that were pushed during the request may have its time too.
         for profile in self.model.lock().profiles.iter_mut().filter(is_selected) {
-            profile.may_be_gone = true;
             let was_stored = profile.acknowledged.iter().filter(|time| **time < started).count() as i64 == profile.sent;
-            if reply.status == 202 && was_stored && !profile.may_count_twice {
+            let may_arrive_again = profile.risky_retries > 0 && self.has_fault;
+            if reply.status == 202 && was_stored && !may_arrive_again {
                 profile.has_unknown_deletion |= self.has_fault && profile.deleted.is_none();
                 profile.deleted.get_or_insert(self.world.elapsed());
             }
         }
-        self.note(format!("delete service {service} of tenant {tenant}: {}", reply.status));
+        self.note(format!("delete service {service:?} of tenant {tenant}: {}", reply.status));
+        reply.status == 202
     }
 
-    /// Checks one query. Returns why its answer is not complete, if it is not.
-    pub(crate) async fn query(&mut self, tenant: usize, is_of_the_past: bool) -> Result<Option<String>, String> {
-        let started = self.world.elapsed();
-        let until_ms = self.world.clock.now_millis() + if is_of_the_past { -3_600_000 } else { 600_000 };
-        let (Reply { status, missing, body }, counts) = self.client().query(tenant, until_ms).await;
+    /// Checks one query. Returns why its answer is not exact, if it is not.
+    pub(crate) async fn query(&mut self, tenant: usize, is_of_the_past: bool) -> Result<Option<Problem>, String> {
+        let problem = check(&self.world, &self.model, &self.client(), tenant, is_of_the_past).await?;
         if let Some(violation) = self.model.lock().violations.pop() {
             return Err(violation);
         }
@@ -284,38 +343,20 @@ impl Scenario {
                 return Err(format!("P5: {} exceeds its memory", process.context.me().id));
             }
         }
-        match status {
-            200 => {
-                let answer = Answer {
-                    tenant,
-                    until_nanos: until_ms * 1_000_000,
-                    started,
-                    is_partial: missing.is_some(),
-                    lacks_bucket: missing.as_ref().is_some_and(|missing| missing.contains("bucket")),
-                    counts,
-                };
-                self.model.lock().check(&answer).map(|()| missing)
-            }
-            0 | 503 | 504 => Ok(Some(format!("status {status} {body:?}"))),
-            _ => Err(format!("P8: a valid query got status {status} {body:?}")),
-        }
+        Ok(problem)
     }
 
-    /// Waits until all pushes are acknowledged and all answers complete, also after retries of stored profiles.
-    async fn heal(&mut self) -> Result<(), String> {
+    /// Waits until all pushes are acknowledged and all answers exact, also after retries of stored profiles.
+    pub(crate) async fn heal(&mut self) -> Result<(), String> {
         self.note("the fault has ended".into());
-        let deadline = self.world.elapsed() + HEALING;
+        let ended = self.world.elapsed();
         for is_after_retries in [false, true] {
             sleep(Duration::from_secs(if is_after_retries { 1 } else { 8 })).await;
             self.model.lock().stranded_after = None;
-            loop {
-                while self.pushes.try_join_next().is_some() {}
-                let mut problem = (!self.pushes.is_empty()).then(|| "pushes are refused".to_owned());
-                for tenant in 0..TENANTS {
-                    problem = problem.or(self.query(tenant, false).await?);
-                }
-                let Some(problem) = problem else { break };
-                if self.world.elapsed() > deadline {
+            let started = if is_after_retries { self.world.elapsed() } else { ended };
+            while let Some(problem) = self.problem().await? {
+                let limit = if matches!(problem, Problem::Duplicate(_)) { MERGING } else { HEALING };
+                if self.world.elapsed() > started + limit {
                     return Err(format!("P4: the cluster has not healed: {problem}"));
                 }
                 sleep(Duration::from_secs(4)).await;
@@ -326,10 +367,86 @@ impl Scenario {
                 self.push_new();
             }
         }
+        (self.has_fault, self.model.lock().has_loss) = (false, false);
+        self.check_documents().await?;
         match self.pods.iter().find(|(_, process)| process.as_ref().is_some_and(Process::has_ended)) {
             Some((pod, _)) => Err(format!("P4: {} has ended", pod.name)),
             None => Ok(()),
         }
+    }
+
+    async fn problem(&mut self) -> Result<Option<Problem>, String> {
+        while self.pushes.try_join_next().is_some() {}
+        let mut problem = (!self.pushes.is_empty()).then(|| Problem::Incomplete("pushes are refused".into()));
+        for tenant in 0..TENANTS {
+            problem = problem.or(self.query(tenant, false).await?);
+        }
+        let is_uncounted = self.model.lock().has_loss && self.counted_losses() == 0;
+        Ok(problem.or_else(|| is_uncounted.then(|| Problem::Incomplete("no process has counted the loss".into()))))
+    }
+
+    pub(crate) fn counted_losses(&self) -> u64 {
+        self.pods
+            .iter()
+            .flat_map(|(_, process)| process)
+            .map(|process| process.context.metrics.wal.lost_total.get())
+            .sum()
+    }
+
+    pub(crate) async fn check_documents(&mut self) -> Result<(), String> {
+        for tenant in 0..TENANTS {
+            let Some(expected) = self.model.lock().has_documents[tenant] else { continue };
+            let found = self.client().documents(tenant).await?;
+            if found != [expected; 3] {
+                return Err(format!("tenant {tenant} has a setting, a rule and debug information: {found:?}"));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// A state that is allowed during a fault, and until the cluster has healed.
+pub(crate) enum Problem {
+    Incomplete(String),
+    Duplicate(String),
+}
+
+impl std::fmt::Display for Problem {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let (Problem::Incomplete(text) | Problem::Duplicate(text)) = self;
+        f.write_str(text)
+    }
+}
+
+/// Compares the answer to one query with the model.
+pub(crate) async fn check(
+    world: &World,
+    model: &Mutex<Model>,
+    client: &Client,
+    tenant: usize,
+    is_of_the_past: bool,
+) -> Result<Option<Problem>, String> {
+    let (started, stranded_after) = (world.elapsed(), model.lock().stranded_after);
+    let until_ms = world.clock.now_millis() + if is_of_the_past { -3_600_000 } else { 600_000 };
+    let (Reply { status, missing, body }, counts) = client.query(tenant, until_ms).await;
+    match status {
+        200 => {
+            let answer = Answer {
+                tenant,
+                until_nanos: until_ms * 1_000_000,
+                started,
+                stranded_after,
+                is_partial: missing.is_some(),
+                lacks_bucket: missing.as_ref().is_some_and(|missing| missing.contains("bucket")),
+                counts,
+            };
+            let model = model.lock();
+            model.check(&answer).map_err(|broken| format!("{broken}, in the query at {started:?}"))?;
+            let partial = missing.map(|missing| Problem::Incomplete(format!("an answer lacks {missing:?}")));
+            Ok(partial.or_else(|| model.duplicate(&answer).map(Problem::Duplicate)))
+        }
+        0 | 503 | 504 => Ok(Some(Problem::Incomplete(format!("status {status} {body:?}")))),
+        _ => Err(format!("P8: a valid query got status {status} {body:?}")),
     }
 }
 

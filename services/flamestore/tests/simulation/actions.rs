@@ -1,0 +1,343 @@
+//! The actions of operators, wrong clocks, and faults whose effects show after days.
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use flamestore_remote::Peer;
+use parking_lot::Mutex;
+use tokio::time::{sleep, timeout};
+
+use crate::client::Client;
+use crate::environment::Condition;
+use crate::model::{Model, TENANTS};
+use crate::process::{FRONT, HEARTBEAT_TIMEOUT, INGESTER, Process, SINGLE, copy_folder, detach};
+use crate::scenario::{Mode, SERVICES, Scenario, check};
+use crate::store::Hold;
+
+/// Longer than the default `compactor.deletion_delay`, and shorter than the delay for leftovers.
+const HALF_A_DAY: Duration = Duration::from_secs(13 * 3600);
+/// Time for a compaction or a cleanup of the run, with a repetition.
+const ROUND: Duration = Duration::from_secs(100);
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Action {
+    OldDisk,
+    SlowSuccessor,
+    RemoveTenant,
+    SingleProcess,
+    Restore,
+    SecondInstallation,
+    WrongClock,
+    RetryBesidePause,
+}
+
+impl Action {
+    pub(crate) const ALL: [Action; 8] = [
+        Action::OldDisk,
+        Action::SlowSuccessor,
+        Action::RemoveTenant,
+        Action::SingleProcess,
+        Action::Restore,
+        Action::SecondInstallation,
+        Action::WrongClock,
+        Action::RetryBesidePause,
+    ];
+}
+
+impl Scenario {
+    pub(crate) async fn act(&mut self, action: Action) -> Result<(), String> {
+        self.note(format!("{action:?}"));
+        for tenant in 0..TENANTS {
+            self.client().store_documents(tenant).await?;
+            self.model.lock().has_documents[tenant] = Some(true);
+        }
+        self.settle().await?;
+        match action {
+            Action::OldDisk => self.start_with_old_disk().await,
+            Action::SlowSuccessor => self.delay_successor().await,
+            Action::RemoveTenant => self.reuse_tenant().await,
+            Action::SingleProcess => self.change_to_single_process().await,
+            Action::Restore => self.restore().await,
+            Action::SecondInstallation => self.start_second_installation().await,
+            Action::WrongClock => self.set_clock().await,
+            Action::RetryBesidePause => self.retry_beside_pause().await,
+        }
+    }
+
+    /// Pushes some batches, so that most ingesters have profiles in memory.
+    async fn fill(&mut self) -> Result<(), String> {
+        (0..4).for_each(|_| self.push_new());
+        self.settle().await
+    }
+
+    async fn flush(&self) -> Result<(), String> {
+        for at in self.running(INGESTER) {
+            self.process(at)
+                .context
+                .peers
+                .local
+                .flush(None)
+                .await
+                .map_err(|fault| format!("a flush failed: {fault}"))?;
+        }
+        Ok(())
+    }
+
+    async fn stop(&mut self, at: usize, process: Process) -> Result<(), String> {
+        self.note(format!("stop {}", self.pods[at].0.name));
+        process.stop().await.map_err(|fault| format!("a stop failed: {fault}"))?;
+        detach(&self.pods[at].0.dir);
+        Ok(())
+    }
+
+    /// Deletes all profiles of a tenant, in one way or the other. No block names their origins afterwards.
+    async fn delete_everything(&mut self, tenant: usize) -> Result<(), String> {
+        self.settle().await?;
+        let mut is_confirmed = true;
+        if self.random(2) == 0 {
+            is_confirmed = self.delete_from(tenant, None).await;
+            self.model.lock().has_documents[tenant] = Some(false);
+        } else {
+            for service in 0..SERVICES {
+                is_confirmed &= self.delete_from(tenant, Some(service)).await;
+            }
+        }
+        is_confirmed.then_some(()).ok_or_else(|| "a deletion was refused".into())
+    }
+
+    /// Waits until no deletion of a tenant has one of these states.
+    async fn await_deletions(&mut self, tenant: usize, states: &[&str]) -> Result<(), String> {
+        let started = self.world.elapsed();
+        loop {
+            let found = self.client().deletion_states(tenant).await;
+            if found.as_ref().is_some_and(|found| found.iter().all(|state| !states.contains(&&**state))) {
+                return self.query(tenant, false).await.map(drop);
+            }
+            if self.world.elapsed() > started + ROUND {
+                return Err(format!("the deletions of tenant {tenant} stay in the states {found:?}"));
+            }
+            sleep(Duration::from_secs(5)).await;
+        }
+    }
+
+    async fn skip(&mut self, duration: Duration) -> Result<(), String> {
+        self.settle().await?;
+        self.world.skip(duration).await;
+        self.note(format!("{duration:?} have passed"));
+        Ok(())
+    }
+
+    /// Lets the deletion delay pass. The deletions of a tenant without profiles must then be done, and its blocks gone.
+    async fn finish_deletions(&mut self, tenant: usize) -> Result<(), String> {
+        self.await_deletions(tenant, &["hidden"]).await?;
+        self.skip(HALF_A_DAY).await?;
+        self.await_deletions(tenant, &["hidden", "rewritten"]).await?;
+        let folder = format!("tenant-{tenant}/blocks/");
+        match self.world.store.keys().await.into_iter().find(|key| key.as_ref().starts_with(&folder)) {
+            Some(key) => Err(format!("the deletions are done, but the bucket has {key}")),
+            None => Ok(()),
+        }
+    }
+
+    /// An ingester starts with a copy of its data folder from before a deletion that was done days ago.
+    async fn start_with_old_disk(&mut self) -> Result<(), String> {
+        self.fill().await?;
+        let (at, tenant, old) = (self.running(INGESTER)[0], self.random(TENANTS as u64) as usize, self.dir.join("old"));
+        copy_folder(&self.pods[at].0.dir, &old);
+        self.delete_everything(tenant).await?;
+        self.finish_deletions(tenant).await?;
+        self.skip(4 * HALF_A_DAY).await?;
+        let process = self.replace(at, None).unwrap();
+        self.stop(at, process).await?;
+        self.pods[at].0.dir = old;
+        self.start(at).await?;
+        self.load(Duration::from_secs(3), 4).await
+    }
+
+    /// A successor waits just before the commit of a block, while clients retry and the ingester returns. Then it commits a
+    /// second block with the same profiles, which must not outlast their deletion.
+    async fn delay_successor(&mut self) -> Result<(), String> {
+        self.fill().await?;
+        sleep(Duration::from_secs(2)).await;
+        let (at, hold) = (self.running(INGESTER)[0], self.world.store.hold.clone());
+        let id = self.process(at).context.me().id;
+        self.begin_fault();
+        self.model.lock().stranded_after = self.unreplicated_after();
+        self.kill(at);
+        hold.send_replace(Hold::NextOf(id.clone()));
+        for _ in 0..2 {
+            self.client().forget(&id).await;
+        }
+        let mut changes = hold.subscribe();
+        drop(timeout(Duration::from_secs(5), changes.wait_for(|hold| matches!(hold, Hold::Holding(_)))).await);
+        let tenant = match &*hold.borrow() {
+            Hold::Holding(key) => usize::from(key.as_ref().starts_with("tenant-1/")),
+            _ => 0,
+        };
+        hold.send_if_modified(|hold| matches!(hold, Hold::NextOf(_)) && std::mem::take(hold) != Hold::None);
+        (0..3).for_each(|_| self.push_again());
+        self.load(Duration::from_secs(2), 2).await?;
+        self.start(at).await?;
+        sleep(Duration::from_secs(3)).await;
+        hold.send_replace(Hold::None);
+        self.heal().await?;
+        self.delete_everything(tenant).await?;
+        self.finish_deletions(tenant).await
+    }
+
+    /// A tenant is removed under load, and its name is used again at once.
+    async fn reuse_tenant(&mut self) -> Result<(), String> {
+        let tenant = self.random(TENANTS as u64) as usize;
+        (0..3).for_each(|_| self.push_new());
+        if !self.delete_from(tenant, None).await {
+            return Err("the removal of a tenant was refused".into());
+        }
+        self.model.lock().has_documents[tenant] = Some(false);
+        self.check_documents().await?;
+        self.client().store_documents(tenant).await?;
+        self.model.lock().has_documents[tenant] = Some(true);
+        self.load(Duration::from_secs(3), 8).await?;
+        self.skip(HALF_A_DAY).await?;
+        self.load(Duration::from_secs(32), 4).await
+    }
+
+    /// The cluster is killed, a single process uses its bucket, and the cluster returns with its disks.
+    async fn change_to_single_process(&mut self) -> Result<(), String> {
+        self.fill().await?;
+        let (ingesters, fronts, single) = (self.running(INGESTER), self.running(FRONT), self.add_pod(SINGLE));
+        self.begin_fault();
+        self.expect_takeover();
+        fronts.iter().for_each(|at| self.process(*at).set(Condition { is_dead: true, ..Condition::default() }, true));
+        ingesters.iter().for_each(|at| self.kill(*at));
+        if self.random(2) == 0 {
+            self.pods[single].0.dir = self.pods[ingesters[0]].0.dir.clone();
+        }
+        self.start(single).await?;
+        fronts.iter().for_each(|at| _ = self.replace(*at, None));
+        self.load(Duration::from_secs(8), 10).await?;
+        self.delete().await;
+        self.fill().await?;
+        // Without a copy, only a clean stop leaves the profiles to the cluster.
+        if self.mode == Mode::None || self.random(2) == 0 {
+            let process = self.pods[single].1.take().unwrap();
+            self.stop(single, process).await?;
+        } else {
+            sleep(Duration::from_secs(2)).await;
+            self.process(single).set(Condition { is_dead: true, ..Condition::default() }, true);
+            self.pods[single].1 = None;
+            detach(&self.pods[single].0.dir);
+        }
+        for at in fronts {
+            self.start(at).await?;
+            self.check_in_background();
+        }
+        for at in ingesters {
+            self.start(at).await?;
+        }
+        self.load(Duration::from_secs(3), 4).await
+    }
+
+    /// Under running processes, the bucket is restored or emptied, or the folder of a tenant is deleted.
+    async fn restore(&mut self) -> Result<(), String> {
+        self.flush().await?;
+        self.world.store.until_quiet().await;
+        let (mut backup, backed_up) = (self.world.store.backup().await, self.world.elapsed());
+        for _ in 0..2 {
+            self.load(Duration::from_secs(2), 5).await?;
+            self.fill().await?;
+            self.flush().await?;
+        }
+        self.check_in_background();
+        self.settle().await?;
+        self.world.store.until_quiet().await;
+        let kept: &[usize] = [&[0, 1][..], &[], &[1]][self.random(3) as usize];
+        if kept.len() < TENANTS {
+            backup = self.world.store.backup().await;
+            backup.retain(|(key, _)| !kept.is_empty() && !key.as_ref().starts_with("tenant-0/"));
+        }
+        self.world.store.restore(backup).await;
+        self.note(format!("restore the bucket with the tenants {kept:?}"));
+        let mut model = self.model.lock();
+        for profile in &mut model.profiles {
+            let is_later = |time: &Duration| *time > backed_up && kept.len() == TENANTS;
+            profile.may_be_gone |= !kept.contains(&profile.tenant) || profile.acknowledged.iter().any(is_later);
+            profile.deleted.take_if(|time| is_later(time));
+        }
+        (0..TENANTS).filter(|tenant| !kept.contains(tenant)).for_each(|tenant| model.has_documents[tenant] = None);
+        drop(model);
+        self.begin_fault();
+        self.load(Duration::from_secs(12), 10).await?;
+        self.fill().await?;
+        self.flush().await
+    }
+
+    /// A second cluster starts on a copy of the bucket. It must have the profiles of the copy, and no later ones.
+    async fn start_second_installation(&mut self) -> Result<(), String> {
+        self.fill().await?;
+        sleep(Duration::from_secs(2)).await;
+        self.world.store.until_quiet().await;
+        let (world, profiles) = (self.world.beside(), self.model.lock().profiles.clone());
+        world.store.restore(self.world.store.backup().await).await;
+        let (model, mut processes) = (Mutex::new(Model { profiles, ..Model::default() }), Vec::new());
+        for target in [INGESTER, FRONT] {
+            let at = self.add_pod(target);
+            self.runs += 1;
+            let started = Process::start(&world, &self.pods[at].0, &self.flags, self.runs).await;
+            processes.push(started.map_err(|fault| format!("the second installation does not start: {fault}"))?);
+        }
+        let (client, deadline) = (Client::of(&processes[1]), self.world.elapsed() + 2 * HEARTBEAT_TIMEOUT);
+        loop {
+            self.load(Duration::from_secs(10), 3).await?;
+            let mut problem = None;
+            for tenant in 0..TENANTS {
+                let checked = check(&world, &model, &client, tenant, false).await;
+                problem = problem.or(checked.map_err(|broken| format!("in the second installation: {broken}"))?);
+            }
+            match problem {
+                // Without copies of the logs, its answers stay partial.
+                Some(problem) if self.mode != Mode::None && self.world.elapsed() > deadline => {
+                    return Err(format!("the second installation has not recovered: {problem}"));
+                }
+                Some(_) if self.mode != Mode::None => {}
+                _ => return Ok(()),
+            }
+        }
+    }
+
+    /// The clock of a process jumps, and is corrected after deletions and a fault.
+    async fn set_clock(&mut self) -> Result<(), String> {
+        // A distributor with a larger error would replace the times of profiles.
+        let (target, ahead_secs) =
+            [(INGESTER, -86_400), (INGESTER, -300), (INGESTER, 600), (INGESTER, 86_400), (FRONT, -300), (FRONT, 300)]
+                [self.random(6) as usize];
+        let at = self.running(target)[0];
+        let clock = self.process(at).machine.clock.clone();
+        self.note(format!("the clock of {} is {ahead_secs} s ahead", self.pods[at].0.name));
+        clock.ahead_secs.store(ahead_secs, Ordering::Relaxed);
+        for _ in 0..3 {
+            self.fill().await?;
+            self.delete().await;
+        }
+        self.begin_fault();
+        self.fault().await?;
+        self.note("the clock is corrected".into());
+        clock.ahead_secs.store(0, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// Clients retry stored pushes while an ingester is silent for less than the heartbeat timeout.
+    async fn retry_beside_pause(&mut self) -> Result<(), String> {
+        self.fill().await?;
+        let at = self.running(INGESTER)[0];
+        self.begin_fault();
+        self.note(format!("pause {}", self.pods[at].0.name));
+        self.process(at).set(Condition { is_paused: true, ..Condition::default() }, true);
+        // The distributors notice the pause by other pushes.
+        (0..6).for_each(|_| self.push_new());
+        sleep(Duration::from_secs(7)).await;
+        (0..3).for_each(|_| self.push_again());
+        self.load(Duration::from_secs(6), 2).await?;
+        self.process(at).set(Condition::default(), false);
+        Ok(())
+    }
+}
