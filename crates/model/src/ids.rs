@@ -3,10 +3,10 @@
 use std::fmt;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 /// Minimum time for which the retry of a push is recognised by its id.
 pub const RETRY_WINDOW: Duration = Duration::from_secs(30 * 60);
-
-use serde::{Deserialize, Serialize};
 
 /// 128 bits that name one stored profile (all sample types of one pprof share it): a UUID.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Default, Serialize, Deserialize)]

@@ -106,7 +106,12 @@ fn one_series(
     while let Some(member) = heap.first() {
         let source = members[member as usize] as usize;
         let Some(head) = heads[member as usize] else { break };
-        if kept.is_none_or(|(last, from)| last != head || from == member) && !retried.is_copy(head) {
+        let is_copy = match kept {
+            // One push can have several rows of a series. They share their source, time and id.
+            Some((last, from)) if last == head => from != member,
+            _ => retried.is_copy(head),
+        };
+        if !is_copy {
             let profile = readers[source].profile()?;
             ids.clear();
             stacks(source, profile.stacks, ids)?;
