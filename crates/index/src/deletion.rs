@@ -4,6 +4,8 @@
 //! of an ingester that was away, or the second block of competing takeovers. The request applies to them by their epoch
 //! ([`Snapshot::deleted_below`]). `docs/adr/0024-deletions-and-restores.md` has the reasons.
 
+use std::collections::HashSet;
+
 use flamestore_block::{Hidden, Meta, Origin, Ulid};
 use flamestore_model::{Selector, TimeRange};
 use serde::{Deserialize, Serialize};
@@ -60,7 +62,9 @@ impl Deletion {
     }
 
     pub(crate) fn apply_to(&mut self, block: Ulid) {
-        self.blocks.push(block);
+        if !self.blocks.contains(&block) {
+            self.blocks.push(block);
+        }
         self.done_ms = None;
     }
 }
@@ -91,6 +95,20 @@ impl Snapshot {
                 && flushed.range().overlaps(deletion.range())
             {
                 self.deletions[at].apply_to(flushed.ulid);
+            }
+        }
+    }
+
+    /// Applies the requests of a rebuilt index to late blocks, which their stored form does not name. `older` is the last
+    /// readable snapshot. Epochs alone cannot tell these blocks from later ones of an ingester whose clock is behind.
+    pub(crate) fn apply_deletions_since(&mut self, older: &Snapshot, live: &[Meta]) {
+        let known: HashSet<&Origin> = older.origins().collect();
+        for flushed in live.iter().filter(|meta| meta.level == 0) {
+            if !known.contains(&flushed.origin) {
+                self.apply_deletions(flushed);
+            }
+            for applied in older.deletions.iter().filter(|deletion| deletion.blocks.contains(&flushed.ulid)) {
+                self.deletions.iter_mut().filter(|d| d.id == applied.id).for_each(|d| d.apply_to(flushed.ulid));
             }
         }
     }

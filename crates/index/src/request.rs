@@ -5,11 +5,11 @@
 //! before the API responds, and deleted before the request is removed from the index. So if an object exists but the
 //! index does not list its request, the index has lost the request and must restore it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use bytes::Bytes;
 use flamestore_block::{Meta, Origin, Ulid};
-use flamestore_model::{Fault, TimeRange};
+use flamestore_model::Fault;
 use flamestore_objstore::{Put, sealed};
 use futures::TryStreamExt;
 use serde::{Deserialize, Serialize};
@@ -49,15 +49,11 @@ impl Request {
         let mut origins: BTreeMap<String, BTreeSet<u64>> = BTreeMap::new();
         let replaced: BTreeSet<&Ulid> = deletion.replaced.iter().collect();
         let of_lost = listed.lost.iter().filter(|lost| replaced.contains(&lost.ulid)).flat_map(|lost| &lost.origins);
+        // A live block with the origins of a dead one has its profiles, and the request may not apply to it.
+        let live: HashSet<&Origin> = listed.blocks.iter().flat_map(Meta::origins).collect();
         let of_dead = listed.dead.iter().filter(|dead| replaced.contains(&dead.ulid)).flat_map(|dead| &dead.origins);
-        for origin in deletion
-            .blocks
-            .iter()
-            .filter_map(|id| listed.block(*id))
-            .flat_map(Meta::origins)
-            .chain(of_lost)
-            .chain(of_dead)
-        {
+        let of_blocks = deletion.blocks.iter().filter_map(|id| listed.block(*id)).flat_map(Meta::origins);
+        for origin in of_blocks.chain(of_lost).chain(of_dead.filter(|origin| !live.contains(origin))) {
             origins.entry(origin.ingester.clone()).or_default().insert(origin.epoch);
         }
         Request {
@@ -76,15 +72,11 @@ impl Request {
     }
 
     /// Converts the stored form to a deletion, whose progress is derived from the live blocks. A block may still have
-    /// profiles to delete if it has an origin of the request and its `meta.json` does not list the request as applied, or
-    /// if it is the flush of an earlier epoch.
+    /// profiles to delete if it has an origin of the request and its `meta.json` does not list the request as applied.
     pub fn over(self, live: &[Meta]) -> Deletion {
-        let range = TimeRange { from_nanos: self.from_nanos, to_nanos: self.until_nanos };
         let may_have_deleted = |meta: &&Meta| {
             let of_it = |o: Origin| self.origins.get(&o.ingester).is_some_and(|e| e.contains(&o.epoch));
-            let is_earlier = meta.level == 0 && meta.origin.epoch < self.before_epoch && meta.range().overlaps(range);
-            let is_applied = meta.deletions.contains(&self.id);
-            is_earlier || (!is_applied && meta.origins().iter().flat_map(Origin::with_ancestors).any(of_it))
+            !meta.deletions.contains(&self.id) && meta.origins().iter().flat_map(Origin::with_ancestors).any(of_it)
         };
         let blocks: Vec<Ulid> = live.iter().filter(may_have_deleted).map(|meta| meta.ulid).collect();
         Deletion {
@@ -162,6 +154,7 @@ mod tests {
     use flamestore_objstore::Bucket;
 
     use super::*;
+    use crate::snapshot::Why;
     use crate::view::tests::{compacted, meta};
 
     fn deletion(blocks: &[&Meta]) -> (Deletion, Snapshot) {
@@ -194,6 +187,17 @@ mod tests {
         assert_eq!((unaware.blocks, unaware.replaced), (vec![Ulid(10)], vec![Ulid(1), Ulid(2)]));
         let without = Meta { deletions: vec![Ulid(99)], ..ab };
         assert_eq!(request.over(&[c, without]).blocks, []);
+    }
+
+    #[test]
+    fn a_request_applies_to_dead_blocks_but_not_to_the_block_that_has_replaced_them() {
+        let (merged, expired, later) = (meta(1, 0), meta(2, 0), meta(3, 0));
+        let (asked, mut listed) = deletion(&[&merged, &expired]);
+        listed.kill(merged.ulid, Why::Compaction, 0);
+        listed.kill(expired.ulid, Why::Retention, 0);
+        listed.add(compacted(10, 1, &[&merged]));
+        let request = Request::of(&Deletion { replaced: asked.blocks.clone(), blocks: vec![], ..asked }, &listed);
+        assert_eq!(request.over(&[compacted(11, 2, &[&merged, &later]), expired]).blocks, [Ulid(2)]);
     }
 
     #[tokio::test]

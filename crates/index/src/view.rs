@@ -68,13 +68,13 @@ impl Index {
         let Latest { seq, bytes, modified_ms, snapshot, removed, .. } = self.latest().await?;
         let mut candidates: BTreeSet<Ulid> = known.into_iter().collect();
         let mut requests: BTreeMap<Ulid, Request> = BTreeMap::new();
+        let mut last_readable = None;
         let (snapshot, damaged) = match snapshot {
             Ok(snapshot) => (snapshot, None),
             Err(fault) => {
                 let mut rebuilt = Snapshot { seq, ..Snapshot::empty(self.tenant().as_str()) };
-                let mut last_readable = None;
-                if let Some(older) = self.older(seq).await? {
-                    last_readable = Some(older.seq);
+                last_readable = self.older(seq).await?;
+                if let Some(older) = last_readable.clone() {
                     candidates.extend(older.blocks.iter().map(|b| b.ulid));
                     requests.extend(older.deletions.iter().map(|d| (d.id, Request::of(d, &older))));
                     // Blocks that were deleted on purpose stay dead. Compacted blocks may be needed again, if the block
@@ -86,7 +86,7 @@ impl Index {
                     rebuilt.retired = older.retired;
                 }
                 // Requests since the last readable snapshot are read by name, because a listing may be outdated.
-                let first = last_readable.unwrap_or_else(|| seq.saturating_sub(KEEP_SNAPSHOTS as u64));
+                let first = last_readable.as_ref().map_or(seq.saturating_sub(KEEP_SNAPSHOTS as u64), |older| older.seq);
                 for number in (first + 1)..=seq {
                     requests.extend(self.request(number).await?.map(|request| (request.id, request)));
                 }
@@ -165,6 +165,7 @@ impl Index {
             }
             view.snapshot.deletions = requests.into_values().map(|request| request.over(&view.live)).collect();
             view.snapshot.deletions.sort_by_key(|d| (d.asked_ms, d.id));
+            last_readable.inspect(|older| view.snapshot.apply_deletions_since(older, &view.live));
             view.snapshot.quarantined.retain(|q| view.live.iter().any(|meta| meta.ulid == q.ulid));
             let counted: HashSet<&Origin> = view.live.iter().flat_map(Meta::origins).collect();
             view.snapshot.lost.retain(|lost| lost.origins.iter().all(|origin| !counted.contains(origin)));
@@ -303,6 +304,30 @@ pub(crate) mod tests {
             w.bucket.delete(&key).await.unwrap();
         }
         assert_eq!(w.index.view(4).await.unwrap().snapshot.deletions.len(), 1, "the whole index was deleted");
+    }
+
+    #[tokio::test]
+    async fn a_rebuilt_index_applies_a_request_to_late_blocks_but_not_to_later_profiles() {
+        let w = Fixture::new();
+        let of = |ingester: &str, epoch: u128| Meta {
+            origin: Origin { ingester: ingester.into(), epoch: epoch as u64 },
+            ..meta(epoch, 0)
+        };
+        let asked = Deletion { before_epoch: 9, ..deletion(100, 1, &[]) };
+        let ask = |snapshot: &mut Snapshot| {
+            snapshot.enter_writer("slow-clock", 1, None);
+            snapshot.deletions.push(asked.clone());
+            snapshot.list_new(&[of("slow-clock", 1), of("returned", 2)]);
+            snapshot.enter_writer("slow-clock", 3, None);
+            Ok(())
+        };
+        w.index.keep(&Request::of(&asked, &Snapshot::empty("t"))).await.unwrap();
+        w.index.edit(&Snapshot::empty("t"), ask).await.unwrap();
+        for meta in [of("slow-clock", 1), of("returned", 2), of("slow-clock", 3), of("returned", 4)] {
+            w.commit(&meta).await;
+        }
+        w.bucket.put(&format!("t/index/{:020}.json.zst", 2), b"?".as_slice().into()).await.unwrap();
+        assert_eq!(w.index.view(4).await.unwrap().snapshot.deletions[0].blocks, [Ulid(2), Ulid(4)]);
     }
 
     pub(crate) fn compacted(id: u128, level: u32, sources: &[&Meta]) -> Meta {
