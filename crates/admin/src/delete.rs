@@ -66,22 +66,22 @@ impl Admin {
                 format!("from ({from_ms}) is after until ({until_ms}): give both, in milliseconds since the epoch"),
             ));
         }
-        Box::pin(self.hide(tenant, &parsed, TimeRange::from_millis(from_ms, until_ms))).await
+        Box::pin(self.hide(tenant, Some((parsed, TimeRange::from_millis(from_ms, until_ms))))).await
     }
 
-    /// Flushes the tenant and adds a request to its index. An empty selector removes all blocks.
+    /// Flushes the tenant and adds a request to its index. Without a selection, it removes all blocks.
     pub(crate) async fn hide(
         &self,
         tenant: &TenantId,
-        parsed: &Selector,
-        range: TimeRange,
+        selection: Option<(Selector, TimeRange)>,
     ) -> Result<DeletionReceipt, Fault> {
         // The flush opens epochs that are not earlier than this.
         let asked_ms = self.parts.clock.now_millis();
         self.parts.peers.flush(tenant).await?;
-        let (selector, index) = (parsed.to_string(), self.index(tenant));
+        let index = self.index(tenant);
         let view = self.view(&index).await?;
-        let profiles = self.matching(tenant, &view, parsed, range).await?;
+        let (parsed, range) = selection.unwrap_or_else(|| (Selector::default(), remove::range(&view, asked_ms)));
+        let (selector, profiles) = (parsed.to_string(), self.matching(tenant, &view, &parsed, range).await?);
         let numbers =
             [range.from_nanos.to_le_bytes(), range.to_nanos.to_le_bytes(), self.parts.rng.next_u64().to_le_bytes()];
         let id_parts =

@@ -1,9 +1,9 @@
-//! Removes a tenant: its profiles, by a deletion request for all series and all time, and its other objects.
+//! Removes a tenant: its profiles, by a deletion request for all series, and its other objects.
 //!
 //! The index stays. It carries the request to disks that return later, and its numbers continue if the name is used again.
 
-use flamestore_index::{Dead, Deletion, Snapshot, Why};
-use flamestore_model::{Fault, Selector, TenantId, TimeRange};
+use flamestore_index::{Dead, Deletion, Snapshot, View, Why};
+use flamestore_model::{Fault, TenantId, TimeRange};
 use futures::TryStreamExt;
 
 use crate::admin::Admin;
@@ -20,8 +20,7 @@ pub(crate) fn is_removal(deletion: &Deletion) -> bool {
 impl Admin {
     /// After this returns, the tenant is like a new one. A failed call can be repeated.
     pub async fn remove_tenant(&self, tenant: &TenantId) -> Result<DeletionReceipt, Fault> {
-        let always = TimeRange { from_nanos: i64::MIN, to_nanos: i64::MAX };
-        let receipt = Box::pin(self.hide(tenant, &Selector::default(), always)).await?;
+        let receipt = Box::pin(self.hide(tenant, None)).await?;
         for folder in FOLDERS {
             self.delete_folder(&format!("{tenant}/{folder}")).await?;
         }
@@ -41,6 +40,13 @@ impl Admin {
         bucket.remove_folder(folder).await;
         Ok(())
     }
+}
+
+/// The time range of a removal ends with the request or the newest profile. A process that takes no part in the request
+/// adds new profiles to an earlier epoch, and their time must protect them.
+pub(crate) fn range(view: &View, asked_ms: i64) -> TimeRange {
+    let to_nanos = view.listed().map(|meta| meta.max_time_nanos).fold(asked_ms.saturating_mul(1_000_000), i64::max);
+    TimeRange { from_nanos: i64::MIN, to_nanos }
 }
 
 /// Marks all blocks as dead, and drops the earlier requests, whose selectors belong to the removed tenant.

@@ -84,6 +84,21 @@ fn a_deletion_applies_to_the_log_of_a_process_that_was_down() {
 }
 
 #[test]
+fn a_tenant_that_another_single_process_has_removed_keeps_its_later_profiles() {
+    runtime().block_on(async {
+        let mut world = World::new(1, Arc::default()).await;
+        push(&mut world, 0).await;
+        world.pushed.clear();
+        World::beside(&world).await.compactor().admin.remove_tenant(&tenant_of(0)).await.unwrap();
+        world.clock.advance(Duration::from_secs(1));
+        push(&mut world, 0).await;
+        world.engine().flush().await.unwrap();
+        world.compactor().clean_all().await.unwrap();
+        world.check("both were in one epoch").await;
+    });
+}
+
+#[test]
 fn a_second_block_of_a_deleted_flush_stays_deleted() {
     runtime().block_on(async {
         let mut world = World::new(1, Arc::default()).await;
