@@ -2,6 +2,7 @@
 
 use std::thread;
 
+use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::history::{CAUSE, FLAGS, Past};
 use flamestore_tests::kinds::{self, Kind};
 use flamestore_tests::member::{Member, shared_directory};
@@ -81,19 +82,18 @@ impl Cluster {
         self.of_role(role).map(count).collect()
     }
 
-    /// Returns the reads that a request causes in each store-gateway and in the ingester, and the queriers' requests to the
-    /// bucket.
-    fn reads_of(&self, name: &str) -> (Vec<i64>, i64) {
-        let counts = || {
-            let bucket =
-                |querier: &Member| metric(&querier.server.client(), "objstore_bucket_operations_total").unwrap();
-            let reads = [self.calls("store-gateway", "Read"), self.calls("ingester", "Read")].concat();
-            (reads, self.of_role("querier").map(bucket).sum::<i64>())
-        };
+    /// Returns the reads that a request causes in each store-gateway and in the ingester.
+    fn reads_of(&self, name: &str) -> Vec<i64> {
+        let counts = || [self.calls("store-gateway", "Read"), self.calls("ingester", "Read")].concat();
         let before = counts();
         self.kind(name).ask(&self.frontend).unwrap();
-        let after = counts();
-        (after.0.iter().zip(before.0).map(|(after, before)| after - before).collect(), after.1 - before.1)
+        counts().iter().zip(before).map(|(after, before)| after - before).collect()
+    }
+
+    /// Returns how often the queriers have looked for a snapshot of the index.
+    fn index_checks(&self) -> i64 {
+        let heads = r#"objstore_bucket_operations_total{bucket="primary",operation="attributes""#;
+        self.of_role("querier").map(|querier| metric(&querier.server.client(), heads).unwrap()).sum()
     }
 }
 
@@ -116,11 +116,19 @@ fn a_cluster_gives_the_answers_of_one_process_with_few_reads() {
         }
     }
 
-    let (reads, of_index) = cluster.reads_of("comparison");
-    assert!(reads.iter().all(|reads| *reads <= 3) && of_index == 1, "{reads:?}, {of_index}");
-    for name in ["flame graph", "quantities", "arrow"] {
-        assert_eq!(cluster.reads_of(name), (vec![1; GATEWAYS + 1], 1), "{name}");
+    let (clock, checks) = (SystemClock::default(), cluster.index_checks());
+    let started = clock.monotonic_nanos();
+    for _ in 0..4 {
+        let reads = cluster.reads_of("comparison");
+        assert!(reads.iter().all(|reads| *reads <= 3), "{reads:?}");
     }
+    for name in ["flame graph", "quantities", "arrow"] {
+        assert_eq!(cluster.reads_of(name), vec![1; GATEWAYS + 1], "{name}");
+    }
+    // One for each request, and one of each querier every 5 s.
+    let checks = cluster.index_checks() - checks;
+    let periodic = QUERIERS as i64 * (1 + clock.since(started).as_secs() as i64 / 5);
+    assert!((7..=7 + periodic).contains(&checks), "{checks}");
 }
 
 #[test]

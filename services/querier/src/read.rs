@@ -77,6 +77,10 @@ impl ClusterReader {
     }
 
     async fn listing(&self, tenant: &TenantId, is_outdated: bool) -> Result<Listing, Fault> {
+        // A deletion reads without a request, to make sure that the querier has its snapshot.
+        if is_outdated || self.pinned.is_none() {
+            self.shared.snapshots.doubt(tenant);
+        }
         let Some(all) = &self.pinned else { return self.shared.listing(tenant).await };
         let pinned = all.lock().entry(tenant.clone()).or_default().clone();
         let mut pinned = pinned.lock().await;

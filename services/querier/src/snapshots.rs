@@ -5,11 +5,12 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use flamestore_clock::Clock;
 use flamestore_index::store::{Latest, Stamp};
-use flamestore_index::writers::{MAX_CHECK_INTERVAL, PARALLEL_METAS};
+use flamestore_index::writers::{CHECK_INTERVAL, MAX_CHECK_INTERVAL, PARALLEL_METAS};
 use flamestore_index::{Index, Snapshot, Writer};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
@@ -39,6 +40,8 @@ struct TenantSnapshots {
     loaded: tokio::sync::Mutex<Option<Loaded>>,
     /// The check that has not begun yet. A running one may miss a change that precedes a new query.
     next: Mutex<Option<Check>>,
+    /// The next check must also find out whether the index has gone back.
+    is_doubted: AtomicBool,
     /// The result of the last check.
     cached: Mutex<Option<Arc<Snapshot>>>,
 }
@@ -47,6 +50,8 @@ struct Loaded {
     snapshot: Arc<Snapshot>,
     /// `None` if the tenant has no index.
     stamp: Option<Stamp>,
+    /// Monotonic time at which the bucket last had this snapshot.
+    seen_nanos: u64,
     /// Writers that the index has lost by going back, each with the monotonic time at which that was noticed.
     lost_writers: Vec<(Writer, u64)>,
 }
@@ -72,6 +77,12 @@ impl Snapshots {
         self.of(tenant).next_check().await.map_err(|fault| fault.again())
     }
 
+    /// Makes the next call of [`Snapshots::newest`] notice an index that has gone back. Other calls notice it within
+    /// [`CHECK_INTERVAL`].
+    pub(crate) fn doubt(&self, tenant: &TenantId) {
+        self.of(tenant).is_doubted.store(true, Ordering::Relaxed);
+    }
+
     /// Returns the snapshot that was the newest at the last check.
     pub(crate) fn cached(&self, tenant: &TenantId) -> Option<Arc<Snapshot>> {
         self.tenants.lock().get(tenant).and_then(|(snapshots, _)| snapshots.cached.lock().clone())
@@ -86,8 +97,8 @@ impl Snapshots {
         let new = || {
             let (index, single_logs) =
                 (Index::new(bucket.clone(), tenant.clone(), clock.clone()), self.single_logs.clone());
-            let (loaded, next, cached) = Default::default();
-            (Arc::new(TenantSnapshots { index, single_logs, loaded, next, cached }), 0)
+            let (loaded, next, is_doubted, cached) = Default::default();
+            (Arc::new(TenantSnapshots { index, single_logs, loaded, next, is_doubted, cached }), 0)
         };
         let (snapshots, used_nanos) = tenants.entry(tenant.clone()).or_insert_with(new);
         *used_nanos = clock.monotonic_nanos();
@@ -110,8 +121,12 @@ impl TenantSnapshots {
         *self.next.lock() = None;
         // The logs come first, because a takeover lists its blocks before it deletes the record.
         let single_logs = self.single_logs.names().await?;
+        let is_newest = match &mut *loaded {
+            Some(known) => self.is_newest(known).await?,
+            None => false,
+        };
         let loaded = match &mut *loaded {
-            Some(known) if self.is_newest(known).await? => known,
+            Some(known) if is_newest => known,
             known => {
                 let new = Box::pin(self.load(known.as_ref())).await?;
                 known.insert(new)
@@ -131,14 +146,24 @@ impl TenantSnapshots {
         Ok(snapshot)
     }
 
-    /// Snapshots are trimmed from the oldest on. So if one still exists and the next one does not, it is the newest.
-    async fn is_newest(&self, known: &Loaded) -> Result<bool, Fault> {
-        let seq = known.snapshot.seq;
+    /// Snapshots are trimmed from the oldest on. So if one exists and the next one does not, it is the newest. The first
+    /// half is checked only from time to time, so that a query needs one request.
+    async fn is_newest(&self, known: &mut Loaded) -> Result<bool, Fault> {
+        let (clock, seq) = (self.index.clock(), known.snapshot.seq);
+        if !self.is_doubted.swap(false, Ordering::Relaxed) && clock.since(known.seen_nanos) < CHECK_INTERVAL {
+            return Ok(self.index.stamp(seq + 1).await?.is_none());
+        }
+        let started_nanos = clock.monotonic_nanos();
         let (own, next) = futures::try_join!(self.index.stamp(seq), self.index.stamp(seq + 1))?;
-        Ok(own == known.stamp && next.is_none())
+        let is_newest = own == known.stamp && next.is_none();
+        if is_newest {
+            known.seen_nanos = started_nanos;
+        }
+        Ok(is_newest)
     }
 
     async fn load(&self, known: Option<&Loaded>) -> Result<Loaded, Fault> {
+        let seen_nanos = self.index.clock().monotonic_nanos();
         let snapshot = match self.index.latest().await? {
             Latest { snapshot: Ok(snapshot), .. } if !snapshot.writers.is_empty() => snapshot,
             // The index is missing or damaged, or a single process may have left blocks that it does not list.
@@ -153,7 +178,8 @@ impl TenantSnapshots {
         }
         lost_writers
             .retain(|(lost, _)| snapshot.writer(&lost.ingester).is_none() && !snapshot.is_retired(&lost.ingester));
-        Ok(Loaded { stamp: self.index.stamp(snapshot.seq).await?, snapshot: Arc::new(snapshot), lost_writers })
+        let stamp = self.index.stamp(snapshot.seq).await?;
+        Ok(Loaded { snapshot: Arc::new(snapshot), stamp, seen_nanos, lost_writers })
     }
 }
 
@@ -185,24 +211,24 @@ mod tests {
         clock: Arc<ManualClock>,
         index: Index,
         snapshots: Snapshots,
-        /// The keys that `snapshots` has read. Each of its requests takes a second.
-        reads: Arc<Mutex<Vec<String>>>,
+        /// The requests of `snapshots`. Each takes a second.
+        requests: Arc<Mutex<Vec<(BucketOperation, String)>>>,
     }
 
     impl Fixture {
         fn new() -> Self {
-            let (bucket, clock, reads) =
-                (Bucket::in_memory(), ManualClock::at_nanos(1), Arc::<Mutex<Vec<String>>>::default());
-            let log = reads.clone();
+            let (bucket, clock) = (Bucket::in_memory(), ManualClock::at_nanos(1));
+            let requests = Arc::new(Mutex::new(Vec::new()));
+            let log = requests.clone();
             let slow = bucket.clone().through(|store| {
                 let logged = Faulty::by_rule(store, move |operation, key| {
-                    log.lock().extend((operation == BucketOperation::Get).then(|| key.to_string()));
+                    log.lock().push((operation, key.to_string()));
                     Verdict::Pass
                 });
                 Arc::new(logged.delayed(|_| tokio::time::sleep(Duration::from_secs(1)).boxed()))
             });
             let index = Index::new(bucket, TenantId::anonymous(), clock.clone());
-            Fixture { snapshots: Snapshots::new(slow, clock.clone()), clock, index, reads }
+            Fixture { snapshots: Snapshots::new(slow, clock.clone()), clock, index, requests }
         }
 
         async fn enter(&self, names: &str) {
@@ -233,11 +259,24 @@ mod tests {
         f.enter("a").await;
         assert_eq!(f.writers().await, "a");
         f.enter("b c d").await;
-        f.reads.lock().clear();
+        f.requests.lock().clear();
         tokio::time::timeout(Duration::from_millis(1500), f.writers()).await.unwrap_err();
         assert_eq!(futures::future::join_all((0..10).map(|_| f.writers())).await, ["a b c d"; 10]);
+        let reads = f.requests.lock().clone().into_iter().filter(|(operation, _)| *operation == BucketOperation::Get);
         // The second one does not exist.
-        assert_eq!(*f.reads.lock(), [4, 5].map(|seq| format!("anonymous/index/{seq:020}.json.zst")));
+        assert!(reads.map(|(_, key)| key).eq([4, 5].map(|seq| format!("anonymous/index/{seq:020}.json.zst"))));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_unchanged_index_costs_one_request_and_another_one_every_few_seconds() {
+        let f = Fixture::new();
+        f.enter("a").await;
+        f.writers().await;
+        for (wait, requests) in [(0, 1), (4, 1), (1, 2), (4, 1)] {
+            f.requests.lock().clear();
+            f.clock.advance(Duration::from_secs(wait));
+            assert_eq!((f.writers().await, f.requests.lock().len()), ("a".into(), requests));
+        }
     }
 
     #[tokio::test(start_paused = true)]
@@ -253,14 +292,16 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_index_that_goes_back_is_noticed_at_once_and_keeps_its_writers_for_a_while() {
+    async fn an_index_that_goes_back_is_noticed_and_keeps_its_writers_for_a_while() {
         let f = Fixture::new();
         f.enter("a b").await;
         assert_eq!(f.writers().await, "a b");
         f.empty_bucket().await;
         f.enter("a the-same-number-again").await;
+        f.clock.advance(CHECK_INTERVAL);
         assert_eq!(f.writers().await, "a b the-same-number-again");
         f.empty_bucket().await;
+        f.snapshots.doubt(f.index.tenant());
         assert_eq!(f.snapshots.newest(f.index.tenant()).await.unwrap().seq, 0);
         f.enter("c").await;
         assert_eq!(f.writers().await, "a b c the-same-number-again");

@@ -257,14 +257,14 @@ impl Scenario {
         }
         self.world.store.restore(backup).await;
         self.note(format!("restore the bucket with the tenants {kept:?}"));
-        let mut model = self.model.lock();
-        for profile in &mut model.profiles {
+        for profile in &mut self.model.lock().profiles {
             let is_later = |time: &Duration| *time > backed_up && kept.len() == TENANTS;
             profile.may_be_gone |= !kept.contains(&profile.tenant) || profile.acknowledged.iter().any(is_later);
             profile.deleted.take_if(|time| is_later(time));
         }
-        (0..TENANTS).filter(|tenant| !kept.contains(tenant)).for_each(|tenant| model.has_documents[tenant] = None);
-        drop(model);
+        for tenant in (0..TENANTS).filter(|tenant| !kept.contains(tenant)) {
+            self.model.lock().has_documents[tenant] = None;
+        }
         self.begin_fault();
         self.load(Duration::from_secs(12), 10).await?;
         self.fill().await?;

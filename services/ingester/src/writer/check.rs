@@ -2,19 +2,16 @@
 //! not ask for the profiles that it acknowledges from then on.
 
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
+use flamestore_clock::Clock;
 use flamestore_index::Snapshot;
 use flamestore_index::store::{Latest, Stamp};
-use flamestore_index::writers::MAX_CHECK_INTERVAL;
+use flamestore_index::writers::{CHECK_INTERVAL, MAX_CHECK_INTERVAL};
 use flamestore_model::{Fault, TenantId};
 use flamestore_recovery::restore_bucket_id;
 use parking_lot::Mutex;
 
 use super::{IndexWriter, LIST_INTERVAL, for_each};
-
-/// Minimum time between two checks of a tenant. With many tenants, about one is checked each second.
-const MIN_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The last entry that this ingester has written into an index.
 #[derive(Default)]
@@ -26,12 +23,25 @@ pub(super) struct Published {
     seen: Option<(Stamp, u64)>,
     /// The index has gone back, and this ingester has not recovered yet.
     has_gone_back: bool,
+    /// Monotonic time at which that was last seen.
+    behind_nanos: Option<u64>,
 }
 
 impl Published {
+    /// Notes whether the latest snapshot is earlier than the entry.
+    pub(super) fn compare(&mut self, latest: &Snapshot, name: &str, clock: &dyn Clock) {
+        if latest.seq < self.seq || latest.writer(name).is_some_and(|entry| entry.from_epoch < self.from_epoch) {
+            (self.has_gone_back, self.behind_nanos) = (true, Some(clock.monotonic_nanos()));
+        }
+    }
+
     pub(super) fn update(&mut self, listed: &Snapshot, from_epoch: u64) {
-        let has_gone_back = self.has_gone_back || listed.seq < self.seq;
-        *self = Published { seq: listed.seq, from_epoch, seen: None, has_gone_back };
+        (self.seq, self.from_epoch, self.seen) = (listed.seq, from_epoch, None);
+    }
+
+    /// Returns whether a querier may still use a snapshot from before the index went back, which lists no new block.
+    pub(super) fn may_have_stale_readers(&self, clock: &dyn Clock) -> bool {
+        self.behind_nanos.is_some_and(|nanos| clock.since(nanos) < 2 * CHECK_INTERVAL)
     }
 }
 
@@ -41,7 +51,7 @@ impl IndexWriter {
         self.registration(tenant).checked_nanos.store(0, Ordering::Relaxed);
     }
 
-    /// Checks the registrations that are due. If one is lost, checks all, and writes the lost ones again.
+    /// Checks the registrations that are due, about one each second. If one is lost, checks all, and writes the lost ones again.
     pub(super) async fn check_due(&self) -> Result<(), Fault> {
         let mut tenants: Vec<(u64, TenantId)> = {
             let registrations = self.registrations.lock();
@@ -54,7 +64,7 @@ impl IndexWriter {
         // Half the interval leaves time for the requests themselves.
         let count = tenants.len().div_ceil((MAX_CHECK_INTERVAL.as_secs() / LIST_INTERVAL.as_secs() / 2) as usize);
         let is_due =
-            |checked_nanos: u64| checked_nanos == 0 || self.context.clock.since(checked_nanos) >= MIN_CHECK_INTERVAL;
+            |checked_nanos: u64| checked_nanos == 0 || self.context.clock.since(checked_nanos) >= CHECK_INTERVAL;
         let due = tenants.iter().take(count).filter(|(checked_nanos, _)| is_due(*checked_nanos));
         if self.lost_among(due.map(|(_, tenant)| tenant.clone()).collect()).await?.is_empty() {
             return Ok(());
@@ -86,12 +96,10 @@ impl IndexWriter {
         published.seen = None;
         let Ok(latest) = snapshot else { return Ok(published.seq > 0) };
         self.engine.note_latest(tenant, &latest);
-        let entry = latest.writer(&self.name);
-        published.has_gone_back |=
-            seq < published.seq || entry.is_some_and(|entry| entry.from_epoch < published.from_epoch);
+        published.compare(&latest, &self.name, &**clock);
         // A retired ingester finds its fence, and starts again.
-        let is_lost =
-            published.has_gone_back || (published.seq > 0 && entry.is_none() && !latest.is_retired(&self.name));
+        let is_known = latest.writer(&self.name).is_some() || latest.is_retired(&self.name);
+        let is_lost = published.has_gone_back || (published.seq > 0 && !is_known);
         if !is_lost {
             published.seen = index.stamp(seq).await?.map(|stamp| (stamp, clock.monotonic_nanos()));
         }
