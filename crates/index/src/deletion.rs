@@ -116,9 +116,11 @@ impl Snapshot {
 
 #[cfg(test)]
 mod tests {
+    use flamestore_objstore::sealed;
+
     use super::*;
-    use crate::Retired;
     use crate::view::tests::{deletion, meta};
+    use crate::{Request, Retired};
 
     /// Lists the epochs 1 to 5 of ingester `i` after a request. Returns those to which it applies.
     fn deleted(prepare: impl Fn(&mut Snapshot)) -> Vec<u128> {
@@ -147,6 +149,18 @@ mod tests {
         assert_eq!(deleted(|snapshot| snapshot.enter_writer("i", 2, None)), [1]);
         assert_eq!(deleted(|snapshot| snapshot.retired = vec![retired(8)]), [1], "retired after the request");
         assert_eq!(deleted(|snapshot| snapshot.retired = vec![retired(6)]), [1, 2, 3, 4, 5]);
+    }
+
+    #[test]
+    fn the_first_stored_epochs_can_still_be_read() {
+        let snapshot = Snapshot::from_bytes(include_bytes!("../../../tests/golden/index/2-epochs.json.zst")).unwrap();
+        let (deletion, retired) = (&snapshot.deletions[0], &snapshot.retired[0]);
+        assert_eq!(
+            (deletion.before_epoch, deletion.done_ms, retired.from_epoch),
+            (1_798_325_274_645, Some(1_798_325_277_679), 1_798_325_274_679)
+        );
+        let request: Request = sealed::open(include_bytes!("../../../tests/golden/index/deletion-1.json")).unwrap();
+        assert_eq!(Deletion { replaced: vec![], done_ms: deletion.done_ms, ..request.over(&[]) }, *deletion);
     }
 
     #[test]

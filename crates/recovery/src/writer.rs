@@ -86,3 +86,14 @@ impl WriterRecord {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_record_of_a_sync_copy_can_still_be_read() {
+        let record: WriterRecord = sealed::open(include_bytes!("../../../tests/golden/writer-records/1.json")).unwrap();
+        assert_eq!((record.has_copy, record.is_sync, &*record.process), (true, true, "ingester-0"));
+    }
+}
