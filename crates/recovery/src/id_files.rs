@@ -7,7 +7,7 @@ use std::sync::Arc;
 use crc32c::crc32c;
 use flamestore_clock::Clock;
 use flamestore_model::{Fault, Kind, ProfileId, RETRY_WINDOW};
-use flamestore_objstore::Bucket;
+use flamestore_objstore::{Bucket, Object};
 use futures::{StreamExt, TryStreamExt};
 
 use crate::{FOLDER, PARALLEL_OBJECTS};
@@ -25,7 +25,9 @@ pub struct IdFiles {
 
 struct IdFile {
     key: String,
+    /// By the clock of the writer, and by that of the store.
     written_ms: i64,
+    modified_ms: i64,
     writer: String,
 }
 
@@ -72,19 +74,23 @@ impl IdFiles {
 
     async fn list(&self) -> Result<Vec<IdFile>, Fault> {
         let objects: Vec<_> = self.bucket.list(&format!("{FOLDER}/ids")).try_collect().await?;
-        let parse = |key: &str| {
+        let parse = |Object { key, modified_ms, .. }: &Object| {
             let (written_ms, rest) = key.rsplit('/').next()?.split_once('-')?;
             Some(IdFile {
                 key: key.into(),
                 written_ms: written_ms.parse().ok()?,
+                modified_ms: *modified_ms,
                 writer: rest.split_once('-')?.1.into(),
             })
         };
-        Ok(objects.iter().filter_map(|object| parse(&object.key)).collect())
+        Ok(objects.iter().filter_map(parse).collect())
     }
 
+    /// The time of the store keeps the file of a writer whose clock is behind.
     fn is_expired(&self, file: &IdFile) -> bool {
-        self.clock.now_millis().saturating_sub(file.written_ms) > RETRY_WINDOW.as_millis() as i64 + SKEW_MS
+        let now_ms = self.clock.now_millis();
+        let age_ms = now_ms.saturating_sub(file.written_ms).min(now_ms.saturating_sub(file.modified_ms).abs());
+        age_ms > RETRY_WINDOW.as_millis() as i64 + SKEW_MS
     }
 }
 
@@ -119,5 +125,15 @@ mod tests {
         clock.advance(Duration::from_secs(121));
         files.save("ingester-2-c", &ids).await.unwrap();
         assert_eq!(files.list().await.unwrap().len(), 1);
+    }
+
+    #[tokio::test]
+    async fn the_file_of_a_writer_whose_clock_is_behind_is_loaded() {
+        let behind = IdFiles { bucket: Bucket::in_memory(), clock: ManualClock::at_nanos(1) };
+        behind.save("behind", &[ProfileId([1; 16])]).await.unwrap();
+        let clock = ManualClock::at_nanos(behind.list().await.unwrap()[0].modified_ms * 1_000_000);
+        let mut found = 0;
+        IdFiles { clock, ..behind }.load(|_| true, &mut HashSet::new(), |ids| found += ids.len()).await.unwrap();
+        assert_eq!(found, 1);
     }
 }

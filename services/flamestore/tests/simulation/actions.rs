@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use flamestore_model::RETRY_WINDOW;
 use flamestore_remote::Peer;
 use parking_lot::Mutex;
 use tokio::time::{sleep, timeout};
@@ -319,6 +320,11 @@ impl Scenario {
             self.delete().await;
         }
         self.begin_fault();
+        // An ingester drops the saved ids of profiles if its clock is this far ahead, as the manual says.
+        if ahead_secs > RETRY_WINDOW.as_secs() as i64 {
+            clock.ahead_secs.store(0, Ordering::Relaxed);
+            self.skip(RETRY_WINDOW).await?;
+        }
         self.fault().await?;
         self.note("the clock is corrected".into());
         clock.ahead_secs.store(0, Ordering::Relaxed);
