@@ -26,12 +26,21 @@ pub(crate) struct ProfileIds {
     pub(crate) unsaved: Vec<ProfileId>,
     /// Ids that a retry gets again, until they are taken to be compared with other ingesters.
     pub(crate) new: Vec<ProfileId>,
+    /// The same of the logs that this store has taken over.
+    pub(crate) taken_over: Vec<ProfileId>,
     max_new: usize,
 }
 
 impl ProfileIds {
     pub(crate) fn new(stored: RecentIds, max_new: usize) -> Self {
-        ProfileIds { stored, claimed: HashSet::new(), unsaved: Vec::new(), new: Vec::new(), max_new }
+        ProfileIds {
+            stored,
+            claimed: HashSet::new(),
+            unsaved: Vec::new(),
+            new: Vec::new(),
+            taken_over: Vec::new(),
+            max_new,
+        }
     }
 
     pub(crate) fn insert(&mut self, id: ProfileId) {
@@ -39,6 +48,11 @@ impl ProfileIds {
         if self.new.len() < self.max_new && id.series().is_some() {
             self.new.push(id);
         }
+    }
+
+    pub(crate) fn note_taken_over(&mut self, ids: &[ProfileId]) {
+        let room = self.max_new - self.taken_over.len();
+        self.taken_over.extend(ids.iter().filter(|id| id.series().is_some()).take(room));
     }
 
     fn presence(&self, id: ProfileId) -> Presence {

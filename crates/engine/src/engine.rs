@@ -129,6 +129,11 @@ impl Engine {
         self.store().map(|store| std::mem::take(&mut store.ids.lock().new)).unwrap_or_default()
     }
 
+    /// Like [`Engine::take_new_ids`], for the profiles that it has written to blocks in takeovers.
+    pub fn take_restored_ids(&self) -> Vec<ProfileId> {
+        self.store().map(|store| std::mem::take(&mut store.ids.lock().taken_over)).unwrap_or_default()
+    }
+
     /// Returns those ids that this store has, whether or not their push could be acknowledged yet.
     pub fn stored_among(&self, ids: &[ProfileId]) -> Vec<ProfileId> {
         let Some(store) = self.store() else { return Vec::new() };
@@ -144,6 +149,14 @@ impl Engine {
     /// Cuts the heads now and waits until every profile pushed so far is in the bucket.
     pub async fn flush(&self) -> Result<(), Fault> {
         self.started()?.flush_now().await
+    }
+
+    /// Makes the next flush remove all records so far from the log. Call this before a deletion. Other flushes leave the
+    /// open segment, which fills the gap if the bucket is restored.
+    pub async fn end_segment(&self) {
+        let Some(store) = self.store() else { return };
+        // The log reports a failure itself, and has then ended its segment too.
+        let _ = store.wal.end_segment().await;
     }
 
     /// Tells the store of a cluster the latest snapshot. New profiles stay apart from those that precede its deletions, and

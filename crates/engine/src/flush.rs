@@ -42,10 +42,8 @@ impl Store {
         }
     }
 
-    /// Also removes the flushed records from the log, because a deletion may follow.
+    /// Ends even an empty epoch, because a deletion may follow.
     pub(crate) async fn flush_now(&self) -> Result<(), Fault> {
-        // The log reports a failure itself, and has then ended its segment too.
-        let _ = self.wal.end_segment().await;
         let current = self.state.read().current.clone();
         self.cut(&current, CutReason::Request);
         self.continue_from(current.number + 1);

@@ -96,6 +96,7 @@ impl Engine {
             profiles += replay.found().profiles;
             let ids = [replay.restored_ids, replay.committed_ids].concat();
             IdFiles { bucket: bucket.clone(), clock: clock.clone() }.save(&writer.name, &ids).await?;
+            self.store().inspect(|store| store.ids.lock().note_taken_over(&ids));
         }
         Ok(profiles)
     }

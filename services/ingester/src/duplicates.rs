@@ -1,8 +1,8 @@
 //! Finds profiles that two ingesters have stored, and has a compactor merge their blocks, which keeps one copy.
 //!
 //! A push is accepted if another ingester cannot be asked about it. So every ingester sends its new ids to all others
-//! afterwards, and repeats that until they respond or are gone. The ids of those that are gone come from the bucket. The
-//! ingester that has stored the second copy therefore finds the first, whatever has kept it from doing so at the push.
+//! afterwards, and repeats that until they respond or are gone. The ids of those that are gone come from the bucket, and
+//! a successor treats those of a takeover as its own. So whoever stores the second copy finds the first.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -55,7 +55,7 @@ impl<'a> Duplicates<'a> {
         loop {
             tokio::time::sleep(INTERVAL).await;
             self.compare_with_members().await;
-            self.compare_with_absent().await;
+            self.compare_with_own(&self.lookups.take_absent_ids().await).await;
             if let Err(fault) = self.merge().await {
                 tracing::debug!(%fault, "the copies of retried profiles cannot be merged; will retry");
             }
@@ -64,7 +64,10 @@ impl<'a> Duplicates<'a> {
 
     async fn compare_with_members(&mut self) {
         let (others, clock) = (self.lookups.ingesters(), &self.context.clock);
-        for ids in self.engine.take_new_ids().chunks(BATCH_IDS) {
+        // A retry can be stored between the lookup of a takeover and the commit of its block.
+        let restored = self.engine.take_restored_ids();
+        self.compare_with_own(&restored).await;
+        for ids in [self.engine.take_new_ids(), restored].concat().chunks(BATCH_IDS) {
             // Without a writer, the lookup does not change whom pushes ask.
             let lookup = Lookup { ids: ids.to_vec(), writer: String::new(), in_doubt: false };
             let waiting = others.iter().map(|member| member.id.clone()).collect();
@@ -103,8 +106,8 @@ impl<'a> Duplicates<'a> {
         answers
     }
 
-    async fn compare_with_absent(&mut self) {
-        for ids in self.lookups.take_absent_ids().await.chunks(BATCH_IDS) {
+    async fn compare_with_own(&mut self, ids: &[ProfileId]) {
+        for ids in ids.chunks(BATCH_IDS) {
             self.add(self.engine.stored_among(ids), None);
             tokio::task::yield_now().await;
         }

@@ -277,6 +277,10 @@ impl IngesterHandler for IngesterRole {
 
     async fn flush(&self, tenant: Option<&TenantId>) -> Result<(), Fault> {
         self.serving()?;
+        // Only a deletion names a tenant.
+        if tenant.is_some() {
+            self.engine.end_segment().await;
+        }
         match &self.writer {
             Some(writer) => writer.flush(tenant).await,
             None => self.engine.flush().await,

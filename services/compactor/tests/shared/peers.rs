@@ -12,6 +12,7 @@ pub(crate) struct OneEngine(pub(crate) Arc<Engine>);
 #[async_trait]
 impl DeletionPeers for OneEngine {
     async fn flush(&self, _: &TenantId) -> Result<(), Fault> {
+        self.0.end_segment().await;
         self.0.flush().await
     }
 }
