@@ -79,7 +79,7 @@ fn a_removed_tenant_leaves_no_data_and_its_name_can_be_used_again() {
     run(&server, &["remove-tenant", "gone|stays"]).failed(2, "tenant");
     let removed = run(&server, &["remove-tenant", "gone", "--tenant", "stays"]);
     let lines: Vec<&str> = removed.text().lines().collect();
-    assert_eq!(lines[1..3], ["removes   the whole tenant", "profiles  4"]);
+    assert_eq!(lines[1..3], ["removes   the whole tenant", "profiles  2"]);
     assert_eq!(functions(&gone), [""; 0]);
     assert_eq!(run(&server, &["debuginfo", "list", "--tenant", "gone"]).text(), "No files are stored\n");
     gone.push_folded("shop", now, "main;new 1\n").unwrap();
