@@ -60,8 +60,8 @@ impl Process {
             format!("-ring.heartbeat-timeout={}s", HEARTBEAT_TIMEOUT.as_secs()),
         ];
         let Loaded::Run(config) = load(&[&own, flags].concat(), &LoadContext::of_process(""))? else { unreachable!() };
-        let (machine, gossip, grpc) =
-            (Machine::new(world, run), world.gossip.node(), SocketAddr::from(([127, 0, 0, pod.host], 9095)));
+        let (machine, grpc) = (Machine::new(world, run), SocketAddr::from(([127, 0, 0, pod.host], 9095)));
+        let gossip = world.gossip.node_with_clock(machine.clock.clone());
         let bucket = machine.bucket();
         let host = Host {
             clock: machine.clock.clone(),
