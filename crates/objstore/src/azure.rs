@@ -43,7 +43,7 @@ pub fn open(settings: &AzureSettings, prefix: &str, env: Environment<'_>) -> Res
     let store = Arc::new(builder.build().map_err(|e| refusal::unusable("storage.azure", e))?);
     let deleted = DeletedObjects::Watched(responses);
     // Accounts with a hierarchical namespace keep empty folders.
-    Ok(Bucket::remote(store.clone(), Remote::new(store, outage), prefix, deleted)?.keeping_folders())
+    Ok(Bucket::remote(store, Remote::new(outage), prefix, deleted)?.keeping_folders())
 }
 
 fn builder(settings: &AzureSettings, env: Environment<'_>) -> Result<MicrosoftAzureBuilder, Fault> {

@@ -13,6 +13,7 @@ use bytes::Bytes;
 use flamestore_clock::Clock;
 use flamestore_model::Fault;
 use futures::future::BoxFuture;
+use object_store::list::PaginatedListStore;
 use object_store::memory::InMemory;
 use object_store::path::Path;
 use object_store::{Error, ObjectStore, ObjectStoreExt, PutMode, PutOptions};
@@ -64,6 +65,8 @@ pub struct Bucket {
     /// Whether the store keeps folders after their last object was deleted.
     keeps_folders: bool,
     remote: Option<Arc<Remote>>,
+    /// `store`, if it lists in pages.
+    paginated: Option<Arc<dyn PaginatedListStore>>,
     /// Limits concurrent requests. Only for remote stores.
     request_slots: Option<Arc<RequestSlots>>,
     observer: Option<(Arc<dyn BucketObserver>, Arc<dyn Clock>)>,
@@ -96,6 +99,7 @@ impl Bucket {
             local: None,
             keeps_folders: false,
             remote: None,
+            paginated: None,
             request_slots: None,
             observer: None,
             account: None,
@@ -105,13 +109,14 @@ impl Bucket {
 
     /// Creates a bucket for a remote store.
     pub(crate) fn remote(
-        store: Arc<dyn ObjectStore>,
+        store: Arc<impl ObjectStore + PaginatedListStore>,
         remote: Remote,
         prefix: &str,
         deleted: DeletedObjects,
     ) -> Result<Self, Fault> {
         let request_slots = Some(Arc::new(RequestSlots::new(remote::MAX_REQUESTS)));
-        Ok(Bucket { remote: Some(Arc::new(remote)), request_slots, deleted, ..Self::new(store, prefix)? })
+        let (remote, paginated) = (Some(Arc::new(remote)), Some(store.clone() as _));
+        Ok(Bucket { remote, paginated, request_slots, deleted, ..Self::new(store, prefix)? })
     }
 
     /// Sets the maximum number of concurrent requests of all clones, instead of [`remote::MAX_REQUESTS`]. The minimum
@@ -137,7 +142,7 @@ impl Bucket {
     /// Wraps the store of the bucket, for tests that inject faults.
     #[must_use]
     pub fn through(mut self, around: impl FnOnce(Arc<dyn ObjectStore>) -> Arc<dyn ObjectStore>) -> Self {
-        self.store = around(self.store);
+        (self.store, self.paginated) = (around(self.store), None);
         self
     }
 

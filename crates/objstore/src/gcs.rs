@@ -68,7 +68,7 @@ pub fn open(settings: &GcsSettings, prefix: &str, env: Environment<'_>) -> Resul
     let bucket = BucketSettings::new(&url, &settings.bucket, &remote::client(plain), store.credentials().clone())
         .map_err(|e| refusal::unusable("storage.gcs", e))?;
     let deleted = DeletedObjects::InSettings(Arc::new(bucket));
-    Bucket::remote(store.clone(), Remote::new(store, outage), prefix, deleted)
+    Bucket::remote(store, Remote::new(outage), prefix, deleted)
 }
 
 #[cfg(test)]

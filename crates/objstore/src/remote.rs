@@ -3,7 +3,6 @@
 use std::sync::{Arc, Once};
 use std::time::Duration;
 
-use object_store::list::PaginatedListStore;
 use object_store::{BackoffConfig, ClientOptions, Error, RetryConfig};
 
 use crate::hedge;
@@ -36,7 +35,6 @@ pub const LONGEST_PAUSE: Duration = Duration::from_secs(5);
 
 /// The parts of a bucket that only a remote store has.
 pub(crate) struct Remote {
-    pub(crate) pages: Arc<dyn PaginatedListStore>,
     pub(crate) outage: Arc<Outage>,
     /// Only for S3.
     pub(crate) checksums: Option<Checksums>,
@@ -46,8 +44,8 @@ pub(crate) struct Remote {
 
 impl Remote {
     /// The HTTP clients of the store must report to `outage`.
-    pub(crate) fn new(pages: Arc<dyn PaginatedListStore>, outage: Arc<Outage>) -> Self {
-        Remote { pages, outage, checksums: None, has_minimum_duration: false }
+    pub(crate) fn new(outage: Arc<Outage>) -> Self {
+        Remote { outage, checksums: None, has_minimum_duration: false }
     }
 
     /// Sends a small request, and sends it again if there is no response for a while.

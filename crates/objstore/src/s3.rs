@@ -76,7 +76,7 @@ pub fn open(settings: &S3Settings, prefix: &str, env: Environment<'_>) -> Result
     let remote = Remote {
         checksums: Some(Checksums::new(builder.with_credentials(store.credentials().clone()))),
         has_minimum_duration: settings.endpoint.contains(WASABI),
-        ..Remote::new(store.clone(), outage)
+        ..Remote::new(outage)
     };
     Bucket::remote(store, remote, prefix, DeletedObjects::Watched(responses))
 }

@@ -69,20 +69,20 @@ impl Bucket {
         })
     }
 
-    /// Returns `None` if the store is not remote.
+    /// Returns `None` if the store does not list in pages.
     fn pages(
         &self,
         folder: &Path,
         first: PaginatedListOptions,
     ) -> Option<BoxStream<'static, Result<ListResult, Error>>> {
         let prefix = (!folder.as_ref().is_empty()).then(|| format!("{folder}{DELIMITER}"));
-        let start = (self.remote.clone()?, prefix, Some(first));
-        let pages = stream::try_unfold(start, |(remote, prefix, options)| async move {
+        let start = (self.remote.clone()?, self.paginated.clone()?, prefix, Some(first));
+        let pages = stream::try_unfold(start, |(remote, store, prefix, options)| async move {
             let Some(options) = options else { return Ok(None) };
-            let page = remote.send(|| remote.pages.list_paginated(prefix.as_deref(), options.clone())).await?;
+            let page = remote.send(|| store.list_paginated(prefix.as_deref(), options.clone())).await?;
             let token = page.page_token.filter(|token| !token.is_empty());
             let next = token.map(|token| PaginatedListOptions { page_token: Some(token), ..options });
-            Ok(Some((page.result, (remote, prefix, next))))
+            Ok(Some((page.result, (remote, store, prefix, next))))
         });
         Some(pages.boxed())
     }
