@@ -1519,6 +1519,7 @@ components:
         version: { type: string }
         started_ms: { type: integer, format: int64 }
         heartbeat_ms: { type: integer, format: int64 }
+        clock_skew_ms: { type: integer, format: int64 }
         share: { type: [number, "null"] }
     # The rest of this file is generated from proto/ by tests/docs/messages.rs.
     adhocprofiles.v1.AdHocProfilesDiffRequest:

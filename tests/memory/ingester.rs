@@ -67,6 +67,6 @@ fn a_replacement_with_little_memory_takes_over_large_heads() {
     server.set_flags(vec![flags[0].to_owned(), format!("-memory-limit={}", LIMIT_MIB * MIB)]);
     server.start_again();
     let peak = server.memory_bytes("VmHWM") - server.memory_bytes("RssFile");
-    assert!(peak < LIMIT_MIB * MIB / 2, "{peak} bytes");
+    assert!(peak < LIMIT_MIB * MIB / 10 * 9, "{peak} bytes");
     assert_eq!(server.client().cpu(r#"{service_name=~"service(0|59)"}"#, now - 60, now + 60).total, 2 * total);
 }

@@ -18,7 +18,7 @@ fn successors_with_any_memory_write_one_block_for_each_tenant_of_an_epoch() {
             lost.start().await.unwrap();
             let push = async {
                 for n in 0..10 {
-                    let samples = vec![(vec![1, n], 1, 2), (vec![n, 4], 3, 0)];
+                    let samples = vec![(vec![1, n], 1, 2), (vec![n, 4], 3, 4)];
                     let spec = Spec { tenant: n % 2, service: n % 3, pod: n % 4, second: n.into(), samples };
                     model.push(&lost, spec).await.unwrap();
                 }
