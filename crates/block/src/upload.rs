@@ -1,9 +1,12 @@
 //! Uploads a block: first its files, then `meta.json`. The create-only put of `meta.json` commits the block.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use flamestore_model::{Fault, Kind, TenantId};
 use flamestore_objstore::{Bucket, PART_BYTES, Put};
 use futures::{Stream, StreamExt, TryStreamExt};
+use tokio::time::Instant;
 
 use crate::meta::{Meta, meta_key};
 use crate::refusal::corrupt;
@@ -11,6 +14,8 @@ use crate::write::{FileContent, Written};
 
 /// Number of files of a block that are uploaded concurrently.
 pub const MAX_PARALLEL_PUTS: usize = 4;
+/// A cleanup leaves the files of an uncommitted block alone for at least this long after the last one was written.
+pub const SAFE_UPLOAD_TIME: Duration = Duration::from_secs(30);
 
 /// A block that is committed in the bucket.
 #[derive(Debug, Clone)]
@@ -25,19 +30,17 @@ pub struct CommittedBlock {
 ///
 /// Files left by a crashed attempt are overwritten as long as there is no `meta.json`. Therefore a block id must have
 /// only one active writer, which is ensured by deriving it from ingester and epoch. The cleanup of old leftovers may
-/// run concurrently. It usually skips the files because they are new again; if it has deleted some, they are uploaded
-/// again.
+/// run concurrently. It skips new files, but may delete those of an earlier attempt or of a slow upload. They are
+/// uploaded again.
 pub async fn upload(bucket: &Bucket, tenant: &TenantId, written: &Written) -> Result<CommittedBlock, Fault> {
     let meta_key = meta_key(tenant, written.meta.ulid);
     if written.meta.tenant != tenant.as_str() {
         return Err(Fault::internal(format!("block {meta_key} was written for tenant {:?}", written.meta.tenant)));
     }
     if let Some(meta) = committed(bucket, &meta_key).await? {
-        if meta == written.meta {
-            restore_deleted(bucket, written).await?;
-        }
-        return Ok(CommittedBlock { meta, new: false });
+        return check_existing(bucket, written, meta).await;
     }
+    let started = Instant::now();
     // The futures are created before the first await, so that the compiler can prove that the combined future is
     // `Send`.
     let puts: Vec<_> =
@@ -45,17 +48,25 @@ pub async fn upload(bucket: &Bucket, tenant: &TenantId, written: &Written) -> Re
     let found: Vec<Put> = futures::stream::iter(puts).buffer_unordered(MAX_PARALLEL_PUTS).try_collect().await?;
     match bucket.put_create(&meta_key, written.meta.to_json()?.into()).await? {
         Put::Created => {
-            if found.contains(&Put::AlreadyExists) {
+            if found.contains(&Put::AlreadyExists) || started.elapsed() > SAFE_UPLOAD_TIME / 2 {
                 restore_deleted(bucket, written).await?;
             }
             Ok(CommittedBlock { meta: written.meta.clone(), new: true })
         }
         // The object was written by this put, if its response was lost, or by another attempt.
         Put::AlreadyExists => match committed(bucket, &meta_key).await? {
-            Some(meta) => Ok(CommittedBlock { new: false, meta }),
+            Some(meta) => check_existing(bucket, written, meta).await,
             None => Err(Fault::unavailable(format!("{meta_key} existed and was deleted; try again"))),
         },
     }
+}
+
+/// The attempt that has committed the block may have ended before it checked the files.
+async fn check_existing(bucket: &Bucket, written: &Written, meta: Meta) -> Result<CommittedBlock, Fault> {
+    if meta == written.meta {
+        restore_deleted(bucket, written).await?;
+    }
+    Ok(CommittedBlock { meta, new: false })
 }
 
 /// Reads the `meta.json` of a block. Returns `None` if the block is not committed.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use flamestore_block::meta::meta_key;
+use flamestore_block::upload::SAFE_UPLOAD_TIME;
 use flamestore_block::{Meta, Ulid};
 use flamestore_index::{Dead, Index, Snapshot, View};
 use flamestore_model::{Fault, TenantId};
@@ -13,8 +14,7 @@ use crate::run::Compactor;
 
 /// Maximum number of objects of a block, with a reserve for later versions.
 const MAX_OBJECTS: usize = 64;
-/// Time after its last object in which the upload of a flush, or of a compaction, may still be running.
-const MAX_FLUSH_UPLOAD: Duration = Duration::from_secs(30);
+/// Time after its last object in which a compaction may still commit a block.
 const MAX_MERGE_UPLOAD: Duration = Duration::from_secs(3600);
 
 /// The objects that were deleted.
@@ -90,7 +90,7 @@ impl Compactor {
         }
         let is_compacting = self.leases.tenant_leases(tenant).await.has_others();
         let delay =
-            self.config.admin.deletion_delay.max(if is_compacting { MAX_MERGE_UPLOAD } else { MAX_FLUSH_UPLOAD });
+            self.config.admin.deletion_delay.max(if is_compacting { MAX_MERGE_UPLOAD } else { SAFE_UPLOAD_TIME });
         Some(usual.map_or(delay, |usual| usual.min(delay)))
     }
 

@@ -1,6 +1,7 @@
 //! A block exists if its `meta.json` exists, and a flush can be repeated after any failure.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use flamestore_block::meta::meta_key;
@@ -74,17 +75,17 @@ async fn after_any_number_of_failures_one_attempt_succeeds() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn files_deleted_by_a_concurrent_cleanup_are_uploaded_again() {
     let tenant = TenantId::anonymous();
     let block = written(&[made::dataset("a", 1, SIZE)]);
-    for swept in 0..block.files.len() {
+    for (swept, is_slow) in (0..block.files.len()).flat_map(|swept| [(swept, false), (swept, true)]) {
         let store = Arc::new(InMemory::new());
         let bucket = Bucket::new(store.clone(), "").unwrap();
-        for (name, content) in &block.files {
+        for (name, content) in block.files.iter().filter(|_| !is_slow) {
             bucket.put(&block.meta.key(name), content.bytes().unwrap()).await.unwrap();
         }
-        // A cleanup found old files without a meta.json before, and deletes this one after all were uploaded again.
+        // A cleanup has found old files, of an earlier attempt or of this slow one, and deletes one just before the commit.
         let victim = object_store::path::Path::from(block.meta.key(block.files[swept].0));
         let rule = move |op: BucketOperation, path: &object_store::path::Path| {
             if op == BucketOperation::PutCreate && path.filename() == Some("meta.json") {
@@ -92,7 +93,8 @@ async fn files_deleted_by_a_concurrent_cleanup_are_uploaded_again() {
             }
             Verdict::Pass
         };
-        let swept = bucket.clone().through(|store| Arc::new(Faulty::by_rule(store, rule)));
+        let delay = move |_| tokio::time::sleep(Duration::from_secs(if is_slow { 10 } else { 0 })).boxed();
+        let swept = bucket.clone().through(|store| Arc::new(Faulty::by_rule(store, rule).delayed(delay)));
         assert!(upload(&swept, &tenant, &block).await.unwrap().new);
         for (name, content) in &block.files {
             assert_eq!(bucket.get(&block.meta.key(name)).await.unwrap(), content.bytes().unwrap());
