@@ -26,7 +26,7 @@ pub(crate) struct ProfileIds {
     pub(crate) unsaved: Vec<ProfileId>,
     /// Ids that a retry gets again, until they are taken to be compared with other ingesters.
     pub(crate) new: Vec<ProfileId>,
-    /// The same of the logs that this store has taken over.
+    /// Like `new`, for the profiles of the logs that this store has taken over.
     pub(crate) taken_over: Vec<ProfileId>,
     max_new: usize,
 }

@@ -12,6 +12,7 @@ use flamestore_memory::Budget;
 use flamestore_model::{Fault, FaultId, ProfileId, TenantId};
 use flamestore_objstore::Bucket;
 use flamestore_query::ReadContext;
+use flamestore_recovery::WriterRecord;
 use futures::TryStreamExt;
 use parking_lot::RwLock;
 
@@ -114,6 +115,13 @@ impl Engine {
     /// store as a writer.
     pub async fn release(&self) -> Result<(), Fault> {
         let store = self.started()?;
+        // A cluster that has started meanwhile reads only listed blocks.
+        if self.recovery.process.is_standalone
+            && WriterRecord::all(&store.bucket).await?.iter().any(|writer| !writer.is_standalone)
+        {
+            let tenants: Vec<TenantId> = store.state.read().blocks.keys().cloned().collect();
+            Box::pin(store.list_blocks_of_single_process(&tenants)).await?;
+        }
         let Some(copier) = &store.copier else { return Ok(()) };
         generation::forget(&store.config.data_dir)?;
         copier.release().await
@@ -130,7 +138,7 @@ impl Engine {
     }
 
     /// Like [`Engine::take_new_ids`], for the profiles that it has written to blocks in takeovers.
-    pub fn take_restored_ids(&self) -> Vec<ProfileId> {
+    pub fn take_ids_of_takeovers(&self) -> Vec<ProfileId> {
         self.store().map(|store| std::mem::take(&mut store.ids.lock().taken_over)).unwrap_or_default()
     }
 
@@ -151,8 +159,8 @@ impl Engine {
         self.started()?.flush_now().await
     }
 
-    /// Makes the next flush remove all records so far from the log. Call this before a deletion. Other flushes leave the
-    /// open segment, which fills the gap if the bucket is restored.
+    /// Makes the next flush remove all records so far from the log. Call this before a deletion. Other flushes keep the
+    /// open segment, whose records are replayed if a restored bucket lacks their blocks.
     pub async fn end_segment(&self) {
         let Some(store) = self.store() else { return };
         // The log reports a failure itself, and has then ended its segment too.
@@ -171,7 +179,7 @@ impl Engine {
 
     /// Marks the answers of a single process as partial, because these ingesters of a cluster use its bucket. Returns
     /// whether that is a change.
-    pub fn set_missing(&self, ingesters: &[String]) -> bool {
+    pub fn set_missing_ingesters(&self, ingesters: &[String]) -> bool {
         std::mem::replace(&mut *self.missing.write(), ingesters.to_vec()) != ingesters
     }
 

@@ -138,7 +138,7 @@ impl Store {
     }
 
     /// A single process leaves its last blocks to the next cleanup, but a cluster reads only listed ones.
-    async fn list_blocks_of_single_process(&self, tenants: &[TenantId]) -> Result<(), Fault> {
+    pub(crate) async fn list_blocks_of_single_process(&self, tenants: &[TenantId]) -> Result<(), Fault> {
         let edits: Vec<_> = tenants.iter().map(|tenant| self.list_flushed(tenant, |_| {}).map_ok(drop)).collect();
         futures::stream::iter(edits).buffer_unordered(PARALLEL_TENANTS).try_collect().await
     }

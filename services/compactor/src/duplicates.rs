@@ -1,6 +1,8 @@
 //! Merges the blocks that have copies of a retried profile. A merge keeps one copy, but the planned ones come late, and
 //! may never have both blocks.
 
+use std::time::Duration;
+
 use flamestore_block::Meta;
 use flamestore_compaction::Job;
 use flamestore_compaction::plan::MAX_SOURCES;
@@ -8,6 +10,9 @@ use flamestore_model::{Fault, ProfileId, RETRY_WINDOW, Select, TenantId, TimeRan
 use tokio::sync::{Mutex, mpsc, oneshot};
 
 use crate::run::Compactor;
+
+/// A caller that waited for a whole round of compactions would take this process for unresponsive.
+const MAX_WAIT: Duration = Duration::from_secs(10);
 
 type Request = (Vec<ProfileId>, oneshot::Sender<Result<(), Fault>>);
 
@@ -28,7 +33,7 @@ impl DuplicateRequests {
         let busy = || Fault::unavailable("the compactor is busy: try again later");
         let (done, merged) = oneshot::channel();
         self.sender.try_send((ids.to_vec(), done)).map_err(|_| busy())?;
-        merged.await.map_err(|_| busy())?
+        tokio::time::timeout(MAX_WAIT, merged).await.ok().and_then(Result::ok).ok_or_else(busy)?
     }
 
     pub(crate) async fn next(&self) -> Option<Request> {
@@ -75,11 +80,13 @@ impl Compactor {
             view.snapshot = Box::pin(self.list(&index, &view)).await?;
         }
         sources.sort_by_key(|meta| (meta.min_time_nanos, meta.ulid));
+        let has_all = sources.len() <= MAX_SOURCES;
         sources.truncate(MAX_SOURCES);
         let job = Job { level: sources.iter().map(|meta| meta.level).fold(1, u32::max), sources };
         match self.leased(&index, &view, job, &self.leases.tenant_leases(tenant).await).await? {
             0 => Err(Fault::unavailable("another compactor is merging the blocks: try again later")),
-            _ => Ok(()),
+            _ if has_all => Ok(()),
+            _ => Err(Fault::unavailable("the copies are in too many blocks for one merge: ask again")),
         }
     }
 }

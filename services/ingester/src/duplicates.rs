@@ -20,6 +20,8 @@ use crate::config;
 use crate::lookups::Lookups;
 
 const INTERVAL: Duration = Duration::from_secs(5);
+/// A request makes the compactor read the recent blocks of all tenants, so it is repeated less and less often.
+const MAX_MERGE_DELAY: Duration = Duration::from_secs(40);
 /// Maximum number of ids in a lookup. Pushes wait while it is answered.
 const BATCH_IDS: usize = 4096;
 /// Maximum number of duplicates that wait for a compactor. Planned compactions merge further ones.
@@ -34,6 +36,9 @@ pub(crate) struct Duplicates<'a> {
     found: BTreeSet<ProfileId>,
     /// The ingesters that may have copies of `found` in memory.
     unflushed: BTreeSet<String>,
+    /// Monotonic times at which the last copy was found, and of the last request to merge.
+    found_nanos: u64,
+    requested_nanos: u64,
 }
 
 /// Ids of this ingester that some others have not seen yet.
@@ -47,7 +52,7 @@ struct Batch {
 impl<'a> Duplicates<'a> {
     pub(crate) fn new(context: &'a Context, engine: &'a Engine, lookups: &'a Lookups) -> Self {
         let (batches, found, unflushed) = Default::default();
-        Duplicates { context, engine, lookups, batches, found, unflushed }
+        Duplicates { context, engine, lookups, batches, found, unflushed, found_nanos: 0, requested_nanos: 0 }
     }
 
     /// Works until the future is dropped.
@@ -56,18 +61,16 @@ impl<'a> Duplicates<'a> {
             tokio::time::sleep(INTERVAL).await;
             self.compare_with_members().await;
             self.compare_with_own(&self.lookups.take_absent_ids().await).await;
-            if let Err(fault) = self.merge().await {
-                tracing::debug!(%fault, "the copies of retried profiles cannot be merged; will retry");
-            }
+            self.merge_if_due().await;
         }
     }
 
     async fn compare_with_members(&mut self) {
         let (others, clock) = (self.lookups.ingesters(), &self.context.clock);
         // A retry can be stored between the lookup of a takeover and the commit of its block.
-        let restored = self.engine.take_restored_ids();
-        self.compare_with_own(&restored).await;
-        for ids in [self.engine.take_new_ids(), restored].concat().chunks(BATCH_IDS) {
+        let taken_over = self.engine.take_ids_of_takeovers();
+        self.compare_with_own(&taken_over).await;
+        for ids in [self.engine.take_new_ids(), taken_over].concat().chunks(BATCH_IDS) {
             // Without a writer, the lookup does not change whom pushes ask.
             let lookup = Lookup { ids: ids.to_vec(), writer: String::new(), in_doubt: false };
             let waiting = others.iter().map(|member| member.id.clone()).collect();
@@ -118,29 +121,47 @@ impl<'a> Duplicates<'a> {
         if !new.is_empty() {
             tracing::info!(profiles = new.len(), ingester = other, "another ingester has stored retried profiles too");
             self.found.extend(new);
+            self.found_nanos = self.context.clock.monotonic_nanos();
             self.unflushed.extend(other.cloned().into_iter().chain([self.context.me().id]));
         }
     }
 
-    async fn merge(&mut self) -> Result<(), Fault> {
-        if self.found.is_empty() {
-            return Ok(());
+    async fn merge_if_due(&mut self) {
+        let clock = &self.context.clock;
+        let waited = clock.since(self.found_nanos);
+        if self.found.is_empty() || clock.since(self.requested_nanos) < (waited / 2).min(MAX_MERGE_DELAY) {
+            return;
         }
+        self.requested_nanos = clock.monotonic_nanos();
+        match self.merge().await {
+            Err(fault) if waited < RETRY_WINDOW => {
+                return tracing::debug!(%fault, "the copies of retried profiles cannot be merged; will retry");
+            }
+            Err(fault) => {
+                let profiles = self.found.len();
+                tracing::warn!(%fault, profiles, "retried profiles may count twice until a compaction has both copies");
+            }
+            Ok(()) => {}
+        }
+        (self.found, self.unflushed) = Default::default();
+    }
+
+    /// An ingester that cannot flush delays only the merges of its own copies.
+    async fn merge(&mut self) -> Result<(), Fault> {
         let Context { cluster, peers, .. } = self.context;
         // Without a compactor, a flush would be useless.
         let compactors = cluster.ring(Role::Compactor);
         let compactor = compactors.owners(0).min_by_key(|member| peers.is_avoided(member));
         let compactor = compactor.ok_or_else(|| no_member(Role::Compactor))?;
-        while let Some(name) = self.unflushed.first() {
-            // An ingester that has left the cluster has its profiles in blocks.
-            if let Some(member) = cluster.member(name) {
-                peers.of(&member).flush(None).await?;
+        let mut flushed = Ok(());
+        // An ingester that has left the cluster has its profiles in blocks.
+        for member in std::mem::take(&mut self.unflushed).iter().filter_map(|name| cluster.member(name)) {
+            if let Err(fault) = peers.of(&member).flush(None).await {
+                self.unflushed.insert(member.id.clone());
+                flushed = Err(fault);
             }
-            self.unflushed.pop_first();
         }
-        peers.of(compactor).deduplicate(&Vec::from_iter(self.found.iter().copied())).await?;
-        self.found.clear();
-        Ok(())
+        peers.of(compactor).deduplicate(&Vec::from_iter(self.found.iter().copied())).await.and(flushed)
     }
 }
 

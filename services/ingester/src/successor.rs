@@ -27,6 +27,8 @@ const RECHECK: Duration = Duration::from_secs(10);
 const BACKUP_DELAY: Duration = Duration::from_secs(20);
 /// Interval at which a single process looks for a cluster on its bucket.
 const CLUSTER_CHECK_INTERVAL: Duration = Duration::from_secs(60);
+/// A running ingester adds to its log within this time, because agents push every 10 or 15 s.
+const MAX_LOG_PAUSE: Duration = Duration::from_secs(20);
 
 pub(crate) struct Successor {
     pub(crate) context: Arc<Context>,
@@ -44,12 +46,13 @@ struct Candidate {
 }
 
 impl Successor {
-    /// Takes over all copied logs in the bucket, for a single process. Call this before the store starts. Returns whether
-    /// any ingester of a cluster has a record.
+    /// Takes over the copied logs in the bucket, for a single process, except those of a running cluster. Call this before
+    /// the store starts. Returns whether any ingester of a cluster has a record.
     pub(crate) async fn take_over_all(&self) -> Result<bool, Fault> {
         let mut others = WriterRecord::all(&self.bucket).await?;
         others.retain(|writer| writer.name != self.me.name);
-        for writer in others.iter().filter(|writer| writer.has_copy) {
+        let is_running = self.is_cluster_running(&others).await?;
+        for writer in others.iter().filter(|writer| writer.has_copy && (writer.is_standalone || !is_running)) {
             self.take_over(writer).await?;
         }
         let has_cluster = others.iter().any(|writer| !writer.is_standalone);
@@ -57,6 +60,30 @@ impl Successor {
             self.report_cluster().await?;
         }
         Ok(has_cluster)
+    }
+
+    /// Returns whether the log of any ingester of a cluster grows. Waits if one was written recently.
+    async fn is_cluster_running(&self, writers: &[WriterRecord]) -> Result<bool, Fault> {
+        let last_write_ms = async || {
+            let mut last_ms = None;
+            for writer in writers.iter().filter(|writer| writer.has_copy && !writer.is_standalone) {
+                last_ms = last_ms.max(self.copied_until_ms(writer).await?);
+            }
+            Ok::<_, Fault>(last_ms)
+        };
+        let Some(first_ms) = last_write_ms().await? else { return Ok(false) };
+        let age_ms = u64::try_from(self.context.clock.now_millis() - first_ms).unwrap_or(0);
+        for _ in age_ms / 1000..MAX_LOG_PAUSE.as_secs() {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            if last_write_ms().await? > Some(first_ms) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    async fn copied_until_ms(&self, writer: &WriterRecord) -> Result<Option<i64>, Fault> {
+        LogFolder::new(self.bucket.clone(), &writer.name, writer.generation).copied_until_ms().await
     }
 
     /// Looks for ingesters of a cluster on the bucket of a single process, until the future is dropped. `has_cluster` is
@@ -76,7 +103,7 @@ impl Successor {
         let records = WriterRecord::all(&self.bucket).await?.into_iter();
         let is_missing = |writer: &WriterRecord| !writer.is_standalone && writer.name != self.me.name;
         let names: Vec<String> = records.filter(is_missing).map(|writer| writer.name).collect();
-        if self.engine.set_missing(&names) && !names.is_empty() {
+        if self.engine.set_missing_ingesters(&names) && !names.is_empty() {
             tracing::error!(
                 ingesters = names.join(", "),
                 "a cluster uses the bucket of this single process, so answers are partial: join the cluster, or stop it, or \
@@ -160,8 +187,7 @@ impl Successor {
     async fn take_over(&self, writer: &WriterRecord) -> Result<(), Fault> {
         let Context { clock, metrics, .. } = &*self.context;
         let started = clock.monotonic_nanos();
-        let copied_until_ms =
-            LogFolder::new(self.bucket.clone(), &writer.name, writer.generation).copied_until_ms().await?;
+        let copied_until_ms = self.copied_until_ms(writer).await?;
         let profiles = Box::pin(self.engine.take_over(writer)).await?;
         self.lookups.reload_absent();
         if writer.has_copy {

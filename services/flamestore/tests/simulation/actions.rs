@@ -26,6 +26,7 @@ pub(crate) enum Action {
     SlowSuccessor,
     RemoveTenant,
     SingleProcess,
+    StrayProcess,
     Restore,
     SecondInstallation,
     WrongClock,
@@ -33,11 +34,12 @@ pub(crate) enum Action {
 }
 
 impl Action {
-    pub(crate) const ALL: [Action; 8] = [
+    pub(crate) const ALL: [Action; 9] = [
         Action::OldDisk,
         Action::SlowSuccessor,
         Action::RemoveTenant,
         Action::SingleProcess,
+        Action::StrayProcess,
         Action::Restore,
         Action::SecondInstallation,
         Action::WrongClock,
@@ -58,6 +60,7 @@ impl Scenario {
             Action::SlowSuccessor => self.delay_successor().await,
             Action::RemoveTenant => self.reuse_tenant().await,
             Action::SingleProcess => self.change_to_single_process().await,
+            Action::StrayProcess => self.start_stray_process().await,
             Action::Restore => self.restore().await,
             Action::SecondInstallation => self.start_second_installation().await,
             Action::WrongClock => self.set_clock().await,
@@ -236,6 +239,28 @@ impl Scenario {
             self.start(at).await?;
         }
         self.load(Duration::from_secs(3), 4).await
+    }
+
+    /// A single process is started on the bucket of the running cluster by mistake. It must take over no ingester.
+    async fn start_stray_process(&mut self) -> Result<(), String> {
+        self.fill().await?;
+        let at = self.add_pod(SINGLE);
+        self.begin_fault();
+        self.runs += 1;
+        let started = Process::start(&self.world, &self.pods[at].0, &self.flags, self.runs).await;
+        let process = started.map_err(|fault| format!("the single process does not start: {fault}"))?;
+        for _ in 0..5 {
+            self.load(Duration::from_secs(5), 2).await?;
+            self.fill().await?;
+        }
+        if process.context.metrics.wal.takeovers_total.get() > 0 {
+            return Err("a single process has taken over a running ingester".into());
+        }
+        let (reply, _) = Client::of(&process).query(0, self.world.clock.now_millis()).await;
+        if reply.missing.is_none() {
+            return Err(format!("the answer of a single process beside a cluster is not partial: {reply:?}"));
+        }
+        self.stop(at, process).await
     }
 
     /// Under running processes, the bucket is restored or emptied, or the folder of a tenant is deleted.

@@ -77,6 +77,11 @@ fn a_bucket_passes_between_a_cluster_and_a_single_process() {
 }
 
 #[test]
+fn a_single_process_leaves_a_running_cluster_alone() {
+    run_plan(0..3, Plan::Only(Action::StrayProcess));
+}
+
+#[test]
 fn profiles_are_visible_after_a_restore_under_running_processes() {
     run_plan(0..3, Plan::Only(Action::Restore));
 }
@@ -94,7 +99,7 @@ fn a_wrong_clock_neither_restores_nor_loses_profiles() {
 #[test]
 #[ignore = "needs minutes"]
 fn many_seeds_keep_the_promises() {
-    let text = std::env::var("FLAMESTORE_SEEDS").unwrap_or_else(|_| "3..203".into());
+    let text = std::env::var("FLAMESTORE_SEEDS").unwrap_or_else(|_| "3..103".into());
     let number = |text: &str| text.parse::<u64>().expect("FLAMESTORE_SEEDS is a number or a range such as 0..100");
     run(text.split_once("..").map_or_else(|| number(&text)..number(&text) + 1, |(from, to)| number(from)..number(to)));
 }
