@@ -11,14 +11,13 @@ use futures::stream::{self, StreamExt};
 use tokio::time::{Instant, timeout_at};
 
 use crate::link::link;
+use crate::watch::is_same_regression;
 
 /// The part of the query timeout that the services get. The rest is left for the response.
 const TIMEOUT_PART: f64 = 0.8;
 /// The time for a search if queries have no timeout.
 const MAX_BUDGET: Duration = Duration::from_secs(3600);
 const OUT_OF_TIME: &str = "the time ran out (querier.timeout): select fewer services, or a shorter range";
-/// An accepted finding is the same regression if it began within this time of it.
-const SAME_START_MS: u64 = 3_600_000;
 
 /// Returns the regressions that were in effect in a range. Services that fail, or that the time does not suffice for, are
 /// listed as skipped.
@@ -122,10 +121,7 @@ async fn mark_accepted(context: &Context, caller: &Caller, regressions: &mut [Re
             Vec::new()
         });
         for regression in regressions.iter_mut().filter(|regression| regression.state == RegressionState::Open) {
-            let key = (&regression.service, &regression.profile_type, &regression.function);
-            if accepted.iter().any(|(service, profile_type, function, since_ms)| {
-                (service, profile_type, function) == key && since_ms.abs_diff(regression.since_ms) <= SAME_START_MS
-            }) {
+            if accepted.iter().any(|finding| is_same_regression(finding, regression)) {
                 regression.state = RegressionState::Accepted;
             }
         }

@@ -24,6 +24,7 @@ use alerts::Alertmanagers;
 use evaluate::{Evaluation, Screens};
 use gauges::Gauges;
 pub use routes::{accepted, routes};
+pub(crate) use state::is_same_regression;
 use state::{Findings, Tracked};
 
 /// Maximum interval at which alerts are sent again.
@@ -120,7 +121,10 @@ impl Watch {
         }
         let now_ms = self.context.clock.now_millis();
         let apply = |findings: &mut Findings| {
-            findings.apply(&evaluation.observations, now_ms);
+            // The tenant may have been removed during the evaluation.
+            if findings.evaluated_at_ms.is_some() || before.evaluated_at_ms.is_none() {
+                findings.apply(&evaluation.observations, now_ms);
+            }
             Ok(findings.clone())
         };
         let after = document.edit(apply).await?;

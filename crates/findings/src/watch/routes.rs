@@ -68,11 +68,9 @@ async fn current(context: &Context, tenant: &TenantId) -> Result<Value, Fault> {
     Ok(json!({"enabled": enabled, "evaluatedAtMs": evaluated_at_ms, "regressions": rows(&tracked)}))
 }
 
-/// Returns the service, the profile type, the function and the start of each accepted finding.
-pub async fn accepted(context: &Context, tenant: &TenantId) -> Result<Vec<(String, String, String, i64)>, Fault> {
+pub async fn accepted(context: &Context, tenant: &TenantId) -> Result<Vec<Regression>, Fault> {
     let findings = stored(context, tenant).await?.tracked.into_iter().map(|tracked| tracked.regression);
-    let accepted = findings.filter(|finding| finding.state == RegressionState::Accepted);
-    Ok(accepted.map(|finding| (finding.service, finding.profile_type, finding.function, finding.since_ms)).collect())
+    Ok(findings.filter(|finding| finding.state == RegressionState::Accepted).collect())
 }
 
 async fn list(State(watch): State<Arc<Watch>>, tenants: Tenants) -> Response {

@@ -143,6 +143,12 @@ impl Tracked {
     }
 }
 
+/// Returns whether two analyses, of different time ranges, have found the same regression.
+pub(crate) fn is_same_regression(a: &Regression, b: &Regression) -> bool {
+    (&a.service, &a.profile_type, &a.function, &a.version) == (&b.service, &b.profile_type, &b.function, &b.version)
+        && starts_together(a, b)
+}
+
 fn starts_together(a: &Regression, b: &Regression) -> bool {
     a.since_ms.abs_diff(b.since_ms) <= SAME_START_MS
 }

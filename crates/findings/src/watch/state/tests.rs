@@ -176,3 +176,12 @@ fn rechecks_in_quick_succession_need_no_write() {
     recheck(&mut findings, Recheck::Holds, 71 * MINUTE);
     assert_eq!((findings.evaluated_at_ms, findings.tracked[0].confirmed_at_ms), (Some(71 * MINUTE), 71 * MINUTE));
 }
+
+#[test]
+fn a_regression_of_the_next_version_is_another_one() {
+    let is_same = |version: &str, minute: i64| {
+        let other = Regression { since_ms: minute * MINUTE, ..sighting("encode", Some(version)).regression };
+        is_same_regression(&encode(|_| ()).regression, &other)
+    };
+    assert_eq!([is_same("2", 65), is_same("3", 88), is_same("2", 200)], [true, false, false]);
+}
