@@ -4,13 +4,15 @@
 //! A request flushes the tenant and names the blocks that may have matching profiles. Until a block is rewritten, readers
 //! skip them. The index also applies the request to earlier profiles that appear later, but not to new pushes.
 
+use std::collections::BTreeSet;
+
 use flamestore_block::ulid::block_id;
 use flamestore_block::{Meta, Ulid};
 use flamestore_index::{Deletion, Index, Request, Snapshot, View, hidden};
 use flamestore_model::{Fault, FaultId, Kind, QueryText, Select, Selector, TenantId, TimeRange};
 
 use crate::admin::Admin;
-use crate::receipt::{DeletionReceipt, DeletionState};
+use crate::receipt::{DeletionReceipt, DeletionState, blocks_to_delete};
 use crate::remove;
 
 /// Maximum number of unfinished requests per tenant. Every query has to apply them.
@@ -112,8 +114,8 @@ impl Admin {
                 before_epoch: asked_epoch.max(after_blocks).max(after_requests),
                 profiles,
                 blocks: snapshot.blocks.iter().filter(|b| b.range().overlaps(range)).map(|b| b.ulid).collect(),
-                // The index does not know the time range of dead blocks.
-                replaced: snapshot.dead.iter().map(|dead| dead.ulid).chain(lost).collect(),
+                // The request waits for the other dead blocks without naming them; see `blocks_to_delete`.
+                replaced: snapshot.dead.iter().filter(|d| d.marked_ms > asked_ms).map(|d| d.ulid).chain(lost).collect(),
                 done_ms: None,
             };
             deletion.done_ms = is_finished(&deletion, snapshot, &view).then_some(asked_ms);
@@ -125,8 +127,8 @@ impl Admin {
         let deletion =
             deletion.ok_or_else(|| Fault::internal("a deletion is missing in the snapshot that has added it"))?;
         index.keep(&Request::of(deletion, &edited)).await?;
-        for dropped in view.snapshot.deletions.iter().filter(|old| edited.deletions.iter().all(|d| d.id != old.id)) {
-            index.forget(dropped.listed_in).await?;
+        if remove::is_removal(deletion) {
+            forget_before_removal(&index, &edited).await?;
         }
         self.parts.peers.refresh_queriers(tenant).await;
         tracing::info!(
@@ -165,8 +167,8 @@ impl Admin {
     /// Each request is stored in the index and as a separate object. This restores a request that is missing in one of
     /// them from the other.
     pub async fn keep_requests(&self, index: &Index, view: &View) -> Result<(), Fault> {
-        let kept = index.kept().await?;
         let listed = &view.snapshot;
+        let kept = forget_before_removal(index, listed).await?;
         for deletion in listed.deletions.iter().filter(|d| d.listed_in > 0 && !kept.contains(&d.listed_in)) {
             index.keep(&Request::of(deletion, listed)).await?;
         }
@@ -245,12 +247,24 @@ impl Admin {
     }
 }
 
+/// Deletes the objects of the requests that the removal of the tenant has dropped. Returns the numbers of the others.
+async fn forget_before_removal(index: &Index, snapshot: &Snapshot) -> Result<BTreeSet<u64>, Fault> {
+    let removed_in = snapshot.deletions.iter().filter(|d| remove::is_removal(d)).map(|d| d.listed_in).max();
+    let is_dropped =
+        |number: &u64| Some(*number) < removed_in && snapshot.deletions.iter().all(|d| d.listed_in != *number);
+    let (dropped, kept): (BTreeSet<u64>, _) = index.kept().await?.into_iter().partition(is_dropped);
+    for number in dropped {
+        index.forget(number).await?;
+    }
+    Ok(kept)
+}
+
 /// Returns whether no live block, dead block or leftover may have the profiles of a request.
 fn is_finished(deletion: &Deletion, snapshot: &Snapshot, view: &View) -> bool {
     let has_profiles = |meta: &&Meta| meta.range().overlaps(deletion.range()) && !meta.deletions.contains(&deletion.id);
     let mut leftovers =
         view.orphans.iter().filter(has_profiles).map(|meta| meta.ulid).chain(view.partial.iter().copied());
     deletion.blocks.is_empty()
-        && !deletion.replaced.iter().any(|block| snapshot.is_dead(*block))
+        && blocks_to_delete(deletion, snapshot) == 0
         && !leftovers.any(|block| deletion.may_concern(block))
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use flamestore_block::Ulid;
 use flamestore_index::snapshot::KEEP_LOST_MS;
-use flamestore_index::{Deletion, Snapshot, View};
+use flamestore_index::{Dead, Deletion, Snapshot, View};
 use flamestore_model::Fault;
 use flamestore_model::time_text::rfc3339;
 use flamestore_recovery::{LogFolder, WriterRecord};
@@ -95,8 +95,11 @@ impl DeletionState {
     }
 }
 
-fn blocks_to_delete(deletion: &Deletion, snapshot: &Snapshot) -> usize {
-    deletion.replaced.iter().filter(|b| snapshot.is_dead(**b)).count()
+/// Also counts all blocks that were dead before the request, because the index does not know their time ranges.
+pub(crate) fn blocks_to_delete(deletion: &Deletion, snapshot: &Snapshot) -> usize {
+    let was_dead = |dead: &&Dead| deletion.awaits_cleanup() && dead.marked_ms <= deletion.asked_ms;
+    let earlier = snapshot.dead.iter().filter(was_dead).filter(|dead| !deletion.replaced.contains(&dead.ulid));
+    earlier.count() + deletion.replaced.iter().filter(|block| snapshot.is_dead(**block)).count()
 }
 
 /// The copies of profiles that an index snapshot does not show.
@@ -176,7 +179,7 @@ impl Copies {
         add("caches in memory", "their entries are evicted or the process restarts");
         add("names in old versions of the index", "an hour after the state done");
         if !is_removal(deletion) {
-            add("names in findings", "the findings end, and then for an hour and eight evaluations");
+            add("names in findings", "the findings have ended, and their old versions have expired");
         }
         remains
     }

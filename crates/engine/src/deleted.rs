@@ -16,9 +16,14 @@ pub(crate) struct Deleted(HashMap<TenantId, Arc<[(u64, Hidden)]>>);
 impl Deleted {
     pub(crate) fn of(tenant: &TenantId, snapshot: &Snapshot, ingester: &str) -> Self {
         let origin = Origin { ingester: ingester.to_owned(), epoch: 0 };
-        let requests = snapshot.deletions.iter();
-        let requests =
-            requests.filter_map(|request| Some((snapshot.deleted_below(request, &origin), request.hidden()?)));
+        let requests = snapshot.deletions.iter().filter_map(|request| {
+            let (below, mut hidden) = (snapshot.deleted_below(request, &origin), request.hidden()?);
+            // The range of a removed tenant ends only to protect later profiles, and a retired disk has none.
+            if below == u64::MAX && hidden.selector.matchers.is_empty() {
+                hidden.range.to_nanos = i64::MAX;
+            }
+            Some((below, hidden))
+        });
         Deleted(HashMap::from([(tenant.clone(), requests.collect())]))
     }
 

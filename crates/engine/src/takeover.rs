@@ -21,6 +21,7 @@ use flamestore_recovery::{CopyHeader, IdFiles, LogFolder, WriterRecord};
 use flamestore_wal::{Recovered, Segment};
 use futures::{StreamExt, TryStreamExt};
 
+use crate::catalog::Catalog;
 use crate::cuts::Cuts;
 use crate::engine::{Engine, EngineParts};
 use crate::epoch::Epoch;
@@ -70,7 +71,8 @@ impl Engine {
         dir: &Path,
     ) -> Result<u64, Fault> {
         let EngineParts { bucket, clock, .. } = &self.parts;
-        let committed = catalog::load(self.catalog_source(&writer.name), Blocks::new()).await?.committed;
+        let Catalog { committed, deleted, .. } =
+            catalog::load(self.catalog_source(&writer.name), Blocks::new()).await?;
         let cuts = match bucket.get(&folder.parts_key()).await {
             Err(fault) if fault.kind == Kind::NotFound => Cuts::default(),
             read => Cuts::parse(&String::from_utf8_lossy(&read?))
@@ -82,6 +84,7 @@ impl Engine {
         let (LogSummary { epochs, newest_ids }, log) = blocking(summarize).await??;
         let flushed = Flushed {
             committed,
+            deleted,
             below: fence.flushed_below,
             elsewhere: self.stored_elsewhere(&writer.name, &newest_ids).await,
             ..Flushed::default()

@@ -246,7 +246,8 @@ limits! {
     compactor_split_groups: u64 = 1, Some("compactor.split-groups"), SHARDS;
     /// Compactors per tenant; 0 = all.
     compactor_tenant_shard_size: u64 = 0, Some("compactor.compactor-tenant-shard-size"), SHARDS;
-    /// Age at which objects without a committed block are deleted.
+    /// Age at which objects without a committed block are deleted. A request to delete profiles shortens it to
+    /// `compactor.deletion_delay`, even if it is 0 (never).
     compactor_partial_block_deletion_delay: HumanDuration = HumanDuration::from_secs(86_400),
         Some("compactor.partial-block-deletion-delay"), ENFORCED;
     /// Writes sums of 5 minutes and 1 hour next to the profiles.
@@ -316,7 +317,7 @@ limits! {
     max_adhoc_profiles: u64 = 1000, Some("ad-hoc-profiles.max-profiles"), ENFORCED;
     /// Maximum total size of the ad hoc profiles in the bucket, in bytes; 0 = unlimited.
     max_adhoc_storage_bytes: u64 = 1_073_741_824, Some("ad-hoc-profiles.max-storage-bytes"), ENFORCED;
-    /// Maximum stored requests to delete profiles. A finished request is stored for 30 days. 0 = unlimited.
+    /// Maximum requests to delete profiles. A finished request counts for 30 days. 0 = unlimited.
     max_deletion_requests: u64 = 1000, Some("compactor.max-deletion-requests"), ENFORCED;
     /// Maximum size of a file with debug information, uploaded or from debuginfod, in bytes; 0 = unlimited.
     max_debug_info_size_bytes: u64 = 1_073_741_824, Some("debug-info.max-upload-size"), ENFORCED;

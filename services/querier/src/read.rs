@@ -79,7 +79,7 @@ impl ClusterReader {
     async fn listing(&self, tenant: &TenantId, is_outdated: bool) -> Result<Listing, Fault> {
         // A deletion reads without a request, to make sure that the querier has its snapshot.
         if is_outdated || self.pinned.is_none() {
-            self.shared.snapshots.doubt(tenant);
+            self.shared.snapshots.recheck(tenant);
         }
         let Some(all) = &self.pinned else { return self.shared.listing(tenant).await };
         let pinned = all.lock().entry(tenant.clone()).or_default().clone();

@@ -41,7 +41,7 @@ struct TenantSnapshots {
     /// The check that has not begun yet. A running one may miss a change that precedes a new query.
     next: Mutex<Option<Check>>,
     /// The next check must also find out whether the index has gone back.
-    is_doubted: AtomicBool,
+    needs_recheck: AtomicBool,
     /// The result of the last check.
     cached: Mutex<Option<Arc<Snapshot>>>,
 }
@@ -60,14 +60,14 @@ struct Loaded {
 struct SingleLogs {
     bucket: Bucket,
     clock: Arc<dyn Clock>,
-    /// With the monotonic time of the listing.
-    names: Mutex<Option<(Vec<String>, u64)>>,
+    /// With the monotonic time of the listing. Locked while they are listed.
+    names: tokio::sync::Mutex<Option<(Vec<String>, u64)>>,
 }
 
 impl Snapshots {
     pub(crate) fn new(bucket: Bucket, clock: Arc<dyn Clock>) -> Self {
         Snapshots {
-            single_logs: Arc::new(SingleLogs { bucket, clock, names: Mutex::default() }),
+            single_logs: Arc::new(SingleLogs { bucket, clock, names: Default::default() }),
             tenants: Mutex::default(),
         }
     }
@@ -79,8 +79,8 @@ impl Snapshots {
 
     /// Makes the next call of [`Snapshots::newest`] notice an index that has gone back. Other calls notice it within
     /// [`CHECK_INTERVAL`].
-    pub(crate) fn doubt(&self, tenant: &TenantId) {
-        self.of(tenant).is_doubted.store(true, Ordering::Relaxed);
+    pub(crate) fn recheck(&self, tenant: &TenantId) {
+        self.of(tenant).needs_recheck.store(true, Ordering::Relaxed);
     }
 
     /// Returns the snapshot that was the newest at the last check.
@@ -97,8 +97,8 @@ impl Snapshots {
         let new = || {
             let (index, single_logs) =
                 (Index::new(bucket.clone(), tenant.clone(), clock.clone()), self.single_logs.clone());
-            let (loaded, next, is_doubted, cached) = Default::default();
-            (Arc::new(TenantSnapshots { index, single_logs, loaded, next, is_doubted, cached }), 0)
+            let (loaded, next, needs_recheck, cached) = Default::default();
+            (Arc::new(TenantSnapshots { index, single_logs, loaded, next, needs_recheck, cached }), 0)
         };
         let (snapshots, used_nanos) = tenants.entry(tenant.clone()).or_insert_with(new);
         *used_nanos = clock.monotonic_nanos();
@@ -150,7 +150,7 @@ impl TenantSnapshots {
     /// half is checked only from time to time, so that a query needs one request.
     async fn is_newest(&self, known: &mut Loaded) -> Result<bool, Fault> {
         let (clock, seq) = (self.index.clock(), known.snapshot.seq);
-        if !self.is_doubted.swap(false, Ordering::Relaxed) && clock.since(known.seen_nanos) < CHECK_INTERVAL {
+        if !self.needs_recheck.swap(false, Ordering::Relaxed) && clock.since(known.seen_nanos) < CHECK_INTERVAL {
             return Ok(self.index.stamp(seq + 1).await?.is_none());
         }
         let started_nanos = clock.monotonic_nanos();
@@ -188,13 +188,14 @@ impl SingleLogs {
         let is_recent = |(names, listed_nanos): &(Vec<String>, u64)| {
             self.clock.since(*listed_nanos) < if names.is_empty() { LIST_LOGS_AFTER } else { LIST_FOUND_LOGS_AFTER }
         };
-        if let Some((names, _)) = self.names.lock().clone().filter(is_recent) {
+        let mut known = self.names.lock().await;
+        if let Some((names, _)) = known.clone().filter(is_recent) {
             return Ok(names);
         }
         let records = WriterRecord::all(&self.bucket).await?;
         let names: Vec<String> =
             records.into_iter().filter(|record| record.is_standalone).map(|record| record.name).collect();
-        *self.names.lock() = Some((names.clone(), self.clock.monotonic_nanos()));
+        *known = Some((names.clone(), self.clock.monotonic_nanos()));
         Ok(names)
     }
 }
@@ -301,7 +302,7 @@ mod tests {
         f.clock.advance(CHECK_INTERVAL);
         assert_eq!(f.writers().await, "a b the-same-number-again");
         f.empty_bucket().await;
-        f.snapshots.doubt(f.index.tenant());
+        f.snapshots.recheck(f.index.tenant());
         assert_eq!(f.snapshots.newest(f.index.tenant()).await.unwrap().seq, 0);
         f.enter("c").await;
         assert_eq!(f.writers().await, "a b c the-same-number-again");

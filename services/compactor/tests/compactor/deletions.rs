@@ -99,6 +99,24 @@ fn a_tenant_that_another_single_process_has_removed_keeps_its_later_profiles() {
 }
 
 #[test]
+fn a_request_from_before_an_interrupted_removal_does_not_return() {
+    runtime().block_on(async {
+        let mut world = World::new(1, Arc::default()).await;
+        push(&mut world, 0).await;
+        delete(&mut world, 0).await;
+        let folder = format!("{}/deletions", tenant_of(0));
+        let key = world.bucket.list(&folder).try_next().await.unwrap().unwrap().key;
+        let request = world.bucket.get(&key).await.unwrap();
+        world.compactor().admin.remove_tenant(&tenant_of(0)).await.unwrap();
+        world.bucket.put(&key, request).await.unwrap();
+        finish(&world).await;
+        let receipts = world.compactor().admin.deletions(&tenant_of(0)).await.unwrap();
+        assert!(matches!(&receipts[..], [removal] if removal.removes_tenant), "{receipts:?}");
+        assert_eq!(world.bucket.head(&key).await.unwrap(), None);
+    });
+}
+
+#[test]
 fn a_second_block_of_a_deleted_flush_stays_deleted() {
     runtime().block_on(async {
         let mut world = World::new(1, Arc::default()).await;
