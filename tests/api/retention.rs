@@ -134,6 +134,17 @@ fn deleted_profiles_are_hidden_immediately_and_removed_later() {
 }
 
 #[test]
+fn a_receipt_does_not_name_a_log_that_has_only_later_profiles() {
+    let server = Server::start(&["-ingester.log-copy=sync"]);
+    let client = server.client();
+    let deleted = client.post("/api/v1/delete?query=secret&from=now-1h&until=now", "text/plain", &[], b"");
+    assert_eq!(deleted.expect("an answer").0, 202);
+    push(&client, "secret", now_ms(), "later");
+    let remains = json(&client, "/api/v1/delete")["deletions"][0]["remains"].to_string();
+    assert!(remains.contains("caches in memory") && !remains.contains("single process"), "{remains}");
+}
+
+#[test]
 fn invalid_deletion_requests_are_rejected() {
     let server = Server::start(&[]);
     let client = server.client();

@@ -62,7 +62,8 @@ fn pages() -> Vec<PathBuf> {
     pages.retain(|page| page.extension().is_some_and(|e| e == "md"));
     // Its commands need a server with credentials. `deploy::credentials` runs them.
     pages.retain(|page| !page.ends_with("security.md"));
-    pages.sort();
+    // The commands of retention.md remove the profiles that the other pages use.
+    pages.sort_by_key(|page| (page.ends_with("retention.md"), page.clone()));
     pages.insert(0, top.join("README.md"));
     pages
 }
@@ -112,6 +113,7 @@ fn documented_commands_succeed() {
         ("/etc/bash_completion.d/", &at("")),
         ("/usr/local/share/man/man1", &at("man1")),
         ("01KAJ939G0V1D0K20BV89T4VFT", &block),
+        ("remove-tenant team-a", "remove-tenant anonymous"),
         ("flamectl watch", "flamectl watch --count 1"),
     ];
     let programs = built("flamectl").parent().expect("a folder").display().to_string();

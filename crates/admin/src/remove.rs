@@ -20,24 +20,27 @@ pub(crate) fn is_removal(deletion: &Deletion) -> bool {
 impl Admin {
     /// After this returns, the tenant is like a new one. A failed call can be repeated.
     pub async fn remove_tenant(&self, tenant: &TenantId) -> Result<DeletionReceipt, Fault> {
-        let receipt = Box::pin(self.hide(tenant, None)).await?;
-        for folder in FOLDERS {
-            self.delete_folder(&format!("{tenant}/{folder}")).await?;
-        }
+        // The receipt does not track these objects, so it must not exist before they are gone.
         self.parts.peers.remove_debug_info(tenant).await?;
+        self.delete_folders(tenant).await?;
+        let receipt = Box::pin(self.hide(tenant, None)).await?;
+        // An evaluation may have stored findings in the meantime.
+        self.delete_folders(tenant).await?;
         tracing::info!(target: "compactor", %tenant, deletion = receipt.id, "compactor: tenant removed on request");
         Ok(receipt)
     }
 
     /// Deletes the oldest object first, so that no reader finds an outdated version of a document.
-    async fn delete_folder(&self, folder: &str) -> Result<(), Fault> {
+    async fn delete_folders(&self, tenant: &TenantId) -> Result<(), Fault> {
         let bucket = &self.parts.bucket;
-        let mut objects: Vec<_> = bucket.list(folder).try_collect().await?;
-        objects.sort_by(|a, b| (a.modified_ms, &a.key).cmp(&(b.modified_ms, &b.key)));
-        for object in objects {
-            bucket.delete(&object.key).await?;
+        for folder in FOLDERS.map(|folder| format!("{tenant}/{folder}")) {
+            let mut objects: Vec<_> = bucket.list(&folder).try_collect().await?;
+            objects.sort_by(|a, b| (a.modified_ms, &a.key).cmp(&(b.modified_ms, &b.key)));
+            for object in objects {
+                bucket.delete(&object.key).await?;
+            }
+            bucket.remove_folder(&folder).await;
         }
-        bucket.remove_folder(folder).await;
         Ok(())
     }
 }

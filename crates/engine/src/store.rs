@@ -85,6 +85,8 @@ pub(crate) struct TenantBlocks {
     /// In a cluster, the index snapshot at which blocks were last handed over. Queries that use an earlier snapshot
     /// cannot be answered.
     pub(crate) oldest_snapshot: u64,
+    /// The last epoch that was handed over. A snapshot from before a restore lacks it, but may have a later number.
+    pub(crate) handed_over: Option<u64>,
 }
 
 impl Store {
@@ -135,6 +137,9 @@ impl Store {
         if !old.is_unused() {
             state.flushing.push(old);
             self.wake_flusher.notify_one();
+        } else if state.flushing.is_empty() {
+            // Otherwise, receipts would name this log as a place with earlier profiles.
+            self.copier.iter().for_each(|copier| copier.flushed(state.current.number, state.current.first_lsn));
         }
     }
 

@@ -126,6 +126,7 @@ impl Engine {
             }
             of_tenant.blocks = Arc::new(kept);
             of_tenant.oldest_snapshot = of_tenant.oldest_snapshot.max(listed.seq);
+            of_tenant.handed_over = gone.iter().map(|block| block.meta().origin.epoch).max();
             gone.iter().map(|block| block.meta().ulid).collect::<Vec<_>>()
         };
         store.recent_blocks.forget(tenant, &removed);
@@ -137,7 +138,9 @@ impl Store {
     fn unlisted(&self, tenant: &TenantId, unlisted: &Unlisted) -> Result<ReadSnapshot, Fault> {
         let state = self.state.read();
         let of_tenant = state.blocks.get(tenant).cloned().unwrap_or_default();
-        if unlisted.snapshot < of_tenant.oldest_snapshot {
+        if unlisted.snapshot < of_tenant.oldest_snapshot
+            || of_tenant.handed_over.is_some_and(|epoch| unlisted.has(epoch))
+        {
             return Err(Fault::of(FaultId::IndexMoved, "the index lists more blocks by now: read it again"));
         }
         let epochs = state.flushing.iter().chain([&state.current]).filter(|epoch| unlisted.has(epoch.number));

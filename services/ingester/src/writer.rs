@@ -130,9 +130,8 @@ impl IndexWriter {
             from_nanos
         };
         let ToList { blocks, from_epoch, .. } = self.engine.to_list(tenant)?;
-        let clock = &*self.context.clock;
         let list = |snapshot: &mut Snapshot| {
-            published.compare(snapshot, &self.name, clock);
+            published.compare(snapshot, &self.name);
             snapshot.list_new(&blocks);
             snapshot.enter_writer(&self.name, from_epoch, Some(from_nanos));
         };
@@ -140,7 +139,7 @@ impl IndexWriter {
         published.update(&listed, from_epoch);
         self.engine.note_latest(tenant, &listed);
         registration.from_nanos.store(from_nanos, Ordering::Release);
-        if published.may_have_stale_readers(clock) { Ok(()) } else { self.engine.hand_over(tenant, &listed) }
+        self.engine.hand_over(tenant, &listed)
     }
 
     /// Lists the blocks of the log replay, and registers this ingester for its profiles in memory. Call this after the

@@ -84,6 +84,7 @@ fn a_single_process_leaves_a_running_cluster_alone() {
 #[test]
 fn profiles_are_visible_after_a_restore_under_running_processes() {
     run_plan(0..3, Plan::Only(Action::Restore));
+    run(658..659);
 }
 
 #[test]

@@ -3,7 +3,6 @@
 
 use std::sync::atomic::Ordering;
 
-use flamestore_clock::Clock;
 use flamestore_index::Snapshot;
 use flamestore_index::store::{Latest, Stamp};
 use flamestore_index::writers::{CHECK_INTERVAL, MAX_CHECK_INTERVAL};
@@ -23,25 +22,17 @@ pub(super) struct Published {
     seen: Option<(Stamp, u64)>,
     /// The index has gone back, and this ingester has not recovered yet.
     has_gone_back: bool,
-    /// Monotonic time at which that was last seen.
-    behind_nanos: Option<u64>,
 }
 
 impl Published {
     /// Notes whether the latest snapshot is earlier than the entry.
-    pub(super) fn compare(&mut self, latest: &Snapshot, name: &str, clock: &dyn Clock) {
-        if latest.seq < self.seq || latest.writer(name).is_some_and(|entry| entry.from_epoch < self.from_epoch) {
-            (self.has_gone_back, self.behind_nanos) = (true, Some(clock.monotonic_nanos()));
-        }
+    pub(super) fn compare(&mut self, latest: &Snapshot, name: &str) {
+        self.has_gone_back |=
+            latest.seq < self.seq || latest.writer(name).is_some_and(|entry| entry.from_epoch < self.from_epoch);
     }
 
     pub(super) fn update(&mut self, listed: &Snapshot, from_epoch: u64) {
         (self.seq, self.from_epoch, self.seen) = (listed.seq, from_epoch, None);
-    }
-
-    /// Returns whether a querier may still use a snapshot from before the index went back, which lists no new block.
-    pub(super) fn may_have_stale_readers(&self, clock: &dyn Clock) -> bool {
-        self.behind_nanos.is_some_and(|nanos| clock.since(nanos) < 2 * CHECK_INTERVAL)
     }
 }
 
@@ -96,7 +87,7 @@ impl IndexWriter {
         published.seen = None;
         let Ok(latest) = snapshot else { return Ok(published.seq > 0) };
         self.engine.note_latest(tenant, &latest);
-        published.compare(&latest, &self.name, &**clock);
+        published.compare(&latest, &self.name);
         // A retired ingester finds its fence, and starts again.
         let is_known = latest.writer(&self.name).is_some() || latest.is_retired(&self.name);
         let is_lost = published.has_gone_back || (published.seq > 0 && !is_known);
