@@ -24,7 +24,6 @@ pub mod tree_bytes;
 pub mod truncate;
 
 pub mod dot;
-pub mod frame_name;
 pub mod profile_merge;
 
 pub mod group;

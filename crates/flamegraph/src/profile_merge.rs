@@ -4,6 +4,7 @@
 //! already distinct.
 
 mod by_function;
+mod costs;
 mod cut;
 mod index;
 mod lines;

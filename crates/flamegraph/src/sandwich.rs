@@ -47,8 +47,12 @@ pub struct HalfNode {
 
 impl Sandwich {
     /// Creates the sandwich view of `function` with about `max_nodes` nodes in each half (0: all). The tree must not be
-    /// truncated. If it does not contain the function, both halves have one node with value 0.
+    /// truncated. If it does not contain the function, both halves have one node with value 0. A function
+    /// whose frames have lines in their names is shown [with all of them](Tree::by_function).
     pub fn of(tree: &Tree, function: &str, max_nodes: usize) -> Sandwich {
+        let is_frame = (0..tree.names.len() as u32).any(|id| tree.names.get(id) == function);
+        let by_function = if is_frame { None } else { tree.by_function() };
+        let tree = by_function.as_ref().unwrap_or(tree);
         let wanted: Vec<bool> = (0..tree.names.len() as u32).map(|id| tree.names.get(id) == function).collect();
         let totals = tree.totals();
         // For each node, whether the path to it contains the function.

@@ -1,7 +1,11 @@
 //! The function tree: stacks of many profiles, merged by function name.
 
-use flamestore_symbols::Strings;
+use std::borrow::Cow;
+
+use flamestore_model::frame::function_of;
 use flamestore_symbols::tables::{ROOT, push, reserve};
+use flamestore_symbols::{ChildIndex, Strings};
+use hashbrown::HashMap;
 
 /// The name of nodes that stand for truncated siblings. User interfaces check for this exact name. A function may have
 /// the same name; use [`Tree::is_cut`] to distinguish them.
@@ -95,6 +99,31 @@ impl Tree {
     /// Returns the value of stacks that contain each node.
     pub fn totals(&self) -> Vec<i64> {
         sum_up(&self.parent, self.self_values.clone())
+    }
+
+    /// Joins the frames that are lines of one [function](function_of). Returns `None` if no name has a line.
+    pub fn by_function(&self) -> Option<Tree> {
+        let functions = (0..self.names.len() as u32).map(|id| function_of(self.names.get(id)));
+        functions.clone().find(|function| matches!(function, Cow::Owned(_)))?;
+        let mut tree = Tree { cuts: self.cuts, is_pruned: self.is_pruned, ..Tree::default() };
+        let mut ids: HashMap<Cow<'_, str>, u32> = [("".into(), 0)].into_iter().collect();
+        let new_id = |(id, function)| match self.cut_name == Some(id) {
+            true => tree.name_for_cut(),
+            false => *ids.entry(function).or_insert_with_key(|function| tree.names.push(function)),
+        };
+        let names: Vec<u32> = (0..).zip(functions).map(new_id).collect();
+        let (mut nodes, mut index) = (vec![ROOT; self.parent.len()], ChildIndex::default());
+        for node in 1..nodes.len() {
+            let (parent, name) = (nodes[self.parent[node] as usize], names[self.name[node] as usize]);
+            nodes[node] = index.find(&tree.parent, &tree.name, parent, name).unwrap_or_else(|| {
+                let child = tree.push(parent, name, 0);
+                index.insert(&tree.parent, &tree.name, child);
+                child
+            });
+            let sum = &mut tree.self_values[nodes[node] as usize];
+            *sum = sum.saturating_add(self.self_values[node]);
+        }
+        Some(tree)
     }
 
     /// Adds a node. The parent must not have a child with this name yet.

@@ -155,6 +155,9 @@ limits! {
     /// Labels that name the version of a service, separated by commas. The search for regressions uses the first one
     /// that changes.
     version_labels: Vec<String> = VERSION_LABELS.map(str::to_owned).into(), Some("regressions.version-labels"), ENFORCED;
+    /// Prefixes of the libraries that are own code, separated by commas, such as `github.com/acme` or `org.acme`. Needed
+    /// only where a profile does not tell them from dependencies.
+    own_code: Vec<String> = Vec::new(), Some("querier.own-code"), ENFORCED;
     /// Hosts of repositories for links to source lines, each with `github`, `gitlab`, `gitea` or a URL template.
     /// github.com, gitlab.com, gitea.com and codeberg.org need no entry.
     source_hosts: SourceHosts = SourceHosts::default(), Some("query-frontend.source-hosts"), ENFORCED;

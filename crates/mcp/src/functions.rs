@@ -5,9 +5,9 @@ use std::cmp::Reverse;
 use flamestore_analysis::quantities::WeightedTree;
 use flamestore_analysis::search::Search;
 use flamestore_api::blocking;
-use flamestore_flamegraph::frame_name::unnamed_binary;
 use flamestore_flamegraph::{FunctionTable, FunctionTableRow};
 use flamestore_model::Fault;
+use flamestore_model::frame::unnamed_binary;
 
 use crate::arguments::Arguments;
 use crate::page::{Page, Table, fraction, header, percentage};

@@ -7,8 +7,8 @@ use flamestore_analysis::lines::{Build, LineReport, LinesRequest, SourceFile, So
 use flamestore_analysis::quantities::{WeightedTree, without_end};
 use flamestore_api::blocking;
 use flamestore_flamegraph::FunctionTable;
-use flamestore_flamegraph::frame_name::function_of;
 use flamestore_model::Fault;
+use flamestore_model::frame::without_position;
 
 use crate::arguments::Arguments;
 use crate::functions::all_names;
@@ -69,13 +69,13 @@ impl Toolbox {
 
 /// Returns the name of a frame and of its function. They differ if the names of frames have lines.
 fn resolve(asked: &str, frames: &[&str]) -> Result<(String, String), Fault> {
-    let functions = Vec::from_iter(frames.iter().map(|name| function_of(name)).collect::<BTreeSet<_>>());
+    let functions = Vec::from_iter(frames.iter().map(|name| without_position(name)).collect::<BTreeSet<_>>());
     let name = match names::function(asked, frames) {
         Ok(frame) if !functions.contains(&asked) => return Ok((frame.to_owned(), frame.to_owned())),
         Ok(_) => asked,
         Err(fault) => names::function(asked, &functions).map_err(|_| fault)?,
     };
-    let frame = frames.iter().find(|frame| function_of(frame) == name).unwrap_or(&name);
+    let frame = frames.iter().find(|frame| without_position(frame) == name).unwrap_or(&name);
     Ok(((*frame).to_owned(), name.to_owned()))
 }
 

@@ -6,6 +6,7 @@ pub mod annotation;
 pub mod cost;
 pub mod fault;
 pub mod filter;
+pub mod frame;
 pub mod ids;
 pub mod labels;
 pub mod measure;

@@ -12,6 +12,8 @@
 mod offset;
 mod scan;
 
+use serde::{Deserialize, Serialize};
+
 use crate::fault::{Fault, FaultId};
 use crate::labels::names;
 use crate::profile_type::ProfileType;
@@ -42,7 +44,7 @@ pub struct QueryText {
 }
 
 /// The profile type of a text query.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TypeWanted {
     Exact(ProfileType),
     /// A short word (`cpu`, `inuse_space`, …) that must be looked up among the types there are.

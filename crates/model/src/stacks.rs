@@ -6,6 +6,7 @@ use regex::{RegexSet, RegexSetBuilder};
 use serde::{Deserialize, Serialize};
 
 use crate::fault::Fault;
+use crate::frame::names_of;
 use crate::re2;
 use crate::selector::MAX_REGEX_BYTES;
 
@@ -39,7 +40,7 @@ impl StackFilter {
 /// Unchecked patterns for functions that must, or must not, be on a stack.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FramePatterns {
-    /// Whole names.
+    /// Whole [names](names_of) of frames or functions.
     pub include: Vec<String>,
     pub exclude: Vec<String>,
     /// Regular expressions, found anywhere in a name.
@@ -183,13 +184,18 @@ impl Names {
         self.whole.is_empty() && self.regex.is_none()
     }
 
+    fn whole_matches<'a>(&'a self, frame: &'a str) -> impl Iterator<Item = usize> + 'a {
+        let names = (!self.whole.is_empty()).then(|| names_of(frame)).into_iter().flatten();
+        names.filter_map(|name| self.whole.get(&*name).copied())
+    }
+
     fn holds(&self, name: &str) -> bool {
-        self.whole.contains_key(name) || self.regex.as_ref().is_some_and(|set| set.is_match(name))
+        self.whole_matches(name).next().is_some() || self.regex.as_ref().is_some_and(|set| set.is_match(name))
     }
 
     /// The bits of the patterns that match. There are at most [`MAX_REQUIRED_FRAMES`].
     fn matching(&self, name: &str) -> u64 {
-        let whole = self.whole.get(name).map_or(0, |place| 1u64 << place);
+        let whole = self.whole_matches(name).fold(0, |bits, place| bits | 1u64 << place);
         let by_regex = self.regex.iter().flat_map(|set| set.matches(name).into_iter());
         by_regex.fold(whole, |bits, place| bits | 1u64 << (self.whole.len() + place))
     }
@@ -232,6 +238,14 @@ mod tests {
         assert!(wants(&one_frame, &["json.Marshal"]), "one function may match several patterns");
         let only_out = filter(&[], &["b"], &[], &[]);
         assert!(wants(&only_out, &["a"]) && !wants(&only_out, &["a", "b"]));
+    }
+
+    #[test]
+    fn the_name_of_a_function_matches_it_at_every_line() {
+        let f = filter(&["price"], &["log (a.py)"], &[], &[]);
+        assert!(wants(&f, &["price (shop.py:7)"]) && wants(&f, &["price (shop.py:9)", "log (b.py:1)"]));
+        assert!(!wants(&f, &["price (shop.py:7)", "log (a.py:1)"]) && !wants(&f, &["prices (shop.py:7)"]));
+        assert!(!wants(&filter(&["price (shop.py:7)"], &[], &[], &[]), &["price (shop.py:9)"]));
     }
 
     #[test]

@@ -8,7 +8,7 @@ mod source_text;
 use std::path::PathBuf;
 
 use clap::{Args, ColorChoice, ValueEnum};
-use flamestore_flamegraph::frame_name::function_of;
+use flamestore_model::frame::without_position;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -160,7 +160,9 @@ fn whole_name(client: &Client, selection: &Selection, part: &str) -> Result<Stri
     match found[..] {
         [name] => Ok(name.to_owned()),
         // If names have lines, a function has several.
-        [first, ..] if found.iter().all(|name| function_of(name) == function_of(first)) => Ok(first.to_owned()),
+        [first, ..] if found.iter().all(|name| without_position(name) == without_position(first)) => {
+            Ok(first.to_owned())
+        }
         [] => Err(Failure::nothing(format!("no function contains {part:?}: `flamectl query` lists the functions"))),
         _ => {
             let (count, first) = (found.len(), plain(&found[..found.len().min(MAX_SUGGESTIONS)].join(", ")));

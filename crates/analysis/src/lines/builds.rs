@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_api::Query;
-use flamestore_flamegraph::frame_name::function_of;
+use flamestore_model::frame::without_position;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, FrameFilter, Label, LabelSet, Labels, Matcher, TreeQuery};
 
@@ -85,7 +85,7 @@ async fn totals(
 fn containing(mut query: TreeQuery, function: &str) -> Option<TreeQuery> {
     let mut patterns = query.stacks.frames.patterns().clone();
     // A name can have a position before or after the function.
-    patterns.include_regex.push(format!("(^| - |:){}($| \\(| - |:)", regex::escape(function_of(function))));
+    patterns.include_regex.push(format!("(^| - |:){}($| \\(| - |:)", regex::escape(without_position(function))));
     query.stacks.frames = FrameFilter::new(patterns).ok()?;
     Some(query)
 }

@@ -1,6 +1,6 @@
 //! Maps the path of a source file in a build to its path in the repository. If in doubt, there is none.
 
-use flamestore_flamegraph::frame_name::function_of;
+use flamestore_model::frame::without_position;
 
 use super::repository::Repository;
 
@@ -68,7 +68,7 @@ impl Origin<'_> {
 
     /// Returns the import path in the name of a Go function.
     fn go_package(&self, file: &str) -> Option<&str> {
-        let name = function_of(self.function).split(['[', '(']).next()?;
+        let name = without_position(self.function).split(['[', '(']).next()?;
         let last_folder = name.rfind('/').map_or(0, |slash| slash + 1);
         let end = last_folder + name[last_folder..].find('.')?;
         (file.ends_with(".go") || file.ends_with(".s")).then_some(&name[..end])

@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 
 use flamestore_symbols::Function;
 
-use crate::frame_name::{NamedPosition, java_file};
 use crate::profile_merge::marks::{CodeCost, Mark};
 use crate::profile_merge::{ProfileMerge, Tables};
+use flamestore_model::frame::{NamedPosition, java_file};
 
 /// The lines of a function in the binaries with one build id.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -140,7 +140,8 @@ fn position<'a>(
     let named = NamedPosition::parse(name);
     // If a profile has fields for positions, the line in a name tells functions apart, such as anonymous ones.
     let is_other_line = |named: NamedPosition<'_>| {
-        file.is_empty() && asked.is_some_and(|asked| (asked.function, asked.file) == (named.function, named.file))
+        let asked = asked.filter(|asked| file.is_empty() || asked.line == 0);
+        asked.is_some_and(|asked| (asked.function, asked.file) == (named.function, named.file))
     };
     if name != asked_name && !named.is_some_and(|named| named.function == asked_name || is_other_line(named)) {
         return None;

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use flamestore_symbols::Line;
 
-use crate::frame_name::unnamed_binary;
 use crate::profile_merge::ProfileMerge;
 use crate::profile_merge::marks::{CodeCost, Mark};
+use flamestore_model::frame::unnamed_binary;
 
 /// The key of all frames without names.
 const ALL: usize = 0;

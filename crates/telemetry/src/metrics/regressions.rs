@@ -5,13 +5,13 @@ use super::registrar::Registrar;
 
 /// The registrar does not bound the labels of this component. The query-frontend chooses the series.
 pub(super) const COMPONENT: &str = "regressions";
-const FINDING: [&str; 5] = ["tenant", "service_name", "profile_type", "function", "version"];
+const FINDING: [&str; 6] = ["tenant", "service_name", "profile_type", "function", "version", "finding_group"];
 
 #[derive(Debug)]
 pub struct RegressionMetrics {
     pub open: GaugeBy<1>,
-    pub share_increase: GaugeF64By<5>,
-    pub cost: GaugeF64By<5>,
+    pub share_increase: GaugeF64By<6>,
+    pub cost: GaugeF64By<6>,
     pub analyses_total: CounterBy<1>,
     pub alertmanager_requests_total: CounterBy<1>,
     pub job_runs_total: CounterBy<2>,

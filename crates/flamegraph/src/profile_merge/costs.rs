@@ -1,0 +1,37 @@
+//! The cost of groups of frames, such as functions and libraries.
+
+use std::collections::BTreeMap;
+
+use flamestore_model::frame::Frame;
+use hashbrown::HashMap;
+
+use crate::profile_merge::ProfileMerge;
+use crate::profile_merge::marks::{CodeCost, Mark};
+
+impl ProfileMerge {
+    /// Returns the cost of each group that has one. A stack counts once for a group. Frames without a group count for none.
+    pub fn cost_by<G: Ord>(&self, mut group_of: impl FnMut(Frame<'_>) -> Option<G>) -> Vec<(G, CodeCost)> {
+        let (tables, mut groups) = (&self.tables, BTreeMap::new());
+        let mut key_of = |frame: Frame<'_>| {
+            let new_key = groups.len();
+            group_of(frame).map(|group| *groups.entry(group).or_insert(new_key))
+        };
+        let (mut marks, mut keys) = (Vec::new(), HashMap::new());
+        for (location, row) in (0..).zip(&tables.locations) {
+            let binary = tables.binary_path(row.mapping);
+            if tables.lines_of(location).is_empty() {
+                let key = key_of(Frame { name: &tables.unsymbolized_name(location), file: "", binary });
+                marks.extend(key.map(|key| Mark { location, key, is_leaf: true }));
+            }
+            for (depth, line) in tables.lines_of(location).iter().enumerate() {
+                let function = &tables.functions[line.function as usize];
+                let [name, file] = [function.name, function.filename].map(|id| tables.strings.get(id));
+                let key =
+                    keys.entry((line.function, row.mapping)).or_insert_with(|| key_of(Frame { name, file, binary }));
+                marks.extend(key.map(|key| Mark { location, key, is_leaf: depth == 0 }));
+            }
+        }
+        let costs = self.cost_of_marks(&marks, groups.len());
+        groups.into_iter().map(|(group, key)| (group, costs[key])).filter(|(_, cost)| cost.total != 0).collect()
+    }
+}
