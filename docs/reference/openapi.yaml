@@ -106,6 +106,27 @@ paths:
           description: Both sides, the change of the cost of an instance, and the ranked functions.
           content: { application/json: {} }
         default: { $ref: "#/components/responses/Error" }
+  /api/v1/costs:
+    get:
+      operationId: costs
+      tags: [query]
+      summary: List the most expensive functions, libraries, services or label values
+      description: "[costs.md](../operations/costs.md) describes the parameters and the fields."
+      parameters:
+        - { name: query, in: query, schema: { type: string }, example: "cpu{}", description: "By default, the CPU time of all services." }
+        - { $ref: "#/components/parameters/from" }
+        - { $ref: "#/components/parameters/until" }
+        - { name: by, in: query, schema: { type: string, default: function }, example: library, description: "`function`, `library`, `service` or a label." }
+        - { name: function, in: query, schema: { type: string } }
+        - { name: library, in: query, schema: { type: string } }
+        - { name: compare, in: query, schema: { type: string }, example: 7d }
+        - { name: sort, in: query, schema: { type: string, enum: [self, total], default: self } }
+        - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 100 } }
+      responses:
+        "200":
+          description: The rows, the most expensive first.
+          content: { application/json: {} }
+        default: { $ref: "#/components/responses/Error" }
   /api/v1/lines:
     get:
       operationId: lines
@@ -1299,10 +1320,15 @@ components:
       type: object
       properties:
         id: { type: string }
+        group: { type: string }
         kind: { type: string, enum: [deploy, change, growth] }
         service: { type: string }
         profileType: { type: string }
         function: { type: string }
+        caller: { type: string }
+        runtimeWork: { type: string, enum: [garbage-collection, preemption] }
+        allocations: { type: number }
+        effects: { type: array, items: { type: object, properties: { work: { type: string, enum: [garbage-collection, preemption, compilation] }, cost: { type: number } } } }
         version: { type: string, description: Only if a deploy brought the regression. }
         previousVersion: { type: string }
         versionLabel: { type: string }

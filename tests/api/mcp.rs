@@ -97,7 +97,10 @@ fn the_tools_are_read_only_and_refuse_what_they_do_not_declare() {
     let reply = send(&client, r#"{"jsonrpc": "2.0", "id": 1, "method": "tools/list"}"#);
     let tools = reply["result"]["tools"].as_array().expect("tools");
     let names: Vec<_> = tools.iter().map(|tool| tool["name"].as_str().unwrap()).collect();
-    assert_eq!(names, ["services", "regressions", "top_functions", "compare", "callers_callees", "lines", "series"]);
+    assert_eq!(
+        names,
+        ["services", "regressions", "top_functions", "compare", "callers_callees", "lines", "series", "costs"]
+    );
     let manual = include_str!("../../docs/operations/agents.md");
     for (tool, name) in tools.iter().zip(names) {
         assert_eq!(tool["annotations"]["readOnlyHint"], true);
@@ -188,6 +191,16 @@ fn a_comparison_names_the_cause_for_versions_labels_and_ranges() {
     }
     let same = call(&client, "compare", json!({"from": deployed + 5 * MINUTE, "until": deployed + 10 * MINUTE}));
     has(&same, &["Verdict: nothing changed beyond noise.", "No changed functions."]);
+}
+
+#[test]
+fn costs_lead_from_a_library_to_its_services() {
+    let server = Server::start(&[]);
+    let client = server.client();
+    push(&client, "shop.cpu", now() - 120, &[("main.main;encoding/xml.Marshal", 75), ("main.main", 25)]);
+    let libraries = call(&client, "costs", json!({}));
+    has(&libraries, &["75.0%", "standard library encoding/xml", "own code main"]);
+    has(&follow(&client, &libraries), &["75.0%", " shop"]);
 }
 
 #[test]

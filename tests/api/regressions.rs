@@ -173,3 +173,39 @@ fn regressions_refuse_invalid_parameters_and_accept_any_range() {
         }
     }
 }
+
+#[test]
+fn work_of_the_runtime_is_an_effect_and_a_cause_names_the_own_code_that_calls_it() {
+    let (server, past) = (start(&[]), Past::start());
+    let client = server.client();
+    // A pod has 30,000 samples in a profile of one core.
+    let stacks = |compile: i64, gc: i64| {
+        format!(
+            "main.main;main.validate;regexp.MustCompile;regexp.parse {compile}\nmain.main;main.validate 3000\n\
+             main.main;main.render 12000\nmain.main;main.decode 12000\nruntime.gcBgMarkWorker;runtime.gcDrain {gc}\n"
+        )
+    };
+    let bytes =
+        |cache: i64| format!("main.main;main.render 7000000000\nmain.main;main.cache;bytes.Clone {cache}000000000\n");
+    for (service, compile, cache) in [("compiles", 6000, 3), ("allocates", 0, 13), ("tuned", 0, 3)] {
+        let [cpu, allocated] = ["cpu", "alloc_space"].map(|name| format!("{service}.{name}"));
+        past.push_each(&client, &cpu, "version=1", 90..150, |_| stacks(0, 3000));
+        past.push_each(&client, &cpu, "version=2", 150..END, |_| stacks(compile, 6000));
+        past.push_each(&client, &allocated, "version=1", 90..150, |_| bytes(3));
+        past.push_each(&client, &allocated, "version=2", 150..END, |_| bytes(cache));
+    }
+    let found = |service| {
+        let all = past.get(&client, "regressions", 120..END, service)["regressions"].clone();
+        assert_eq!(all.as_array().unwrap().len(), 1, "{all:#}");
+        (fields(&all, &["function", "caller", "runtimeWork"])[0].clone(), all[0].clone())
+    };
+    let (names, compiles) = found("compiles");
+    assert_eq!(names, json!(["regexp.MustCompile", "main.validate", null]));
+    assert_near(&compiles["cost"], 0.6, 0.01);
+    assert_eq!(compiles["effects"][0]["work"], "garbage-collection");
+    assert_near(&compiles["effects"][0]["cost"], 0.3, 0.01);
+    let (names, allocates) = found("allocates");
+    assert_eq!(names, json!(["bytes.Clone", "main.cache", "garbage-collection"]));
+    assert_near(&allocates["allocations"], 1.0, 0.01);
+    assert_eq!(found("tuned").0, json!(["runtime.gcDrain", null, "garbage-collection"]));
+}

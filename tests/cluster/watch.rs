@@ -99,8 +99,10 @@ fn a_finding_survives_a_restart_and_partial_data_and_resolves_after_a_rollback()
     push_rollback(&client, end);
     await_evaluation(&client);
     assert_eq!(only_finding(&client, "open")["openedAtMs"], finding["openedAtMs"]);
-    let labels =
-        format!(r#"{{tenant="anonymous",service_name="checkout",profile_type="{CPU}",function="encode",version="2"}}"#);
+    let labels = format!(
+        r#"{{tenant="anonymous",service_name="checkout",profile_type="{CPU}",function="encode",version="2",finding_group={}}}"#,
+        finding["group"]
+    );
     let metrics = client.get("/metrics").unwrap();
     // 700 of 2,700 samples instead of 200 of 2,200.
     assert!(metrics.contains(&format!("flamestore_regression_share_increase{labels} 0.16")), "{metrics}");

@@ -7,7 +7,7 @@ use flamestore_api::blocking;
 use flamestore_compare::{Comparer, Setting, Side};
 use flamestore_flamegraph::quantity::{QuantityKind, Summary};
 use flamestore_model::{Fault, Unit};
-use flamestore_report::{Amount, Report, SideSummary, Warning};
+use flamestore_report::{Amount, Report, RowKind, SideSummary, Warning};
 use serde::{Deserialize, Serialize};
 
 use crate::search::Search;
@@ -44,7 +44,8 @@ impl Session {
         }
         parts.sort_by_key(|(turn, ..)| *turn);
         let queries: Vec<Query> = parts.iter().map(|(.., part)| Query::Tree(part.query.clone())).collect();
-        let (mut trees, mut comparer, mut sums) = (self.read_all(&queries), Comparer::new(self.max_bytes), [0.0; 2]);
+        let mut comparer = Comparer::new(QuantityKind::of(&request.left.wanted.profile_type), self.max_bytes);
+        let (mut trees, mut sums) = (self.read_all(&queries), [0.0; 2]);
         for (_, side, part) in parts {
             let (tree, cost, is_slice) = (trees.next().await?.tree()?.value, part.cost, part.is_slice);
             let add = move || {
@@ -85,7 +86,14 @@ fn report(comparer: Comparer, sums: [f64; 2], sides: [Parts; 2], request: &Compa
         },
     });
     let finds = |name: &str| request.search.finds(name);
-    let (rows, matched) = comparison.rows((!request.search.is_empty()).then_some(&finds), request.limit);
+    let (mut rows, matched) = comparison.rows((!request.search.is_empty()).then_some(&finds), request.limit);
+    let concurrent = shared > 0.0 && shared >= MIN_CONCURRENT * lengths[0].min(lengths[1]);
+    if QuantityKind::of(profile_type) == QuantityKind::Level && !concurrent && sides[0].may_continue_in(&sides[1]) {
+        let hours = ((right.first_ms + right.last_ms) - (left.first_ms + left.last_ms)) as f64 / 2.0 / 3_600_000.0;
+        for row in rows.iter_mut().filter(|row| row.kind == RowKind::Slower && hours > 0.0) {
+            row.growth_per_hour = Some((row.total.right.cost - row.total.left.cost) / hours);
+        }
+    }
     let is_unequal = profiled[0].max(profiled[1]) > MAX_PROFILED_RATIO * profiled[0].min(profiled[1]);
     let warnings = [
         (left.coverage < MIN_COVERAGE, Warning::LeftIncomplete),
@@ -109,7 +117,7 @@ fn report(comparer: Comparer, sums: [f64; 2], sides: [Parts; 2], request: &Compa
         change: comparison.change,
         noise: comparison.noise,
         common: comparison.common,
-        concurrent: shared > 0.0 && shared >= MIN_CONCURRENT * lengths[0].min(lengths[1]),
+        concurrent,
         verdict: comparison.verdict(),
         warnings: warnings.into_iter().filter_map(|(applies, warning)| applies.then_some(warning)).collect(),
         functions: comparison.functions(),

@@ -6,6 +6,7 @@
 pub mod arrow;
 mod caller;
 pub mod compare;
+pub mod costs;
 pub mod diff;
 pub mod heatmap;
 mod instances;

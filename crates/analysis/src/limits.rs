@@ -26,6 +26,7 @@ pub struct QueryLimits {
     /// Whether the limits of nodes also apply to a pprof and to collapsed stacks.
     pub(crate) limits_files: bool,
     pub version_labels: Vec<String>,
+    pub(crate) own_code: Vec<String>,
     pub(crate) source_hosts: SourceHosts,
 }
 
@@ -51,6 +52,7 @@ impl QueryLimits {
             if all.tenants.is_empty() {
                 all.limits_files = limits.max_flamegraph_nodes_on_select_merge_profile;
                 all.version_labels.clone_from(&limits.version_labels);
+                all.own_code.clone_from(&limits.own_code);
                 all.source_hosts.clone_from(&limits.source_hosts);
             }
             lower(&mut all.max_length_ms, millis(limits.max_query_length));

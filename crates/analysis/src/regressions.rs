@@ -19,6 +19,7 @@ use crate::session::Session;
 pub(crate) use history::version_label;
 pub use screen::{AnalyseRequest, RECENT_MS, RecheckRequest, ScreenOutcome, ScreenRequest, ScreenState, Sighting};
 pub use subjects::Subject;
+pub(crate) use subjects::{cpu_rank, types_by_service};
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct RegressionRequest {
@@ -69,8 +70,10 @@ impl Session {
             (Some(label), Some(version)) => request.selector.admits(label, version),
             _ => true,
         };
-        let regressions =
-            detection.regressions.iter().map(|found| history.describe(found)).filter(is_selected).collect();
+        let mut regressions = Vec::new();
+        for found in &detection.regressions {
+            regressions.extend(Some(history.describe(found).await?).filter(is_selected));
+        }
 
         let partial = self.is_partial();
         let (status, reason) = match detection.sufficiency {

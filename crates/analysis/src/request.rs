@@ -8,12 +8,14 @@ use flamestore_flamegraph::quantity::Quantities;
 use flamestore_flamegraph::series::Series;
 use flamestore_model::{Fault, LabelQuery, LabelSet, QueryCost, TimeRange};
 use flamestore_report::Report;
+use flamestore_report::costs::CostReport;
 use flamestore_report::regressions::{DeployMark, RegressionReport};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 
 use crate::compare::CompareRequest;
+use crate::costs::CostsRequest;
 use crate::diff::{DiffAnswer, DiffRequest};
 use crate::heatmap::HeatmapRequest;
 use crate::lines::{LineReport, LinesRequest};
@@ -90,6 +92,7 @@ requests! {
     Totals(TotalsRequest) -> Vec<WindowTotals> = totals;
     Heatmap(HeatmapRequest) -> Heatmap = heatmap;
     Compare(CompareRequest) -> Report = compare;
+    Costs(CostsRequest) -> CostReport = costs;
     Lines(LinesRequest) -> LineReport = lines;
     MissingNames(MissingNamesRequest) -> MissingNames = missing_names;
     Examine(ExamineRequest) -> RegressionReport = examine;

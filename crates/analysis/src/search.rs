@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use flamestore_model::frame::function_of;
 use regex::{Regex, RegexBuilder};
 use serde::{Deserialize, Serialize};
 
@@ -23,7 +24,12 @@ impl Search {
     pub fn new(text: &str, names: Vec<String>) -> Search {
         let build = || RegexBuilder::new(text).case_insensitive(true).size_limit(MAX_REGEX_BYTES).build().ok();
         let regex = (text.len() <= MAX_PATTERN_BYTES).then(build).flatten();
-        Search { text: text.to_owned(), lower_case: text.to_lowercase(), regex, names: names.into_iter().collect() }
+        Search {
+            text: text.to_owned(),
+            lower_case: text.to_lowercase(),
+            regex,
+            names: names.iter().map(|name| function_of(name).into_owned()).collect(),
+        }
     }
 
     pub fn is_empty(&self) -> bool {

@@ -4,7 +4,11 @@
 //! stacks. A caller of the cause has the same change in more stacks, and a callee has only a part of it, so both are
 //! less likely. The stacks that remain show the change that all functions share.
 
+mod replacements;
+
 use std::collections::BTreeMap;
+
+use flamestore_model::QuantityKind;
 
 use crate::keys::{Key, Keys, Layout};
 use crate::noise::{Noise, Sums, deviance, sums_of, without};
@@ -28,6 +32,10 @@ const MIN_CANCELLED: f64 = 0.75;
 const MAX_LEAVES: usize = 64;
 /// A caller with more of the baseline says too little about a change of its callees.
 const MAX_CALLER_SHARE: f64 = 0.5;
+/// The length of [`Causes::grown`].
+const MAX_GROWN: usize = 8;
+/// The number of callers that are searched for one that both sides have.
+const MAX_DEPTH: usize = 8;
 /// Changes in several callees are attributed to their caller, unless one callee has more of the change than this.
 const MAX_CALLEE_PART: f64 = 0.8;
 
@@ -40,6 +48,8 @@ pub(crate) struct Cause {
     /// The keys of these stacks, each with its values.
     pub(crate) keys: Vec<(Key, Pair)>,
     pub(crate) dispersion: f64,
+    /// The part of the left value that is the work of other functions, which this one has replaced.
+    pub(crate) replaced: f64,
     /// The function that has the opposite change, if the work only moved.
     pub(crate) moved: Option<u32>,
     /// Other functions that may be the cause.
@@ -50,6 +60,8 @@ pub(crate) struct Cause {
 #[derive(Debug)]
 pub(crate) struct Causes {
     pub(crate) found: Vec<Cause>,
+    /// The whole functions whose growth is most evident, the most evident first. It can be spread over many callees.
+    pub(crate) grown: Vec<Cause>,
     /// The ratio between the sides in the stacks that no cause explains.
     pub(crate) scale: f64,
     /// For each function, the values of its explained stacks, and the index of the cause that changed it most.
@@ -98,6 +110,12 @@ struct Finding {
     rivals: Vec<u32>,
     /// The largest changes of self values in these stacks.
     leaves: Vec<(u32, f64)>,
+    /// The functions that have a large part of the change, with their parts.
+    within: Vec<(u32, f64)>,
+    /// The nearest caller of most of these stacks that is large enough on both sides to have had their work.
+    place: u32,
+    /// See [`Cause::replaced`].
+    replaced: f64,
 }
 
 struct Search<'a> {
@@ -109,6 +127,8 @@ struct Search<'a> {
     /// The values of the nodes and of the keys, without the stacks that are explained.
     own: Vec<Sums>,
     sums: Vec<Sums>,
+    /// The values of the functions before the first round.
+    totals: Vec<Sums>,
     /// For each function, its largest change in one finding, and the index of that.
     affected: Vec<(f64, Option<usize>)>,
     findings: Vec<Finding>,
@@ -118,30 +138,36 @@ struct Search<'a> {
 pub(crate) fn find(stacks: &Stacks, keys: &mut Keys, noise: &Noise, expected_scale: f64) -> Causes {
     let layout = keys.layout(stacks);
     let own: Vec<Sums> = stacks.own.iter().map(|own| sums_of(*own)).collect();
+    let sums = layout.sums(keys, stacks, &own);
     let mut search = Search {
         stacks,
         keys,
         layout: &layout,
         noise,
         expected_scale,
-        sums: layout.sums(keys, stacks, &own),
+        totals: (0..keys.functions() as u32).map(|function| sums[keys.total(function)]).collect(),
+        sums,
         own,
         affected: vec![(0.0, None); keys.functions()],
         findings: Vec::new(),
     };
-    let totals: Vec<Sums> = search.functions().map(|function| search.sums[keys.total(function)]).collect();
     for _ in 0..(WORK / (stacks.len() + keys.all.len())).clamp(MIN_ROUNDS, MAX_ROUNDS) {
         let candidates: Vec<Candidate> = (0..keys.all.len()).filter_map(|key| search.candidate(key)).collect();
-        let Some(best) = search.choose(&candidates) else { return search.finish(&totals) };
+        let best = search.choose(&candidates).or_else(|| search.growth_beside_constants(&candidates));
+        let Some(best) = best else { return search.finish() };
         search.remove(best, &candidates);
     }
     search.add_own_changes();
-    search.finish(&totals)
+    search.finish()
 }
 
 impl Search<'_> {
     fn functions(&self) -> std::ops::Range<u32> {
         0..self.keys.functions() as u32
+    }
+
+    fn is_specific(&self, caller: u32) -> bool {
+        self.totals[caller as usize][0] <= MAX_CALLER_SHARE * self.totals[ROOT as usize][0]
     }
 
     fn whole(&self) -> Sums {
@@ -177,9 +203,22 @@ impl Search<'_> {
         }
         // Shares cannot tell whether a function grew or all others shrank. The cost of an instance can, at equal load.
         // Otherwise the smaller set of stacks is the cause.
-        let steady = self.noise.of_cost.max(STEADY_COST);
+        let steady =
+            if self.noise.quantity == QuantityKind::Rate { self.noise.of_cost.max(STEADY_COST) } else { STEADY_COST };
         let rank = |c: &Candidate| ((c.scale() / self.expected_scale).ln().abs() > steady, c.set[0] + c.set[1]);
         Some(if rank(&grown) <= rank(&shrunk) { grown } else { shrunk })
+    }
+
+    /// If most of a level stays constant, its growth is in some function, however much that varies within a side.
+    fn growth_beside_constants(&self, candidates: &[Candidate]) -> Option<Candidate> {
+        let change = |[left, right, _]: Sums| right / left / self.expected_scale - 1.0;
+        let is_constant = |own: &&Sums| change(**own).abs() <= STEADY_COST / 2.0;
+        let has_grown = self.noise.quantity == QuantityKind::Level && change(self.whole()) > STEADY_COST;
+        if !has_grown || self.own.iter().filter(is_constant).map(|own| own[0]).sum::<f64>() < self.whole()[0] / 4.0 {
+            return None;
+        }
+        let grown = candidates.iter().filter(|c| c.has_grown());
+        self.choose(&grown.map(|c| Candidate { dispersion: self.noise.weight, ..*c }).collect::<Vec<_>>())
     }
 
     /// Chooses among candidates with the same stacks. New code begins at the top of their chain; otherwise its end does
@@ -211,9 +250,11 @@ impl Search<'_> {
         let has_most = |key: usize| change(key) / change(best.key) > 0.5;
 
         let function = keys.all[best.key].function();
-        let is_caller = |key: &usize| matches!(keys.all[*key], Key::Call(from, to) if to == function && from != to);
-        let caller =
-            (0..keys.all.len()).filter(is_caller).find(|key| has_most(*key)).map(|key| keys.all[key].function());
+        let caller_of = |callee: u32| {
+            let is_caller = |key: &usize| matches!(keys.all[*key], Key::Call(from, to) if to == callee && from != to);
+            (0..keys.all.len()).filter(is_caller).find(|key| has_most(*key)).map(|key| keys.all[key].function())
+        };
+        let caller = caller_of(function);
         let is_rival = |c: &&Candidate| {
             c.score >= best.score - TIE * best.dispersion && c.values() != best.values() && has_most(c.key)
         };
@@ -236,26 +277,37 @@ impl Search<'_> {
         let mut leaves: Vec<(u32, f64)> = leaves.filter(|(_, change)| *change != 0.0).collect();
         leaves.sort_by(|a, b| b.1.abs().total_cmp(&a.1.abs()));
         let leaves = leaves[..leaves.len().min(MAX_LEAVES)].to_vec();
+        let mut within = Vec::new();
         for (function, affected) in (0..).zip(&mut self.affected) {
+            let part = change(keys.total(function)) / change(best.key);
+            within.extend((part >= replacements::MIN_PART).then_some((function, part)));
             let change = change(keys.total(function)).abs();
             if change > affected.0 {
                 *affected = (change, Some(self.findings.len()));
             }
         }
-        self.findings.push(Finding { best, function, caller, rivals, leaves });
+        // Recursion can make the main callers a circle.
+        let callers = std::iter::successors(Some(function), |callee| caller_of(*callee)).take(MAX_DEPTH);
+        let mut callers = callers.skip(usize::from(matches!(keys.all[best.key], Key::Total(_))));
+        let has_room = |other: &u32| {
+            let [left, right, _] = self.totals[*other as usize];
+            left.min(right / best.scale()) >= change(best.key).abs() / 2.0
+        };
+        let place = callers.find(has_room).unwrap_or(ROOT);
+        self.findings.push(Finding { best, function, caller, rivals, leaves, within, place, replaced: 0.0 });
     }
 
     /// Adds the changes of self values that the rounds did not reach. They do not overlap, so one pass finds all.
     fn add_own_changes(&mut self) {
         for function in self.functions() {
             if let Some(best) = self.candidate(self.keys.own(function)).filter(|c| c.is_significant(self.noise)) {
-                self.findings.push(Finding { best, function, caller: None, rivals: Vec::new(), leaves: Vec::new() });
+                let (caller, rivals, leaves, within, replaced) = Default::default();
+                self.findings.push(Finding { best, function, caller, rivals, leaves, within, place: ROOT, replaced });
             }
         }
     }
 
-    /// `totals` are the values of the functions before the first round.
-    fn finish(mut self, totals: &[Sums]) -> Causes {
+    fn finish(mut self) -> Causes {
         let (rest, noise) = (self.whole(), self.noise);
         let scale = rest[1] / rest[0];
         // Each finding was tested against stacks that still had the later ones.
@@ -269,18 +321,29 @@ impl Search<'_> {
                 self.findings[*b].function = caller.unwrap_or(function);
             }
         }
-        self.join_callees(standing.iter().copied().filter(|i| !moved.contains_key(i)), totals, scale);
+        let mut moved: BTreeMap<usize, u32> = moved.into_iter().map(|(a, b)| (a, self.findings[b].function)).collect();
+        let changes: Vec<usize> = standing.iter().copied().filter(|i| !moved.contains_key(i)).collect();
+        moved.extend(self.subtract_replaced(&changes, scale));
+        self.join_callees(changes.into_iter().filter(|i| !moved.contains_key(i)), scale);
 
         let mut found: Vec<Cause> = Vec::new();
         let (mut by_function, mut cause_of) = (BTreeMap::new(), vec![None; self.findings.len()]);
         // A function that also has a real change is listed with that alone.
         let (moves, changes): (Vec<usize>, Vec<usize>) = standing.iter().partition(|i| moved.contains_key(*i));
         for i in changes.into_iter().chain(moves) {
-            let Finding { best, function, rivals, .. } = &self.findings[i];
-            let moved = moved.get(&i).map(|other| self.findings[*other].function);
+            let Finding { best, function, rivals, replaced, .. } = &self.findings[i];
+            let moved = moved.get(&i).copied();
             let index = *by_function.entry(*function).or_insert_with(|| {
                 let (keys, rivals) = (Vec::new(), Vec::new());
-                found.push(Cause { function: *function, values: [0.0; 2], keys, dispersion: 0.0, moved, rivals });
+                found.push(Cause {
+                    function: *function,
+                    values: [0.0; 2],
+                    keys,
+                    dispersion: 0.0,
+                    replaced: 0.0,
+                    moved,
+                    rivals,
+                });
                 found.len() - 1
             });
             let cause = &mut found[index];
@@ -288,6 +351,7 @@ impl Search<'_> {
                 add(&mut cause.values, best.values());
                 cause.keys.push((self.keys.all[best.key], best.values()));
                 cause.dispersion = cause.dispersion.max(best.dispersion);
+                cause.replaced += replaced;
                 cause.rivals.extend(rivals);
             }
             cause_of[i] = Some(index);
@@ -299,11 +363,11 @@ impl Search<'_> {
             }
         }
         let (mut explained, mut tests) = (Vec::new(), Vec::new());
-        for (function, total) in self.functions().zip(totals) {
+        for (function, total) in self.functions().zip(&self.totals) {
             let key = self.keys.total(function);
             let [left, right, _] = without(*total, self.sums[key]);
             explained.push(([left, right], self.affected[function as usize].1.and_then(|i| cause_of[i])));
-            let dispersion = noise.dispersion(key, *total, without(totals[0], *total));
+            let dispersion = noise.dispersion(key, *total, without(self.totals[0], *total));
             tests.push((dispersion, deviance(self.sums[key], without(rest, self.sums[key])) / dispersion));
         }
         for (key, set) in self.sums.iter().enumerate().filter(|(_, set)| set[0] + set[1] > 0.0) {
@@ -313,7 +377,30 @@ impl Search<'_> {
                 tests[caller as usize].1 = tests[caller as usize].1.max(evidence);
             }
         }
-        Causes { found, scale, explained, tests }
+        let has_moved =
+            |function: u32| explained[function as usize].1.is_some_and(|cause| found[cause].moved.is_some());
+        Causes { grown: self.grown(scale, has_moved), found, scale, explained, tests }
+    }
+
+    fn grown(&self, scale: f64, has_moved: impl Fn(u32) -> bool) -> Vec<Cause> {
+        let evidence = |function: u32| {
+            let total = self.totals[function as usize];
+            let has_grown = total[0] > 0.0 && excess([total[0], total[1]], scale) > 0.0 && self.is_specific(function);
+            if has_grown { deviance(total, without(self.totals[ROOT as usize], total)) } else { 0.0 }
+        };
+        let mut all: Vec<(f64, u32)> = self.functions().map(|function| (evidence(function), function)).collect();
+        all.retain(|(evidence, function)| {
+            *evidence >= self.noise.threshold * self.noise.weight && !has_moved(*function)
+        });
+        // Of a chain with the same stacks, the callee has the later number.
+        all.sort_by(|a, b| b.0.total_cmp(&a.0).then(b.1.cmp(&a.1)));
+        all.dedup_by_key(|(evidence, _)| *evidence);
+        let cause = |(_, function): (f64, u32)| {
+            let [left, right, _] = self.totals[function as usize];
+            let (keys, dispersion) = (vec![(Key::Total(function), [left, right])], self.noise.weight);
+            Cause { function, values: [left, right], keys, dispersion, replaced: 0.0, moved: None, rivals: Vec::new() }
+        };
+        all.into_iter().take(MAX_GROWN).map(cause).collect()
     }
 
     /// Pairs the findings whose work only moved: the same functions do it, below another caller.
@@ -343,7 +430,7 @@ impl Search<'_> {
     }
 
     /// Attributes changes with the same direction in several callees of a function to this function.
-    fn join_callees(&mut self, findings: impl Iterator<Item = usize>, totals: &[Sums], scale: f64) {
+    fn join_callees(&mut self, findings: impl Iterator<Item = usize>, scale: f64) {
         let mut groups: BTreeMap<(u32, bool), Vec<(usize, f64)>> = BTreeMap::new();
         let findings: Vec<usize> = findings.collect();
         for &i in &findings {
@@ -360,7 +447,7 @@ impl Search<'_> {
         for ((caller, _), group) in groups {
             let sum: f64 = group.iter().map(|(_, change)| change).sum();
             let is_spread = group.iter().all(|(_, change)| *change <= MAX_CALLEE_PART * sum);
-            if is_spread && totals[caller as usize][0] <= MAX_CALLER_SHARE * totals[0][0] {
+            if is_spread && self.is_specific(caller) {
                 for (i, _) in group {
                     let callee = std::mem::replace(&mut self.findings[i].function, caller);
                     self.findings[i].rivals.insert(0, callee);

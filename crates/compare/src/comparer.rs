@@ -3,6 +3,8 @@
 use std::sync::Arc;
 
 use flamestore_flamegraph::Tree;
+use flamestore_model::QuantityKind;
+use flamestore_model::frame::function_of;
 use foldhash::HashMap;
 
 use crate::comparison::Comparison;
@@ -37,9 +39,10 @@ pub struct Setting {
     pub unit_seconds: Option<f64>,
 }
 
-/// Joins the trees of both sides, one at a time.
+/// Joins the trees of both sides, one at a time. The lines of a [function](function_of) count as one frame.
 #[derive(Debug)]
 pub struct Comparer {
+    quantity: QuantityKind,
     stacks: Stacks,
     names: Vec<Arc<str>>,
     functions: HashMap<Arc<str>, u32>,
@@ -54,15 +57,18 @@ pub struct Comparer {
 
 impl Comparer {
     /// Creates a comparer that needs about `max_bytes` at most. Frames that do not fit count as their caller.
-    pub fn new(max_bytes: usize) -> Comparer {
+    pub fn new(quantity: QuantityKind, max_bytes: usize) -> Comparer {
+        // A level that grows within a side is what a comparison looks for, so its trend is no noise.
+        let over_time = || if quantity == QuantityKind::Level { Spread::without_trend() } else { Spread::default() };
         Comparer {
+            quantity,
             stacks: Stacks::default(),
             names: vec!["".into()],
             functions: HashMap::default(),
             keys: Keys::default(),
             layout: Layout::default(),
             values: Default::default(),
-            slices: Default::default(),
+            slices: [over_time(), over_time()],
             instances: Default::default(),
             free_bytes: max_bytes,
             is_truncated: false,
@@ -97,7 +103,8 @@ impl Comparer {
         let has_variation = splits.iter().any(Split::is_measured);
         let weights = values.map(|values| sample_weight(&values, setting.unit_seconds, has_variation));
         let weight = weights[0].max(weights[1]);
-        let noise = Noise::new(&stacks, &sums, weight, splits, [setting.same_time, setting.same_instances]);
+        let is_shared = [setting.same_time, setting.same_instances];
+        let noise = Noise::new(&stacks, &sums, weight, splits, is_shared, self.quantity);
         Comparison::new(stacks, names, keys, sums, &noise, setting.profiled, is_truncated)
     }
 
@@ -133,11 +140,11 @@ impl Comparer {
 
     /// Returns the joined child for a node of a tree. Creates it if the memory allows that. `known` remembers its function.
     fn child(&mut self, parent: u32, known: &mut Option<u32>, tree: &Tree, node: u32) -> Option<u32> {
-        *known = known.or_else(|| self.functions.get(tree.name_of(node)).copied());
+        *known = known.or_else(|| self.functions.get(&*function_of(tree.name_of(node))).copied());
         if let Some(node) = known.and_then(|function| self.stacks.find(parent, function)) {
             return Some(node);
         }
-        let name = tree.name_of(node);
+        let name = if known.is_some() { "".into() } else { function_of(tree.name_of(node)) };
         let bytes = BYTES_PER_NODE + if known.is_some() { 0 } else { BYTES_PER_FUNCTION + 2 * name.len() };
         self.free_bytes = self.free_bytes.checked_sub(bytes)?;
         let function = *known.get_or_insert_with(|| {

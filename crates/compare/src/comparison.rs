@@ -165,6 +165,7 @@ impl Comparison {
                 own: self.amounts(self.sums[self.keys.own(row.function)]),
                 folded: folded.iter().take(MAX_FOLDED).map(|function| self.name(*function)).collect(),
                 folded_count: folded.len(),
+                growth_per_hour: None,
                 callers,
                 callees,
             }

@@ -27,6 +27,8 @@ pub struct CauseStacks {
     pub sets: Vec<StackSet>,
     /// The values of these stacks on both sides, without those of earlier causes.
     pub values: [f64; 2],
+    /// The part of the left value that is the work of other functions, which this one has replaced.
+    pub replaced: f64,
     /// Those of the sets that only the right side has, and their value there.
     new_sets: Vec<StackSet>,
     new_value: f64,
@@ -35,7 +37,12 @@ pub struct CauseStacks {
 impl CauseStacks {
     /// Returns the new stacks of a cause that also has old ones. The noise of the old ones does not apply to them.
     pub fn new_part(&self) -> Option<CauseStacks> {
-        let part = || CauseStacks { sets: self.new_sets.clone(), values: [0.0, self.new_value], ..self.clone() };
+        let part = || CauseStacks {
+            sets: self.new_sets.clone(),
+            values: [0.0, self.new_value],
+            replaced: 0.0,
+            ..self.clone()
+        };
         (self.values[0] > 0.0 && self.new_value > 0.0).then(part)
     }
 }
@@ -45,6 +52,8 @@ impl CauseStacks {
 pub struct Explanation {
     /// The most likely cause is first.
     pub causes: Vec<CauseStacks>,
+    /// The whole functions whose growth is most evident. They overlap, and their growth can be spread over many callees.
+    pub grown: Vec<CauseStacks>,
     /// The ratio between the sides in the stacks that no cause explains.
     pub scale: f64,
     /// The functions that were renamed or inlined. Each has its new name, if that is known.
@@ -70,6 +79,7 @@ impl Explanation {
                 names: [0, 1].map(|side| name(cause.function, side)),
                 sets,
                 values: cause.values,
+                replaced: cause.replaced,
                 new_sets: new.clone().map(|(key, _)| set(*key, 1)).collect(),
                 new_value: new.map(|(_, values)| values[1]).sum(),
             }
@@ -79,6 +89,7 @@ impl Explanation {
         let with_new_name = |old: &u32| (name(*old, 0), moves.renamed.contains_key(old).then(|| name(*old, 1)));
         Explanation {
             causes: changes.map(stacks_of).collect(),
+            grown: causes.grown.iter().map(stacks_of).collect(),
             scale: causes.scale,
             moved: moves.moved.keys().chain(moved_work).map(with_new_name).collect(),
         }

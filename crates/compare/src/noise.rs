@@ -3,6 +3,8 @@
 //! A set of stacks is tested against the other stacks with a G-test, so that load cancels out. The statistic is divided
 //! by a dispersion: the value of one sample, or more if instances, times or single stacks vary more than samples do.
 
+use flamestore_model::QuantityKind;
+
 use crate::spread::{Spread, Typical};
 use crate::stacks::{Pair, Stacks};
 
@@ -22,6 +24,8 @@ const SCATTER_STACKS: usize = 200;
 const MIN_SCATTER_STACKS: usize = 30;
 /// If no instances show how processes differ, this part of the scatter of stacks is assumed not to average out.
 const SHARED_SCATTER: f64 = 0.25;
+/// A share that one side can lack by chance.
+const RARE_SHARE: f64 = 0.002;
 /// The median of χ² with one degree of freedom.
 const MEDIAN_CHI_SQUARED: f64 = 0.455;
 
@@ -102,6 +106,7 @@ impl Split {
 /// The noise of one comparison.
 #[derive(Debug)]
 pub(crate) struct Noise {
+    pub(crate) quantity: QuantityKind,
     /// The value of one sample.
     pub(crate) weight: f64,
     /// The value that `deviance / dispersion` must reach.
@@ -117,7 +122,14 @@ pub(crate) struct Noise {
 
 impl Noise {
     /// `keys` are the values of all keys. `is_shared` says for each split whether both sides have the same parts.
-    pub(crate) fn new(stacks: &Stacks, keys: &[Pair], weight: f64, splits: [Split; 2], is_shared: [bool; 2]) -> Noise {
+    pub(crate) fn new(
+        stacks: &Stacks,
+        keys: &[Pair],
+        weight: f64,
+        splits: [Split; 2],
+        is_shared: [bool; 2],
+        quantity: QuantityKind,
+    ) -> Noise {
         let whole = stacks.totals(&stacks.own)[0];
         let tests = keys.iter().filter(|[left, right]| left + right >= MIN_TESTED_SAMPLES * weight).count();
         let sampling = 1.96 * (weight / whole[0] + weight / whole[1]).sqrt();
@@ -127,7 +139,15 @@ impl Noise {
             .filter(|(_, is_shared)| !is_shared)
             .map(|(split, _)| split.cost_noise())
             .fold(sampling, f64::max);
-        Noise { weight, threshold: threshold(tests), of_cost, scatter: scatter(stacks, weight), whole, splits }
+        Noise {
+            quantity,
+            weight,
+            threshold: threshold(tests),
+            of_cost,
+            scatter: scatter(stacks, weight),
+            whole,
+            splits,
+        }
     }
 
     /// Returns the dispersion for the test of a key, whose stacks have the values `set`, against `rest`.
@@ -138,7 +158,10 @@ impl Noise {
         let sampling = 1.0 / (set[0] + rest[0]) + 1.0 / (set[1] + rest[1]);
         let shared = if self.splits[1].is_measured() { 0.0 } else { SHARED_SCATTER };
         let variance = self.scatter * (concentration(set) + concentration(rest)).max(shared);
-        let of_stacks = variance * share * (1.0 - share) / sampling;
+        // Scatter changes stacks by a factor, so it explains less of a change the more one side lacks them.
+        let [left, right] = [0, 1].map(|side| set[side] / (set[side] + rest[side]) + RARE_SHARE);
+        let balance = 2.0 * (left * right).sqrt() / (left + right);
+        let of_stacks = balance * variance * share * (1.0 - share) / sampling;
         let share = size(set) / (self.whole[0] + self.whole[1]);
         let of_parts = self.splits.iter().map(|split| split.excess(key, share, self.weight, self.whole));
         // Each estimate contains much of the others, so they are not added.

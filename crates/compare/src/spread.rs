@@ -3,10 +3,14 @@
 //! The measure is the dispersion: Pearson's χ² for each degree of freedom, in the unit of the profile. If there is only
 //! sampling noise, it equals the value of one sample.
 
+use crate::stacks::add;
+
 /// Maximum number of keys with their own measurement. The others are assumed to vary like keys of the same size.
 const MAX_KEYS: usize = 1 << 19;
 /// Minimum number of parts for the variance of the cost. Two are enough for keys, because there are many of these.
 const MIN_COST_PARTS: usize = 3;
+/// A line fits fewer parts by chance.
+const MIN_TREND_PARTS: usize = 4;
 /// Minimum number of keys for a typical dispersion.
 const MIN_KEYS_IN_CLASS: usize = 30;
 /// Number of size classes. Each has half the shares of the one before.
@@ -20,9 +24,16 @@ pub(crate) struct Spread {
     /// The total and the profiled time of each part.
     parts: Vec<(f64, f64)>,
     total: f64,
+    /// For each key, the sums of its level, of that times the number of the part, and of its square.
+    trends: Option<Vec<[f64; 3]>>,
 }
 
 impl Spread {
+    /// Returns a spread of levels in consecutive slices, in which steady growth does not count as variation.
+    pub(crate) fn without_trend() -> Spread {
+        Spread { trends: Some(Vec::new()), ..Spread::default() }
+    }
+
     /// Adds a part with the values of its keys.
     pub(crate) fn add(&mut self, values: &[[f64; 1]], total: f64, profiled: f64) {
         if total <= 0.0 {
@@ -32,6 +43,13 @@ impl Spread {
         for ([sum, squares], [value]) in self.keys.iter_mut().zip(values) {
             *sum += value;
             *squares += value * value / total;
+        }
+        if let Some(trends) = self.trends.as_mut().filter(|_| profiled > 0.0) {
+            trends.resize(self.keys.len(), [0.0; 3]);
+            for (sums, [value]) in trends.iter_mut().zip(values) {
+                let level = value / profiled;
+                add(sums, [level, level * self.parts.len() as f64, level * level]);
+            }
         }
         self.parts.push((total, profiled));
         self.total += total;
@@ -54,8 +72,20 @@ impl Spread {
     pub(crate) fn dispersion(&self, key: usize) -> Option<f64> {
         let [sum, squares] = *self.keys.get(key)?;
         let share = sum / self.total;
-        (self.freedom() > 0.0 && share > 0.0 && share < 1.0 - 1e-9)
-            .then(|| (squares - sum * share).max(0.0) / (share * (1.0 - share) * self.freedom()))
+        (self.freedom() > 0.0 && share > 0.0 && share < 1.0 - 1e-9).then(|| {
+            let of_shares = (squares - sum * share).max(0.0) / self.freedom();
+            self.around_trend(key).map_or(of_shares, |of_levels| of_levels.min(of_shares)) / (share * (1.0 - share))
+        })
+    }
+
+    /// Returns the variance of the value of a key around a line through its levels, divided by the total of a part.
+    fn around_trend(&self, key: usize) -> Option<f64> {
+        let [sum, moment, squares] = *self.trends.as_ref()?.get(key)?;
+        let count = self.parts() as f64;
+        let of_line = (moment - sum * (count - 1.0) / 2.0).powi(2) / (count * (count * count - 1.0) / 12.0);
+        let variance = (squares - sum * sum / count - of_line).max(0.0) / (count - 2.0);
+        let profiled = self.parts.iter().map(|(_, profiled)| profiled).sum::<f64>() / count;
+        (self.parts() >= MIN_TREND_PARTS).then(|| variance * profiled * profiled / self.mean_total())
     }
 
     /// Returns the typical dispersion of keys by their size.

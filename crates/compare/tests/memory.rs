@@ -2,6 +2,7 @@
 
 use flamestore_compare::{Comparer, Setting, Side};
 use flamestore_flamegraph::{Tree, TreeMerger};
+use flamestore_model::QuantityKind;
 use flamestore_report::RowKind;
 use peak_alloc::PeakAlloc;
 
@@ -25,7 +26,7 @@ fn tree(nodes: u32, width: u32, prefix: &str, functions: u32, factor: i64) -> Tr
 fn compare(left: &Tree, right: &Tree, max_bytes: usize) -> ((String, RowKind), bool, usize) {
     let before = HEAP.current_usage();
     HEAP.reset_peak_usage();
-    let mut comparer = Comparer::new(max_bytes);
+    let mut comparer = Comparer::new(QuantityKind::Rate, max_bytes);
     comparer.add_slice(Side::Left, left, 1.0);
     comparer.add_slice(Side::Right, right, 1.0);
     let comparison = comparer.finish(Setting {

@@ -11,7 +11,8 @@ use flamestore_flamegraph::Tree;
 use crate::ShareEstimate;
 use crate::cell::{Cell, Key};
 use crate::grid::Grid;
-use crate::history::History;
+use crate::history::{History, ValueMeaning};
+use crate::place::{Place, compiling};
 use crate::reader::Reader;
 use crate::statistics::{Share, excess_variance, variance_within};
 use crate::window::Window;
@@ -37,6 +38,19 @@ const MAX_CAUSES: usize = 8;
 const MAX_INSTANCES: usize = 5;
 /// A cause with a larger relative change is never noise, so it does not count for the scatter.
 const GROSS_CHANGE: f64 = 0.3;
+/// No function differs by this factor between processes of equal code.
+const GROSS_RATIO: f64 = 1.5;
+/// A change in one process must be larger than this, and than this multiple of the differences between old processes.
+const PROCESS_CHANGE: f64 = 0.015;
+const JUMP_MARGIN: f64 = 1.5;
+/// An instance with fewer samples does not show small differences.
+const SAMPLES_FOR_JUMPS: f64 = 15_000.0;
+/// A larger difference comes from other work, such as that of a leader.
+const MAX_JUMP: f64 = 0.025;
+/// Maximum number of whole functions that are tested for the case that no cause stands.
+const MAX_FALLBACKS: usize = 3;
+/// A runtime that spends this much more on compiling is warming up.
+const WARMING_UP: f64 = 0.01;
 /// The shares of the functions that show the scatter.
 const SCATTER_SHARES: std::ops::Range<f64> = 0.005..0.6;
 
@@ -49,7 +63,12 @@ pub(crate) struct Suspect {
     pub(crate) levels: [f64; 2],
     /// The relative change of the cost of an instance.
     pub(crate) change: f64,
-    /// The shares of the whole function.
+    /// The part of the second side that the change is.
+    pub(crate) part: f64,
+    pub(crate) place: Place,
+    /// The change that the caller of `place` has at least. 0 if that caller is too large to tell.
+    pub(crate) caller_change: f64,
+    /// The shares of the whole function. The first includes the work that it has replaced.
     pub(crate) shares: [ShareEstimate; 2],
     /// The part of the instances of the second side that have the change.
     pub(crate) affected: f64,
@@ -73,16 +92,13 @@ pub(crate) struct Contrast {
     pub(crate) suspects: Vec<Suspect>,
     /// The functions that were renamed or inlined, with their new names.
     pub(crate) moved: Vec<(Key, Option<Key>)>,
+    /// The runtime of the second side still compiles more than that of the first.
+    pub(crate) is_warming_up: bool,
 }
 
 /// Returns the causes of the difference between two trees. `profiled` turns their totals into the cost of an instance.
-pub(crate) fn explain(
-    trees: [&Tree; 2],
-    profiled: [f64; 2],
-    unit_seconds: Option<f64>,
-    max_bytes: usize,
-) -> Explanation {
-    let mut comparer = Comparer::new(max_bytes);
+pub(crate) fn explain(trees: [&Tree; 2], profiled: [f64; 2], measure: ValueMeaning, max_bytes: usize) -> Explanation {
+    let (mut comparer, unit_seconds) = (Comparer::new(measure.quantity, max_bytes), measure.unit_seconds);
     comparer.add_slice(Side::Left, trees[0], profiled[0]);
     comparer.add_slice(Side::Right, trees[1], profiled[1]);
     let setting = Setting { profiled, instances: [1.0; 2], same_time: false, same_instances: false, unit_seconds };
@@ -106,7 +122,14 @@ fn distinct(keys: impl Iterator<Item = Key>) -> Vec<Key> {
 /// A cause under test.
 struct Trial {
     suspect: Suspect,
+    names: [Arc<str>; 2],
     function: Vec<Key>,
+    /// The share of the first side that it has replaced.
+    replaced: f64,
+    /// The change of its whole function, if that is larger.
+    extent: f64,
+    /// It counts only if no narrower cause does.
+    is_fallback: bool,
     /// The shares of its stacks among those and the unchanged ones.
     shares: [Share; 2],
     /// The relative variance that is known so far.
@@ -118,6 +141,18 @@ impl Trial {
         let assumed = if self.suspect.change < SMALL_CHANGE { MIN_DEVIATION_IF_SMALL } else { MIN_DEVIATION };
         self.shares[0].score(self.shares[1], self.variance + assumed.powi(2)) >= MIN_SCORE
     }
+
+    /// A single process can have a function that takes more than in others, by its JIT compiler or its garbage collector.
+    /// `jump` is the largest such difference between the old ones, if they have shown that. It does not explain new code.
+    fn exceeds_processes(&self, jump: Option<f64>, instances: f64) -> bool {
+        let Suspect { affected, part, caller_change, ref place, .. } = self.suspect;
+        let of_one = match jump {
+            Some(0.0) => 0.0,
+            Some(jump) if place.new_share < part / 2.0 => PROCESS_CHANGE.max(JUMP_MARGIN * jump),
+            _ => PROCESS_CHANGE,
+        };
+        self.extent.max(caller_change) / affected >= of_one / (instances * affected).max(1.0).sqrt()
+    }
 }
 
 impl Contrast {
@@ -127,25 +162,40 @@ impl Contrast {
         windows: [Window; 2],
     ) -> Result<Contrast, H::Error> {
         let [(left, left_cell), (right, right_cell)] = reader.sides([&windows[0].scope, &windows[1].scope]).await?;
-        let mut this = Contrast { windows, cells: [left_cell, right_cell], suspects: Vec::new(), moved: Vec::new() };
+        let (cells, is_warming_up) = ([left_cell, right_cell], compiling(&right) >= compiling(&left) + WARMING_UP);
+        let mut this = Contrast { windows, cells, suspects: Vec::new(), moved: Vec::new(), is_warming_up };
         if !this.has_samples() {
             return Ok(this);
         }
         // Profiles may cover only a part of the time, so the costs come from the timeline.
         let profiled = [0, 1].map(|side| this.cells[side].total / this.windows[side].load.per_instance().max(1e-9));
-        let explanation = explain([&left, &right], profiled, reader.measure.unit_seconds, reader.max_bytes);
+        let explanation = explain([&left, &right], profiled, reader.measure, reader.max_bytes);
         let moved = explanation.moved.iter().map(|(old, new)| (Key::total(old), new.as_deref().map(Key::total)));
         this.moved = moved.filter(|(old, _)| this.cells[0].share(&[*old]).value > 0.0).collect();
         let mut trials = this.trials([&left, &right], &explanation, grid);
+        for trial in &mut trials {
+            trial.suspect.place = Place::of([&left, &right], &trial.names, reader.history.own_code());
+            if let Some(caller) = &trial.suspect.place.caller {
+                let [old, new] = this.cells.each_ref().map(|cell| cell.share(&[Key::total(caller)]));
+                let growth = (new.value - old.value - old.sampling_variance(new).sqrt()) / (1.0 - new.value);
+                trial.suspect.caller_change = if old.value > 0.0 && old.value < 0.5 { growth } else { 0.0 };
+            }
+        }
         drop((left, right));
         if trials.is_empty() {
             return Ok(this);
         }
         let [before, after] = reader.instances([&this.windows[0].scope, &this.windows[1].scope], MAX_INSTANCES).await?;
-        for trial in &mut trials {
-            this.add_instances(trial, grid, [&before, &after]);
+        let (jump, instances) = (largest_jump(&before), this.windows[1].load.instances());
+        for mut trial in trials {
+            this.add_instances(&mut trial, grid, [&before, &after]);
+            if trial.stands()
+                && trial.exceeds_processes(jump, instances)
+                && (!trial.is_fallback || this.suspects.is_empty())
+            {
+                this.suspects.push(trial.suspect);
+            }
         }
-        this.suspects = trials.into_iter().filter(Trial::stands).map(|trial| trial.suspect).collect();
         Ok(this)
     }
 
@@ -160,7 +210,7 @@ impl Contrast {
 
     /// Returns the causes that stand out from sampling, from the variation over time and from the scatter.
     fn trials(&self, trees: [&Tree; 2], explanation: &Explanation, grid: &Grid) -> Vec<Trial> {
-        let Explanation { causes, scale, .. } = explanation;
+        let Explanation { causes, grown, scale, .. } = explanation;
         let is_gross = |cause: &&CauseStacks| (cause.values[1] / scale / cause.values[0]).ln().abs() >= GROSS_CHANGE;
         let gross: Vec<Key> = causes.iter().filter(is_gross).take(MAX_CAUSES).flat_map(keys_of).collect();
         let without = |keys: &[Key]| [0, 1].map(|side| Cell::without(trees[side], keys, self.cells[side].sample()));
@@ -171,8 +221,11 @@ impl Contrast {
             causes.iter().chain(&new_parts).filter_map(|cause| self.trial(cause, *scale, grid)).collect();
         candidates.sort_by(|a, b| b.suspect.change.total_cmp(&a.suspect.change));
         let mut trials: Vec<Trial> = Vec::new();
-        for mut trial in candidates.into_iter().filter(Trial::stands).take(MAX_CAUSES) {
-            trial.variance = grid.trace(&trial.suspect.keys).variance(lag_ms);
+        let fallbacks = grown.iter().filter_map(|cause| self.trial(cause, *scale, grid)).filter(Trial::stands);
+        let fallbacks = fallbacks.filter(|trial| trial.suspect.change >= SMALL_CHANGE).take(MAX_FALLBACKS);
+        let fallbacks = fallbacks.map(|trial| Trial { is_fallback: true, ..trial });
+        for mut trial in candidates.into_iter().filter(Trial::stands).take(MAX_CAUSES).chain(fallbacks) {
+            trial.variance = grid.trace(&trial.suspect.keys).variance_beside(lag_ms, self.windows[1].scope.from_ms);
             if !trial.stands() {
                 continue;
             }
@@ -186,7 +239,7 @@ impl Contrast {
             let is_nested = |other: &Trial| {
                 remains(&trial.suspect.keys, &other.function).min(remains(&other.suspect.keys, &trial.function)) < 0.5
             };
-            if trial.stands() && !trials.iter().any(is_nested) {
+            if trial.stands() && (trial.is_fallback || !trials.iter().any(is_nested)) {
                 trials.push(trial);
             }
         }
@@ -210,14 +263,36 @@ impl Contrast {
         let before = Share { value: cause.values[0] / left, samples: self.cells[0].samples };
         let after = Share { value: (before.value + change) / (1.0 + change), samples: self.cells[1].samples };
         let shares = [0, 1].map(|side| self.cells[side].share(&function).estimate(0.0));
-        let suspect = Suspect { function: cause.names[1].clone(), keys, levels, change, shares, affected: 1.0 };
+        let (part, place) = (change * scale * left / right, Place::default());
+        let suspect = Suspect {
+            function: cause.names[1].clone(),
+            keys,
+            levels,
+            change,
+            part,
+            place,
+            caller_change: 0.0,
+            shares,
+            affected: 1.0,
+        };
         let costs = self.windows.each_ref().map(|window| window.load.per_instance());
         let load = scale * left / right * costs[1] / costs[0];
         let is_background = load < LOWER_LOAD
             && cause.values[1] / scale * load < cause.values[0] / LOWER_LOAD
             && !self.kept_share(&suspect, grid, load * costs[0]);
         let is_slower = suspect.rise() > 0.0 && !is_background;
-        is_slower.then_some(Trial { suspect, function, shares: [before, after], variance: 0.0 })
+        let replaced = cause.replaced / left;
+        let extent = if replaced > 0.0 { change } else { change * part_in(&function).max(1.0) };
+        is_slower.then_some(Trial {
+            extent,
+            suspect,
+            names: cause.names.clone(),
+            function,
+            replaced,
+            is_fallback: false,
+            shares: [before, after],
+            variance: 0.0,
+        })
     }
 
     /// Returns whether a suspect had its old share at earlier times with such a low cost of an instance. Its work then
@@ -241,8 +316,12 @@ impl Contrast {
     fn add_instances(&self, trial: &mut Trial, grid: &Grid, instances: [&[Arc<Cell>]; 2]) {
         let shares = |keys: &[Key]| instances.map(|cells| cells.iter().map(|c| c.share(keys)).collect::<Vec<_>>());
         let groups = shares(&trial.suspect.keys);
-        // A change in some instances would hide itself, so the second side counts only if the first has too few.
-        let variance = variance_within(if groups[0].len() >= 3 { &groups[..1] } else { &groups });
+        // New processes can differ more than old ones. But a change in some instances would hide itself, so their variation
+        // does not count for a change that processes of equal code never show.
+        let [old, new] = trial.suspect.shares.map(|it| it.share);
+        let is_gross = new >= GROSS_RATIO * old || trial.suspect.levels[0] == 0.0;
+        let of_old = variance_within(&groups[..1]);
+        let variance = if is_gross { of_old } else { of_old.max(variance_within(&groups)) };
         let counts = self.windows.each_ref().map(|window| window.load.instances().max(1.0));
         trial.variance += variance * (1.0 / counts[0] + 1.0 / counts[1]);
 
@@ -253,6 +332,7 @@ impl Contrast {
             let variance = between + over_time;
             trial.suspect.shares[side] = self.cells[side].share(&trial.function).estimate(variance);
         }
+        trial.suspect.shares[0].share += trial.replaced;
         // An instance is unaffected if it is near the old level and far from the new one.
         let level = Share { value: trial.suspect.levels[1], samples: self.cells[1].samples };
         let is_unaffected = |s: &&Share| trial.suspect.progress(s.value) < 0.25 && level.score(**s, variance) < -3.0;
@@ -274,4 +354,21 @@ fn scatter([left, right]: &[Cell; 2], concentration: f64) -> f64 {
         excess_variance(pairs)
     };
     variance(Key::is_total).max(variance(Key::is_own) * concentration)
+}
+
+/// Returns the largest difference of a share between one instance and the others that is gross, and beyond sampling. Returns `None` if
+/// there is none, but too few samples to be sure.
+fn largest_jump(instances: &[Arc<Cell>]) -> Option<f64> {
+    let jumps = instances.iter().flat_map(|cell| cell.shares().filter(|(_, share)| *share >= MIN_CHANGE / 2.0)).map(
+        |(key, _)| {
+            let shares = instances.iter().map(|cell| cell.share(&[key]));
+            let by_value = |a: &Share, b: &Share| a.value.total_cmp(&b.value);
+            let (low, high) =
+                (shares.clone().min_by(by_value).unwrap_or_default(), shares.max_by(by_value).unwrap_or_default());
+            let is_jump = high.value >= GROSS_RATIO * low.value && low.score(high, 0.0) >= MIN_SCORE;
+            if is_jump { high.value - low.value } else { 0.0 }
+        },
+    );
+    let largest = jumps.fold(0.0, f64::max).min(MAX_JUMP);
+    (largest > 0.0 || instances.iter().all(|cell| cell.samples >= SAMPLES_FOR_JUMPS)).then_some(largest)
 }

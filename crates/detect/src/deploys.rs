@@ -1,6 +1,7 @@
 //! Compares each new version with the one that it replaces.
 
 use crate::MINUTE;
+use crate::canary::slower_everywhere;
 use crate::cell::Key;
 use crate::contrast::{Contrast, Suspect};
 use crate::course::{MIN_DURATION, locate, recovery};
@@ -65,7 +66,12 @@ pub(crate) async fn compare<H: History>(
         let from_ms = windows.at(&runs[old], until_ms, -1).scope.from_ms.min(runs[new].from_ms);
         let before = windows.of(&runs[old], from_ms, until_ms);
         if after.load.covered_ms >= before.load.covered_ms.min(MIN_AGE as f64) {
-            let contrast = Contrast::read(reader, grid, [before, after]).await?;
+            let mut contrast = Contrast::read(reader, grid, [before.clone(), after.clone()]).await?;
+            let warm_ms = after.scope.from_ms + (after.scope.length() / 3).min(WARM_AGE);
+            let warm = windows.at(&runs[new], warm_ms, 1);
+            if contrast.is_warming_up && warm.load.covered_ms >= MIN_AGE as f64 {
+                contrast = Contrast::read(reader, grid, [before, warm]).await?;
+            }
             let mut deploy = Deploy { old, new, contrast, has_other_change: false };
             for suspect in std::mem::take(&mut deploy.contrast.suspects) {
                 if belongs_to_version(reader, windows.fleet, grid, &deploy, &suspect).await? {
@@ -89,8 +95,9 @@ pub(crate) async fn regressions<H: History>(
 ) -> Result<Vec<Detected>, H::Error> {
     let mut found = Vec::new();
     for (index, deploy) in deploys.iter().enumerate() {
+        let (old, new) = (&fleet.runs[deploy.old], &fleet.runs[deploy.new]);
+        found.extend(slower_everywhere(reader, fleet, [old, new], &deploy.contrast).await?);
         for suspect in &deploy.contrast.suspects {
-            let (old, new) = (&fleet.runs[deploy.old], &fleet.runs[deploy.new]);
             let (carriers, keys) = carriers(fleet, &deploys[index..], suspect);
             let last_ms = carriers.iter().map(|run| run.until_ms).max().unwrap_or(new.until_ms);
             let mut ended_ms = Some(last_ms).filter(|last_ms| fleet.continues_after(*last_ms));
@@ -109,14 +116,14 @@ pub(crate) async fn regressions<H: History>(
                 }
                 ended_ms = Some(time_ms);
             }
-            let (affected, instances) = extent(fleet, &carriers, ended_ms.is_none());
+            let (exposed, instances) = extent(fleet, &carriers, ended_ms.is_none());
             let version = new.name();
             found.push(Detected {
                 kind: if version.is_some() { DetectedKind::Deploy } else { DetectedKind::Step },
                 previous_version: old.name().filter(|_| version.is_some()),
                 version,
                 ended_ms,
-                ..Detected::of(suspect, &deploy.contrast, start_of(reader, fleet, new).await?, affected, instances)
+                ..Detected::of(suspect, &deploy.contrast, start_of(reader, fleet, new).await?, exposed, instances)
             });
         }
     }
@@ -143,7 +150,7 @@ async fn belongs_to_version<H: History>(
     let mut scopes = vec![
         old.scope(new.from_ms.min(last_ms - MIN_AGE), last_ms),
         new.scope(after.scope.until_ms, after.scope.until_ms + after.scope.length()),
-        new.scope(new.from_ms, new.from_ms + (after.scope.length() / SLICES / 2).max(MIN_AGE)),
+        new.scope(after.scope.from_ms, after.scope.from_ms + (after.scope.length() / SLICES / 2).max(MIN_AGE)),
     ];
     scopes.extend(after.scope.parts(SLICES));
     let [last, later, slices @ ..] = &reader.all_cells(&scopes).await?[..] else { return Ok(false) };
@@ -190,7 +197,7 @@ fn carriers<'a>(fleet: &'a Fleet, deploys: &[Deploy], suspect: &Suspect) -> (Vec
     (carriers.into_iter().map(|index| &fleet.runs[index]).collect(), keys)
 }
 
-/// Returns the numbers of affected and of all instances: the latest ones, or those at the widest extent.
+/// Returns the numbers of the instances of some runs and of all instances: the latest ones, or those at the widest extent.
 fn extent(fleet: &Fleet, carriers: &[&Run], is_open: bool) -> (f64, f64) {
     let at = |time_ms: i64| {
         let instances = |run: &Run| fleet.load(run, time_ms, time_ms + 1).instances();

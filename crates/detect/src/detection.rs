@@ -1,7 +1,8 @@
 //! The full analysis of a time range, and its result.
 
 use flamestore_model::QuantityKind;
-use flamestore_report::regressions::ShareEstimate;
+use flamestore_model::frame::RuntimeWork;
+use flamestore_report::regressions::{Effect, ShareEstimate};
 use serde::{Deserialize, Serialize};
 
 use crate::contrast::{Contrast, MIN_SAMPLES, Suspect};
@@ -15,6 +16,10 @@ use crate::{DAY, HOUR, deploys, growth, steps};
 
 /// The time that is read before a range. It has the same hour of the day before.
 pub const BASELINE_MS: i64 = 26 * HOUR;
+/// A cause with a smaller part of the cost of an effect does not explain it.
+const MIN_CAUSE_OF_EFFECT: f64 = 0.2;
+/// More JIT compilation is a finding of a deploy only if it adds this part.
+const MIN_COMPILATION: f64 = 0.05;
 /// Times are limited to this, so that their sums do not overflow.
 const MAX_TIME: i64 = 1_000_000 * DAY;
 
@@ -38,23 +43,33 @@ pub enum Sufficiency {
     TooFewSamples,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum DetectedKind {
     /// A new version is slower.
     Deploy,
     /// A function became slower without a deploy.
+    #[default]
     Step,
     /// A level keeps growing.
     Growth,
 }
 
 /// A regression. Its function and version identify it; its times can move a little between analyses.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Detected {
     pub kind: DetectedKind,
     pub function: String,
+    /// The nearest own code that calls the function.
+    #[serde(skip)]
+    pub caller: Option<String>,
+    /// Set if the function is work of the runtime, and no other cause explains that.
+    #[serde(skip)]
+    pub work: Option<RuntimeWork>,
+    /// Work of the runtime that grew at the same time.
+    #[serde(skip)]
+    pub effects: Vec<Effect>,
     /// The version that brought it, if a deploy did.
     pub version: Option<String>,
     pub previous_version: Option<String>,
@@ -77,30 +92,33 @@ pub struct Detected {
 }
 
 impl Detected {
-    /// Returns a step that has not ended.
-    pub(crate) fn of(suspect: &Suspect, contrast: &Contrast, since_ms: i64, affected: f64, instances: f64) -> Detected {
+    /// Returns a step that has not ended. `exposed` is the number of instances like those of the second side.
+    pub(crate) fn of(suspect: &Suspect, contrast: &Contrast, since_ms: i64, exposed: f64, instances: f64) -> Detected {
         let [before, after] = &contrast.windows;
         let side = |scope: &HistoryScope| {
             let has_versions = contrast.windows.iter().any(|window| window.scope.version.as_deref() != Some(""));
             HistoryScope { version: scope.version.clone().filter(|_| has_versions), ..scope.clone() }
         };
         Detected {
-            kind: DetectedKind::Step,
             function: suspect.function.to_string(),
-            version: None,
-            previous_version: None,
+            caller: suspect.place.caller.clone(),
+            work: suspect.place.work,
             since_ms,
-            ended_ms: None,
             before: suspect.shares[0],
             after: suspect.shares[1],
-            change: suspect.change,
-            cost: after.load.per_instance() * affected * suspect.change / (1.0 + suspect.change),
-            growth_per_hour: None,
-            affected_instances: (affected.round() as u32).max(1),
+            change: suspect.change / suspect.affected,
+            cost: after.load.per_instance() * exposed * suspect.part,
+            affected_instances: ((exposed * suspect.affected).round() as u32).max(1),
             instances: (instances.round() as u32).max(1),
             baseline: side(&before.scope),
             regressed: side(&after.scope),
+            ..Detected::default()
         }
+    }
+
+    /// Compilers work more in young processes, and their results differ a little between processes.
+    fn is_lasting_compilation(&self) -> bool {
+        self.change >= MIN_COMPILATION && self.regressed.until_ms - self.since_ms >= HOUR / 2
     }
 
     /// Returns whether a later regression is this one again: the same function, from the same old level.
@@ -144,6 +162,7 @@ pub async fn detect<H: History>(
     let mut regressions = distinct(found);
     regressions.retain(|found| found.ended_ms.is_none_or(|ended_ms| ended_ms > from_ms));
     regressions.sort_by(|a, b| b.cost.total_cmp(&a.cost));
+    let regressions = with_effects(regressions);
     let sufficiency = if regressions.is_empty() { sufficiency } else { Sufficiency::Enough };
     Ok(Detection { regressions, sufficiency, last_data_ms })
 }
@@ -190,4 +209,30 @@ fn distinct(mut found: Vec<Detected>) -> Vec<Detected> {
         }
     }
     kept
+}
+
+/// Turns the findings about work of the runtime into effects of the most expensive cause that began with them. Compilation
+/// alone is usually no finding of a deploy. The order by cost stays.
+fn with_effects(found: Vec<Detected>) -> Vec<Detected> {
+    let (of_runtime, mut causes): (Vec<_>, Vec<_>) = found.into_iter().partition(|one| one.work.is_some());
+    for one in of_runtime {
+        let explains = |cause: &&mut Detected| {
+            cause.version == one.version
+                && (cause.cost >= MIN_CAUSE_OF_EFFECT * one.cost || one.work == Some(RuntimeWork::Compilation))
+                && cause.since_ms.abs_diff(one.since_ms) <= HOUR as u64 / 2
+                && (cause.ended_ms.is_none() || one.ended_ms.is_some())
+        };
+        match (causes.iter_mut().find(explains), one.work) {
+            (Some(cause), Some(work)) => match cause.effects.iter_mut().find(|effect| effect.work == work) {
+                Some(effect) => effect.cost += one.cost,
+                None if cause.work == Some(work) => cause.cost += one.cost,
+                None => cause.effects.push(Effect { work, cost: one.cost }),
+            },
+            (None, Some(RuntimeWork::Compilation))
+                if one.kind == DetectedKind::Deploy && !one.is_lasting_compilation() => {}
+            _ => causes.push(one),
+        }
+    }
+    causes.sort_by(|a, b| b.cost.total_cmp(&a.cost));
+    causes
 }

@@ -72,6 +72,8 @@ pub(crate) struct Fleet {
     pub(crate) runs: Vec<Run>,
     /// All versions together.
     pub(crate) whole: Run,
+    /// The longest time that the profiles of a version stand for.
+    profile_ms: i64,
 }
 
 impl Fleet {
@@ -103,7 +105,7 @@ impl Fleet {
         let parts = series.iter().flat_map(|s| s.points.chunk_by(continues).map(move |points| (&s.version, points)));
         let mut runs: Vec<Run> = parts.filter_map(|(version, points)| run(version, points)).collect();
         runs.sort_by(|a, b| (a.from_ms, &a.version).cmp(&(b.from_ms, &b.version)));
-        Some(Fleet { step, runs, whole })
+        Some(Fleet { step, runs, whole, profile_ms: series.iter().map(|series| series.profile_ms).max()? })
     }
 
     pub(crate) fn load(&self, run: &Run, from_ms: i64, until_ms: i64) -> Load {
@@ -134,9 +136,10 @@ impl Fleet {
         others.max_by(|a, b| size(a).total_cmp(&size(b)))
     }
 
-    /// Returns whether the service has data for some minutes after a time. One late profile ends nothing.
+    /// Returns whether the service has data for some minutes after a time. Instances stop and resume up to a profile apart,
+    /// which ends nothing.
     pub(crate) fn continues_after(&self, time_ms: i64) -> bool {
-        self.load(&self.whole, time_ms, self.whole.until_ms).covered_ms >= (2 * MINUTE) as f64
+        self.load(&self.whole, time_ms, self.whole.until_ms).covered_ms >= (2 * MINUTE).max(2 * self.profile_ms) as f64
     }
 }
 
@@ -146,7 +149,13 @@ mod tests {
 
     fn series(version: &str, minutes: impl Iterator<Item = i64>) -> VersionSeries {
         let point = |minute| LoadPoint { time_ms: minute * MINUTE, value: 6.0, instances: 2.0 };
-        VersionSeries { version: version.to_owned(), points: minutes.map(point).collect() }
+        VersionSeries { version: version.to_owned(), points: minutes.map(point).collect(), profile_ms: 5 * MINUTE }
+    }
+
+    #[test]
+    fn a_version_has_not_ended_if_only_its_last_profile_is_missing() {
+        let continues = |until| Fleet::of(vec![series("1", 0..until), series("2", 10..30)], MINUTE, DAY).unwrap();
+        assert_eq!([35, 40].map(|until| continues(until).continues_after(30 * MINUTE)), [false, true]);
     }
 
     #[test]

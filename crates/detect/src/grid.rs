@@ -114,10 +114,16 @@ impl Grid {
 impl Trace {
     /// Returns the relative variance of the difference between two times, beyond that of sampling.
     pub(crate) fn variance(&self, lag_ms: f64) -> f64 {
+        self.variance_beside(lag_ms, i64::MIN)
+    }
+
+    /// Like [`Trace::variance`], but without a step at a known time.
+    pub(crate) fn variance_beside(&self, lag_ms: f64, step_ms: i64) -> f64 {
         let at = |cells: usize| {
             // A rollout can fill much of a short history, so both cells must have the same versions.
             let is_alike = |(a, b): &(&Point, &Point)| a.mix.0 == b.mix.0 && (a.mix.1 - b.mix.1).abs() < 0.05;
             let pairs = self.points.iter().zip(self.points.iter().skip(cells)).filter(is_alike);
+            let pairs = pairs.filter(|(a, b)| !(a.from_ms..b.until_ms).contains(&step_ms));
             excess_variance(pairs.map(|(a, b)| [a.share, b.share]))
         };
         // At longer lags, a single step would be in more than a fifth of the pairs.

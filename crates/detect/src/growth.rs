@@ -9,14 +9,15 @@ use crate::contrast::{explain, function_of, keys_of};
 use crate::deploys::start_of;
 use crate::detection::{Detected, DetectedKind, Sufficiency};
 use crate::fleet::{Fleet, Run};
-use crate::history::{History, HistoryScope};
+use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::levels::{Level, Levels};
-use crate::lives::{Life, MIN_LIFE, lives, previous};
+use crate::lives::{Life, MIN_FAST_LIFE, MIN_LIFE, lives, previous};
 use crate::onset::{Onset, onset};
+use crate::place::Place;
 use crate::ramp::{Ramp, gives_back};
 use crate::reader::Reader;
 use crate::statistics::median;
-use crate::{HOUR, ShareEstimate};
+use crate::{HOUR, MINUTE, ShareEstimate};
 
 /// A leak has grown by at least this part of the level of its process.
 const MIN_GROWTH: f64 = 0.05;
@@ -26,22 +27,40 @@ const MIN_OUTGROWTH: f64 = 1.25;
 const MIN_FLAT_CELLS: usize = 3;
 /// Maximum number of earlier processes through which a leak is followed.
 const MAX_TRACED: usize = 8;
+/// A fast leak has added this part of the level of its process, and this many bytes.
+const MIN_FAST_GROWTH: f64 = 0.4;
+const MIN_FAST_BYTES: f64 = (64 << 20) as f64;
 
 /// A function that keeps growing in a life.
 struct Leak {
     cause: CauseStacks,
     ramp: Ramp,
     sides: [Level; 2],
+    place: Place,
+}
+
+/// Returns whether the mean instance has grown in the last minutes as with a fast leak in some instances.
+pub(crate) fn may_be_fast(fleet: &Fleet, measure: ValueMeaning) -> bool {
+    let level = |minutes_ago: i64| {
+        let until_ms = fleet.whole.until_ms - minutes_ago * MINUTE;
+        fleet.load(&fleet.whole, until_ms - 5 * MINUTE, until_ms).per_instance()
+    };
+    let [early, middle, late] = [10, 5, 0].map(level);
+    // Two steps of 5 minutes, at half the pace that adds enough in an hour.
+    let step =
+        measure.unit_bytes.map_or(f64::INFINITY, |bytes| (MIN_FAST_BYTES / bytes).max(MIN_FAST_GROWTH * early) / 24.0);
+    early > 0.0 && middle - early >= step && late - middle >= step
 }
 
 pub(crate) async fn regressions<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
 ) -> Result<(Vec<Detected>, Sufficiency), H::Error> {
-    let lives = lives(reader.history, fleet).await?;
+    let min_life = if may_be_fast(fleet, reader.measure) { MIN_FAST_LIFE } else { MIN_LIFE };
+    let lives = lives(reader.history, fleet, min_life).await?;
     let mut leaks: Vec<Vec<Leak>> = Vec::new();
     for life in &lives {
-        leaks.push(leaks_of(reader, fleet, life).await?);
+        leaks.push(leaks_of(reader, fleet, life, min_life).await?);
     }
     let mut found: Vec<Detected> = Vec::new();
     for (index, life) in lives.iter().enumerate() {
@@ -146,12 +165,20 @@ async fn blame<H: History>(
 }
 
 /// Returns the leaks of a life. A recent one has too few cells of a long life, so its end is read again more finely.
-async fn leaks_of<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet, life: &Life) -> Result<Vec<Leak>, H::Error> {
+async fn leaks_of<H: History>(
+    reader: &mut Reader<'_, H>,
+    fleet: &Fleet,
+    life: &Life,
+    min_life: i64,
+) -> Result<Vec<Leak>, H::Error> {
     let whole = Levels::read(reader, &life.timeline, &life.scope).await?;
     let mut leaks = leaks_in(reader, fleet, &whole).await?;
     let may_be_recent = large_functions(&whole).into_iter().any(|key| ends_high(&whole, &[key]));
     let mut scope = life.scope.clone();
-    while leaks.is_empty() && may_be_recent && scope.length() > 4 * MIN_LIFE {
+    while leaks.is_empty()
+        && may_be_recent
+        && scope.length() > if min_life < MIN_LIFE { 3 * min_life } else { 4 * min_life }
+    {
         scope.from_ms = scope.until_ms - scope.length() * 2 / 5;
         let end = Levels::read(reader, &life.timeline, &scope).await?;
         leaks = leaks_in(reader, fleet, &end).await?;
@@ -165,18 +192,20 @@ async fn leaks_in<H: History>(
     fleet: &Fleet,
     levels: &Levels,
 ) -> Result<Vec<Leak>, H::Error> {
-    let Some(largest) = largest_ramp(levels) else { return Ok(Vec::new()) };
+    let measure = reader.measure;
+    let Some(largest) = largest_ramp(levels, measure) else { return Ok(Vec::new()) };
     let sides = [largest.first_cell.saturating_sub(1), levels.0.len() - 1].map(|at| levels.0[at].clone());
     let [(left, _), (right, _)] = reader.sides([&sides[0].scope, &sides[1].scope]).await?;
     let profiled = sides.each_ref().map(|side| side.cell.total / side.value);
-    let explanation = explain([&left, &right], profiled, None, reader.max_bytes);
+    let explanation = explain([&left, &right], profiled, measure, reader.max_bytes);
     let service = Levels::read(reader, fleet, &HistoryScope::all(fleet.whole.from_ms, fleet.whole.until_ms)).await?;
     let leak = |cause: CauseStacks| {
         let keys = keys_of(&cause);
         let growth = cause.values[1] / profiled[1] - cause.values[0] / profiled[0];
-        let ramp = ramp_of(levels, &keys).filter(|_| growth >= MIN_GROWTH / 2.0 * sides[0].value)?;
+        let ramp = ramp_of(levels, &keys, measure).filter(|_| growth >= MIN_GROWTH / 2.0 * sides[0].value)?;
         let follows_load = [levels, &service].into_iter().any(|levels| gives_back(&levels.of(&keys), ramp.growth()));
-        (!follows_load).then(|| Leak { cause, ramp, sides: sides.clone() })
+        let place = Place::of([&left, &right], &cause.names, reader.history.own_code());
+        (!follows_load).then(|| Leak { cause, ramp, sides: sides.clone(), place })
     };
     Ok(explanation.causes.into_iter().filter_map(leak).collect())
 }
@@ -187,8 +216,8 @@ fn large_functions(levels: &Levels) -> Vec<Key> {
     shares.filter(|(key, share)| key.is_total() && *share >= MIN_GROWTH / 2.0).map(|(key, _)| key).collect()
 }
 
-fn largest_ramp(levels: &Levels) -> Option<Ramp> {
-    let ramps = large_functions(levels).into_iter().filter_map(|key| ramp_of(levels, &[key]));
+fn largest_ramp(levels: &Levels, measure: ValueMeaning) -> Option<Ramp> {
+    let ramps = large_functions(levels).into_iter().filter_map(|key| ramp_of(levels, &[key], measure));
     ramps.max_by(|a, b| a.growth().total_cmp(&b.growth()))
 }
 
@@ -200,9 +229,14 @@ fn ends_high(levels: &Levels, keys: &[Key]) -> bool {
 }
 
 /// Returns the ramp of some keys if they keep growing, and faster than the other ones.
-fn ramp_of(levels: &Levels, keys: &[Key]) -> Option<Ramp> {
+fn ramp_of(levels: &Levels, keys: &[Key], measure: ValueMeaning) -> Option<Ramp> {
     let rest = levels.without(keys);
-    let ramp = Ramp::fit(&levels.of(keys), &rest).filter(|ramp| ramp.duration() >= 0.8 * MIN_LIFE as f64)?;
+    let ramp = Ramp::fit(&levels.of(keys), &rest)?;
+    let is_fast = ramp.growth() * measure.unit_bytes.unwrap_or(0.0) >= MIN_FAST_BYTES
+        && ramp.growth() >= MIN_FAST_GROWTH * (rest[ramp.first_cell] + ramp.base);
+    if ramp.duration() < 0.8 * if is_fast { MIN_FAST_LIFE } else { MIN_LIFE } as f64 {
+        return None;
+    }
     let [early, late] = [ramp.first_cell, rest.len() - 3].map(|at| median(rest[at..at + 3].iter().copied()));
     let (early, late) = early.zip(late)?;
     let outgrows = (ramp.base + ramp.growth()) * early >= MIN_OUTGROWTH * ramp.base * late.max(early);
@@ -210,7 +244,7 @@ fn ramp_of(levels: &Levels, keys: &[Key]) -> Option<Ramp> {
     (ramp.growth() >= MIN_GROWTH * (early + ramp.base) && (outgrows || is_alone)).then_some(ramp)
 }
 
-fn describe(fleet: &Fleet, run: &Run, Leak { cause, ramp, sides }: &Leak) -> Detected {
+fn describe(fleet: &Fleet, run: &Run, Leak { cause, ramp, sides, place }: &Leak) -> Detected {
     let instances = |run: &Run| fleet.load(run, sides[1].scope.from_ms, sides[1].scope.until_ms).instances().max(1.0);
     let [before, after] = sides.each_ref().map(|Level { cell, value, .. }| {
         let share = cell.share(&function_of(cause));
@@ -220,10 +254,8 @@ fn describe(fleet: &Fleet, run: &Run, Leak { cause, ramp, sides }: &Leak) -> Det
     Detected {
         kind: DetectedKind::Growth,
         function: cause.names[1].to_string(),
-        version: None,
-        previous_version: None,
+        caller: place.caller.clone(),
         since_ms: ramp.start_ms as i64,
-        ended_ms: None,
         before,
         after,
         change: ramp.growth() / sides[0].value,
@@ -233,5 +265,6 @@ fn describe(fleet: &Fleet, run: &Run, Leak { cause, ramp, sides }: &Leak) -> Det
         instances: instances(&fleet.whole).round() as u32,
         baseline: sides[0].scope.clone(),
         regressed: sides[1].scope.clone(),
+        ..Detected::default()
     }
 }

@@ -2,11 +2,16 @@
 
 use flamestore_flamegraph::Tree;
 use flamestore_model::QuantityKind;
+use flamestore_model::frame::OwnCode;
 use serde::{Deserialize, Serialize};
 
 /// The stored profiles of one service and one profile type.
 pub trait History: Sync {
     type Error: Send;
+
+    fn own_code(&self) -> OwnCode<'_> {
+        OwnCode::default()
+    }
 
     /// Returns the rate or level of each version, in at most 2,000 steps of whole minutes. Profiles without a version
     /// have the empty one. A step without data has no point.
@@ -70,6 +75,8 @@ impl HistoryScope {
 pub struct VersionSeries {
     pub version: String,
     pub points: Vec<LoadPoint>,
+    /// The mean time that a profile stands for.
+    pub profile_ms: i64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -95,4 +102,6 @@ pub struct ValueMeaning {
     pub quantity: QuantityKind,
     /// The length of the unit in seconds, if the values are times.
     pub unit_seconds: Option<f64>,
+    /// The size of the unit, if the values are bytes.
+    pub unit_bytes: Option<f64>,
 }

@@ -6,10 +6,13 @@
 //! - `fleet` knows which versions ran when, and `grid` has the shares of all functions over time.
 //! - `deploys` and `steps` find the times at which something may have changed, and choose two sides for each.
 //! - `contrast` lets `flamestore-compare` name the causes of the difference, and tests them against the noise.
+//! - `place` finds the own code that calls a cause, and `canary` versions that are slower in all functions.
 //! - `course` follows a cause through the later data, to tell transients from regressions and to find their end.
 //! - `growth` finds levels that keep growing, and `onset` the time at which they began to.
 //! - [`Screen`] and [`recheck`] are the cheap checks of continuous evaluation.
 
+mod allocations;
+mod canary;
 mod cell;
 mod contrast;
 mod course;
@@ -22,6 +25,7 @@ mod history;
 mod levels;
 mod lives;
 mod onset;
+mod place;
 mod ramp;
 mod reader;
 mod recheck;
@@ -31,6 +35,7 @@ mod statistics;
 mod steps;
 mod window;
 
+pub use allocations::{Allocator, allocator};
 pub use detection::{BASELINE_MS, Detected, DetectedKind, Detection, Sufficiency, detect};
 pub use flamestore_model::QuantityKind;
 pub use flamestore_report::regressions::ShareEstimate;

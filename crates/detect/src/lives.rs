@@ -7,6 +7,8 @@ use crate::{HOUR, MINUTE};
 
 /// A shorter life cannot tell a leak from warming up.
 pub(crate) const MIN_LIFE: i64 = 2 * HOUR;
+/// A leak that is [fast](crate::growth::may_be_fast) needs only this time.
+pub(crate) const MIN_FAST_LIFE: i64 = 25 * MINUTE;
 /// A life of this length can show a leak that is known from another one.
 const MIN_TRACED_LIFE: i64 = HOUR / 2;
 /// Maximum number of runs in which the previous life is searched.
@@ -24,18 +26,18 @@ pub(crate) struct Life {
 }
 
 /// Returns the lives by their start.
-pub(crate) async fn lives<H: History>(history: &H, fleet: &Fleet) -> Result<Vec<Life>, H::Error> {
+pub(crate) async fn lives<H: History>(history: &H, fleet: &Fleet, min_life: i64) -> Result<Vec<Life>, H::Error> {
     let mut runs: Vec<usize> = (0..fleet.runs.len()).collect();
-    runs.retain(|run| fleet.runs[*run].until_ms - fleet.runs[*run].from_ms >= MIN_LIFE);
+    runs.retain(|run| fleet.runs[*run].until_ms - fleet.runs[*run].from_ms >= min_life);
     runs.sort_by_key(|run| -fleet.runs[*run].until_ms);
     let mut lives = Vec::new();
     for run in runs.into_iter().take(MAX_LIVES) {
         let whole = fleet.runs[run].scope(fleet.whole.from_ms, fleet.whole.until_ms);
-        for scope in cover(history, whole, MIN_LIFE).await? {
+        for scope in cover(history, whole, min_life).await? {
             if lives.len() >= MAX_LIVES {
                 break;
             }
-            lives.extend(split(history, run, scope, MIN_LIFE).await?);
+            lives.extend(split(history, run, scope, min_life).await?);
         }
     }
     lives.truncate(MAX_LIVES);

@@ -25,7 +25,7 @@ impl<'a, H: History> Reader<'a, H> {
     /// Returns the trees of two sides with their cells.
     pub(crate) async fn sides(&mut self, scopes: [&HistoryScope; 2]) -> Result<[(Tree, Arc<Cell>); 2], H::Error> {
         let mut trees = Vec::new();
-        self.history.trees(&scopes.map(Clone::clone), |tree| trees.push(tree)).await?;
+        self.history.trees(&scopes.map(Clone::clone), |tree| trees.push(by_function(tree))).await?;
         let mut trees = trees.into_iter();
         Ok(scopes.map(|scope| {
             let tree = trees.next().unwrap_or_default();
@@ -81,6 +81,11 @@ impl<'a, H: History> Reader<'a, H> {
     }
 }
 
+/// Lines move between versions, so only whole functions can be compared.
+fn by_function(tree: Tree) -> Tree {
+    tree.by_function().unwrap_or(tree)
+}
+
 /// Reads the cell of each scope.
 pub(crate) async fn cells_of<H: History>(
     history: &H,
@@ -88,7 +93,7 @@ pub(crate) async fn cells_of<H: History>(
     scopes: &[HistoryScope],
 ) -> Result<Vec<Cell>, H::Error> {
     let mut cells = Vec::with_capacity(scopes.len());
-    history.trees(scopes, |tree| cells.push(Cell::of(&tree, measure.unit_seconds))).await?;
+    history.trees(scopes, |tree| cells.push(Cell::of(&by_function(tree), measure.unit_seconds))).await?;
     Ok(cells)
 }
 

@@ -1,5 +1,7 @@
 //! Checks whether a known regression still holds, without a baseline.
 
+use flamestore_model::frame::function_of;
+use flamestore_report::regressions::ALL_FUNCTIONS;
 use serde::{Deserialize, Serialize};
 
 use crate::MINUTE;
@@ -8,7 +10,8 @@ use crate::contrast::MIN_SAMPLES;
 use crate::detection::{Detected, DetectedKind};
 use crate::fleet::{Fleet, Run};
 use crate::history::{History, HistoryScope, ValueMeaning};
-use crate::reader::cell_of;
+use crate::lives::MIN_LIFE;
+use crate::reader::{cell_of, cells_of};
 use crate::statistics::Share;
 
 /// The time that is read.
@@ -43,6 +46,17 @@ pub async fn recheck<H: History>(
     let own = running.iter().find(|run| is_version(run, &known.version));
     let newest = running.iter().rfind(|run| !is_version(run, &known.previous_version));
     let Some(run) = own.or(newest) else { return Ok(Recheck::Unknown) };
+    if known.function == ALL_FUNCTIONS {
+        let is_beside_old = own.is_some() && running.iter().any(|run| is_version(run, &known.previous_version));
+        return Ok(if is_beside_old { Recheck::Holds } else { Recheck::Ended });
+    }
+    // Version 0.2 has stored findings about single lines, whose shares are not those of their functions.
+    if function_of(&known.function) != known.function {
+        return Ok(Recheck::Unknown);
+    }
+    if known.kind == DetectedKind::Growth && known.regressed.until_ms - known.since_ms < MIN_LIFE {
+        return fast_growth(history, measure, known, &fleet, run).await;
+    }
     let cell = cell_of(history, measure, run.scope(recent.from_ms, until_ms)).await?;
     if cell.samples < MIN_SAMPLES && known.kind != DetectedKind::Growth {
         return Ok(Recheck::Unknown);
@@ -63,5 +77,28 @@ pub async fn recheck<H: History>(
         Recheck::Ended
     } else {
         Recheck::Unknown
+    })
+}
+
+/// A fast growth is reported before it can be told from a cache that fills up. It has ended if it stands still.
+async fn fast_growth<H: History>(
+    history: &H,
+    measure: ValueMeaning,
+    known: &Detected,
+    fleet: &Fleet,
+    run: &Run,
+) -> Result<Recheck, H::Error> {
+    let halves = run.scope(run.from_ms, run.until_ms).parts(2);
+    let cells = cells_of(history, measure, &halves).await?;
+    let [early, late] = [0, 1].map(|half| {
+        let load = fleet.load(run, halves[half].from_ms, halves[half].until_ms);
+        cells[half].share(&[Key::total(&known.function)]).value * load.per_instance()
+    });
+    let expected = known.growth_per_hour.unwrap_or(0.0) * halves[0].length() as f64 / crate::HOUR as f64;
+    Ok(match (late - early) / expected {
+        _ if halves[0].length() < RECENT / 3 || early == 0.0 => Recheck::Unknown,
+        pace if pace.abs() < 0.1 => Recheck::Ended,
+        pace if pace > 0.0 => Recheck::Holds,
+        _ => Recheck::Unknown,
     })
 }

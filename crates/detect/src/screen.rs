@@ -10,7 +10,7 @@ use crate::fleet::{Fleet, floor_to};
 use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::reader::{cell_of, cells_of};
 use crate::statistics::Share;
-use crate::{DAY, HOUR, MINUTE, deploys, steps};
+use crate::{DAY, HOUR, MINUTE, canary, deploys, growth, steps};
 
 /// The ages at which a new version is compared with the old one, each with the smallest rise that counts.
 const LOOKS: [(i64, f64); 5] = [
@@ -36,6 +36,7 @@ const MIN_DEVIATION: f64 = 0.02;
 const GROWTH: f64 = 1.1;
 /// Growth asks for an analysis at most this often. There is one each day anyway, for what the screen misses.
 const PAUSE: i64 = 2 * HOUR;
+const FAST_PAUSE: i64 = 5 * MINUTE;
 /// Shares are stored as multiples of this.
 const UNIT: f64 = 1.0 / u16::MAX as f64;
 
@@ -104,10 +105,13 @@ impl Screen {
         let is_due = match measure.quantity {
             QuantityKind::Rate => {
                 next.note_versions(&fleet);
-                let is_slower = next.look_at_versions(history, measure, until_ms).await?;
+                let is_slower = next.look_at_versions(history, measure, &fleet, until_ms).await?;
                 next.look_at_shares(history, measure, until_ms).await? || is_slower
             }
-            QuantityKind::Level => next.has_grown(&fleet) && may_ask,
+            QuantityKind::Level => {
+                let is_fast = until_ms - self.analysed_ms >= FAST_PAUSE && growth::may_be_fast(&fleet, measure);
+                (next.has_grown(&fleet) && may_ask) || is_fast
+            }
         };
         let is_due = is_due || until_ms - next.analysed_ms >= DAY;
         if is_due {
@@ -133,11 +137,12 @@ impl Screen {
         }
     }
 
-    /// Returns whether a function has a clearly larger share in a young version.
+    /// Returns whether a function has a clearly larger share in a young version, or its instances a larger cost.
     async fn look_at_versions<H: History>(
         &mut self,
         history: &H,
         measure: ValueMeaning,
+        fleet: &Fleet,
         until_ms: i64,
     ) -> Result<bool, H::Error> {
         let mut is_slower = false;
@@ -151,6 +156,13 @@ impl Screen {
             // The full analysis also finds a baseline beyond a long gap.
             is_slower |=
                 after.samples >= MIN_SAMPLES && (before.samples < MIN_SAMPLES || after.shares().any(has_risen));
+            let cost = |version: &str| {
+                let run = fleet.runs.iter().rfind(|run| run.version == version)?;
+                Some(fleet.load(run, until_ms - deploys::MIN_AGE, until_ms).per_instance()).filter(|cost| *cost > 0.0)
+            };
+            is_slower |= cost(&previous)
+                .zip(cost(&seen.version))
+                .is_some_and(|(old, new)| new / old - 1.0 >= canary::MIN_CHANGE);
             seen.looks = looks;
             seen.previous.take_if(|_| looks == LOOKS.len());
         }

@@ -6,6 +6,10 @@ use flamestore_report::regressions::ShareEstimate;
 /// than the median, and it still ignores a quarter of the values.
 const QUANTILE: f64 = 0.75;
 const CHI_SQUARED_AT_QUANTILE: f64 = 1.323;
+/// The relative error of a variance from this quantile of one value.
+const QUANTILE_ERROR: f64 = 1.9;
+/// With fewer samples in a share, the error of its measured variation can far exceed the variation itself.
+const FEW_SAMPLES: f64 = 100.0;
 /// Fewer differences give no variance.
 const MIN_DIFFERENCES: usize = 4;
 
@@ -40,6 +44,11 @@ impl Share {
         (self.value * (1.0 - self.value)).max(0.0)
     }
 
+    /// Returns the multiple of the variance of sampling that a measured variance with a relative error must exceed.
+    fn doubt(self, error: f64) -> f64 {
+        if self.value * self.samples < FEW_SAMPLES { 1.0 + error } else { 1.0 }
+    }
+
     /// Returns the variance that sampling gives the difference to another share.
     pub(crate) fn sampling_variance(self, other: Share) -> f64 {
         Share::pooled([self, other]).sensitivity() * (1.0 / self.samples + 1.0 / other.samples)
@@ -61,10 +70,13 @@ impl Share {
 
 /// Returns the relative variance of the differences within pairs, beyond that of sampling.
 pub(crate) fn excess_variance(pairs: impl IntoIterator<Item = [Share; 2]>) -> f64 {
+    let pairs: Vec<[Share; 2]> = pairs.into_iter().collect();
+    let error = QUANTILE_ERROR / (pairs.len() as f64).sqrt();
     // Each pair gives the variance at which its difference would be at the quantile.
     let implied = |[a, b]: [Share; 2]| {
         let sensitivity = Share::pooled([a, b]).sensitivity();
-        let excess = (a.value - b.value).powi(2) / CHI_SQUARED_AT_QUANTILE - a.sampling_variance(b);
+        let excess =
+            (a.value - b.value).powi(2) / CHI_SQUARED_AT_QUANTILE - a.sampling_variance(b) * a.doubt(2.0 * error);
         (sensitivity > 0.0 && a.samples > 0.0 && b.samples > 0.0).then(|| excess / sensitivity.powi(2))
     };
     let implied: Vec<f64> = pairs.into_iter().filter_map(implied).collect();
@@ -79,6 +91,8 @@ pub(crate) fn variance_within(groups: &[Vec<Share>]) -> f64 {
         if mean.sensitivity() > 0.0 {
             let squares: f64 = group.iter().map(|share| (share.value - mean.value).powi(2)).sum();
             let sampling: f64 = group.iter().map(|share| mean.sensitivity() / share.samples).sum();
+            let sampling =
+                sampling * Share { samples: mean.samples / count, ..mean }.doubt((2.0 / (count - 1.0)).sqrt());
             sum += (squares - sampling * (count - 1.0) / count) / mean.sensitivity().powi(2);
             freedom += count - 1.0;
         }

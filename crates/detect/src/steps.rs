@@ -18,6 +18,8 @@ const MIN_SCORE: f64 = 4.0;
 /// Maximum numbers of rises that are located, and of times that are compared.
 const MAX_LOCATED: usize = 40;
 const MAX_COMPARED: usize = 12;
+/// More than three cells are a side only if they have at most this many samples, as those of an idle service do.
+const MAX_WIDE_SAMPLES: f64 = 20_000.0;
 /// A rise that still holds is a regression at this age. Before, it may be a spike.
 pub(crate) const MIN_AGE: i64 = 45 * MINUTE;
 /// The sides leave out this time around the step, because it is not exact and a change needs time to spread.
@@ -83,7 +85,9 @@ fn rises(key: Key, trace: &Trace) -> Vec<Rise> {
     let (points, mut all) = (&trace.points, Vec::<Rise>::new());
     let pooled = |points: &[Point]| Share::pooled(points.iter().map(|point| point.share));
     // Each shape is the number of cells of a side, and of the cells between the sides, which contain the step.
-    for (width, between) in [(1, 0), (1, 1), (3, 1)] {
+    let samples = pooled(points).samples / points.len().max(1) as f64;
+    let shapes = [(1, 0), (1, 1), (3, 1), (9, 1), (27, 1)].into_iter();
+    for (width, between) in shapes.filter(|(width, _)| *width <= 3 || *width as f64 * samples <= MAX_WIDE_SAMPLES) {
         let mut variance = None;
         for first in 1..points.len().saturating_sub(between) {
             let before = &points[first.saturating_sub(width)..first];
@@ -150,7 +154,8 @@ async fn confirm<H: History>(
     if follows_pause && day_before.is_none_or(|share| suspect.progress(share) > 0.4) {
         return Ok(None);
     }
-    if after.scope.version.as_deref() == Some("") && grid.replaces_another(Key::total(&suspect.function), since_ms) {
+    let may_be_renamed = after.scope.version.as_deref() == Some("") && suspect.caller_change < suspect.change / 2.0;
+    if may_be_renamed && grid.replaces_another(Key::total(&suspect.function), since_ms) {
         return Ok(None);
     }
     let mut ended_ms = None;
@@ -166,8 +171,5 @@ async fn confirm<H: History>(
         return Ok(None);
     }
     let instances = fleet.load(&fleet.whole, after.scope.from_ms, after.scope.until_ms).instances();
-    let mut detected = Detected::of(suspect, contrast, since_ms, instances, instances);
-    detected.affected_instances = ((instances * suspect.affected).round() as u32).max(1);
-    detected.change /= suspect.affected;
-    Ok(Some(Detected { ended_ms, ..detected }))
+    Ok(Some(Detected { ended_ms, ..Detected::of(suspect, contrast, since_ms, instances, instances) }))
 }

@@ -148,6 +148,7 @@ fn cells(row: &Row, scope: &Scope, arguments: &Arguments) -> Vec<String> {
         RowKind::Follows => "because of",
     };
     let related = row.related.as_ref().map(|name| format!("  ({relation} {})", names::quoted(name)));
+    let growth = row.growth_per_hour.map(|growth| format!(" (+{} an hour)", scope.gauge().show(growth)));
     let (before, after) = (row.total.left, row.total.right);
     vec![
         row.kind.word().to_owned(),
@@ -156,7 +157,7 @@ fn cells(row: &Row, scope: &Scope, arguments: &Arguments) -> Vec<String> {
         percentage(before.share),
         percentage(after.share),
         scope.gauge().show(before.cost),
-        scope.gauge().show(after.cost),
+        scope.gauge().show(after.cost) + &growth.unwrap_or_default(),
         arguments.shown(&row.name) + &related.unwrap_or_default(),
     ]
 }

@@ -6,6 +6,7 @@
 mod arguments;
 mod calls;
 mod compare;
+mod costs;
 mod functions;
 mod lines;
 mod links;
@@ -103,6 +104,7 @@ impl Toolbox {
             Tool::Services => self.services(&arguments).await,
             Tool::Regressions => self.regressions(&arguments).await,
             Tool::TopFunctions => self.top_functions(&arguments).await,
+            Tool::Costs => self.costs(&arguments).await,
             Tool::Compare => self.compare(&arguments).await,
             Tool::CallersCallees => self.callers_callees(&arguments).await,
             Tool::Lines => self.lines(&arguments).await,

@@ -16,6 +16,7 @@ pub(crate) enum Tool {
     CallersCallees,
     Lines,
     Series,
+    Costs,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -84,9 +85,15 @@ const SERIES: &[Parameter] = &[
     text("function", "Only this function with its callees. A unique part of the name is enough."),
     text("group_by", "Name of a label, such as version or pod."),
 ];
+const COSTS: &[Parameter] = &[
+    text("by", "library (default), function, service, or the name of a label such as team."),
+    text("function", "Counts only the function with this whole name."),
+    text("library", "Counts only the functions of this library."),
+    text("compare", "Also shows the change since the range this much earlier, such as 7d."),
+];
 
 impl Tool {
-    pub(crate) const ALL: [Tool; 7] = [
+    pub(crate) const ALL: [Tool; 8] = [
         Tool::Services,
         Tool::Regressions,
         Tool::TopFunctions,
@@ -94,6 +101,7 @@ impl Tool {
         Tool::CallersCallees,
         Tool::Lines,
         Tool::Series,
+        Tool::Costs,
     ];
 
     pub(crate) fn name(self) -> &'static str {
@@ -105,6 +113,7 @@ impl Tool {
             Tool::CallersCallees => "callers_callees",
             Tool::Lines => "lines",
             Tool::Series => "series",
+            Tool::Costs => "costs",
         }
     }
 
@@ -131,6 +140,10 @@ impl Tool {
                 "Shows the cost of a service or of one function over time, optionally for each value of a label. Also \
                  lists the names of the labels."
             }
+            Tool::Costs => {
+                "Lists what costs most in all services together, in cores or bytes: libraries, functions, services or the \
+                 values of a label. With function or library, and by=service, it lists who uses that code."
+            }
         }
     }
 
@@ -141,6 +154,7 @@ impl Tool {
             Tool::TopFunctions => [SELECTION, &[NAME_FILTER, SORT_BY], STACKS, SHARED].concat(),
             Tool::Compare => [SELECTION, BASELINE, &[NAME_FILTER], SHARED].concat(),
             Tool::CallersCallees | Tool::Lines => [&[FUNCTION], SELECTION, STACKS, SHARED].concat(),
+            Tool::Costs => [COSTS, &[SERVICE, PROFILE_TYPE, LABELS, SORT_BY], SHARED].concat(),
             Tool::Series => [SELECTION, SERIES, STACKS, SHARED].concat(),
         }
     }

@@ -20,7 +20,7 @@ use crate::profile_type::ProfileType;
 use crate::selector::{MatchOp, Matcher, Selector};
 use scan::outside_quotes;
 
-pub use offset::MAX_OFFSET_MS;
+pub use offset::{MAX_OFFSET_MS, parse_offset_ms};
 pub use scan::sides;
 
 /// The longest text that is read, in bytes.

@@ -96,6 +96,9 @@ pub struct Row {
     pub total: Amounts,
     #[serde(rename = "self")]
     pub own: Amounts,
+    /// For a level that is `slower` in the same instances at a later time: the growth of its cost with callees.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub growth_per_hour: Option<f64>,
     /// Some of the callers and callees that changed alike.
     pub folded: Vec<String>,
     pub folded_count: usize,

@@ -1,6 +1,7 @@
-//! The results of comparisons and of searches for regressions, and their wording. The API, MCP and flamectl share them.
+//! The results of comparisons, of searches for regressions and of queries for costs, and their wording. The API, MCP and flamectl share them.
 
 mod comparison;
+pub mod costs;
 pub mod regressions;
 pub mod wording;
 

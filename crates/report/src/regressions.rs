@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 
+use flamestore_model::frame::RuntimeWork;
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -34,6 +35,8 @@ impl RegressionReport {
     }
 }
 
+/// The function of a finding about a version that is slower everywhere than the one beside it.
+pub const ALL_FUNCTIONS: &str = "(all functions)";
 /// The unit of a cost in CPU time.
 pub const CORES: &str = "cores";
 /// The unit of a cost in memory.
@@ -44,10 +47,25 @@ pub const BYTES: &str = "bytes";
 pub struct Regression {
     /// Depends only on the service, the profile type, the function and the version.
     pub id: String,
+    /// The same for all causes of one deploy, and for the changes of a service without one.
+    #[serde(default)]
+    pub group: String,
     pub kind: RegressionKind,
     pub service: String,
     pub profile_type: String,
     pub function: String,
+    /// The nearest own code that calls the function, unless that is own code itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub caller: Option<String>,
+    /// Set if the shares and the cost are those of work of the runtime. `function` causes it, or else does it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub runtime_work: Option<RuntimeWork>,
+    /// The part that `function` adds to the allocated bytes, if that explains `runtime_work`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub allocations: Option<f64>,
+    /// Work of the runtime that grew with it. `cost` does not include it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub effects: Vec<Effect>,
     /// The version that brought the regression. `None` if no deploy did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
@@ -74,6 +92,12 @@ pub struct Regression {
     pub baseline: QueryWindow,
     pub comparison: QueryWindow,
     pub link: String,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct Effect {
+    pub work: RuntimeWork,
+    pub cost: f64,
 }
 
 impl Regression {

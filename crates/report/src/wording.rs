@@ -1,11 +1,11 @@
 //! The words for results, so that the API, MCP and flamectl agree.
 
 use chrono::DateTime;
-use flamestore_model::measure::{Gauge, Measure, number};
+use flamestore_model::measure::{Gauge, Measure};
 use flamestore_model::{Labels, ProfileType};
 
 use crate::comparison::RowKind;
-use crate::regressions::{BYTES, CORES, Regression, RegressionState};
+use crate::regressions::{ALL_FUNCTIONS, BYTES, CORES, Effect, Regression, RegressionState};
 
 impl RowKind {
     pub fn word(self) -> &'static str {
@@ -32,10 +32,18 @@ impl RegressionState {
 impl Regression {
     /// Formats an increase in the unit of the cost, such as `+3.20 cores` or `+1.00 MiB/s`.
     pub fn increase(&self, value: f64) -> String {
-        match self.cost_unit.strip_prefix(BYTES) {
-            Some(per_time) => format!("+{}{per_time}", Measure::BYTES.show_mean(value)),
-            None => format!("+{} {}", number(value), self.cost_unit),
-        }
+        format!("+{}", crate::costs::amount(value, &self.cost_unit))
+    }
+
+    /// Returns the text after the function in a table, such as `  (called by main.save)`. It can be empty.
+    pub fn details(&self) -> String {
+        let caller = self.caller.iter().map(|caller| format!("called by {caller}"));
+        let cause = if self.allocations.is_some() { "its allocations cause " } else { "" };
+        let work = self.runtime_work.iter().map(|work| format!("{cause}{}", work.words()));
+        let load = (self.function == ALL_FUNCTIONS).then(|| "it may also have more load".to_owned());
+        let effects = self.effects.iter().map(|it| format!("{} {}", it.work.words(), self.increase(it.cost)));
+        let all: Vec<String> = caller.chain(work).chain(load).chain(effects).collect();
+        if all.is_empty() { String::new() } else { format!("  ({})", all.join("; ")) }
     }
 }
 
@@ -44,6 +52,12 @@ pub fn id(regression: &Regression) -> String {
     let Regression { service, profile_type, function, version, .. } = regression;
     let pairs = [("service", service), ("type", profile_type), ("function", function)];
     let labels = Labels::from_pairs(pairs.into_iter().chain(version.iter().map(|version| ("version", version))));
+    format!("{:016x}", labels.fingerprint().0)
+}
+
+/// Returns the group of a regression.
+pub fn group(Regression { service, version, .. }: &Regression) -> String {
+    let labels = Labels::from_pairs([("service", service)].into_iter().chain(version.iter().map(|it| ("version", it))));
     format!("{:016x}", labels.fingerprint().0)
 }
 
@@ -72,13 +86,31 @@ pub fn sentence(regression: &Regression, profile_type: &ProfileType) -> String {
         (_, other) => other,
     };
     let version = regression.version.as_ref().map_or(String::new(), |version| format!(" {version}"));
-    let change = match regression.growth_per_hour {
-        Some(growth) => format!("{resource} of {function} grows by {} an hour in an instance", amount(growth)),
-        None => {
+    let called = regression.caller.as_ref().map_or(String::new(), |caller| format!(", called by {caller},"));
+    let change = match (regression.growth_per_hour, regression.runtime_work) {
+        (Some(growth), _) => {
+            format!("{resource} of {function}{called} grows by {} an hour in an instance", amount(growth))
+        }
+        _ if function == ALL_FUNCTIONS => format!(
+            "an instance needs {:.0} % more {resource} than those beside it, in all functions (it may also have more load)",
+            (after.share / before.share - 1.0) * 100.0
+        ),
+        (None, work) => {
             // Close shares get a decimal, so that they are not shown as equal.
-            let decimals = usize::from(after.share - before.share < 0.03);
+            let decimals = usize::from(after.share - before.share < 0.03 || (1e-9..0.005).contains(&before.share));
             let [before, after] = [before, after].map(|one| format!("{:.decimals$} %", one.share * 100.0));
-            format!("{function} takes {after} of {resource} instead of {before}")
+            let subject = match work {
+                Some(work) if let Some(more) = regression.allocations => {
+                    format!(
+                        "{function}{called} adds {:.0} % to the allocations, so that {}",
+                        more * 100.0,
+                        work.words()
+                    )
+                }
+                Some(work) => format!("{} ({function})", work.words()),
+                None => format!("{function}{called}"),
+            };
+            format!("{subject} takes {after} of {resource} instead of {before}")
         }
     };
     let period = match regression.ended_ms {
@@ -89,7 +121,9 @@ pub fn sentence(regression: &Regression, profile_type: &ProfileType) -> String {
         0 | 1 => String::new(),
         total => format!(", in {} of {total} instances", instances.affected),
     };
-    format!("{service}{version}: {change}, {} more, {period}{place}", amount(regression.cost))
+    let effect = |Effect { work, cost }: &Effect| format!("; {} takes {} more", work.words(), amount(*cost));
+    let effects: String = regression.effects.iter().map(effect).collect();
+    format!("{service}{version}: {change}, {} more, {period}{place}{effects}", amount(regression.cost))
 }
 
 fn time(ms: i64) -> String {
@@ -98,6 +132,8 @@ fn time(ms: i64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use flamestore_model::frame::RuntimeWork;
+
     use super::*;
     use crate::regressions::{InstanceCount, ShareEstimate};
 
@@ -138,6 +174,30 @@ mod tests {
             "checkout: memory in use of xml.Encode grows by 2.00 KiB an hour in an instance, 3.00 MiB more, from \
              2026-11-18 14:05 to 2026-11-18 15:05 UTC"
         );
+    }
+
+    #[test]
+    fn a_sentence_names_the_caller_the_effects_and_the_doubt_about_a_slower_canary() {
+        let sentence = |regression: Regression| sentence(&regression, &ProfileType::parse(CPU).unwrap());
+        let work = RuntimeWork::GarbageCollection;
+        let called = Regression { caller: Some("main.save".into()), ..slower() };
+        let text = sentence(Regression { effects: vec![Effect { work, cost: 0.5 }], ..called.clone() });
+        assert!(text.starts_with("checkout 1.8.2: xml.Encode, called by main.save, takes 14 % of CPU"), "{text}");
+        assert!(text.ends_with("40 instances; garbage collection takes 0.500 cores more"), "{text}");
+        let text = sentence(Regression { runtime_work: Some(work), allocations: Some(0.3), ..called });
+        assert!(
+            text.contains("main.save, adds 30 % to the allocations, so that garbage collection takes 14 %"),
+            "{text}"
+        );
+        let [before, after] = [0.8, 1.0].map(|share| ShareEstimate { share, error: 0.0 });
+        let text = sentence(Regression { function: ALL_FUNCTIONS.into(), before, after, ..slower() });
+        assert!(text.contains("25 % more CPU than those beside it") && text.contains("more load"), "{text}");
+    }
+
+    #[test]
+    fn the_causes_of_one_deploy_have_one_group() {
+        assert_eq!(group(&slower()), group(&Regression { function: "other".into(), ..slower() }));
+        assert_ne!(group(&slower()), group(&Regression { version: Some("2".into()), ..slower() }));
     }
 
     #[test]

@@ -19,7 +19,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("symtab", &["codec", "model"]),
     ("flamegraph", &["codec", "model", "pprof", "symbols"]),
     ("report", &["model"]),
-    ("compare", &["flamegraph", "report", "symbols"]),
+    ("compare", &["flamegraph", "model", "report", "symbols"]),
     ("detect", &["compare", "flamegraph", "model", "report"]),
     ("formats", &["codec", "model", "pprof"]),
     ("objstore", &["clock", "model"]),

@@ -7,7 +7,7 @@ use clap::{Args, ColorChoice, Parser, Subcommand};
 
 use crate::{
     blocks, completions, debuginfo, delete, diff, labels, lines, man, pgo, push, query, regressions, series, times,
-    token, types, watch,
+    token, top, types, watch,
 };
 
 /// Push, query and compare profiles.
@@ -81,6 +81,7 @@ pub(crate) struct Connection {
 pub(crate) enum Command {
     Push(push::Push),
     Query(query::Query),
+    Top(top::Top),
     Lines(lines::Lines),
     Diff(diff::Diff),
     Regressions(regressions::Regressions),

@@ -257,7 +257,7 @@ pub(crate) mod tests {
 
     /// A report in which a function is slower, and another one was renamed. Each side has one core for 100 s.
     pub(crate) fn report() -> Report {
-        let mut comparer = Comparer::new(usize::MAX);
+        let mut comparer = Comparer::new(QuantityKind::Rate, usize::MAX);
         for (side, price, name) in [(Side::Left, 10, "shop.Old"), (Side::Right, 20, "shop.New")] {
             let seconds = [
                 ("main;shop.Price;malloc", price),

@@ -34,6 +34,7 @@ mod shown;
 mod status;
 mod times;
 mod token;
+mod top;
 mod types;
 mod watch;
 
@@ -68,6 +69,7 @@ fn run(cli: Cli) -> Result<Exit, Failure> {
     match &cli.command {
         Command::Push(args) => push::run(&client()?, args),
         Command::Query(args) => read(&client()?, |client| query::run(client, args, color)),
+        Command::Top(args) => read(&client()?, |client| top::run(client, args)),
         Command::Lines(args) => read(&client()?, |client| lines::run(client, args, color)),
         Command::Pgo(args) => read(&client()?, |client| pgo::run(client, args)),
         Command::Diff(args) => read(&client()?, |client| diff::run(client, args, color)),

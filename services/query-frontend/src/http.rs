@@ -1,8 +1,9 @@
 //! Plain HTTP endpoints for queries: `/pyroscope/render`, `/pyroscope/render-diff` and `/pyroscope/label-values`, also
-//! without the prefix, `/api/v1/query`, and those of [`code`].
+//! without the prefix, `/api/v1/query`, and those of [`code`] and [`costs`].
 
 mod code;
 pub(crate) mod compare;
+mod costs;
 pub(crate) mod regressions;
 
 use std::collections::HashMap;
@@ -34,6 +35,7 @@ pub fn routes(frontend: Arc<Frontend>) -> HttpRoutes {
     }
     router
         .get("/api/v1/query", Access::Read, query)
+        .get("/api/v1/costs", Access::Read, costs::costs)
         .get("/api/v1/lines", Access::Read, code::lines)
         .post("/api/v1/lines", Access::Read, code::lines)
         .get("/api/v1/debuginfo/missing", Access::Read, code::missing_names)

@@ -1,14 +1,16 @@
 //! Turns a result of the detection into a regression of the API, with its id and its sentence.
 
-use flamestore_detect::{Detected, DetectedKind, HistoryScope};
+use flamestore_detect::{Allocator, Detected, DetectedKind, HistoryScope};
+use flamestore_model::Fault;
+use flamestore_model::frame::RuntimeWork;
 use flamestore_model::measure::Gauge;
-use flamestore_report::regressions::{InstanceCount, QueryWindow, Regression, RegressionKind, RegressionState};
-use flamestore_report::wording::{cost_unit, id, sentence};
+use flamestore_report::regressions::{Effect, InstanceCount, QueryWindow, Regression, RegressionKind, RegressionState};
+use flamestore_report::wording::{cost_unit, group, id, sentence};
 
 use super::history::StoredHistory;
 
 impl StoredHistory<'_> {
-    pub(super) fn describe(&self, found: &Detected) -> Regression {
+    pub(super) async fn describe(&self, found: &Detected) -> Result<Regression, Fault> {
         let (service, profile_type) = (&self.subject.service, &self.subject.profile_type);
         let window = |scope: &HistoryScope| QueryWindow {
             query: format!("{profile_type}{}", self.selector_of(scope)),
@@ -26,6 +28,9 @@ impl StoredHistory<'_> {
             service: service.clone(),
             profile_type: profile_type.to_string(),
             function: found.function.clone(),
+            caller: found.caller.clone(),
+            runtime_work: found.work,
+            effects: found.effects.iter().map(|effect| Effect { cost: effect.cost * scale, ..*effect }).collect(),
             version: named(&found.version),
             previous_version: named(&found.previous_version),
             version_label: self.version_label.clone(),
@@ -42,8 +47,13 @@ impl StoredHistory<'_> {
             comparison: window(&found.regressed),
             ..Regression::default()
         };
-        regression.id = id(&regression);
+        if found.work == Some(RuntimeWork::GarbageCollection)
+            && let Some(Allocator { function, caller, change }) = self.allocator(found).await?
+        {
+            regression = Regression { function, caller, allocations: Some(change), ..regression };
+        }
+        (regression.id, regression.group) = (id(&regression), group(&regression));
         regression.summary = sentence(&regression, profile_type);
-        regression
+        Ok(regression)
     }
 }

@@ -4,15 +4,19 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use flamestore_api::{QuantityQuery, Query, blocking};
-use flamestore_detect::{Detection, History, HistoryScope, InstanceSpan, LoadPoint, ValueMeaning, VersionSeries};
+use flamestore_detect::{
+    Allocator, Detected, Detection, History, HistoryScope, InstanceSpan, LoadPoint, ValueMeaning, VersionSeries,
+};
 use flamestore_flamegraph::Tree;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
+use flamestore_model::frame::OwnCode;
 use flamestore_model::labels::names;
 use flamestore_model::{
-    Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, Selector, SeriesPoints, TimeRange, TreeQuery, Unit,
+    Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, Select, Selector, SeriesPoints, TimeRange, TreeQuery,
+    TypeWanted, Unit,
 };
 
-use super::subjects::{is_about_type, value};
+use super::subjects::{is_about_type, types_by_service, value};
 use super::{RegressionRequest, Subject};
 use crate::instances::{instance_label, splits_processes};
 use crate::metadata::BoundsRequest;
@@ -29,6 +33,7 @@ const MAX_DETECTION_BYTES: usize = 32 << 20;
 const LONG_RANGE_MS: i64 = 3 * 86_400_000;
 
 /// The points of a subject in a range, read together with those of other subjects.
+#[derive(Clone)]
 pub(super) struct LoadedPoints {
     pub(super) from_ms: i64,
     pub(super) until_ms: i64,
@@ -36,6 +41,7 @@ pub(super) struct LoadedPoints {
 }
 
 /// The profiles of a subject.
+#[derive(Clone)]
 pub(super) struct StoredHistory<'a> {
     session: &'a Session,
     pub(super) subject: Subject,
@@ -116,21 +122,39 @@ impl StoredHistory<'_> {
         self.instance_label = instance_label(series, candidates);
     }
 
+    fn max_bytes(&self) -> usize {
+        MAX_DETECTION_BYTES.min(self.session.max_bytes / 2)
+    }
+
     pub(super) async fn detect(&self, from_ms: i64, until_ms: i64) -> Result<Detection, Fault> {
-        let max_bytes = MAX_DETECTION_BYTES.min(self.session.max_bytes / 2);
         let (from_ms, until_ms) = self.stored_part(from_ms, until_ms);
-        flamestore_detect::detect(self, self.measure(), from_ms, until_ms, max_bytes).await
+        flamestore_detect::detect(self, self.measure(), from_ms, until_ms, self.max_bytes()).await
+    }
+
+    /// Searches the allocations of the service, if it has some, for the cause of more garbage collection.
+    pub(super) async fn allocator(&self, collections: &Detected) -> Result<Option<Allocator>, Fault> {
+        let range = self.readable(&collections.regressed).unwrap_or(TimeRange::EMPTY);
+        let select = Select { selector: self.selector.clone(), ..Select::everything(range) };
+        let wanted = LabelsWanted::Of([names::SERVICE_NAME, names::PROFILE_TYPE].map(str::to_owned).into());
+        let series = self.session.labels(LabelQuery { select, wanted }).await?;
+        let stored: Vec<_> = types_by_service(&series).into_values().flatten().collect();
+        let profile_type = TypeWanted::Short("alloc_space".to_owned()).among(&stored)?;
+        if !stored.contains(&profile_type) {
+            return Ok(None);
+        }
+        let allocations =
+            StoredHistory { subject: Subject { profile_type, ..self.subject.clone() }, loaded: None, ..self.clone() };
+        flamestore_detect::allocator(&allocations, allocations.measure(), collections, self.max_bytes()).await
     }
 
     pub(super) fn measure(&self) -> ValueMeaning {
         let profile_type = &self.subject.profile_type;
-        ValueMeaning {
-            quantity: QuantityKind::of(profile_type),
-            unit_seconds: match Unit::parse(&profile_type.sample_unit) {
-                Unit::Time(nanos) => Some(nanos as f64 / 1e9),
-                Unit::Bytes(_) | Unit::Count => None,
-            },
-        }
+        let (unit_seconds, unit_bytes) = match Unit::parse(&profile_type.sample_unit) {
+            Unit::Time(nanos) => (Some(nanos as f64 / 1e9), None),
+            Unit::Bytes(bytes) => (None, Some(bytes as f64)),
+            Unit::Count => (None, None),
+        };
+        ValueMeaning { quantity: QuantityKind::of(profile_type), unit_seconds, unit_bytes }
     }
 
     /// Leaves out the future and the time before all profiles, which would only make the steps of a search coarse.
@@ -189,9 +213,14 @@ impl StoredHistory<'_> {
 impl History for StoredHistory<'_> {
     type Error = Fault;
 
+    fn own_code(&self) -> OwnCode<'_> {
+        OwnCode { prefixes: &self.session.limits.own_code, service: &self.subject.service }
+    }
+
     async fn timeline(&self, scope: &HistoryScope, step_ms: i64) -> Result<Vec<VersionSeries>, Fault> {
         let convert = |series: &QuantitySeries| VersionSeries {
             version: group_name(series).to_owned(),
+            profile_ms: (series.summary.profiled_seconds * 1e3 / series.summary.profiles.max(1) as f64) as i64,
             points: (series.points.iter())
                 .map(|point| LoadPoint { time_ms: point.time_ms, value: point.value, instances: point.instances })
                 .collect(),

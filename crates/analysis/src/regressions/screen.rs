@@ -151,7 +151,7 @@ impl Session {
         found.sort_by_key(|detected| Reverse(detected.since_ms));
         let mut sightings: Vec<Sighting> = Vec::new();
         for detected in found {
-            let regression = history.describe(&detected);
+            let regression = history.describe(&detected).await?;
             if sightings.iter().all(|later| later.regression.id != regression.id) {
                 let recheck = match detected.ended_ms {
                     Some(_) => Recheck::Ended,

@@ -93,7 +93,7 @@ pub(super) fn value<'a>(set: &'a LabelSet, name: &str) -> Option<&'a str> {
     set.iter().find(|label| &*label.name == name).map(|label| &*label.value)
 }
 
-fn types_by_service(series: &[LabelSet]) -> BTreeMap<&str, BTreeSet<ProfileType>> {
+pub(crate) fn types_by_service(series: &[LabelSet]) -> BTreeMap<&str, BTreeSet<ProfileType>> {
     let mut found: BTreeMap<&str, BTreeSet<ProfileType>> = BTreeMap::new();
     for set in series {
         let profile_type = value(set, names::PROFILE_TYPE).and_then(|id| ProfileType::parse(id).ok());
@@ -104,15 +104,19 @@ fn types_by_service(series: &[LabelSet]) -> BTreeMap<&str, BTreeSet<ProfileType>
     found
 }
 
-/// Returns at most one type for CPU and one for memory in use. Further ones would repeat their findings.
-fn usual_types(stored: &BTreeSet<ProfileType>) -> Vec<ProfileType> {
-    let cpu_rank = |one: &ProfileType| match (Gauge::of_type(one), one.name.as_str(), one.sample_type.as_str()) {
+/// Returns how well a type stands for the CPU time of a service. 0 is best.
+pub(crate) fn cpu_rank(one: &ProfileType) -> Option<u8> {
+    match (Gauge::of_type(one), one.name.as_str(), one.sample_type.as_str()) {
         (Gauge::Cores(_), "process_cpu", "cpu") => Some(0),
         (Gauge::Cores(_), ..) => Some(1),
         (Gauge::Rate(Measure::Count), "process_cpu", "samples") if one.period_type != "wall" => Some(2),
         (Gauge::Rate(Measure::Time(_)), _, "wall") => Some(3),
         _ => None,
-    };
+    }
+}
+
+/// Returns at most one type for CPU and one for memory in use. Further ones would repeat their findings.
+fn usual_types(stored: &BTreeSet<ProfileType>) -> Vec<ProfileType> {
     let memory_rank = |one: &ProfileType| {
         matches!(Gauge::of_type(one), Gauge::Level(Measure::Bytes(_)))
             .then_some(u8::from(one.sample_type != "inuse_space"))

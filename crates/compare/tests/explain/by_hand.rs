@@ -2,6 +2,7 @@
 
 use flamestore_compare::{Comparer, Comparison, Setting, Side};
 use flamestore_flamegraph::{Tree, TreeMerger};
+use flamestore_model::QuantityKind;
 use flamestore_report::{Conclusion, Row, RowKind};
 
 const SETTING: Setting = Setting {
@@ -25,7 +26,7 @@ fn tree(stacks: &str) -> Tree {
 }
 
 fn compare_in(setting: Setting, left: &str, right: &str) -> Comparison {
-    let mut comparer = Comparer::new(usize::MAX);
+    let mut comparer = Comparer::new(QuantityKind::Rate, usize::MAX);
     comparer.add_slice(Side::Left, &tree(left), setting.profiled[0]);
     comparer.add_slice(Side::Right, &tree(right), setting.profiled[1]);
     comparer.finish(setting)
@@ -191,7 +192,7 @@ fn the_largest_change_is_first_however_small_its_function() {
 #[test]
 fn a_function_that_varies_in_the_baseline_needs_a_larger_change() {
     let kind = |baseline: [u32; 6], right: [u32; 6]| {
-        let mut comparer = Comparer::new(usize::MAX);
+        let mut comparer = Comparer::new(QuantityKind::Rate, usize::MAX);
         for (side, slices) in [(Side::Left, baseline), (Side::Right, right)] {
             for job in slices {
                 comparer.add_slice(side, &tree(&format!("m;job {job}, m;a 5000, m;b 4000")), 10.0);
@@ -212,4 +213,52 @@ fn an_empty_side_has_no_change() {
     let rows: Vec<_> = comparison.rows(None, 9).0.into_iter().map(|row| (row.name, row.change)).collect();
     assert_eq!(rows, [("m".to_owned(), 0.0), ("b".to_owned(), 0.0), ("a".to_owned(), 0.0)]);
     assert_eq!(compare("", "").functions(), 0);
+}
+
+#[test]
+fn moved_lines_are_no_change() {
+    let at = |first: u32| {
+        format!("s (a.py:1);p (a.py:{first}) 1200, s (a.py:1);p (a.py:{}) 5000, s (a.py:2);r (a.py:30) 2500", first + 1)
+    };
+    let comparison = compare(&at(4), &at(5));
+    assert_eq!((findings(&comparison), comparison.verdict()), (vec![], Conclusion::Unchanged));
+    assert_eq!(row(&comparison, "p (a.py)").total.right.sum, 62_000_000_000);
+}
+
+#[test]
+fn a_function_that_replaces_others_below_its_caller_adds_only_the_difference() {
+    let before = "m;zip;old1;x 500, m;zip;old2;y 500, m;zip;copy 500, m;rest 8500";
+    let after = |samples: u32| format!("m;zip;new;a {samples}, m;zip;copy 500, m;rest 8500");
+    let slower =
+        |samples| compare(before, &after(samples)).rows(None, 9).0.into_iter().find(|row| row.kind == RowKind::Slower);
+    assert_eq!(slower(1000), None);
+    assert_eq!(slower(3000).map(|row| (row.change * 100.0).round()), Some(20.0));
+}
+
+#[test]
+fn a_leak_of_any_speed_is_the_first_row_beside_constant_memory() {
+    for mib_per_hour in [20.0, 100.0, 300.0] {
+        let mut comparer = Comparer::new(QuantityKind::Level, usize::MAX);
+        for slice in 0..12 {
+            // Ten profiles, in the middle of ten minutes.
+            let mut merger = TreeMerger::default();
+            let main = merger.add_child(0, "main", 0);
+            let [load, serve] = ["load", "serve"].map(|name| merger.add_child(main, name, 0));
+            (0..20).for_each(|n| _ = merger.add_child(load, &format!("f{n}"), 100 << 20));
+            merger.add_child(serve, "buffer", 50 << 20);
+            merger.add_child(
+                serve,
+                "leak",
+                (mib_per_hour * (f64::from(slice) + 0.5) / 6.0 * f64::from(10 << 20)) as i64,
+            );
+            comparer.add_slice(if slice < 6 { Side::Left } else { Side::Right }, &merger.finish(), 10.0);
+        }
+        let comparison = comparer.finish(Setting { profiled: [60.0; 2], unit_seconds: None, ..SETTING });
+        let first = comparison.rows(None, 1).0.remove(0);
+        let growth = (first.total.right.cost - first.total.left.cost) / f64::from(1 << 20);
+        assert_eq!(
+            (&*first.name, first.kind, growth.round(), comparison.common),
+            ("leak", RowKind::Slower, mib_per_hour, 0.0)
+        );
+    }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use flamestore_compare::{Comparer, Comparison, Setting, Side};
 use flamestore_flamegraph::{Tree, TreeMerger};
+use flamestore_model::QuantityKind;
 
 use crate::programs::Program;
 use crate::random::Random;
@@ -91,7 +92,7 @@ fn trees(program: &Program) -> impl Fn(&[i64]) -> Tree {
 }
 
 pub(crate) fn compare(sides: [(&Program, Fleet); 2], random: &mut Random) -> Comparison {
-    let mut comparer = Comparer::new(usize::MAX);
+    let mut comparer = Comparer::new(QuantityKind::Rate, usize::MAX);
     for ((program, fleet), side) in sides.into_iter().zip([Side::Left, Side::Right]) {
         fleet.sample(program, side, &mut comparer, random);
     }

@@ -47,7 +47,8 @@ fn read(path: &str) -> Program {
         let locations = profile.locations_of(sample).iter().map(|location| &profile.locations[*location as usize]);
         let lines = locations.flat_map(|l| &profile.lines[l.first_line as usize..l.end_line as usize]);
         let names = lines.map(|line| profile.str(profile.functions[line.function as usize].name));
-        let stack = names.rev().map(|name| *numbers.entry(name).or_insert_with(|| program.add_function(name)));
+        let names = names.rev().map(flamestore_model::frame::function_of);
+        let stack = names.map(|name| *numbers.entry(name).or_insert_with_key(|name| program.add_function(name)));
         *stacks.entry(stack.collect::<Vec<usize>>()).or_insert(0.0) += profile.values_of(row)[0] as f64;
     }
     stacks.retain(|stack, cost| !stack.is_empty() && *cost > 0.0);

@@ -1,4 +1,4 @@
-//! Tests the detection on generated histories of real programs.
+//! Tests the detection on generated histories of real programs, and on recordings of real changes.
 
 mod evaluation;
 mod generator;
@@ -6,5 +6,6 @@ mod generator;
 mod programs;
 #[path = "../../../compare/tests/explain/random.rs"]
 mod random;
+mod recordings;
 mod service;
 mod situations;

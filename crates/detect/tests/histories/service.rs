@@ -103,7 +103,11 @@ fn overlap(a: &Range<usize>, b: &Range<usize>) -> Range<usize> {
 impl Service {
     pub(crate) fn measure(&self) -> ValueMeaning {
         let quantity = if self.is_level { QuantityKind::Level } else { QuantityKind::Rate };
-        ValueMeaning { quantity, unit_seconds: (!self.is_level).then_some(1e-9) }
+        ValueMeaning {
+            quantity,
+            unit_seconds: (!self.is_level).then_some(1e-9),
+            unit_bytes: self.is_level.then_some(1.0),
+        }
     }
 
     pub(crate) fn detect(&self, minutes: Range<usize>) -> Detection {
@@ -200,7 +204,7 @@ impl History for Service {
                 LoadPoint { time_ms: ms(minutes[0]) / step_ms * step_ms, value: mean(0), instances: mean(1) }
             };
             let points = minutes.chunk_by(|a, b| ms(*a) / step_ms == ms(*b) / step_ms).map(point).collect();
-            VersionSeries { version: version.to_owned(), points }
+            VersionSeries { version: version.to_owned(), points, profile_ms: 15_000 }
         };
         Ok(versions.into_iter().map(series).collect())
     }

@@ -116,6 +116,61 @@ fn two_causes_in_one_version_give_two_findings() {
     assert_eq!(found.into_iter().map(|found| found.function).collect::<Vec<_>>(), [large, small]);
 }
 
+/// The machine of the first new pod of [`three_pods`].
+const FIRST_NEW: usize = 4;
+
+/// Returns three pods of one core without any drift, in which version 1.1 starts after two hours.
+fn three_pods(edit: impl FnOnce(&mut Plan, [usize; 2])) -> Service {
+    let (mut plan, function) = plan(4 * HOUR);
+    (plan.pods, plan.daily_load, plan.mix) = (3, 0.0, 0.0);
+    let other = *plan.original.distinct.last().unwrap();
+    edit(&mut plan, [function, other]);
+    if plan.rollouts.is_empty() {
+        plan.roll_out(1, 2 * HOUR, 0, ALL);
+    }
+    let mut service = plan.finish();
+    service.machines.iter_mut().for_each(|(load, _)| *load = 1.0);
+    service
+}
+
+#[test]
+fn each_of_two_causes_has_its_own_cost() {
+    let service = three_pods(|plan, functions| {
+        functions
+            .into_iter()
+            .zip([1.0, 0.5])
+            .for_each(|(function, cost)| plan.add_work(function, 3, cost).1.builds = 1..2);
+    });
+    let cores: Vec<f64> = service.detect(0..4 * HOUR).regressions.iter().map(|found| found.cost / 1e9).collect();
+    assert!(matches!(cores[..], [a, b] if (a / 3.0 - 1.0).abs() < 0.05 && (b / 1.5 - 1.0).abs() < 0.05), "{cores:?}");
+}
+
+#[test]
+fn a_deploy_that_is_slower_in_one_pod_of_three_says_so() {
+    let service = three_pods(|plan, [function, _]| {
+        let (_, work) = plan.add_work(function, 3, 0.5);
+        (work.builds, work.machines) = (1..2, FIRST_NEW..FIRST_NEW + 1);
+    });
+    let found = only(&service, 0..4 * HOUR);
+    assert_eq!((found.affected_instances, found.instances), (1, 3));
+    assert!((found.cost / 0.5e9 - 1.0).abs() < 0.05 && (found.change / 0.5 - 1.0).abs() < 0.05, "{found:?}");
+}
+
+#[test]
+fn a_canary_that_is_slower_everywhere_is_found_beyond_the_spread_of_the_other_pods() {
+    let with_loads = |loads: [f64; 3]| {
+        let mut service = three_pods(|plan, _| plan.roll_out(1, 2 * HOUR, 0, 0..1));
+        [FIRST_NEW, 1, 2].into_iter().zip(loads).for_each(|(machine, load)| service.machines[machine].0 = load);
+        service
+    };
+    let service = with_loads([1.3, 1.0, 1.0]);
+    let found = only(&service, 0..2 * HOUR + 15);
+    assert_eq!((&*found.function, found.affected_instances, found.instances), ("(all functions)", 1, 3));
+    assert!((found.cost / 0.3e9 - 1.0).abs() < 0.05);
+    assert!(screened(&service, 5..2 * HOUR + 20).contains(&(2 * HOUR + 15)));
+    assert_eq!(with_loads([1.3, 0.8, 1.2]).detect(0..4 * HOUR).regressions, []);
+}
+
 #[test]
 fn a_step_in_some_pods_has_no_version_and_ends_with_its_fix() {
     let (mut plan, function) = plan(DAY);
@@ -273,6 +328,18 @@ fn a_recent_leak_is_found_in_an_old_process() {
     let found = only(&service, 0..DAY);
     assert_eq!(found.function, name);
     assert_near(found.since_ms, 21 * HOUR, 15);
+}
+
+#[test]
+fn a_fast_leak_is_reported_within_30_minutes_and_a_cache_that_is_full_ends() {
+    for start in [0, 11 * HOUR] {
+        let (service, name) = heap(|hours| 1.5 * hours.min(0.75), |plan| plan.extras[0].times[0].start = start);
+        assert!(screened(&service, 5..start + 31).contains(&(start + 30)));
+        let found = only(&service, 0..start + 30);
+        assert_eq!((found.kind, &found.function), (DetectedKind::Growth, &name));
+        let state = |minute: usize| now(recheck(&service, service.measure(), &found, ms(start + minute)));
+        assert_eq!([40, 65].map(state), [Recheck::Holds, Recheck::Ended]);
+    }
 }
 
 #[test]

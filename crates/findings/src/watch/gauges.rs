@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use flamestore_model::TenantId;
 use flamestore_report::regressions::Regression;
+use flamestore_report::wording::group;
 use flamestore_telemetry::metrics::regressions::RegressionMetrics;
 use flamestore_telemetry::metrics::{MAX_TENANT_LABELS, gauge};
 
@@ -16,12 +17,13 @@ const MAX_SHOWN: usize = 500;
 /// Longer label values are cut. Names of C++ and Rust functions can have many kilobytes.
 const MAX_VALUE_CHARS: usize = 500;
 
-pub(super) const LABEL_NAMES: [&str; 5] = ["tenant", "service_name", "profile_type", "function", "version"];
+pub(super) const LABEL_NAMES: [&str; 6] =
+    ["tenant", "service_name", "profile_type", "function", "version", "finding_group"];
 
 /// Returns the values of [`LABEL_NAMES`], for series and alerts.
-pub(super) fn label_values(tenant: &TenantId, finding: &Regression) -> [String; 5] {
+pub(super) fn label_values(tenant: &TenantId, finding: &Regression) -> [String; 6] {
     let Regression { service, profile_type, function, version, .. } = finding;
-    [tenant.as_str(), service, profile_type, function, version.as_deref().unwrap_or_default()]
+    [tenant.as_str(), service, profile_type, function, version.as_deref().unwrap_or_default(), &group(finding)]
         .map(|value| value.chars().take(MAX_VALUE_CHARS).collect())
 }
 
@@ -29,7 +31,7 @@ pub(super) fn label_values(tenant: &TenantId, finding: &Regression) -> [String; 
 #[derive(Default)]
 pub(super) struct Gauges {
     tenants: BTreeSet<TenantId>,
-    findings: BTreeSet<[String; 5]>,
+    findings: BTreeSet<[String; 6]>,
 }
 
 impl Gauges {

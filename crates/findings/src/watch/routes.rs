@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
+use flamestore_model::frame::{function_of, names_of};
 use flamestore_model::{Fault, Kind, TenantId};
 use flamestore_report::regressions::{Regression, RegressionState};
 use flamestore_rpc::{Access, AuditDetail, HttpRoutes, RequestBudget, Requester, Tenants, plain_response, read_body};
@@ -101,9 +102,10 @@ impl Acceptance {
     }
 
     fn selects(&self, finding: &Regression) -> bool {
-        let wanted = [&self.id, &self.service, &self.profile_type, &self.function];
-        let found = [&finding.id, &finding.service, &finding.profile_type, &finding.function];
+        let wanted = [&self.id, &self.service, &self.profile_type];
+        let found = [&finding.id, &finding.service, &finding.profile_type];
         finding.state != RegressionState::Resolved
+            && self.function.as_ref().is_none_or(|name| names_of(&finding.function).contains(&function_of(name)))
             && wanted.into_iter().zip(found).all(|(wanted, found)| wanted.as_ref().is_none_or(|value| value == found))
     }
 

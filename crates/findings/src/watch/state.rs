@@ -3,7 +3,9 @@
 
 use flamestore_analysis::regressions::Sighting;
 use flamestore_detect::{Detected, Recheck};
+use flamestore_model::frame::function_of;
 use flamestore_report::regressions::{Regression, RegressionKind, RegressionState};
+use flamestore_report::wording::group;
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of findings of a tenant, and of bytes in their function names.
@@ -124,7 +126,7 @@ impl Tracked {
         let own = &self.regression;
         own.state != RegressionState::Resolved
             && (&own.service, &own.profile_type) == (&other.service, &other.profile_type)
-            && (own.function == other.function || own.version == other.version)
+            && (function_of(&own.function) == other.function || own.version == other.version)
             && starts_together(own, other)
     }
 
@@ -143,9 +145,11 @@ impl Tracked {
     }
 }
 
-/// Returns whether two analyses, of different time ranges, have found the same regression.
+/// Returns whether two analyses, of different time ranges, have found the same regression. Version 0.2 has stored functions
+/// with their lines.
 pub(crate) fn is_same_regression(a: &Regression, b: &Regression) -> bool {
-    (&a.service, &a.profile_type, &a.function, &a.version) == (&b.service, &b.profile_type, &b.function, &b.version)
+    (&a.service, &a.profile_type, &a.version) == (&b.service, &b.profile_type, &b.version)
+        && function_of(&a.function) == function_of(&b.function)
         && starts_together(a, b)
 }
 
@@ -160,7 +164,11 @@ fn progress(known_ms: i64, now_ms: i64) -> i64 {
 impl Findings {
     /// Applies the results of an evaluation. A repetition changes nothing.
     pub(super) fn apply(&mut self, observations: &[Observation], now_ms: i64) {
-        self.tracked.iter_mut().for_each(|known| known.discard_future(now_ms));
+        for known in &mut self.tracked {
+            known.discard_future(now_ms);
+            // Version 0.2 stores no group.
+            known.regression.group = group(&known.regression);
+        }
         for observation in observations {
             match observation {
                 Observation::Analysis(all) => all.iter().for_each(|sighting| self.note(sighting, all, now_ms)),

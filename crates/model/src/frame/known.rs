@@ -1,4 +1,4 @@
-//! The names that runtimes, standard libraries and common dependencies have. Each list is separated by spaces.
+//! The names that runtimes, standard libraries and common dependencies have.
 
 use serde::{Deserialize, Serialize};
 
@@ -55,7 +55,7 @@ pub(super) fn has(list: &str, name: &str) -> bool {
 }
 
 /// Work that a runtime does because of other code.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RuntimeWork {
     GarbageCollection,
@@ -63,16 +63,20 @@ pub enum RuntimeWork {
     Compilation,
 }
 
-/// The starts of the names through which stacks enter such work.
+/// The starts of the names through which stacks enter such work. The JVM has stubs where its compiler has not inlined a call.
 const ENTRIES: [(RuntimeWork, &str); 3] = [
     (
         RuntimeWork::GarbageCollection,
-        "runtime.gc runtime.bgsweep runtime.bgscavenge runtime._GC runtime.wbBufFlush gcWriteBarrier (garbage \
-         v8::internal::Heap::Collect gc_collect_main ConcurrentGCThread:: GangWorker:: WorkerThread::run \
-         VM_G1Collect VM_GenCollect VM_ParallelGC VM_SerialCollect WKS::gc_heap SVR::gc_heap",
+        "runtime.gc,runtime.bgsweep,runtime.bgscavenge,runtime.deduct,runtime.sweepone,runtime._GC,runtime.wbBufFlush,\
+         gcWriteBarrier,(garbage collector),\
+         v8::internal::Heap::Collect,gc_collect_main,ConcurrentGCThread::,GangWorker::,WorkerThread::run,VM_G1Collect,\
+         VM_GenCollect,VM_ParallelGC,VM_SerialCollect,WKS::gc_heap,SVR::gc_heap",
     ),
-    (RuntimeWork::Preemption, "runtime.asyncPreempt runtime.gopreempt_m runtime.preemptPark runtime.sysmon"),
-    (RuntimeWork::Compilation, "CompileBroker:: Deoptimization:: v8::internal::Compiler:: v8::internal::compiler::"),
+    (RuntimeWork::Preemption, "runtime.asyncPreempt,runtime.gopreempt_m,runtime.preemptPark,runtime.sysmon"),
+    (
+        RuntimeWork::Compilation,
+        "CompileBroker::,Deoptimization::,itable stub,vtable stub,v8::internal::Compiler::,v8::internal::compiler::",
+    ),
 ];
 
 impl RuntimeWork {
@@ -81,7 +85,7 @@ impl RuntimeWork {
         let name = without_position(frame);
         ENTRIES
             .into_iter()
-            .find(|(_, starts)| starts.split(' ').any(|start| name.starts_with(start)))
+            .find(|(_, starts)| starts.split(',').any(|start| name.starts_with(start)))
             .map(|(work, _)| work)
     }
 

@@ -31,9 +31,7 @@ pub(super) fn taken_from(text: &str) -> Result<(Cow<'_, str>, i64), Fault> {
     let (mut start, mut copied) = (0, 0);
     for (at, _) in outside_quotes(text).filter(|(_, c)| matches!(c, '{' | ',' | '}')) {
         if let Some(duration) = offset_of(&text[start..at]) {
-            let ms = duration_ms(duration).ok_or_else(|| {
-                Fault::invalid(format!("offset {duration:?} is no time such as 30m, 12h or 7d, of at most 100 years"))
-            })?;
+            let ms = parse_offset_ms(duration)?;
             if found.replace(ms).is_some() {
                 return Err(Fault::invalid("a selection has one offset, and this one names two"));
             }
@@ -51,6 +49,13 @@ pub(super) fn taken_from(text: &str) -> Result<(Cow<'_, str>, i64), Fault> {
     let Some(ms) = found else { return Ok((text.into(), 0)) };
     left.push_str(&text[copied..]);
     Ok((left.into(), ms))
+}
+
+/// Reads a distance in time, such as `7d`.
+pub fn parse_offset_ms(text: &str) -> Result<i64, Fault> {
+    duration_ms(text).ok_or_else(|| {
+        Fault::invalid(format!("offset {text:?} is no time such as 30m, 12h or 7d, of at most 100 years"))
+    })
 }
 
 /// The text behind `offset=`, unless it is quoted: then it is the value of a label.

@@ -59,7 +59,8 @@ pub(crate) fn write(
         let change = colour(paint, &format!("{:>8} {:7}", signed(row.change, 2), row.kind.word()));
         let [left, right] = [row.total.left, row.total.right];
         write!(out, "{change} {:>6.2}% {:>6.2}% ", left.share * 100.0, right.share * 100.0)?;
-        let name = plain(&format!("{}{}", row.name, relation(row)));
+        let growth = row.growth_per_hour.map(|growth| format!("  (+{} an hour)", gauge.show(growth)));
+        let name = plain(&format!("{}{}{}", row.name, relation(row), growth.unwrap_or_default()));
         writeln!(out, "{:>14} {:>14}  {name}", gauge.show(left.cost), gauge.show(right.cost))?;
         for detail in details(row) {
             writeln!(out, "{}", paint.faint(&format!("{:9}{detail}", "")))?;

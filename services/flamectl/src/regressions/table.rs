@@ -56,6 +56,6 @@ fn row(regression: &Regression) -> [String; 9] {
         times::shown(regression.since_ms),
         plain(&regression.service),
         plain(regression.version.as_deref().unwrap_or("-")),
-        plain(&regression.function),
+        plain(&(regression.function.clone() + &regression.details())),
     ]
 }

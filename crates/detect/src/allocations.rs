@@ -1,0 +1,47 @@
+//! Finds the function whose allocations explain more garbage collection.
+
+use crate::contrast::explain;
+use crate::detection::Detected;
+use crate::fleet::Fleet;
+use crate::history::{History, ValueMeaning};
+use crate::place::Place;
+use crate::reader::Reader;
+
+/// A function explains the collections if the allocations grew by this part of their relative growth.
+const MIN_EXPLAINED: f64 = 0.25;
+
+#[derive(Debug, Clone, PartialEq)]
+pub struct Allocator {
+    pub function: String,
+    pub caller: Option<String>,
+    /// The part that it adds to the allocations.
+    pub change: f64,
+}
+
+/// `history` has the allocated bytes of the service in which `collections` were found.
+pub async fn allocator<H: History>(
+    history: &H,
+    measure: ValueMeaning,
+    collections: &Detected,
+    max_bytes: usize,
+) -> Result<Option<Allocator>, H::Error> {
+    let (mut reader, sides) =
+        (Reader::new(history, measure, max_bytes), [&collections.baseline, &collections.regressed]);
+    let [(left, _), (right, _)] = reader.sides(sides).await?;
+    let mut profiled = [left.total() as f64, right.total() as f64];
+    for (profiled, scope) in profiled.iter_mut().zip(sides) {
+        let Some(fleet) = Fleet::read(history, scope).await? else { return Ok(None) };
+        *profiled /= fleet.load(&fleet.whole, scope.from_ms, scope.until_ms).per_instance().max(1e-9);
+    }
+    let explanation = explain([&left, &right], profiled, measure, reader.max_bytes);
+    let changes = explanation
+        .causes
+        .iter()
+        .map(|cause| (cause, (cause.values[1] / explanation.scale - cause.values[0]) / left.total() as f64));
+    let needed = MIN_EXPLAINED * (collections.change / collections.before.share).min(1.0);
+    let largest = changes.max_by(|a, b| a.1.total_cmp(&b.1)).filter(|(_, change)| *change >= needed);
+    Ok(largest.map(|(cause, change)| {
+        let caller = Place::of([&left, &right], &cause.names, history.own_code()).caller;
+        Allocator { function: cause.names[1].to_string(), caller, change }
+    }))
+}

@@ -1,0 +1,81 @@
+//! Finds a version that is slower in all functions than the one that runs beside it. Shares do not show that.
+
+use flamestore_report::regressions::ALL_FUNCTIONS;
+
+use crate::contrast::Contrast;
+use crate::deploys::MIN_AGE;
+use crate::detection::{Detected, DetectedKind};
+use crate::fleet::{Fleet, Run};
+use crate::history::{History, HistoryScope};
+use crate::reader::Reader;
+use crate::{HOUR, MINUTE, ShareEstimate};
+
+/// Machines and processes of equal code differ by less.
+pub(crate) const MIN_CHANGE: f64 = 0.2;
+/// The change has at least this many standard deviations of the old instances.
+const MIN_SCORE: f64 = 4.0;
+/// The relative deviation between instances that is assumed even if none is measured.
+const MIN_DEVIATION: f64 = 0.03;
+/// The time that both versions must share after the first minutes of the new one.
+const MIN_SHARED: i64 = 8 * MINUTE;
+const MAX_INSTANCES: usize = 10;
+
+/// Returns the change that the suspects of a deploy leave. It ends when the versions no longer run side by side.
+pub(crate) async fn slower_everywhere<H: History>(
+    reader: &mut Reader<'_, H>,
+    fleet: &Fleet,
+    [old, new]: [&Run; 2],
+    contrast: &Contrast,
+) -> Result<Option<Detected>, H::Error> {
+    let last_ms = old.until_ms.min(new.until_ms);
+    let from_ms = (new.from_ms + MIN_AGE).max(contrast.windows[1].scope.from_ms).max(last_ms - HOUR);
+    let shared = HistoryScope::all(from_ms, last_ms);
+    if shared.length() < MIN_SHARED || new.name().is_none() {
+        return Ok(None);
+    }
+    let explained: f64 = contrast.suspects.iter().map(|suspect| suspect.change).sum();
+    let loads = |scope: &HistoryScope| [old, new].map(|run| fleet.load(run, scope.from_ms, scope.until_ms));
+    let change_in = |scope: &HistoryScope| {
+        let [before, after] = loads(scope);
+        after.per_instance() / before.per_instance() / (1.0 + explained) - 1.0
+    };
+    let (change, [before, after]) = (change_in(&shared), loads(&shared));
+    // A process that still warms up is slower only at first. During a rollout, the instances are not equally old.
+    let holds = shared.parts(3).iter().all(|part| {
+        change_in(part) >= MIN_CHANGE
+            && (loads(part)[1].instances() - after.instances()).abs() <= 0.2 * after.instances()
+    });
+    if !holds || !change.is_finite() || before.instances() < 1.5 {
+        return Ok(None);
+    }
+    let sides = [old, new].map(|run| run.scope(from_ms, last_ms));
+    let [olds, news] = reader.instances([&sides[0], &sides[1]], MAX_INSTANCES).await?;
+    if olds.len() < 2 {
+        return Ok(None);
+    }
+    let usual = olds.iter().map(|cell| cell.total).sum::<f64>() / olds.len() as f64;
+    let squares: f64 = olds.iter().map(|cell| (cell.total / usual).ln().powi(2)).sum();
+    // Few instances can be alike by chance.
+    let freedom = olds.len() as f64 - 1.0;
+    let sampling = 1.0 / olds[0].samples;
+    let variance = ((squares / freedom - sampling) * (1.0 + 4.0 / freedom)).max(MIN_DEVIATION.powi(2)) + sampling;
+    let error = (variance * (1.0 / before.instances() + 1.0 / news.len().max(1) as f64)).sqrt();
+    let [baseline, regressed] = sides;
+    Ok((change.ln_1p() >= MIN_SCORE * error).then(|| Detected {
+        kind: DetectedKind::Deploy,
+        function: ALL_FUNCTIONS.to_owned(),
+        version: new.name(),
+        previous_version: old.name(),
+        since_ms: new.from_ms,
+        ended_ms: Some(last_ms).filter(|last_ms| fleet.continues_after(*last_ms)),
+        before: ShareEstimate { share: 1.0 / (1.0 + change), error: 1.96 * error },
+        after: ShareEstimate { share: 1.0, error: 0.0 },
+        change,
+        cost: before.per_instance() * change * after.instances(),
+        affected_instances: (after.instances().round() as u32).max(1),
+        instances: (before.instances() + after.instances()).round() as u32,
+        baseline,
+        regressed,
+        ..Detected::default()
+    }))
+}

@@ -1,0 +1,64 @@
+//! The tool `costs`.
+
+use flamestore_analysis::costs::{CostsRequest, RowChoice};
+use flamestore_model::query_text::parse_offset_ms;
+use flamestore_model::{Fault, ProfileType, QueryText, TypeWanted};
+use flamestore_report::costs::{CostRow, LeftOut};
+
+use crate::arguments::Arguments;
+use crate::page::{Page, Table, header, percentage};
+use crate::scope::{self, HOUR_MS};
+use crate::tools::Tool;
+use crate::{Toolbox, names};
+
+impl Toolbox {
+    pub(crate) async fn costs(&self, arguments: &Arguments) -> Result<Page, Fault> {
+        let (selector, period) = (scope::selector(arguments)?, self.period(arguments, HOUR_MS)?);
+        // A mistyped service must not look like one without costs.
+        self.stored(&selector, period, Vec::new()).await?;
+        let profile_type = match arguments.get("profile_type") {
+            Some(id) if id.contains(':') => TypeWanted::Exact(ProfileType::parse(id)?),
+            word => word.map_or(TypeWanted::Unsaid, |word| TypeWanted::Short(word.to_owned())),
+        };
+        let [function, library] = ["function", "library"].map(|name| arguments.get(name).map(str::to_owned));
+        let by = arguments.get("by").unwrap_or("library");
+        let request = CostsRequest {
+            compare_ms: arguments
+                .get("compare")
+                .map(parse_offset_ms)
+                .transpose()
+                .map_err(|fault| fault.at("compare"))?,
+            rows: RowChoice { by: by.to_owned(), function, library },
+            sorts_by_total: arguments.get("sort_by") == Some("total"),
+            limit: arguments.max_rows(),
+            ..CostsRequest::new(QueryText { profile_type, selector, offset_ms: 0 }, period.from_ms, period.until_ms)
+        };
+        let report = self.caller.run(request).await?;
+
+        let share = |cost: f64| if report.total > 0.0 { cost / report.total } else { 0.0 };
+        let row = |row: &CostRow| {
+            let costs = [row.cost.own, row.cost.total].map(|cost| [percentage(share(cost)), report.show(cost)]);
+            let kind = row.kind.map_or("-", |kind| kind.words()).to_owned();
+            let name = if row.name.is_empty() { "(unknown)".to_owned() } else { arguments.shown(&row.name) };
+            (share(row.cost.own), [costs.as_flattened(), &[report.change(row), kind, name]].concat())
+        };
+        let rows: Vec<_> = report.rows.iter().map(row).collect();
+        let is_whole = arguments.get("function").or(arguments.get("library")).is_none();
+        let table = Table {
+            header: header(&["self%", "self", "total%", "total", "change", "kind", &names::word(by)]),
+            all: (report.matched, if is_whole { 1.0 } else { rows.iter().map(|(share, _)| share).sum() }),
+            rows,
+            words: ("rows", "the total as their self value"),
+        };
+        let mut notes = vec![format!("Total: {} on average {period}.", report.show(report.total))];
+        notes.extend(report.left_out.iter().map(LeftOut::sentence));
+        let same = period.fixed_in(arguments.only(&["service", "labels", "profile_type"]));
+        let next = match (by, report.rows.iter().find(|row| !row.name.is_empty())) {
+            ("library", Some(row)) => (Tool::Costs, same.with("library", &*row.name).with("by", "service")),
+            ("function", Some(row)) => (Tool::Costs, same.with("function", &*row.name).with("by", "service")),
+            ("service", Some(row)) => (Tool::TopFunctions, same.with("service", &*row.name)),
+            _ => (Tool::Services, period.fixed_in(arguments.only(&["labels"]))),
+        };
+        Ok(Page { notes, tables: vec![table], next, link: self.links.to("", period.link_parameters()) })
+    }
+}

@@ -1,0 +1,82 @@
+//! The response of `/api/v1/costs`. `docs/operations/costs.md` describes its fields.
+
+use flamestore_model::frame::CodeKind;
+use flamestore_model::measure::{Measure, number};
+use serde::{Deserialize, Serialize};
+
+use crate::regressions::BYTES;
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct CostReport {
+    pub unit: String,
+    /// The cost of the whole selection.
+    pub total: f64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub earlier_total: Option<f64>,
+    /// The types that were added up.
+    pub profile_types: Vec<String>,
+    /// Types that measure the same, but cannot be added.
+    pub left_out: Vec<LeftOut>,
+    /// The number of rows before the limit.
+    pub matched: usize,
+    pub rows: Vec<CostRow>,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct LeftOut {
+    pub profile_type: String,
+    pub services: Vec<String>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct CostRow {
+    /// Empty for frames without a known library, and for series without the label.
+    pub name: String,
+    /// The library of a function.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub library: Option<String>,
+    /// The kind of a function or a library.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kind: Option<CodeKind>,
+    #[serde(flatten)]
+    pub cost: RowCost,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub earlier: Option<RowCost>,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+pub struct RowCost {
+    #[serde(rename = "self")]
+    pub own: f64,
+    pub total: f64,
+}
+
+impl CostReport {
+    /// Formats a cost, such as `3.20 cores` or `1.00 MiB/s`.
+    pub fn show(&self, value: f64) -> String {
+        amount(value, &self.unit)
+    }
+
+    /// Formats the change of the total of a row since the earlier range.
+    pub fn change(&self, row: &CostRow) -> String {
+        let change = row.earlier.map(|earlier| row.cost.total - earlier.total);
+        change.map_or("-".to_owned(), |it| format!("{}{}", if it < 0.0 { '-' } else { '+' }, self.show(it.abs())))
+    }
+}
+
+impl LeftOut {
+    pub fn sentence(&self) -> String {
+        let more = self.services.len().checked_sub(4).map_or(String::new(), |more| format!(" and {} more", more + 1));
+        let services = self.services[..self.services.len().min(3)].join(", ");
+        format!("Left out, because it cannot be added: {} of {services}{more}.", self.profile_type)
+    }
+}
+
+pub(crate) fn amount(value: f64, unit: &str) -> String {
+    match unit.strip_prefix(BYTES) {
+        Some(per_time) => format!("{}{per_time}", Measure::BYTES.show_mean(value)),
+        None => format!("{} {unit}", number(value)),
+    }
+}

@@ -1,0 +1,112 @@
+//! `flamectl top`: lists the most expensive functions, libraries, services or label values of a fleet.
+
+use std::io::Write;
+
+use clap::{Args, ValueEnum};
+use flamestore_report::costs::{CostReport, CostRow};
+use form_urlencoded::Serializer;
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::client::Client;
+use crate::columns::{self, plain};
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::selector;
+use crate::series::write_json;
+use crate::times::{self, RangeArgs};
+
+/// List what costs most in all services: functions, libraries, services, or the values of a label.
+///
+/// Costs are rates or levels, such as cores and bytes. CPU time adds up over all languages. Needs a Flamestore server.
+#[derive(Debug, Args)]
+pub(crate) struct Top {
+    #[arg(help = selector::HELP)]
+    selector: Option<String>,
+
+    /// Profile type: cpu, wall, inuse_space, alloc_space, goroutines, mutex, block, or a full id. Default: cpu.
+    #[arg(long = "type", value_name = "TYPE")]
+    profile_type: Option<String>,
+
+    /// `function`, `library`, `service`, or the name of a label.
+    #[arg(long, value_name = "ROWS", default_value = "function")]
+    by: String,
+
+    /// Count only this function.
+    #[arg(long, value_name = "NAME")]
+    function: Option<String>,
+
+    /// Count only the functions of this library.
+    #[arg(long, value_name = "NAME")]
+    library: Option<String>,
+
+    #[command(flatten)]
+    range: RangeArgs,
+
+    /// Also show the change since the range this much earlier, such as `7d`.
+    #[arg(long, value_name = "DURATION")]
+    compare: Option<String>,
+
+    /// The column to sort by. `total` includes callees.
+    #[arg(long, value_name = "COLUMN", default_value = "self", value_parser = ["self", "total"])]
+    sort: String,
+
+    /// Number of rows.
+    #[arg(long, short = 'n', value_name = "ROWS", default_value_t = 30)]
+    limit: usize,
+
+    /// Output format.
+    #[arg(long, short, value_enum, value_name = "FORM", default_value = "table")]
+    output: Form,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum Form {
+    /// The most expensive row first.
+    Table,
+    /// The response of the server.
+    Json,
+}
+
+pub(crate) fn run(client: &Client, args: &Top) -> Result<Exit, Failure> {
+    let wanted = selector::read(args.selector.as_deref(), args.profile_type.as_deref())?;
+    let range = args.range.read(times::now_nanos())?.back_by(wanted.back);
+    let optional = [("function", &args.function), ("library", &args.library), ("compare", &args.compare)];
+    let query = Serializer::new(String::new())
+        .append_pair("query", &(wanted.type_word.unwrap_or_default() + &wanted.labels))
+        .extend_pairs([("from", range.from_ms), ("until", range.until_ms)].map(|(name, ms)| (name, ms.to_string())))
+        .extend_pairs([("by", &args.by), ("sort", &args.sort), ("limit", &args.limit.to_string())])
+        .extend_pairs(optional.into_iter().filter_map(|(name, value)| Some((name, value.as_ref()?))))
+        .finish();
+    let response: Value =
+        serde_json::from_str(&client.get(&format!("/api/v1/costs?{query}"))?).map_err(Failure::bad_answer)?;
+    let report = CostReport::deserialize(&response).map_err(Failure::bad_answer)?;
+    for left_out in &report.left_out {
+        eprintln!("flamectl: warning: {}", plain(&left_out.sentence()));
+    }
+    let mut out = Output::open(None)?;
+    match args.output {
+        Form::Json => write_json(&mut out, &response)?,
+        Form::Table if report.rows.is_empty() => {}
+        Form::Table => {
+            writeln!(out, "{} from {range}", report.show(report.total))?;
+            let rows: Vec<_> = report.rows.iter().map(|row| cells(&report, row)).collect();
+            columns::write(&mut out, ["SELF", "SELF%", "TOTAL", "CHANGE", "KIND", &args.by.to_uppercase()], &rows)?;
+        }
+    }
+    out.finish()?;
+    if report.rows.is_empty() { Err(Failure::nothing(format!("nothing matches from {range}"))) } else { Ok(Exit::Done) }
+}
+
+fn cells(report: &CostReport, row: &CostRow) -> [String; 6] {
+    let name = if row.name.is_empty() { "(unknown)" } else { &row.name };
+    let library = row.library.as_ref().filter(|library| !name.contains(&**library));
+    [
+        report.show(row.cost.own),
+        format!("{:.1}%", 100.0 * row.cost.own / report.total.max(f64::MIN_POSITIVE)),
+        report.show(row.cost.total),
+        report.change(row),
+        row.kind.map_or("-", |kind| kind.words()).to_owned(),
+        library.map_or(name.to_owned(), |library| format!("{name}  ({library})")),
+    ]
+}

@@ -1,0 +1,41 @@
+//! The route `/api/v1/costs`.
+
+use axum::extract::RawQuery;
+use axum::response::Response;
+use flamestore_analysis::costs::{CostsRequest, RowChoice};
+use flamestore_model::query_text::parse_offset_ms;
+use flamestore_model::{Fault, QueryText, Question};
+
+use super::{FromCaller, Parameters, json, refused};
+
+const MAX_ROWS: usize = 10_000;
+
+pub(super) async fn costs(FromCaller(caller): FromCaller, RawQuery(query): RawQuery) -> Response {
+    let answer = async { json(&caller.run(request(query, caller.limits.now_ms)?).await?) };
+    answer.await.unwrap_or_else(refused)
+}
+
+fn request(query: Option<String>, now_ms: i64) -> Result<CostsRequest, Fault> {
+    let known = ["query", "from", "until", "by", "function", "library", "compare", "sort", "limit"];
+    let parameters = Parameters::read(query, &known)?;
+    let query: QueryText = match Question::parse(parameters.get("query").unwrap_or("{}"))? {
+        Question::One(query) => query,
+        Question::Versus(..) => return Err(Fault::invalid("query: use compare=7d instead of \"vs\"")),
+    };
+    let (from_ms, until_ms) = parameters.range_ms("from", "until", now_ms)?;
+    let usual = CostsRequest::new(query, from_ms, until_ms);
+    let [by, function, library] = ["by", "function", "library"].map(|name| parameters.get(name).map(str::to_owned));
+    let limit = parameters.get("limit").map_or(Some(usual.limit), |text| text.parse().ok());
+    Ok(CostsRequest {
+        compare_ms: parameters.get("compare").map(parse_offset_ms).transpose().map_err(|fault| fault.at("compare"))?,
+        rows: RowChoice { by: by.unwrap_or_else(|| usual.rows.by.clone()), function, library },
+        sorts_by_total: match parameters.word("sort").as_deref() {
+            None | Some("self") => false,
+            Some("total") => true,
+            Some(other) => return Err(Fault::invalid(format!("unknown sort {other:?}: use self or total"))),
+        },
+        limit: (limit.filter(|limit| (1..=MAX_ROWS).contains(limit)))
+            .ok_or_else(|| Fault::invalid(format!("limit must be a whole number from 1 to {MAX_ROWS}")))?,
+        ..usual
+    })
+}

@@ -1,0 +1,120 @@
+//! Tests the costs of a fleet, through `flamectl top` and through `/api/v1/costs`.
+
+use flamestore_pprof::encode::PprofWriter;
+use serde_json::{Value, json};
+
+use crate::flamectl::fleet::{Fleet, words};
+
+/// Pushes minutes 0 to 10 of a pprof with one stack, whose frames have a name and a file.
+fn push_pprof(fleet: &Fleet, name: &str, [sample, period]: [[&str; 2]; 2], frames: &[[&str; 2]], value: i64) {
+    let mut writer = PprofWriter::new();
+    writer.sample_type(sample[0], sample[1]);
+    writer.period(period[0], period[1], 1);
+    writer.time_nanos(fleet.time(0) * 1_000_000_000);
+    writer.duration_nanos(600_000_000_000);
+    let mut location = |frame: &[&str; 2]| {
+        let [name, file] = frame.map(|text| writer.string(text));
+        let function = writer.function(name, name, file, 1);
+        writer.location(0, 0, &[(function, 2)], false)
+    };
+    let stack: Vec<u64> = frames.iter().rev().map(&mut location).collect();
+    writer.sample(&stack, &[value], &[]);
+    let name: String = form_urlencoded::byte_serialize(name.as_bytes()).collect();
+    let path = format!("/ingest?name={name}&format=pprof&from={}&until={}", fleet.time(0), fleet.time(10));
+    let (status, text) = fleet.server.client().post(&path, "", &[], &writer.finish()).expect("an answer");
+    assert_eq!(status, 200, "{text}");
+}
+
+/// In minutes 0 to 10: `shop` has two pods of one core, `report` has half a core, and `web` a quarter in another profile type.
+fn fleet() -> Fleet {
+    let fleet = Fleet::start();
+    let go = "main.main;encoding/json.Marshal;encoding/json.encode;encoding/json.encode 1500\n\
+              main.main;encoding/json.Marshal;runtime.mallocgc 1500\nmain.main;go.uber.org/zap.Info 3000\n";
+    for pod in ["a", "b"] {
+        fleet.push(&format!("shop.cpu{{team=sales,pod={pod}}}"), 0..10, go);
+    }
+    fleet.push(
+        "report.cpu{team=data}",
+        0..10,
+        "main (job.py:3);price (job.py:7) 2400\nmain (job.py:3);price (job.py:9) 600\n",
+    );
+    let frames = [["serve", "/app/web/a.js"], ["parse", "/app/node_modules/luxon/a.js"]];
+    push_pprof(&fleet, "web{team=sales}", [["cpu", "nanoseconds"], ["wall", "nanoseconds"]], &frames, 150_000_000_000);
+    fleet
+}
+
+/// Returns the name, the self value and the total of each row, in hundredths.
+fn rows(fleet: &Fleet, minutes: std::ops::Range<i64>, args: &[&str]) -> Value {
+    let ran = fleet.run(minutes, &[&["top", "-o", "json"], args].concat());
+    let report: Value = serde_json::from_slice(&ran.out).unwrap_or_else(|_| panic!("{ran:?}"));
+    let hundredths = |value: &Value| (value.as_f64().unwrap() * 100.0).round() as i64;
+    let row = |row: &Value| json!([row["name"], hundredths(&row["self"]), hundredths(&row["total"])]);
+    report["rows"].as_array().unwrap().iter().map(row).collect()
+}
+
+#[test]
+fn cpu_time_adds_up_over_languages_and_a_stack_counts_once_for_a_row() {
+    let mut fleet = fleet();
+    for _ in ["heads", "blocks"] {
+        let rows = |args: &[&str]| rows(&fleet, 0..10, args);
+        assert_eq!(rows(&["--by", "service"]), json!([["shop", 200, 200], ["report", 50, 50], ["web", 25, 25]]));
+        assert_eq!(rows(&["--by", "team"]), json!([["sales", 225, 225], ["data", 50, 50]]));
+        assert_eq!(
+            rows(&["--by", "library", "-n", "5"]),
+            json!([
+                ["go.uber.org/zap", 100, 100],
+                ["encoding/json", 50, 100],
+                ["job", 50, 50],
+                ["runtime", 50, 50],
+                ["luxon", 25, 25]
+            ])
+        );
+        assert_eq!(rows(&["report"]), json!([["price (job.py)", 50, 50], ["main (job.py)", 0, 50]]));
+        assert_eq!(rows(&["--library", "encoding/json", "--by", "pod"]), json!([["a", 25, 50], ["b", 25, 50]]));
+        assert_eq!(rows(&["--function", "price", "--by", "service"]), json!([["report", 50, 50]]));
+        assert_eq!(rows(&["--sort", "total", "-n", "1"]), json!([["main.main", 0, 200]]));
+        fleet.server.stop();
+        fleet.server.start_again();
+    }
+    // This range lies within the only profile.
+    assert_eq!(rows(&fleet, 2..3, &["web", "--by", "library"]), json!([["luxon", 25, 25], ["web", 0, 25]]));
+}
+
+#[test]
+fn the_table_has_the_change_and_names_what_cannot_be_added() {
+    let fleet = fleet();
+    fleet.push("report.cpu{team=data}", 30..40, "main (job.py:4);price (job.py:8) 6000\n");
+    let ran = fleet.run(30..40, &["top", "--compare", "30m", "report"]);
+    assert!(words(&ran).contains("\n1.00 cores 100.0% 1.00 cores +0.500 cores own code price (job.py)\n"), "{ran:?}");
+    let ran = fleet.run(30..40, &["top", "--compare", "30m", "--by", "service"]);
+    assert!(words(&ran).contains("\n0 cores 0.0% 0 cores -2.00 cores - shop\n"), "{ran:?}");
+
+    push_pprof(&fleet, "waiting", [["wall", "nanoseconds"]; 2], &[["sleep", ""]], 600_000_000_000);
+    let ran = fleet.run(0..10, &["top"]);
+    assert!(ran.err.contains("cannot be added: wall:wall:nanoseconds:wall:nanoseconds of waiting."), "{ran:?}");
+    assert!(words(&ran).starts_with("2.75 cores from "), "{ran:?}");
+
+    assert!(fleet.run(0..10, &["top", "--library", "absent"]).err.contains("nothing matches"));
+    for (query, says) in
+        [("limit=0", "limit"), ("compare=soon", "compare"), ("sort=name", "sort"), ("query=a+vs+b", "vs")]
+    {
+        let (status, text) = fleet.server.client().try_get(&format!("/api/v1/costs?{query}")).expect("an answer");
+        assert!(status == 400 && text.contains(says), "{query}: {status} {text}");
+    }
+}
+
+#[test]
+fn a_leak_is_the_first_row_of_a_comparison_and_memory_is_a_level() {
+    let fleet = Fleet::start();
+    for minute in 0..120 {
+        let constant: String = (0..20).map(|n| format!("main;load;f{n} {}\n", 10 << 20)).collect();
+        let stacks = format!("{constant}main;serve;leak {}\n", (5 * minute) << 20);
+        fleet.push("app.inuse_space", minute..minute + 1, &stacks);
+    }
+    let ran = fleet.run(60..120, &["diff", "app", "--type", "inuse_space", "--offset", "1h"]);
+    let first =
+        words(&ran).lines().skip_while(|line| !line.ends_with("FUNCTION")).nth(1).unwrap_or_default().to_owned();
+    assert!(first.contains(" slower ") && first.ends_with(" leak (+300 MiB an hour)"), "{ran:?}");
+    let ran = fleet.run(60..120, &["top", "--type", "inuse_space", "--function", "load", "--by", "service"]);
+    assert!(words(&ran).ends_with("0 B 0.0% 200 MiB - - app\n"), "{ran:?}");
+}
