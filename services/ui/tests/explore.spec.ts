@@ -20,27 +20,6 @@ async function frame(page: Page, ...keys: string[]): Promise<string> {
   return (await page.locator('.selected-frame').innerText()).trim();
 }
 
-test('the total is that of the API, and the sum behind the timeline', async ({ page, request }) => {
-  const [graph, series] = [
-    asked(page, 'SelectMergeStacktraces'),
-    asked(page, 'SelectQuantities', (body) => 'step' in body),
-  ];
-  await page.goto(address());
-  const shown = Number(await page.locator('[data-total]').getAttribute('data-total'));
-  expect(shown).toBeGreaterThan(0);
-  const call = async (method: string, data: unknown) =>
-    (
-      await request.post(`querier.v1.QuerierService/${method}`, {
-        data,
-        headers: { 'Content-Type': 'application/json' },
-      })
-    ).json();
-  const answer = await call('SelectMergeStacktraces', await graph);
-  expect(shown).toBe(Number(answer.flamegraph.total));
-  const { total } = await call('SelectQuantities', await series);
-  expect(total.summary.sum).toBe(shown);
-});
-
 test('each kind of label filter reaches the server as chosen', async ({ page }) => {
   await page.goto(address());
   await expect(page.getByRole('application')).toBeVisible();
@@ -142,11 +121,7 @@ test('every control changes what is asked', async ({ page }) => {
   const nodes = asked(page, 'SelectMergeStacktraces', (body) => body.maxNodes === 1024);
   await page.getByLabel('Detail').selectOption('1024');
   await nodes;
-  const day = asked(
-    page,
-    'SelectMergeStacktraces',
-    (body) => Number(body.end) - Number(body.start) === 24 * 3600_000 - 1,
-  );
+  const day = asked(page, 'SelectMergeStacktraces', (body) => Number(body.end) - Number(body.start) === 24 * 3600_000);
   await page.getByRole('button', { name: /^Time range/ }).click();
   await page.getByRole('button', { name: '24h' }).click();
   await day;

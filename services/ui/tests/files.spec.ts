@@ -4,7 +4,8 @@ import { gunzipSync } from 'node:zlib';
 import type { Page } from '@playwright/test';
 import { Profile } from 'pprof-format';
 import { expect, test } from './fixtures';
-import { CPU } from './server';
+import { address, every, MINUTE, query, send, T0 } from './scenes';
+import { stacks } from './server';
 
 async function exported(page: Page, title: string): Promise<Buffer> {
   const download = page.waitForEvent('download');
@@ -12,9 +13,12 @@ async function exported(page: Page, title: string): Promise<Buffer> {
   return readFileSync(await (await download).path());
 }
 
-test('exports are read back with the total that was shown', async ({ page }) => {
-  await page.goto(`explore?${new URLSearchParams({ query: `${CPU}{service_name="checkout"}` })}`);
-  const total = Number(await page.locator('[data-total]').getAttribute('data-total'));
+test('exports are read back with the total that was shown', async ({ page, server }) => {
+  await send(server, every(MINUTE, T0, 2 * MINUTE, 'saved.cpu', stacks(20)));
+  await page.goto(address('explore', T0, 2 * MINUTE, { query: query('saved') }));
+  // Two profiles with 120 samples of 10 ms.
+  const total = 2.4e9;
+  await expect(page.locator('[data-total]')).toHaveAttribute('data-total', String(total));
   await page.getByRole('button', { name: 'Export' }).click();
 
   const profile = Profile.decode(gunzipSync(await exported(page, 'pprof')));

@@ -195,16 +195,15 @@ test('the last hour shows its age, and advances on another page', async ({ page 
   const end = Number((await first).end);
   await page.clock.fastForward(5 * MINUTE);
   await expect(page.getByRole('button', { name: /^Refresh/ })).toHaveText(/^\d+ min ago$/);
-  const later = asked(page, 'SelectMergeStacktraces', (body) => Number(body.end) > end);
-  await page.getByRole('link', { name: 'Compare' }).click();
+  const later = asked(page, 'SelectQuantities', (body) => Number(body.end) > end);
+  await page.getByRole('link', { name: 'Labels' }).click();
   expect(Number((await later).end)).toBeGreaterThanOrEqual(end + 5 * MINUTE);
   await expect(page.getByRole('button', { name: /^Refresh/ })).toHaveText('');
 });
 
 test.describe('in Berlin', () => {
   test.use({ timezoneId: 'Europe/Berlin' });
-  // The API includes the end of a range, and the UI does not.
-  const RANGE = { start: Date.UTC(2026, 0, 31, 13), end: Date.UTC(2026, 0, 31, 14) - 1 };
+  const RANGE = { start: Date.UTC(2026, 0, 31, 13), end: Date.UTC(2026, 0, 31, 14) };
 
   test('typed times mean the same range in Los Angeles', async ({ page, browser }) => {
     await open(page, explore('shop'));

@@ -119,7 +119,7 @@ test('the copied command gives names and lines to the frames of a C program', as
   const note = page.locator('details.unnamed');
   const summary = note.locator('summary');
   await expectReadable(page, 'unnamed', async () => {
-    await page.goto(at('explore', { query: query('native'), view: 'both' }));
+    await page.goto(at('explore', { query: query('native'), view: 'both', sums: '1' }));
     await summary.press('Enter');
   });
   await expect(summary).toContainText('have 80 % of the total in their own code, and 80 % with their callees');
@@ -201,7 +201,7 @@ test('lines are shown for one build at a time, with links to its revision', asyn
   await send(server, `checkout{${labels('2.4.0')}}`, pricing(44, 250));
   const lines = page.getByRole('region', { name: 'Lines' });
   await expectReadable(page, 'lines', async () => {
-    await page.goto(at('explore', { query: query('checkout'), fn: TOTAL }));
+    await page.goto(at('explore', { query: query('checkout'), fn: TOTAL, sums: '1' }));
     await expect(lines).toContainText('The function ran in 2 builds');
   });
   const build = lines.getByLabel('Build');
@@ -219,7 +219,9 @@ test('lines are shown for one build at a time, with links to its revision', asyn
   await expect(link).toHaveAttribute('href', `${REPOSITORY}/blob/v2.3.1/price/total.go#L45`);
   await expect(link).toHaveAttribute('rel', /noopener/);
 
-  await page.goto(at('explore', { query: query('checkout', 'version="2.3.1"'), fn: TOTAL, hide: 'shop/tax.Add' }));
+  await page.goto(
+    at('explore', { query: query('checkout', 'version="2.3.1"'), fn: TOTAL, hide: 'shop/tax.Add', sums: '1' }),
+  );
   await rows(lines).toEqual(['42 100 ms 12.5 % 100 ms 12.5 %', '45 200 ms 25 % 700 ms 87.5 %']);
   await expect(build).toHaveCount(0);
 });

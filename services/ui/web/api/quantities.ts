@@ -18,8 +18,8 @@ export interface Summary {
 export interface SeriesSummary extends Summary {
   /** The part of the whole selection, from 0 to 1. */
   share: number;
-  /** The sum of the stored values. */
-  sum: number;
+  /** The time that has data. The mean rate times this is the area under the timeline. */
+  coveredSeconds: number;
   profiles: number;
   firstTime: number;
   lastTime: number;
@@ -72,7 +72,7 @@ export function readSummary(value: unknown): SeriesSummary {
     instances: number(s.instances),
     coverage: number(s.coverage),
     share: number(s.share),
-    sum: number(s.sum),
+    coveredSeconds: number(s.coveredSeconds),
     profiles: number(s.profiles),
     firstTime: number(s.firstTime),
     lastTime: number(s.lastTime),

@@ -1,13 +1,13 @@
 /** `querier.v1.QuerierService`: what can be read, in the shapes that the pages use. */
 
 import { type FlameGraph, fromLevels, type Levels, weighted } from '../flame/graph';
-import type { Range } from '../query/time';
+import { MINUTE, type Period, type Range } from '../query/time';
 import type { Answer, Client } from './client';
 import { type Comparison, readComparison } from './comparison';
 import { fields, type Labels, labels, list, number, string } from './decode';
 import { type Lines, readLines } from './lines';
 import { type MissingNames, readMissingNames } from './missing-names';
-import { type Quantities, readQuantities, readSummary, type Summary } from './quantities';
+import { type Quantities, readQuantities, readSummary, type SeriesSummary } from './quantities';
 import { readSandwich, type Sandwich } from './sandwich';
 
 const QUERIER = 'querier.v1.QuerierService/';
@@ -23,8 +23,11 @@ export interface Selection {
   profiles?: readonly string[] | undefined;
   spans?: readonly string[] | undefined;
   traces?: readonly string[] | undefined;
-  /** Graphs and tables hold the mean rate or level, of all instances or of one. They hold sums by default. */
-  values?: 'mean' | 'perInstance' | undefined;
+  /**
+   * Graphs and tables weight each profile as the timeline does, and hold the mean of all instances, that of one, or the
+   * area under the timeline. By default they hold the stored sums of the profiles that start in the range.
+   */
+  values?: 'mean' | 'perInstance' | 'sum' | undefined;
 }
 
 /** The functions that a stack must hold, or must not, for it to count. */
@@ -47,8 +50,8 @@ export interface Exemplar {
 export interface QuantityOptions {
   /** Milliseconds. Without a step the answer has summaries and no points. */
   step?: number;
-  /** The label that tells series apart. */
-  group?: string;
+  /** The label, or the labels, that tell series apart. */
+  group?: string | readonly string[];
   /** So many values of the label are listed, and `pointsLimit` of them with their points. */
   limit?: number;
   pointsLimit?: number;
@@ -58,8 +61,8 @@ export interface QuantityOptions {
 export interface MergedGraph extends FlameGraph {
   /** Some blocks could not be read. */
   partial: boolean;
-  /** The summary of the selection, if the graph holds means. */
-  summary: Summary | undefined;
+  /** The summary of the selection, if the graph is weighted. */
+  summary: SeriesSummary | undefined;
   /** At most this part of the total is attributed to wrong stacks. Sums are exact. */
   weightError: number;
 }
@@ -93,6 +96,26 @@ function stackTraceSelector({ callSite, filter }: Selection): object | undefined
   };
 }
 
+/** Calls without weights see only the profiles that start in their range, and a shorter one than this may have none. */
+const SHORTEST_LOOKUP = 10 * MINUTE;
+
+function lookup({ start, end }: Period): Period {
+  return { start: Math.min(start, end - SHORTEST_LOOKUP), end };
+}
+
+/** Whether a selection is of single requests, whose cost is an amount and no rate. */
+export const isRequest = ({ spans, traces }: Selection) => Boolean(spans?.length || traces?.length);
+
+export function narrowsStacks({ filter = {}, callSite = [] }: Selection): boolean {
+  return [callSite, ...Object.values(filter)].some((names) => names.length > 0);
+}
+
+/** The selection narrowed to the stacks that have a function. */
+export function withFunction(selection: Selection, name: string): Selection {
+  const { filter } = selection;
+  return { ...selection, filter: { ...filter, include: [...new Set([...(filter?.include ?? []), name])] } };
+}
+
 /** A selection for the calls whose range ends before `end`, as a range of the UI does. */
 function select(selection: Selection): Record<string, unknown> {
   const stacks = stackTraceSelector(selection);
@@ -110,7 +133,9 @@ function select(selection: Selection): Record<string, unknown> {
 
 /** A selection for Pyroscope's calls, whose range includes `end`. */
 export function selectMerge(selection: Selection): Record<string, unknown> {
-  return { ...select(selection), end: selection.range.end - 1 };
+  // The profile of a request starts before the request does.
+  const { start, end } = isRequest(selection) ? lookup(selection.range) : selection.range;
+  return { ...select(selection), start, end: end - 1 };
 }
 
 function levels(value: unknown): Levels {
@@ -148,17 +173,19 @@ export class Querier {
     const answer = fields(body);
     if (values && !answer.quantity) throw new Error('The server is too old to compute means. Upgrade it.');
     const quantity = fields(answer.quantity);
-    const scale = values ? number(values === 'mean' ? quantity.scale : quantity.scalePerInstance) : 1;
-    return { answer, partial, quantity, scale };
+    const summary = readSummary(quantity.summary);
+    const mean = number(quantity.scale);
+    const scales = { mean, perInstance: number(quantity.scalePerInstance), sum: mean * summary.coveredSeconds };
+    return { answer, partial, quantity, summary, scale: values ? scales[values] : 1 };
   }
 
   async flameGraph(selection: Selection, maxNodes: number, signal?: AbortSignal): Promise<MergedGraph> {
-    const { answer, partial, quantity, scale } = await this.merge(selection, { maxNodes }, signal);
+    const { answer, partial, quantity, summary, scale } = await this.merge(selection, { maxNodes }, signal);
     const graph = fromLevels(levels(answer.flamegraph), 'single');
     return {
       ...(selection.values ? weighted(graph, scale) : graph),
       partial,
-      summary: selection.values && readSummary(quantity.summary),
+      summary: selection.values && summary,
       weightError: number(quantity.weightError),
     };
   }
@@ -221,7 +248,7 @@ export class Querier {
       ...select(selection),
       ...others,
       ...(step && { step: step / 1000 }),
-      ...(group && { groupBy: [group] }),
+      ...(group && { groupBy: [group].flat() }),
     };
     return readQuantities(selection.type, (await this.ask('SelectQuantities', message, signal)).body);
   }
@@ -255,19 +282,19 @@ export class Querier {
     matchers: readonly string[],
     signal?: AbortSignal,
   ): Promise<Labels[]> {
-    const message = { labelNames: names, matchers, start: range.start, end: range.end };
+    const message = { labelNames: names, matchers, ...lookup(range) };
     const { body } = await this.ask('Series', message, signal);
     return list(fields(body).labelsSet, (set) => labels(fields(set).labels));
   }
 
   async labelNames(selector: string, range: Range, signal?: AbortSignal): Promise<string[]> {
-    const message = { matchers: [selector], start: range.start, end: range.end };
+    const message = { matchers: [selector], ...lookup(range) };
     const { body } = await this.ask('LabelNames', message, signal);
     return list(fields(body).names, string);
   }
 
   async labelValues(name: string, selector: string, range: Range, signal?: AbortSignal): Promise<string[]> {
-    const message = { name, matchers: [selector], start: range.start, end: range.end };
+    const message = { name, matchers: [selector], ...lookup(range) };
     const { body } = await this.ask('LabelValues', message, signal);
     return list(fields(body).names, string);
   }

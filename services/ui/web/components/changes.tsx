@@ -1,9 +1,8 @@
-import { useEffect, useState } from 'preact/hooks';
 import type { Comparison, FunctionChange } from '../api/comparison';
 import type { Selection } from '../api/querier';
 import { shortName } from '../flame/names';
 import { countOf } from '../state/chart';
-import { useLoad } from '../state/load';
+import { useLoad, useSettled } from '../state/load';
 import { location, set } from '../state/location';
 import { look } from '../state/look';
 import { querier, tenant } from '../state/session';
@@ -17,7 +16,6 @@ import { formatEffect } from './verdict';
 export const MOST_CHANGES = 300;
 /** New and gone functions are often small, so their lists are picked from more rows. */
 const MOST_FOR_NEW = 3000;
-const TYPING_MS = 250;
 
 export const isChange = ({ kind }: FunctionChange) => kind !== 'noise' && kind !== 'moved';
 
@@ -46,16 +44,6 @@ export function describeChange(row: FunctionChange, name: (name: string) => stri
     `${formatEffect(change)} of an instance`,
     ...(foldedCount > 0 ? [`${foldedCount} more alike`] : []),
   ].join(' · ');
-}
-
-/** A text once it has stopped changing. */
-function useSettled(text: string): string {
-  const [settled, setSettled] = useState(text);
-  useEffect(() => {
-    const timer = setTimeout(() => setSettled(text), TYPING_MS);
-    return () => clearTimeout(timer);
-  }, [text]);
-  return settled;
 }
 
 interface TableProps {

@@ -87,6 +87,7 @@ export function ExportMenu(props: Props) {
               </button>
             ),
           )}
+          {selection && <p class="quiet">Files of stacks have the sums of the profiles that start in the range.</p>}
           {selection && (
             <div class="row">
               <button type="button" onClick={copied('curl')}>

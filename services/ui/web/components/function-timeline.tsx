@@ -1,4 +1,4 @@
-import type { Selection } from '../api/querier';
+import { type Selection, withFunction } from '../api/querier';
 import { type Chart, type Line, loadChart } from '../state/chart';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
@@ -26,7 +26,7 @@ function lineOf(whole: Line, part: Line | undefined, shares: boolean): Line {
 async function load({ selection, name, group }: Props, shares: boolean, signal: AbortSignal): Promise<Chart> {
   const [whole, part] = await Promise.all([
     loadChart(selection, { group, limit: MOST_VERSIONS }, signal),
-    loadChart({ ...selection, filter: { include: [name] } }, { group, limit: MOST_WITH_FUNCTION }, signal),
+    loadChart(withFunction(selection, name), { group, limit: MOST_WITH_FUNCTION }, signal),
   ]);
   const parts = new Map(part.lines.map((line) => [line.name, line]));
   const lines = whole.lines.map((line) => lineOf(line, parts.get(line.name), shares));

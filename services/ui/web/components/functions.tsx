@@ -1,17 +1,20 @@
-import type { FunctionRow, Selection } from '../api/querier';
-import type { Unit } from '../query/profile-type';
+import { ApiError } from '../api/client';
+import type { FunctionRow, Selection, FunctionTable as Table } from '../api/querier';
+import { escaped } from '../flame/search';
+import type { ProfileType, Unit } from '../query/profile-type';
 import { formatShare, formatValue } from '../query/units';
-import { useLoad } from '../state/load';
+import { useLoad, useSettled } from '../state/load';
 import { querier } from '../state/session';
 import { FunctionLink } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { Answer } from './notices';
+import { unitOfValues } from './sums';
 
 const MOST = 2000;
 
 interface Props {
   selection: Selection;
-  unit: Unit;
+  type: ProfileType;
   /** Names the selection, so that the same one is not asked for again. */
   question: string;
   search: string;
@@ -40,37 +43,59 @@ export function costColumns<Row extends { self: number; total: number }>(total: 
   return [column('self', 'Self'), column('total', 'Total')];
 }
 
+/** The stacks with a function that the search finds have all of its value, however small it is. */
+async function searched(selection: Selection, text: string, signal: AbortSignal) {
+  const ask = (expression: string) => {
+    const includeRegex = [
+      ...(selection.filter?.includeRegex ?? []),
+      `${/[A-Z]/.test(text) ? '' : '(?i)'}${expression}`,
+    ];
+    return querier.functions({ ...selection, filter: { ...selection.filter, includeRegex } }, MOST, signal);
+  };
+  // A pasted name need not be a valid regular expression.
+  return ask(`${escaped(text)}|${text}`).catch((error: unknown) => {
+    if (error instanceof ApiError && error.status === 400) return ask(escaped(text));
+    throw error;
+  });
+}
+
 /** The server's exact table of functions: counted before anything is cut from the flame graph. */
-export function Functions({ selection, unit, question, search }: Props) {
-  const table = useLoad(`functions ${question}`, (signal) => querier.functions(selection, MOST, signal));
+export function Functions({ selection, type, question, search }: Props) {
+  const unit = unitOfValues(selection, type);
+  const whole = useLoad(`functions ${question}`, async (signal) => ({
+    ...(await querier.functions(selection, MOST, signal)),
+    unit,
+  }));
+  const text = useSettled(search.trim());
+  const asks = text !== '' && whole.data !== undefined && whole.data.totalFunctions > whole.data.rows.length;
+  const found = useLoad(asks ? text : undefined, (signal) => searched(selection, text, signal), question);
+  const table = ({ rows, totalFunctions }: Table, total: number, unit: Unit) => (
+    <FunctionTable
+      caption="Functions with the value of their own code, and of everything they call"
+      rows={rows}
+      name={(row) => row.name}
+      param="sort"
+      defaultSort="-self"
+      search={text}
+      columns={[
+        { id: 'name', title: 'Function', key: (row) => row.name, cell: (row) => <FunctionLink name={row.name} /> },
+        ...costColumns<FunctionRow>(total, unit),
+      ]}
+      footer={
+        totalFunctions > rows.length && (
+          <p class="quiet pad">
+            The largest {rows.length} of {totalFunctions} functions.{' '}
+            {asks ? 'A longer search finds smaller ones.' : 'The search finds all.'}
+          </p>
+        )
+      }
+    />
+  );
   return (
-    <Answer of={table}>
-      {({ rows, total, totalFunctions }) => (
-        <FunctionTable
-          caption="Functions with the value of their own code, and of everything they call"
-          rows={rows}
-          name={(row) => row.name}
-          param="sort"
-          defaultSort="-self"
-          search={search}
-          columns={[
-            {
-              id: 'name',
-              title: 'Function',
-              key: (row) => row.name,
-              cell: (row) => <FunctionLink name={row.name} />,
-            },
-            ...costColumns<FunctionRow>(total, unit),
-          ]}
-          footer={
-            totalFunctions > rows.length && (
-              <p class="quiet pad">
-                The largest {rows.length} of {totalFunctions} functions.
-              </p>
-            )
-          }
-        />
-      )}
+    <Answer of={whole}>
+      {(all) =>
+        asks ? <Answer of={found}>{(some) => table(some, all.total, unit)}</Answer> : table(all, all.total, all.unit)
+      }
     </Answer>
   );
 }

@@ -60,7 +60,9 @@ export function LabelTable({ chart, choice, drawn }: Props) {
         </span>
       ),
     },
-    ...(type.cumulative ? [numeric('total', 'Total', (line) => line.summary.sum, sum)] : []),
+    ...(type.cumulative
+      ? [numeric('total', 'Total', (line) => line.summary.mean * line.summary.coveredSeconds, sum)]
+      : []),
     numeric('share', 'Share', (line) => line.summary.share, share),
     numeric('mean', 'Mean', (line) => line.summary.mean, rate),
     numeric('deviation', 'Standard deviation', (line) => line.summary.deviation, rate),

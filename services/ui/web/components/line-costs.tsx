@@ -91,7 +91,8 @@ function Builds({ lines, unit }: { lines: Lines; unit: Unit | undefined }) {
   }
   const wanted = location.value.params.get('build');
   const build = lines.builds.find(({ title }) => title === wanted) ?? lines.builds[0];
-  if (!build) return <p class="quiet">The function has no samples.</p>;
+  if (!build)
+    return <p class="quiet">No profile with the function starts in this time range. Zoom out for its lines.</p>;
   const hasLines = ({ files }: BuildCost) => files.some((file) => file.lines.length > 0);
   const several = lines.builds.length + lines.omittedBuilds > 1 && lines.builds.some(hasLines);
   return (
@@ -117,17 +118,30 @@ function Builds({ lines, unit }: { lines: Lines; unit: Unit | undefined }) {
   );
 }
 
-export function LineCosts({ selection, name, unit }: { selection: Selection; name: string; unit: Unit }) {
+interface Props {
+  selection: Selection;
+  name: string;
+  /** The value of the function in the graph. Without it, lines have only shares. */
+  whole: { total: number; unit: Unit } | undefined;
+}
+
+/** The server has stored sums for lines. This unit makes them add up to the function's value in the graph. */
+function scaledUnit({ builds, omittedBuilds }: Lines, whole: Props['whole']): Unit | undefined {
+  if (!whole || omittedBuilds > 0) return undefined;
+  const stored = builds.reduce((sum, { total }) => sum + total, 0);
+  return { ...whole.unit, factor: (whole.unit.factor * whole.total) / (stored || 1) };
+}
+
+export function LineCosts({ selection, name, whole }: Props) {
   const answer = useLoad(
     `lines ${JSON.stringify(selection)}`,
     (signal) => querier.lines(selection, name, signal),
     `${tenant.value} ${name}`,
   );
-  // Lines have sums. Beside graphs of means, only their shares are shown.
   return (
     <section class="line-costs" aria-label="Lines">
       <h3>Lines</h3>
-      <Answer of={answer}>{(lines) => <Builds lines={lines} unit={selection.values ? undefined : unit} />}</Answer>
+      <Answer of={answer}>{(lines) => <Builds lines={lines} unit={scaledUnit(lines, whole)} />}</Answer>
     </section>
   );
 }

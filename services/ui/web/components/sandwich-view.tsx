@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { Selection } from '../api/querier';
 import { type FlameGraph, nameOf, TRUNCATED } from '../flame/graph';
-import type { Unit } from '../query/profile-type';
+import type { ProfileType, Unit } from '../query/profile-type';
 import { formatShare, formatValue } from '../query/units';
 import { useLoad } from '../state/load';
 import { set } from '../state/location';
@@ -9,13 +9,14 @@ import { querier, scheme } from '../state/session';
 import { Flame } from './flame';
 import { LineCosts } from './line-costs';
 import { Answer } from './notices';
+import { Sums, unitOfValues } from './sums';
 
 const NODES = 4096;
 
 interface Props {
   selection: Selection;
   name: string;
-  unit: Unit;
+  type: ProfileType;
   question: string;
 }
 
@@ -50,8 +51,11 @@ function Half({ graph, unit, upwards, label }: { graph: FlameGraph; unit: Unit; 
 }
 
 /** A function between everything that calls it and everything that it calls, beside its lines. */
-export function SandwichView({ selection, name, unit, question }: Props) {
-  const answer = useLoad(`sandwich ${question} ${name}`, (signal) => querier.sandwich(selection, name, NODES, signal));
+export function SandwichView({ selection, name, type, question }: Props) {
+  const answer = useLoad(`sandwich ${question} ${name}`, async (signal) => ({
+    ...(await querier.sandwich(selection, name, NODES, signal)),
+    unit: unitOfValues(selection, type),
+  }));
   return (
     <div class="sandwich">
       <header class="card-head">
@@ -59,10 +63,12 @@ export function SandwichView({ selection, name, unit, question }: Props) {
           ← All functions
         </button>
         <h2 class="name">{name}</h2>
+        <span class="fill" />
+        <Sums selection={selection} type={type} />
       </header>
       <div class="sandwich-columns">
         <Answer of={answer}>
-          {({ total, self, callers, callees }) =>
+          {({ total, self, callers, callees, unit }) =>
             total === 0 ? (
               <div class="empty">
                 <p>No stack of this selection holds the function.</p>
@@ -80,7 +86,11 @@ export function SandwichView({ selection, name, unit, question }: Props) {
             )
           }
         </Answer>
-        <LineCosts selection={selection} name={name} unit={unit} />
+        <LineCosts
+          selection={selection}
+          name={name}
+          whole={type.cumulative && !answer.stale ? answer.data : undefined}
+        />
       </div>
     </div>
   );

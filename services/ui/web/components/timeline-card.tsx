@@ -1,4 +1,5 @@
-import type { Selection } from '../api/querier';
+import type { Point } from '../api/quantities';
+import { narrowsStacks, type Selection } from '../api/querier';
 import type { ProfileType } from '../query/profile-type';
 import { loadChart } from '../state/chart';
 import { useLoad } from '../state/load';
@@ -15,15 +16,13 @@ const MOST_SERIES = 10;
 
 interface Props {
   selection: Selection;
-  /** Names the selection, so that the same one is not asked for again. */
-  question: string;
   type: ProfileType;
   /** Labels to tell series apart by. */
   labels: readonly string[];
 }
 
-function Distribution({ selection, question, type, of }: Omit<Props, 'labels'> & { of: 'profiles' | 'spans' }) {
-  const heatmap = useLoad(`${question} ${of}`, async (signal) => ({
+function Distribution({ selection, type, of }: Omit<Props, 'labels'> & { of: 'profiles' | 'spans' }) {
+  const heatmap = useLoad(`${tenant.value} ${JSON.stringify(selection)} ${of}`, async (signal) => ({
     slots: await querier.heatmap(selection, of === 'spans', signal),
     range: selection.range,
     unit: type.unit,
@@ -31,19 +30,43 @@ function Distribution({ selection, question, type, of }: Omit<Props, 'labels'> &
   return (
     <Answer of={heatmap}>
       {(data) => (
-        <Heatmap
-          {...data}
-          of={of}
-          onPick={({ profile, span }) => set(of === 'spans' ? { span, focus: null } : { profile, focus: null })}
-        />
+        <>
+          <Heatmap
+            {...data}
+            of={of}
+            onPick={({ profile, span }) => set(of === 'spans' ? { span, focus: null } : { profile, focus: null })}
+          />
+          {narrowsStacks(selection) && (
+            <p class="quiet pad">The heat map counts whole {of}: functions do not narrow it.</p>
+          )}
+        </>
       )}
     </Answer>
   );
 }
 
+/** Steps through the profiles that a click on the timeline opens. */
+function Neighbours({ points, chosen }: { points: readonly Point[]; chosen: string }) {
+  const ids = [...new Set(points.map(({ profile }) => profile).filter(Boolean))];
+  const at = ids.indexOf(chosen);
+  if (at < 0) return null;
+  const step = (title: string, profile: string | undefined) => (
+    <button type="button" disabled={!profile} onClick={() => set({ profile, focus: null })}>
+      {title}
+    </button>
+  );
+  return (
+    <p class="row pad">
+      {step('Previous profile', ids[at - 1])}
+      {step('Next profile', ids[at + 1])}
+    </p>
+  );
+}
+
 function Rates({ selection, group }: { selection: Selection; group: string }) {
   // A chosen profile is a point of the timeline, which goes on showing the others.
-  const all = { ...selection, profiles: [] };
+  const all = { ...selection, profiles: [], values: undefined };
+  const chosen = selection.profiles?.[0];
   const chart = useLoad(`${tenant.value} ${JSON.stringify(all)} by ${group}`, (signal) =>
     loadChart(all, { group, limit: MOST_SERIES, exemplars: true }, signal),
   );
@@ -59,7 +82,9 @@ function Rates({ selection, group }: { selection: Selection; group: string }) {
               const profile = data.total.points.find(({ time }) => time === start)?.profile;
               if (profile) set({ profile, focus: null });
             }}
+            marked={data.total.points.filter(({ profile }) => profile === chosen).map(({ time }) => time)}
           />
+          {chosen && <Neighbours points={data.total.points} chosen={chosen} />}
           {data.group && <Legend chart={data} />}
         </>
       )}

@@ -23,6 +23,8 @@ interface Props {
   onBrush(from: number, to: number): void;
   /** Gets the start of the step that was clicked. */
   onStep?(start: number): void;
+  /** The starts of the steps to highlight. */
+  marked?: readonly number[];
   /** Lies over the area where values are drawn. */
   children?: ComponentChildren;
 }
@@ -250,6 +252,9 @@ export function Timeline(props: Props) {
     };
   }, [props.chart, props.height, props.highest, look]);
 
+  const { marked = [] } = props;
+  const { start, end, step } = props.chart.range;
+  const percent = (ms: number) => `${(ms / (end - start)) * 100}%`;
   const notes = [...new Set([...notesByStep(props.chart).values()].flat())];
   return (
     <>
@@ -257,12 +262,15 @@ export function Timeline(props: Props) {
         <div ref={host} role="img" aria-label={`${props.chart.type.title} over time`}>
           <div class="timeline-tip" ref={tip} hidden />
         </div>
-        {(props.children || deploys.length > 0) && (
+        {(props.children || deploys.length > 0 || marked.length > 0) && (
           <div
             class="plot"
             style={{ left: `${LEFT}px`, right: `${RIGHT}px`, top: `${topOf(props)}px`, bottom: `${BOTTOM}px` }}
           >
             <DeployMarks deploys={deploys} range={props.chart.range} />
+            {marked.map((time) => (
+              <span key={time} class="marked" style={{ left: percent(time - start), width: percent(step) }} />
+            ))}
             {props.children}
           </div>
         )}

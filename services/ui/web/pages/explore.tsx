@@ -1,13 +1,19 @@
+import { isRequest, withFunction } from '../api/querier';
 import { useLabelNames } from '../components/filters';
 import { GraphCard } from '../components/graph-card';
 import { Problem } from '../components/notices';
+import { Origin } from '../components/origin';
 import { RangePicker } from '../components/range-picker';
 import { SandwichView } from '../components/sandwich-view';
 import { chosenType, Selectors } from '../components/selectors';
+import { StackFilters } from '../components/stack-filters';
 import { TimelineCard } from '../components/timeline-card';
+import { TraceFilter } from '../components/trace-filter';
 import { profileType } from '../query/profile-type';
 import { formatSelector } from '../query/selector';
 import { location, set } from '../state/location';
+import { valuesOf } from '../state/look';
+import { parsePath } from '../state/path';
 import { allMatchers, readQuery, selectionOf, writeQuery } from '../state/selection';
 import { useServices } from '../state/services';
 import { tenant } from '../state/session';
@@ -21,12 +27,12 @@ export function Explore() {
   const { choice, problem: unreadable } = readQuery(params.get('query'));
   const typeId = chosenType(choice, services.data);
   const type = profileType(typeId);
-  const selection = range && typeId && !unreadable ? selectionOf(choice, typeId, range, params) : undefined;
-  // A sum over time means nothing for a level, such as memory in use.
-  const merged = selection && { ...selection, values: type.cumulative ? undefined : ('mean' as const) };
+  const chosen = range && typeId && !unreadable ? selectionOf(choice, typeId, range, params) : undefined;
+  const selection = chosen && { ...chosen, callSite: parsePath(params.get('at')), values: valuesOf(chosen, type) };
   const question = `${tenant.value} ${JSON.stringify(selection)}`;
   const labels = useLabelNames({ selector: formatSelector(allMatchers(choice)), range });
-  const [fn, profile] = [params.get('fn'), params.get('profile')];
+  const fn = params.get('fn');
+  const callSite = selection?.callSite.at(-1);
   const name = choice.service || 'all services';
   return (
     <>
@@ -40,6 +46,8 @@ export function Explore() {
             set({ query: writeQuery(next), group, focus: null, profile: null, at: null });
           }}
         />
+        <StackFilters />
+        <TraceFilter />
         <span class="fill" />
         <RangePicker />
       </div>
@@ -48,27 +56,29 @@ export function Explore() {
       {services.error && <Problem error={services.error} retry={services.retry} />}
       {selection && (
         <TimelineCard
-          selection={selection}
-          question={question}
+          selection={fn === null ? selection : withFunction(selection, fn)}
           type={type}
           labels={[...(choice.service ? [] : ['service_name']), ...(labels.data ?? [])]}
         />
       )}
-      {profile && (
+      {callSite && (
         <p class="notice">
-          Showing one profile: {profile}.{' '}
-          <button type="button" class="link" onClick={() => set({ profile: null })}>
-            Show all profiles
+          Showing only what lies below {callSite}.{' '}
+          <button type="button" class="link" onClick={() => set({ at: null, nodes: null, focus: null })}>
+            Show everything
           </button>
         </p>
       )}
-      {merged && fn !== null && (
+      {selection && (isRequest(selection) || Boolean(selection.profiles?.length)) && labels.data && (
+        <Origin selection={selection} labels={labels.data} />
+      )}
+      {selection && fn !== null && (
         <section class="card" aria-label="Callers and callees">
-          <SandwichView key={typeId} selection={merged} name={fn} unit={type.unit} question={question} />
+          <SandwichView key={typeId} selection={selection} name={fn} type={type} question={question} />
         </section>
       )}
-      {merged && fn === null && (
-        <GraphCard key={typeId} selection={merged} question={question} type={type} name={name} />
+      {selection && fn === null && (
+        <GraphCard key={typeId} selection={selection} question={question} type={type} name={name} />
       )}
       {services.data && !typeId && !services.loading && (
         <div class="empty">

@@ -115,6 +115,8 @@ const STEPS = [15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21600, 43200, 8
 const POINTS = 150;
 
 function stepFor(length: number): number {
+  // A range of a few seconds is not extended to a usual step.
+  if (length < 15_000) return 1000;
   return STEPS.find((step) => length / step <= POINTS) ?? DAY;
 }
 

@@ -1,5 +1,5 @@
 import type { Point, Series } from '../api/quantities';
-import type { QuantityOptions, Selection } from '../api/querier';
+import { isRequest, narrowsStacks, type QuantityOptions, type Selection } from '../api/querier';
 import type { ProfileType } from '../query/profile-type';
 import type { Range } from '../query/time';
 import { querier } from './session';
@@ -36,12 +36,20 @@ export function countOf(count: number, noun: string): string {
 
 export async function loadChart(
   selection: Selection,
-  options: Omit<QuantityOptions, 'step'>,
+  options: Omit<QuantityOptions, 'step'> & { group?: string },
   signal: AbortSignal,
 ): Promise<SelectionChart> {
   const [{ range }, { group = '' }] = [selection, options];
   const answer = await querier.quantities(selection, { ...options, step: range.step }, signal);
-  const { type, groups, totalGroups, rest } = answer;
+  // A filter of stacks or requests leaves values without samples, which are the last. They do not count.
+  const used = (all: Series[]) => all.filter(({ summary }) => summary.mean !== 0);
+  const { type } = answer;
+  const groups = used(answer.groups);
+  const rest = answer.rest?.summary.mean ? answer.rest : undefined;
+  let totalGroups = rest ? answer.totalGroups : groups.length;
+  if (rest && (narrowsStacks(selection) || isRequest(selection))) {
+    totalGroups = used((await querier.quantities(selection, { group }, signal)).groups).length;
+  }
   const total = { ...answer.total, name: 'total' };
   return {
     lines: group ? groups.map((one) => ({ ...one, name: one.labels[group] ?? `without ${group}` })) : [total],

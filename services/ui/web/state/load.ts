@@ -70,3 +70,15 @@ export function useLoad<T>(key: string | undefined, ask: (signal: AbortSignal) =
     retry: () => setAttempt((n) => n + 1),
   };
 }
+
+const TYPING_MS = 250;
+
+/** A text once it has stopped changing. */
+export function useSettled(text: string): string {
+  const [settled, setSettled] = useState(text);
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(text), TYPING_MS);
+    return () => clearTimeout(timer);
+  }, [text]);
+  return settled;
+}

@@ -1,9 +1,11 @@
 /** The display options of flame graphs, kept in the address: the same for all graphs of a page. */
 
+import { isRequest, type Selection } from '../api/querier';
 import { type Arrangement, changesStacks } from '../flame/arrange';
 import { COLLAPSES, type Collapse } from '../flame/collapse';
 import type { ColorBy } from '../flame/colors';
 import type { Order } from '../flame/layout';
+import type { ProfileType } from '../query/profile-type';
 import { location, set } from './location';
 
 export type View = 'graph' | 'both' | 'table';
@@ -62,4 +64,11 @@ export function toggleCollapse(kind: Collapse) {
 
 export function setOrder(order: Order) {
   set({ order: order === defaultOrder(look().arrangement.inverted) ? null : order });
+}
+
+/** Rates are the default. A level has no sum over time, and a request or one profile is an amount. */
+export function valuesOf(selection: Selection, type: ProfileType): Selection['values'] {
+  if (!type.cumulative) return 'mean';
+  if (isRequest(selection)) return undefined;
+  return selection.profiles?.length || location.value.params.get('sums') === '1' ? 'sum' : 'mean';
 }

@@ -1,0 +1,98 @@
+/** Timeline, graph and table of Explore describe the same selection. */
+
+import type { Page } from '@playwright/test';
+import { Random } from '../web/demo/random';
+import { expect, loaded } from './fixtures';
+import { address, cells, every, MINUTE, pointAt, query, send, steady, T0, test, times } from './scenes';
+
+const row = (page: Page, name: string) =>
+  page.locator('.functions tbody tr').filter({ has: page.getByRole('button', { name, exact: true }) });
+
+/** Profiles of 15 s from :11 on, with one core in `serve`. That of :41 also has 60 s in `stall`. */
+const stalling = (name: string) =>
+  every(15, T0 + 11, 3 * MINUTE, name, 'main;serve 1500').map((one) =>
+    one.from === T0 + 41 ? { ...one, stacks: 'main;serve 1500\nmain;stall 6000' } : one,
+  );
+
+test('a spike is in the graph of its step, and of two seconds in which no profile starts', async ({ page, server }) => {
+  await send(server, stalling('stall.cpu'));
+  // 11 of the 15 s have the 4 cores of the stall.
+  await page.goto(address('explore', T0 + 45, 15, { query: query('stall'), view: 'both' }));
+  await expect(page.locator('.mean')).toHaveText('3.93 cores on average');
+  await expect(row(page, 'stall')).toContainText('2.93 cores');
+  await page.getByRole('button', { name: 'Sums' }).click();
+  await expect(row(page, 'stall')).toContainText('44 s');
+  await expect(page.locator('[data-total]')).toHaveText('59 s in total');
+
+  await page.goto(address('explore', T0 + 47, 2, { query: '{service_name="stall"}', view: 'both' }));
+  await expect(row(page, 'stall')).toContainText('4 cores');
+  await expect(page.locator('[data-total]')).toHaveText('10 s in total');
+});
+
+test('for any range and filter, the area under the timeline is the total of the graph', async ({ page, server }) => {
+  await send(server, stalling('area.cpu{pod=a}'), steady('area.cpu{pod=b}', 2, T0, 3 * MINUTE));
+  const random = new Random('area');
+  const below = (limit: number) => Math.floor(random.exponential() * 1e6) % limit;
+  const filters: Record<string, string>[] = [
+    {},
+    { keep: 'serve' },
+    { hide: 'gc' },
+    { at: 'main;work' },
+    { hide: '/^s/' },
+  ];
+  for (let i = 0; i < 10; i += 1) {
+    const chart = page.waitForResponse((r) => r.url().endsWith('/SelectQuantities'));
+    const others = { query: query('area'), view: 'table', sums: '1', ...filters[i % filters.length] };
+    await page.goto(address('explore', T0 + 15 + below(60), 1 + below(i % 2 ? 14 : 90), others));
+    const { step } = (await chart).request().postDataJSON();
+    const points: { value?: number }[] = (await (await chart).json()).total.points;
+    const area = points.reduce((sum, { value = 0 }) => sum + value * step, 0);
+    const total = Number(await page.locator('[data-total]').getAttribute('data-total'));
+    expect(Math.abs(total / area - 1), page.url()).toBeLessThan(0.01);
+    await expect(row(page, 'main').locator('td').last()).toHaveText(
+      `${await page.locator('.sum h2').innerText()}100 %`,
+    );
+  }
+});
+
+test('with a function open, the timeline and the labels are those of the function', async ({ page, server }) => {
+  await send(
+    server,
+    steady('open.cpu{zone=calls}', 2, T0, MINUTE),
+    every(MINUTE, T0, MINUTE, 'open.cpu{zone=never}', 'main;other 144000'),
+  );
+  await page.goto(address('explore', T0, MINUTE, { query: query('open'), fn: 'gc', group: 'zone' }));
+  await expect(page.getByRole('region', { name: 'Callers and callees' })).toContainText('0.5 cores with everything');
+  await expect(page.locator('.legend li')).toHaveText(['calls 0.5 cores · 100 %']);
+  await page.goto(address('label-explorer', T0, MINUTE, { query: query('open'), keep: 'gc', group: 'zone' }));
+  await expect(page.locator('.mean')).toHaveText('1 value');
+  await expect(page.locator('.functions tbody tr')).toHaveCount(1);
+});
+
+test('the search of the table finds a function that is too small to be listed', async ({ page, server }) => {
+  const others = times(2100, (i) => `main;f${i} 20`).join('\n');
+  await send(server, every(MINUTE, T0, MINUTE, 'wide.cpu', `${others}\nmain;Tiny.run 6`));
+  await page.goto(address('explore', T0, MINUTE, { query: query('wide'), view: 'table' }));
+  await expect(page.getByText('The largest 2000 of 2102 functions')).toBeVisible();
+  await page.getByLabel('Search functions').fill('tiny.r');
+  // 60 ms in a minute, and 6 of 42,006 samples.
+  expect(await cells(row(page, 'Tiny.run'))).toMatchObject({ Self: '0.001 cores0.01 %' });
+});
+
+test('one profile has its time and labels, a mark, and neighbours', async ({ page, server }) => {
+  await send(
+    server,
+    times(3, (i) => steady('one.cpu{pod=a}', i + 1, T0 + i * MINUTE, MINUTE)),
+  );
+  await page.goto(address('explore', T0, 3 * MINUTE, { query: query('one') }));
+  await pointAt(page, 0.5);
+  await page.mouse.down();
+  await page.mouse.up();
+  await expect(page.locator('.origin')).toContainText(/:01:00 – \d\d:02:00 UTC: .*pod=a/);
+  await expect(page.locator('.sum h2')).toHaveText('2 min');
+  await expect(page.locator('.marked')).toHaveCount(4);
+  await page.getByRole('button', { name: 'Next profile' }).click();
+  await loaded(page);
+  await expect(page.locator('.sum h2')).toHaveText('3 min');
+  await expect(page.getByRole('button', { name: 'Next profile' })).toBeDisabled();
+});
