@@ -122,11 +122,21 @@ test('the smallest of 2,001 functions is first when it grows tenfold, and the se
 
 test('an empty baseline shows no changes, and offers one that has profiles', async ({ page, server }) => {
   await deploy(server, 'first', ...CAUSE);
-  await page.goto(address('diff', T0, 10 * MINUTE, { query: query('first') }));
+  // The data fills the last sixth of the range.
+  await page.goto(address('diff', T0 - 50 * MINUTE, HOUR, { query: query('first') }));
   await expect(page.getByRole('heading', { name: 'Nothing to compare' })).toBeVisible();
   await expect(rows(page)).toHaveCount(0);
   await page.getByRole('button', { name: /^Compare the two halves/ }).click();
   await expect(page.locator('.verdict h2')).toHaveText('+20 %');
+  await page.goBack();
+  await page.getByRole('link', { name: 'Compare before and after the deploy of 2' }).click();
+  await expect(page.locator('.verdict')).toContainText('1 core → 1.2 cores per instance');
+});
+
+test('a baseline with seconds of data gives no verdict', async ({ page, server }) => {
+  await send(server, every(10, T0 - 10, 10 * MINUTE, 'thin.cpu', 'main;work 1000'));
+  await page.goto(address('diff', T0, 10 * MINUTE, { query: query('thin') }));
+  await expect(page.locator('.verdict h2')).toHaveText('No verdict');
 });
 
 test('a phone shows the cause on its first screen, and the baseline on request', async ({ page, server }) => {

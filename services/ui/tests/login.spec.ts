@@ -190,6 +190,20 @@ test('an admin types a tenant, and its first-run snippet works with a credential
   await expect(page.locator('.service')).toHaveText([/demo/]);
 });
 
+test('Status counts the pushes that were refused for their credentials', async ({ page, server }) => {
+  const reader = { Authorization: `Bearer ${tokenOf('ann')}` };
+  for (const headers of [{}, {}, {}, reader]) {
+    const refused = push(server.url, { name: 'lost.cpu' }, 'main 1', { ...headers, 'X-Scope-OrgID': 'shop' });
+    await expect(refused).rejects.toThrow(/ 40[13] /);
+  }
+  await page.goto('status?tenant=shop');
+  await logIn(page, 'root');
+  await expect(page.getByRole('region', { name: /^Refused/ }).locator('tbody tr')).toHaveText([
+    'no credential missing3',
+    'a credential without the role writer missing_role1',
+  ]);
+});
+
 test('a writer is told that it cannot read', async ({ page }) => {
   await page.goto(explore('shop'));
   await logIn(page, 'agent');

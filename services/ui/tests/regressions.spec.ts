@@ -91,6 +91,8 @@ test('an earlier range is analysed on request only, and a finding opens with the
   await page.goto(link);
   await expect(fact(page, 'Cost')).toHaveText('+0.8 cores');
   expect(asked).toEqual(['', query('shop')]);
+  await page.getByRole('link', { name: 'Explore', exact: true }).click();
+  await expect(page.getByRole('button', { name: 'Service: shop' })).toBeVisible();
   await page.goto(link.replace('function=xml', 'function=other'));
   await expect(page.getByRole('heading', { level: 1 })).toHaveText('This regression was not found');
 });
@@ -107,6 +109,9 @@ test('deploys are marked in the timelines of a service', async ({ page, server }
   const plot = await page.locator('.timeline .u-over').boundingBox();
   expect(mark && plot && (mark.x - plot.x) / plot.width).toBeCloseTo(0.5, 2);
   await expect(await pointAt(page, 0.504)).toContainText(`Deploy of ${VERSION}, after 1`);
+  await page.getByRole('link', { name: VERSION }).click();
+  await expect(page.locator('.verdict')).toContainText('1 core → 1 core per instance');
+  expect(new URL(page.url()).searchParams.get('leftQuery')).toBe(query('marked', 'version="1"'));
 });
 
 test('open regressions are listed by cost, and one can be accepted and opened again', async ({ page }) => {

@@ -2,6 +2,7 @@
 
 import type { Annotation } from '../query/annotation';
 import { type ProfileType, profileType } from '../query/profile-type';
+import { MINUTE, type Period } from '../query/time';
 import { fields, type Labels, labels, list, number, string } from './decode';
 
 /** A selection over a whole range. Rates are in the unit of the profile for each second, levels in that unit. */
@@ -62,6 +63,11 @@ const LEAST_COVERAGE = 0.9;
 
 export function isIncomplete({ coverage }: Summary): boolean {
   return coverage > 0 && coverage < LEAST_COVERAGE;
+}
+
+/** Less than a minute of data does not stand for a range that is mostly empty. */
+export function isSparse({ coverage }: Summary, { start, end }: Period): boolean {
+  return coverage < 0.5 && coverage * (end - start) < MINUTE;
 }
 
 export function readSummary(value: unknown): SeriesSummary {

@@ -73,6 +73,7 @@ export interface Report {
 export interface Deploy {
   version: string;
   previousVersion: string;
+  versionLabel: string;
   time: number;
 }
 
@@ -127,8 +128,13 @@ function readCheck(value: unknown): ServiceCheck {
 }
 
 function readDeploy(value: unknown): Deploy {
-  const { version, previousVersion, timeMs } = fields(value);
-  return { version: string(version), previousVersion: string(previousVersion), time: number(timeMs) };
+  const { version, previousVersion, versionLabel, timeMs } = fields(value);
+  return {
+    version: string(version),
+    previousVersion: string(previousVersion),
+    versionLabel: string(versionLabel),
+    time: number(timeMs),
+  };
 }
 
 export class Regressions {

@@ -1,14 +1,15 @@
-import type { Summary } from '../api/quantities';
+import { isSparse, type Summary } from '../api/quantities';
 import type { Selection } from '../api/querier';
 import { formatMatcher } from '../query/selector';
-import type { Range } from '../query/time';
-import type { Loaded } from '../state/load';
+import { type Loaded, useLoad } from '../state/load';
 import { set } from '../state/location';
 import { type Choice, writeQuery } from '../state/selection';
 import type { Services } from '../state/services';
+import { querier, tenant } from '../state/session';
 import { PREVIOUS, SAME, type Side, type Sides, setSide } from '../state/sides';
 import { Baseline } from './baseline';
 import { ComparisonTimeline, type OfSides } from './comparison-timeline';
+import { deployAddress, useDeploys } from './deploys';
 import { Fold } from './fold';
 import { Problem } from './notices';
 import { RangePicker } from './range-picker';
@@ -33,20 +34,29 @@ function describeSides({ against, separate, left, right }: Sides): string {
   return `${filters(right)} against ${filters(left)}${against === SAME ? '' : `, ${time}`}`;
 }
 
-/** Offers a baseline that has profiles, where the one chosen has none. */
-function EmptyBaseline({ of: { start, end, step } }: { of: Range }) {
-  const middle = start + Math.round((end - start) / step / 2) * step;
-  const halves = { leftFrom: start, leftUntil: middle, from: middle, until: end };
-  const times = Object.fromEntries(Object.entries(halves).map(([name, time]) => [name, String(time)]));
+/** Offers baselines that have profiles, where the one chosen has next to none. */
+function OtherBaselines({ selection }: { selection: Selection }) {
+  const question = `${tenant.value} extent ${JSON.stringify(selection)}`;
+  const { data } = useLoad(question, (signal) => querier.quantities(selection, {}, signal), question);
+  const deploy = useDeploys(selection, selection.range).at(-1);
+  if (!data) return null;
+  const { firstTime, lastTime } = data.total.summary;
+  const middle = String(Math.round((firstTime + lastTime) / 2));
+  const halves = { leftFrom: String(firstTime), leftUntil: middle, from: middle, until: String(lastTime) };
   return (
-    <p class="notice">
-      The baseline has no profiles.{' '}
+    <p class="notice row wrapping">
+      The baseline has too few profiles.
+      {deploy && (
+        <a href={deployAddress(selection, deploy, selection.range)} data-page>
+          Compare before and after the deploy of {deploy.version}
+        </a>
+      )}
       <button
         type="button"
         class="link"
-        onClick={() => set({ ...times, against: null, rightFrom: null, rightUntil: null })}
+        onClick={() => set({ ...halves, against: null, rightFrom: null, rightUntil: null })}
       >
-        Compare the two halves of this time instead
+        Compare the two halves of the data
       </button>
     </p>
   );
@@ -68,7 +78,7 @@ export function ComparisonControls({ sides, services, typeId, selections, summar
     else setSide('right', { choice });
   };
   const problems = new Set([left, right].flatMap((side) => [side.problem, side.resolved.problem]));
-  const noBaseline = summaries.left?.coverage === 0 && Boolean(summaries.right?.coverage) && !separate;
+  const noBaseline = summaries.left && selections.left && isSparse(summaries.left, selections.left.range) && !separate;
   return (
     <>
       <div class="controls">
@@ -89,7 +99,9 @@ export function ComparisonControls({ sides, services, typeId, selections, summar
       </Fold>
       {[...problems].map((problem) => problem && <Problem key={problem} error={new Error(problem)} />)}
       {services.error && <Problem error={services.error} retry={services.retry} />}
-      {noBaseline && selections.right && <EmptyBaseline of={selections.right.range} />}
+      {noBaseline && selections.right && Boolean(summaries.right?.coverage) && (
+        <OtherBaselines selection={selections.right} />
+      )}
       {/* Two versions share one range between them, so their gaps are expected. */}
       {sides.against !== SAME && (
         <p class="gaps">

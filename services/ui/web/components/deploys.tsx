@@ -2,8 +2,10 @@ import type { Selection } from '../api/querier';
 import type { Deploy } from '../api/regressions';
 import { formatMoment, type Period } from '../query/time';
 import { useLoad } from '../state/load';
-import { readQuery } from '../state/selection';
+import { href } from '../state/location';
+import { carriedParams, readQuery, withLabel, writeQuery } from '../state/selection';
 import { regressions, tenant, utc } from '../state/session';
+import { SAME } from '../state/sides';
 
 /** The deploys of a selection that names one service. They only add to a chart, so a failure leaves them out. */
 export function useDeploys(selection: Selection | undefined, period: Period): Deploy[] {
@@ -21,8 +23,24 @@ export function describeDeploy({ version, previousVersion }: Deploy): string {
   return `Deploy of ${version}${previousVersion && `, after ${previousVersion}`}`;
 }
 
+/** The comparison of the versions before and after a deploy, in a period that has both. */
+export function deployAddress(selection: Selection, deploy: Deploy, { start, end }: Period): string {
+  const { choice } = readQuery(selection.type + selection.selector);
+  const { versionLabel, version, previousVersion } = deploy;
+  const after = withLabel(choice, versionLabel, '=', version);
+  const before = withLabel(choice, versionLabel, previousVersion ? '=' : '!=', previousVersion || version);
+  const sides = { leftQuery: writeQuery(before), query: writeQuery(after), against: SAME };
+  return href('diff', { ...carriedParams(), profile: null, ...sides, from: String(start), until: String(end) });
+}
+
+interface Props {
+  selection: Selection;
+  deploys: readonly Deploy[];
+  range: Period;
+}
+
 /** A line for each deploy. Its version has the room up to the next line, or before the line near the end of the chart. */
-export function DeployMarks({ deploys, range }: { deploys: readonly Deploy[]; range: Period }) {
+export function DeployMarks({ selection, deploys, range }: Props) {
   if (deploys.length === 0) return null;
   const percent = (ms: number) => `${(ms / (range.end - range.start)) * 100}%`;
   return (
@@ -39,7 +57,14 @@ export function DeployMarks({ deploys, range }: { deploys: readonly Deploy[]; ra
             style={{ left: percent(start - range.start), width: percent(end - start) }}
             aria-label={`${describeDeploy(deploy)}, at ${formatMoment(time, utc.value, false)}`}
           >
-            <span class="clip">{version}</span>
+            <a
+              class="clip"
+              href={deployAddress(selection, deploy, range)}
+              data-page
+              title="Compare with the version before"
+            >
+              {version}
+            </a>
           </li>
         );
       })}

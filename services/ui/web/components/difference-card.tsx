@@ -1,3 +1,4 @@
+import { isSparse } from '../api/quantities';
 import type { Selection } from '../api/querier';
 import { weighted } from '../flame/graph';
 import { rateUnit } from '../query/units';
@@ -78,7 +79,14 @@ export function DifferenceCard({ answer, service, overTime }: Props) {
             </div>
           ) : (
             <>
-              <Verdict comparison={comparison} />
+              {isSparse(comparison.left, left.range) || isSparse(comparison.right, right.range) ? (
+                <header class="card-head verdict">
+                  <h2>No verdict</h2>
+                  <span>One side has less than a minute of profiles, so its differences may be chance.</span>
+                </header>
+              ) : (
+                <Verdict comparison={comparison} />
+              )}
               <UnnamedFrames graph={sums} selection={left} side="left" />
               <UnnamedFrames graph={sums} selection={right} side="right" />
               <GraphPanel

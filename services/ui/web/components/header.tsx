@@ -1,5 +1,6 @@
 import { useEffect, useRef } from 'preact/hooks';
-import { href, location, type Page } from '../state/location';
+import { changed, href, location, type Page } from '../state/location';
+import { readWanted } from '../state/regressions';
 import { mayOpen, preferences, setPreferences, type Theme } from '../state/session';
 import { Account } from './account';
 import { Icon } from './icon';
@@ -22,11 +23,13 @@ const THEMES: Record<Theme, { next: Theme; title: string }> = {
 
 /** The parameters that a link to another page keeps. */
 function carried(page: Page): URLSearchParams {
-  const next = new URLSearchParams();
-  const names =
-    page === '' ? ['from', 'until', 'tenant', 'utc'] : ['query', 'from', 'until', 'tenant', 'utc', 'keep', 'hide'];
-  for (const name of names) for (const value of location.value.params.getAll(name)) next.append(name, value);
-  return next;
+  const { page: current, params } = location.value;
+  const kept = ['from', 'until', 'tenant', 'utc', ...(page === '' ? [] : ['keep', 'hide'])];
+  const query = current === 'regression' ? readWanted().query : params.get('rightQuery') || params.get('query');
+  return changed(new URLSearchParams(), {
+    query: page === '' ? null : query,
+    ...Object.fromEntries(kept.map((name) => [name, params.getAll(name)])),
+  });
 }
 
 /** Above the login page, the header has no pages and no account. */

@@ -116,7 +116,10 @@ export function RegressionList({ current, services, range, find }: Props) {
   const stored = current.data?.regressions ?? [];
   const fitting: Filter = (all) =>
     all.filter(({ service }) => service.toLowerCase().includes(find.trim().toLowerCase()));
-  const open = stored.filter(({ state }) => state === 'open');
+  // Bytes and cores have no common order. A leak is first, because it ends in a crash.
+  const open = stored
+    .filter(({ state }) => state === 'open')
+    .sort((a, b) => Number(b.kind === 'growth') - Number(a.kind === 'growth'));
   const closed = fitting(stored).filter(({ state }) => state !== 'open');
   const [title, note] = describeCurrent(current, open.length);
   const asked = analysis();

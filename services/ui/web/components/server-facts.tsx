@@ -32,6 +32,22 @@ const REASONS: Record<string, string> = {
   dropped_by_sampling_rules: 'distributor_sampling',
 };
 
+const CREDENTIAL_REASONS: Record<string, string> = {
+  missing: 'no credential',
+  unknown_token: 'an unknown token',
+  wrong_password: 'a wrong name or password',
+  expired: 'an expired secret',
+  malformed: 'an Authorization header that cannot be read',
+  several_headers: 'several Authorization headers',
+  missing_role: 'a credential without the role writer',
+  no_grant: 'a JWT without a grant',
+  foreign_tenant: 'a tenant that the credential lacks',
+  no_tenant: 'no tenant',
+  invalid_jwt: 'an invalid JWT',
+  keys_unavailable: 'the keys for JWTs could not be loaded',
+  busy: 'too many password checks at once',
+};
+
 /** The rate of a counter since the reading before. */
 function useRate(reading: Reading, name: string): string {
   const [before, last] = [useRef<Reading | undefined>(undefined), useRef<Reading | undefined>(undefined)];
@@ -68,20 +84,33 @@ export function ServerFacts({ build, reading }: { build: Build; reading: Reading
   );
 }
 
-export function Refused({ samples }: { samples: readonly Sample[] }) {
-  const refused = sumBy(samples, 'pyroscope_discarded_samples_total', 'reason');
-  if (refused.length === 0) return <p class="quiet">Nothing: every profile was taken.</p>;
+function Reasons({ of, texts, noun }: { of: [string, number][]; texts: Record<string, string>; noun: string }) {
+  if (of.length === 0) return null;
   return (
     <Table
-      caption="Samples that were refused or dropped, by reason"
-      head={['Reason', 'Samples']}
-      rows={refused.map(([reason, count]) => [
+      caption={`${noun} that were refused or dropped, by reason`}
+      head={['Reason', noun]}
+      rows={of.map(([reason, count]) => [
         <span key="reason" class="wrap">
-          {REASONS[reason] ?? reason} <code class="quiet">{reason}</code>
+          {texts[reason]} <code class="quiet">{reason}</code>
         </span>,
         formatCount(count),
       ])}
     />
+  );
+}
+
+export function Refused({ samples }: { samples: readonly Sample[] }) {
+  const ofWriters = samples.filter(({ labels }) => labels.role === 'writer');
+  const pushes = sumBy(ofWriters, 'flamestore_auth_refused_total', 'reason');
+  const dropped = sumBy(samples, 'pyroscope_discarded_samples_total', 'reason');
+  if (pushes.length + dropped.length === 0)
+    return <p class="quiet">Nothing was refused for a credential or a limit.</p>;
+  return (
+    <>
+      <Reasons of={pushes} texts={CREDENTIAL_REASONS} noun="Pushes" />
+      <Reasons of={dropped} texts={REASONS} noun="Samples" />
+    </>
   );
 }
 

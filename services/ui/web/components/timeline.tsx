@@ -267,7 +267,7 @@ export function Timeline(props: Props) {
             class="plot"
             style={{ left: `${LEFT}px`, right: `${RIGHT}px`, top: `${topOf(props)}px`, bottom: `${BOTTOM}px` }}
           >
-            <DeployMarks deploys={deploys} range={props.chart.range} />
+            {props.deploysOf && <DeployMarks selection={props.deploysOf} deploys={deploys} range={props.chart.range} />}
             {marked.map((time) => (
               <span key={time} class="marked" style={{ left: percent(time - start), width: percent(step) }} />
             ))}

@@ -102,3 +102,7 @@ test('the most useful type is the one shown first, and short words find theirs',
     unit: { kind: 'count' },
   });
 });
+
+test('a change of 1,000 % or more is a factor', () => {
+  expect([10, 11, 30].map((after) => formatChange(1, after))).toEqual(['+900 %', '×11', '×30']);
+});

@@ -142,11 +142,12 @@ export function formatShare(part: number, whole: number): string {
   return `${trim(share.toFixed(Math.abs(share) >= 10 ? 1 : 2))} %`;
 }
 
-/** `+12.3 %`, `new` or `gone`. */
+/** `+12.3 %`, `×30`, `new` or `gone`. */
 export function formatChange(before: number, after: number): string {
   if (before === 0) return after === 0 ? '0 %' : 'new';
   if (after === 0) return 'gone';
   const change = (after / before - 1) * 100;
-  const text = Math.abs(change) >= 1000 ? formatCount(Math.abs(change)) : trim(Math.abs(change).toFixed(1));
+  if (change >= 1000) return `×${formatCount(after / before)}`;
+  const text = trim(Math.abs(change).toFixed(1));
   return text === '0' ? '0 %' : `${change < 0 ? '−' : '+'}${text} %`;
 }

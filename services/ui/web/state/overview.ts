@@ -1,6 +1,6 @@
 /** The rows of the page Services. Two queries for each profile type fill them, whatever the number of services. */
 
-import type { Series, SeriesSummary } from '../api/quantities';
+import { isSparse, type Series, type SeriesSummary } from '../api/quantities';
 import { compareTypes, type ProfileType, profileType } from '../query/profile-type';
 import { DAY, type Range } from '../query/time';
 import { type Trend, trendOf } from '../query/trend';
@@ -61,7 +61,8 @@ export async function loadOverview(
     for (const service of new Set([...series.keys(), ...(before?.series.keys() ?? [])])) {
       const own = types.get(service);
       if (rows.has(service) || (!chosen && own && own[0]?.id !== type.id)) continue;
-      const [today, yesterday] = [series.get(service), before?.series.get(service)?.summary];
+      const [today, earlier] = [series.get(service), before?.series.get(service)?.summary];
+      const yesterday = earlier && !isSparse(earlier, range) ? earlier : undefined;
       const trend = trendOf(today, yesterday, Math.min(now, end));
       rows.set(service, { service, type, types: own ?? [], today, yesterday, trend });
     }
