@@ -63,10 +63,10 @@ test('two versions are compared by their label, or as text', async ({ page }) =>
   ]);
   expect(left.start).toBe(right.start);
 
-  await page.getByRole('button', { name: 'Write both sides as text' }).click();
-  await page.getByLabel('Baseline vs comparison').fill('{service="checkout", offset=1d} vs checkout');
+  await page.getByRole('button', { name: 'Edit as text' }).click();
+  await page.getByRole('textbox', { name: 'Query' }).fill('{service="checkout", offset=1d} vs checkout');
   const asText = asked(page, 'Diff', (body) => !JSON.stringify(body).includes('version'));
-  await page.getByRole('button', { name: 'Compare', exact: true }).click();
+  await page.getByRole('button', { name: 'Apply', exact: true }).click();
   const sides = (await asText) as unknown as Sides;
   expect(sides.right.start - sides.left.start).toBe(24 * HOUR);
 });

@@ -96,3 +96,26 @@ test('one profile has its time and labels, a mark, and neighbours', async ({ pag
   await expect(page.locator('.sum h2')).toHaveText('3 min');
   await expect(page.getByRole('button', { name: 'Next profile' })).toBeDisabled();
 });
+
+test('the query language works in the address and in the field', async ({ page, server }) => {
+  await send(
+    server,
+    steady('spoken.cpu{region=eu}', 1, T0, 10 * MINUTE),
+    steady('spoken.cpu{region=eu}', 4, T0 + 10 * MINUTE, 10 * MINUTE),
+    every(MINUTE, T0, 10 * MINUTE, 'spoken.inuse_space', 'main;cache 2048'),
+    every(MINUTE, T0, 10 * MINUTE, 'spoken.alloc_space', 'main;cache 60'),
+  );
+  const open = (text: string) => page.goto(address('', T0 + 10 * MINUTE, 10 * MINUTE, { query: text }));
+  await open('{service="spoken", offset=10m}{type="memory"}');
+  await expect(page.locator('.mean')).toHaveText('2 KiB on average');
+  await open('{service="spoken"}{type="mutex"}');
+  await expect(page.locator('.empty')).toContainText('There is no profile type “mutex”');
+  await open('{service="spoken", region="eu"}');
+  await expect(page.locator('.mean')).toHaveText('4 cores on average');
+  await page.getByRole('button', { name: 'Edit as text' }).click();
+  await page.getByRole('textbox', { name: 'Query' }).fill('spoken vs {service="spoken", offset=10m}');
+  await page.getByRole('button', { name: 'Apply' }).click();
+  await expect(page.locator('.verdict h2')).toHaveText('−75 %');
+  await page.goBack();
+  await expect(page.locator('.mean')).toHaveText('4 cores on average');
+});

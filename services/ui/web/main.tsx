@@ -5,7 +5,7 @@ import { Problem } from './components/notices';
 import { interceptLinks } from './state/location';
 import { startSession } from './state/login';
 import { scheme } from './state/session';
-import { keepZonesInAddress, refreshByClock, refreshByNavigation } from './state/time';
+import { keepQueriesPlain, keepZonesInAddress, refreshByClock, refreshByNavigation } from './state/time';
 import './style/tokens.css';
 import './style/base.css';
 import './style/controls.css';
@@ -25,6 +25,7 @@ effect(() => {
 });
 interceptLinks();
 keepZonesInAddress();
+keepQueriesPlain();
 refreshByNavigation();
 refreshByClock();
 const root = document.getElementById('app');

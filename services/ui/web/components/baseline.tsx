@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
-import { BadQuery, formatSelector, type Matcher, parseComparison } from '../query/selector';
-import { formatDuration, type Range } from '../query/time';
+import { formatSelector, type Matcher } from '../query/selector';
+import type { Range } from '../query/time';
 import { useLoad } from '../state/load';
 import { set } from '../state/location';
 import { allMatchers, type Choice, writeQuery } from '../state/selection';
@@ -69,51 +69,6 @@ function ByLabel({ choice, range, close }: { choice: Choice; range: Range; close
   );
 }
 
-/** `A vs B` as text, as `flamectl diff` and the API take it. */
-function AsText({ type, close }: { type: string; close(): void }) {
-  const [text, setText] = useState('');
-  const [problem, setProblem] = useState('');
-  const submit = (event: Event) => {
-    event.preventDefault();
-    try {
-      const [left, right] = parseComparison(text);
-      const query = (side: typeof left) =>
-        writeQuery({ type: side.type || type, service: '', matchers: side.matchers });
-      const earlier = left.offset - right.offset;
-      close();
-      set({
-        leftQuery: query(left),
-        query: query(right),
-        rightQuery: null,
-        against: earlier > 0 ? formatDuration(earlier) : SAME,
-        leftFrom: null,
-        leftUntil: null,
-      });
-    } catch (e) {
-      if (!(e instanceof BadQuery)) throw e;
-      setProblem(e.message);
-    }
-  };
-  return (
-    <form onSubmit={submit}>
-      <label>
-        Baseline vs comparison
-        <textarea
-          rows={3}
-          spellcheck={false}
-          placeholder={'{service="my-api", offset=7d} vs my-api'}
-          value={text}
-          onInput={(e) => setText(e.currentTarget.value)}
-        />
-      </label>
-      {problem && <p class="field-error">{problem}</p>}
-      <button type="submit" class="primary">
-        Compare
-      </button>
-    </form>
-  );
-}
-
 /** Chooses the baseline of a comparison. */
 export function Baseline({ sides, type }: { sides: Sides; type: string }) {
   const { range } = sides.right.resolved;
@@ -126,9 +81,6 @@ export function Baseline({ sides, type }: { sides: Sides; type: string }) {
           {(close) => <ByLabel choice={{ ...sides.right.choice, type }} range={range} close={close} />}
         </Popover>
       )}
-      <Popover button="A vs B" label="Write both sides as text">
-        {(close) => <AsText type={type} close={close} />}
-      </Popover>
       <label class="check">
         <input
           type="checkbox"

@@ -3,7 +3,7 @@ import type { Selection } from '../api/querier';
 import { formatMatcher } from '../query/selector';
 import { type Loaded, useLoad } from '../state/load';
 import { set } from '../state/location';
-import { type Choice, writeQuery } from '../state/selection';
+import { allMatchers, type Choice, writeQuery } from '../state/selection';
 import type { Services } from '../state/services';
 import { querier, tenant } from '../state/session';
 import { PREVIOUS, SAME, type Side, type Sides, setSide } from '../state/sides';
@@ -11,6 +11,7 @@ import { Baseline } from './baseline';
 import { ComparisonTimeline, type OfSides } from './comparison-timeline';
 import { deployAddress, useDeploys } from './deploys';
 import { Fold } from './fold';
+import { NoProfiles } from './no-profiles';
 import { Problem } from './notices';
 import { RangePicker } from './range-picker';
 import { Selectors } from './selectors';
@@ -77,6 +78,7 @@ export function ComparisonControls({ sides, services, typeId, selections, summar
       });
     else setSide('right', { choice });
   };
+  const offset = (right.resolved.range?.end ?? 0) - (left.resolved.range?.end ?? 0);
   const problems = new Set([left, right].flatMap((side) => [side.problem, side.resolved.problem]));
   const noBaseline = summaries.left && selections.left && isSparse(summaries.left, selections.left.range) && !separate;
   return (
@@ -87,6 +89,7 @@ export function ComparisonControls({ sides, services, typeId, selections, summar
           services={services.data}
           range={right.resolved.range}
           filters={!separate}
+          baseline={offset >= 0 ? { type: '', matchers: allMatchers(left.choice), offset } : undefined}
           onChange={choose}
         />
         <StackFilters />
@@ -99,6 +102,7 @@ export function ComparisonControls({ sides, services, typeId, selections, summar
       </Fold>
       {[...problems].map((problem) => problem && <Problem key={problem} error={new Error(problem)} />)}
       {services.error && <Problem error={services.error} retry={services.retry} />}
+      {services.data && !typeId && !services.loading && <NoProfiles choice={right.choice} services={services.data} />}
       {noBaseline && selections.right && Boolean(summaries.right?.coverage) && (
         <OtherBaselines selection={selections.right} />
       )}

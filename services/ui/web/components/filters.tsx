@@ -1,13 +1,5 @@
 import { useState } from 'preact/hooks';
-import {
-  BadQuery,
-  formatMatcher,
-  formatSelector,
-  type Matcher,
-  OPERATORS,
-  type Operator,
-  parseSelector,
-} from '../query/selector';
+import { formatMatcher, formatSelector, type Matcher, OPERATORS, type Operator } from '../query/selector';
 import type { Range } from '../query/time';
 import { useLoad } from '../state/load';
 import { querier, tenant } from '../state/session';
@@ -92,35 +84,7 @@ function MatcherForm({ selector, range, matcher, onApply }: Scope & { matcher?: 
   );
 }
 
-function TextForm({ matchers, onApply }: { matchers: readonly Matcher[]; onApply(m: Matcher[]): void }) {
-  const [text, setText] = useState(formatSelector(matchers));
-  const [problem, setProblem] = useState('');
-  return (
-    <form
-      class="text-form"
-      onSubmit={(e) => {
-        e.preventDefault();
-        try {
-          onApply(parseSelector(text));
-        } catch (error) {
-          if (!(error instanceof BadQuery)) throw error;
-          setProblem(error.message);
-        }
-      }}
-    >
-      <label>
-        Labels as text
-        <textarea rows={3} spellcheck={false} value={text} onInput={(e) => setText(e.currentTarget.value)} />
-      </label>
-      {problem && <p class="field-error">{problem}</p>}
-      <button type="submit" class="primary">
-        Apply
-      </button>
-    </form>
-  );
-}
-
-/** Label filters as chips; each can be changed, and all of them edited as text. */
+/** Label filters as chips; each can be changed. */
 export function Filters({ matchers, scope, range, onChange }: Props) {
   // A filter that is being changed does not limit its own values.
   const without = (changed?: Matcher) => ({ selector: formatSelector(scope.filter((m) => m !== changed)), range });
@@ -164,17 +128,6 @@ export function Filters({ matchers, scope, range, onChange }: Props) {
             onApply={(next) => {
               close();
               onChange([...matchers, next]);
-            }}
-          />
-        )}
-      </Popover>
-      <Popover class="quiet-control" button="{ }" label="Edit the labels as text">
-        {(close) => (
-          <TextForm
-            matchers={matchers}
-            onApply={(next) => {
-              close();
-              onChange(next);
             }}
           />
         )}

@@ -1,9 +1,11 @@
 import { compareTypes, findType, profileType } from '../query/profile-type';
+import type { Query } from '../query/selector';
 import type { Range } from '../query/time';
 import { allMatchers, type Choice } from '../state/selection';
 import { type Services, typesOf } from '../state/services';
 import { Filters } from './filters';
 import { Picker } from './picker';
+import { isQuery, openQuery, QueryText } from './query-text';
 
 interface Props {
   choice: Choice;
@@ -11,6 +13,8 @@ interface Props {
   range: Range | undefined;
   /** False where the sides of a comparison have filters of their own. */
   filters?: boolean;
+  /** The other side of a comparison. */
+  baseline?: Query | undefined;
   onChange(choice: Choice): void;
 }
 
@@ -21,7 +25,7 @@ export function chosenType(choice: Choice, services: Services | undefined): stri
 }
 
 /** Service, type of profile and labels. */
-export function Selectors({ choice, services, range, filters = true, onChange }: Props) {
+export function Selectors({ choice, services, range, filters = true, baseline, onChange }: Props) {
   const names = [...(services?.keys() ?? [])].sort((a, b) => a.localeCompare(b));
   const type = chosenType(choice, services);
   const types = typesOf(services, choice.service).map(profileType).sort(compareTypes);
@@ -35,6 +39,7 @@ export function Selectors({ choice, services, range, filters = true, onChange }:
         free
         options={[{ value: '', title: 'All services' }, ...names.map((value) => ({ value, title: value }))]}
         onPick={(service) => {
+          if (isQuery(service) && !services?.has(service)) return openQuery(service);
           // Labels of one service mean nothing to another; a type is kept if both have it.
           const kept = typesOf(services, service).includes(type) ? type : '';
           onChange({ type: kept, service, matchers: [] });
@@ -60,6 +65,7 @@ export function Selectors({ choice, services, range, filters = true, onChange }:
           onChange={(matchers) => onChange({ ...choice, matchers })}
         />
       )}
+      <QueryText choice={{ ...choice, type }} baseline={baseline} />
     </>
   );
 }

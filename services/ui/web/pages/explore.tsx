@@ -1,6 +1,7 @@
 import { isRequest, withFunction } from '../api/querier';
 import { useLabelNames } from '../components/filters';
 import { GraphCard } from '../components/graph-card';
+import { NoProfiles } from '../components/no-profiles';
 import { Problem } from '../components/notices';
 import { Origin } from '../components/origin';
 import { RangePicker } from '../components/range-picker';
@@ -80,15 +81,7 @@ export function Explore() {
       {selection && fn === null && (
         <GraphCard key={typeId} selection={selection} question={question} type={type} name={name} />
       )}
-      {services.data && !typeId && !services.loading && (
-        <div class="empty">
-          <h1>No profiles here</h1>
-          <p>
-            {choice.service ? `${choice.service} has sent nothing` : 'Nothing was sent'} in this time range. Choose a
-            longer one.
-          </p>
-        </div>
-      )}
+      {services.data && !typeId && !services.loading && <NoProfiles choice={choice} services={services.data} />}
     </>
   );
 }

@@ -1,6 +1,7 @@
 import { useMemo } from 'preact/hooks';
 import { useLabelNames } from '../components/filters';
 import { LabelTable } from '../components/label-table';
+import { NoProfiles } from '../components/no-profiles';
 import { Answer, Problem } from '../components/notices';
 import { Picker } from '../components/picker';
 import { RangePicker } from '../components/range-picker';
@@ -93,12 +94,7 @@ export function Labels() {
       {(problem ?? unreadable) && <Problem error={new Error(problem ?? unreadable)} />}
       {services.error && <Problem error={services.error} retry={services.retry} />}
       {names.error && <Problem error={names.error} retry={names.retry} />}
-      {services.data && !type && !services.loading && (
-        <div class="empty">
-          <h1>No profiles here</h1>
-          <p>Nothing was sent in this time range. Choose a longer one.</p>
-        </div>
-      )}
+      {services.data && !type && !services.loading && <NoProfiles choice={read} services={services.data} />}
       {selection && group && <Answer of={chart}>{(data) => <Values chart={data} choice={choice} />}</Answer>}
       {selection && !group && names.data && (
         <SmallCharts

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { BadQuery, formatQuery, parseComparison, parseQuery, parseSelector } from './selector';
+import { findType } from './profile-type';
+import { BadQuery, formatQuery, parseQuery, parseQuestion } from './selector';
 
 test('every operator, quoted names and escapes survive a round trip', () => {
   const text =
@@ -10,27 +11,40 @@ test('every operator, quoted names and escapes survive a round trip', () => {
   expect(formatQuery(query)).toBe(text);
 });
 
-test('labels may be written without braces and quotes', () => {
-  expect(parseSelector('region=eu, pod=~"a.*"')).toEqual([
-    { name: 'region', op: '=', value: 'eu' },
-    { name: 'pod', op: '=~', value: 'a.*' },
-  ]);
-  expect(parseSelector('')).toEqual([]);
+test.each([
+  ['region=eu, pod=~"a.*"', '{region="eu", pod=~"a.*"}'],
+  ['', '{}'],
+  ['checkout', '{service_name="checkout"}'],
+  ['cpu', 'cpu{}'],
+  ['checkout.cpu{a="b"}', 'cpu{service_name="checkout", a="b"}'],
+  ['{service="x", offset=10m}{type="memory"}', 'memory{service_name="x", offset=10m}'],
+  ['{service=~"x.*", offset="10m"}', '{service_name=~"x.*", offset="10m"}'],
+  ['a:b:c:d:e{service="x", type="y"}', 'a:b:c:d:e{service="x", type="y"}'],
+  ['{"service"="x", "type"="y"}', '{"service"="x", "type"="y"}'],
+])('%j means %s', (text, meant) => {
+  expect(formatQuery(parseQuery(text))).toBe(meant);
 });
 
-test.each(['{a="b"', '{a}', '{a="b" c="d"}', '{="b"}', '{a="b}', 'cpu{} trailing'])('%s is refused', (text) => {
-  expect(() => parseQuery(text)).toThrow(BadQuery);
+test.each([
+  ...['{a="b"', '{a}', '{a="b" c="d"}', '{="b"}', '{a="b}', 'cpu{} trailing', '{offset=7}', '{offset=1d, offset=2d}'],
+  ...['cpu{type="wall"}', 'a vs', 'a vs ', 'a vs b vs c', 'cpu{} vs wall{}'],
+])('%s is refused', (text) => {
+  expect(() => parseQuestion(text)).toThrow(BadQuery);
 });
 
 test('a comparison has two sides, and one lends the other its type', () => {
-  const [left, right] = parseComparison('{service="a vs b", offset=7d} vs cpu{service="b", region="eu"}');
-  expect(left).toEqual({
+  const { baseline, selection } = parseQuestion('{service="a vs b", offset=7d}vs cpu{service="b", region="eu"}');
+  expect(baseline).toEqual({
     type: 'cpu',
     offset: 7 * 86_400_000,
     matchers: [{ name: 'service_name', op: '=', value: 'a vs b' }],
   });
-  expect(right.type).toBe('cpu');
-  expect(right.matchers).toHaveLength(2);
-  expect(parseComparison('my-api vs other')[0].matchers).toEqual([{ name: 'service_name', op: '=', value: 'my-api' }]);
-  expect(() => parseComparison('my-api')).toThrow(BadQuery);
+  expect(formatQuery(selection)).toBe('cpu{service_name="b", region="eu"}');
+  expect(parseQuestion("it's-1 vs it's-2").selection.matchers[0]?.value).toBe("it's-2");
+  expect(parseQuestion('vs-code').baseline).toBeUndefined();
+});
+
+test('memory is the memory in use, or else what is allocated', () => {
+  const [allocated, used] = ['memory:alloc_space:bytes::', 'memory:inuse_space:bytes::'];
+  expect([findType('memory', [allocated, used]), findType('heap', [allocated])]).toEqual([used, allocated]);
 });

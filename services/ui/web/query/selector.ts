@@ -1,6 +1,7 @@
-/** Label selectors and queries as text: `type{a="b", c=~"d"}`, and `A vs B`. */
+/** The text language of queries, as the server reads it (`crates/model/src/query_text.rs`). No route returns the parts. */
 
-import { parseDuration } from './time';
+import { isShortType } from './profile-type';
+import { formatDuration, parseDuration } from './time';
 
 export type Operator = '=' | '!=' | '=~' | '!~';
 export const OPERATORS: readonly Operator[] = ['=', '!=', '=~', '!~'];
@@ -15,6 +16,8 @@ export interface Query {
   /** The full id of a profile type, or a short word such as `cpu`; empty if the text names none. */
   type: string;
   matchers: Matcher[];
+  /** The distance into the past, in milliseconds. */
+  offset?: number;
 }
 
 export class BadQuery extends Error {}
@@ -33,8 +36,15 @@ export function formatSelector(matchers: readonly Matcher[]): string {
   return `{${matchers.map(formatMatcher).join(', ')}}`;
 }
 
-export function formatQuery({ type, matchers }: Query): string {
-  return type + formatSelector(matchers);
+const isFullType = (type: string) => type.includes(':');
+
+/** Without a full type id, `service` and `type` are words of the language, so labels with these names are quoted. */
+export function formatQuery({ type, matchers, offset }: Query): string {
+  const parts = matchers.map((one) => {
+    const text = formatMatcher(one);
+    return isFullType(type) ? text : text.replace(/^(service|type)\b/, '"$1"');
+  });
+  return `${type}{${[...parts, ...(offset ? [`offset=${formatDuration(offset)}`] : [])].join(', ')}}`;
 }
 
 class Reader {
@@ -93,84 +103,71 @@ class Reader {
   }
 }
 
-function matchers(reader: Reader): Matcher[] {
-  const found: Matcher[] = [];
+function setType(query: Query, type: string) {
+  if (query.type && query.type !== type) throw new BadQuery(`Name one profile type, not ${query.type} and ${type}.`);
+  query.type = type;
+}
+
+/** Reads up to the closing brace. `literal` takes `service` and `type` as labels. */
+function readBraces(reader: Reader, query: Query, literal: boolean) {
   while (!reader.take('}')) {
     if (reader.done) throw new BadQuery('The selector has no closing brace: }');
-    const name = reader.quoted() ?? reader.word(/[^\s=!~{},"']+/);
+    const quotedName = reader.quoted();
+    const name = quotedName ?? reader.word(/[^\s=!~{},"']+/);
     if (!name) throw new BadQuery(`A label name is expected at: ${reader.rest}`);
     const op = (['=~', '!~', '!=', '='] as const).find((o) => reader.take(o));
     if (!op) throw new BadQuery(`After ${name}, one of = != =~ !~ is expected.`);
-    const value = reader.quoted() ?? reader.word(/[^\s{},"']+/);
+    const quotedValue = reader.quoted();
+    const value = quotedValue ?? reader.word(/[^\s{},"']+/);
     if (value === undefined) throw new BadQuery(`The value of ${name} is missing.`);
-    found.push({ name, op, value });
+    const word = literal || quotedName ? '' : name;
+    if (name === 'offset' && op === '=' && quotedValue === undefined) {
+      const offset = parseDuration(value);
+      if (offset === undefined || query.offset)
+        throw new BadQuery('Write one offset, such as offset=30m or offset=7d.');
+      query.offset = offset;
+    } else if (op === '=' && (word === 'type' || word === '__profile_type__')) {
+      setType(query, value);
+    } else {
+      query.matchers.push({ name: word === 'service' ? 'service_name' : name, op, value });
+    }
     if (!reader.take(',') && !/^\s*\}/.test(reader.rest)) throw new BadQuery(`A comma is missing at: ${reader.rest}`);
   }
-  return found;
 }
 
-/** Reads `type{selector}`, `{selector}`, or a type alone. */
+/** Reads `type{…}`, `{…}{…}`, conditions without braces, a type alone, or the name of a service. */
 export function parseQuery(text: string): Query {
-  const reader = new Reader(text);
-  const type = reader.word(/[^\s{]+/) ?? '';
-  const found: Matcher[] = [];
-  while (reader.take('{')) found.push(...matchers(reader));
+  const reader = new Reader(/^[^{]*[=~]/.test(text) ? `{${text}}` : text);
+  const head = reader.word(/[^\s{}]+/) ?? '';
+  const query: Query = { type: '', matchers: [] };
+  const service = (value: string) => query.matchers.push({ name: 'service_name', op: '=', value });
+  // Older servers have the service and the type in one name: `checkout.cpu{…}`.
+  const [, name, word = ''] = /^([^:]+)\.(\w+)$/.exec(head) ?? [];
+  if (head && reader.done && head.split(':').length < 5 && !isShortType(head)) {
+    service(head.replace(/^(["'`])(.+)\1$/, '$2'));
+  } else if (name && isShortType(word)) {
+    service(name);
+    query.type = word;
+  } else {
+    query.type = head;
+  }
+  while (reader.take('{')) readBraces(reader, query, isFullType(head));
   if (!reader.done) throw new BadQuery(`This cannot be read: ${reader.rest}`);
-  return { type, matchers: found };
+  return query;
 }
 
-export function parseSelector(text: string): Matcher[] {
-  const trimmed = text.trim();
-  if (trimmed === '') return [];
-  const query = parseQuery(trimmed.startsWith('{') ? trimmed : `{${trimmed}}`);
-  return query.matchers;
-}
+/** Quoted text, or the word between two sides. */
+const VERSUS = /"(?:\\.|[^"\\])*"|\B'(?:\\.|[^'\\])*'|`[^`]*`|(?<=[\s}])(vs)(?=[\s{])/g;
 
-export interface Side extends Query {
-  /** The offset of this side into the past, in milliseconds. */
-  offset: number;
-}
-
-/** One side of `A vs B`: `service` means `service_name`; `type` and `offset` are no labels. */
-function side(text: string): Side {
-  const trimmed = text.trim();
-  const read = /^[^\s{}:]+$/.test(trimmed)
-    ? { type: '', matchers: [{ name: 'service_name', op: '=' as const, value: trimmed }] }
-    : parseQuery(trimmed);
-  const result: Side = { type: read.type, matchers: [], offset: 0 };
-  for (const matcher of read.matchers) {
-    if (matcher.name === 'type' && matcher.op === '=') {
-      result.type = matcher.value;
-    } else if (matcher.name === 'offset' && matcher.op === '=') {
-      const offset = parseDuration(matcher.value);
-      if (offset === undefined) throw new BadQuery(`offset=${matcher.value} is no duration. Try offset=7d.`);
-      result.offset = offset;
-    } else {
-      result.matchers.push(matcher.name === 'service' ? { ...matcher, name: 'service_name' } : matcher);
-    }
-  }
-  return result;
-}
-
-/** Reads `A vs B`. */
-export function parseComparison(text: string): [Side, Side] {
-  let quoted = '';
-  for (let i = 0; i < text.length; i += 1) {
-    const c = text[i] ?? '';
-    if (quoted) {
-      if (c === '\\') i += 1;
-      else if (c === quoted) quoted = '';
-    } else if (c === '"' || c === "'") {
-      quoted = c;
-    } else if (/^\s+vs\s+/.test(text.slice(i))) {
-      const after = text.slice(i).replace(/^\s+vs\s+/, '');
-      const [left, right] = [side(text.slice(0, i)), side(after)];
-      left.type ||= right.type;
-      right.type ||= left.type;
-      return [left, right];
-    }
-  }
-  throw new BadQuery(
-    'Write two selections with "vs" between them, for example: my-api vs {service="my-api", offset=7d}',
-  );
+/** Reads one selection, or `baseline vs selection`. A side without a profile type has that of the other. */
+export function parseQuestion(text: string): { baseline?: Query; selection: Query } {
+  const at = [...text.matchAll(VERSUS)].find(([, word]) => word)?.index;
+  if (at === undefined) return { selection: parseQuery(text) };
+  const [left, right] = [text.slice(0, at).trim(), text.slice(at + 2).trim()];
+  if (!left || !right) throw new BadQuery('A comparison needs a selection on both sides of "vs".');
+  const [baseline, selection] = [parseQuery(left), parseQuery(right)];
+  if (baseline.type && !isFullType(baseline.type + selection.type)) setType(selection, baseline.type);
+  baseline.type ||= selection.type;
+  selection.type ||= baseline.type;
+  return { baseline, selection };
 }

@@ -7,7 +7,7 @@ import {
   formatSelector,
   type Matcher,
   type Operator,
-  parseQuery,
+  parseQuestion,
   type Query,
 } from '../query/selector';
 import type { Range } from '../query/time';
@@ -26,7 +26,7 @@ export function readQuery(text: string | null): { choice: Choice; problem?: stri
   let query: Query = { type: '', matchers: [] };
   let problem: string | undefined;
   try {
-    query = parseQuery(text ?? '');
+    query = parseQuestion(text ?? '').selection;
   } catch (e) {
     if (!(e instanceof BadQuery)) throw e;
     problem = e.message;
