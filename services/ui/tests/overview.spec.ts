@@ -1,7 +1,7 @@
-/** The page Services: changes since yesterday, silent services and long lists. */
+/** The page Services: changes silent services and long lists. */
 
 import { expect, loaded } from './fixtures';
-import { address, DAY, every, HEAP, HOUR, MINUTE, send, steady, T0, test, times } from './scenes';
+import { address, cells, DAY, every, HEAP, HOUR, MINUTE, send, steady, T0, test, times } from './scenes';
 
 /** The tests list all services of their time, so each has an hour of its own. The other files use `T0`. */
 const today = (hour: number) => T0 + DAY + (6 + 2 * hour) * HOUR;
@@ -19,10 +19,10 @@ test('a gap, more pods and more load are grey, and a slower function is named', 
   );
   await page.goto(address('', now, HOUR));
   for (const name of [
-    'gap: 0 % since yesterday, baseline incomplete',
-    'pods: 0 % since yesterday, 1 → 2 instances',
-    'load: +100 % since yesterday, everything grew alike',
-    'slow: +20 % since yesterday, audit grew',
+    'gap: 0 % baseline incomplete',
+    'pods: 0 % 1 → 2 instances',
+    'load: +100 % everything grew alike',
+    'slow: +20 % audit grew',
   ]) {
     await expect(page.getByRole('link', { name, exact: true })).toBeVisible();
   }
@@ -43,7 +43,7 @@ test('services that stopped sending are listed, and a type lists only those that
   );
   await page.goto(address('', now, 30 * MINUTE));
   await expect(page.locator('.silent')).toHaveText('2 services stopped sending: gone, stopped');
-  await expect(page.locator('.service')).toHaveText([/^running/, /^stopped.*silentfor 20 min/, /^gone.*silent/]);
+  await expect(page.locator('.service')).toHaveText([/^running/, /^stopped.*silent for 20 min/, /^gone.*silent/]);
   await page.locator('.silent').getByRole('link', { name: 'gone' }).click();
   await expect(page.locator('.mean')).toHaveText('1 core on average');
   await page.goto(address('', now, 30 * MINUTE, { show: HEAP }));
@@ -69,8 +69,31 @@ test('among 311 services a small one that tripled is first, after three queries'
   await expect(rows.first()).toContainText('everything grew alike');
 
   // Back returns to the row that was clicked.
+  for (const left of [211, 111]) await page.getByRole('button', { name: `Show more (${left} left)` }).click();
   await rows.nth(200).locator('.service-main').click();
   await expect(page.getByRole('application')).toBeVisible();
   await page.goBack();
   await expect(rows.nth(200)).toBeInViewport();
+});
+
+test('1,000 services have totals, an order for each column and a label filter', async ({ page, server }) => {
+  const now = today(3);
+  // Every fourth service is of team a and uses 2 cores. The others use 1.
+  const cpu = (i: number) => steady(`t${i}.cpu{team=${i % 4 ? 'b' : 'a'}}`, i % 4 ? 1 : 2, now, MINUTE);
+  await send(server, times(1000, cpu), every(MINUTE, now, MINUTE, 't7.inuse_space{team=b}', 'main;cache 3072'));
+  await page.goto(address('', now, MINUTE));
+  const rows = page.locator('.service');
+  await expect(page.locator('.totals')).toHaveText('1,000 services · 1.25 k cores CPU time · 3 KiB in use');
+  await expect(rows.nth(19)).toBeInViewport({ ratio: 1 });
+  await page.getByRole('button', { name: 'Memory in use' }).click();
+  expect(await cells(rows.first())).toMatchObject({ Service: 't7', 'CPU time': '1 core', 'Memory in use': '3 KiB' });
+
+  await page.getByRole('button', { name: 'Add filter' }).click();
+  await page.getByRole('option', { name: 'team' }).click();
+  await page.getByRole('option', { name: 'a', exact: true }).click();
+  await expect(page.locator('.totals')).toHaveText('250 services · 500 cores CPU time');
+  await page.getByLabel('Search services').fill('t99');
+  await expect(page.locator('.totals')).toHaveText('2 services · 4 cores CPU time');
+  await page.getByRole('link', { name: 't992' }).click();
+  await expect(page.getByRole('button', { name: 'Remove the filter team="a"' })).toBeVisible();
 });

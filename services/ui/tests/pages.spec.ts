@@ -63,7 +63,7 @@ demoTest('the function that the deploy made slower is the first row, and the onl
     await expect(page.locator('.changes tbody tr.slower')).toHaveCount(1);
   };
   await page.goto('');
-  await page.getByRole('link', { name: new RegExp(`^${DEPLOY.service}: .* since yesterday`) }).click();
+  await page.getByRole('link', { name: new RegExp(`^${DEPLOY.service}: .* %`) }).click();
   await expectCause();
   await page.goto(at('diff', VERSIONS));
   await expectCause();

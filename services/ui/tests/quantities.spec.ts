@@ -43,7 +43,7 @@ test('ten pods with 100 MiB each hold 1000 MiB on every page', async ({ page, se
   await at('compare', { ...heap, against: 'same' });
   await expect(page.locator('.half-card h2')).toHaveText(['100 MiB', '100 MiB']);
   await at('', { show: HEAP });
-  await expect(page.locator('.service-rate b')).toHaveText('1000 MiB');
+  await expect(page.locator('.service-rate')).toHaveText('1000 MiB');
 });
 
 test('the mean over one minute leaves out the minute before', async ({ page, server }) => {
@@ -59,7 +59,7 @@ test('the mean over one minute leaves out the minute before', async ({ page, ser
     Coverage: '100 %',
   });
   await page.goto(address('', T0 + MINUTE, MINUTE, { find: 'nine' }));
-  await expect(page.locator('.service-rate b')).toHaveText('9 cores');
+  await expect(page.locator('.service-rate')).toHaveText('9 cores');
 });
 
 test('each of 2,000 equal pods has 0.05 %, and the rest has a line', async ({ page, server }) => {

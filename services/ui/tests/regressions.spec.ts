@@ -122,6 +122,7 @@ test('open regressions are listed by cost, and one can be accepted and opened ag
   const list = page.getByRole('region', { name: 'Regressions' });
   await expect(list.getByRole('heading')).toHaveText('2 open regressions');
   await expect(list.getByRole('link')).toHaveText([/^search.*\+2 cores/, /^cart.*\+0\.8 cores/]);
+  await expect(page.locator('.service', { hasText: /^cart/ })).toContainText('+0.8 cores');
   await page.setViewportSize({ width: 390, height: 844 });
   expect(await barriers(page)).toEqual([]);
   expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(390);

@@ -11,7 +11,7 @@ test('services are listed with their cost, and one click explores the first', as
   await page.getByLabel('Search services').fill('sea');
   await expect(rows).toHaveCount(1);
   await page.getByLabel('Search services').fill('');
-  await page.getByLabel('Sort by').selectOption('name');
+  await page.getByRole('button', { name: 'Service', exact: true }).click();
   await expect(rows.nth(1)).toContainText('jvm');
   await rows.first().locator('.service-main').click();
   await expect(page).toHaveURL(/explore\?.*checkout/);
@@ -33,7 +33,7 @@ test('another profile type changes what is asked and shown', async ({ page }) =>
 
 test('the change since yesterday leads to the functions behind it', async ({ page }) => {
   await page.goto('');
-  const change = page.getByRole('link', { name: /^checkout: \+[\d.]+ % since yesterday/ });
+  const change = page.getByRole('link', { name: /^checkout: \+[\d.]+ %/ });
   await change.click();
   await expect(page.locator('.functions tbody tr').first()).toContainText('shop/price.applyDiscounts');
 });

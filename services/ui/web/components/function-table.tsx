@@ -5,10 +5,12 @@ import { location, set } from '../state/location';
 export interface Column<Row> {
   id: string;
   title: string;
-  /** The sort key of a row. */
-  key(row: Row): number | string;
+  /** The sort key of a row. A column without one does not sort. */
+  key?(row: Row): number | string;
   cell(row: Row): ComponentChildren;
   numeric?: boolean;
+  /** The first click puts the largest first, as it does in a numeric column. */
+  descending?: boolean;
   /** A narrow table leaves the column out, unless the rows are sorted by it. */
   minor?: boolean;
 }
@@ -27,24 +29,27 @@ interface Props<Row> {
   rowClass?(row: Row): string | undefined;
   /** The rows in the plural; `functions` by default. */
   noun?: string;
-  /** The number of rows that are shown without a search. */
+  /** The number of rows that are shown at first, and that a click adds. */
   most?: number;
 }
 
 const MOST_SHOWN = 300;
 
-/** Rows about functions, sorted by any column; the search of the page narrows them. */
+/** Rows, usually of functions, sorted by any column; the search of the page narrows them. */
 export function FunctionTable<Row>(props: Props<Row>) {
   const { caption, rows, columns, name, param, defaultSort, search, footer, rowClass, noun = 'functions' } = props;
-  const { most = MOST_SHOWN } = props;
+  const { most: atOnce = MOST_SHOWN } = props;
+  // In the address, so that Back finds the row that was clicked.
+  const most = Math.max(atOnce, Number(location.value.params.get('rows')) || 0);
   const sort = location.value.params.get(param) ?? defaultSort;
   const descending = sort.startsWith('-');
   const by = columns.find((c) => c.id === sort.replace('-', ''));
   const matches = search.trim() ? pattern(search.trim()) : () => true;
   const fitting = rows.filter((row) => matches(name(row)));
-  if (by) {
+  const key = by?.key;
+  if (key) {
     fitting.sort((a, b) => {
-      const [x, y] = [by.key(a), by.key(b)];
+      const [x, y] = [key(a), key(b)];
       const order = typeof x === 'string' ? x.localeCompare(String(y)) : x - Number(y);
       return (descending ? -order : order) || name(a).localeCompare(name(b));
     });
@@ -59,7 +64,7 @@ export function FunctionTable<Row>(props: Props<Row>) {
           <tr>
             {columns.map((column) => {
               const current = column === by;
-              const flipped = current ? !descending : column.numeric === true;
+              const flipped = current ? !descending : (column.descending ?? column.numeric);
               return (
                 <th
                   key={column.id}
@@ -69,6 +74,7 @@ export function FunctionTable<Row>(props: Props<Row>) {
                 >
                   <button
                     type="button"
+                    disabled={!column.key}
                     onClick={() => set({ [param]: `${flipped ? '-' : ''}${column.id}` }, 'replace')}
                   >
                     {column.title}
@@ -93,7 +99,9 @@ export function FunctionTable<Row>(props: Props<Row>) {
       {fitting.length === 0 && <p class="quiet pad">No {noun} fit the search.</p>}
       {fitting.length > most && (
         <p class="quiet pad">
-          {fitting.length - most} more {noun}: search to narrow the list.
+          <button type="button" onClick={() => set({ rows: String(most + atOnce) }, 'replace')}>
+            Show more ({fitting.length - most} left)
+          </button>
         </p>
       )}
       {footer}

@@ -73,7 +73,6 @@ export function LabelTable({ chart, choice, drawn }: Props) {
     {
       id: 'open',
       title: 'Open',
-      key: (line) => line.name,
       cell: (line) => line.labels[group] !== undefined && <Links choice={choice} name={group} value={line.name} />,
     },
   ];

@@ -11,7 +11,7 @@ import { OptionList } from './picker';
 import { Popover } from './popover';
 import { RegressionRow } from './regression-row';
 
-const FIRST_ROWS = 5;
+const FIRST_ROWS = 3;
 const MOST_CHECKS = 100;
 
 function Rows({ of, period }: { of: readonly Regression[]; period?: Period }) {

@@ -1,9 +1,12 @@
 import { useState } from 'preact/hooks';
+import type { Regression } from '../api/regressions';
+import { Filters } from '../components/filters';
 import { Answer, Problem } from '../components/notices';
 import { Picker } from '../components/picker';
+import { isQuery, openQuery } from '../components/query-text';
 import { RangePicker } from '../components/range-picker';
 import { RegressionList } from '../components/regression-list';
-import { ServiceRow, serviceAddress } from '../components/service-row';
+import { ServiceTable, serviceAddress, Totals } from '../components/service-table';
 import { type Finding, findingOf } from '../components/verdict';
 import { compareTypes, profileType } from '../query/profile-type';
 import { formatSelector } from '../query/selector';
@@ -14,12 +17,12 @@ import { location, set } from '../state/location';
 import { dayBefore, loadOverview, type Overview, type ServiceRow as Row } from '../state/overview';
 import { useCurrent } from '../state/regressions';
 import { useScrollRestoration } from '../state/scroll';
+import { allMatchers, readQuery, writeQuery } from '../state/selection';
 import { typesOf, useServices } from '../state/services';
 import { querier, tenant } from '../state/session';
 import { now, resolved } from '../state/time';
 import { FirstRun } from './first-run';
 
-const MOST_SHOWN = 300;
 const MOST_SILENT_NAMES = 8;
 /** An explanation merges the stacks of two ranges. So many are loaded in one go, one after another. */
 const EXPLAINED_AT_ONCE = 5;
@@ -41,12 +44,6 @@ const byCost = (a: Row, b: Row) =>
   compareTypes(a.type, b.type) || (b.today?.summary.mean ?? 0) - (a.today?.summary.mean ?? 0) || byName(a, b);
 const byChange = (a: Row, b: Row) => RANKS[a.trend] - RANKS[b.trend] || factor(b) - factor(a) || byCost(a, b);
 
-const ORDERS = [
-  ['change', byChange],
-  ['cost', byCost],
-  ['name', byName],
-] as const;
-
 /** Asks the server why the first notable changes of `rows` happened. */
 function useFindings(overview: Overview, rows: readonly Row[]) {
   const [found, setFound] = useState<ReadonlyMap<string, Finding>>(new Map());
@@ -54,13 +51,13 @@ function useFindings(overview: Overview, rows: readonly Row[]) {
   const [batch, setBatch] = useState(
     overview.rows.length > MOST_SERVICES_EXPLAINED ? [] : open.slice(0, EXPLAINED_AT_ONCE),
   );
-  const { range } = overview;
+  const { range, matchers } = overview;
   const question = batch.length > 0 ? JSON.stringify(batch.map(({ service }) => service)) : undefined;
   const progress = useLoad(question, async (signal) => {
     for (const { service, type } of batch.filter(({ service }) => !found.has(service))) {
       const today = {
         type: type.id,
-        selector: formatSelector([{ name: 'service_name', op: '=', value: service }]),
+        selector: formatSelector(allMatchers({ type: '', service, matchers })),
         range,
       };
       const comparison = await querier.compare({ ...today, range: dayBefore(range) }, today, { limit: 1 }, signal);
@@ -70,16 +67,16 @@ function useFindings(overview: Overview, rows: readonly Row[]) {
   return { found, open: open.length, progress, explain: () => setBatch(open.slice(0, EXPLAINED_AT_ONCE)) };
 }
 
-function Silent({ overview: { rows, range } }: { overview: Overview }) {
-  const silent = rows.filter(({ trend }) => trend === 'silent').sort(byName);
+function Silent({ overview }: { overview: Overview }) {
+  const silent = overview.rows.filter(({ trend }) => trend === 'silent').sort(byName);
   if (silent.length === 0) return null;
   return (
-    <p class="notice silent">
+    <p class="silent">
       {countOf(silent.length, 'service')} stopped sending:{' '}
       {silent.slice(0, MOST_SILENT_NAMES).map((row, i) => (
         <span key={row.service}>
           {i > 0 && ', '}
-          <a href={serviceAddress(row, range)} data-page>
+          <a href={serviceAddress(row, overview)} data-page>
             {row.service || 'without a name'}
           </a>
         </span>
@@ -89,39 +86,35 @@ function Silent({ overview: { rows, range } }: { overview: Overview }) {
   );
 }
 
-function List({ overview, find, order }: { overview: Overview; find: string; order(a: Row, b: Row): number }) {
-  const fitting = overview.rows.filter(({ service }) => service.toLowerCase().includes(find.trim().toLowerCase()));
-  const [most, setMost] = useState(MOST_SHOWN);
-  const shown = fitting.sort(order).slice(0, most);
-  const { found, open, progress, explain } = useFindings(overview, shown);
+function List({
+  overview,
+  find,
+  regressions,
+}: {
+  overview: Overview;
+  find: string;
+  regressions: readonly Regression[];
+}) {
+  const text = find.trim().toLowerCase();
+  const rows = overview.rows.filter(({ service }) => service.toLowerCase().includes(text)).sort(byChange);
+  const { found, open, progress, explain } = useFindings(overview, rows);
   return (
-    <div class="stack">
-      <Silent overview={overview} />
-      {open > 0 && (
-        <p>
-          <button type="button" disabled={progress.loading} onClick={explain}>
+    <section class="card services" aria-label="Services" aria-busy={progress.loading}>
+      <header class="card-head">
+        <Totals rows={rows} overview={overview} />
+        <Silent overview={overview} />
+        {isQuery(find) && <p>Press Enter to open this query.</p>}
+        <span class="fill" />
+        {open > 0 && (
+          <button type="button" class="link" disabled={progress.loading} onClick={explain}>
             Explain {open > EXPLAINED_AT_ONCE ? `the next ${EXPLAINED_AT_ONCE} of ` : ''}
             {countOf(open, 'change')}
           </button>
-        </p>
-      )}
+        )}
+      </header>
       {progress.error && <Problem error={progress.error} retry={progress.retry} />}
-      <ul class="services" aria-busy={progress.loading}>
-        {shown.map((row) => (
-          <ServiceRow key={row.service} row={row} range={overview.range} finding={found.get(row.service)} />
-        ))}
-      </ul>
-      {fitting.length === 0 && (
-        <p class="quiet pad">{find ? `No service has “${find}” in its name.` : 'No service has this profile type.'}</p>
-      )}
-      {fitting.length > most && (
-        <p>
-          <button type="button" onClick={() => setMost(most + MOST_SHOWN)}>
-            Show more ({fitting.length - most} left)
-          </button>
-        </p>
-      )}
-    </div>
+      <ServiceTable overview={overview} rows={rows} findings={found} open={regressions} />
+    </section>
   );
 }
 
@@ -131,22 +124,24 @@ export function Services() {
   const { range, problem } = resolved.value;
   const services = useServices(range);
   const find = params.get('find') ?? '';
-  const [by, order] = ORDERS.find(([id]) => id === params.get('by')) ?? ORDERS[0];
+  const filter = readQuery(params.get('filter'));
+  const matchers = allMatchers(filter.choice);
   const chosen = params.get('show') ?? '';
   const known = services.stale ? undefined : services.data;
-  const subject = `${tenant.value} ${chosen}`;
+  const subject = `${tenant.value} ${chosen} ${formatSelector(matchers)}`;
   const question = known && range && `${subject} ${range.start} ${range.end}`;
   const overview = useLoad(
     question && known && `${question} ${[...known.keys()].join()}`,
     async (signal) => {
       if (!known || !range) throw new Error('Nothing is selected.');
-      return { question, ...(await loadOverview(known, chosen, range, now.value, signal)) };
+      return { question, ...(await loadOverview(known, chosen, matchers, range, now.value, signal)) };
     },
     subject,
   );
   useScrollRestoration(overview.data !== undefined);
   const types = typesOf(services.data, '').map(profileType).sort(compareTypes);
   const current = useCurrent();
+  const open = current.data?.regressions.filter(({ state }) => state === 'open') ?? [];
   const names = [...(services.data?.keys() ?? [])];
   const regressions = <RegressionList current={current} services={names} range={range} find={find} />;
 
@@ -154,7 +149,7 @@ export function Services() {
     return (
       <>
         {/* A service that has stopped sending may still have an open regression. */}
-        {current.data?.regressions.some(({ state }) => state === 'open') && regressions}
+        {open.length > 0 && regressions}
         <FirstRun />
       </>
     );
@@ -168,37 +163,36 @@ export function Services() {
           placeholder="Search services"
           value={find}
           onInput={(e) => set({ find: e.currentTarget.value }, 'replace')}
+          onKeyDown={(e) => e.key === 'Enter' && isQuery(find) && openQuery(find)}
         />
         <Picker
           label="Profile type"
           prefix="Show"
           value={chosen}
           options={[
-            { value: '', title: 'Main profile', detail: 'CPU where there is one' },
+            { value: '', title: 'Automatic', detail: 'CPU time, or another type for a service without it' },
             ...types.map(({ id, title, description, group }) => ({ value: id, title, detail: description, group })),
           ]}
           onPick={(show) => set({ show })}
         />
-        <label class="inline">
-          Sort by{' '}
-          <select
-            value={by}
-            onChange={(e) => set({ by: e.currentTarget.value === ORDERS[0][0] ? null : e.currentTarget.value })}
-          >
-            {ORDERS.map(([id]) => (
-              <option key={id} value={id}>
-                {id === 'change' ? 'notable change' : id}
-              </option>
-            ))}
-          </select>
-        </label>
+        <Filters
+          matchers={matchers}
+          scope={matchers}
+          range={range}
+          onChange={(next) =>
+            set({ filter: next.length > 0 ? writeQuery({ type: '', service: '', matchers: next }) : null })
+          }
+        />
         <span class="fill" />
         <RangePicker />
       </div>
       {problem && <Problem error={new Error(problem)} />}
+      {filter.problem && <Problem error={new Error(`The filter of this address cannot be read. ${filter.problem}`)} />}
       {services.error && <Problem error={services.error} retry={services.retry} />}
       {regressions}
-      <Answer of={overview}>{(data) => <List key={data.question} overview={data} find={find} order={order} />}</Answer>
+      <Answer of={overview}>
+        {(data) => <List key={data.question} overview={data} find={find} regressions={open} />}
+      </Answer>
     </>
   );
 }

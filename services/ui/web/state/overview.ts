@@ -1,10 +1,11 @@
-/** The rows of the page Services. Two queries for each profile type fill them, whatever the number of services. */
+/** The rows of the page Services. Two queries for each profile type, and one for memory, fill them, whatever the number of services. */
 
 import { isSparse, type Series, type SeriesSummary } from '../api/quantities';
 import { compareTypes, type ProfileType, profileType } from '../query/profile-type';
+import { formatSelector, type Matcher } from '../query/selector';
 import { DAY, type Range } from '../query/time';
 import { type Trend, trendOf } from '../query/trend';
-import type { Services } from './services';
+import { type Services, typesOf } from './services';
 import { querier } from './session';
 
 /** A sparkline has one step for so many steps of a timeline. */
@@ -18,44 +19,50 @@ export interface ServiceRow {
   /** The same range a day earlier. */
   yesterday: SeriesSummary | undefined;
   trend: Trend;
+  /** The memory in use, in bytes. */
+  memory: number | undefined;
 }
 
 export interface Overview {
   rows: ServiceRow[];
   /** The range with the step of the points. */
   range: Range;
+  /** The label filter. */
+  matchers: Matcher[];
+  /** The mean of all services for each profile type. A row has its share of that. */
+  means: ReadonlyMap<string, number>;
 }
 
 export function dayBefore(range: Range): Range {
   return { ...range, start: range.start - DAY, end: range.end - DAY };
 }
 
-async function byService(type: string, range: Range, step: number, signal: AbortSignal) {
-  const answer = await querier.quantities({ type, selector: '{}', range }, { step, group: 'service_name' }, signal);
-  return { type: answer.type, series: new Map(answer.groups.map((one) => [one.labels.service_name ?? '', one])) };
-}
-
 /** Lists the services that have the `chosen` type, or each service with its most useful type. */
 export async function loadOverview(
   services: Services,
   chosen: string,
+  matchers: Matcher[],
   { start, end, step }: Range,
   now: number,
   signal: AbortSignal,
 ): Promise<Overview> {
   const range = { start, end, step: step * COARSER };
+  const byService = async (type: string, range: Range, step: number) => {
+    const selection = { type, selector: formatSelector(matchers), range };
+    const answer = await querier.quantities(selection, { step, group: 'service_name' }, signal);
+    return { ...answer, series: new Map(answer.groups.map((one) => [one.labels.service_name ?? '', one])) };
+  };
   const types = new Map([...services].map(([service, ids]) => [service, ids.map(profileType).sort(compareTypes)]));
   const asked = chosen ? [chosen] : [...new Set([...types.values()].flatMap(([main]) => (main ? [main.id] : [])))];
   // A longer range would be compared with itself, for the most part.
   const comparable = end - start <= DAY;
-  const answers = await Promise.all(
-    asked.map((id) =>
-      Promise.all([
-        byService(id, range, range.step, signal),
-        comparable ? byService(id, dayBefore(range), 0, signal) : undefined,
-      ]),
+  const heaps = typesOf(services, '').filter((id) => id.startsWith('memory:inuse_space:bytes:'));
+  const [memories, ...answers] = await Promise.all([
+    Promise.all(heaps.map((id) => byService(id, range, 0))),
+    ...asked.map((id) =>
+      Promise.all([byService(id, range, range.step), comparable ? byService(id, dayBefore(range), 0) : undefined]),
     ),
-  );
+  ]);
   const rows = new Map<string, ServiceRow>();
   for (const [{ type, series }, before] of answers.sort(([a], [b]) => compareTypes(a.type, b.type))) {
     for (const service of new Set([...series.keys(), ...(before?.series.keys() ?? [])])) {
@@ -64,8 +71,10 @@ export async function loadOverview(
       const [today, earlier] = [series.get(service), before?.series.get(service)?.summary];
       const yesterday = earlier && !isSparse(earlier, range) ? earlier : undefined;
       const trend = trendOf(today, yesterday, Math.min(now, end));
-      rows.set(service, { service, type, types: own ?? [], today, yesterday, trend });
+      const memory = memories.map((heap) => heap.series.get(service)).find(Boolean)?.summary.mean;
+      rows.set(service, { service, type, types: own ?? [], today, yesterday, trend, memory });
     }
   }
-  return { rows: [...rows.values()], range };
+  const means = new Map(answers.map(([{ type, total }]) => [type.id, total.summary.mean]));
+  return { rows: [...rows.values()], range, matchers, means };
 }

@@ -1,0 +1,191 @@
+import { isIncomplete } from '../api/quantities';
+import type { Regression } from '../api/regressions';
+import { shortName } from '../flame/names';
+import { compareTypes, profileType } from '../query/profile-type';
+import { roughly } from '../query/time';
+import { formatBytes, formatChange, formatRate } from '../query/units';
+import { countOf } from '../state/chart';
+import { href, location } from '../state/location';
+import { dayBefore, type Overview, type ServiceRow as Row } from '../state/overview';
+import { regressionAddress } from '../state/regressions';
+import { carriedParams, writeQuery } from '../state/selection';
+import { now } from '../state/time';
+import { type Column, FunctionTable } from './function-table';
+import { formatCost } from './regression-row';
+import { formatInstances } from './side-summary';
+import { Sparkline } from './sparkline';
+import type { Finding } from './verdict';
+
+/** The number of instances is mentioned if it changed by more than this part. */
+const NOTABLE_INSTANCES = 0.1;
+const ROWS_AT_ONCE = 100;
+/** The values of `by`, which older addresses have. */
+const OLD_ORDERS = new Map<string | null, string>([
+  ['cost', '-cost'],
+  ['name', 'name'],
+]);
+
+function address(page: 'explore' | 'diff', service: string, type: string, { matchers }: Overview, others = {}) {
+  return href(page, { ...carriedParams(), query: writeQuery({ type, service, matchers }), ...others });
+}
+
+/** The profiles of a service: yesterday's if it has none in the range. */
+export function serviceAddress({ service, type, today }: Row, overview: Overview): string {
+  const { start, end } = dayBefore(overview.range);
+  return address('explore', service, type.id, overview, today ? {} : { from: String(start), until: String(end) });
+}
+
+/** The change of the cost for each instance, which leads to the functions behind it. Only a `finding` colours it. */
+function Change({ row, overview, finding }: { row: Row; overview: Overview; finding: Finding | undefined }) {
+  const { service, type, today, yesterday, trend } = row;
+  if (!today || trend === 'silent') {
+    const since = today && roughly(Math.min(now.value, overview.range.end) - today.summary.lastTime);
+    return (
+      <span class="service-change">
+        <b class="warning">silent</b>{' '}
+        <span class="quiet clip">{since ? `for ${since}` : 'sent profiles yesterday'}</span>
+      </span>
+    );
+  }
+  if (!yesterday) return null;
+  const { perInstance, instances } = today.summary;
+  const text = formatChange(yesterday.perInstance, perInstance);
+  const scaled = Math.abs(instances / yesterday.instances - 1) > NOTABLE_INSTANCES;
+  const notes = [
+    ...(finding ? [finding.cause ? `${shortName(finding.cause)} ${finding.tone}` : finding.text] : []),
+    ...(scaled ? [`${formatInstances(yesterday.instances).split(' ')[0]} → ${formatInstances(instances)}`] : []),
+    ...(isIncomplete(yesterday) ? ['baseline incomplete'] : []),
+  ];
+  const tone = trend === 'usual' || finding?.tone === 'quiet' ? 'quiet' : finding?.tone === trend ? trend : '';
+  return (
+    <a
+      class="service-change"
+      href={address('diff', service, type.id, overview, { against: '1d' })}
+      data-page
+      title={['The change of the cost for each instance', ...notes].join(', ')}
+    >
+      <span class="visually-hidden">{service}: </span>
+      <b class={tone}>{text}</b> <span class="quiet clip">{notes.join(', ')}</span>
+    </a>
+  );
+}
+
+/** The sums of the rows. Shares add up where the means of services that ran at different times do not. */
+export function Totals({ rows, overview }: { rows: readonly Row[]; overview: Overview }) {
+  const sum = (of: readonly Row[], value: (row: Row) => number | undefined) =>
+    of.reduce((total, row) => total + (value(row) ?? 0), 0);
+  const costs = [...overview.means].flatMap(([id, mean]) => {
+    const share = sum(rows, ({ type, today }) => (type.id === id ? today?.summary.share : 0));
+    return share > 0 ? [`${formatRate(mean * share, profileType(id))} ${profileType(id).title}`] : [];
+  });
+  const memory = sum(rows, ({ memory, trend }) => (trend === 'silent' ? 0 : memory));
+  const heap = memory > 0 && !rows.some(({ type }) => type.id.includes(':inuse_space:'));
+  const parts = [countOf(rows.length, 'service'), ...costs, ...(heap ? [`${formatBytes(memory)} in use`] : [])];
+  return <h2 class="totals">{parts.join(' · ')}</h2>;
+}
+
+interface Props {
+  overview: Overview;
+  /** In the order that holds until a column is chosen. */
+  rows: readonly Row[];
+  /** The verdicts of the comparisons with yesterday that are known. */
+  findings: ReadonlyMap<string, Finding>;
+  open: readonly Regression[];
+}
+
+export function ServiceTable({ overview, rows, findings, open }: Props) {
+  const openOf = (row: Row) => open.filter(({ service }) => service === row.service);
+  const types = [...overview.means.keys()].map(profileType).sort(compareTypes);
+  const instances = (row: Row) => row.today?.summary.instances ?? 0;
+  const columns: (Column<Row> | false)[] = [
+    {
+      id: 'name',
+      title: 'Service',
+      key: (row) => row.service,
+      cell: (row) => (
+        <a class="service-main clip" href={serviceAddress(row, overview)} data-page title={row.service}>
+          {row.service || 'without a name'}
+        </a>
+      ),
+    },
+    {
+      id: 'time',
+      title: 'Over time',
+      minor: true,
+      cell: (row) => <Sparkline series={row.today} range={overview.range} />,
+    },
+    // Each type has a column, because the values of two types have no common order.
+    ...types.map((type, i): Column<Row> => {
+      const mean = (row: Row) => (row.type.id === type.id ? row.today?.summary.mean : undefined);
+      return {
+        id: i === 0 ? 'cost' : `cost${i}`,
+        title: type.title,
+        numeric: true,
+        minor: i > 0,
+        key: (row) => mean(row) ?? -1,
+        cell: (row) => mean(row) !== undefined && <b class="service-rate">{formatRate(mean(row) ?? 0, type)}</b>,
+      };
+    }),
+    overview.rows.some(({ memory, type }) => memory !== undefined && !type.id.includes(':inuse_space:')) && {
+      id: 'memory',
+      title: 'Memory in use',
+      numeric: true,
+      minor: true,
+      key: (row) => row.memory ?? -1,
+      cell: ({ service, memory }) =>
+        memory !== undefined && (
+          <a href={address('explore', service, 'inuse_space', overview)} data-page>
+            {formatBytes(memory)}
+          </a>
+        ),
+    },
+    {
+      id: 'instances',
+      title: 'Instances',
+      numeric: true,
+      minor: true,
+      key: instances,
+      cell: (row) => row.today && formatInstances(instances(row)).split(' ')[0],
+    },
+    {
+      id: 'change',
+      title: 'Since yesterday',
+      descending: true,
+      key: ({ today, yesterday }) =>
+        today && yesterday ? today.summary.perInstance / (yesterday.perInstance || 1) : 1,
+      cell: (row) => <Change row={row} overview={overview} finding={findings.get(row.service)} />,
+    },
+    open.length > 0 && {
+      id: 'open',
+      title: 'Open regressions',
+      descending: true,
+      minor: true,
+      key: (row) => openOf(row).length,
+      cell: (row) => {
+        const [first, ...more] = openOf(row);
+        return (
+          first && (
+            <a class="service-change" href={regressionAddress(first)} data-page title={first.summary}>
+              <b class="grew">{formatCost(first)}</b> <span class="quiet clip">{shortName(first.function)}</span>{' '}
+              {more.length > 0 && <span class="quiet">and {more.length} more</span>}
+            </a>
+          )
+        );
+      },
+    },
+  ];
+  return (
+    <FunctionTable
+      caption="Services with their cost and their change since yesterday"
+      rows={rows}
+      columns={columns.filter((column) => column !== false)}
+      name={(row) => row.service}
+      rowClass={() => 'service'}
+      noun="services"
+      param="sort"
+      defaultSort={OLD_ORDERS.get(location.value.params.get('by')) ?? 'rank'}
+      search=""
+      most={ROWS_AT_ONCE}
+    />
+  );
+}
