@@ -36,6 +36,7 @@ export async function expectReadable(page: Page, name: string, open: () => Promi
     await open();
     await settled(page);
     expect(await barriers(page)).toEqual([]);
+    await expect(page.locator('h1')).toHaveCount(1);
     for (const [kind, [width, height]] of Object.entries(WIDTHS)) {
       await page.setViewportSize({ width, height });
       const overflow = () =>

@@ -8,7 +8,12 @@ import type { Server } from './server';
 const rows = (page: Page) => page.locator('.changes tbody tr');
 
 function versions(service: string, length: number): string {
-  const sides = { leftQuery: query(service, 'version="1"'), query: query(service, 'version="2"'), against: 'same' };
+  const sides = {
+    leftQuery: query(service, 'version="1"'),
+    query: query(service, 'version="2"'),
+    against: 'same',
+    sides: '1',
+  };
   return address('diff', T0, length, sides);
 }
 
@@ -48,20 +53,20 @@ test('a slower canary beside nine pods reads +20 %', async ({ page, server }) =>
   await expect(page.locator('.side-amount')).toHaveText(['9 cores · 9 instances, 1 core each', '1.2 cores']);
   expect(await cells(rows(page).filter({ hasText: /^work/ }))).toMatchObject({
     Baseline: '0.75 cores',
-    Comparison: '0.9 cores',
+    Selection: '0.9 cores',
   });
   await page.getByLabel('Search functions').fill('work');
   await page.getByRole('button', { name: 'Next match' }).click();
-  await expect(page.locator('.selected-frame')).toContainText(/baseline 0\.75 cores.*comparison 0\.9 cores/);
+  await expect(page.locator('.selected-frame')).toContainText(/baseline 0\.75 cores.*selection 0\.9 cores/);
 });
 
 test('the cause is the first row, although its own code did not change', async ({ page, server }) => {
   await page.goto(await deploy(server, 'cause', ...CAUSE));
   expect(await cells(rows(page).first())).toMatchObject({
-    Function: expect.stringMatching(/^causeadds 20 % of an instance/),
+    Function: expect.stringMatching(/^causeadds 20 % to the cost per instance/),
     Change: '+13.3 pp',
     Baseline: '20 %',
-    Comparison: '33.3 %',
+    Selection: '33.3 %',
   });
   await expect(page.locator('.changes .grew')).toHaveCount(1);
   await expect(page.locator('.verdict .mean')).toHaveText('cause adds 20 %');
@@ -82,12 +87,12 @@ test('a click on a function keeps the baseline and shows which caller grew', asy
     Function: 'orders',
     Change: '+0.2 cores',
     Baseline: '0.1 cores',
-    Comparison: '0.3 cores',
+    Selection: '0.3 cores',
   });
   expect(await cells(callers.nth(1))).toMatchObject({
     Function: 'users',
     Baseline: '0.3 cores',
-    Comparison: '0.3 cores',
+    Selection: '0.3 cores',
   });
   await expect(callers.locator('.grew')).toHaveText(['+0.2 cores']);
   await page.goBack();
@@ -144,7 +149,7 @@ test('a phone shows the cause on its first screen, and the baseline on request',
   await page.goto(await deploy(server, 'phone', ...CAUSE));
   await expect(rows(page).first()).toBeInViewport({ ratio: 1 });
   await expect(page.getByRole('button', { name: 'Yesterday' })).toBeHidden();
-  await page.getByRole('button', { name: 'Compared with the period before' }).click();
+  await page.getByRole('button', { name: 'Timeline: against the period before' }).click();
   await expect(page.getByRole('button', { name: 'Yesterday' })).toBeVisible();
   await expect(page.locator('.timeline canvas')).toBeVisible();
 });

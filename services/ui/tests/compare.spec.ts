@@ -13,7 +13,7 @@ interface Sides {
 test('what grew since yesterday is found in three clicks from the first page', async ({ page }) => {
   await page.goto('');
   await page.locator('.service', { hasText: 'checkout' }).locator('.service-main').click();
-  await page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name: 'Difference' }).click();
+  await page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name: 'Compare' }).click();
   const question = asked(page, 'Diff', (body) => {
     const { left, right } = body as unknown as Sides;
     return right.start - left.start === 24 * HOUR;
@@ -87,7 +87,8 @@ test('functions are sorted out by how they changed', async ({ page }) => {
 });
 
 test('zoom and search hold for both sides of a comparison', async ({ page }) => {
-  await page.goto(`compare?${new URLSearchParams({ query: QUERY, against: '1d' })}`);
+  await page.goto(`diff?${new URLSearchParams({ query: QUERY, against: '1d' })}`);
+  await page.getByRole('button', { name: 'Side by side' }).click();
   const graphs = page.getByRole('application');
   await expect(graphs).toHaveCount(2);
   await page.getByLabel('Search functions').fill('applyDiscounts');
@@ -113,7 +114,7 @@ async function drag(page: Page, handle: Locator, by: number) {
 
 test('each side is dragged in the timeline that both share', async ({ page }) => {
   const first = asked(page, 'Diff');
-  await page.goto(`diff?${new URLSearchParams({ query: QUERY })}`);
+  await page.goto(`diff?${new URLSearchParams({ query: QUERY, sides: '1' })}`);
   const before = (await first) as unknown as Sides;
   const timeline = page.getByRole('region', { name: 'Timeline', exact: true });
   const times = ({ left, right }: Sides) => [left.start, left.end, right.start, right.end].join();
@@ -133,6 +134,7 @@ test('each side is dragged in the timeline that both share', async ({ page }) =>
 
 test('each side can have filters of its own', async ({ page }) => {
   await page.goto(`compare?${new URLSearchParams({ query: QUERY, against: '1d' })}`);
+  await page.getByRole('button', { name: /^Timeline/ }).click();
   await page.getByLabel('Filter each side').check();
   const baseline = page.getByRole('region', { name: 'Baseline', exact: true });
   await baseline.getByRole('button', { name: 'Add filter' }).click();
@@ -140,7 +142,7 @@ test('each side can have filters of its own', async ({ page }) => {
   const question = asked(page, 'SelectMergeStacktraces', (body) => String(body.labelSelector).includes('region'));
   await page.getByRole('option', { name: 'eu-west' }).click();
   await question;
-  await expect(page.getByRole('region', { name: 'Comparison', exact: true }).locator('.chip')).toHaveCount(0);
+  await expect(page.getByRole('region', { name: 'Selection', exact: true }).locator('.chip')).toHaveCount(0);
   await page.getByLabel('Filter each side').uncheck();
   await expect(page.locator('.chip')).toHaveCount(0);
 });
@@ -148,7 +150,7 @@ test('each side can have filters of its own', async ({ page }) => {
 test('stacks that were hidden elsewhere are named, and can be shown again', async ({ page }) => {
   await page.goto(`explore?${new URLSearchParams({ query: QUERY, hide: 'runtime.gcDrain' })}`);
   const filtered = asked(page, 'Diff');
-  await page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name: 'Difference' }).click();
+  await page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name: 'Compare' }).click();
   expect(JSON.stringify(await filtered)).toContain('runtime.gcDrain');
   const whole = asked(page, 'Diff', (body) => !JSON.stringify(body).includes('runtime.gcDrain'));
   await page.getByRole('button', { name: 'Remove the filter runtime.gcDrain' }).click();

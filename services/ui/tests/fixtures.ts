@@ -99,7 +99,11 @@ export async function loaded(page: Page) {
 /** The serious problems of accessibility on a page. */
 export async function barriers(page: Page): Promise<string[]> {
   // Further rows are alike, and checking hundreds of them takes long.
-  const { violations } = await new AxeBuilder({ page }).exclude('tbody tr:nth-child(n+16)').analyze();
+  const rules = { 'label-content-name-mismatch': { enabled: true } };
+  const { violations } = await new AxeBuilder({ page })
+    .options({ rules })
+    .exclude('tbody tr:nth-child(n+16)')
+    .analyze();
   const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
   return serious.map(({ id, nodes }) => `${id}: ${nodes.map((n) => n.html).join('\n')}`);
 }

@@ -13,7 +13,7 @@ test('the values of a label stand with their cost, and lead to the other pages',
   await page.getByRole('option', { name: 'version' }).click();
   await question;
   const diff = asked(page, 'Diff');
-  await page.getByRole('link', { name: 'Difference of 2.4.0 to the others' }).click();
+  await page.getByRole('link', { name: 'Compare 2.4.0 with the others' }).click();
   const { left, right } = (await diff) as Record<string, { labelSelector: string }>;
   expect(left?.labelSelector).toContain('version!="2.4.0"');
   expect(right?.labelSelector).toContain('version="2.4.0"');

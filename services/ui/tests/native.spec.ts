@@ -167,7 +167,7 @@ test('only a graph or a side with unnamed frames asks for them', async ({ page, 
   await expect(page.locator('[data-total]')).toHaveText('750 ms in total');
   await expect(page.locator('.unnamed')).toHaveCount(0);
   for (const [path, text] of [
-    ['diff', 'Frames without names in the comparison have 25 %'],
+    ['diff', 'Frames without names in the selection have 25 %'],
     ['compare', 'Frames without names have 25 %'],
   ] as const) {
     await page.goto(at(path, { leftQuery: before, query: after, against: 'same' }));

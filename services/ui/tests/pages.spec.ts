@@ -53,6 +53,33 @@ for (const [name, { path, ready }] of Object.entries(PAGES)) {
   });
 }
 
+demoTest('the answer starts in the upper third of a laptop screen', async ({ page }) => {
+  for (const [path, answer] of [
+    ['', '.service'],
+    [at('explore', { query: QUERY }), '.flame-canvas'],
+    [at('diff', VERSIONS), '.changes tbody tr'],
+    [at('compare', VERSIONS), '.flame-canvas'],
+  ] as const) {
+    await page.goto(path);
+    await expect(page.locator(answer).first()).toBeVisible();
+    await settled(page);
+    expect((await page.locator(answer).first().boundingBox())?.y, path).toBeLessThanOrEqual(300);
+  }
+});
+
+test('the graph is the first stop of the keyboard, and ? lists the keys', async ({ page }) => {
+  await page.goto(at('explore', { query: cpuOf('checkout') }));
+  await expect(page.getByRole('application')).toBeVisible();
+  await expect(page).toHaveTitle('checkout · Explore · Flamestore');
+  await page.keyboard.press('Tab');
+  await page.keyboard.press('Enter');
+  await expect(page.getByRole('application')).toBeFocused();
+  await page.keyboard.press('?');
+  await expect(page.getByRole('dialog', { name: 'Keys' })).toContainText('Invert the graph');
+  await page.keyboard.press('Escape');
+  await expect(page.getByRole('application')).toBeFocused();
+});
+
 test('docs/ui has the pictures of the manual, and no others', () => {
   expect(new Set(readdirSync(join(DOCS, 'ui')))).toEqual(new Set(IN_MANUAL));
 });

@@ -151,6 +151,6 @@ test('the links of a label value keep the stack filters', async ({ page, server 
   await page.getByRole('link', { name: 'Explore a' }).click();
   await expect(page.locator('.mean')).toHaveText('0.5 cores on average');
   await page.goBack();
-  await page.getByRole('link', { name: 'Difference of a to the others' }).click();
+  await page.getByRole('link', { name: 'Compare a with the others' }).click();
   await expect(page.locator('.verdict')).toContainText('0.25 cores → 0.5 cores per instance');
 });

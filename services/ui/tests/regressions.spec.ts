@@ -101,7 +101,7 @@ test('deploys are marked in the timelines of a service', async ({ page, server }
   const at = T0;
   await send(server, deploy('marked', at, HOUR, 0));
   for (const path of ['explore', 'diff']) {
-    await page.goto(address(path, at - HOUR, 2 * HOUR, { query: query('marked') }));
+    await page.goto(address(path, at - HOUR, 2 * HOUR, { query: query('marked'), sides: '1' }));
     await expect(page.getByRole('list', { name: 'Deploys' }).getByRole('listitem')).toHaveText([VERSION]);
   }
   await page.goto(address('explore', at - HOUR, 2 * HOUR, { query: query('marked') }));

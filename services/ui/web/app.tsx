@@ -1,5 +1,6 @@
 import { useEffect } from 'preact/hooks';
 import { Header } from './components/header';
+import { Keys } from './components/keys';
 import { TenantDialog } from './components/tenant-dialog';
 import { AdhocPage } from './pages/adhoc';
 import { Bench } from './pages/bench';
@@ -13,14 +14,18 @@ import { RegressionPage } from './pages/regression';
 import { Services } from './pages/services';
 import { StatusPage } from './pages/status';
 import { href, location, type Page } from './state/location';
+import { readQuery } from './state/selection';
 import { askLogin, identity, mayOpen, tenant, tenantAllowed } from './state/session';
 
 const TITLES: Partial<Record<Page, string>> = {
   '': 'Services',
   explore: 'Explore',
   compare: 'Compare',
-  diff: 'Difference',
+  diff: 'Compare',
   regression: 'Regression',
+  'label-explorer': 'Labels',
+  adhoc: 'Ad hoc',
+  status: 'Status',
 };
 
 function Content() {
@@ -62,23 +67,36 @@ function Content() {
 }
 
 export function App() {
-  const { page } = location.value;
+  const { page, params } = location.value;
   const { authEnabled, method } = identity.value;
   const allowed = mayOpen(page) && (tenantAllowed.value || !tenant.value);
   const login = authEnabled && !method && (askLogin.value || !allowed);
-  const title = login ? 'Log in' : TITLES[page];
+  const service = page === 'regression' ? params.get('service') : readQuery(params.get('query')).choice.service;
+  const title = login ? 'Log in' : [service, TITLES[page]].filter(Boolean).join(' · ');
+  // The other pages, and those that refuse, have a visible heading.
+  const heading =
+    !login && page !== 'regression' && page in TITLES && mayOpen(page) && (tenantAllowed.value || page === 'status');
   useEffect(() => {
     document.title = title ? `${title} · Flamestore` : 'Flamestore';
   }, [title]);
   return (
     <>
+      <button
+        type="button"
+        class="skip to-graph"
+        onClick={() => document.querySelector<HTMLElement>('.flame-canvas')?.focus()}
+      >
+        To the flame graph
+      </button>
       <button type="button" class="skip" onClick={() => document.getElementById('content')?.focus()}>
         To the content
       </button>
       <Header login={login} />
       <main id="content" tabIndex={-1}>
+        {heading && <h1 class="visually-hidden">{title}</h1>}
         {login ? <LoginPage optional={allowed} /> : <Content />}
       </main>
+      <Keys />
       {askLogin.value && !authEnabled && <TenantDialog />}
     </>
   );

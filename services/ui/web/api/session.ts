@@ -18,6 +18,8 @@ export interface Identity {
   /** With the roles that these include: an editor is also a reader. */
   roles: readonly string[];
   multitenancy: boolean;
+  /** The server says that it has neither credentials nor tenants. A proxy may still ask for them. */
+  open?: boolean;
   tenants: readonly string[];
   allTenants: boolean;
 }
@@ -35,7 +37,7 @@ export const UNRESTRICTED: Identity = {
 
 function identityOf(body: unknown): Identity {
   const answer = fields(body);
-  if (answer.authEnabled !== true) return UNRESTRICTED;
+  if (answer.authEnabled !== true) return { ...UNRESTRICTED, open: answer.multitenancy === false };
   return {
     authEnabled: true,
     name: string(answer.name),

@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks';
 import { set } from '../state/location';
 import { logOut } from '../state/login';
-import { askLogin, identity, may, preferences, rememberTenant, tenant } from '../state/session';
+import { askLogin, identity, may, preferences, refusal, rememberTenant, tenant } from '../state/session';
 import { Icon } from './icon';
 import { Problem } from './notices';
 import { type Option, Picker } from './picker';
@@ -17,7 +17,7 @@ export function TenantPicker() {
   return (
     <Picker
       label="Tenant"
-      prefix="Tenant"
+      prefix
       value={tenant.value}
       options={options}
       free={allTenants}
@@ -54,7 +54,8 @@ function Credential() {
 }
 
 export function Account() {
-  const { authEnabled, multitenancy, name, method } = identity.value;
+  const { authEnabled, multitenancy, name, method, open } = identity.value;
+  if (open && !tenant.value && !refusal.value) return null;
   const ask = () => {
     askLogin.value = true;
   };

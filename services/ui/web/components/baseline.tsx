@@ -73,7 +73,7 @@ function ByLabel({ choice, range, close }: { choice: Choice; range: Range; close
 export function Baseline({ sides, type }: { sides: Sides; type: string }) {
   const { range } = sides.right.resolved;
   return (
-    <div class="controls" role="group" aria-label="Baseline">
+    <div class="controls baseline" role="group" aria-label="Baseline">
       <span class="quiet">Compared with</span>
       <Segments<string> label="Time of the baseline" value={sides.against} options={TIMES} onPick={compareWith} />
       {range && (
@@ -81,16 +81,21 @@ export function Baseline({ sides, type }: { sides: Sides; type: string }) {
           {(close) => <ByLabel choice={{ ...sides.right.choice, type }} range={range} close={close} />}
         </Popover>
       )}
-      <label class="check">
-        <input
-          type="checkbox"
-          checked={sides.separate}
-          onChange={(e) =>
-            set({ leftQuery: e.currentTarget.checked ? writeQuery({ ...sides.right.choice, type }) : null })
-          }
-        />
-        Filter each side
-      </label>
     </div>
+  );
+}
+
+export function SeparateFilters({ sides, type }: { sides: Sides; type: string }) {
+  return (
+    <label class="check">
+      <input
+        type="checkbox"
+        checked={sides.separate}
+        onChange={(e) =>
+          set({ leftQuery: e.currentTarget.checked ? writeQuery({ ...sides.right.choice, type }) : null })
+        }
+      />
+      Filter each side
+    </label>
   );
 }

@@ -42,5 +42,5 @@ export function sideColumns<Row>(type: ProfileType, amounts: (row: Row) => Amoun
     const cell = (row: Row) => (look().relative ? formatShare(key(row), 1) : formatRate(key(row), type));
     return { id, title, numeric: true, minor: true, key, cell };
   };
-  return [column('before', 'Baseline', 'left'), column('after', 'Comparison', 'right')];
+  return [column('before', 'Baseline', 'left'), column('after', 'Selection', 'right')];
 }

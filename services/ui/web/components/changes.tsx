@@ -41,8 +41,8 @@ export function describeChange(row: FunctionChange, name: (name: string) => stri
     return related ? `moved ${total.right.share > total.left.share ? 'from' : 'to'} ${name(related)}` : 'moved';
   return [
     ...(total.left.share === 0 ? ['new'] : total.right.share === 0 ? ['gone'] : []),
-    `${formatEffect(change)} of an instance`,
-    ...(foldedCount > 0 ? [`${foldedCount} more alike`] : []),
+    `${formatEffect(change)} ${change < 0 ? 'of' : 'to'} the cost per instance`,
+    ...(foldedCount > 0 ? [`${countOf(foldedCount, 'related function')} changed with it`] : []),
   ].join(' · ');
 }
 

@@ -2,18 +2,18 @@ import { isSparse, type Summary } from '../api/quantities';
 import type { Selection } from '../api/querier';
 import { formatMatcher } from '../query/selector';
 import { type Loaded, useLoad } from '../state/load';
-import { set } from '../state/location';
+import { changed, go, href, location, type Page, set } from '../state/location';
 import { allMatchers, type Choice, writeQuery } from '../state/selection';
 import type { Services } from '../state/services';
 import { querier, tenant } from '../state/session';
 import { PREVIOUS, SAME, type Side, type Sides, setSide } from '../state/sides';
-import { Baseline } from './baseline';
+import { Baseline, SeparateFilters } from './baseline';
 import { ComparisonTimeline, type OfSides } from './comparison-timeline';
 import { deployAddress, useDeploys } from './deploys';
-import { Fold } from './fold';
 import { NoProfiles } from './no-profiles';
 import { Problem } from './notices';
 import { RangePicker } from './range-picker';
+import { Segments } from './segments';
 import { Selectors } from './selectors';
 import { Incomplete } from './side-summary';
 import { StackFilters } from './stack-filters';
@@ -26,12 +26,15 @@ interface Props {
   summaries: OfSides<Summary>;
 }
 
-/** Names what a phone has folded away: the baseline's time, and the filters of each side. */
+/** Names what is folded away: the baseline's time, and the filters of each side. */
 function describeSides({ against, separate, left, right }: Sides): string {
-  const filters = ({ choice }: Side) => choice.matchers.map(formatMatcher).join(', ') || 'all';
+  const filters = ({ choice }: Side) =>
+    (left.choice.service === right.choice.service ? choice.matchers : allMatchers(choice))
+      .map(formatMatcher)
+      .join(', ') || 'all';
   const times: Record<string, string> = { [PREVIOUS]: 'the period before', '1d': 'yesterday', '7d': 'last week' };
   const time = against === SAME ? 'the same time' : (times[against] ?? 'another time');
-  if (!separate) return `Compared with ${time}`;
+  if (!separate) return `against ${time}`;
   return `${filters(right)} against ${filters(left)}${against === SAME ? '' : `, ${time}`}`;
 }
 
@@ -63,9 +66,11 @@ function OtherBaselines({ selection }: { selection: Selection }) {
   );
 }
 
-/** The selection of a comparison, its baseline and its timeline. A phone shows the last two on request. */
+/** The selection of a comparison, its baseline and its timeline. The timeline is shown on request, so that the answer is first. */
 export function ComparisonControls({ sides, services, typeId, selections, summaries }: Props) {
   const { left, right, separate } = sides;
+  const { page, params } = location.value;
+  const open = params.get('sides') === '1';
   const choose = (choice: Choice) => {
     // Another service has another baseline, too.
     if (choice.service !== right.choice.service)
@@ -96,10 +101,29 @@ export function ComparisonControls({ sides, services, typeId, selections, summar
         <span class="fill" />
         <RangePicker />
       </div>
-      <Fold label={describeSides(sides)}>
+      <div class={open ? 'controls sides-open' : 'controls'}>
+        <Segments<Page>
+          label="View of the comparison"
+          value={page}
+          options={[
+            ['diff', 'Difference'],
+            ['compare', 'Side by side'],
+          ]}
+          onPick={(view) => go(href(view, changed(params, { fn: null })))}
+        />
         <Baseline sides={sides} type={typeId} />
-        <ComparisonTimeline sides={sides} selections={selections} summaries={summaries} typeId={typeId} />
-      </Fold>
+        <button
+          type="button"
+          class="control"
+          aria-expanded={open}
+          onClick={() => set({ sides: open ? null : '1' }, 'replace')}
+        >
+          <span class="clip">Timeline: {describeSides(sides)}</span>
+          <span class="caret" aria-hidden="true" />
+        </button>
+        {open && <SeparateFilters sides={sides} type={typeId} />}
+      </div>
+      {open && <ComparisonTimeline sides={sides} selections={selections} summaries={summaries} typeId={typeId} />}
       {[...problems].map((problem) => problem && <Problem key={problem} error={new Error(problem)} />)}
       {services.error && <Problem error={services.error} retry={services.retry} />}
       {services.data && !typeId && !services.loading && <NoProfiles choice={right.choice} services={services.data} />}
@@ -110,7 +134,7 @@ export function ComparisonControls({ sides, services, typeId, selections, summar
       {sides.against !== SAME && (
         <p class="gaps">
           {summaries.left && <Incomplete title="Baseline" summary={summaries.left} />}
-          {summaries.right && <Incomplete title="Comparison" summary={summaries.right} />}
+          {summaries.right && <Incomplete title="Selection" summary={summaries.right} />}
         </p>
       )}
     </>

@@ -18,12 +18,12 @@ import { RangeForm } from './range-picker';
 import { SideSummary } from './side-summary';
 import { highestOf, Timeline } from './timeline';
 
-/** The baseline, the comparison, and both where their labels are the same. */
-const COLORS = { light: ['#1864ab', '#c2410c', '#566070'], dark: ['#74c0fc', '#ffa94d', '#a6b0bf'] };
+/** The baseline, the selection, and both where their labels are the same. */
+const COLORS = { light: ['#566070', '#5b45c2', '#566070'], dark: ['#a6b0bf', '#b4a7ff', '#a6b0bf'] };
 
 type Which = 'left' | 'right';
 export type OfSides<T> = Partial<Record<Which, T | undefined>>;
-const TITLES: Record<Which, string> = { left: 'Baseline', right: 'Comparison' };
+const TITLES: Record<Which, string> = { left: 'Baseline', right: 'Selection' };
 
 interface SideProps {
   which: Which;
@@ -85,7 +85,7 @@ function linesOf({ left, right }: Record<Which, Selection>): Line[] {
   const { range: _, ...before } = left;
   const { range: __, ...after } = right;
   if (JSON.stringify(before) === JSON.stringify(after)) return [{ title: 'total', color: 2, selection: after }];
-  const comparison = { title: 'comparison', color: 1, selection: after };
+  const comparison = { title: 'selection', color: 1, selection: after };
   // Two types have no common scale.
   return before.type === after.type ? [{ title: 'baseline', color: 0, selection: before }, comparison] : [comparison];
 }

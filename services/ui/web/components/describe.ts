@@ -23,7 +23,7 @@ export function describeNode(graph: FlameGraph, unit: Unit, node: number): strin
     return [
       name,
       `baseline ${formatValue(left, unit)} (${formatShare(left, d.leftTotal)})`,
-      `comparison ${formatValue(right, unit)} (${formatShare(right, d.rightTotal)})`,
+      `selection ${formatValue(right, unit)} (${formatShare(right, d.rightTotal)})`,
       `${formatChange(left, right)}; its share ${formatChange(left / (d.leftTotal || 1), right / (d.rightTotal || 1))}`,
       ...(graph.inverted ? describeInverted(graph, node) : []),
     ];

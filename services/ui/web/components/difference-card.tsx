@@ -73,8 +73,8 @@ export function DifferenceCard({ answer, service, overTime }: Props) {
             <div class="empty">
               <h2>Nothing to compare</h2>
               <p>
-                The {comparison.right.coverage === 0 ? 'comparison' : 'baseline'} needs profiles. Choose another time,
-                or remove a filter.
+                The {comparison.right.coverage === 0 ? 'selection' : 'baseline'} needs profiles. Choose another time, or
+                remove a filter.
               </p>
             </div>
           ) : (

@@ -93,7 +93,7 @@ export function Filters({ matchers, scope, range, onChange }: Props) {
       {matchers.map((matcher, i) => (
         <span class="chip" key={formatMatcher(matcher)}>
           <Popover
-            label={`Filter ${formatMatcher(matcher)}`}
+            label={`Filter ${matcher.name} ${matcher.op} ${matcher.value}`}
             button={
               <span class="clip">
                 {matcher.name} <b>{matcher.op}</b> {matcher.value || '""'}
@@ -121,7 +121,7 @@ export function Filters({ matchers, scope, range, onChange }: Props) {
           </button>
         </span>
       ))}
-      <Popover class="quiet-control" button="Add filter">
+      <Popover button="Add filter">
         {(close) => (
           <MatcherForm
             {...without()}

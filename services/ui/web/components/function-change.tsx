@@ -67,8 +67,8 @@ function Details({ row, type }: { row: FunctionChange; type: ProfileType }) {
         <Calls of="callees" row={row} type={type} />
       </div>
       {row.folded.length > 0 && (
-        <section aria-label="Changed alike">
-          <h3>Changed alike</h3>
+        <section aria-label="Changed with it">
+          <h3>Changed with it</h3>
           <ul class="folded">
             {row.folded.map((name) => (
               <li key={name}>

@@ -88,8 +88,6 @@ export function GraphCard({ selection, question, type, name }: Props) {
                 <span class="warning">Up to {formatShare(graph.weightError, 1)} may belong to other stacks.</span>
               )}
               {graph.partial && <span class="warning">Some blocks could not be read: this is not everything.</span>}
-              <span class="fill" />
-              <Sums selection={selection} type={type} />
             </header>
             <UnnamedFrames graph={graph} selection={shown} />
             <GraphPanel
@@ -103,6 +101,7 @@ export function GraphCard({ selection, question, type, name }: Props) {
               }
               tools={(focus) => (
                 <>
+                  <Sums selection={selection} type={type} />
                   <Detail nodes={nodes} />
                   <ExportMenu
                     graph={graph}

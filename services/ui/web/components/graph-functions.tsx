@@ -26,7 +26,7 @@ export function GraphFunctions({ graph, unit, search }: { graph: FlameGraph; uni
     ? [
         numeric('change', 'Change, self', (row) => row.rightSelf - row.leftSelf, false),
         { ...numeric('before', 'Baseline', (row) => row.leftSelf, false), minor: true },
-        { ...numeric('after', 'Comparison', (row) => row.rightSelf, false), minor: true },
+        { ...numeric('after', 'Selection', (row) => row.rightSelf, false), minor: true },
       ]
     : [numeric('self', 'Self', (row) => row.self), numeric('total', 'Total', (row) => row.total)];
   return (

@@ -31,14 +31,14 @@ interface Props {
   defaultView?: View;
 }
 
-function Crumbs({ path }: { path: readonly string[] }) {
+function Crumbs({ path, label }: { path: readonly string[]; label: string }) {
   const nav = useRef<HTMLElement>(null);
   // The frame in focus is the last of a path that may be wider than the graph.
   useLayoutEffect(() => {
     if (nav.current) nav.current.scrollLeft = nav.current.scrollWidth;
   }, [formatPath(path)]);
   return (
-    <nav ref={nav} class="crumbs" aria-label="Path of the frame in focus">
+    <nav ref={nav} class="crumbs" aria-label={`Path of the frame in focus, ${label}`}>
       <button type="button" aria-current={path.length === 0 ? 'true' : undefined} onClick={() => set({ focus: null })}>
         total
       </button>
@@ -131,7 +131,7 @@ export function GraphPanel(props: Props) {
         {table && view !== 'graph' && table(text)}
         {!(table && view === 'table') && (
           <div class="graph-column">
-            <Crumbs path={path} />
+            <Crumbs path={path} label={label} />
             {cut > 0 && (
               <Truncated
                 share={formatShare(cut, sent.value[sentFocus] ?? 0)}

@@ -8,8 +8,7 @@ import { Icon } from './icon';
 const PAGES: readonly [Page, string][] = [
   ['', 'Services'],
   ['explore', 'Explore'],
-  ['diff', 'Difference'],
-  ['compare', 'Compare'],
+  ['diff', 'Compare'],
   ['label-explorer', 'Labels'],
   ['adhoc', 'Ad hoc'],
   ['status', 'Status'],
@@ -36,7 +35,7 @@ function carried(page: Page): URLSearchParams {
 export function Header({ login }: { login: boolean }) {
   const pages = login ? [] : PAGES.filter(([page]) => mayOpen(page));
   const theme = THEMES[preferences.value.theme];
-  const { page: current } = location.value;
+  const current = location.value.page === 'compare' ? 'diff' : location.value.page;
   const nav = useRef<HTMLElement>(null);
   // On a phone the row of pages is wider than the screen.
   useEffect(() => {

@@ -15,11 +15,8 @@ function Links({ choice, name, value }: { choice: Choice; name: string; value: s
       <a href={href('explore', it)} data-page aria-label={`Explore ${value}`}>
         Explore
       </a>
-      <a href={href('compare', sides)} data-page aria-label={`Compare ${value} with the others`}>
+      <a href={href('diff', sides)} data-page aria-label={`Compare ${value} with the others`}>
         Compare
-      </a>
-      <a href={href('diff', sides)} data-page aria-label={`Difference of ${value} to the others`}>
-        Difference
       </a>
     </span>
   );
@@ -68,7 +65,7 @@ export function LabelTable({ chart, choice, drawn }: Props) {
     numeric('deviation', 'Standard deviation', (line) => line.summary.deviation, rate),
     numeric('most', 'Highest', (line) => line.summary.highest, rate),
     numeric('each', 'Per instance', (line) => line.summary.perInstance, rate),
-    numeric('off', 'Against all', (line) => line.summary.perInstance, againstAll),
+    numeric('off', 'Versus mean instance', (line) => line.summary.perInstance, againstAll),
     numeric('coverage', 'Coverage', (line) => line.summary.coverage, share),
     {
       id: 'open',

@@ -108,7 +108,8 @@ export function OptionList({ label, options, value, placeholder = 'Search', free
 interface Props extends ListProps {
   /** The text of the button; default: the title of the chosen option. */
   text?: string | undefined;
-  prefix?: string;
+  /** Shows the label in the button. */
+  prefix?: boolean;
 }
 
 export function Picker({ text, prefix, ...list }: Props) {
@@ -118,7 +119,7 @@ export function Picker({ text, prefix, ...list }: Props) {
       label={`${list.label}: ${text ?? chosen?.title ?? list.value ?? 'none'}`}
       button={
         <>
-          {prefix && <span class="prefix">{prefix}</span>}
+          {prefix && <span class="prefix">{list.label}:</span>}{' '}
           <span class="clip">{text ?? chosen?.title ?? (list.value || 'Choose')}</span>
         </>
       }

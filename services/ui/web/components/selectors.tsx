@@ -33,7 +33,7 @@ export function Selectors({ choice, services, range, filters = true, baseline, o
     <>
       <Picker
         label="Service"
-        prefix="Service"
+        prefix
         value={choice.service}
         text={choice.service || 'All services'}
         free

@@ -40,7 +40,7 @@ export function StackFilters() {
           </span>
         )),
       )}
-      <Popover button="Filter stacks" align="end" class="quiet-control">
+      <Popover button="Filter stacks">
         {(close) => (
           <div class="stack-form">
             <label>

@@ -77,6 +77,7 @@ function Rates({ selection, group }: { selection: Selection; group: string }) {
           <Timeline
             chart={data}
             deploysOf={selection}
+            height={data.group ? 150 : 88}
             onBrush={(from, to) => setSpan({ from: String(from), until: String(to) })}
             onStep={(start) => {
               const profile = data.total.points.find(({ time }) => time === start)?.profile;
@@ -99,11 +100,8 @@ export function TimelineCard({ labels, ...props }: Props) {
   const group = params.get('group') ?? '';
   const kind = (['profiles', 'spans'] as const).find((one) => one === params.get('chart')) ?? 'rate';
   return (
-    <section class="card" aria-label="Timeline">
-      <header class="card-head">
-        <h2>{type.title}</h2>
-        <span class="quiet">{type.description}</span>
-        <span class="fill" />
+    <section class="card timeline-card" aria-label="Timeline">
+      <header class="controls">
         <Segments
           label="Chart"
           value={kind}

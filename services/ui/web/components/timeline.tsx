@@ -42,13 +42,13 @@ const TIP_LINES = 8;
 const NOTE = { light: '#b08900', dark: '#ffd43b' };
 
 const SERIES_COLORS = {
-  light: ['#1971c2', '#d9480f', '#2b8a3e', '#9c36b5', '#b08900', '#0b7285', '#c2255c', '#5f3dc4', '#5c940d', '#495057'],
-  dark: ['#4dabf7', '#ff922b', '#69db7c', '#da77f2', '#ffd43b', '#3bc9db', '#f783ac', '#9775fa', '#a9e34b', '#adb5bd'],
+  light: ['#0c8599', '#5b45c2', '#2b8a3e', '#c2255c', '#b08900', '#1971c2', '#ae3ec9', '#7a5c3e', '#5c940d', '#495057'],
+  dark: ['#3bc9db', '#b4a7ff', '#69db7c', '#f783ac', '#ffd43b', '#4dabf7', '#e599f7', '#c4b29f', '#a9e34b', '#adb5bd'],
 };
 
 /**
- * The colours of lines go by their names, so that a value keeps its colour when its share changes. Of two versions, the
- * older is blue, as a baseline is. A line alone is orange.
+ * The colours of lines go by their names, so that a value keeps its colour when its share changes. A line alone has the
+ * accent colour, and none is orange.
  */
 export function colorsOf(lines: readonly Line[]): string[] {
   const colors = SERIES_COLORS[scheme.value];

@@ -6,6 +6,7 @@ import { set } from '../state/location';
 import { look, setInverted, setOrder, toggleCollapse, type View } from '../state/look';
 import { ArrangementControls } from './arrangement';
 import { Fold } from './fold';
+import { isCommand } from './keys';
 import { Segments } from './segments';
 
 interface Props {
@@ -28,9 +29,7 @@ export function Toolbar({ found, onStep, defaultView = 'graph', difference = fal
 
   useEffect(() => {
     const key = (event: KeyboardEvent) => {
-      const typing = 'input:not([type="checkbox"]), textarea, select, dialog';
-      if (event.target instanceof HTMLElement && event.target.closest(typing)) return;
-      if (event.ctrlKey || event.metaKey || event.altKey) return;
+      if (!isCommand(event)) return;
       const keys: Record<string, () => void> = {
         '/': () => input.current?.focus(),
         n: () => onStep?.(1),

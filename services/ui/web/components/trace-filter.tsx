@@ -101,9 +101,7 @@ export function TraceFilter() {
           </button>
         </span>
       ))}
-      <Popover button="Traces" align="end" class="quiet-control">
-        {(close) => <Form close={close} />}
-      </Popover>
+      <Popover button="Traces">{(close) => <Form close={close} />}</Popover>
     </>
   );
 }

@@ -74,7 +74,7 @@ function Note({ selection, side }: Omit<Props, 'graph'>) {
     (signal) => querier.missingNames(selection, signal),
     tenant.value,
   );
-  const title = `Frames without names${side ? ` in the ${side === 'left' ? 'baseline' : 'comparison'}` : ''}`;
+  const title = `Frames without names${side ? ` in the ${side === 'left' ? 'baseline' : 'selection'}` : ''}`;
   if (error) {
     return (
       <p class="unnamed warning">

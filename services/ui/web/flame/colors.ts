@@ -7,7 +7,8 @@ import { packageOf } from './names';
 export type ColorBy = 'package' | 'value' | 'difference';
 export type Scheme = 'light' | 'dark';
 
-const HUES = [205, 28, 160, 265, 48, 340, 185, 90, 225, 12, 140, 300];
+/** Without orange, which means growth. */
+const HUES = [205, 115, 160, 265, 65, 335, 185, 90, 225, 172, 140, 300];
 
 /** A colour as a pixel of a canvas has it: from the lowest byte on red, green, blue and opacity. */
 export type Color = number;
@@ -52,7 +53,7 @@ function ofPackage(name: string, scheme: Scheme): Color {
 function ofShare(share: number, scheme: Scheme): Color {
   const strength = Math.min(1, Math.sqrt(share));
   const light = scheme === 'light' ? 90 - strength * 32 : 78 - strength * 20;
-  return hsl(50 - strength * 38, 60 + strength * 30, light);
+  return hsl(225 + strength * 45, 50 + strength * 30, light + strength * 12);
 }
 
 /** Blue shrank, orange grew: told apart with every kind of colour vision. `change` is from -1 (gone) to 1 (new). */

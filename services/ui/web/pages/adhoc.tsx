@@ -179,7 +179,7 @@ export function AdhocPage() {
           </Answer>
         ) : (
           <div class="empty">
-            <h1>Look into a file</h1>
+            <h2>Look into a file</h2>
             <p>
               {may('editor') ? 'Drop a profile, or choose one' : 'Choose a profile'} that was uploaded before. Two of
               them can be compared.

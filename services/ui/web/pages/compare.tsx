@@ -96,7 +96,7 @@ export function Compare() {
       <Toolbar found={found} views={false} />
       <div class="two">
         <Half which="left" title="baseline" type={before.type} graph={before.graph} selection={before.selection} />
-        <Half which="right" title="comparison" type={after.type} graph={after.graph} selection={after.selection} />
+        <Half which="right" title="selection" type={after.type} graph={after.graph} selection={after.selection} />
       </div>
     </>
   );

@@ -65,7 +65,7 @@ export function FirstRun() {
           <RangePicker />
         </div>
         <div class="empty">
-          <h1>No profiles in this time range</h1>
+          <h2>No profiles in this time range</h2>
           <p>The newest profile is of {formatInstant(newest, utc.value)}.</p>
           <button
             type="button"
@@ -80,7 +80,7 @@ export function FirstRun() {
   }
   return (
     <div class="first-run">
-      <h1>No profiles yet</h1>
+      <h2>No profiles yet</h2>
       <p>
         Point an SDK, Grafana Alloy or an OpenTelemetry collector to this server
         {may('writer') && ', or look around with demo data first'}.

@@ -81,7 +81,7 @@ export function Labels() {
         />
         <Picker
           label="Label"
-          prefix="By"
+          prefix
           value={group}
           free
           options={[{ value: '', title: 'All labels' }, ...offered.map((value) => ({ value, title: value }))]}

@@ -5,6 +5,7 @@ import { FunctionTimeline } from '../components/function-timeline';
 import { Answer } from '../components/notices';
 import { AcceptButton, RegressionFacts } from '../components/regression-facts';
 import { StackFilters } from '../components/stack-filters';
+import { shortName } from '../flame/names';
 import { formatPeriod, grid, HOUR, type Period, type Range } from '../query/time';
 import { useLoad } from '../state/load';
 import { href, location, set } from '../state/location';
@@ -48,12 +49,16 @@ function Details({ regression, wanted, onAccepted }: Props) {
     leftQuery: baseline.query,
     leftFrom: String(baseline.start),
     leftUntil: String(baseline.end),
+    sides: '1',
   };
   const fn = params.get('fn');
   return (
     <div class="stack">
       <header class="regression-title">
-        <h1>{regression.summary}</h1>
+        <h1>
+          {[service, regression.version].filter(Boolean).join(' ')}: {shortName(regression.function)}{' '}
+          {regression.kind === 'growth' ? 'keeps growing' : 'costs more'}
+        </h1>
         <div class="controls">
           {onAccepted && <AcceptButton regression={regression} onDone={onAccepted} />}
           <button type="button" onClick={() => set({ fn: regression.function })}>

@@ -167,7 +167,7 @@ export function Services() {
         />
         <Picker
           label="Profile type"
-          prefix="Show"
+          prefix
           value={chosen}
           options={[
             { value: '', title: 'Automatic', detail: 'CPU time, or another type for a service without it' },

@@ -104,9 +104,9 @@ function RetentionPlan({ of }: { of: Loaded<Retention | null> }) {
                   ['Size of all blocks', formatBytes(plan.totalBytes)],
                 ]}
               />
-              <GoingTable title="Goes with the next cleanup" rows={plan.due} />
+              <GoingTable title="Removed by the next cleanup" rows={plan.due} />
               <GoingTable title="Hidden already, deleted soon" rows={plan.marked} />
-              <GoingTable title="Goes after that" rows={plan.next} />
+              <GoingTable title="Next to expire" rows={plan.next} />
             </>
           )
         }
