@@ -118,7 +118,9 @@ test('an empty server with default limits loads demo data, continues after an er
   await expect(page.getByRole('alert')).toContainText(/The demo stopped after \d+ of \d+ profiles: no upstream/);
   const total = Number(/of (\d+) profiles/.exec(await page.getByRole('alert').innerText())?.[1]);
   await page.getByRole('button', { name: 'Try again' }).click();
-  await expect(page.locator('.service')).toHaveCount(5, { timeout: 240_000 });
+  await expect(page.locator('h1')).toHaveText(/^demo-prometheus .* costs more$/, { timeout: 240_000 });
+  await page.getByRole('link', { name: 'Services' }).click();
+  await expect(page.locator('.service')).toHaveCount(5);
   expect(stored).toHaveLength(total);
   await page.goto('?tenant=other');
   await expect(page.getByRole('heading', { name: 'No profiles yet' })).toBeVisible();

@@ -185,9 +185,17 @@ test('an admin types a tenant, and its first-run snippet works with a credential
   await page.getByRole('combobox', { name: 'Tenant' }).fill("it's");
   await page.keyboard.press('Enter');
   await expect(page.getByRole('button', { name: 'Load demo data' })).toBeVisible();
+  for (const name of ['Go', 'Java', 'Python', 'Node.js', 'Rust']) {
+    await page.getByRole('button', { name, exact: true }).click();
+    await expect(page.locator('pre')).toHaveText(
+      /it.*s.*WRITER_TOKEN.*version.*pod.*service_repository.*service_git_ref/s,
+    );
+  }
+  await page.getByRole('button', { name: 'curl' }).click();
   await shell(await page.locator('pre').first().innerText(), { WRITER_NAME: 'root', WRITER_TOKEN: tokenOf('root') });
-  await page.getByRole('button', { name: 'Look again' }).click();
-  await expect(page.locator('.service')).toHaveText([/demo/]);
+  // The page waits for the profile: 35 samples of 10 ms.
+  await expect(page.locator('[data-total]')).toHaveText('350 ms in total');
+  await expect(page.getByRole('button', { name: 'Service: demo' })).toBeVisible();
 });
 
 test('Status counts the pushes that were refused for their credentials', async ({ page, server }) => {

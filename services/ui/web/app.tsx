@@ -16,6 +16,7 @@ import { StatusPage } from './pages/status';
 import { href, location, type Page } from './state/location';
 import { readQuery } from './state/selection';
 import { askLogin, identity, mayOpen, tenant, tenantAllowed } from './state/session';
+import { kiosk } from './state/time';
 
 const TITLES: Partial<Record<Page, string>> = {
   '': 'Services',
@@ -91,9 +92,9 @@ export function App() {
       <button type="button" class="skip" onClick={() => document.getElementById('content')?.focus()}>
         To the content
       </button>
-      <Header login={login} />
-      <main id="content" tabIndex={-1}>
-        {heading && <h1 class="visually-hidden">{title}</h1>}
+      {(login || !kiosk.value) && <Header login={login} />}
+      <main id="content" class={kiosk.value && !login ? 'kiosk' : ''} tabIndex={-1}>
+        {heading && <h1 class={kiosk.value ? '' : 'visually-hidden'}>{title}</h1>}
         {login ? <LoginPage optional={allowed} /> : <Content />}
       </main>
       <Keys />

@@ -1,8 +1,10 @@
 import { useEffect, useRef } from 'preact/hooks';
+import { fixedLink } from '../state/link';
 import { changed, href, location, type Page } from '../state/location';
 import { readWanted } from '../state/regressions';
 import { mayOpen, preferences, setPreferences, type Theme } from '../state/session';
 import { Account } from './account';
+import { CopyButton } from './frame-actions';
 import { Icon } from './icon';
 
 const PAGES: readonly [Page, string][] = [
@@ -57,6 +59,7 @@ export function Header({ login }: { login: boolean }) {
         ))}
       </nav>
       <span class="fill" />
+      {pages.length > 0 && <CopyButton text={fixedLink()} title="Copy link" />}
       {!login && <Account />}
       <button
         type="button"

@@ -11,7 +11,7 @@ import {
   type Span,
   zoneName,
 } from '../query/time';
-import { set } from '../state/location';
+import { changed, href, location, set } from '../state/location';
 import { setPreferences, utc } from '../state/session';
 import { now, refresh, refreshEvery, setSpan, span, tryResolve } from '../state/time';
 import { Icon } from './icon';
@@ -116,6 +116,7 @@ function RefreshButton() {
 }
 
 export function RangePicker() {
+  const { page, params } = location.value;
   const shown = describeSpan(span.value, now.value, utc.value);
   const length = (() => {
     const { range } = tryResolve(span.value);
@@ -151,7 +152,7 @@ export function RangePicker() {
                   value={String(refreshEvery.value)}
                   onChange={(e) => set({ refresh: e.currentTarget.value === '0' ? null : e.currentTarget.value })}
                 >
-                  {INTERVALS.map((seconds) => (
+                  {[...new Set([...INTERVALS, refreshEvery.value])].map((seconds) => (
                     <option key={seconds} value={String(seconds)}>
                       {seconds === 0 ? 'never' : seconds < 60 ? `every ${seconds} s` : `every ${seconds / 60} min`}
                     </option>
@@ -159,6 +160,9 @@ export function RangePicker() {
                 </select>
               </label>
             </div>
+            <a href={href(page, changed(params, { kiosk: '1' }))} target="_blank" rel="noreferrer">
+              Open without controls (kiosk)
+            </a>
           </>
         )}
       </Popover>

@@ -1,12 +1,15 @@
-import { useRef, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { Problem } from '../components/notices';
 import { RangePicker } from '../components/range-picker';
 import { SendProfiles } from '../components/send-profiles';
 import type { Push } from '../demo/push';
-import { formatInstant } from '../query/time';
+import { formatInstant, grid, HOUR, MINUTE } from '../query/time';
 import { useLoad } from '../state/load';
-import { client, may, querier, tenant, utc } from '../state/session';
-import { refresh, setSpan } from '../state/time';
+import { go, href } from '../state/location';
+import { regressionAddress } from '../state/regressions';
+import { carriedParams, writeQuery } from '../state/selection';
+import { client, may, querier, regressions, tenant, utc } from '../state/session';
+import { setSpan } from '../state/time';
 
 async function recording(url: URL): Promise<Blob> {
   const answer = await fetch(url);
@@ -21,17 +24,29 @@ async function prepare(): Promise<Push> {
   return prepareDemo({ client, now: Date.now, pause, read: recording });
 }
 
-function Demo() {
+/** Opens the regression of the demo, or else its services. The time is fixed, because the demo sends nothing later. */
+async function openDemo() {
+  const end = Date.now();
+  const period = { start: end - HOUR, end };
+  const { DEPLOY } = await import('../demo/fleet');
+  const report = await regressions.detect(DEPLOY.service, period, new AbortController().signal).catch(() => undefined);
+  const [found] = report?.regressions ?? [];
+  if (found) go(regressionAddress(found, period));
+  else setSpan({ from: String(period.start), until: String(end) });
+}
+
+function Demo({ onStart }: { onStart(): void }) {
   const [done, setDone] = useState<number>();
   const [error, setError] = useState<Error>();
   const push = useRef<Push | undefined>(undefined);
   const load = async () => {
+    onStart();
     setError(undefined);
     setDone(0);
     try {
       push.current ??= await prepare();
       await push.current((share) => setDone(Math.floor(share * 100)));
-      refresh();
+      await openDemo();
     } catch (e) {
       setError(e instanceof Error ? e : new Error(String(e)));
     }
@@ -45,15 +60,45 @@ function Demo() {
       {error && <Problem error={error} retry={load} />}
       <p class="quiet">
         The demo stores profiles of five real programs in Go, Java, Python, C++ and Rust. A recent deploy made one
-        function of demo-prometheus slower: “Look for regressions” finds it.
+        function of demo-prometheus slower. The demo opens on that regression.
       </p>
     </>
   );
 }
 
+const WAIT_MS = 2000;
+
+/** Asks until the tenant has a profile, and opens its service. */
+function useFirstProfile(waiting: boolean) {
+  useEffect(() => {
+    if (!waiting) return undefined;
+    const controller = new AbortController();
+    const { signal } = controller;
+    const look = async () => {
+      const { any, newest } = await querier.stored(signal);
+      if (!any) return;
+      const range = grid(newest - HOUR, newest + MINUTE);
+      const [first] = await querier.labelSets(['service_name'], range, [], signal);
+      if (!first) return;
+      const query = writeQuery({ type: '', service: first.service_name ?? '', matchers: [] });
+      const old = Math.abs(Date.now() - newest) > 10 * MINUTE;
+      const times = old
+        ? { from: String(range.start), until: String(range.end) }
+        : { from: 'now-15m', until: 'now', refresh: '10' };
+      go(href('explore', { ...carriedParams(), query, ...times }));
+    };
+    // A failed attempt is followed by the next.
+    const next = () => setTimeout(() => signal.aborted || look().then(next, next), WAIT_MS);
+    next();
+    return () => controller.abort();
+  }, [waiting, tenant.value]);
+}
+
 /** Replaces the list of services while there are none. */
 export function FirstRun() {
   const stored = useLoad(`stored ${tenant.value}`, (signal) => querier.stored(signal));
+  const [demo, setDemo] = useState(false);
+  useFirstProfile(stored.data?.any === false && !demo);
   if (stored.error) return <Problem error={stored.error} retry={stored.retry} />;
   if (!stored.data) return <div class="placeholder" />;
   const { any, newest } = stored.data;
@@ -85,11 +130,13 @@ export function FirstRun() {
         Point an SDK, Grafana Alloy or an OpenTelemetry collector to this server
         {may('writer') && ', or look around with demo data first'}.
       </p>
-      {may('writer') && <Demo key={tenant.value} />}
+      {!demo && (
+        <p class="notice" role="status">
+          Waiting for the first profile. It opens here when it arrives.
+        </p>
+      )}
+      {may('writer') && <Demo key={tenant.value} onStart={() => setDemo(true)} />}
       <SendProfiles />
-      <button type="button" onClick={refresh}>
-        Look again
-      </button>
     </div>
   );
 }

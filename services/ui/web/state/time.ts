@@ -2,7 +2,7 @@
 
 import { computed, effect, signal } from '@preact/signals';
 import { expandQueries } from '../query/address';
-import { BadRange, type Range, resolve, type Span, withZone } from '../query/time';
+import { BadRange, DAY, parseDuration, type Range, resolve, type Span, withZone } from '../query/time';
 import { changed, go, href, location, set } from './location';
 import { utc } from './session';
 
@@ -37,8 +37,14 @@ export function setSpan(next: Span) {
   set({ from: next.from, until: next.until });
 }
 
-/** Seconds between refreshes; 0 = none. */
-export const refreshEvery = computed(() => Math.max(0, Number(location.value.params.get('refresh')) || 0));
+/** A view without controls, for a wall or a frame. */
+export const kiosk = computed(() => ['', '1', 'true'].includes(location.value.params.get('kiosk') ?? '0'));
+
+/** Seconds between refreshes; 0 = none. The address has seconds, or a duration such as `30s`. */
+export const refreshEvery = computed(() => {
+  const text = location.value.params.get('refresh') ?? (kiosk.value ? '1m' : '');
+  return Math.min(DAY, parseDuration(text) ?? Math.max(0, Number(text) * 1000 || 0)) / 1000;
+});
 
 const TIME_PARAMETERS = ['from', 'until', 'leftFrom', 'leftUntil', 'rightFrom', 'rightUntil'];
 
