@@ -1,9 +1,11 @@
 /** Timeline, graph and table of Explore describe the same selection. */
 
 import type { Page } from '@playwright/test';
+import { Profile, StringTable } from 'pprof-format';
 import { Random } from '../web/demo/random';
 import { expect, loaded } from './fixtures';
 import { address, cells, every, MINUTE, pointAt, query, send, steady, T0, test, times } from './scenes';
+import { push } from './server';
 
 const row = (page: Page, name: string) =>
   page.locator('.functions tbody tr').filter({ has: page.getByRole('button', { name, exact: true }) });
@@ -95,6 +97,33 @@ test('one profile has its time and labels, a mark, and neighbours', async ({ pag
   await loaded(page);
   await expect(page.locator('.sum h2')).toHaveText('3 min');
   await expect(page.getByRole('button', { name: 'Next profile' })).toBeDisabled();
+});
+
+test('a span is an amount with its pod, also in a range that starts after its profile', async ({ page, server }) => {
+  const span = '00f067aa0ba902b7';
+  const stringTable = new StringTable();
+  const text = (value: string) => stringTable.dedup(value);
+  const cpu = { type: text('cpu'), unit: text('nanoseconds') };
+  const profile = new Profile({
+    stringTable,
+    sampleType: [cpu],
+    periodType: cpu,
+    period: 1e7,
+    sample: [
+      { locationId: [1], value: [13e7], label: [{ key: text('span_id'), str: text(span) }] },
+      { locationId: [1], value: [5e9] },
+    ],
+    location: [{ id: 1, line: [{ functionId: 1 }] }],
+    function: [{ id: 1, name: text('serve') }],
+    timeNanos: BigInt(T0) * 1_000_000_000n,
+    durationNanos: 15e9,
+  });
+  await push(server.url, { name: 'traced{pod=b}', format: 'pprof' }, new Uint8Array(profile.encode()));
+  await send(server, steady('traced.cpu{pod=a}', 2, T0, MINUTE));
+  await page.goto(address('explore', T0 + 5, 2, { query: query('traced'), span }));
+  await expect(page.locator('.sum h2')).toHaveText('130 ms');
+  await expect(page.locator('.origin')).toContainText('pod=b');
+  await expect(page.locator('.mean')).toHaveCount(0);
 });
 
 test('the query language works in the address and in the field', async ({ page, server }) => {
