@@ -185,9 +185,31 @@ test('an admin types a tenant, and its first-run snippet works with a credential
   await page.getByRole('combobox', { name: 'Tenant' }).fill("it's");
   await page.keyboard.press('Enter');
   await expect(page.getByRole('button', { name: 'Load demo data' })).toBeVisible();
+  for (const name of ['Go', 'Java', 'Python', 'Node.js', 'Rust']) {
+    await page.getByRole('button', { name, exact: true }).click();
+    await expect(page.locator('pre')).toHaveText(
+      /it.*s.*WRITER_TOKEN.*version.*pod.*service_repository.*service_git_ref/s,
+    );
+  }
+  await page.getByRole('button', { name: 'curl' }).click();
   await shell(await page.locator('pre').first().innerText(), { WRITER_NAME: 'root', WRITER_TOKEN: tokenOf('root') });
-  await page.getByRole('button', { name: 'Look again' }).click();
-  await expect(page.locator('.service')).toHaveText([/demo/]);
+  // The page waits for the profile: 35 samples of 10 ms.
+  await expect(page.locator('[data-total]')).toHaveText('350 ms in total');
+  await expect(page.getByRole('button', { name: 'Service: demo' })).toBeVisible();
+});
+
+test('Status counts the pushes that were refused for their credentials', async ({ page, server }) => {
+  const reader = { Authorization: `Bearer ${tokenOf('ann')}` };
+  for (const headers of [{}, {}, {}, reader]) {
+    const refused = push(server.url, { name: 'lost.cpu' }, 'main 1', { ...headers, 'X-Scope-OrgID': 'shop' });
+    await expect(refused).rejects.toThrow(/ 40[13] /);
+  }
+  await page.goto('status?tenant=shop');
+  await logIn(page, 'root');
+  await expect(page.getByRole('region', { name: /^Refused/ }).locator('tbody tr')).toHaveText([
+    'no credential missing3',
+    'a credential without the role writer missing_role1',
+  ]);
 });
 
 test('a writer is told that it cannot read', async ({ page }) => {

@@ -2,6 +2,7 @@
 
 import type { Annotation } from '../query/annotation';
 import { type ProfileType, profileType } from '../query/profile-type';
+import { MINUTE, type Period } from '../query/time';
 import { fields, type Labels, labels, list, number, string } from './decode';
 
 /** A selection over a whole range. Rates are in the unit of the profile for each second, levels in that unit. */
@@ -18,8 +19,8 @@ export interface Summary {
 export interface SeriesSummary extends Summary {
   /** The part of the whole selection, from 0 to 1. */
   share: number;
-  /** The sum of the stored values. */
-  sum: number;
+  /** The time that has data. The mean rate times this is the area under the timeline. */
+  coveredSeconds: number;
   profiles: number;
   firstTime: number;
   lastTime: number;
@@ -64,6 +65,11 @@ export function isIncomplete({ coverage }: Summary): boolean {
   return coverage > 0 && coverage < LEAST_COVERAGE;
 }
 
+/** Less than a minute of data does not stand for a range that is mostly empty. */
+export function isSparse({ coverage }: Summary, { start, end }: Period): boolean {
+  return coverage < 0.5 && coverage * (end - start) < MINUTE;
+}
+
 export function readSummary(value: unknown): SeriesSummary {
   const s = fields(value);
   return {
@@ -72,7 +78,7 @@ export function readSummary(value: unknown): SeriesSummary {
     instances: number(s.instances),
     coverage: number(s.coverage),
     share: number(s.share),
-    sum: number(s.sum),
+    coveredSeconds: number(s.coveredSeconds),
     profiles: number(s.profiles),
     firstTime: number(s.firstTime),
     lastTime: number(s.lastTime),

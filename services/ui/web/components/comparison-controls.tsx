@@ -1,17 +1,19 @@
-import type { Summary } from '../api/quantities';
+import { isSparse, type Summary } from '../api/quantities';
 import type { Selection } from '../api/querier';
 import { formatMatcher } from '../query/selector';
-import type { Range } from '../query/time';
-import type { Loaded } from '../state/load';
-import { set } from '../state/location';
-import { type Choice, writeQuery } from '../state/selection';
+import { type Loaded, useLoad } from '../state/load';
+import { changed, go, href, location, type Page, set } from '../state/location';
+import { allMatchers, type Choice, writeQuery } from '../state/selection';
 import type { Services } from '../state/services';
+import { querier, tenant } from '../state/session';
 import { PREVIOUS, SAME, type Side, type Sides, setSide } from '../state/sides';
-import { Baseline } from './baseline';
+import { Baseline, SeparateFilters } from './baseline';
 import { ComparisonTimeline, type OfSides } from './comparison-timeline';
-import { Fold } from './fold';
+import { deployAddress, useDeploys } from './deploys';
+import { NoProfiles } from './no-profiles';
 import { Problem } from './notices';
 import { RangePicker } from './range-picker';
+import { Segments } from './segments';
 import { Selectors } from './selectors';
 import { Incomplete } from './side-summary';
 import { StackFilters } from './stack-filters';
@@ -24,37 +26,51 @@ interface Props {
   summaries: OfSides<Summary>;
 }
 
-/** Names what a phone has folded away: the baseline's time, and the filters of each side. */
+/** Names what is folded away: the baseline's time, and the filters of each side. */
 function describeSides({ against, separate, left, right }: Sides): string {
-  const filters = ({ choice }: Side) => choice.matchers.map(formatMatcher).join(', ') || 'all';
+  const filters = ({ choice }: Side) =>
+    (left.choice.service === right.choice.service ? choice.matchers : allMatchers(choice))
+      .map(formatMatcher)
+      .join(', ') || 'all';
   const times: Record<string, string> = { [PREVIOUS]: 'the period before', '1d': 'yesterday', '7d': 'last week' };
   const time = against === SAME ? 'the same time' : (times[against] ?? 'another time');
-  if (!separate) return `Compared with ${time}`;
+  if (!separate) return `against ${time}`;
   return `${filters(right)} against ${filters(left)}${against === SAME ? '' : `, ${time}`}`;
 }
 
-/** Offers a baseline that has profiles, where the one chosen has none. */
-function EmptyBaseline({ of: { start, end, step } }: { of: Range }) {
-  const middle = start + Math.round((end - start) / step / 2) * step;
-  const halves = { leftFrom: start, leftUntil: middle, from: middle, until: end };
-  const times = Object.fromEntries(Object.entries(halves).map(([name, time]) => [name, String(time)]));
+/** Offers baselines that have profiles, where the one chosen has next to none. */
+function OtherBaselines({ selection }: { selection: Selection }) {
+  const question = `${tenant.value} extent ${JSON.stringify(selection)}`;
+  const { data } = useLoad(question, (signal) => querier.quantities(selection, {}, signal), question);
+  const deploy = useDeploys(selection, selection.range).at(-1);
+  if (!data) return null;
+  const { firstTime, lastTime } = data.total.summary;
+  const middle = String(Math.round((firstTime + lastTime) / 2));
+  const halves = { leftFrom: String(firstTime), leftUntil: middle, from: middle, until: String(lastTime) };
   return (
-    <p class="notice">
-      The baseline has no profiles.{' '}
+    <p class="notice row wrapping">
+      The baseline has too few profiles.
+      {deploy && (
+        <a href={deployAddress(selection, deploy, selection.range)} data-page>
+          Compare before and after the deploy of {deploy.version}
+        </a>
+      )}
       <button
         type="button"
         class="link"
-        onClick={() => set({ ...times, against: null, rightFrom: null, rightUntil: null })}
+        onClick={() => set({ ...halves, against: null, rightFrom: null, rightUntil: null })}
       >
-        Compare the two halves of this time instead
+        Compare the two halves of the data
       </button>
     </p>
   );
 }
 
-/** The selection of a comparison, its baseline and its timeline. A phone shows the last two on request. */
+/** The selection of a comparison, its baseline and its timeline. The timeline is shown on request, so that the answer is first. */
 export function ComparisonControls({ sides, services, typeId, selections, summaries }: Props) {
   const { left, right, separate } = sides;
+  const { page, params } = location.value;
+  const open = params.get('sides') === '1';
   const choose = (choice: Choice) => {
     // Another service has another baseline, too.
     if (choice.service !== right.choice.service)
@@ -67,8 +83,9 @@ export function ComparisonControls({ sides, services, typeId, selections, summar
       });
     else setSide('right', { choice });
   };
+  const offset = (right.resolved.range?.end ?? 0) - (left.resolved.range?.end ?? 0);
   const problems = new Set([left, right].flatMap((side) => [side.problem, side.resolved.problem]));
-  const noBaseline = summaries.left?.coverage === 0 && Boolean(summaries.right?.coverage) && !separate;
+  const noBaseline = summaries.left && selections.left && isSparse(summaries.left, selections.left.range) && !separate;
   return (
     <>
       <div class="controls">
@@ -77,24 +94,47 @@ export function ComparisonControls({ sides, services, typeId, selections, summar
           services={services.data}
           range={right.resolved.range}
           filters={!separate}
+          baseline={offset >= 0 ? { type: '', matchers: allMatchers(left.choice), offset } : undefined}
           onChange={choose}
         />
         <StackFilters />
         <span class="fill" />
         <RangePicker />
       </div>
-      <Fold label={describeSides(sides)}>
+      <div class={open ? 'controls sides-open' : 'controls'}>
+        <Segments<Page>
+          label="View of the comparison"
+          value={page}
+          options={[
+            ['diff', 'Difference'],
+            ['compare', 'Side by side'],
+          ]}
+          onPick={(view) => go(href(view, changed(params, { fn: null })))}
+        />
         <Baseline sides={sides} type={typeId} />
-        <ComparisonTimeline sides={sides} selections={selections} summaries={summaries} typeId={typeId} />
-      </Fold>
+        <button
+          type="button"
+          class="control"
+          aria-expanded={open}
+          onClick={() => set({ sides: open ? null : '1' }, 'replace')}
+        >
+          <span class="clip">Timeline: {describeSides(sides)}</span>
+          <span class="caret" aria-hidden="true" />
+        </button>
+        {open && <SeparateFilters sides={sides} type={typeId} />}
+      </div>
+      {open && <ComparisonTimeline sides={sides} selections={selections} summaries={summaries} typeId={typeId} />}
       {[...problems].map((problem) => problem && <Problem key={problem} error={new Error(problem)} />)}
       {services.error && <Problem error={services.error} retry={services.retry} />}
-      {noBaseline && selections.right && <EmptyBaseline of={selections.right.range} />}
+      {services.data && !typeId && !services.loading && <NoProfiles choice={right.choice} services={services.data} />}
+      {noBaseline && selections.right && Boolean(summaries.right?.coverage) && (
+        <OtherBaselines selection={selections.right} />
+      )}
       {/* Two versions share one range between them, so their gaps are expected. */}
       {sides.against !== SAME && (
         <p class="gaps">
           {summaries.left && <Incomplete title="Baseline" summary={summaries.left} />}
-          {summaries.right && <Incomplete title="Comparison" summary={summaries.right} />}
+          {summaries.right && <Incomplete title="Selection" summary={summaries.right} />}
         </p>
       )}
     </>

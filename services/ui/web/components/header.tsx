@@ -1,14 +1,16 @@
 import { useEffect, useRef } from 'preact/hooks';
-import { href, location, type Page } from '../state/location';
+import { fixedLink } from '../state/link';
+import { changed, href, location, type Page } from '../state/location';
+import { readWanted } from '../state/regressions';
 import { mayOpen, preferences, setPreferences, type Theme } from '../state/session';
 import { Account } from './account';
+import { CopyButton } from './frame-actions';
 import { Icon } from './icon';
 
 const PAGES: readonly [Page, string][] = [
   ['', 'Services'],
   ['explore', 'Explore'],
-  ['diff', 'Difference'],
-  ['compare', 'Compare'],
+  ['diff', 'Compare'],
   ['label-explorer', 'Labels'],
   ['adhoc', 'Ad hoc'],
   ['status', 'Status'],
@@ -22,18 +24,20 @@ const THEMES: Record<Theme, { next: Theme; title: string }> = {
 
 /** The parameters that a link to another page keeps. */
 function carried(page: Page): URLSearchParams {
-  const next = new URLSearchParams();
-  const names =
-    page === '' ? ['from', 'until', 'tenant', 'utc'] : ['query', 'from', 'until', 'tenant', 'utc', 'keep', 'hide'];
-  for (const name of names) for (const value of location.value.params.getAll(name)) next.append(name, value);
-  return next;
+  const { page: current, params } = location.value;
+  const kept = ['from', 'until', 'tenant', 'utc', ...(page === '' ? [] : ['keep', 'hide'])];
+  const query = current === 'regression' ? readWanted().query : params.get('rightQuery') || params.get('query');
+  return changed(new URLSearchParams(), {
+    query: page === '' ? null : query,
+    ...Object.fromEntries(kept.map((name) => [name, params.getAll(name)])),
+  });
 }
 
 /** Above the login page, the header has no pages and no account. */
 export function Header({ login }: { login: boolean }) {
   const pages = login ? [] : PAGES.filter(([page]) => mayOpen(page));
   const theme = THEMES[preferences.value.theme];
-  const { page: current } = location.value;
+  const current = location.value.page === 'compare' ? 'diff' : location.value.page;
   const nav = useRef<HTMLElement>(null);
   // On a phone the row of pages is wider than the screen.
   useEffect(() => {
@@ -55,6 +59,7 @@ export function Header({ login }: { login: boolean }) {
         ))}
       </nav>
       <span class="fill" />
+      {pages.length > 0 && <CopyButton text={fixedLink()} title="Copy link" />}
       {!login && <Account />}
       <button
         type="button"

@@ -15,11 +15,8 @@ function Links({ choice, name, value }: { choice: Choice; name: string; value: s
       <a href={href('explore', it)} data-page aria-label={`Explore ${value}`}>
         Explore
       </a>
-      <a href={href('compare', sides)} data-page aria-label={`Compare ${value} with the others`}>
+      <a href={href('diff', sides)} data-page aria-label={`Compare ${value} with the others`}>
         Compare
-      </a>
-      <a href={href('diff', sides)} data-page aria-label={`Difference of ${value} to the others`}>
-        Difference
       </a>
     </span>
   );
@@ -60,18 +57,19 @@ export function LabelTable({ chart, choice, drawn }: Props) {
         </span>
       ),
     },
-    ...(type.cumulative ? [numeric('total', 'Total', (line) => line.summary.sum, sum)] : []),
+    ...(type.cumulative
+      ? [numeric('total', 'Total', (line) => line.summary.mean * line.summary.coveredSeconds, sum)]
+      : []),
     numeric('share', 'Share', (line) => line.summary.share, share),
     numeric('mean', 'Mean', (line) => line.summary.mean, rate),
     numeric('deviation', 'Standard deviation', (line) => line.summary.deviation, rate),
     numeric('most', 'Highest', (line) => line.summary.highest, rate),
     numeric('each', 'Per instance', (line) => line.summary.perInstance, rate),
-    numeric('off', 'Against all', (line) => line.summary.perInstance, againstAll),
+    numeric('off', 'Versus mean instance', (line) => line.summary.perInstance, againstAll),
     numeric('coverage', 'Coverage', (line) => line.summary.coverage, share),
     {
       id: 'open',
       title: 'Open',
-      key: (line) => line.name,
       cell: (line) => line.labels[group] !== undefined && <Links choice={choice} name={group} value={line.name} />,
     },
   ];

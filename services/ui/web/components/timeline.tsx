@@ -23,6 +23,8 @@ interface Props {
   onBrush(from: number, to: number): void;
   /** Gets the start of the step that was clicked. */
   onStep?(start: number): void;
+  /** The starts of the steps to highlight. */
+  marked?: readonly number[];
   /** Lies over the area where values are drawn. */
   children?: ComponentChildren;
 }
@@ -40,13 +42,13 @@ const TIP_LINES = 8;
 const NOTE = { light: '#b08900', dark: '#ffd43b' };
 
 const SERIES_COLORS = {
-  light: ['#1971c2', '#d9480f', '#2b8a3e', '#9c36b5', '#b08900', '#0b7285', '#c2255c', '#5f3dc4', '#5c940d', '#495057'],
-  dark: ['#4dabf7', '#ff922b', '#69db7c', '#da77f2', '#ffd43b', '#3bc9db', '#f783ac', '#9775fa', '#a9e34b', '#adb5bd'],
+  light: ['#0c8599', '#5b45c2', '#2b8a3e', '#c2255c', '#b08900', '#1971c2', '#ae3ec9', '#7a5c3e', '#5c940d', '#495057'],
+  dark: ['#3bc9db', '#b4a7ff', '#69db7c', '#f783ac', '#ffd43b', '#4dabf7', '#e599f7', '#c4b29f', '#a9e34b', '#adb5bd'],
 };
 
 /**
- * The colours of lines go by their names, so that a value keeps its colour when its share changes. Of two versions, the
- * older is blue, as a baseline is. A line alone is orange.
+ * The colours of lines go by their names, so that a value keeps its colour when its share changes. A line alone has the
+ * accent colour, and none is orange.
  */
 export function colorsOf(lines: readonly Line[]): string[] {
   const colors = SERIES_COLORS[scheme.value];
@@ -250,6 +252,9 @@ export function Timeline(props: Props) {
     };
   }, [props.chart, props.height, props.highest, look]);
 
+  const { marked = [] } = props;
+  const { start, end, step } = props.chart.range;
+  const percent = (ms: number) => `${(ms / (end - start)) * 100}%`;
   const notes = [...new Set([...notesByStep(props.chart).values()].flat())];
   return (
     <>
@@ -257,12 +262,15 @@ export function Timeline(props: Props) {
         <div ref={host} role="img" aria-label={`${props.chart.type.title} over time`}>
           <div class="timeline-tip" ref={tip} hidden />
         </div>
-        {(props.children || deploys.length > 0) && (
+        {(props.children || deploys.length > 0 || marked.length > 0) && (
           <div
             class="plot"
             style={{ left: `${LEFT}px`, right: `${RIGHT}px`, top: `${topOf(props)}px`, bottom: `${BOTTOM}px` }}
           >
-            <DeployMarks deploys={deploys} range={props.chart.range} />
+            {props.deploysOf && <DeployMarks selection={props.deploysOf} deploys={deploys} range={props.chart.range} />}
+            {marked.map((time) => (
+              <span key={time} class="marked" style={{ left: percent(time - start), width: percent(step) }} />
+            ))}
             {props.children}
           </div>
         )}

@@ -1,8 +1,9 @@
 /** The range of the page, and the moment that `now` means. */
 
 import { computed, effect, signal } from '@preact/signals';
-import { BadRange, type Range, resolve, type Span, withZone } from '../query/time';
-import { location, set } from './location';
+import { expandQueries } from '../query/address';
+import { BadRange, DAY, parseDuration, type Range, resolve, type Span, withZone } from '../query/time';
+import { changed, go, href, location, set } from './location';
 import { utc } from './session';
 
 export const now = signal(Date.now());
@@ -36,8 +37,14 @@ export function setSpan(next: Span) {
   set({ from: next.from, until: next.until });
 }
 
-/** Seconds between refreshes; 0 = none. */
-export const refreshEvery = computed(() => Math.max(0, Number(location.value.params.get('refresh')) || 0));
+/** A view without controls, for a wall or a frame. */
+export const kiosk = computed(() => ['', '1', 'true'].includes(location.value.params.get('kiosk') ?? '0'));
+
+/** Seconds between refreshes; 0 = none. The address has seconds, or a duration such as `30s`. */
+export const refreshEvery = computed(() => {
+  const text = location.value.params.get('refresh') ?? (kiosk.value ? '1m' : '');
+  return Math.min(DAY, parseDuration(text) ?? Math.max(0, Number(text) * 1000 || 0)) / 1000;
+});
 
 const TIME_PARAMETERS = ['from', 'until', 'leftFrom', 'leftUntil', 'rightFrom', 'rightUntil'];
 
@@ -51,6 +58,15 @@ export function keepZonesInAddress() {
       return zoned === text ? [] : [[name, zoned]];
     });
     if (changes.length > 0) set(Object.fromEntries(changes), 'replace');
+  });
+}
+
+/** Applies `offset=…` and `vs` of the address. A page for one selection gives way to the comparison. */
+export function keepQueriesPlain() {
+  effect(() => {
+    const { page, params } = location.value;
+    const changes = expandQueries(params, span.value, now.peek(), utc.value);
+    if (changes) go(href(changes.leftQuery && page !== 'compare' ? 'diff' : page, changed(params, changes)), 'replace');
   });
 }
 
