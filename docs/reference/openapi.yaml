@@ -1326,7 +1326,7 @@ components:
         profileType: { type: string }
         function: { type: string }
         caller: { type: string }
-        runtimeWork: { type: string, enum: [garbage-collection, preemption] }
+        runtimeWork: { type: string, enum: [garbage-collection, preemption, compilation] }
         allocations: { type: number }
         effects: { type: array, items: { type: object, properties: { work: { type: string, enum: [garbage-collection, preemption, compilation] }, cost: { type: number } } } }
         version: { type: string, description: Only if a deploy brought the regression. }

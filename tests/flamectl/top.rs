@@ -76,8 +76,11 @@ fn cpu_time_adds_up_over_languages_and_a_stack_counts_once_for_a_row() {
         fleet.server.stop();
         fleet.server.start_again();
     }
+    // Each of two profile types has data for half of the time.
+    fleet.push("later.cpu{team=late}", 10..20, "main.main 1500\n");
+    assert_eq!(rows(&fleet, 0..20, &[r#"{service_name=~"web|later"}"#, "--by", "zone"]), json!([["", 25, 25]]));
     // This range lies within the only profile.
-    assert_eq!(rows(&fleet, 2..3, &["web", "--by", "library"]), json!([["luxon", 25, 25], ["web", 0, 25]]));
+    assert_eq!(rows(&fleet, 7..8, &["web", "--by", "library"]), json!([["luxon", 25, 25], ["web", 0, 25]]));
 }
 
 #[test]

@@ -88,7 +88,8 @@ fn report(comparer: Comparer, sums: [f64; 2], sides: [Parts; 2], request: &Compa
     let finds = |name: &str| request.search.finds(name);
     let (mut rows, matched) = comparison.rows((!request.search.is_empty()).then_some(&finds), request.limit);
     let concurrent = shared > 0.0 && shared >= MIN_CONCURRENT * lengths[0].min(lengths[1]);
-    if QuantityKind::of(profile_type) == QuantityKind::Level && !concurrent && sides[0].may_continue_in(&sides[1]) {
+    let is_same = request.left.wanted.selector == request.right.wanted.selector && sides[0].may_continue_in(&sides[1]);
+    if QuantityKind::of(profile_type) == QuantityKind::Level && !concurrent && is_same {
         let hours = ((right.first_ms + right.last_ms) - (left.first_ms + left.last_ms)) as f64 / 2.0 / 3_600_000.0;
         for row in rows.iter_mut().filter(|row| row.kind == RowKind::Slower && hours > 0.0) {
             row.growth_per_hour = Some((row.total.right.cost - row.total.left.cost) / hours);

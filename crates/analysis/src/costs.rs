@@ -6,7 +6,7 @@ mod types;
 
 use flamestore_api::{Query, blocking};
 use flamestore_flamegraph::ProfileMerge;
-use flamestore_flamegraph::quantity::QuantityOptions;
+use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
 use flamestore_model::frame::{CodeKind, Frame, OwnCode, function_of, names_of};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::measure::Gauge;
@@ -23,7 +23,7 @@ use crate::session::Session;
 /// Maximum number of services, or of their parts by a label, whose stacks are read for a range.
 const MAX_MERGES: usize = 5_000;
 /// A short range can lie within a profile that starts this long before it.
-const MAX_PROFILE_MS: i64 = 300_000;
+const MAX_PROFILE_MS: i64 = 600_000;
 /// The memory of a row beside its names.
 const ROW_BYTES: usize = 256;
 
@@ -129,11 +129,11 @@ impl Session {
         let select = |profile_type| CheckedSelect::new(profile_type, request.selector.clone());
         let query = |it| Query::Quantities(quantity_query(&select(it), range, Some(range), options.clone()));
         let queries: Vec<Query> = types.keys().cloned().map(query).collect();
-        let (mut sums, mut parts, mut seconds) = (self.read_all(&queries), Vec::new(), 0.0_f64);
+        let (mut sums, mut parts, mut summaries) = (self.read_all(&queries), Vec::new(), Vec::new());
         for (profile_type, services) in types {
             let (scale, _) = cost_unit(Gauge::of_type(&profile_type));
             let quantities = finished(sums.next().await?).await?;
-            seconds = seconds.max(quantities.total.summary.covered_seconds);
+            summaries.push(quantities.total.summary);
             for group in quantities.groups {
                 let value = |name: &String| group.labels.iter().find(|it| it.0 == *name).map(|it| it.1.clone());
                 let values: Vec<String> = group_by.iter().map(|name| value(name).unwrap_or_default()).collect();
@@ -151,7 +151,7 @@ impl Session {
                 }
             }
         }
-        Ok((report, parts, seconds))
+        Ok((report, parts, covered_seconds(summaries)))
     }
 
     async fn add_parts(&self, mut table: Table, parts: Vec<Part>, side: usize, seconds: f64) -> Result<Table, Fault> {
@@ -175,6 +175,18 @@ impl Session {
         }
         Ok(table)
     }
+}
+
+/// Returns the time in which any profile type has data. A type is assumed to have none in the gaps of an earlier one.
+fn covered_seconds(mut summaries: Vec<Summary>) -> f64 {
+    summaries.retain(|summary| summary.covered_seconds > 0.0);
+    summaries.sort_by_key(|summary| summary.first_ms);
+    let (mut seconds, mut until_ms) = (0.0_f64, i64::MIN);
+    for Summary { first_ms, last_ms, covered_seconds, .. } in summaries {
+        let later = (last_ms - first_ms.max(until_ms)).max(0) as f64 / (last_ms - first_ms).max(1) as f64;
+        (seconds, until_ms) = (covered_seconds.max(seconds + later * covered_seconds), until_ms.max(last_ms));
+    }
+    seconds
 }
 
 impl RowChoice {

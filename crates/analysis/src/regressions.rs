@@ -72,7 +72,7 @@ impl Session {
         };
         let mut regressions = Vec::new();
         for found in &detection.regressions {
-            regressions.extend(Some(history.describe(found).await?).filter(is_selected));
+            regressions.extend(Some(history.describe(found, &detection.regressions).await?).filter(is_selected));
         }
 
         let partial = self.is_partial();

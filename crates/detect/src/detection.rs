@@ -212,7 +212,7 @@ fn distinct(mut found: Vec<Detected>) -> Vec<Detected> {
 }
 
 /// Turns the findings about work of the runtime into effects of the most expensive cause that began with them. Compilation
-/// alone is usually no finding of a deploy. The order by cost stays.
+/// alone is a finding of a deploy only if it [lasts](Detected::is_lasting_compilation). The order by cost stays.
 fn with_effects(found: Vec<Detected>) -> Vec<Detected> {
     let (of_runtime, mut causes): (Vec<_>, Vec<_>) = found.into_iter().partition(|one| one.work.is_some());
     for one in of_runtime {

@@ -39,17 +39,23 @@ struct Leak {
     place: Place,
 }
 
-/// Returns whether the mean instance has grown in the last minutes as with a fast leak in some instances.
-pub(crate) fn may_be_fast(fleet: &Fleet, measure: ValueMeaning) -> bool {
-    let level = |minutes_ago: i64| {
+/// Returns the growth from which a leak in a process of some level is fast.
+pub(crate) fn fast_growth(level: f64, measure: ValueMeaning) -> f64 {
+    measure.unit_bytes.map_or(f64::INFINITY, |bytes| (MIN_FAST_BYTES / bytes).max(MIN_FAST_GROWTH * level))
+}
+
+/// Returns the level of the mean instance in the last three times 5 minutes.
+pub(crate) fn last_levels(fleet: &Fleet) -> [f64; 3] {
+    [10, 5, 0].map(|minutes_ago| {
         let until_ms = fleet.whole.until_ms - minutes_ago * MINUTE;
         fleet.load(&fleet.whole, until_ms - 5 * MINUTE, until_ms).per_instance()
-    };
-    let [early, middle, late] = [10, 5, 0].map(level);
-    // Two steps of 5 minutes, at half the pace that adds enough in an hour.
-    let step =
-        measure.unit_bytes.map_or(f64::INFINITY, |bytes| (MIN_FAST_BYTES / bytes).max(MIN_FAST_GROWTH * early) / 24.0);
-    early > 0.0 && middle - early >= step && late - middle >= step
+    })
+}
+
+/// Returns whether the mean instance grows at a pace that would add a fast growth in two hours.
+pub(crate) fn may_be_fast(fleet: &Fleet, measure: ValueMeaning) -> bool {
+    let [early, middle, late] = last_levels(fleet);
+    early > 0.0 && (middle - early).min(late - middle) >= fast_growth(early, measure) / 24.0
 }
 
 pub(crate) async fn regressions<H: History>(
@@ -204,8 +210,8 @@ async fn leaks_in<H: History>(
         let growth = cause.values[1] / profiled[1] - cause.values[0] / profiled[0];
         let ramp = ramp_of(levels, &keys, measure).filter(|_| growth >= MIN_GROWTH / 2.0 * sides[0].value)?;
         let follows_load = [levels, &service].into_iter().any(|levels| gives_back(&levels.of(&keys), ramp.growth()));
-        let place = Place::of([&left, &right], &cause.names, reader.history.own_code());
-        (!follows_load).then(|| Leak { cause, ramp, sides: sides.clone(), place })
+        let place = (!follows_load).then(|| Place::of([&left, &right], &cause.names, reader.history.own_code()))?;
+        Some(Leak { cause, ramp, sides: sides.clone(), place })
     };
     Ok(explanation.causes.into_iter().filter_map(leak).collect())
 }
@@ -232,8 +238,7 @@ fn ends_high(levels: &Levels, keys: &[Key]) -> bool {
 fn ramp_of(levels: &Levels, keys: &[Key], measure: ValueMeaning) -> Option<Ramp> {
     let rest = levels.without(keys);
     let ramp = Ramp::fit(&levels.of(keys), &rest)?;
-    let is_fast = ramp.growth() * measure.unit_bytes.unwrap_or(0.0) >= MIN_FAST_BYTES
-        && ramp.growth() >= MIN_FAST_GROWTH * (rest[ramp.first_cell] + ramp.base);
+    let is_fast = ramp.growth() >= fast_growth(rest[ramp.first_cell] + ramp.base, measure);
     if ramp.duration() < 0.8 * if is_fast { MIN_FAST_LIFE } else { MIN_LIFE } as f64 {
         return None;
     }

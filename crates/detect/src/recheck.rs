@@ -4,7 +4,6 @@ use flamestore_model::frame::function_of;
 use flamestore_report::regressions::ALL_FUNCTIONS;
 use serde::{Deserialize, Serialize};
 
-use crate::MINUTE;
 use crate::cell::Key;
 use crate::contrast::MIN_SAMPLES;
 use crate::detection::{Detected, DetectedKind};
@@ -13,9 +12,12 @@ use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::lives::MIN_LIFE;
 use crate::reader::{cell_of, cells_of};
 use crate::statistics::Share;
+use crate::{HOUR, MINUTE, canary};
 
 /// The time that is read.
 const RECENT: i64 = 15 * MINUTE;
+/// A fast growth has ended if it stands still for this long.
+const STILL: i64 = 40 * MINUTE;
 /// Drift can take back a rise that is smaller than this part of the old share.
 const MIN_CLEAR_RISE: f64 = 0.5;
 
@@ -47,15 +49,19 @@ pub async fn recheck<H: History>(
     let newest = running.iter().rfind(|run| !is_version(run, &known.previous_version));
     let Some(run) = own.or(newest) else { return Ok(Recheck::Unknown) };
     if known.function == ALL_FUNCTIONS {
-        let is_beside_old = own.is_some() && running.iter().any(|run| is_version(run, &known.previous_version));
-        return Ok(if is_beside_old { Recheck::Holds } else { Recheck::Ended });
+        let cost = |run: &&Run| fleet.load(run, recent.from_ms, until_ms).per_instance();
+        let old = running.iter().find(|run| is_version(run, &known.previous_version));
+        let is_slower =
+            own.zip(old).is_some_and(|(new, old)| cost(new) >= (1.0 + canary::MIN_CHANGE / 2.0) * cost(old));
+        return Ok(if is_slower { Recheck::Holds } else { Recheck::Ended });
     }
     // Version 0.2 has stored findings about single lines, whose shares are not those of their functions.
     if function_of(&known.function) != known.function {
         return Ok(Recheck::Unknown);
     }
-    if known.kind == DetectedKind::Growth && known.regressed.until_ms - known.since_ms < MIN_LIFE {
-        return fast_growth(history, measure, known, &fleet, run).await;
+    let is_fast = known.kind == DetectedKind::Growth && known.regressed.until_ms - known.since_ms < MIN_LIFE * 4 / 5;
+    if is_fast && stands_still(history, measure, known, until_ms).await? {
+        return Ok(Recheck::Ended);
     }
     let cell = cell_of(history, measure, run.scope(recent.from_ms, until_ms)).await?;
     if cell.samples < MIN_SAMPLES && known.kind != DetectedKind::Growth {
@@ -80,25 +86,22 @@ pub async fn recheck<H: History>(
     })
 }
 
-/// A fast growth is reported before it can be told from a cache that fills up. It has ended if it stands still.
-async fn fast_growth<H: History>(
+/// A fast growth is reported before it can be told from a cache that fills up. Returns whether it has stopped in the process
+/// that had it. The mean of several would be flat if they restart in turn.
+async fn stands_still<H: History>(
     history: &H,
     measure: ValueMeaning,
     known: &Detected,
-    fleet: &Fleet,
-    run: &Run,
-) -> Result<Recheck, H::Error> {
-    let halves = run.scope(run.from_ms, run.until_ms).parts(2);
-    let cells = cells_of(history, measure, &halves).await?;
-    let [early, late] = [0, 1].map(|half| {
-        let load = fleet.load(run, halves[half].from_ms, halves[half].until_ms);
-        cells[half].share(&[Key::total(&known.function)]).value * load.per_instance()
-    });
-    let expected = known.growth_per_hour.unwrap_or(0.0) * halves[0].length() as f64 / crate::HOUR as f64;
-    Ok(match (late - early) / expected {
-        _ if halves[0].length() < RECENT / 3 || early == 0.0 => Recheck::Unknown,
-        pace if pace.abs() < 0.1 => Recheck::Ended,
-        pace if pace > 0.0 => Recheck::Holds,
-        _ => Recheck::Unknown,
-    })
+    until_ms: i64,
+) -> Result<bool, H::Error> {
+    let scope = known.regressed.during(until_ms - STILL, until_ms);
+    let Some(process) = Fleet::read(history, &scope).await? else { return Ok(false) };
+    let (parts, mut levels) = (scope.parts(4), Vec::new());
+    for (part, cell) in parts.iter().zip(cells_of(history, measure, &parts).await?) {
+        let level = process.load(&process.whole, part.from_ms, part.until_ms).per_instance();
+        levels.push(level * cell.share(&[Key::total(&known.function)]).value);
+    }
+    levels.sort_by(f64::total_cmp);
+    let expected = known.growth_per_hour.unwrap_or(0.0) * STILL as f64 / HOUR as f64;
+    Ok(matches!(levels[..], [low, .., high] if low > 0.0 && high - low < 0.1 * expected))
 }

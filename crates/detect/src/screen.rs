@@ -36,7 +36,6 @@ const MIN_DEVIATION: f64 = 0.02;
 const GROWTH: f64 = 1.1;
 /// Growth asks for an analysis at most this often. There is one each day anyway, for what the screen misses.
 const PAUSE: i64 = 2 * HOUR;
-const FAST_PAUSE: i64 = 5 * MINUTE;
 /// Shares are stored as multiples of this.
 const UNIT: f64 = 1.0 / u16::MAX as f64;
 
@@ -52,6 +51,8 @@ pub struct Screen {
     functions: Vec<Usual>,
     /// The lowest level of an instance since the last analysis.
     level: u64,
+    /// The time and the level from which an instance has grown fast without a break, and without an analysis for that.
+    fast_from: Option<(i64, u64)>,
 }
 
 /// A version that runs.
@@ -108,10 +109,7 @@ impl Screen {
                 let is_slower = next.look_at_versions(history, measure, &fleet, until_ms).await?;
                 next.look_at_shares(history, measure, until_ms).await? || is_slower
             }
-            QuantityKind::Level => {
-                let is_fast = until_ms - self.analysed_ms >= FAST_PAUSE && growth::may_be_fast(&fleet, measure);
-                (next.has_grown(&fleet) && may_ask) || is_fast
-            }
+            QuantityKind::Level => next.has_grown_fast(&fleet, measure) | (next.has_grown(&fleet) && may_ask),
         };
         let is_due = is_due || until_ms - next.analysed_ms >= DAY;
         if is_due {
@@ -226,6 +224,16 @@ impl Screen {
         };
         self.functions = shares.into_iter().map(update).collect();
         risen
+    }
+
+    fn has_grown_fast(&mut self, fleet: &Fleet, measure: ValueMeaning) -> bool {
+        let (until_ms, [early, _, late]) = (fleet.whole.until_ms, growth::last_levels(fleet));
+        let from = self.fast_from.unwrap_or((until_ms - WINDOW, early as u64));
+        self.fast_from = growth::may_be_fast(fleet, measure).then_some(from);
+        let is_due = |(from_ms, level): &mut (i64, u64)| {
+            until_ms - *from_ms >= 2 * WINDOW && late - *level as f64 >= growth::fast_growth(*level as f64, measure)
+        };
+        self.fast_from.take_if(is_due).is_some()
     }
 
     fn has_grown(&mut self, fleet: &Fleet) -> bool {

@@ -4,6 +4,7 @@ use std::hash::{DefaultHasher, Hasher};
 
 use flamestore_limits::nearest::nearest;
 use flamestore_model::Fault;
+use flamestore_model::frame::function_of;
 
 /// The mark between the start of a shortened name and the hash of the whole name.
 const SHORTENED: &str = "…#";
@@ -93,11 +94,14 @@ pub(crate) fn suggestions(asked: &str, known: &[&str]) -> String {
 }
 
 /// Finds a function by its name, by the name as an answer showed it, or by a part that only it has.
-pub(crate) fn function<'a>(asked: &str, known: &[&'a str]) -> Result<&'a str, Fault> {
+pub(crate) fn function<'a>(asked: &'a str, known: &[&'a str]) -> Result<&'a str, Fault> {
     let is_shown =
         |name: &&&str| escaped(name) == asked || (asked.contains(SHORTENED) && asked.ends_with(&suffix(name)));
     if let Some(name) = known.iter().find(|name| **name == asked).or_else(|| known.iter().find(is_shown)) {
         return Ok(name);
+    }
+    if known.iter().any(|name| function_of(name) == asked) {
+        return Ok(asked);
     }
     let problem = match containing(asked, known)[..] {
         [name] => return Ok(name),

@@ -101,7 +101,7 @@ fn cells(regression: &Regression, arguments: &Arguments) -> Vec<String> {
         names::word(&sample_type(&regression.profile_type)),
         names::word(&regression.service),
         names::list(regression.version.as_deref(), 1),
-        arguments.shown(&(regression.function.clone() + &regression.details())),
+        arguments.shown(&regression.function) + &arguments.shown(&regression.details()),
     ]
 }
 

@@ -10,7 +10,8 @@ use flamestore_report::wording::{cost_unit, group, id, sentence};
 use super::history::StoredHistory;
 
 impl StoredHistory<'_> {
-    pub(super) async fn describe(&self, found: &Detected) -> Result<Regression, Fault> {
+    /// `all` are the results of the same detection.
+    pub(super) async fn describe(&self, found: &Detected, all: &[Detected]) -> Result<Regression, Fault> {
         let (service, profile_type) = (&self.subject.service, &self.subject.profile_type);
         let window = |scope: &HistoryScope| QueryWindow {
             query: format!("{profile_type}{}", self.selector_of(scope)),
@@ -49,6 +50,7 @@ impl StoredHistory<'_> {
         };
         if found.work == Some(RuntimeWork::GarbageCollection)
             && let Some(Allocator { function, caller, change }) = self.allocator(found).await?
+            && all.iter().all(|other| (&other.function, &other.version) != (&function, &found.version))
         {
             regression = Regression { function, caller, allocations: Some(change), ..regression };
         }

@@ -150,8 +150,8 @@ impl Session {
         let mut found = history.detect(from_ms, until_ms).await?.regressions;
         found.sort_by_key(|detected| Reverse(detected.since_ms));
         let mut sightings: Vec<Sighting> = Vec::new();
-        for detected in found {
-            let regression = history.describe(&detected).await?;
+        for detected in found.clone() {
+            let regression = history.describe(&detected, &found).await?;
             if sightings.iter().all(|later| later.regression.id != regression.id) {
                 let recheck = match detected.ended_ms {
                     Some(_) => Recheck::Ended,

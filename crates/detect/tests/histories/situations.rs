@@ -334,11 +334,13 @@ fn a_recent_leak_is_found_in_an_old_process() {
 fn a_fast_leak_is_reported_within_30_minutes_and_a_cache_that_is_full_ends() {
     for start in [0, 11 * HOUR] {
         let (service, name) = heap(|hours| 1.5 * hours.min(0.75), |plan| plan.extras[0].times[0].start = start);
-        assert!(screened(&service, 5..start + 31).contains(&(start + 30)));
-        let found = only(&service, 0..start + 30);
+        let asked = screened(&service, 5..start + 60).into_iter().filter(|minute| *minute > start).collect::<Vec<_>>();
+        let minute = *asked.iter().find(|minute| **minute >= start + 25).unwrap();
+        assert!(minute <= start + 30 && asked.len() <= 3, "{asked:?}");
+        let found = only(&service, 0..minute);
         assert_eq!((found.kind, &found.function), (DetectedKind::Growth, &name));
         let state = |minute: usize| now(recheck(&service, service.measure(), &found, ms(start + minute)));
-        assert_eq!([40, 65].map(state), [Recheck::Holds, Recheck::Ended]);
+        assert_eq!([40, 65, 90].map(state), [Recheck::Holds, Recheck::Holds, Recheck::Ended]);
     }
 }
 

@@ -3,7 +3,7 @@
 
 use flamestore_analysis::regressions::Sighting;
 use flamestore_detect::{Detected, Recheck};
-use flamestore_model::frame::function_of;
+use flamestore_model::frame::{RuntimeWork, function_of};
 use flamestore_report::regressions::{Regression, RegressionKind, RegressionState};
 use flamestore_report::wording::group;
 use serde::{Deserialize, Serialize};
@@ -146,10 +146,11 @@ impl Tracked {
 }
 
 /// Returns whether two analyses, of different time ranges, have found the same regression. Version 0.2 has stored functions
-/// with their lines.
+/// with their lines. Work of the runtime is named by the function that does it, or by one that causes it.
 pub(crate) fn is_same_regression(a: &Regression, b: &Regression) -> bool {
+    let work = |one: &Regression| one.runtime_work.or_else(|| RuntimeWork::of(&one.function));
     (&a.service, &a.profile_type, &a.version) == (&b.service, &b.profile_type, &b.version)
-        && function_of(&a.function) == function_of(&b.function)
+        && (function_of(&a.function) == function_of(&b.function) || (work(a).is_some() && work(a) == work(b)))
         && starts_together(a, b)
 }
 
@@ -196,14 +197,17 @@ impl Findings {
 
     fn note(&mut self, sighting: &Sighting, analysis: &[Sighting], now_ms: i64) {
         let seen = &sighting.regression;
-        if let Some(known) = self.find(&seen.id) {
-            return known.update(sighting, now_ms);
+        // A finding that the analysis has under another name takes that name.
+        let is_replaced = |known: &Tracked| analysis.iter().all(|other| other.regression.id != known.regression.id);
+        let position = self.tracked.iter().position(|known| known.regression.id == seen.id);
+        let renamed = || self.tracked.iter().position(|it| is_same_regression(&it.regression, seen) && is_replaced(it));
+        if let Some(at) = position.or_else(renamed) {
+            return self.tracked[at].update(sighting, now_ms);
         }
         if seen.ended_ms.is_some() || matches!(sighting.recheck, Recheck::Ended) {
             return;
         }
         // With more data, an analysis may name a caller or a callee for the same cause. That must not alert again.
-        let is_replaced = |known: &Tracked| analysis.iter().all(|other| other.regression.id != known.regression.id);
         if !self.tracked.iter().any(|known| known.resembles(seen) && is_replaced(known)) && self.make_room(seen) {
             self.tracked.push(Tracked::open(sighting, now_ms));
         }

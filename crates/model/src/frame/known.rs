@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::position::without_position;
+use super::position::{with_binary, without_position};
 
 pub(super) const GO_STANDARD: &str = "archive bufio bytes cmp compress container context crypto database debug embed \
     encoding errors expvar flag fmt go hash html image index internal io iter log maps math mime net os path plugin \
@@ -68,8 +68,8 @@ const ENTRIES: [(RuntimeWork, &str); 3] = [
     (
         RuntimeWork::GarbageCollection,
         "runtime.gc,runtime.bgsweep,runtime.bgscavenge,runtime.deduct,runtime.sweepone,runtime._GC,runtime.wbBufFlush,\
-         gcWriteBarrier,(garbage collector),\
-         v8::internal::Heap::Collect,gc_collect_main,ConcurrentGCThread::,GangWorker::,WorkerThread::run,VM_G1Collect,\
+         gcWriteBarrier,(garbage collector),Garbage Collection,\
+         v8::internal::Heap::Collect,gc_collect_main,ConcurrentGCThread::,GangWorker::,G1Evacuate,G1CM,G1Batched,G1FullGC,VM_G1Collect,\
          VM_GenCollect,VM_ParallelGC,VM_SerialCollect,WKS::gc_heap,SVR::gc_heap",
     ),
     (RuntimeWork::Preemption, "runtime.asyncPreempt,runtime.gopreempt_m,runtime.preemptPark,runtime.sysmon"),
@@ -82,7 +82,11 @@ const ENTRIES: [(RuntimeWork, &str); 3] = [
 impl RuntimeWork {
     /// Returns the work that a frame and all its callees do.
     pub fn of(frame: &str) -> Option<RuntimeWork> {
-        let name = without_position(frame);
+        let (binary, name) = with_binary(frame).unwrap_or_else(|| ("", without_position(frame)));
+        // Other programs have such a class too.
+        if binary.ends_with("libjvm.so") && name.starts_with("WorkerThread::run") {
+            return Some(RuntimeWork::GarbageCollection);
+        }
         ENTRIES
             .into_iter()
             .find(|(_, starts)| starts.split(',').any(|start| name.starts_with(start)))
@@ -95,5 +99,23 @@ impl RuntimeWork {
             RuntimeWork::Preemption => "preemption",
             RuntimeWork::Compilation => "JIT compilation",
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn work_of_the_runtime_is_recognised_in_the_names_of_the_sdks() {
+        for name in
+            [":Garbage Collection:0", ":(garbage collector):0", "libjvm.so.WorkerThread::run", "runtime.gcDrain"]
+        {
+            assert_eq!(RuntimeWork::of(name), Some(RuntimeWork::GarbageCollection), "{name}");
+        }
+        for name in ["libjvm.so.CompileBroker::compiler_thread_loop", ".itable stub", "itable stub"] {
+            assert_eq!(RuntimeWork::of(name), Some(RuntimeWork::Compilation), "{name}");
+        }
+        assert_eq!(["WorkerThread::run()", "runtime.mallocgc"].map(RuntimeWork::of), [None; 2]);
     }
 }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::known::{self, RuntimeWork, has};
-use super::position::{NamedPosition, unnamed_binary};
+use super::position::{NamedPosition, unnamed_binary, with_binary};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -78,6 +78,9 @@ impl Frame<'_> {
         }
         if let Some(binary) = unnamed_binary(self.name) {
             return of_binary(if self.binary.is_empty() { binary } else { self.binary });
+        }
+        if let Some((binary, _)) = with_binary(self.name) {
+            return of_binary(binary);
         }
         let position = NamedPosition::parse(self.name);
         let name = position.map_or(self.name, |position| position.function);
@@ -275,6 +278,9 @@ mod tests {
         shop/Shop.main|||shop|own code
         CompileBroker::compiler_thread_loop||||runtime
         Compile::Optimize||/opt/jdk/lib/server/libjvm.so|libjvm.so|runtime
+        libjvm.so.thread_native_entry|||libjvm.so|runtime
+        libc.so.6.start_thread|||libc.so|standard library
+        .itable stub|||libjvm.so|runtime
         ext4_file_open_[k]|||kernel|runtime
         dumps (json/__init__.py:238)|||json|standard library
         _load (<frozen importlib._bootstrap>:11)|||importlib|standard library
@@ -327,7 +333,7 @@ mod tests {
         for n in 0..pieces.len().pow(3) {
             let text: String = (0..3).map(|place| pieces[n / pieces.len().pow(place) % pieces.len()]).collect();
             let found = Frame { name: &text, file: &text, binary: &text }.origin(OwnCode::default());
-            assert!(found.library.len() <= text.len().max("runtime".len()));
+            assert!(found.library.len() <= text.len().max("libjvm.so".len()));
             Frame { name: &text, ..Frame::default() }.origin(OwnCode::default());
             assert_eq!(crate::frame::names_of(&text)[0], text);
         }

@@ -26,6 +26,7 @@ impl<'a> NamedPosition<'a> {
     /// | `work - app.rb:12` | rbspy |
     /// | `app.py:12 - work` | older SDKs of Pyroscope |
     /// | `app.py:work:12` | Austin, the SDK for Node.js |
+    /// | `JS:*work /app.js:12:3` | Node.js under perf |
     /// | `com/shop/Cart.add:12`, also with `_[j]` | async-profiler |
     pub fn parse(name: &'a str) -> Option<Self> {
         let name = name.trim();
@@ -41,6 +42,11 @@ impl<'a> NamedPosition<'a> {
         };
         let in_brackets = || name.strip_suffix(')')?.split_once(" (").and_then(|(function, at)| of(function, at));
         let with_dash = || name.split_once(" - ").and_then(|(a, b)| of(a, b).or_else(|| of(b, a)));
+        let of_perf_map = || {
+            let (function, at) =
+                name.strip_prefix("JS:").or_else(|| name.strip_prefix("LazyCompile:"))?.rsplit_once(' ')?;
+            of(function.trim_start_matches(['*', '~', '^', '+']), at)
+        };
         let with_colons = || {
             let (rest, line) = with_line(name.rsplit_once("_[").map_or(name, |(name, _)| name)).unwrap_or((name, 0));
             let line_text = &name[rest.len()..];
@@ -52,7 +58,7 @@ impl<'a> NamedPosition<'a> {
             };
             (is_position && !function.is_empty()).then_some(NamedPosition { function, file, line, line_text })
         };
-        in_brackets().or_else(with_dash).or_else(with_colons)
+        in_brackets().or_else(of_perf_map).or_else(with_dash).or_else(with_colons)
     }
 }
 
@@ -73,10 +79,16 @@ pub fn without_position(name: &str) -> &str {
     NamedPosition::parse(name).map_or(name, |position| position.function)
 }
 
+/// A column after the line is dropped.
 fn with_line(text: &str) -> Option<(&str, i64)> {
+    let (rest, line) = with_number(text)?;
+    with_number(rest).or(Some((rest, line)))
+}
+
+fn with_number(text: &str) -> Option<(&str, i64)> {
     let (rest, digits) = text.rsplit_once(':')?;
-    let line = digits.parse::<u32>().ok().filter(|_| !digits.starts_with('+'))?;
-    Some((rest, line.into()))
+    let number = digits.parse::<u32>().ok().filter(|_| !digits.starts_with('+'))?;
+    Some((rest, number.into()))
 }
 
 fn is_file(text: &str, line_text: &str) -> bool {
@@ -98,6 +110,16 @@ fn java_class(method: &str) -> Option<(&str, &str)> {
 /// Returns the file that the rules of Java give a method.
 pub fn java_file(method: &str) -> Option<String> {
     java_class(method).map(|(package, class)| format!("{}{class}.java", package.replace('.', "/")))
+}
+
+/// Splits the name of native code in a flight recording, such as `libc.so.6.read`. Stubs of the JVM have only the dot.
+pub(super) fn with_binary(name: &str) -> Option<(&str, &str)> {
+    if let Some(stub) = name.strip_prefix('.').filter(|stub| stub.starts_with(|c: char| c.is_alphabetic() || c == '_'))
+    {
+        return Some(("libjvm.so", stub));
+    }
+    let end = name.find(".so.").filter(|at| !name[..*at].contains([' ', ':', '(']))? + ".so".len();
+    Some((&name[..end], name[end..].trim_start_matches(|c: char| c == '.' || c.is_ascii_digit())))
 }
 
 /// Returns the binary of a frame that is named `binary+0xaddress`.
@@ -145,6 +167,8 @@ mod tests {
             ("./app.js:(anonymous):9", "./app.js:(anonymous)"),
             ("node:internal/timers:ref:643", "node:internal/timers:ref"),
             (":Zlib:0", ":Zlib"),
+            ("price (/app/shop.js:12:20)", "price (/app/shop.js)"),
+            ("JS:*price /app/shop.js:12:20", "JS:*price /app/shop.js"),
             ("com/shop/Cart.add:12_[j]", "com/shop/Cart.add"),
         ] {
             assert_eq!((function_of(name), function_of(function)), (function.into(), function.into()));

@@ -662,10 +662,10 @@ spec:
         - alert: ProfileRegression
           # A tenant has no metrics from a restart to its next evaluation. The second part keeps its alerts firing during that time.
           expr: |
-            max by (tenant, service_name, profile_type, function, version) (flamestore_regression_share_increase)
+            max by (tenant, service_name, profile_type, function, version, finding_group) (flamestore_regression_share_increase)
             or (
-              max by (tenant, service_name, profile_type, function, version) (last_over_time(flamestore_regression_share_increase[30m]))
-              and on (tenant, service_name, profile_type, function, version) ALERTS{alertname="ProfileRegression"}
+              max by (tenant, service_name, profile_type, function, version, finding_group) (last_over_time(flamestore_regression_share_increase[30m]))
+              and on (tenant, service_name, profile_type, function, version, finding_group) ALERTS{alertname="ProfileRegression"}
               unless on (tenant) flamestore_regressions_open
             )
           labels:

@@ -37,7 +37,8 @@ fn encode(change: impl FnOnce(&mut Sighting)) -> Sighting {
     sighting
 }
 
-fn analyse(findings: &mut Findings, sightings: Vec<Sighting>, minute: i64) {
+fn analyse(findings: &mut Findings, mut sightings: Vec<Sighting>, minute: i64) {
+    sightings.iter_mut().for_each(|one| one.regression.group = group(&one.regression));
     findings.apply(&[Observation::Analysis(sightings)], minute * MINUTE);
 }
 
