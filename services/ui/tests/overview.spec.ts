@@ -1,4 +1,4 @@
-/** The page Services: changes silent services and long lists. */
+/** The page Services: changes since yesterday, silent services and long lists. */
 
 import { expect, loaded } from './fixtures';
 import { address, cells, DAY, every, HEAP, HOUR, MINUTE, send, steady, T0, test, times } from './scenes';

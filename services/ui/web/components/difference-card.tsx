@@ -82,7 +82,7 @@ export function DifferenceCard({ answer, service, overTime }: Props) {
               {isSparse(comparison.left, left.range) || isSparse(comparison.right, right.range) ? (
                 <header class="card-head verdict">
                   <h2>No verdict</h2>
-                  <span>One side has less than a minute of profiles, so its differences may be chance.</span>
+                  <span>One side has less than a minute of profiles, so the differences may be noise.</span>
                 </header>
               ) : (
                 <Verdict comparison={comparison} />

@@ -43,7 +43,7 @@ export function costColumns<Row extends { self: number; total: number }>(total: 
   return [column('self', 'Self'), column('total', 'Total')];
 }
 
-/** The stacks with a function that the search finds have all of its value, however small it is. */
+/** The table of the stacks that match a search. It has the whole value of each match, however small that is. */
 async function searched(selection: Selection, text: string, signal: AbortSignal) {
   const ask = (expression: string) => {
     const includeRegex = [

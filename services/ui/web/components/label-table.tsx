@@ -65,7 +65,7 @@ export function LabelTable({ chart, choice, drawn }: Props) {
     numeric('deviation', 'Standard deviation', (line) => line.summary.deviation, rate),
     numeric('most', 'Highest', (line) => line.summary.highest, rate),
     numeric('each', 'Per instance', (line) => line.summary.perInstance, rate),
-    numeric('off', 'Versus mean instance', (line) => line.summary.perInstance, againstAll),
+    numeric('off', 'Against the mean instance', (line) => line.summary.perInstance, againstAll),
     numeric('coverage', 'Coverage', (line) => line.summary.coverage, share),
     {
       id: 'open',

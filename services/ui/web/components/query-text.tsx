@@ -1,13 +1,13 @@
 import { useState } from 'preact/hooks';
 import { formatQuery, parseQuestion, type Query } from '../query/selector';
 import { changed, go, href, location } from '../state/location';
-import { allMatchers, type Choice, readQuery } from '../state/selection';
+import { allMatchers, type Choice, carriedParams, readQuery } from '../state/selection';
 import { Popover } from './popover';
 
 /** Whether a text in a field for the name of a service is a query instead. */
 export const isQuery = (text: string) => /[{=]|\svs\s/.test(text);
 
-/** Shows what a text asks for. It keeps the profile type of `shown` if it names none, and no other service. */
+/** Opens a query. If it names no profile type, and the service of `shown`, the type stays. */
 export function openQuery(text: string, shown?: Choice) {
   const { page, params } = location.value;
   const sameService = shown?.service === readQuery(text).choice.service;
@@ -18,8 +18,9 @@ export function openQuery(text: string, shown?: Choice) {
     const { baseline, selection } = parseQuestion(text);
     query = baseline ? `${write(baseline)} vs ${write(selection)}` : write(selection);
   }
-  const dropped = { leftQuery: null, rightQuery: null, find: null, focus: null, at: null, profile: null };
-  go(href(page || 'explore', changed(params, { query, ...dropped })));
+  const dropped = { leftQuery: null, rightQuery: null, focus: null, at: null, profile: null };
+  // The order and the filters of Services mean nothing in Explore.
+  go(page ? href(page, changed(params, { query, ...dropped })) : href('explore', { ...carriedParams(), query }));
 }
 
 interface Props {

@@ -1,7 +1,7 @@
 import { isIncomplete } from '../api/quantities';
 import type { Regression } from '../api/regressions';
 import { shortName } from '../flame/names';
-import { compareTypes, profileType } from '../query/profile-type';
+import { compareTypes, isHeap, profileType } from '../query/profile-type';
 import { roughly } from '../query/time';
 import { formatBytes, formatChange, formatRate } from '../query/units';
 import { countOf } from '../state/chart';
@@ -79,7 +79,7 @@ export function Totals({ rows, overview }: { rows: readonly Row[]; overview: Ove
     return share > 0 ? [`${formatRate(mean * share, profileType(id))} ${profileType(id).title}`] : [];
   });
   const memory = sum(rows, ({ memory, trend }) => (trend === 'silent' ? 0 : memory));
-  const heap = memory > 0 && !rows.some(({ type }) => type.id.includes(':inuse_space:'));
+  const heap = memory > 0 && !rows.some(({ type }) => isHeap(type.id));
   const parts = [countOf(rows.length, 'service'), ...costs, ...(heap ? [`${formatBytes(memory)} in use`] : [])];
   return <h2 class="totals">{parts.join(' · ')}</h2>;
 }
@@ -126,7 +126,7 @@ export function ServiceTable({ overview, rows, findings, open }: Props) {
         cell: (row) => mean(row) !== undefined && <b class="service-rate">{formatRate(mean(row) ?? 0, type)}</b>,
       };
     }),
-    overview.rows.some(({ memory, type }) => memory !== undefined && !type.id.includes(':inuse_space:')) && {
+    overview.rows.some(({ memory, type }) => memory !== undefined && !isHeap(type.id)) && {
       id: 'memory',
       title: 'Memory in use',
       numeric: true,

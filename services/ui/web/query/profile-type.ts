@@ -168,6 +168,9 @@ const SHORT = new Map(
   }),
 );
 
+/** Whether a type is the memory in use. Some profilers call it `space`. */
+export const isHeap = (id: string) => /^memory:(inuse_)?space:bytes:/.test(id);
+
 export const isShortType = (word: string) => SHORT.has(word) || word === 'process_cpu' || Object.hasOwn(KNOWN, word);
 
 /** The type that a short word such as `cpu` means, among those that exist. Any name or sample type is such a word. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findType } from './profile-type';
+import { findType, isHeap } from './profile-type';
 import { BadQuery, formatQuery, parseQuery, parseQuestion } from './selector';
 
 test('every operator, quoted names and escapes survive a round trip', () => {
@@ -47,4 +47,9 @@ test('a comparison has two sides, and one lends the other its type', () => {
 test('memory is the memory in use, or else what is allocated', () => {
   const [allocated, used] = ['memory:alloc_space:bytes::', 'memory:inuse_space:bytes::'];
   expect([findType('memory', [allocated, used]), findType('heap', [allocated])]).toEqual([used, allocated]);
+});
+
+test('the sample type space is memory in use', () => {
+  const ids = ['memory:space:bytes::', 'memory:inuse_space:bytes::', 'memory:alloc_space:bytes::'];
+  expect(ids.map(isHeap)).toEqual([true, true, false]);
 });

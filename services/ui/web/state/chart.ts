@@ -41,7 +41,7 @@ export async function loadChart(
 ): Promise<SelectionChart> {
   const [{ range }, { group = '' }] = [selection, options];
   const answer = await querier.quantities(selection, { ...options, step: range.step }, signal);
-  // A filter of stacks or requests leaves values without samples, which are the last. They do not count.
+  // With a filter of stacks or requests, the server also lists values that have no samples.
   const used = (all: Series[]) => all.filter(({ summary }) => summary.mean !== 0);
   const { type } = answer;
   const groups = used(answer.groups);

@@ -1,7 +1,7 @@
-/** The rows of the page Services. Two queries for each profile type, and one for memory, fill them, whatever the number of services. */
+/** The rows of the page Services. The number of queries depends on the profile types, and not on the services. */
 
 import { isSparse, type Series, type SeriesSummary } from '../api/quantities';
-import { compareTypes, type ProfileType, profileType } from '../query/profile-type';
+import { compareTypes, isHeap, type ProfileType, profileType } from '../query/profile-type';
 import { formatSelector, type Matcher } from '../query/selector';
 import { DAY, type Range } from '../query/time';
 import { type Trend, trendOf } from '../query/trend';
@@ -14,7 +14,6 @@ const COARSER = 4;
 export interface ServiceRow {
   service: string;
   type: ProfileType;
-  types: ProfileType[];
   today: Series | undefined;
   /** The same range a day earlier. */
   yesterday: SeriesSummary | undefined;
@@ -56,7 +55,7 @@ export async function loadOverview(
   const asked = chosen ? [chosen] : [...new Set([...types.values()].flatMap(([main]) => (main ? [main.id] : [])))];
   // A longer range would be compared with itself, for the most part.
   const comparable = end - start <= DAY;
-  const heaps = typesOf(services, '').filter((id) => id.startsWith('memory:inuse_space:bytes:'));
+  const heaps = typesOf(services, '').filter(isHeap);
   const [memories, ...answers] = await Promise.all([
     Promise.all(heaps.map((id) => byService(id, range, 0))),
     ...asked.map((id) =>
@@ -72,7 +71,7 @@ export async function loadOverview(
       const yesterday = earlier && !isSparse(earlier, range) ? earlier : undefined;
       const trend = trendOf(today, yesterday, Math.min(now, end));
       const memory = memories.map((heap) => heap.series.get(service)).find(Boolean)?.summary.mean;
-      rows.set(service, { service, type, types: own ?? [], today, yesterday, trend, memory });
+      rows.set(service, { service, type, today, yesterday, trend, memory });
     }
   }
   const means = new Map(answers.map(([{ type, total }]) => [type.id, total.summary.mean]));
