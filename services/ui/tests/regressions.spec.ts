@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Page } from '@playwright/test';
 import { barriers, test as base, expect, loaded, WIDE_LIMITS } from './fixtures';
-import { address, DAY, every, HOUR, MINUTE, type Profile, pointAt, query, send, T0, times } from './scenes';
+import { address, DAY, every, HOUR, MINUTE, type Profile, pointAt, query, send, steady, T0, times } from './scenes';
 import { type Server, start } from './server';
 
 const SLOWER = 'xml.<img/src=x>&Encode';
@@ -95,6 +95,63 @@ test('an earlier range is analysed on request only, and a finding opens with the
   await expect(page.getByRole('button', { name: 'Service: shop' })).toBeVisible();
   await page.goto(link.replace('function=xml', 'function=other'));
   await expect(page.getByRole('heading', { level: 1 })).toHaveText('This regression was not found');
+});
+
+async function analyse(page: Page, service: string, from: number, length: number) {
+  await page.goto(address('', from, length));
+  await page.getByRole('button', { name: 'Look for regressions' }).click();
+  await page.getByRole('option', { name: service }).click();
+  return page.getByRole('region', { name: 'Analysis' });
+}
+
+test('a deploy is one entry, and its causes lead to frames that have lines', async ({ page, server }) => {
+  const at = T0 + DAY + 6 * HOUR;
+  // Three pods of one core. The deploy moves all lines, and adds 1 and 0.5 cores to each pod.
+  const before = 'serve (shop.py:3);work (shop.py:20) 9600\nserve (shop.py:4);tax (shop.py:30) 2400';
+  const after = `serve (shop.py:5);work (shop.py:22) 9600\nserve (shop.py:6);tax (shop.py:32) 2400
+serve (shop.py:7);cart (shop.py:40);compile (/usr/lib/python3.12/re/__init__.py:228) 12000
+serve (shop.py:8);price (shop.py:50) 6000`;
+  const pod = (i: number) => [
+    ...every(2 * MINUTE, at - 2 * HOUR, 2 * HOUR, `two.cpu{version=1,pod=old-${i}}`, before),
+    ...every(2 * MINUTE, at, HOUR, `two.cpu{version=2,pod=new-${i}}`, after),
+  ];
+  await send(server, times(3, pod));
+  const analysis = await analyse(page, 'two', at - HOUR, 2 * HOUR);
+  await expect(analysis.getByRole('heading')).toHaveText('1 regression with 2 causes found');
+  await expect(analysis.getByRole('listitem')).toHaveCount(1);
+  await expect(analysis.getByRole('link')).toHaveText([/^two 1 → 2.*\+3 cores/, /price \(shop\.py\).*\+1\.5 cores/]);
+  await analysis.getByRole('link').last().click();
+  await expect(await pointAt(page, 0.75)).toContainText('2: 20 %');
+
+  const search = page.getByLabel('Search functions');
+  for (const text of ['tax (shop.py)', 'tax (shop.py:32)']) {
+    await search.fill(text);
+    await expect(page.locator('.changes tbody tr')).toHaveText([/^tax \(shop\.py\)/]);
+    await expect(page.locator('.found')).toContainText(text.includes(':') ? 'in 1 frame' : 'in 2 frames');
+  }
+  await page.getByRole('button', { name: 'Next match' }).click();
+  await page.locator('.selected-frame').getByRole('button', { name: 'Callers and callees' }).click();
+  await expect(fact(page, 'With callees')).toContainText('0.2 cores → 0.2 cores');
+  await page.getByRole('link', { name: 'Explore the function' }).click();
+  // 1.5 cores in one of two hours.
+  await expect(page.locator('.mean')).toContainText('0.75 cores on average');
+});
+
+test('a canary that is slower everywhere has no function to open', async ({ page, server }) => {
+  const at = T0 + DAY + 12 * HOUR;
+  await send(
+    server,
+    times(3, (i) => steady(`canary.cpu{version=1,pod=old-${i}}`, 1, at - HOUR, 90 * MINUTE)),
+    steady('canary.cpu{version=2,pod=new}', 1.5, at, 30 * MINUTE),
+  );
+  const row = (await analyse(page, 'canary', at - 30 * MINUTE, HOUR)).getByRole('link');
+  await expect(row).toContainText(/\+50 % per instance.*\+0\.5 cores may also have more load/);
+  await row.click();
+  await expect(page.getByRole('heading', { level: 1 })).toHaveText('canary 2: every function costs more');
+  await expect(page.getByRole('button', { name: 'Callers and callees' })).toHaveCount(0);
+  await expect(await pointAt(page, 0.9)).toContainText(/2: 1\.5 cores\s*1: 1 core/);
+  await page.getByRole('link', { name: 'Explore the service' }).click();
+  await expect(page.getByRole('application')).toBeVisible();
 });
 
 test('deploys are marked in the timelines of a service', async ({ page, server }) => {

@@ -9,6 +9,9 @@ import { fields, list, number, string } from './decode';
 const KINDS = ['deploy', 'change', 'growth'] as const;
 const STATES = ['open', 'resolved', 'accepted'] as const;
 
+/** The function of a version that is slower in all functions. */
+export const ALL_FUNCTIONS = '(all functions)';
+
 /** A part of the service's total, from 0 to 1. `error` is half the width of its 95 % interval. */
 export interface Estimate {
   share: number;
@@ -23,11 +26,21 @@ export interface QueryWindow extends Period {
 /** Texts that do not apply are empty, and times 0. */
 export interface Regression {
   id: string;
+  /** The same for all causes of one deploy. */
+  group: string;
   kind: (typeof KINDS)[number];
   state: (typeof STATES)[number];
   service: string;
   type: ProfileType;
   function: string;
+  /** The nearest own code that calls the function. */
+  caller: string;
+  /** The work of the runtime that takes more time, if nothing else does. */
+  runtimeWork: string;
+  /** The part that the function adds to the allocations, if these explain `runtimeWork`. */
+  allocations: number;
+  /** Work of the runtime that grew with the function. */
+  effects: { work: string; cost: number }[];
   version: string;
   previousVersion: string;
   versionLabel: string;
@@ -78,7 +91,7 @@ export interface Deploy {
 }
 
 /** `cores`, or a unit such as `bytes` or `seconds/s`. */
-function readUnit(name: string): Unit {
+export function readUnit(name: string): Unit {
   if (name === 'cores') return { ...unitOf('seconds'), rate: 'cores' };
   return name.endsWith('/s') ? { ...unitOf(name.slice(0, -2)), rate: 'second' } : unitOf(name);
 }
@@ -98,11 +111,16 @@ function readRegression(value: unknown): Regression {
   const { affected, total } = fields(r.instances);
   return {
     id: string(r.id),
+    group: string(r.group) || JSON.stringify([string(r.service), string(r.version)]),
     kind: KINDS.find((kind) => kind === r.kind) ?? 'change',
     state: STATES.find((state) => state === r.state) ?? 'open',
     service: string(r.service),
     type: profileType(string(r.profileType)),
     function: string(r.function),
+    caller: string(r.caller),
+    runtimeWork: string(r.runtimeWork),
+    allocations: number(r.allocations),
+    effects: list(r.effects, (one) => ({ work: string(fields(one).work), cost: number(fields(one).cost) })),
     version: string(r.version),
     previousVersion: string(r.previousVersion),
     versionLabel: string(r.versionLabel),

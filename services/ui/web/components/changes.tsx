@@ -1,6 +1,6 @@
 import type { Comparison, FunctionChange } from '../api/comparison';
 import type { Selection } from '../api/querier';
-import { shortName } from '../flame/names';
+import { functionOf, shortName } from '../flame/names';
 import { countOf } from '../state/chart';
 import { useLoad, useSettled } from '../state/load';
 import { location, set } from '../state/location';
@@ -116,7 +116,7 @@ interface Props extends TableProps {
 export function Changes({ left, right, search: typed, comparison, overTime }: Props) {
   const { params } = location.value;
   const filter = FILTERS.find(({ id }) => id === params.get('only')) ?? FILTERS[0];
-  const search = useSettled(typed.trim());
+  const search = useSettled(functionOf(typed.trim()));
   const more = (filter.id === 'new' || filter.id === 'gone') && comparison.matched > comparison.rows.length;
   const options = { limit: more ? MOST_FOR_NEW : MOST_CHANGES, search };
   const question = search || more ? `${tenant.value} changes ${JSON.stringify([left, right, options])}` : undefined;

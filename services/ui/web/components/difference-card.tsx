@@ -1,6 +1,7 @@
 import { isSparse } from '../api/quantities';
 import type { Selection } from '../api/querier';
 import { weighted } from '../flame/graph';
+import { functionOf } from '../flame/names';
 import { rateUnit } from '../query/units';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
@@ -95,7 +96,7 @@ export function DifferenceCard({ answer, service, overTime }: Props) {
                 label={`Difference of ${comparison.type.title}`}
                 defaultView="both"
                 actions={{
-                  sandwich: (name) => set({ fn: name }),
+                  sandwich: (name) => set({ fn: functionOf(name) }),
                   keep: (name) => set({ keep: [...params.getAll('keep'), name], focus: null }),
                   hide: (name) => set({ hide: [...params.getAll('hide'), name], focus: null }),
                 }}

@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import type { Call, FunctionChange } from '../api/comparison';
 import type { Selection } from '../api/querier';
+import { functionOf } from '../flame/names';
 import type { ProfileType } from '../query/profile-type';
 import { formatRate, formatShare } from '../query/units';
 import { useLoad } from '../state/load';
@@ -95,7 +96,7 @@ interface Props {
 export function FunctionChangeCard({ left, right, name, children }: Props) {
   const answer = useLoad(
     `${tenant.value} function ${JSON.stringify([left, right, name])}`,
-    (signal) => querier.compare(left, right, { limit: 1, functions: [name] }, signal),
+    (signal) => querier.compare(left, right, { limit: 1, functions: [name, functionOf(name)] }, signal),
     `${right.type} ${name}`,
   );
   return (

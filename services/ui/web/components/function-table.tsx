@@ -1,4 +1,5 @@
 import type { ComponentChildren } from 'preact';
+import { functionOf } from '../flame/names';
 import { pattern } from '../flame/search';
 import { location, set } from '../state/location';
 
@@ -45,7 +46,7 @@ export function FunctionTable<Row>(props: Props<Row>) {
   const descending = sort.startsWith('-');
   const by = columns.find((c) => c.id === sort.replace('-', ''));
   const matches = search.trim() ? pattern(search.trim()) : () => true;
-  const fitting = rows.filter((row) => matches(name(row)));
+  const fitting = rows.filter((row) => matches(name(row)) || matches(functionOf(name(row))));
   const key = by?.key;
   if (key) {
     fitting.sort((a, b) => {

@@ -1,5 +1,5 @@
 import { type Selection, withFunction } from '../api/querier';
-import { type Chart, type Line, loadChart } from '../state/chart';
+import { type Chart, type Line, loadChart, perInstance, withValues } from '../state/chart';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
 import { formatSegments } from '../state/segments';
@@ -16,18 +16,15 @@ const MOST_WITH_FUNCTION = 100;
 /** The function in each step of `whole`. A step in which the version ran without the function has the value 0. */
 function lineOf(whole: Line, part: Line | undefined, shares: boolean): Line {
   const values = new Map(part?.points.map(({ time, value }) => [time, value]));
-  const points = whole.points.map((point) => {
-    const value = values.get(point.time) ?? 0;
-    return { ...point, value: shares ? value / (point.value || 1) : value };
-  });
-  return { ...whole, points, summary: { ...whole.summary, highest: Math.max(0, ...points.map(({ value }) => value)) } };
+  return withValues(whole, ({ time, value }) => (values.get(time) ?? 0) / ((shares && value) || 1));
 }
 
 async function load({ selection, name, group }: Props, shares: boolean, signal: AbortSignal): Promise<Chart> {
   const [whole, part] = await Promise.all([
     loadChart(selection, { group, limit: MOST_VERSIONS }, signal),
-    loadChart(withFunction(selection, name), { group, limit: MOST_WITH_FUNCTION }, signal),
+    name && loadChart(withFunction(selection, name), { group, limit: MOST_WITH_FUNCTION }, signal),
   ]);
+  if (!part) return { ...whole, lines: whole.lines.map(perInstance), rest: undefined };
   const parts = new Map(part.lines.map((line) => [line.name, line]));
   const lines = whole.lines.map((line) => lineOf(line, parts.get(line.name), shares));
   return { ...whole, lines, rest: undefined, shares };
@@ -36,7 +33,8 @@ async function load({ selection, name, group }: Props, shares: boolean, signal: 
 interface Props {
   /** All versions of the service. */
   selection: Selection;
-  name: string;
+  /** Without a function, the lines are the cost of an instance. */
+  name: string | undefined;
   /** The label of the version; empty if there is none. */
   group: string;
   preferred: 'share' | 'amount';
@@ -52,17 +50,21 @@ export function FunctionTimeline(props: Props) {
   return (
     <section class="card" aria-label="Function over time">
       <header class="card-head">
-        <h2>Function {group ? `by ${group}` : 'over time'}</h2>
+        <h2>
+          {name ? 'Function' : 'Cost per instance'} {group ? `by ${group}` : 'over time'}
+        </h2>
         <span class="fill" />
-        <Segments
-          label="Chart"
-          value={shown}
-          options={[
-            ['share', 'Share'],
-            ['amount', 'Amount'],
-          ]}
-          onPick={(value) => set({ chart: value === preferred ? null : value })}
-        />
+        {name && (
+          <Segments
+            label="Chart"
+            value={shown}
+            options={[
+              ['share', 'Share'],
+              ['amount', 'Amount'],
+            ]}
+            onPick={(value) => set({ chart: value === preferred ? null : value })}
+          />
+        )}
       </header>
       <Answer of={chart}>
         {(data) => (

@@ -52,9 +52,10 @@ async function searched(selection: Selection, text: string, signal: AbortSignal)
     ];
     return querier.functions({ ...selection, filter: { ...selection.filter, includeRegex } }, MOST, signal);
   };
-  // A pasted name need not be a valid regular expression.
-  return ask(`${escaped(text)}|${text}`).catch((error: unknown) => {
-    if (error instanceof ApiError && error.status === 400) return ask(escaped(text));
+  // A pasted name may lack the line of its frames, and need not be a valid regular expression.
+  const literal = escaped(text).replace(/\\\)$/, '(:\\d+)?\\)');
+  return ask(`${literal}|${text}`).catch((error: unknown) => {
+    if (error instanceof ApiError && error.status === 400) return ask(literal);
     throw error;
   });
 }

@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { arranged, changesStacks } from '../flame/arrange';
 import { type FlameGraph, isEmpty, nameOf, nodeAt, pathOf, TRUNCATED, truncatedBelow } from '../flame/graph';
+import { functionOf } from '../flame/names';
 import { escaped, search } from '../flame/search';
 import type { Unit } from '../query/profile-type';
 import { formatShare } from '../query/units';
@@ -104,7 +105,9 @@ export function GraphPanel(props: Props) {
       </div>
     );
   }
-  const all: FrameActions = { ...actions, search: (name) => set({ search: `^${escaped(name)}$` }) };
+  // The rows of a comparison have no lines.
+  const searched = (name: string) => `^${escaped(difference ? functionOf(name) : name)}$`;
+  const all: FrameActions = { ...actions, search: (name) => set({ search: searched(name) }) };
   const step = (by: number) => {
     const nodes = found?.nodes ?? new Uint32Array();
     if (nodes.length === 0) return;

@@ -1,11 +1,12 @@
 import { useState } from 'preact/hooks';
-import type { Estimate, Regression } from '../api/regressions';
+import { ALL_FUNCTIONS, type Estimate, type Regression } from '../api/regressions';
 import { formatInstant } from '../query/time';
 import { formatShare } from '../query/units';
 import { regressions, utc } from '../state/session';
 import { Facts } from './facts';
+import { FunctionLink } from './function-name';
 import { Problem } from './notices';
-import { describeCause, formatAffected, formatCost } from './regression-row';
+import { describeCause, formatAffected, formatCost, formatSlowdown, notesOf } from './regression-row';
 
 const formatEstimate = ({ share, error }: Estimate) => `${formatShare(share, 1)} ± ${formatShare(error, 1)}`;
 
@@ -15,7 +16,15 @@ function describeState({ state, ended, acceptedBy }: Regression): string {
 }
 
 export function RegressionFacts({ regression }: { regression: Regression }) {
-  const { type, kind, before, after, since, state } = regression;
+  const { type, kind, before, after, since, state, caller } = regression;
+  const everywhere = regression.function === ALL_FUNCTIONS;
+  const notes = notesOf(regression).join(' · ');
+  const size: [string, string][] = everywhere
+    ? [['Increase', formatSlowdown(regression)]]
+    : [
+        ['Share before', formatEstimate(before)],
+        ['Share after', formatEstimate(after)],
+      ];
   return (
     <section class="card regression-facts" aria-label="Facts">
       <Facts
@@ -27,15 +36,16 @@ export function RegressionFacts({ regression }: { regression: Regression }) {
               {describeState(regression)}
             </span>,
           ],
-          ['Share before', formatEstimate(before)],
-          ['Share after', formatEstimate(after)],
+          ...size,
           [kind === 'deploy' ? 'Deploy' : 'Change', describeCause(regression)],
           ['Affected', formatAffected(regression)],
           ['Since', formatInstant(since, utc.value)],
           ['Profile', type.title],
+          ...(caller ? [['Called by', <FunctionLink key="caller" name={caller} />] as const] : []),
+          ...(notes ? [[everywhere ? 'Note' : 'Runtime', notes] as const] : []),
         ]}
       />
-      <p class="quiet">Shares are of the whole service and include callees. ± is the 95 % interval.</p>
+      {!everywhere && <p class="quiet">Shares are of the whole service and include callees. ± is the 95 % interval.</p>}
     </section>
   );
 }

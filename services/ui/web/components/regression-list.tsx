@@ -11,22 +11,44 @@ import { OptionList } from './picker';
 import { Popover } from './popover';
 import { RegressionRow } from './regression-row';
 
-const FIRST_ROWS = 3;
+/** The number of entries, and of causes in each, that are shown at first. */
+const FIRST = 3;
 const MOST_CHECKS = 100;
+
+/** One entry for each deploy, with its causes in the server's order: by cost. */
+function entriesOf(all: readonly Regression[]): Regression[][] {
+  const groups = new Map<string, Regression[]>();
+  for (const one of all) groups.set(one.group, [...(groups.get(one.group) ?? []), one]);
+  // Bytes and cores have no common order. A leak is first, because it ends in a crash.
+  const leaks = (causes: Regression[]) => Number(causes.some(({ kind }) => kind === 'growth'));
+  return [...groups.values()].sort((a, b) => leaks(b) - leaks(a));
+}
+
+function countEntries(all: readonly Regression[], noun: string): string {
+  const { length } = entriesOf(all);
+  return `${countOf(length, noun)}${all.length > length ? ` with ${all.length} causes` : ''}`;
+}
 
 function Rows({ of, period }: { of: readonly Regression[]; period?: Period }) {
   const [all, setAll] = useState(false);
+  const entries = entriesOf(of);
+  const first = entries.slice(0, FIRST).map((causes) => causes.slice(0, FIRST));
+  const more = of.length - first.flat().length;
   return (
     <>
       <ul>
-        {(all ? of : of.slice(0, FIRST_ROWS)).map((one) => (
-          <RegressionRow key={`${one.id} ${one.since}`} regression={one} period={period} />
+        {(all ? entries : first).map((causes) => (
+          <li class="regression-entry" key={causes[0]?.group}>
+            {causes.map((one, i) => (
+              <RegressionRow key={`${one.id} ${one.since}`} regression={one} above={causes[i - 1]} period={period} />
+            ))}
+          </li>
         ))}
       </ul>
-      {of.length > FIRST_ROWS && (
+      {more > 0 && (
         <p class="regression-note">
           <button type="button" class="link" aria-expanded={all} onClick={() => setAll(!all)}>
-            {all ? 'Show fewer' : `Show ${of.length - FIRST_ROWS} more`}
+            {all ? 'Show fewer' : `Show ${more} more`}
           </button>
         </p>
       )}
@@ -58,7 +80,7 @@ function Unjudged({ checks, title }: { checks: readonly ServiceCheck[]; title: s
 
 function describeReport({ regressions, checks }: Report): string {
   const examined = servicesOf(checks.filter(({ status }) => status === 'examined'));
-  if (regressions.length > 0) return `${countOf(regressions.length, 'regression')} found`;
+  if (regressions.length > 0) return `${countEntries(regressions, 'regression')} found`;
   return examined > 0 ? `No regression found in ${countOf(examined, 'service')}` : 'No service could be judged';
 }
 
@@ -93,14 +115,14 @@ function AnalysisResult({ of: { service, period, report, error }, fitting }: { o
 }
 
 /** The title claims that nothing is open only after an evaluation. */
-function describeCurrent({ data, error }: Loaded<Current>, open: number): [title: string, note: string] {
+function describeCurrent({ data, error }: Loaded<Current>, open: readonly Regression[]): [title: string, note: string] {
   if (error) return ['Regressions', `The stored regressions are not available. ${error.message}`];
   if (!data) return ['Regressions', ''];
   if (!data.enabled) return ['Regressions', 'Continuous evaluation is off.'];
   if (!data.evaluatedAt) return ['Regressions', 'The first evaluation is still to come.'];
   const age = now.value - data.evaluatedAt;
   const note = age < MINUTE ? 'Evaluated just now.' : `Evaluated ${roughly(age)} ago.`;
-  return [open > 0 ? countOf(open, 'open regression') : 'No open regressions', note];
+  return [open.length > 0 ? countEntries(open, 'open regression') : 'No open regressions', note];
 }
 
 interface Props {
@@ -116,12 +138,9 @@ export function RegressionList({ current, services, range, find }: Props) {
   const stored = current.data?.regressions ?? [];
   const fitting: Filter = (all) =>
     all.filter(({ service }) => service.toLowerCase().includes(find.trim().toLowerCase()));
-  // Bytes and cores have no common order. A leak is first, because it ends in a crash.
-  const open = stored
-    .filter(({ state }) => state === 'open')
-    .sort((a, b) => Number(b.kind === 'growth') - Number(a.kind === 'growth'));
+  const open = stored.filter(({ state }) => state === 'open');
   const closed = fitting(stored).filter(({ state }) => state !== 'open');
-  const [title, note] = describeCurrent(current, open.length);
+  const [title, note] = describeCurrent(current, open);
   const asked = analysis();
   return (
     <section class="card regressions" aria-label="Regressions" aria-busy={current.loading}>

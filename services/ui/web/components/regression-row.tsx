@@ -1,6 +1,7 @@
-import type { Regression } from '../api/regressions';
+import { ALL_FUNCTIONS, type Regression } from '../api/regressions';
+import { shortName } from '../flame/names';
 import { formatMoment, type Period } from '../query/time';
-import { formatShare, formatValue } from '../query/units';
+import { formatChange, formatShare, formatValue } from '../query/units';
 import { countOf } from '../state/chart';
 import { regressionAddress } from '../state/regressions';
 import { utc } from '../state/session';
@@ -19,29 +20,57 @@ export function describeCause({ kind, version, previousVersion, growthPerHour, u
   return kind === 'growth' ? `grows by ${formatValue(growthPerHour, unit)}/h per instance` : 'without a deploy';
 }
 
-/** `period` is the range of the analysis that found it. */
-export function RegressionRow({ regression, period }: { regression: Regression; period?: Period | undefined }) {
-  const { service, type, before, after, since, state } = regression;
+const nameOfWork = (work: string) => (work === 'compilation' ? 'JIT compilation' : work.replaceAll('-', ' '));
+
+/** What the numbers do not say: the work of the runtime, or a doubt. */
+export function notesOf({ function: name, runtimeWork, allocations, effects, unit }: Regression): string[] {
+  const work = nameOfWork(runtimeWork);
+  return [
+    name === ALL_FUNCTIONS ? 'may also have more load' : '',
+    allocations ? `adds ${formatShare(allocations, 1)} to the allocations, so that ${work} costs more` : work,
+    ...effects.map((effect) => `${nameOfWork(effect.work)} +${formatValue(effect.cost, unit)}`),
+  ].filter(Boolean);
+}
+
+export function formatSlowdown({ before, after }: Regression): string {
+  return `${formatChange(before.share, after.share)} per instance`;
+}
+
+interface Props {
+  regression: Regression;
+  /** The cause above it in the same entry. */
+  above: Regression | undefined;
+  /** The range of the analysis that found it. */
+  period: Period | undefined;
+}
+
+/** One cause. It does not repeat the service and the deploy of the cause above. */
+export function RegressionRow({ regression, above, period }: Props) {
+  const { service, type, caller, before, after, since, state } = regression;
+  const cause = describeCause(regression);
+  const notes = [...(caller ? [`called by ${shortName(caller)}`] : []), ...notesOf(regression)];
   return (
-    <li>
-      <a class="regression-row" href={regressionAddress(regression, period)} data-page>
-        <span>
-          <b>{service || 'without a name'}</b> <span class="quiet">{describeCause(regression)}</span>
-        </span>
-        <span class="regression-function">
-          <FunctionName name={regression.function} />{' '}
-          <span class="quiet">
-            {formatShare(before.share, 1)} → {formatShare(after.share, 1)} of {type.title}
-          </span>
-        </span>
+    <a class="regression-row" href={regressionAddress(regression, period)} data-page>
+      <span>
+        <b class={above && 'visually-hidden'}>{service || 'without a name'}</b>{' '}
+        {(!above || describeCause(above) !== cause) && <span class="quiet">{cause}</span>}
+      </span>
+      <span class="regression-function">
+        <FunctionName name={regression.function} />{' '}
         <span class="quiet">
-          <span>since {formatMoment(since, utc.value, false)}</span> <span>{formatAffected(regression)}</span>
+          {regression.function === ALL_FUNCTIONS
+            ? formatSlowdown(regression)
+            : `${formatShare(before.share, 1)} → ${formatShare(after.share, 1)} of ${type.title}`}
         </span>
-        <span class="regression-cost">
-          <b class={state === 'open' ? 'grew' : 'quiet'}>{formatCost(regression)}</b>{' '}
-          {state !== 'open' && <span class="quiet">{state}</span>}
-        </span>
-      </a>
-    </li>
+      </span>
+      <span class="quiet">
+        <span>since {formatMoment(since, utc.value, false)}</span> <span>{formatAffected(regression)}</span>
+      </span>
+      <span class="regression-cost">
+        <b class={state === 'open' ? 'grew' : 'quiet'}>{formatCost(regression)}</b>{' '}
+        {state !== 'open' && <span class="quiet">{state}</span>}
+      </span>
+      {notes.length > 0 && <span class="regression-notes quiet">{notes.join(' · ')}</span>}
+    </a>
   );
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { functionEnd, libraryOf, longestFitting, packageOf, shorterNames, shortName } from './names';
+import { functionEnd, functionOf, libraryOf, longestFitting, packageOf, shorterNames, shortName } from './names';
 
 /** The characters that a frame of 170 pixels has room for. */
 const ROOM = 22;
@@ -169,4 +169,16 @@ test.each([
   expect(longestFitting(name, 3).length).toBeLessThanOrEqual(3);
   expect(name).toContain(libraryOf(name));
   expect(functionEnd(name)).toBeLessThanOrEqual(name.length);
+});
+
+test.each([
+  ['price (shop.py:7)', 'price (shop.py)'],
+  ['price - shop.rb:7', 'price - shop.rb'],
+  ['shop.py:7 - price', 'shop.py - price'],
+  ['./shop.js:price:7', './shop.js:price'],
+  ['shop/Cart.price:7_[j]', 'shop/Cart.price'],
+  ['worker:7', 'worker:7'],
+  ['std::array<int, 7>::at', 'std::array<int, 7>::at'],
+])('the function of %s is %s', (frame, name) => {
+  expect(functionOf(frame)).toBe(name);
 });

@@ -25,6 +25,11 @@ function cached<T>(compute: (name: string) => T): (name: string) => T {
   };
 }
 
+/** The function of a frame, as comparisons and costs name it: `price (shop.py:7)` without its line. */
+export function functionOf(frame: string): string {
+  return frame.replace(/:(?=\d)(?<=(?:^:|node:|[./\\<]).*:)\d+(?:_\[\w\])?(?=\)?$| - )/, '');
+}
+
 /** The directory of a source file, or the installed package that holds it. */
 function libraryOfFile(file: string): string {
   const installed = /^.*(?:site-packages|dist-packages|node_modules|gems)\/((?:@[^/]+\/)?[^/]+)/.exec(file);

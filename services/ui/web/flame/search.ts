@@ -1,6 +1,7 @@
 /** Finding functions by name in a flame graph. */
 
 import type { FlameGraph } from './graph';
+import { functionOf } from './names';
 
 export interface Found {
   /** For each node how many before it match; one entry more than nodes. */
@@ -31,7 +32,7 @@ export function escaped(text: string): string {
 export function search(graph: FlameGraph, text: string): Found | undefined {
   if (text.trim() === '') return undefined;
   const matches = pattern(text.trim());
-  const named = graph.names.map(matches);
+  const named = graph.names.map((name) => matches(name) || matches(functionOf(name)));
   const count = graph.value.length;
   const before = new Uint32Array(count + 1);
   const covered = new Uint8Array(count);

@@ -1,4 +1,4 @@
-import type { QueryWindow, Regression } from '../api/regressions';
+import { ALL_FUNCTIONS, type QueryWindow, type Regression } from '../api/regressions';
 import { DifferenceCard, useDifference, Values } from '../components/difference-card';
 import { FunctionChangeCard } from '../components/function-change';
 import { FunctionTimeline } from '../components/function-timeline';
@@ -17,6 +17,8 @@ import { now } from '../state/time';
 
 /** The parameters of a link to another page that shows `period`. */
 const showing = ({ start, end }: Period) => ({ ...carriedParams(), from: String(start), until: String(end) });
+
+const functionToOpen = (name: string) => (name === ALL_FUNCTIONS ? undefined : name);
 
 /** The timeline reaches to the end of the analysis, or to now. It begins at least as long before the regression. */
 function timelineRange({ since, ended }: Regression, { ranged, period }: Wanted): Range {
@@ -41,7 +43,8 @@ function Details({ regression, wanted, onAccepted }: Props) {
   const matchers = readQuery(comparison.query).choice.matchers.filter(({ name }) => name !== versionLabel);
   const allVersions = { type: type.id, service, matchers };
   const range = timelineRange(regression, wanted);
-  const overTime = (name: string) =>
+  const cause = functionToOpen(regression.function);
+  const overTime = (name: string | undefined) =>
     href('explore', { ...showing(range), query: writeQuery(allVersions), keep: name, group: versionLabel });
   const sides = {
     ...showing(comparison),
@@ -56,20 +59,22 @@ function Details({ regression, wanted, onAccepted }: Props) {
     <div class="stack">
       <header class="regression-title">
         <h1>
-          {[service, regression.version].filter(Boolean).join(' ')}: {shortName(regression.function)}{' '}
+          {[service, regression.version].filter(Boolean).join(' ')}: {cause ? shortName(cause) : 'every function'}{' '}
           {regression.kind === 'growth' ? 'keeps growing' : 'costs more'}
         </h1>
         <div class="controls">
           {onAccepted && <AcceptButton regression={regression} onDone={onAccepted} />}
-          <button type="button" onClick={() => set({ fn: regression.function })}>
-            Callers and callees
-          </button>
+          {cause && (
+            <button type="button" onClick={() => set({ fn: cause })}>
+              Callers and callees
+            </button>
+          )}
           <StackFilters />
           <a href={href('diff', sides)} data-page>
             Change the comparison
           </a>
-          <a href={overTime(regression.function)} data-page>
-            Explore the function
+          <a href={overTime(cause)} data-page>
+            Explore the {cause ? 'function' : 'service'}
           </a>
         </div>
       </header>
@@ -78,7 +83,7 @@ function Details({ regression, wanted, onAccepted }: Props) {
           <RegressionFacts regression={regression} />
           <FunctionTimeline
             selection={selectionOf(allVersions, type.id, range)}
-            name={regression.function}
+            name={cause}
             group={versionLabel}
             preferred={regression.kind === 'growth' ? 'amount' : 'share'}
           />
@@ -106,8 +111,8 @@ function NotFound({ wanted: { service, function: name, query, period } }: { want
         The profiles of {service} show no regression of {name} in {formatPeriod(period, utc.value)}. It may have ended,
         or its profiles may have been deleted.
       </p>
-      <a href={href('explore', { ...showing(period), query, keep: name })} data-page>
-        Explore the function
+      <a href={href('explore', { ...showing(period), query, keep: functionToOpen(name) })} data-page>
+        Explore the {functionToOpen(name) ? 'function' : 'service'}
       </a>
     </div>
   );

@@ -62,3 +62,13 @@ export async function loadChart(
     group,
   };
 }
+
+/** A line of all instances together as that of one. */
+export function perInstance(line: Line): Line {
+  return withValues(line, ({ value, instances }) => value / (instances || 1));
+}
+
+export function withValues(line: Line, value: (point: Point) => number): Line {
+  const points = line.points.map((point) => ({ ...point, value: value(point) }));
+  return { ...line, points, summary: { ...line.summary, highest: Math.max(0, ...points.map((one) => one.value)) } };
+}
