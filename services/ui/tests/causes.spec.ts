@@ -2,7 +2,7 @@
 
 import type { Page } from '@playwright/test';
 import { expect } from './fixtures';
-import { address, cells, every, HOUR, MINUTE, query, send, steady, T0, test, times } from './scenes';
+import { address, cells, every, HEAP, HOUR, MINUTE, query, send, steady, T0, test, times } from './scenes';
 import type { Server } from './server';
 
 const rows = (page: Page) => page.locator('.changes tbody tr');
@@ -63,10 +63,10 @@ test('a slower canary beside nine pods reads +20 %', async ({ page, server }) =>
 test('the cause is the first row, although its own code did not change', async ({ page, server }) => {
   await page.goto(await deploy(server, 'cause', ...CAUSE));
   expect(await cells(rows(page).first())).toMatchObject({
-    Function: expect.stringMatching(/^causeadds 20 % to the cost per instance/),
-    Change: '+13.3 pp',
+    Function: expect.stringMatching(/^causecalled by main/),
+    Change: '+20 %',
     Baseline: '20 %',
-    Selection: '33.3 %',
+    Selection: '40 %',
   });
   await expect(page.locator('.changes .grew')).toHaveCount(1);
   await expect(page.locator('.verdict .mean')).toHaveText('cause adds 20 %');
@@ -76,6 +76,45 @@ test('the cause is the first row, although its own code did not change', async (
 
   await page.getByRole('link', { name: 'cause over time' }).click();
   await expect(page.locator('.legend li')).toHaveText(['2 0.4 cores · 66.7 %', '1 0.2 cores · 33.3 %']);
+});
+
+test('the causes and everything else add up to the verdict', async ({ page, server }) => {
+  const rest = (n: number) => times(10, (i) => `main;serve;f${i} ${n}`).join('\n');
+  // Load grows by half, and two new functions need 0.8 and 0.3 cores.
+  const after = `${rest(150)}\nmain;serve;audit 800\nmain;serve;trace 300`;
+  await page.goto(await deploy(server, 'sum', rest(100), after));
+  await expect(page.locator('.verdict h2')).toHaveText('+160 %');
+  await expect(page.locator('.verdict .mean')).toHaveText('audit adds 80 %, trace adds 30 %, everything else +50 %');
+  await expect(page.locator('.changes .grew')).toHaveText(['+80 %', '+30 %']);
+  await expect(rows(page).first()).toContainText('new · called by serve');
+  await page.getByRole('button', { name: 'Amounts' }).click();
+  await expect(page.locator('.changes .grew')).toHaveText(['+0.8 cores', '+0.3 cores']);
+});
+
+test('a leak is the first row, as an amount and with its growth', async ({ page, server }) => {
+  // 200 MiB are constant, and the leak grows by 5 MiB a minute.
+  const held = times(20, (i) => `main;load;f${i} ${10 * 2 ** 20}`).join('\n');
+  const minute = (i: number) =>
+    every(MINUTE, T0 + i * MINUTE, MINUTE, 'leak.inuse_space', `${held}\nmain;serve;leak ${5 * i * 2 ** 20}`);
+  await send(server, times(120, minute));
+  await page.goto(address('diff', T0 + HOUR, HOUR, { query: query('leak', '', HEAP) }));
+  await expect(page.locator('.verdict .mean')).toHaveText('leak adds 300 MiB');
+  expect(await cells(rows(page).first())).toMatchObject({
+    Function: expect.stringMatching(/^leakgrows by 300 MiB\/h · called by serve/),
+    Change: '+300 MiB',
+  });
+});
+
+test('a pod is compared with the pods that ran at the same time', async ({ page, server }) => {
+  const at = T0 + 56 * MINUTE;
+  await send(
+    server,
+    steady('hot.cpu{pod=old}', 0.4, T0, 56 * MINUTE),
+    times(3, (i) => steady(`hot.cpu{pod=new-${i}}`, i ? 1 : 1.3, at, 4 * MINUTE)),
+  );
+  await page.goto(address('label-explorer', T0, HOUR, { query: query('hot'), group: 'pod' }));
+  await page.getByRole('link', { name: 'Compare new-0 with the others' }).click();
+  await expect(page.locator('.verdict h2')).toHaveText('+30 %');
 });
 
 test('a click on a function keeps the baseline and shows which caller grew', async ({ page, server }) => {

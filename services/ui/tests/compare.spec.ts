@@ -83,7 +83,7 @@ test('functions are sorted out by how they changed', async ({ page }) => {
   await expect(rows).toHaveCount(0);
   const reversed = { query: QUERY, leftFrom: 'now-1h', from: 'now-25h', until: 'now-24h', only: 'shrank' };
   await page.goto(`diff?${new URLSearchParams(reversed)}`);
-  await expect(page.locator('.changes .faster')).toHaveText([/^shop\/price\.applyDiscounts.*−[\d.]+ pp/]);
+  await expect(page.locator('.changes .faster')).toHaveText([/^shop\/price\.applyDiscounts.*−[\d.]+ %/]);
 });
 
 test('zoom and search hold for both sides of a comparison', async ({ page }) => {

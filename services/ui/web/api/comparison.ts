@@ -31,8 +31,10 @@ export interface FunctionChange {
   kind: (typeof KINDS)[number];
   /** The other name of a function that moved, or the cause that it follows; otherwise empty. */
   related: string;
-  /** The change beyond that of all functions, as a part of the whole cost of the baseline. */
+  /** The change beyond `common`, as a part of the baseline's cost. Apart from noise, `common` and the causes add up. */
   change: number;
+  /** Of a level, for each instance; 0 if it is not known. */
+  growthPerHour: number;
   total: Amounts;
   self: Amounts;
   /** Some of the callers and callees that changed alike and have no row. */
@@ -47,6 +49,8 @@ export interface Comparison {
   left: Summary;
   right: Summary;
   verdict: (typeof VERDICTS)[number];
+  /** The relative change that all functions share; 0 if it is within noise. */
+  common: number;
   /** The sides ran at the same time, so load hardly explains a change of all functions. */
   concurrent: boolean;
   /** Small functions are missing, because a side exceeded the memory of a query. */
@@ -56,6 +60,8 @@ export interface Comparison {
   /** The causes come first, each kind with its largest change first. */
   rows: FunctionChange[];
 }
+
+export const isCause = ({ kind }: FunctionChange) => kind === 'slower' || kind === 'faster';
 
 function readSide(value: unknown): Summary {
   const s = fields(value);
@@ -73,37 +79,41 @@ function readAmounts(value: unknown): Amounts {
   return { left: amount(left), right: amount(right) };
 }
 
-function readCall(value: unknown): Call {
+function readCall(value: unknown, scale: number): Call {
   const { name, change } = fields(value);
-  return { name: string(name), change: number(change), ...readAmounts(value) };
+  return { name: string(name), change: number(change) * scale, ...readAmounts(value) };
 }
 
-function readRow(value: unknown): FunctionChange {
+function readRow(value: unknown, scale: number): FunctionChange {
   const row = fields(value);
   return {
     name: string(row.name),
     kind: KINDS.find((kind) => kind === row.kind) ?? 'noise',
     related: string(row.related),
-    change: number(row.change),
+    change: number(row.change) * scale,
+    growthPerHour: number(row.growthPerHour),
     total: readAmounts(row.total),
     self: readAmounts(row.self),
     folded: list(row.folded, string),
     foldedCount: number(row.foldedCount),
-    callers: list(row.callers, readCall),
-    callees: list(row.callees, readCall),
+    callers: list(row.callers, (call) => readCall(call, scale)),
+    callees: list(row.callees, (call) => readCall(call, scale)),
   };
 }
 
 export function readComparison(value: unknown): Comparison {
   const answer = fields(value);
+  const common = number(answer.common);
   return {
     type: { ...profileType(string(answer.profileType)), cumulative: answer.quantity !== 'level' },
     left: readSide(answer.left),
     right: readSide(answer.right),
     verdict: VERDICTS.find((verdict) => verdict === answer.verdict) ?? 'changed',
+    common,
     concurrent: answer.concurrent === true,
     truncated: list(answer.warnings, string).includes('truncated'),
     matched: number(answer.matched),
-    rows: list(answer.rows, readRow),
+    // The server's changes are those at the load of the baseline.
+    rows: list(answer.rows, (row) => readRow(row, 1 + common)),
   };
 }

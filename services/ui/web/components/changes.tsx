@@ -1,6 +1,8 @@
 import type { Comparison, FunctionChange } from '../api/comparison';
 import type { Selection } from '../api/querier';
 import { functionOf, shortName } from '../flame/names';
+import type { ProfileType } from '../query/profile-type';
+import { formatChange, formatRate } from '../query/units';
 import { countOf } from '../state/chart';
 import { useLoad, useSettled } from '../state/load';
 import { location, set } from '../state/location';
@@ -11,11 +13,13 @@ import { FunctionLink } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { Answer } from './notices';
 import { Segments } from './segments';
-import { formatEffect } from './verdict';
 
 export const MOST_CHANGES = 300;
 /** New and gone functions are often small, so their lists are picked from more rows. */
 const MOST_FOR_NEW = 3000;
+
+/** A caller or callee is named, or has a colour, if it accounts for more than this part of a function's change. */
+export const NOTABLE_PART = 0.1;
 
 export const isChange = ({ kind }: FunctionChange) => kind !== 'noise' && kind !== 'moved';
 
@@ -33,15 +37,17 @@ export function toneOf({ kind }: FunctionChange): string {
 }
 
 /** The reason for the place of a row. `name` shortens the names of other functions. */
-export function describeChange(row: FunctionChange, name: (name: string) => string): string {
-  const { kind, related, change, total, foldedCount } = row;
+export function describeChange(row: FunctionChange, type: ProfileType, name: (name: string) => string): string {
+  const { kind, related, change, total, foldedCount, growthPerHour } = row;
   if (kind === 'noise') return 'within noise';
-  if (kind === 'follows') return `follows ${name(related)}`;
+  if (kind === 'follows') return `because of ${name(related)}`;
   if (kind === 'moved')
     return related ? `moved ${total.right.share > total.left.share ? 'from' : 'to'} ${name(related)}` : 'moved';
+  const callers = row.callers.filter((call) => call.change / change > NOTABLE_PART).map((call) => name(call.name));
   return [
     ...(total.left.share === 0 ? ['new'] : total.right.share === 0 ? ['gone'] : []),
-    `${formatEffect(change)} ${change < 0 ? 'of' : 'to'} the cost per instance`,
+    ...(growthPerHour ? [`grows by ${formatRate(growthPerHour, type)}/h`] : []),
+    ...(callers.length > 0 ? [`called by ${callers.join(', ')}`] : []),
     ...(foldedCount > 0 ? [`${countOf(foldedCount, 'related function')} changed with it`] : []),
   ].join(' · ');
 }
@@ -53,14 +59,10 @@ interface TableProps {
 }
 
 function ChangeTable({ comparison, overTime, fits }: TableProps & { fits(row: FunctionChange): boolean }) {
-  const { type, rows, matched } = comparison;
-  const self = changeColumn<FunctionChange>(
-    'self',
-    'Change of self',
-    type,
-    (row) => row.self,
-    () => 'quiet',
-  );
+  const { type, rows, matched, common } = comparison;
+  const ofSelf = ({ self: { left, right } }: FunctionChange) =>
+    (right.cost - left.cost * (1 + common)) / comparison.left.perInstance;
+  const self = changeColumn(comparison, ofSelf, () => 'quiet');
   const columns: Column<FunctionChange>[] = [
     {
       id: 'name',
@@ -70,8 +72,8 @@ function ChangeTable({ comparison, overTime, fits }: TableProps & { fits(row: Fu
         <>
           <FunctionLink name={row.name} />
           <span class="change-note">
-            <span class="clip" title={describeChange(row, String)}>
-              {describeChange(row, shortName)}
+            <span class="clip" title={describeChange(row, type, String)}>
+              {describeChange(row, type, shortName)}
             </span>
             <a href={overTime(row.name)} data-page aria-label={`${row.name} over time`}>
               over time
@@ -80,9 +82,9 @@ function ChangeTable({ comparison, overTime, fits }: TableProps & { fits(row: Fu
         </>
       ),
     },
-    changeColumn('change', 'Change', type, (row) => row.total, toneOf),
-    ...sideColumns<FunctionChange>(type, (row) => row.total),
-    ...(look('both').view === 'table' ? [{ ...self, minor: true }] : []),
+    changeColumn(comparison, (row) => row.change, toneOf),
+    ...sideColumns<FunctionChange>(comparison, (row) => row.total),
+    ...(look('both').view === 'table' ? [{ ...self, id: 'self', title: 'Change of self', minor: true }] : []),
   ];
   return (
     <FunctionTable
@@ -131,7 +133,9 @@ export function Changes({ left, right, search: typed, comparison, overTime }: Pr
           options={FILTERS.map(({ id, title }) => [id, title])}
           onPick={(id) => set({ only: id === 'all' ? null : id })}
         />
-        <span class="quiet with-callees">with callees</span>
+        <span class="quiet with-callees">
+          with callees{comparison.common !== 0 && `, beyond the common ${formatChange(1, 1 + comparison.common)}`}
+        </span>
         {params.has('sort') && (
           <button type="button" class="link" onClick={() => set({ sort: null }, 'replace')}>
             Causes first

@@ -2,7 +2,7 @@ import type { Summary } from '../api/quantities';
 import type { Selection } from '../api/querier';
 import { type ProfileType, profileType } from '../query/profile-type';
 import { describeSpan, type Period, type Range, roughly } from '../query/time';
-import { type Chart, loadChart } from '../state/chart';
+import { type Chart, loadChart, perInstance } from '../state/chart';
 import { useLoad } from '../state/load';
 import { location } from '../state/location';
 import { formatSegments, segmentsOf } from '../state/segments';
@@ -93,7 +93,12 @@ function linesOf({ left, right }: Record<Which, Selection>): Line[] {
 async function loadLines(lines: readonly Line[], range: Range, signal: AbortSignal): Promise<Chart> {
   const charts = await Promise.all(lines.map(({ selection }) => loadChart({ ...selection, range }, {}, signal)));
   return {
-    lines: charts.map(({ total }, i) => ({ ...total, name: lines[i]?.title ?? '' })),
+    // The sum of nine pods would hide a tenth that needs more.
+    lines: charts.map(({ total }, i) =>
+      lines.length > 1
+        ? { ...perInstance(total), name: `${lines[i]?.title}, per instance` }
+        : { ...total, name: lines[i]?.title ?? '' },
+    ),
     annotated: charts.flatMap(({ annotated }) => annotated),
     type: charts[0]?.type ?? profileType(''),
     range,

@@ -24,7 +24,7 @@ export function describeNode(graph: FlameGraph, unit: Unit, node: number): strin
       name,
       `baseline ${formatValue(left, unit)} (${formatShare(left, d.leftTotal)})`,
       `selection ${formatValue(right, unit)} (${formatShare(right, d.rightTotal)})`,
-      `${formatChange(left, right)}; its share ${formatChange(left / (d.leftTotal || 1), right / (d.rightTotal || 1))}`,
+      formatChange(left, right),
       ...(graph.inverted ? describeInverted(graph, node) : []),
     ];
   }

@@ -1,11 +1,13 @@
+import { isCause } from '../api/comparison';
 import { isSparse } from '../api/quantities';
 import type { Selection } from '../api/querier';
 import { weighted } from '../flame/graph';
 import { functionOf } from '../flame/names';
+import type { ProfileType } from '../query/profile-type';
 import { rateUnit } from '../query/units';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
-import { defaultNodes, look } from '../state/look';
+import { defaultNodes, inPercent } from '../state/look';
 import { querier, tenant } from '../state/session';
 import { Changes, MOST_CHANGES } from './changes';
 import { ExportMenu } from './export-menu';
@@ -22,8 +24,12 @@ async function load(left: Selection, right: Selection, nodes: number, signal: Ab
     querier.diff(left, right, nodes, signal),
   ]);
   const { leftTotal = 0, rightTotal = 0 } = sums.difference ?? {};
+  // Not from `common`, which is 0 within noise: that noise would colour every frame.
+  const explained =
+    comparison.rows.filter(isCause).reduce((sum, { change }) => sum + change, 0) / (1 + comparison.common);
+  const usualRatio = comparison.right.perInstance / comparison.left.perInstance / (1 + explained);
   const graph = weighted(
-    sums,
+    { ...sums, usualRatio },
     comparison.left.perInstance / (leftTotal || 1),
     comparison.right.perInstance / (rightTotal || 1),
   );
@@ -42,16 +48,16 @@ export function useDifference(before: Selection | undefined, after: Selection | 
   );
 }
 
-export function Values() {
+export function Values({ type }: { type: ProfileType }) {
   return (
     <Segments
       label="Values"
-      value={look().relative ? 'relative' : 'absolute'}
+      value={inPercent(type) ? 'relative' : 'absolute'}
       options={[
-        ['relative', 'Shares'],
+        ['relative', 'Percent'],
         ['absolute', 'Amounts'],
       ]}
-      onPick={(value) => set({ values: value === 'absolute' ? value : null })}
+      onPick={(values) => set({ values })}
     />
   );
 }
@@ -105,7 +111,7 @@ export function DifferenceCard({ answer, service, overTime }: Props) {
                 )}
                 tools={(focus) => (
                   <>
-                    <Values />
+                    <Values type={comparison.type} />
                     <ExportMenu
                       graph={graph}
                       sums={async () => sums}

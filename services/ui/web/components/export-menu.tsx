@@ -56,12 +56,11 @@ export function ExportMenu(props: Props) {
   const save = (form: Form) =>
     act(async () => {
       const { save } = await import('../export');
-      const { arrangement, upwards, colorBy, relative } = look();
+      const { arrangement, upwards, colorBy } = look();
       const options = {
         width: Math.max(1200, window.innerWidth),
         colorBy: graph.difference ? ('difference' as const) : colorBy,
         scheme: scheme.value,
-        relative,
         upwards,
         focus: props.focus,
       };

@@ -1,30 +1,28 @@
 import type { ComponentChildren } from 'preact';
-import type { Call, FunctionChange } from '../api/comparison';
+import type { Call, Comparison, FunctionChange } from '../api/comparison';
 import type { Selection } from '../api/querier';
 import { functionOf } from '../flame/names';
-import type { ProfileType } from '../query/profile-type';
 import { formatRate, formatShare } from '../query/units';
 import { useLoad } from '../state/load';
 import { set } from '../state/location';
 import { querier, tenant } from '../state/session';
 import { changeColumn, sideColumns } from './change-columns';
-import { describeChange, isChange, toneOf } from './changes';
+import { describeChange, isChange, NOTABLE_PART, toneOf } from './changes';
+import { Values } from './difference-card';
 import { Facts } from './facts';
 import { FunctionLink } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { Answer } from './notices';
+import { formatEffect } from './verdict';
 
-/** A caller or callee has a colour if it accounts for more than this part of the function's change. */
-const NOTABLE_PART = 0.1;
-
-function Calls({ of, row, type }: { of: 'callers' | 'callees'; row: FunctionChange; type: ProfileType }) {
+function Calls({ of, row, comparison }: { of: 'callers' | 'callees'; row: FunctionChange; comparison: Comparison }) {
   const title = of === 'callers' ? 'Callers' : 'Callees';
   const least = isChange(row) ? NOTABLE_PART * Math.abs(row.change) : Number.POSITIVE_INFINITY;
   const tone = ({ change }: Call) => (Math.abs(change) <= least ? 'quiet' : change > 0 ? 'grew' : 'shrank');
   const columns: Column<Call>[] = [
     { id: 'name', title: 'Function', key: (call) => call.name, cell: (call) => <FunctionLink name={call.name} /> },
-    changeColumn('change', 'Change', type, (call) => call, tone),
-    ...sideColumns<Call>(type, (call) => call),
+    changeColumn(comparison, (call) => call.change, tone),
+    ...sideColumns<Call>(comparison, (call) => call),
   ];
   return (
     <section aria-label={title}>
@@ -46,7 +44,9 @@ function Calls({ of, row, type }: { of: 'callers' | 'callees'; row: FunctionChan
   );
 }
 
-function Details({ row, type }: { row: FunctionChange; type: ProfileType }) {
+function Details({ row, comparison }: { row: FunctionChange; comparison: Comparison }) {
+  const { type } = comparison;
+  const effect = isChange(row) && formatEffect(row.change, comparison);
   const sides = ({ left, right }: FunctionChange['total']) => (
     <>
       {formatRate(left.cost, type)} → {formatRate(right.cost, type)} per instance
@@ -56,7 +56,7 @@ function Details({ row, type }: { row: FunctionChange; type: ProfileType }) {
   );
   return (
     <div class="function-change">
-      <p class={toneOf(row)}>{describeChange(row, String)}</p>
+      <p class={toneOf(row)}>{[effect, describeChange(row, type, String)].filter(Boolean).join(' · ')}</p>
       <Facts
         of={[
           ['With callees', sides(row.total)],
@@ -64,8 +64,8 @@ function Details({ row, type }: { row: FunctionChange; type: ProfileType }) {
         ]}
       />
       <div class="two">
-        <Calls of="callers" row={row} type={type} />
-        <Calls of="callees" row={row} type={type} />
+        <Calls of="callers" row={row} comparison={comparison} />
+        <Calls of="callees" row={row} comparison={comparison} />
       </div>
       {row.folded.length > 0 && (
         <section aria-label="Changed with it">
@@ -88,8 +88,8 @@ interface Props {
   left: Selection;
   right: Selection;
   name: string;
-  /** Links and controls for the heading. */
-  children: ComponentChildren;
+  /** Links for the heading. */
+  children?: ComponentChildren;
 }
 
 /** One function on both sides of a comparison, with the callers and callees that account for its change. */
@@ -108,10 +108,15 @@ export function FunctionChangeCard({ left, right, name, children }: Props) {
         <h2 class="name">{name}</h2>
         <span class="fill" />
         {children}
+        {answer.data && <Values type={answer.data.type} />}
       </header>
       <Answer of={answer}>
-        {({ rows: [row], type }) =>
-          row ? <Details row={row} type={type} /> : <p class="empty">No stack of either side holds the function.</p>
+        {(data) =>
+          data.rows[0] ? (
+            <Details row={data.rows[0]} comparison={data} />
+          ) : (
+            <p class="empty">No stack of either side holds the function.</p>
+          )
         }
       </Answer>
     </section>

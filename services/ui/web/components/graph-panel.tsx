@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { arranged, changesStacks } from '../flame/arrange';
+import { css, ofChange } from '../flame/colors';
 import { type FlameGraph, isEmpty, nameOf, nodeAt, pathOf, TRUNCATED, truncatedBelow } from '../flame/graph';
 import { functionOf } from '../flame/names';
 import { escaped, search } from '../flame/search';
@@ -14,6 +15,7 @@ import { describeNode } from './describe';
 import { Flame } from './flame';
 import { ActionButtons, type FrameActions, FrameMenu } from './frame-actions';
 import { FunctionName } from './function-name';
+import { Swatch } from './legend';
 import { Toolbar } from './toolbar';
 
 interface Props {
@@ -57,6 +59,21 @@ function Crumbs({ path, label }: { path: readonly string[]; label: string }) {
   );
 }
 
+const CHANGES = { grew: 0.7, unchanged: 0, shrank: -0.7 };
+
+function ChangeLegend() {
+  return (
+    <p class="change-legend quiet">
+      {Object.entries(CHANGES).map(([word, change]) => (
+        <span key={word}>
+          <Swatch color={css(ofChange(change, scheme.value))} /> {word}
+        </span>
+      ))}
+      <span>beyond the change that all functions share</span>
+    </p>
+  );
+}
+
 interface TruncatedProps {
   /** The truncated part of the frame at `path`. */
   share: string;
@@ -82,7 +99,7 @@ function Truncated({ share, path, onDetail }: TruncatedProps) {
 /** A flame graph with its table, search and the actions on frames. Everything chosen is in the address. */
 export function GraphPanel(props: Props) {
   const { graph: source, unit, label, actions, table, tools, toolbar = true, onDetail, defaultView = 'graph' } = props;
-  const { view, arrangement, upwards, colorBy, relative, search: text } = look(defaultView);
+  const { view, arrangement, upwards, colorBy, search: text } = look(defaultView);
   const graph = arranged(source, arrangement);
   const difference = graph.difference !== undefined;
   const focusPath = location.value.params.get('focus');
@@ -135,6 +152,7 @@ export function GraphPanel(props: Props) {
         {!(table && view === 'table') && (
           <div class="graph-column">
             <Crumbs path={path} label={label} />
+            {difference && <ChangeLegend />}
             {cut > 0 && (
               <Truncated
                 share={formatShare(cut, sent.value[sentFocus] ?? 0)}
@@ -148,7 +166,6 @@ export function GraphPanel(props: Props) {
               upwards={upwards}
               colorBy={difference ? 'difference' : colorBy}
               scheme={scheme.value}
-              relative={relative}
               found={found}
               focus={focus}
               selected={selected}

@@ -1,3 +1,4 @@
+import { isIncomplete } from '../api/quantities';
 import { formatChange, formatRate, formatShare, formatValue } from '../query/units';
 import type { Line, SelectionChart } from '../state/chart';
 import { href } from '../state/location';
@@ -7,9 +8,25 @@ import { type Column, FunctionTable } from './function-table';
 import { Swatch } from './legend';
 import { colorsOf } from './timeline';
 
-function Links({ choice, name, value }: { choice: Choice; name: string; value: string }) {
+/** The time of a value that lacks a part of the range, if others ran beside it. Versions that follow each other have none. */
+function sharedTime(line: Line, { lines, rest, range }: SelectionChart) {
+  const [start, end] = [Math.max(line.summary.firstTime, range.start), Math.min(line.summary.lastTime, range.end)];
+  const isBeside = (other: Line | undefined) =>
+    other &&
+    other !== line &&
+    Math.min(other.summary.lastTime, end) - Math.max(other.summary.firstTime, start) > (end - start) / 2;
+  return isIncomplete(line.summary) && [...lines, rest].some(isBeside) && { from: String(start), until: String(end) };
+}
+
+function Links({ choice, chart, line }: { choice: Choice; chart: SelectionChart; line: Line }) {
+  const [name, value] = [chart.group, line.name];
   const it = { ...carriedParams(), query: writeQuery(withLabel(choice, name, '=', value)) };
-  const sides = { ...it, leftQuery: writeQuery(withLabel(choice, name, '!=', value)), against: SAME };
+  const sides = {
+    ...it,
+    ...sharedTime(line, chart),
+    leftQuery: writeQuery(withLabel(choice, name, '!=', value)),
+    against: SAME,
+  };
   return (
     <span class="actions">
       <a href={href('explore', it)} data-page aria-label={`Explore ${value}`}>
@@ -70,7 +87,7 @@ export function LabelTable({ chart, choice, drawn }: Props) {
     {
       id: 'open',
       title: 'Open',
-      cell: (line) => line.labels[group] !== undefined && <Links choice={choice} name={group} value={line.name} />,
+      cell: (line) => line.labels[group] !== undefined && <Links choice={choice} chart={chart} line={line} />,
     },
   ];
   return (

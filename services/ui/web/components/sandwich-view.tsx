@@ -32,7 +32,6 @@ function Half({ graph, unit, upwards, label }: { graph: FlameGraph; unit: Unit; 
       upwards={upwards}
       colorBy="package"
       scheme={scheme.value}
-      relative
       found={undefined}
       focus={shown}
       selected={selected}

@@ -1,9 +1,7 @@
-import type { Comparison } from '../api/comparison';
+import { type Comparison, isCause } from '../api/comparison';
 import { shortName } from '../flame/names';
-import { formatChange, formatRate, formatShare } from '../query/units';
-
-/** A smaller change beside that of the cause is not mentioned. */
-const NOTABLE_REMAINDER = 0.005;
+import { formatChange, formatRate } from '../query/units';
+import { formatPart } from './change-columns';
 
 export interface Finding {
   text: string;
@@ -28,22 +26,29 @@ export function findingOf({ verdict, concurrent, left, rows }: Comparison): Find
   return { text: `everything ${direction} alike`, tone: concurrent ? direction : 'quiet' };
 }
 
-/** A change as a part of the cost of an instance: `adds 9.1 %` or `saves 3 %`. */
-export function formatEffect(change: number): string {
-  return `${change < 0 ? 'saves' : 'adds'} ${formatShare(Math.abs(change), 1)}`;
+/** `adds 9.1 %` or `saves 3 MiB`. */
+export function formatEffect(change: number, comparison: Comparison, several = false): string {
+  return `${change < 0 ? 'save' : 'add'}${several ? '' : 's'} ${formatPart(Math.abs(change), comparison)}`;
 }
 
+/** Apart from noise, the parts of a verdict with causes add up to the change of the cost. */
 function explain(comparison: Comparison): string {
-  const { verdict, concurrent, left, right, rows } = comparison;
-  const [cause] = rows;
-  if (verdict === 'changed' && cause) {
-    const remainder = right.perInstance / left.perInstance - 1 - cause.change;
-    const others = Math.abs(remainder) > NOTABLE_REMAINDER ? `, everything else ${formatChange(1, 1 + remainder)}` : '';
-    return `${shortName(cause.name)} ${formatEffect(cause.change)}${others}`;
+  const { verdict, concurrent, common, type, rows } = comparison;
+  const [cause, ...others] = rows.filter(isCause);
+  if (cause) {
+    const rest = others.reduce((sum, { change }) => sum + change, 0);
+    const several = others.length > 1;
+    const second = several ? `${others.length} more functions` : others[0] && shortName(others[0].name);
+    return [
+      `${shortName(cause.name)} ${formatEffect(cause.change, comparison)}`,
+      ...(second ? [`${second} ${formatEffect(rest, comparison, several)}`] : []),
+      ...(common ? [`everything else ${formatChange(1, 1 + common)}`] : []),
+    ].join(', ');
   }
   const { text } = findingOf(comparison);
   if (verdict === 'unchanged') return text;
-  return `${text}, ${concurrent ? 'although both sides ran at the same time' : 'as with a change of load'}`;
+  if (concurrent) return `${text}, although both sides ran at the same time`;
+  return type.cumulative ? `${text}, as with a change of load` : text;
 }
 
 /** The change of the cost for each instance, and its explanation. */

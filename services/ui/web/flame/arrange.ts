@@ -29,7 +29,7 @@ export function arranged(source: FlameGraph, arrangement: Arrangement): FlameGra
   let tree = treeOf(source);
   if (arrangement.collapse.length > 0) tree = collapsed(tree, arrangement.collapse);
   if (arrangement.inverted) tree = inverted(tree);
-  const graph = { ...layOut(tree, arrangement.order), inverted: arrangement.inverted };
+  const graph = { ...layOut(tree, arrangement.order), inverted: arrangement.inverted, usualRatio: source.usualRatio };
   latest.set(source, { key, graph });
   return graph;
 }

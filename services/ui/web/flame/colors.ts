@@ -2,7 +2,7 @@
 
 import { firstEndingAfter } from './blocks';
 import { type FlameGraph, nameOf, TRUNCATED } from './graph';
-import { packageOf } from './names';
+import { functionOf, packageOf } from './names';
 
 export type ColorBy = 'package' | 'value' | 'difference';
 export type Scheme = 'light' | 'dark';
@@ -64,18 +64,38 @@ export function ofChange(change: number, scheme: Scheme): Color {
   return change > 0 ? hsl(22, strength * 90, light) : hsl(212, strength * 80, light);
 }
 
-/** The change of the nodes `[first, end)` between the two sides, as shares of each side or in absolute values. */
-export function changeOf(graph: FlameGraph, relative: boolean, first: number, end = first + 1): number {
-  const d = graph.difference;
-  if (!d) return 0;
-  let [left, right] = [0, 0];
-  for (let node = first; node < end; node += 1) {
-    left += d.left[node] ?? 0;
-    right += d.right[node] ?? 0;
+/** For each node, the values of all nodes that have its path if lines are left out. A moved line is then no change. */
+function withoutLines(graph: FlameGraph, sides: Float64Array[]): Float64Array[] {
+  const functions = graph.names.map(functionOf);
+  if (functions.every((name, id) => name === graph.names[id])) return sides;
+  const paths = new Map<string, number>();
+  const first = new Uint32Array(graph.value.length);
+  for (let node = 1; node < first.length; node += 1) {
+    const path = `${first[graph.parent[node] ?? 0]} ${functions[graph.name[node] ?? 0]}`;
+    if (!paths.has(path)) paths.set(path, node);
+    first[node] = paths.get(path) ?? node;
   }
-  if (relative) [left, right] = [left / (d.leftTotal || 1), right / (d.rightTotal || 1)];
-  const larger = Math.max(left, right);
-  return larger === 0 ? 0 : (right - left) / larger;
+  return sides.map((values) => {
+    const sums = new Float64Array(values.length);
+    for (const [node, into] of first.entries()) sums[into] = (sums[into] ?? 0) + (values[node] ?? 0);
+    return values.map((_, node) => sums[first[node] ?? 0] ?? 0);
+  });
+}
+
+/** Returns the change of the nodes `[first, end)` beyond that of all functions. */
+export function changesOf(graph: FlameGraph): (first: number, end?: number) => number {
+  const d = graph.difference;
+  if (!d) return () => 0;
+  const [lefts, rights] = withoutLines(graph, [d.left, d.right]);
+  const ratio = graph.usualRatio || d.rightTotal / (d.leftTotal || 1) || 1;
+  return (first, end = first + 1) => {
+    let [left, right] = [0, 0];
+    for (let node = first; node < end; node += 1) {
+      left += (lefts?.[node] ?? 0) * ratio;
+      right += rights?.[node] ?? 0;
+    }
+    return (right - left) / (Math.max(left, right) || 1);
+  };
 }
 
 export interface Palette {
@@ -85,7 +105,8 @@ export interface Palette {
   match: Color;
 }
 
-export function palette(graph: FlameGraph, by: ColorBy, scheme: Scheme, relative: boolean): Palette {
+export function palette(graph: FlameGraph, by: ColorBy, scheme: Scheme): Palette {
+  const changeOf = changesOf(graph);
   const cached: (Color | undefined)[] = [];
   const byName = (node: number) => {
     const id = graph.name[node] ?? 0;
@@ -104,7 +125,7 @@ export function palette(graph: FlameGraph, by: ColorBy, scheme: Scheme, relative
   const of = {
     package: (first: number, end: number) => byName(middle(first, end)),
     value: (first: number, end: number) => ofShare((graph.value[middle(first, end)] ?? 0) / (graph.total || 1), scheme),
-    difference: (first: number, end: number) => ofChange(changeOf(graph, relative, first, end), scheme),
+    difference: (first: number, end: number) => ofChange(changeOf(first, end), scheme),
   }[by];
   return { of, dimmed: DIMMED[scheme], match: MATCH };
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { windowOf } from './blocks';
-import { type ColorBy, ofChange, palette } from './colors';
+import { type ColorBy, changesOf, ofChange, palette } from './colors';
 import { fillLine } from './draw';
 import { svg } from './export';
 import type { FlameGraph } from './graph';
@@ -18,7 +18,7 @@ function callees(count: number, name = (_: number) => 'f'): Stacks {
 
 /** The pixels of the callees' level. */
 function row(graph: FlameGraph, by: ColorBy, text = '', density = 1) {
-  const colors = palette(graph, by, 'light', false);
+  const colors = palette(graph, by, 'light');
   const line = new Uint32Array(WIDTH * density);
   const viewport = { graph, window: windowOf(graph, 0), width: WIDTH, density };
   fillLine({ ...viewport, palette: colors, found: search(graph, text) }, 2, line);
@@ -51,8 +51,16 @@ test('a match is visible whatever the widths of its neighbours', () => {
   }
 });
 
+test('a moved line and the change of all functions have no colour', () => {
+  const graph = graphOf({ 'main;a (x.py:1)': 10, 'main;b': 10 }, { 'main;a (x.py:2)': 20, 'main;b': 40 });
+  const changeOf = changesOf({ ...graph, usualRatio: 2 });
+  // The nodes are the root, main, both lines of a, and b.
+  expect([2, 3, 4].map((node) => changeOf(node))).toEqual([0, 0, 0.5]);
+});
+
 test('a pixel of a difference has the change of the frames in it', () => {
-  const { line, where } = row(graphOf(callees(2000), { ...callees(2000), 'main;f00000': 2 }), 'difference');
+  const graph = graphOf(callees(2000), { ...callees(2000), 'main;f00000': 2 });
+  const { line, where } = row({ ...graph, usualRatio: 1 }, 'difference');
   // The first pixel holds two callees: 2 became 3.
   expect(line[0]).toBe(ofChange(1 / 3, 'light'));
   expect(where(ofChange(0, 'light'))).toHaveLength(WIDTH - 1);
@@ -69,7 +77,6 @@ test('a picture has a block for each pixel of narrow frames', () => {
     width: WIDTH,
     colorBy: 'package',
     scheme: 'light',
-    relative: true,
     upwards: false,
     focus: 0,
   } as const;

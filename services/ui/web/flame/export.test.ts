@@ -33,7 +33,6 @@ test('names are text in pictures', () => {
     width: 800,
     colorBy: 'package',
     scheme: 'light',
-    relative: true,
     upwards: false,
     focus: 0,
   } as const;

@@ -68,7 +68,6 @@ export interface PictureOptions {
   width: number;
   colorBy: ColorBy;
   scheme: Scheme;
-  relative: boolean;
   upwards: boolean;
   /** The node that fills the width. */
   focus: number;
@@ -82,7 +81,7 @@ function xml(text: string): string {
 
 export function svg(graph: FlameGraph, options: PictureOptions): string[] {
   const { width, focus, upwards } = options;
-  const colors = palette(graph, options.colorBy, options.scheme, options.relative);
+  const colors = palette(graph, options.colorBy, options.scheme);
   const height = contentHeight(graph);
   const viewport = { graph, window: windowOf(graph, focus), width, density: 1 };
   const parts = [
@@ -122,7 +121,7 @@ export async function png(graph: FlameGraph, options: PictureOptions, background
     density: 1,
     scrollTop: 0,
     upwards: options.upwards,
-    palette: palette(graph, options.colorBy, options.scheme, options.relative),
+    palette: palette(graph, options.colorBy, options.scheme),
     found: undefined,
     selected: undefined,
     hovered: undefined,

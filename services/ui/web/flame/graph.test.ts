@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { changeOf } from './colors';
+import { changesOf } from './colors';
 import { children, fromLevels, nameOf, nodeAt, pathOf } from './graph';
 import { escaped, pattern, search } from './search';
 
@@ -63,8 +63,8 @@ test('a difference keeps both sides', () => {
   expect([graph.difference?.left[g], graph.difference?.right[g]]).toEqual([0, 40]);
   expect(graph.difference).toMatchObject({ leftTotal: 110, rightTotal: 64 });
   expect(pathOf(graph, nodeAt(graph, ['a', 'b', 'c']))).toEqual(['a', 'b', 'c']);
-  expect(changeOf(graph, true, g)).toBe(1);
-  expect(changeOf(graph, true, nodeAt(graph, ['f']))).toBe(-1);
+  expect(changesOf(graph)(g)).toBe(1);
+  expect(changesOf(graph)(nodeAt(graph, ['f']))).toBe(-1);
 });
 
 test('an empty answer is a graph with a root', () => {

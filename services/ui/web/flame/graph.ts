@@ -15,6 +15,8 @@ export interface FlameGraph {
   firstChild: Uint32Array;
   total: number;
   difference?: Difference;
+  /** The ratio between the sides for code that did not change. By default, that of their totals. */
+  usualRatio?: number | undefined;
   /** The children of a node are its callers. */
   inverted?: boolean;
 }

@@ -14,8 +14,6 @@ export interface FlameState {
   upwards: boolean;
   colorBy: ColorBy;
   scheme: Scheme;
-  /** Whether differences are compared as shares of their sides. */
-  relative: boolean;
   found: Found | undefined;
   /** The node that fills the width. */
   focus: number;
@@ -94,10 +92,9 @@ export class FlameView {
       !this.colors ||
       before?.graph !== state.graph ||
       before.colorBy !== state.colorBy ||
-      before.scheme !== state.scheme ||
-      before.relative !== state.relative
+      before.scheme !== state.scheme
     ) {
-      this.colors = palette(state.graph, state.colorBy, state.scheme, state.relative);
+      this.colors = palette(state.graph, state.colorBy, state.scheme);
     }
     const target = windowOf(state.graph, state.focus);
     if (before?.graph !== state.graph) {

@@ -49,7 +49,6 @@ async function measure(
     upwards: false,
     colorBy: 'package',
     scheme: scheme.value,
-    relative: true,
     found: undefined,
     focus: 0,
     selected: undefined,

@@ -1,5 +1,5 @@
 import { ComparisonControls } from '../components/comparison-controls';
-import { DifferenceCard, useDifference, Values } from '../components/difference-card';
+import { DifferenceCard, useDifference } from '../components/difference-card';
 import { useLabelNames } from '../components/filters';
 import { FunctionChangeCard } from '../components/function-change';
 import { chosenType } from '../components/selectors';
@@ -38,7 +38,6 @@ export function Difference() {
           <a href={href('explore', alone)} data-page>
             All callers and callees
           </a>
-          <Values />
         </FunctionChangeCard>
       )}
       {before && after && fn === null && (

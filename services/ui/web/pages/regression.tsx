@@ -1,5 +1,5 @@
 import { ALL_FUNCTIONS, type QueryWindow, type Regression } from '../api/regressions';
-import { DifferenceCard, useDifference, Values } from '../components/difference-card';
+import { DifferenceCard, useDifference } from '../components/difference-card';
 import { FunctionChangeCard } from '../components/function-change';
 import { FunctionTimeline } from '../components/function-timeline';
 import { Answer } from '../components/notices';
@@ -94,9 +94,7 @@ function Details({ regression, wanted, onAccepted }: Props) {
         {fn === null ? (
           <DifferenceCard answer={difference} service={service} overTime={overTime} />
         ) : (
-          <FunctionChangeCard left={left} right={right} name={fn}>
-            <Values />
-          </FunctionChangeCard>
+          <FunctionChangeCard left={left} right={right} name={fn} />
         )}
       </div>
     </div>

@@ -15,8 +15,6 @@ export interface Look {
   arrangement: Arrangement;
   upwards: boolean;
   colorBy: ColorBy;
-  /** Differences are compared as shares of their sides, which does not depend on load. */
-  relative: boolean;
   search: string;
 }
 
@@ -36,9 +34,14 @@ export function look(defaultView: View = 'graph'): Look {
     },
     upwards: params.get('shape') === 'flame',
     colorBy: one('color', ['package', 'value'], 'package'),
-    relative: params.get('values') !== 'absolute',
     search: params.get('search') ?? '',
   };
+}
+
+/** Whether a comparison shows parts of the baseline's cost instead of amounts. By default, only rates do. */
+export function inPercent({ cumulative }: ProfileType): boolean {
+  const values = location.value.params.get('values');
+  return values ? values !== 'absolute' : cumulative;
 }
 
 export const MOST_NODES = 262_144;
