@@ -5,6 +5,7 @@ import { TenantDialog } from './components/tenant-dialog';
 import { AdhocPage } from './pages/adhoc';
 import { Bench } from './pages/bench';
 import { Compare } from './pages/compare';
+import { CostsPage } from './pages/costs';
 import { Difference } from './pages/diff';
 import { Explore } from './pages/explore';
 import { Labels } from './pages/labels';
@@ -20,6 +21,7 @@ import { kiosk } from './state/time';
 
 const TITLES: Partial<Record<Page, string>> = {
   '': 'Services',
+  costs: 'Costs',
   explore: 'Explore',
   compare: 'Compare',
   diff: 'Compare',
@@ -37,6 +39,8 @@ function Content() {
   switch (page) {
     case '':
       return <Services />;
+    case 'costs':
+      return <CostsPage />;
     case 'explore':
       return <Explore />;
     case 'compare':

@@ -1,7 +1,8 @@
 import { useState } from 'preact/hooks';
-import { formatMatcher, formatSelector, type Matcher, OPERATORS, type Operator } from '../query/selector';
+import { formatMatcher, formatQuery, formatSelector, type Matcher, OPERATORS, type Operator } from '../query/selector';
 import type { Range } from '../query/time';
 import { useLoad } from '../state/load';
+import { set } from '../state/location';
 import { querier, tenant } from '../state/session';
 import { OptionList } from './picker';
 import { Popover } from './popover';
@@ -134,4 +135,11 @@ export function Filters({ matchers, scope, range, onChange }: Props) {
       </Popover>
     </div>
   );
+}
+
+/** The label filter of the pages that show many services. */
+export function LabelFilter({ matchers, range }: Pick<Props, 'matchers' | 'range'>) {
+  const change = (next: Matcher[]) =>
+    set({ filter: next.length > 0 ? formatQuery({ type: '', matchers: next }) : null });
+  return <Filters matchers={matchers} scope={matchers} range={range} onChange={change} />;
 }

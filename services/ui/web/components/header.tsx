@@ -9,6 +9,7 @@ import { Icon } from './icon';
 
 const PAGES: readonly [Page, string][] = [
   ['', 'Services'],
+  ['costs', 'Costs'],
   ['explore', 'Explore'],
   ['diff', 'Compare'],
   ['label-explorer', 'Labels'],
@@ -25,10 +26,11 @@ const THEMES: Record<Theme, { next: Theme; title: string }> = {
 /** The parameters that a link to another page keeps. */
 function carried(page: Page): URLSearchParams {
   const { page: current, params } = location.value;
-  const kept = ['from', 'until', 'tenant', 'utc', ...(page === '' ? [] : ['keep', 'hide'])];
+  const ofFleet = page === '' || page === 'costs';
+  const kept = ['from', 'until', 'tenant', 'utc', ...(ofFleet ? ['filter'] : ['keep', 'hide'])];
   const query = current === 'regression' ? readWanted().query : params.get('rightQuery') || params.get('query');
   return changed(new URLSearchParams(), {
-    query: page === '' ? null : query,
+    query: ofFleet ? null : query,
     ...Object.fromEntries(kept.map((name) => [name, params.getAll(name)])),
   });
 }

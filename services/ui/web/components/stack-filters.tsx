@@ -24,21 +24,16 @@ export function StackFilters() {
   return (
     <div class="filters" role="group" aria-label="Stack filters">
       {(['keep', 'hide'] as const).flatMap((param) =>
-        params.getAll(param).map((value) => (
-          <span class="chip" key={`${param} ${value}`}>
-            <span class="chip-text stack-chip">
-              {param === 'keep' ? 'with' : 'without'} <FunctionName name={value} />
-            </span>
-            <button
-              type="button"
-              class="chip-remove"
-              aria-label={`Remove the filter ${value}`}
-              onClick={() => remove(param, value)}
-            >
-              ×
-            </button>
-          </span>
-        )),
+        params
+          .getAll(param)
+          .map((value) => (
+            <FunctionChip
+              key={`${param} ${value}`}
+              word={param === 'keep' ? 'with' : 'without'}
+              name={value}
+              onRemove={() => remove(param, value)}
+            />
+          )),
       )}
       <Popover button="Filter stacks">
         {(close) => (
@@ -90,5 +85,18 @@ export function StackFilters() {
         )}
       </Popover>
     </div>
+  );
+}
+
+export function FunctionChip({ word, name, onRemove }: { word: string; name: string; onRemove(): void }) {
+  return (
+    <span class="chip">
+      <span class="chip-text stack-chip">
+        {word} <FunctionName name={name} />
+      </span>
+      <button type="button" class="chip-remove" aria-label={`Remove the filter ${name}`} onClick={onRemove}>
+        ×
+      </button>
+    </span>
   );
 }

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { Regression } from '../api/regressions';
-import { Filters } from '../components/filters';
+import { LabelFilter } from '../components/filters';
 import { Answer, Problem } from '../components/notices';
 import { Picker } from '../components/picker';
 import { isQuery, openQuery } from '../components/query-text';
@@ -17,7 +17,7 @@ import { location, set } from '../state/location';
 import { dayBefore, loadOverview, type Overview, type ServiceRow as Row } from '../state/overview';
 import { useCurrent } from '../state/regressions';
 import { useScrollRestoration } from '../state/scroll';
-import { allMatchers, readQuery, writeQuery } from '../state/selection';
+import { allMatchers, readQuery } from '../state/selection';
 import { typesOf, useServices } from '../state/services';
 import { querier, tenant } from '../state/session';
 import { now, resolved } from '../state/time';
@@ -175,14 +175,7 @@ export function Services() {
           ]}
           onPick={(show) => set({ show })}
         />
-        <Filters
-          matchers={matchers}
-          scope={matchers}
-          range={range}
-          onChange={(next) =>
-            set({ filter: next.length > 0 ? writeQuery({ type: '', service: '', matchers: next }) : null })
-          }
-        />
+        <LabelFilter matchers={matchers} range={range} />
         <span class="fill" />
         <RangePicker />
       </div>

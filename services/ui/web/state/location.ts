@@ -5,7 +5,8 @@ import { signal } from '@preact/signals';
 /** The address of the UI; ends with a slash. The server, or a proxy in front of it, decides. */
 export const base = new URL('./', document.baseURI).pathname;
 
-export type Page = '' | 'explore' | 'compare' | 'diff' | 'regression' | 'label-explorer' | 'adhoc' | 'status' | 'bench';
+export type Page =
+  '' | 'costs' | 'explore' | 'compare' | 'diff' | 'regression' | 'label-explorer' | 'adhoc' | 'status' | 'bench';
 
 export interface PageLocation {
   page: Page;
@@ -24,6 +25,7 @@ const OLD: Record<string, Page> = {
 export function read(url: URL): PageLocation {
   const path = url.pathname.startsWith(base) ? url.pathname.slice(base.length) : url.pathname.replace(/^\//, '');
   const page = (OLD[path] ?? path) as Page;
+  if (page === '' && url.searchParams.has('costs')) return { page: 'costs', params: url.searchParams };
   // Pyroscope's single view lies at its root.
   return { page: page === '' && url.searchParams.has('query') ? 'explore' : page, params: url.searchParams };
 }
@@ -46,6 +48,8 @@ export function changed(params: URLSearchParams, changes: Changes): URLSearchPar
 
 export function href(page: Page, params: URLSearchParams | Changes = {}): string {
   const all = params instanceof URLSearchParams ? params : changed(new URLSearchParams(), params);
+  // Costs is a view of the first page.
+  if (page === 'costs') return href('', changed(all, { costs: all.get('costs') || 'function' }));
   const text = all.toString();
   return `${base}${page}${text ? `?${text}` : ''}`;
 }

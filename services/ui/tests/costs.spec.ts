@@ -1,0 +1,51 @@
+/** The page Costs, from all services to one function. */
+
+import { expectReadable } from './appearance';
+import { expect } from './fixtures';
+import { address, DAY, every, MINUTE, send, T0, test } from './scenes';
+
+test('costs lead from a library and a function to the services that use them', async ({ page, server }) => {
+  // A time of its own, because the page adds up all services. 6,000 samples in a minute are one core.
+  const at = T0 - 2 * DAY;
+  const minute = (name: string, stacks: string, from = at) => every(MINUTE, from, MINUTE, name, stacks);
+  const shop = (json: number) => `main.pay;encoding/json.Marshal ${json}\nmain.pay 3000`;
+  await send(
+    server,
+    minute('shop.cpu{team=a}', shop(12000)),
+    minute('shop.cpu{team=a}', shop(6000), at - 7 * DAY),
+    minute('mail.cpu{team=b}', 'main.send;encoding/json.Marshal 6000\nmain.send;encoding/json.Valid 1500'),
+    minute('mail.inuse_space{team=b}', 'main.send;main.queue 3072'),
+    minute('idle.wall', 'main.wait 6000'),
+  );
+  const rows = page.locator('.fleet tbody tr');
+  const click = (name: string) => page.getByRole('link', { name, exact: true }).click();
+  const press = (name: string) => page.getByRole('button', { name, exact: true }).click();
+  await expectReadable(page, 'costs', async () => {
+    await page.goto(address('', at, MINUTE));
+    await click('Costs');
+    await expect(page.locator('.fleet header')).toContainText('3.75 cores in all services+150 % since last week');
+  });
+  await expect(page.locator('.fleet header')).toContainText(/Left out.*of idle/);
+  await expect(rows.first()).toHaveText(
+    'encoding/json.Marshalencoding/jsonstandard library3 cores80 %3 cores80 %+2 cores',
+  );
+  await click('encoding/json.Marshal');
+  await expect(rows).toHaveText([/^shop2 cores.*\+1 core$/, /^mail1 core.*\+1 core$/]);
+  await click('shop');
+  await expect(page.getByRole('region', { name: 'Callers and callees' })).toContainText('2 cores with everything');
+
+  await click('Costs');
+  await press('Libraries');
+  await expect(rows).toHaveText([/^encoding\/jsonstandard library3\.25 cores/, /^mainown code0\.5 cores/]);
+  await click('encoding/json');
+  await click('mail');
+  await expect(rows).toHaveText([/^encoding\/json\.Marshal.*1 core80 %/, /^encoding\/json\.Valid.*0\.25 cores20 %/]);
+
+  await page.goto(address('', at, MINUTE, { costs: 'team' }));
+  await expect(rows).toHaveText(['a2.5 cores66.7 %+1 core', 'b1.25 cores33.3 %+1.25 cores']);
+  await press('Memory in use');
+  await click('b');
+  await expect(rows).toHaveText(['mail3 KiB100 %']);
+  await click('mail');
+  await expect(page.locator('.mean')).toHaveText('3 KiB on average');
+});

@@ -1,0 +1,82 @@
+import type { Cost, Costs } from '../api/costs';
+import { formatValue } from '../query/units';
+import { FunctionName } from './function-name';
+import { type Column, FunctionTable } from './function-table';
+import { costColumns } from './functions';
+
+const KINDS: Record<string, string> = { own: 'own code', 'standard-library': 'standard library' };
+/** A smaller part of a row's cost is shown as no change. */
+const SMALLEST_CHANGE = 0.001;
+
+interface Props {
+  costs: Costs;
+  /** `function`, `library`, `service` or a label. */
+  by: string;
+  /** Whether only some frames count for a row, so that its self value differs from its total. */
+  ofFrames: boolean;
+  defaultSort: string;
+  address(row: Cost): string | undefined;
+}
+
+export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) {
+  const { rows, unit, total, earlierTotal, matched } = costs;
+  const ofCode = by === 'function' || by === 'library';
+  const text = (id: string, title: string, key: (row: Cost) => string): Column<Cost> => ({
+    id,
+    title,
+    minor: true,
+    key,
+    cell: key,
+  });
+  const change = (row: Cost) => row.total - row.earlierTotal;
+  const columns: (Column<Cost> | false)[] = [
+    {
+      id: 'name',
+      title: ofCode || by === 'service' ? by.charAt(0).toUpperCase() + by.slice(1) : by,
+      key: (row) => row.name,
+      cell: (row) => {
+        const [name, href] = [<FunctionName key="name" name={row.name || `without ${by}`} />, address(row)];
+        return href ? (
+          <a href={href} data-page>
+            {name}
+          </a>
+        ) : (
+          name
+        );
+      },
+    },
+    by === 'function' && text('library', 'Library', (row) => row.library),
+    ofCode && text('kind', 'Kind', (row) => KINDS[row.kind] ?? row.kind),
+    ...costColumns<Cost>(total, unit).map(
+      (column) => (ofFrames || column.id === 'total') && { ...column, minor: `-${column.id}` !== defaultSort },
+    ),
+    earlierTotal > 0 && {
+      id: 'change',
+      title: 'Total since last week',
+      numeric: true,
+      key: change,
+      cell: (row) =>
+        Math.abs(change(row)) <= SMALLEST_CHANGE * row.total
+          ? '±0'
+          : `${change(row) > 0 ? '+' : ''}${formatValue(change(row), unit)}`,
+    },
+  ];
+  return (
+    <FunctionTable
+      caption={`Costs by ${by}`}
+      rows={rows}
+      columns={columns.filter((column) => column !== false)}
+      name={(row) => `${row.name} ${row.library}`}
+      param="sort"
+      defaultSort={defaultSort}
+      search=""
+      footer={
+        matched > rows.length && (
+          <p class="quiet pad">
+            The largest {rows.length} of {matched.toLocaleString('en')}. Add a filter to see smaller ones.
+          </p>
+        )
+      }
+    />
+  );
+}

@@ -1,0 +1,146 @@
+import { type Cost, type Costs, loadCosts } from '../api/costs';
+import { CostTable } from '../components/cost-table';
+import { LabelFilter, useLabelNames } from '../components/filters';
+import { Answer, Problem } from '../components/notices';
+import { Picker } from '../components/picker';
+import { RangePicker } from '../components/range-picker';
+import { Segments } from '../components/segments';
+import { FunctionChip } from '../components/stack-filters';
+import { formatSelector } from '../query/selector';
+import { formatChange, formatValue } from '../query/units';
+import { countOf } from '../state/chart';
+import { useLoad } from '../state/load';
+import { changed, href, location, set } from '../state/location';
+import { allMatchers, type Choice, carriedParams, readQuery, withLabel, writeQuery } from '../state/selection';
+import { client, tenant } from '../state/session';
+import { resolved } from '../state/time';
+
+const MOST_ROWS = 300;
+const MOST_NAMES = 3;
+const GROUPS = [
+  ['function', 'Functions'],
+  ['library', 'Libraries'],
+  ['service', 'Services'],
+] as const;
+
+/** The next step from a row: to the services that use it, to the functions of a library in one, and to the flame graph. */
+function addressOf({ name }: Cost, by: string, choice: Choice): string | undefined {
+  const { params } = location.value;
+  const costs = (changes: Record<string, string>) => href('costs', changed(params, { sort: null, ...changes }));
+  const filter = (narrower: Choice) => writeQuery({ ...narrower, type: '' });
+  const explore = (service: string, fn: string | null) =>
+    href('explore', { ...carriedParams(), query: writeQuery({ ...choice, service }), fn });
+  if (!GROUPS.some(([id]) => id === by))
+    return costs({ costs: 'service', filter: filter(withLabel(choice, by, '=', name)) });
+  if (!name) return undefined;
+  if (by === 'library') return costs({ costs: choice.service ? 'function' : 'service', library: name });
+  if (by === 'function')
+    return choice.service ? explore(choice.service, name) : costs({ costs: 'service', function: name });
+  if (params.has('function') || !params.has('library')) return explore(name, params.get('function'));
+  return costs({ costs: 'function', filter: filter({ ...choice, service: name }) });
+}
+
+function Summary({ costs: { total, earlierTotal, unit, leftOut }, of }: { costs: Costs; of: string }) {
+  return (
+    <header class="card-head">
+      <h2 class="totals">
+        {formatValue(total, unit)} in {of}
+      </h2>
+      <span class="mean">
+        {earlierTotal > 0 ? `${formatChange(earlierTotal, total)} since last week` : 'No profiles a week earlier'}
+      </span>
+      {leftOut.map(({ type, services }) => (
+        <p class="incomplete" key={type.id} title={type.id}>
+          Left out, because it cannot be added: {type.title} of {services.slice(0, MOST_NAMES).join(', ')}
+          {services.length > MOST_NAMES && ` and ${countOf(services.length - MOST_NAMES, 'other service')}`}
+        </p>
+      ))}
+    </header>
+  );
+}
+
+/** What costs most in all services together. */
+export function CostsPage() {
+  const { params } = location.value;
+  const { range, problem } = resolved.value;
+  const by = params.get('costs') || 'function';
+  const filter = readQuery(params.get('filter'));
+  const choice = { ...filter.choice, type: params.get('show') === 'inuse_space' ? 'inuse_space' : 'cpu' };
+  const labels = useLabelNames({ selector: formatSelector(allMatchers(choice)), range });
+  const frames = { function: params.get('function'), library: params.get('library') };
+  const ofCode = by === 'function' || by === 'library';
+  // Callers such as `main` would be first by their total.
+  const defaultSort = ofCode && !frames.library ? '-self' : '-total';
+  const subject = changed(new URLSearchParams(), { query: writeQuery(choice), by, ...frames });
+  const question = changed(subject, {
+    from: String(range?.start),
+    until: String(range?.end),
+    compare: '7d',
+    sort: (params.get('sort') ?? defaultSort).endsWith('self') ? 'self' : 'total',
+    limit: String(MOST_ROWS),
+  });
+  const answer = useLoad(
+    range && !filter.problem ? String(question) : undefined,
+    (signal) => loadCosts(client, question, signal),
+    `${tenant.value} ${subject}`,
+  );
+  const group = (costs: string) => set({ costs, sort: null });
+  return (
+    <>
+      <div class="controls">
+        <Segments
+          label="Profile type"
+          value={choice.type}
+          options={[
+            ['cpu', 'CPU time'],
+            ['inuse_space', 'Memory in use'],
+          ]}
+          onPick={(show) => set({ show: show === 'cpu' ? null : show })}
+        />
+        <Segments<string> label="Rows" value={by} options={GROUPS} onPick={group} />
+        <Picker
+          label="By label"
+          prefix
+          value={by}
+          text={GROUPS.some(([id]) => id === by) ? 'none' : by}
+          options={(labels.data ?? []).map((value) => ({ value, title: value }))}
+          onPick={group}
+        />
+        <LabelFilter matchers={allMatchers(choice)} range={range} />
+        {Object.entries(frames).map(
+          ([param, name]) =>
+            name && <FunctionChip key={param} word={param} name={name} onRemove={() => set({ [param]: null })} />,
+        )}
+        <span class="fill" />
+        <RangePicker />
+      </div>
+      {(problem ?? filter.problem) && <Problem error={new Error(problem ?? filter.problem)} />}
+      <section class="card fleet" aria-label="Costs">
+        <Answer of={answer}>
+          {(costs) =>
+            costs.rows.length + costs.leftOut.length === 0 ? (
+              <div class="empty">
+                <h2>No profiles here</h2>
+                <p>Nothing matches in this time range. Choose a longer range, or remove a filter.</p>
+              </div>
+            ) : (
+              <>
+                <Summary
+                  costs={costs}
+                  of={choice.service || (choice.matchers.length > 0 ? 'the selection' : 'all services')}
+                />
+                <CostTable
+                  costs={costs}
+                  by={by}
+                  ofFrames={ofCode || Boolean(frames.function ?? frames.library)}
+                  defaultSort={defaultSort}
+                  address={(row) => addressOf(row, by, choice)}
+                />
+              </>
+            )
+          }
+        </Answer>
+      </section>
+    </>
+  );
+}
