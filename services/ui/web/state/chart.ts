@@ -41,7 +41,7 @@ export async function loadChart(
 ): Promise<SelectionChart> {
   const [{ range }, { group = '' }] = [selection, options];
   const answer = await querier.quantities(selection, { ...options, step: range.step }, signal);
-  // A filter of stacks or requests leaves values without samples, which are the last. They do not count.
+  // With a filter of stacks or requests, the server also lists values that have no samples.
   const used = (all: Series[]) => all.filter(({ summary }) => summary.mean !== 0);
   const { type } = answer;
   const groups = used(answer.groups);
@@ -61,4 +61,14 @@ export async function loadChart(
     range,
     group,
   };
+}
+
+/** A line of all instances together as that of one. */
+export function perInstance(line: Line): Line {
+  return withValues(line, ({ value, instances }) => value / (instances || 1));
+}
+
+export function withValues(line: Line, value: (point: Point) => number): Line {
+  const points = line.points.map((point) => ({ ...point, value: value(point) }));
+  return { ...line, points, summary: { ...line.summary, highest: Math.max(0, ...points.map((one) => one.value)) } };
 }
