@@ -1,7 +1,7 @@
 //! Tests `/api/v1/regressions` and `/api/v1/deploys` with profiles that are pushed with old times.
 
 use flamestore_tests::Server;
-use flamestore_tests::history::{CAUSE, END, FLAGS, Past, SLOWER, USUAL, Work};
+use flamestore_tests::history::{CALLER, CAUSE, END, FLAGS, Past, SLOWER, USUAL, Work};
 use serde_json::{Value, json};
 
 const CPU: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
@@ -54,7 +54,8 @@ fn regressions_of_a_deploy_and_of_a_change_are_found_and_load_is_none() {
     }
     let text = |field: &str| deploy[field].as_str().unwrap();
     assert!(
-        text("summary").starts_with(&format!("checkout 1.8.2: {CAUSE} takes 15 % of CPU instead of 6 %, ")),
+        text("summary")
+            .starts_with(&format!("checkout 1.8.2: {CAUSE}, called by {CALLER}, takes 15 % of CPU instead of 6 %, ")),
         "{deploy}"
     );
     assert!(text("link").starts_with("https://profiles.example.org/regression?service=checkout&type="), "{deploy}");

@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
 use flamestore_tests::Server;
-use flamestore_tests::history::{CAUSE, END, FLAGS, Past, SLOWER, USUAL};
+use flamestore_tests::history::{CALLER, CAUSE, END, FLAGS, Past, SLOWER, USUAL};
 use flamestore_tests::server::built;
 
 use crate::flamectl::fleet::words;
@@ -23,10 +23,10 @@ fn regressions_fail_a_rollout_and_too_little_data_does_not_pass_it() {
     assert!(listed.text().contains(&format!("\n  http://{}/regression?service=app&", server.http())), "{listed:?}");
     let table = words(&listed);
     assert!(table.starts_with("STATE COST BEFORE AFTER INSTANCES SINCE SERVICE VERSION FUNCTION\nopen +0."), "{table}");
-    assert!(table.contains(" 3/3 ") && table.contains(&format!("Z app 3 {CAUSE}\n")), "{table}");
+    assert!(table.contains(" 3/3 ") && table.contains(&format!("Z app 3 {CAUSE} (called by {CALLER})\n")), "{table}");
     assert_eq!(regressions(&["-o", "json", "--service", "app"]).json()["regressions"][0]["function"], CAUSE);
 
-    regressions(&["--fail"]).failed(1, &format!("app 3: {CAUSE} takes 15 % of CPU"));
+    regressions(&["--fail"]).failed(1, &format!("app 3: {CAUSE}, called by {CALLER}, takes 15 % of CPU"));
     regressions(&["--fail", "--service", "app", "--version", "3", "--min-share", "8%"]).failed(1, CAUSE);
     for passing in [["--version", "2"], ["--min-share", "9%"]] {
         assert!(regressions(&[&["--fail"], &passing[..]].concat()).text().starts_with("No regressions from "));

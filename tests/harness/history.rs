@@ -18,6 +18,8 @@ pub const FLAGS: [&str; 3] = [
 ];
 /// The function that gets slower. It has 6.3 % of the program.
 pub const CAUSE: &str = "encoding/xml.(*Encoder).Encode";
+/// The own code that calls [`CAUSE`].
+pub const CALLER: &str = "main.handler.func3";
 /// The length of a history, and that of a profile, in minutes.
 pub const END: i64 = 240;
 const INTERVAL: i64 = 5;

@@ -37,7 +37,7 @@ fn expected(port: &str, method: &str, path: &str) -> &'static str {
         },
         _ if is_below(&["/querier.v1.", "/vcs.v1."]) => "reader",
         ("GET", "/render" | "/render-diff" | "/labels" | "/label-values" | "/api/v1/query") => "reader",
-        ("GET", "/api/v1/regressions" | "/api/v1/deploys") => "reader",
+        ("GET", "/api/v1/regressions" | "/api/v1/deploys" | "/api/v1/costs") => "reader",
         ("GET", "/api/v1/blocks" | "/api/v1/retention/plan" | "/api/v1/tenant_limits") => "reader",
         ("GET", "/api/v1/delete" | "/api/v1/delete/{id}") | ("POST", "/api/v1/compare") => "reader",
         _ if is_below(&["/settings.v1.", "/adhocprofiles.v1."]) => {

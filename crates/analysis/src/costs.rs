@@ -68,11 +68,14 @@ struct Part {
     amount: f64,
 }
 
-/// The rows so far. Each has a name and a library, and a cost in both ranges.
+/// The name of a row, and its library.
+type RowKey = (String, Option<String>);
+
+/// The rows so far. Each has a cost in both ranges.
 struct Table {
     choice: RowChoice,
     own_code: Vec<String>,
-    rows: HashMap<(String, Option<String>), (Option<CodeKind>, [RowCost; 2])>,
+    rows: HashMap<RowKey, (Option<CodeKind>, [RowCost; 2])>,
     free_bytes: usize,
 }
 
@@ -92,7 +95,7 @@ impl Session {
         }
         let mut report = CostReport { earlier_total: reports.get(1).map(|it| it.total), ..reports.swap_remove(0) };
         blocking(move || {
-            let row = |((name, library), (kind, [cost, earlier])): ((String, _), (_, [RowCost; 2]))| CostRow {
+            let row = |((name, library), (kind, [cost, earlier])): (RowKey, (_, [RowCost; 2]))| CostRow {
                 name,
                 library,
                 kind,

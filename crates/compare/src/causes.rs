@@ -7,8 +7,10 @@
 mod replacements;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use flamestore_model::QuantityKind;
+use flamestore_model::frame::is_closure;
 
 use crate::keys::{Key, Keys, Layout};
 use crate::noise::{Noise, Sums, deviance, sums_of, without};
@@ -26,6 +28,8 @@ const CALL_PENALTY: f64 = 4.0;
 const TIE: f64 = 8.0;
 /// A cost that changed by less is considered as unchanged when two explanations tie.
 const STEADY_COST: f64 = 0.05;
+/// A change of a cost that a steady one cannot be mistaken for.
+const GROSS_COST: f64 = 0.25;
 /// Two opposite changes are one move if their self values cancel to this degree.
 const MIN_CANCELLED: f64 = 0.75;
 /// The number of functions of a change whose self values are compared for that.
@@ -38,6 +42,8 @@ const MAX_GROWN: usize = 8;
 const MAX_DEPTH: usize = 8;
 /// Changes in several callees are attributed to their caller, unless one callee has more of the change than this.
 const MAX_CALLEE_PART: f64 = 0.8;
+/// A closure only wraps a callee that has this part of its change.
+const MIN_WRAPPED: f64 = 0.95;
 
 /// A function that explains a change.
 #[derive(Debug)]
@@ -120,6 +126,7 @@ struct Finding {
 
 struct Search<'a> {
     stacks: &'a Stacks,
+    names: &'a [Arc<str>],
     keys: &'a Keys,
     layout: &'a Layout,
     noise: &'a Noise,
@@ -135,12 +142,13 @@ struct Search<'a> {
 }
 
 /// Both sides must have stacks. `expected_scale` is the ratio of the totals at equal cost.
-pub(crate) fn find(stacks: &Stacks, keys: &mut Keys, noise: &Noise, expected_scale: f64) -> Causes {
+pub(crate) fn find(stacks: &Stacks, names: &[Arc<str>], keys: &mut Keys, noise: &Noise, expected_scale: f64) -> Causes {
     let layout = keys.layout(stacks);
     let own: Vec<Sums> = stacks.own.iter().map(|own| sums_of(*own)).collect();
     let sums = layout.sums(keys, stacks, &own);
     let mut search = Search {
         stacks,
+        names,
         keys,
         layout: &layout,
         noise,
@@ -198,6 +206,12 @@ impl Search<'_> {
             (Some(grown), Some(shrunk)) => (grown, shrunk),
             (grown, shrunk) => return grown.or(shrunk),
         };
+        // Most of the baseline has not shrunk if it alone has kept its cost.
+        let has_changed = |ratio: f64, margin: f64| (ratio / self.expected_scale).ln().abs() > margin;
+        let is_steady = !has_changed(shrunk.set[1] / shrunk.set[0], STEADY_COST);
+        if shrunk.set[0] > shrunk.rest[0] && is_steady && has_changed(shrunk.scale(), GROSS_COST) {
+            return Some(grown);
+        }
         if (grown.score - shrunk.score).abs() > TIE * grown.dispersion.max(shrunk.dispersion) {
             return Some(if grown.score > shrunk.score { grown } else { shrunk });
         }
@@ -205,7 +219,7 @@ impl Search<'_> {
         // Otherwise the smaller set of stacks is the cause.
         let steady =
             if self.noise.quantity == QuantityKind::Rate { self.noise.of_cost.max(STEADY_COST) } else { STEADY_COST };
-        let rank = |c: &Candidate| ((c.scale() / self.expected_scale).ln().abs() > steady, c.set[0] + c.set[1]);
+        let rank = |c: &Candidate| (has_changed(c.scale(), steady), c.set[0] + c.set[1]);
         Some(if rank(&grown) <= rank(&shrunk) { grown } else { shrunk })
     }
 
@@ -288,12 +302,21 @@ impl Search<'_> {
         }
         // Recursion can make the main callers a circle.
         let callers = std::iter::successors(Some(function), |callee| caller_of(*callee)).take(MAX_DEPTH);
-        let mut callers = callers.skip(usize::from(matches!(keys.all[best.key], Key::Total(_))));
-        let has_room = |other: &u32| {
-            let [left, right, _] = self.totals[*other as usize];
-            left.min(right / best.scale()) >= change(best.key).abs() / 2.0
+        let callers: Vec<u32> = callers.skip(usize::from(matches!(keys.all[best.key], Key::Total(_)))).collect();
+        let with_room = |part: f64| {
+            let has_room = |other: &u32| {
+                let [left, right, _] = self.totals[*other as usize];
+                left.min(right / best.scale()) >= part * change(best.key).abs()
+            };
+            callers.iter().copied().find(has_room).filter(|other| self.is_specific(*other))
         };
-        let place = callers.find(has_room).unwrap_or(ROOT);
+        let place = with_room(0.5).or_else(|| with_room(replacements::MIN_PART)).unwrap_or(ROOT);
+        let wrapped = |key: usize| match keys.all[key] {
+            Key::Call(from, to) if from == function && change(key) / change(best.key) >= MIN_WRAPPED => Some(to),
+            _ => None,
+        };
+        let is_wrapper = best.set[0] == 0.0 && is_closure(&self.names[function as usize]);
+        let function = is_wrapper.then(|| (0..keys.all.len()).find_map(wrapped)).flatten().unwrap_or(function);
         self.findings.push(Finding { best, function, caller, rivals, leaves, within, place, replaced: 0.0 });
     }
 

@@ -88,7 +88,7 @@ impl Comparison {
         if [left, right, profiled[0], profiled[1]].iter().all(|value| *value > 0.0) {
             let expected = profiled[1] / profiled[0];
             let moves = moves::undo(stacks, &this.names, &mut this.keys, &this.sums, noise, expected);
-            let causes = causes::find(&moves.stacks, &mut this.keys, noise, expected);
+            let causes = causes::find(&moves.stacks, &this.names, &mut this.keys, noise, expected);
             let common = causes.scale / expected - 1.0;
             this.change = Some(right / left / expected - 1.0);
             this.noise = noise.of_cost;

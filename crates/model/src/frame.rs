@@ -19,6 +19,11 @@ pub fn names_of(frame: &str) -> [Cow<'_, str>; 4] {
     [frame.into(), function_of(frame), short.into(), without_generics(short)]
 }
 
+/// Returns whether a function is defined within another one. Its name then says little, as that of a decorator's wrapper.
+pub fn is_closure(frame: &str) -> bool {
+    ["<locals>", "<lambda>", "(anonymous", "{{closure}}", "lambda$", "$$Lambda"].iter().any(|mark| frame.contains(mark))
+}
+
 /// Removes `[…]` and `<…>` after a name. Those at its start, as in `<T as Trait>::f` and `f.<locals>.g`, are no arguments.
 fn without_generics(name: &str) -> Cow<'_, str> {
     if !name.contains(['<', '[']) || name.contains("operator") {

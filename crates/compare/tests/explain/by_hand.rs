@@ -262,3 +262,17 @@ fn a_leak_of_any_speed_is_the_first_row_beside_constant_memory() {
         );
     }
 }
+
+#[test]
+fn most_of_the_baseline_is_not_faster_if_its_cost_is_the_same() {
+    let before = "m;s;work 2700, m;s;tax 180, gc;drain 120";
+    let comparison = compare(before, "m;s;work 2700, m;s;tax 180, gc;drain 600, m;s;check 3000, m;s;price 1500");
+    assert_eq!(findings(&comparison), ["check Slower +100.0%", "price Slower +50.0%", "drain Slower +16.0%"]);
+}
+
+#[test]
+fn a_new_closure_that_wraps_a_function_leaves_the_cause_to_it() {
+    let after = "m;a 5000, m;b 5000, m;a;log.<locals>.inner 20, m;a;log.<locals>.inner;parse 1980";
+    let first = compare("m;a 5000, m;b 5000", after).rows(None, 1).0.remove(0);
+    assert_eq!((&*first.name, first.kind), ("parse", RowKind::Slower));
+}

@@ -220,5 +220,8 @@ fn real_regressions_are_found_and_harmless_upgrades_are_not() {
         (*results, *wrong) = (*results + 1, *wrong + usize::from(!is_right(&folder, case, seed)));
     }
     println!("{counts:?}");
-    assert!(10 * counts["regression"][1] <= counts["regression"][0] && counts["harmless"][1] <= 5, "{counts:?}");
+    assert!(
+        10 * counts["regression"][1] <= counts["regression"][0] && 8 * counts["harmless"][1] <= counts["harmless"][0],
+        "{counts:?}"
+    );
 }

@@ -27,8 +27,8 @@ pub(super) const JVM_STANDARD: &str = "clojure com.sun groovy java javax jdk kot
 pub(super) const JVM_COMMON: &str = "akka ch.qos com.amazonaws com.fasterxml com.github com.google com.mongodb com.mysql \
     com.squareup com.zaxxer io.grpc io.ktor io.lettuce io.micrometer io.micronaut io.netty io.opentelemetry \
     io.prometheus io.pyroscope io.quarkus io.undertow io.vertx jakarta kotlinx net.bytebuddy okhttp3 okio one.profiler \
-    org.apache org.bouncycastle org.eclipse org.glassfish org.hibernate org.jboss org.postgresql org.slf4j \
-    org.springframework org.yaml reactor redis.clients software.amazon";
+    org.apache org.bouncycastle org.eclipse org.glassfish org.hibernate org.jboss org.jsoup org.postgresql \
+    org.slf4j org.springframework org.yaml reactor redis.clients software.amazon";
 
 /// These organisations have many libraries.
 pub(super) const JVM_GROUPS: &str = "com.fasterxml com.github com.google com.squareup org.apache org.eclipse";

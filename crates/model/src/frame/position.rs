@@ -4,6 +4,8 @@ use std::borrow::Cow;
 
 /// The extensions that mark a file in a name without a line.
 const SOURCES: [&str; 11] = ["py", "pyx", "rb", "erb", "rake", "js", "mjs", "cjs", "jsx", "ts", "tsx"];
+/// Newer SDKs for Node.js write the line and the column after this.
+const ANONYMOUS: &str = ":(anonymous:L#";
 
 /// A frame whose name has its file or its line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -30,6 +32,10 @@ impl<'a> NamedPosition<'a> {
     /// | `com/shop/Cart.add:12`, also with `_[j]` | async-profiler |
     pub fn parse(name: &'a str) -> Option<Self> {
         let name = name.trim();
+        if let Some((file, rest)) = name.split_once(ANONYMOUS) {
+            let line = with_number(rest).map_or(0, |(_, line)| line);
+            return Some(NamedPosition { function: "(anonymous)", file, line, line_text: "" });
+        }
         let of = |function: &'a str, position: &'a str| {
             let (file, line) = with_line(position).unwrap_or((position, 0));
             let line_text = &position[file.len()..];
@@ -64,6 +70,9 @@ impl<'a> NamedPosition<'a> {
 
 /// Returns the function of a frame: its name without the line. The file stays, because it tells functions apart.
 pub fn function_of(name: &str) -> Cow<'_, str> {
+    if let Some((file, _)) = name.split_once(ANONYMOUS) {
+        return format!("{file}:(anonymous)").into();
+    }
     let has_line = name.split(':').skip(1).any(|rest| rest.starts_with(|c: char| c.is_ascii_digit()));
     match has_line.then(|| NamedPosition::parse(name)).flatten().filter(|position| !position.line_text.is_empty()) {
         Some(NamedPosition { line_text, .. }) => {
@@ -165,6 +174,7 @@ mod tests {
             ("price - /app/shop.rb:4", "price - /app/shop.rb"),
             ("lib/a.py:12 - work", "lib/a.py - work"),
             ("./app.js:(anonymous):9", "./app.js:(anonymous)"),
+            ("./app.js:(anonymous:L#9:C#16):9", "./app.js:(anonymous)"),
             ("node:internal/timers:ref:643", "node:internal/timers:ref"),
             (":Zlib:0", ":Zlib"),
             ("price (/app/shop.js:12:20)", "price (/app/shop.js)"),

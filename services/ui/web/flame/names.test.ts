@@ -177,6 +177,7 @@ test.each([
   ['shop.py:7 - price', 'shop.py - price'],
   ['./shop.js:price:7', './shop.js:price'],
   ['shop/Cart.price:7_[j]', 'shop/Cart.price'],
+  ['./shop.js:(anonymous:L#7:C#2):7', './shop.js:(anonymous)'],
   ['worker:7', 'worker:7'],
   ['std::array<int, 7>::at', 'std::array<int, 7>::at'],
 ])('the function of %s is %s', (frame, name) => {

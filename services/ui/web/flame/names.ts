@@ -27,7 +27,8 @@ function cached<T>(compute: (name: string) => T): (name: string) => T {
 
 /** The function of a frame, as comparisons and costs name it: `price (shop.py:7)` without its line. */
 export function functionOf(frame: string): string {
-  return frame.replace(/:(?=\d)(?<=(?:^:|node:|[./\\<]).*:)\d+(?:_\[\w\])?(?=\)?$| - )/, '');
+  const named = frame.replace(/:\(anonymous:L#.*/, ':(anonymous)');
+  return named.replace(/:(?=\d)(?<=(?:^:|node:|[./\\<]).*:)\d+(?:_\[\w\])?(?=\)?$| - )/, '');
 }
 
 /** The directory of a source file, or the installed package that holds it. */
