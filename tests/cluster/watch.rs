@@ -216,7 +216,7 @@ fn an_alert_lasts_while_its_tenant_moves_to_another_frontend() {
     let alert = alerts(1).remove(0);
     let labels = json!({
         "alertname": "ProfileRegression", "severity": "warning", "tenant": "shop", "service_name": "checkout",
-        "profile_type": CPU, "function": "encode", "version": "2",
+        "profile_type": CPU, "function": "encode", "version": "2", "finding_group": alert["labels"]["finding_group"],
     });
     assert_eq!(alert["labels"], labels);
     let link = alert["generatorURL"].as_str().unwrap();
@@ -231,7 +231,7 @@ fn an_alert_lasts_while_its_tenant_moves_to_another_frontend() {
     let mut owner = members.remove(owner).server;
     let client = members[1].server.client().tenant("shop");
     let finding = only_finding(&client, "open");
-    assert_eq!(alert["annotations"]["id"], finding["id"]);
+    assert_eq!([&alert["annotations"]["id"], &labels["finding_group"]], [&finding["id"], &finding["group"]]);
     owner.wait_for_log("cannot send alerts");
     assert!(!(owner.log() + &owner.client().get("/config").unwrap()).contains("hush"));
     owner.stop();

@@ -256,6 +256,9 @@ impl Scenario {
         if process.context.metrics.wal.takeovers_total.get() > 0 {
             return Err("a single process has taken over a running ingester".into());
         }
+        if process.has_ended() {
+            return Err(format!("the single process has ended: {:?}", process.stop().await));
+        }
         let (reply, _) = Client::of(&process).query(0, self.world.clock.now_millis()).await;
         if reply.missing.is_none() {
             return Err(format!("the answer of a single process beside a cluster is not partial: {reply:?}"));
