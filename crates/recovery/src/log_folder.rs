@@ -18,6 +18,7 @@ const MAGIC: &[u8; 8] = b"FLAMECP1";
 const DIGITS: usize = 20;
 /// Maximum number of objects that the owner may create before a fence succeeds.
 const MAX_FENCE_TRIES: usize = 100;
+const MAX_LISTINGS: usize = 5;
 
 /// The state of a log at one object of its copy.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -142,20 +143,20 @@ impl LogFolder {
 
     /// Returns the number and the header of the last object, or 0 and an empty header.
     pub async fn last(&self) -> Result<(u64, CopyHeader), Fault> {
-        let listed = self.numbers().await?.last().copied();
-        let mut last = (0, CopyHeader::default());
-        // Objects may have been created since the listing.
-        let mut number = listed.unwrap_or(1);
-        while let Some(header) = self.header(number).await? {
-            (last, number) = ((number, header), number + 1);
+        // A flush can delete the listed object before it is read.
+        for _ in 0..MAX_LISTINGS {
+            let listed = self.numbers().await?.last().copied();
+            let mut last = (0, CopyHeader::default());
+            // Objects may have been created since the listing.
+            let mut number = listed.unwrap_or(1);
+            while let Some(header) = self.header(number).await? {
+                (last, number) = ((number, header), number + 1);
+            }
+            if listed.is_none() || last.0 > 0 {
+                return Ok(last);
+            }
         }
-        if listed.is_some() && last.0 == 0 {
-            return Err(Fault::unavailable(format!(
-                "{} changed while it was read; the call can be repeated",
-                self.folder
-            )));
-        }
-        Ok(last)
+        Err(Fault::unavailable(format!("{} changed while it was read; the call can be repeated", self.folder)))
     }
 
     /// Returns the time at which the last object before the fence was written, or `None` if there is none.

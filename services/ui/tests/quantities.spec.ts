@@ -42,7 +42,7 @@ test('ten pods with 100 MiB each hold 1000 MiB on every page', async ({ page, se
   await expect(page.getByRole('region', { name: 'Callers and callees' })).toContainText('750 MiB');
   await at('compare', { ...heap, against: 'same' });
   await expect(page.locator('.half-card h2')).toHaveText(['100 MiB', '100 MiB']);
-  await at('', { show: HEAP });
+  await at('', { show: HEAP, find: 'heap' });
   await expect(page.locator('.service-rate')).toHaveText('1000 MiB');
 });
 

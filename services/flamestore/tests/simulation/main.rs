@@ -79,6 +79,7 @@ fn a_bucket_passes_between_a_cluster_and_a_single_process() {
 #[test]
 fn a_single_process_leaves_a_running_cluster_alone() {
     run_plan(0..3, Plan::Only(Action::StrayProcess));
+    run(1371..1372);
 }
 
 #[test]
