@@ -2,7 +2,7 @@
 
 use flamestore_model::QuantityKind;
 use flamestore_model::frame::RuntimeWork;
-use flamestore_report::regressions::{Effect, ShareEstimate};
+use flamestore_report::regressions::{RuntimeEffect, ShareEstimate};
 use serde::{Deserialize, Serialize};
 
 use crate::contrast::{Contrast, MIN_SAMPLES, Suspect};
@@ -69,7 +69,7 @@ pub struct Detected {
     pub work: Option<RuntimeWork>,
     /// Work of the runtime that grew at the same time.
     #[serde(skip)]
-    pub effects: Vec<Effect>,
+    pub effects: Vec<RuntimeEffect>,
     /// The version that brought it, if a deploy did.
     pub version: Option<String>,
     pub previous_version: Option<String>,
@@ -226,7 +226,7 @@ fn with_effects(found: Vec<Detected>) -> Vec<Detected> {
             (Some(cause), Some(work)) => match cause.effects.iter_mut().find(|effect| effect.work == work) {
                 Some(effect) => effect.cost += one.cost,
                 None if cause.work == Some(work) => cause.cost += one.cost,
-                None => cause.effects.push(Effect { work, cost: one.cost }),
+                None => cause.effects.push(RuntimeEffect { work, cost: one.cost }),
             },
             (None, Some(RuntimeWork::Compilation))
                 if one.kind == DetectedKind::Deploy && !one.is_lasting_compilation() => {}

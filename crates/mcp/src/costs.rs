@@ -3,7 +3,7 @@
 use flamestore_analysis::costs::{CostsRequest, RowChoice};
 use flamestore_model::query_text::parse_offset_ms;
 use flamestore_model::{Fault, ProfileType, QueryText, TypeWanted};
-use flamestore_report::costs::{CostRow, LeftOut};
+use flamestore_report::costs::{CostRow, UncountedServices};
 
 use crate::arguments::Arguments;
 use crate::page::{Page, Table, header, percentage};
@@ -51,7 +51,7 @@ impl Toolbox {
             words: ("rows", "the total as their self value"),
         };
         let mut notes = vec![format!("Total: {} on average {period}.", report.show(report.total))];
-        notes.extend(report.left_out.iter().map(LeftOut::sentence));
+        notes.extend(report.left_out.iter().map(UncountedServices::sentence));
         let same = period.fixed_in(arguments.only(&["service", "labels", "profile_type"]));
         let next = match (by, report.rows.iter().find(|row| !row.name.is_empty())) {
             ("library", Some(row)) => (Tool::Costs, same.with("library", &*row.name).with("by", "service")),

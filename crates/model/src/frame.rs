@@ -9,7 +9,7 @@ mod position;
 use std::borrow::Cow;
 
 pub use known::RuntimeWork;
-pub use origin::{CodeKind, Frame, Origin, OwnCode};
+pub use origin::{CodeKind, CodeOrigin, Frame, OwnCode};
 pub use position::{NamedPosition, function_of, java_file, unnamed_binary, without_position};
 
 /// Returns the names that select a frame: its own, that of its function with and without the file, and that without

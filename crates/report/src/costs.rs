@@ -17,7 +17,7 @@ pub struct CostReport {
     /// The types that were added up.
     pub profile_types: Vec<String>,
     /// Types that measure the same, but cannot be added.
-    pub left_out: Vec<LeftOut>,
+    pub left_out: Vec<UncountedServices>,
     /// The number of rows before the limit.
     pub matched: usize,
     pub rows: Vec<CostRow>,
@@ -25,7 +25,7 @@ pub struct CostReport {
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct LeftOut {
+pub struct UncountedServices {
     pub profile_type: String,
     pub services: Vec<String>,
 }
@@ -66,7 +66,7 @@ impl CostReport {
     }
 }
 
-impl LeftOut {
+impl UncountedServices {
     pub fn sentence(&self) -> String {
         let more = self.services.len().checked_sub(4).map_or(String::new(), |more| format!(" and {} more", more + 1));
         let services = self.services[..self.services.len().min(3)].join(", ");

@@ -65,7 +65,7 @@ pub struct Regression {
     pub allocations: Option<f64>,
     /// Work of the runtime that grew with it. `cost` does not include it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub effects: Vec<Effect>,
+    pub effects: Vec<RuntimeEffect>,
     /// The version that brought the regression. `None` if no deploy did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
@@ -95,7 +95,7 @@ pub struct Regression {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
-pub struct Effect {
+pub struct RuntimeEffect {
     pub work: RuntimeWork,
     pub cost: f64,
 }

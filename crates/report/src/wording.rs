@@ -5,7 +5,7 @@ use flamestore_model::measure::{Gauge, Measure};
 use flamestore_model::{Labels, ProfileType};
 
 use crate::comparison::RowKind;
-use crate::regressions::{ALL_FUNCTIONS, BYTES, CORES, Effect, Regression, RegressionState};
+use crate::regressions::{ALL_FUNCTIONS, BYTES, CORES, Regression, RegressionState, RuntimeEffect};
 
 impl RowKind {
     pub fn word(self) -> &'static str {
@@ -121,7 +121,8 @@ pub fn sentence(regression: &Regression, profile_type: &ProfileType) -> String {
         0 | 1 => String::new(),
         total => format!(", in {} of {total} instances", instances.affected),
     };
-    let effect = |Effect { work, cost }: &Effect| format!("; {} takes {} more", work.words(), amount(*cost));
+    let effect =
+        |RuntimeEffect { work, cost }: &RuntimeEffect| format!("; {} takes {} more", work.words(), amount(*cost));
     let effects: String = regression.effects.iter().map(effect).collect();
     format!("{service}{version}: {change}, {} more, {period}{place}{effects}", amount(regression.cost))
 }
@@ -181,7 +182,7 @@ mod tests {
         let sentence = |regression: Regression| sentence(&regression, &ProfileType::parse(CPU).unwrap());
         let work = RuntimeWork::GarbageCollection;
         let called = Regression { caller: Some("main.save".into()), ..slower() };
-        let text = sentence(Regression { effects: vec![Effect { work, cost: 0.5 }], ..called.clone() });
+        let text = sentence(Regression { effects: vec![RuntimeEffect { work, cost: 0.5 }], ..called.clone() });
         assert!(text.starts_with("checkout 1.8.2: xml.Encode, called by main.save, takes 14 % of CPU"), "{text}");
         assert!(text.ends_with("40 instances; garbage collection takes 0.500 cores more"), "{text}");
         let text = sentence(Regression { runtime_work: Some(work), allocations: Some(0.3), ..called });

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use flamestore_model::labels::names;
 use flamestore_model::measure::Gauge;
 use flamestore_model::{Fault, LabelQuery, LabelsWanted, ProfileType, Select, TimeRange, TypeWanted};
-use flamestore_report::costs::{CostReport, LeftOut};
+use flamestore_report::costs::{CostReport, UncountedServices};
 use flamestore_report::regressions::CORES;
 use flamestore_report::wording::cost_unit;
 
@@ -55,7 +55,7 @@ impl Session {
                 list.entry(one).or_default().insert(service.to_owned());
             }
         }
-        let left_out = left_out.into_iter().map(|(profile_type, services)| LeftOut {
+        let left_out = left_out.into_iter().map(|(profile_type, services)| UncountedServices {
             profile_type: profile_type.to_string(),
             services: Vec::from_iter(services),
         });

@@ -4,7 +4,9 @@ use flamestore_detect::{Allocator, Detected, DetectedKind, HistoryScope};
 use flamestore_model::Fault;
 use flamestore_model::frame::RuntimeWork;
 use flamestore_model::measure::Gauge;
-use flamestore_report::regressions::{Effect, InstanceCount, QueryWindow, Regression, RegressionKind, RegressionState};
+use flamestore_report::regressions::{
+    InstanceCount, QueryWindow, Regression, RegressionKind, RegressionState, RuntimeEffect,
+};
 use flamestore_report::wording::{cost_unit, group, id, sentence};
 
 use super::history::StoredHistory;
@@ -31,7 +33,11 @@ impl StoredHistory<'_> {
             function: found.function.clone(),
             caller: found.caller.clone(),
             runtime_work: found.work,
-            effects: found.effects.iter().map(|effect| Effect { cost: effect.cost * scale, ..*effect }).collect(),
+            effects: found
+                .effects
+                .iter()
+                .map(|effect| RuntimeEffect { cost: effect.cost * scale, ..*effect })
+                .collect(),
             version: named(&found.version),
             previous_version: named(&found.previous_version),
             version_label: self.version_label.clone(),

@@ -37,7 +37,7 @@ pub struct Frame<'a> {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Origin {
+pub struct CodeOrigin {
     /// A package, module, crate or binary. Empty if the frame does not tell; it then counts as own code.
     pub library: String,
     pub kind: CodeKind,
@@ -51,8 +51,8 @@ pub struct OwnCode<'a> {
     pub service: &'a str,
 }
 
-fn origin(library: impl Into<String>, kind: CodeKind) -> Origin {
-    Origin { library: library.into(), kind }
+fn origin(library: impl Into<String>, kind: CodeKind) -> CodeOrigin {
+    CodeOrigin { library: library.into(), kind }
 }
 
 /// Returns the kind of a library that only its name shows.
@@ -64,15 +64,15 @@ fn listed(name: &str, standard: &str, common: &str) -> CodeKind {
 }
 
 impl Frame<'_> {
-    pub fn origin(&self, own: OwnCode<'_>) -> Origin {
+    pub fn origin(&self, own: OwnCode<'_>) -> CodeOrigin {
         let found = self.by_language();
         let is_named = own.prefixes.iter().any(|prefix| !prefix.is_empty() && found.library.starts_with(prefix));
         // Without a file, a Go module with a domain looks like a dependency.
         let is_service = self.file.is_empty() && found.library.split('/').skip(1).any(|part| part == own.service);
-        if is_named || (is_service && found.kind == Dependency) { Origin { kind: Own, ..found } } else { found }
+        if is_named || (is_service && found.kind == Dependency) { CodeOrigin { kind: Own, ..found } } else { found }
     }
 
-    fn by_language(&self) -> Origin {
+    fn by_language(&self) -> CodeOrigin {
         if self.name.ends_with("_[k]") || self.binary.starts_with("[kernel") || self.binary.ends_with("vmlinux") {
             return origin("kernel", Runtime);
         }
@@ -102,7 +102,7 @@ impl Frame<'_> {
         }
     }
 
-    fn by_name(&self, name: &str, file: &str) -> Origin {
+    fn by_name(&self, name: &str, file: &str) -> CodeOrigin {
         if let Some((module, _)) = name.split_once('!').filter(|(module, _)| !module.contains([':', ' '])) {
             return dotnet(module);
         }
@@ -130,12 +130,12 @@ impl Frame<'_> {
     }
 
     /// A crate or a namespace is more exact than the program, but not than a shared library.
-    fn native(&self, name: &str, file: &str) -> Origin {
+    fn native(&self, name: &str, file: &str) -> CodeOrigin {
         let binary = of_binary(self.binary);
         let before = name.split_once("::").map_or("", |(before, _)| before);
         let top = before.rsplit(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default();
         if binary.kind != Own || top.is_empty() {
-            return if RuntimeWork::of(name).is_some() { Origin { kind: Runtime, ..binary } } else { binary };
+            return if RuntimeWork::of(name).is_some() { CodeOrigin { kind: Runtime, ..binary } } else { binary };
         }
         match listed(top, known::NATIVE_STANDARD, known::NATIVE_COMMON) {
             _ if RuntimeWork::of(name).is_some() => origin(binary.library, Runtime),
@@ -167,7 +167,7 @@ fn own_folder(file: &str) -> &str {
     }
 }
 
-fn python(file: &str) -> Origin {
+fn python(file: &str) -> CodeOrigin {
     let top = |path| first(path, &['/', '.']);
     if let Some(path) = after(file, "-packages/") {
         origin(top(path), Dependency)
@@ -180,7 +180,7 @@ fn python(file: &str) -> Origin {
     }
 }
 
-fn ruby(file: &str) -> Origin {
+fn ruby(file: &str) -> CodeOrigin {
     if let Some(path) = after(file, "gems/") {
         let folder = first(path, &['/']);
         let version =
@@ -193,7 +193,7 @@ fn ruby(file: &str) -> Origin {
     }
 }
 
-fn javascript(file: &str) -> Origin {
+fn javascript(file: &str) -> CodeOrigin {
     match after(file, "node_modules/") {
         Some(path) => origin(leading(path, if path.starts_with('@') { 2 } else { 1 }), Dependency),
         None => origin(own_folder(file.trim_start_matches("file://")), Own),
@@ -205,7 +205,7 @@ fn leading(path: &str, count: usize) -> &str {
     path.match_indices('/').nth(count - 1).map_or(path, |(end, _)| &path[..end])
 }
 
-fn go(name: &str, file: &str) -> Origin {
+fn go(name: &str, file: &str) -> CodeOrigin {
     let path = first(name, &['(', '[']);
     let last = path.rfind('/').map_or(0, |slash| slash + 1);
     let package = path[..last + first(&path[last..], &['.']).len()].replace("%2e", ".");
@@ -223,7 +223,7 @@ fn go(name: &str, file: &str) -> Origin {
     }
 }
 
-fn jvm(package: &[&str]) -> Origin {
+fn jvm(package: &[&str]) -> CodeOrigin {
     let leading = |count: usize| package[..count.min(package.len())].join(".");
     let kind = |count| listed(&leading(count), known::JVM_STANDARD, known::JVM_COMMON);
     match kind(1).min(kind(2)) {
@@ -233,12 +233,12 @@ fn jvm(package: &[&str]) -> Origin {
     }
 }
 
-fn dotnet(namespace: &str) -> Origin {
+fn dotnet(namespace: &str) -> CodeOrigin {
     let parts: Vec<&str> = namespace.split('.').take(2).collect();
     origin(parts.join("."), listed(parts[0], "Interop System", known::DOTNET_COMMON))
 }
 
-fn of_binary(path: &str) -> Origin {
+fn of_binary(path: &str) -> CodeOrigin {
     let file = path.rsplit(['/', '\\']).next().unwrap_or_default();
     let plain = file.split(|c: char| c == '.' || c.is_ascii_digit()).next().unwrap_or_default().trim_end_matches('-');
     let library = file.find(".so").map_or(file, |at| &file[..at + 3]);
