@@ -83,7 +83,7 @@ impl Parts {
         shared > 0 && shared as f64 >= MIN_SAME_INSTANCES * self.names.len().max(other.names.len()) as f64
     }
 
-    /// Whether no label shows that the other side has other processes.
+    /// Returns false if the instance labels show that the other side has other processes.
     pub(super) fn may_continue_in(&self, other: &Parts) -> bool {
         self.names.is_empty() || other.names.is_empty() || self.has_instances_of(other)
     }

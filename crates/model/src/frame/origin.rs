@@ -28,7 +28,7 @@ impl CodeKind {
     }
 }
 
-/// What a profile says about a frame. The paths are empty if they are unknown.
+/// The name, source file and binary of a frame. The paths are empty if they are unknown.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Frame<'a> {
     pub name: &'a str,
@@ -43,7 +43,7 @@ pub struct CodeOrigin {
     pub kind: CodeKind,
 }
 
-/// What is known about own code beside the frames.
+/// The configured prefixes and the service name, which mark a library as own code.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct OwnCode<'a> {
     /// The limit `own_code`.

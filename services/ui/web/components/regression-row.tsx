@@ -22,7 +22,7 @@ export function describeCause({ kind, version, previousVersion, growthPerHour, u
 
 const nameOfWork = (work: string) => (work === 'compilation' ? 'JIT compilation' : work.replaceAll('-', ' '));
 
-/** What the numbers do not say: the work of the runtime, or a doubt. */
+/** The notes of a finding: its effects on the runtime, or a doubt. */
 export function notesOf({ function: name, runtimeWork, allocations, effects, unit }: Regression): string[] {
   const work = nameOfWork(runtimeWork);
   return [

@@ -59,7 +59,7 @@ function Summary({ costs: { total, earlierTotal, unit, leftOut }, of }: { costs:
   );
 }
 
-/** What costs most in all services together. */
+/** The page Costs: the most expensive code of all services together. */
 export function CostsPage() {
   const { params } = location.value;
   const { range, problem } = resolved.value;
