@@ -37,12 +37,13 @@ fn goldens() -> Vec<Golden> {
 }
 
 /// Limits that do not change a response, with the reason or the test for them.
-const WITHOUT_ANSWER: [(&str, &str); 13] = [
+const WITHOUT_ANSWER: [(&str, &str); 14] = [
     ("debug_info_retention_period", "crates/debuginfo: unused files expire"),
     ("max_debug_info_files", "debuginfo.rs: needs an ELF file"),
     ("max_debug_info_size_bytes", "debuginfo.rs: needs an ELF file"),
     ("max_debug_info_storage_bytes", "crates/debuginfo: needs an ELF file"),
     ("version_labels", "regressions.rs: findings name the version"),
+    ("summary_retention_period", "services/compactor: summaries outlast their profiles"),
     ("compactor_partial_block_deletion_delay", "retention.rs: incomplete uploads are deleted at this age"),
     ("deduplicate_pushes", "cluster/retries.rs: retries count again"),
     ("fail_partial_queries", "cluster/partial.rs: needs an absent ingester"),

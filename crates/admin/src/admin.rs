@@ -12,6 +12,7 @@ use flamestore_index::{Index, LocalStore, Snapshot, View};
 use flamestore_limits::{Limits, Overrides};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
+use futures::{StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 
 use crate::deletion_clock::DeletionClock;
@@ -127,8 +128,25 @@ impl Admin {
         self.parts.store.as_ref().map(|store| store.block_ids(tenant)).unwrap_or_default()
     }
 
-    pub fn open(&self, tenant: &TenantId, meta: &Meta) -> Result<Block, Fault> {
-        Block::open(self.parts.bucket.clone(), tenant.clone(), meta.clone().into(), self.cache.clone())
+    pub async fn open(&self, tenant: &TenantId, meta: &Meta) -> Result<Block, Fault> {
+        Block::open(self.parts.bucket.clone(), tenant.clone(), meta.clone().into(), self.cache.clone())?
+            .detailed()
+            .await
+    }
+
+    /// Replaces brief entries by the `meta.json` of their blocks. An entry stays brief if that is damaged or missing.
+    pub async fn with_details(&self, tenant: &TenantId, blocks: &[Meta]) -> Result<Vec<Meta>, Fault> {
+        let load = |at: usize| async move {
+            match self.open(tenant, &blocks[at]).await {
+                Err(fault) if fault.is_data_loss() => Ok(blocks[at].clone()),
+                opened => Ok(Meta::clone(opened?.meta())),
+            }
+        };
+        futures::stream::iter(0..blocks.len())
+            .map(load)
+            .buffered(self.config.max_parallel_metas.max(1))
+            .try_collect()
+            .await
     }
 
     /// The limits on age and total size of the blocks of a tenant.

@@ -46,6 +46,14 @@ fn check_room(snapshot: &Snapshot, max_requests: u64, now_ms: i64) -> Result<(),
     Ok(())
 }
 
+/// The result of a search for the profiles of a request.
+struct Matches {
+    /// Without those that were deleted before. `None` if a block cannot be read.
+    profiles: Option<u64>,
+    /// The blocks that have none, and need no rewrite.
+    untouched: BTreeSet<Ulid>,
+}
+
 impl Admin {
     /// Deletes all matching profiles that were acknowledged so far. The range is in Unix milliseconds and includes both
     /// ends. After this returns, new queries no longer see the profiles.
@@ -83,7 +91,11 @@ impl Admin {
         let index = self.index(tenant);
         let view = self.view(&index).await?;
         let (parsed, range) = selection.unwrap_or_else(|| (Selector::default(), remove::range(&view, asked_ms)));
-        let (selector, profiles) = (parsed.to_string(), self.matching(tenant, &view, &parsed, range).await?);
+        let (selector, Matches { profiles, untouched }) =
+            (parsed.to_string(), self.matching(tenant, &view, &parsed, range).await?);
+        let is_touched = |block: &&Meta| {
+            block.range().overlaps(range) && block.shard.admits(&parsed) && !untouched.contains(&block.ulid)
+        };
         let numbers =
             [range.from_nanos.to_le_bytes(), range.to_nanos.to_le_bytes(), self.parts.rng.next_u64().to_le_bytes()];
         let id_parts =
@@ -113,7 +125,7 @@ impl Admin {
                 asked_ms,
                 before_epoch: asked_epoch.max(after_blocks).max(after_requests),
                 profiles,
-                blocks: snapshot.blocks.iter().filter(|b| b.range().overlaps(range)).map(|b| b.ulid).collect(),
+                blocks: snapshot.blocks.iter().filter(is_touched).map(|b| b.ulid).collect(),
                 // The request waits for the other dead blocks without naming them; see `blocks_to_delete`.
                 replaced: snapshot.dead.iter().filter(|d| d.marked_ms > asked_ms).map(|d| d.ulid).chain(lost).collect(),
                 done_ms: None,
@@ -126,7 +138,7 @@ impl Admin {
         let deletion = edited.deletions.iter().find(|d| d.id == id);
         let deletion =
             deletion.ok_or_else(|| Fault::internal("a deletion is missing in the snapshot that has added it"))?;
-        index.keep(&Request::of(deletion, &edited)).await?;
+        self.keep_request(&index, deletion, &edited).await?;
         if remove::is_removal(deletion) {
             forget_before_removal(&index, &edited).await?;
         }
@@ -138,30 +150,45 @@ impl Admin {
         Ok(self.copies(&view).await.receipt(deletion, &edited))
     }
 
-    /// Counts the matching profiles that were not deleted before. Returns `None` if a block cannot be read.
     async fn matching(
         &self,
         tenant: &TenantId,
         view: &View,
         selector: &Selector,
         range: TimeRange,
-    ) -> Result<Option<u64>, Fault> {
+    ) -> Result<Matches, Fault> {
         let hidden = hidden(&view.snapshot);
         let select = Select { selector: selector.clone(), ..Select::everything(range) };
-        let mut profiles = 0;
-        for meta in view.listed().filter(|meta| meta.range().overlaps(range)) {
-            if selector.matchers.is_empty() && !hidden.contains_key(&meta.ulid) {
-                profiles += meta.stats.profiles;
-                continue;
-            }
-            let block = self.open(tenant, meta)?.hiding(hidden.get(&meta.ulid).cloned().unwrap_or_default());
-            match block.cost(&select, true).await {
-                Ok(cost) => profiles += cost.profiles,
-                Err(fault) if fault.is_data_loss() => return Ok(None),
+        let mut found = Matches { profiles: Some(0), untouched: BTreeSet::new() };
+        for meta in view.listed().filter(|meta| meta.range().overlaps(range) && meta.shard.admits(selector)) {
+            let hidden = hidden.get(&meta.ulid).cloned();
+            let count = async {
+                if selector.matchers.is_empty() && hidden.is_none() {
+                    return Ok(meta.stats.profiles);
+                }
+                let block = self.open(tenant, meta).await?.hiding(hidden.clone().unwrap_or_default());
+                Ok::<_, Fault>(block.cost(&select, true).await?.profiles)
+            };
+            match count.await {
+                Ok(0) if hidden.is_none() => drop(found.untouched.insert(meta.ulid)),
+                Ok(more) => found.profiles = found.profiles.map(|sum| sum + more),
+                Err(fault) if fault.is_data_loss() => found.profiles = None,
                 Err(fault) => return Err(fault),
             }
         }
-        Ok(Some(profiles))
+        Ok(found)
+    }
+
+    async fn keep_request(&self, index: &Index, deletion: &Deletion, listed: &Snapshot) -> Result<(), Fault> {
+        let blocks: Vec<Meta> = deletion.blocks.iter().filter_map(|block| listed.block(*block)).cloned().collect();
+        index.keep(&Request::of(deletion, &self.detailed(index, listed, &blocks).await?)).await
+    }
+
+    /// Returns a copy of a snapshot in which some blocks are not brief.
+    async fn detailed(&self, index: &Index, snapshot: &Snapshot, blocks: &[Meta]) -> Result<Snapshot, Fault> {
+        let mut copy = snapshot.clone();
+        self.with_details(index.tenant(), blocks).await?.into_iter().for_each(|meta| copy.add_details(meta));
+        Ok(copy)
     }
 
     /// Each request is stored in the index and as a separate object. This restores a request that is missing in one of
@@ -170,7 +197,7 @@ impl Admin {
         let listed = &view.snapshot;
         let kept = forget_before_removal(index, listed).await?;
         for deletion in listed.deletions.iter().filter(|d| d.listed_in > 0 && !kept.contains(&d.listed_in)) {
-            index.keep(&Request::of(deletion, listed)).await?;
+            self.keep_request(index, deletion, listed).await?;
         }
         let mut lost = Vec::new();
         for number in kept.into_iter().filter(|number| listed.deletions.iter().all(|d| d.listed_in != *number)) {
@@ -179,8 +206,13 @@ impl Admin {
         if lost.is_empty() {
             return Ok(());
         }
+        let detailed = self.with_details(index.tenant(), &listed.blocks).await?;
         let edit = |snapshot: &mut Snapshot| {
             view.list_in(snapshot);
+            detailed.iter().for_each(|meta| snapshot.add_details(meta.clone()));
+            if snapshot.blocks.iter().any(|meta| meta.is_brief() && listed.block(meta.ulid).is_none()) {
+                return Err(Fault::new(Kind::Conflict, "blocks were added in the meantime"));
+            }
             for request in &lost {
                 if snapshot.deletions.iter().all(|d| d.id != request.id) {
                     snapshot.deletions.push(request.clone().over(&snapshot.blocks));
@@ -259,12 +291,13 @@ async fn forget_before_removal(index: &Index, snapshot: &Snapshot) -> Result<BTr
     Ok(kept)
 }
 
-/// Returns whether no live block, dead block or leftover may have the profiles of a request.
+/// Returns whether no live block, dead block, leftover or summary may have the profiles of a request.
 fn is_finished(deletion: &Deletion, snapshot: &Snapshot, view: &View) -> bool {
     let has_profiles = |meta: &&Meta| meta.range().overlaps(deletion.range()) && !meta.deletions.contains(&deletion.id);
     let mut leftovers =
         view.orphans.iter().filter(has_profiles).map(|meta| meta.ulid).chain(view.partial.iter().copied());
     deletion.blocks.is_empty()
+        && !snapshot.summaries.iter().any(|summary| deletion.awaits(summary))
         && blocks_to_delete(deletion, snapshot) == 0
         && !leftovers.any(|block| deletion.may_concern(block))
 }

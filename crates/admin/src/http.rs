@@ -115,7 +115,8 @@ async fn blocks(State(admin): State<Arc<Admin>>, tenants: Tenants) -> Response {
         let tenant = tenants.single()?;
         let view = admin.view(&admin.index(tenant)).await?;
         // The snapshot includes missing blocks.
-        let listed: Vec<_> = view.snapshot.blocks.iter().map(|meta| row(meta, &view.snapshot)).collect();
+        let blocks = admin.with_details(tenant, &view.snapshot.blocks).await?;
+        let listed: Vec<_> = blocks.iter().map(|meta| row(meta, &view.snapshot)).collect();
         let lost: Vec<_> = view.snapshot.lost.iter().map(lost_row).collect();
         Ok::<_, Fault>(serde_json::json!({ "blocks": listed, "lost": lost }))
     };

@@ -22,6 +22,7 @@ pub mod select;
 pub mod series;
 mod session;
 pub mod stacktraces;
+mod summaries;
 pub mod totals;
 
 pub use caller::{Caller, Queriers};

@@ -34,8 +34,17 @@ pub struct QueryLimits {
 pub(crate) struct TenantLimits {
     pub(crate) id: TenantId,
     pub(crate) kept_from_nanos: i64,
+    /// `None` if summaries do not outlast the profiles.
+    #[serde(default)]
+    pub(crate) summaries_from_nanos: Option<i64>,
     pub(crate) includes_stripped: bool,
     pub(crate) fails_if_partial: bool,
+}
+
+impl TenantLimits {
+    pub(crate) fn oldest_nanos(&self) -> i64 {
+        self.summaries_from_nanos.unwrap_or(self.kept_from_nanos)
+    }
 }
 
 impl QueryLimits {
@@ -62,6 +71,7 @@ impl QueryLimits {
             all.tenants.push(TenantLimits {
                 id: id.clone(),
                 kept_from_nanos: limits.kept_from_nanos(now_nanos),
+                summaries_from_nanos: limits.summaries_from_nanos(now_nanos),
                 includes_stripped: limits.include_stripped_profiles,
                 fails_if_partial: limits.fail_partial_queries,
             });
@@ -73,9 +83,10 @@ impl QueryLimits {
         self.tenants.iter().map(|tenant| tenant.id.clone()).collect()
     }
 
-    /// Returns the part of a range that the retention and the maximum lookback allow. The maximum length applies to the
+    /// Returns the part of a range that has profiles and that the maximum lookback allows. The maximum length applies to the
     /// range of a request, but not to its baseline.
     pub(crate) fn readable(&self, from_ms: i64, until_ms: i64) -> Option<TimeRange> {
+        let from_ms = from_ms.max(self.profiles_from_ms());
         self.moved_back((from_ms < until_ms).then(|| TimeRange::from_millis(from_ms, until_ms))?, 0)
     }
 
@@ -133,8 +144,12 @@ impl QueryLimits {
         let lookback = Some(self.max_lookback_ms).filter(|ms| *ms > 0);
         let reach = lookback.map_or(i64::MIN, |ms| self.now_ms.saturating_sub(ms.saturating_add(offset_ms)));
         // Each tenant is read with its own retention, so the longest one applies here.
-        let kept_from_nanos = self.tenants.iter().map(|tenant| tenant.kept_from_nanos).min();
-        reach.max(kept_from_nanos.unwrap_or(i64::MIN) / 1_000_000)
+        reach.max(self.tenants.iter().map(TenantLimits::oldest_nanos).min().unwrap_or(i64::MIN) / 1_000_000)
+    }
+
+    /// Returns the time before which at most summaries remain.
+    pub(crate) fn profiles_from_ms(&self) -> i64 {
+        self.tenants.iter().map(|tenant| tenant.kept_from_nanos).min().unwrap_or(i64::MIN) / 1_000_000
     }
 
     /// Like [`Self::checked`], but an unset range means the last hour.

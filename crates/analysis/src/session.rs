@@ -5,14 +5,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use flamestore_api::{
-    Answer, AnswerPart, AnswerStream, MergeLimits, Query, QueryResult, Reader, blocking, combine, produce, whole,
+    Answer, AnswerPart, AnswerSender, AnswerStream, MISSING_PROFILES, MergeLimits, Query, QueryResult, Reader,
+    blocking, combine, produce, whole,
 };
 use flamestore_model::labels::names;
-use flamestore_model::{Fault, FaultId, Matcher, QueryReport, TenantId};
+use flamestore_model::{Fault, FaultId, Matcher, QueryReport, Select, TenantId, TimeRange};
 use futures::{StreamExt, TryStreamExt};
 
 use crate::limits::{QueryLimits, TenantLimits};
 use crate::request::{AnyRequest, AnyResponse};
+use crate::summaries::plan::is_day;
 
 /// Maximum number of tenants that one query reads concurrently.
 const MAX_FAN_OUT: usize = 16;
@@ -22,7 +24,7 @@ const MAX_MERGES: usize = 4;
 const STRIPPED: &str = "true";
 
 pub struct Session {
-    reader: Arc<dyn Reader>,
+    pub(crate) reader: Arc<dyn Reader>,
     pub(crate) limits: Arc<QueryLimits>,
     /// The memory for one result.
     pub(crate) max_bytes: usize,
@@ -118,23 +120,82 @@ impl Session {
 
     /// Queries without a range get no part.
     fn parts_of<'a>(&'a self, tenant: &'a TenantLimits, queries: &'a [Query]) -> AnswerStream<'a> {
-        let read: Vec<Query> = queries.iter().filter(|it| has_range(it)).map(|it| visible(it, tenant)).collect();
+        let mut read: Vec<Query> = queries.iter().filter(|it| has_range(it)).cloned().collect();
         if read.is_empty() {
             return futures::stream::empty().boxed();
         }
-        let note = move |part: Result<AnswerPart, Fault>| {
-            let part = part?;
-            if part.answer.partial && tenant.fails_if_partial {
-                let missing = part.answer.missing_text();
-                let message =
-                    format!("the result would be incomplete (limits.fail_partial_queries): cannot read {missing}");
-                return Err(Fault::of(FaultId::PartialResult, message));
+        read.iter_mut().filter_map(Query::select_mut).for_each(|select| with_visible_series(select, tenant));
+        let parts = produce(|out| async move {
+            // Consecutive queries of samples stay in one read.
+            let mut first = 0;
+            for (at, query) in read.iter().enumerate() {
+                if let Some(answer) = self.summarised(tenant, query).await? {
+                    self.read_samples(tenant, &read[first..at], &out).await?;
+                    out.send(AnswerPart::last(answer)).await;
+                    first = at + 1;
+                }
             }
-            self.is_partial.fetch_or(part.answer.partial, Ordering::Relaxed);
-            self.report.add(part.answer.reads, part.answer.partial, &part.answer.missing);
-            Ok(part)
+            self.read_samples(tenant, &read[first..], &out).await
+        });
+        parts.map(move |part| part.and_then(|part| self.note(tenant, &part.answer).map(|()| part))).boxed()
+    }
+
+    /// Hides expired profiles, which are deleted only with their whole block. The answers are partial if summaries show that
+    /// there were some.
+    pub(crate) async fn read_samples(
+        &self,
+        tenant: &TenantLimits,
+        queries: &[Query],
+        out: &AnswerSender,
+    ) -> Result<(), Fault> {
+        if queries.is_empty() {
+            return Ok(());
+        }
+        let kept: &Vec<Query> = &queries.iter().map(|query| kept(query, tenant)).collect();
+        if !self.lacks_profiles(tenant, queries).await? {
+            return self.reader.read(&tenant.id, kept, out).await;
+        }
+        let mut parts = produce(|out| async move { self.reader.read(&tenant.id, kept, &out).await });
+        while let Some(mut part) = parts.try_next().await? {
+            part.answer.partial = true;
+            part.answer.missing.push(MISSING_PROFILES.to_owned());
+            out.send(part).await;
+        }
+        Ok(())
+    }
+
+    async fn lacks_profiles(&self, tenant: &TenantLimits, queries: &[Query]) -> Result<bool, Fault> {
+        // Lists of labels are complete for all profiles that can be read, unless they decide which services are read.
+        let is_general = |matcher: &Matcher| matcher.name == names::SERVICE_NAME || matcher.name.starts_with("__");
+        let asked = queries.iter().filter_map(|query| match query {
+            Query::Labels(query) if query.select.selector.matchers.iter().all(is_general) => None,
+            Query::Cost { .. } => None,
+            Query::Quantities(query) => Some(query.steps.window),
+            query => Some(query.select()?.range),
+        });
+        let (Some(asked), Some(oldest_nanos)) = (asked.reduce(TimeRange::span), tenant.summaries_from_nanos) else {
+            return Ok(false);
         };
-        produce(|out| async move { self.reader.read(&tenant.id, &read, &out).await }).map(note).boxed()
+        let to_nanos = asked.to_nanos.min(tenant.kept_from_nanos.saturating_sub(1));
+        let expired = TimeRange { from_nanos: asked.from_nanos.max(oldest_nanos), to_nanos };
+        if expired.is_empty() {
+            return Ok(false);
+        }
+        let summaries = self.reader.summaries(&tenant.id, &Select::everything(expired)).await?.value;
+        Ok(summaries.iter().any(|summary| summary.files.is_some() && !is_day(summary)))
+    }
+
+    /// Adds what an answer has read and missed to the report. Fails if the tenant refuses partial answers.
+    pub(crate) fn note<T>(&self, tenant: &TenantLimits, answer: &Answer<T>) -> Result<(), Fault> {
+        if answer.partial && tenant.fails_if_partial {
+            let missing = answer.missing_text();
+            let message =
+                format!("the result would be incomplete (limits.fail_partial_queries): cannot read {missing}");
+            return Err(Fault::of(FaultId::PartialResult, message));
+        }
+        self.is_partial.fetch_or(answer.partial, Ordering::Relaxed);
+        self.report.add(answer.reads, answer.partial, &answer.missing);
+        Ok(())
     }
 }
 
@@ -152,15 +213,17 @@ fn has_range(query: &Query) -> bool {
     query.select().is_none_or(|select| !select.range.is_empty())
 }
 
-/// Hides expired profiles, which are deleted only with their whole block, and stripped profiles if the tenant's limits
-/// exclude them.
-fn visible(query: &Query, tenant: &TenantLimits) -> Query {
+/// Hides stripped profiles if the tenant's limits exclude them.
+pub(crate) fn with_visible_series(select: &mut Select, tenant: &TenantLimits) {
+    if !tenant.includes_stripped {
+        select.selector.matchers.push(Matcher::not_equal(names::SAMPLED, STRIPPED));
+    }
+}
+
+fn kept(query: &Query, tenant: &TenantLimits) -> Query {
     let mut query = query.clone();
     if let Some(select) = query.select_mut() {
         select.range.from_nanos = select.range.from_nanos.max(tenant.kept_from_nanos);
-        if !tenant.includes_stripped {
-            select.selector.matchers.push(Matcher::not_equal(names::SAMPLED, STRIPPED));
-        }
     }
     if let Query::Bounds { from_nanos } = &mut query {
         *from_nanos = tenant.kept_from_nanos.max(*from_nanos);

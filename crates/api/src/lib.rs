@@ -6,6 +6,7 @@ mod packed;
 pub mod read;
 pub mod scope;
 mod stream;
+mod summary;
 mod sums;
 pub mod write;
 
@@ -13,9 +14,10 @@ use flamestore_model::Fault;
 
 pub use merge::{MergeLimits, Merger, combine, whole};
 pub use packed::{pack, unpack};
-pub use read::{Answer, MISSING_BUCKET, Query, QueryResult, Reader};
+pub use read::{Answer, MISSING_BUCKET, MISSING_PROFILES, Query, QueryResult, Reader};
 pub use scope::{BlockRef, DeletedProfiles, Scope, Unlisted, UnreadableBlock};
 pub use stream::{AnswerPart, AnswerSender, AnswerStream, next_part, produce};
+pub use summary::{CodeDecoder, FoundSummary, SharedLabels, SummaryFiles};
 pub use sums::{QuantityQuery, QuantitySteps, SeriesQuery};
 pub use write::{Health, Ingester, Lookup, Presence, Pushed, PushedProfile};
 

@@ -13,10 +13,13 @@ use flamestore_model::{
 
 use crate::merge::whole;
 use crate::stream::{AnswerSender, produce};
+use crate::summary::FoundSummary;
 use crate::sums::{QuantityQuery, SeriesQuery};
 
 /// The entry of [`Answer::missing`] if the bucket could not be read.
 pub const MISSING_BUCKET: &str = "bucket";
+/// The entry of [`Answer::missing`] for a time of which only summaries remain, if they cannot answer the query.
+pub const MISSING_PROFILES: &str = "expired profiles (only their summaries remain)";
 
 /// The result of a query, with information about missing data.
 #[derive(Debug, Clone)]
@@ -229,6 +232,12 @@ pub trait Reader: Send + Sync {
     /// Returns a reader for the reads of one request, if they can share work too.
     fn for_request(&self) -> Option<Arc<dyn Reader>> {
         None
+    }
+
+    /// Returns the summaries that overlap the range of a selection, sorted by time. They are only compared with the selected
+    /// profiles.
+    async fn summaries(&self, _: &TenantId, _: &Select) -> Result<Answer<Vec<FoundSummary>>, Fault> {
+        Ok(Answer::whole(Vec::new()))
     }
 
     /// Returns the answer to one query in one piece.

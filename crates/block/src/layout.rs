@@ -3,12 +3,15 @@
 //! The encodings were chosen by measurements with profiles of five Go services (44,000 profiles, 6.0 million samples);
 //! see `docs/reference/block-format.md`. Readers must not rely on them, because each file describes its own encodings.
 
+mod summary;
+
 use parquet::schema::parser::parse_message_type;
 use parquet::schema::types::TypePtr;
 
 use flamestore_model::Fault;
 
 use crate::refusal::unwritable;
+pub(crate) use summary::SummaryTable;
 
 /// The version that the writer uses. Readers accept all versions up to it.
 pub const VERSION: u32 = 1;
@@ -37,6 +40,8 @@ pub(crate) enum Table {
     RollUpSamples(Resolution),
     /// Optional. Bloom filters of the span and trace ids of samples. Its rows do not belong to datasets.
     SpanFilters,
+    /// Not in blocks.
+    Summary(SummaryTable),
 }
 
 /// The length of the buckets of a roll-up.
@@ -217,6 +222,7 @@ impl Table {
             Table::Locations => "locations",
             Table::Functions => "functions",
             Table::SpanFilters => "span_filters",
+            Table::Summary(_) => "summary",
             Table::RollUp(Resolution::Block) => "rollup_block",
             Table::RollUp(Resolution::Hour) => "rollup_1h",
             Table::RollUp(Resolution::FiveMinutes) => "rollup_5m",
@@ -236,6 +242,7 @@ impl Table {
             Table::Locations => "locations.parquet",
             Table::Functions => "functions.parquet",
             Table::SpanFilters => "span_filters.parquet",
+            Table::Summary(table) => table.file(),
             Table::RollUp(Resolution::Block) => "rollup_block.parquet",
             Table::RollUp(Resolution::Hour) => "rollup_1h.parquet",
             Table::RollUp(Resolution::FiveMinutes) => "rollup_5m.parquet",
@@ -252,6 +259,7 @@ impl Table {
             Table::SpanFilters => {
                 return vec![column("first_sample", Delta), ids("bloom_filter", 1).with_pages(8)];
             }
+            Table::Summary(table) => table.columns(),
             Table::Series => vec![
                 column("profile_type", Dictionary),
                 column("series_id", Delta),
@@ -347,6 +355,7 @@ impl Table {
         let service = if self == Table::SpanFilters { "" } else { "required binary service_name (STRING);" };
         let own = match self {
             Table::SpanFilters => "required int64 first_sample (INTEGER(64,false)); required binary bloom_filter;",
+            Table::Summary(table) => &table.schema(),
             Table::Series => {
                 "required binary profile_type (STRING);
                  required int32 series_id (INTEGER(32,false));
@@ -450,6 +459,7 @@ impl Table {
             Table::Samples => &[0, 1, 2],
             Table::Locations => &[0, 1, 2],
             Table::SpanFilters => &[0],
+            Table::Summary(_) => &[1, 0],
             // Not sorted by profile type and series, because the totals of all series follow those of single ones.
             Table::RollUp(_) => &[0, 3],
             Table::RollUpSamples(_) => &[0, 1, 2],

@@ -8,9 +8,11 @@
 mod layout;
 mod pacing;
 mod refusal;
+mod shard;
 
 pub mod meta;
 pub mod read;
+pub mod summary;
 pub mod ulid;
 pub mod upload;
 pub mod write;
@@ -19,6 +21,7 @@ pub use layout::{REVISION, VERSION};
 pub use meta::{Meta, Origin};
 pub use pacing::Pacing;
 pub use read::{Block, BlockCache, Hidden, NameSources, Naming, QueryPlace, SampleRead, SumsAhead};
+pub use shard::Shard;
 pub use ulid::Ulid;
 pub use upload::{CommittedBlock, upload};
 pub use write::{

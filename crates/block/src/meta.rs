@@ -11,6 +11,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::layout::{Resolution, Table, VERSION};
 use crate::refusal::corrupt;
+use crate::shard::Shard;
 use crate::ulid::Ulid;
 
 /// The file whose create-only put commits a block.
@@ -20,7 +21,7 @@ pub const META_FILE: &str = "meta.json";
 pub const MAX_DELETIONS: usize = 1000;
 
 /// The description of a block. It can be used without reading the other files.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Meta {
     /// Version of the block format.
     pub version: u32,
@@ -43,6 +44,9 @@ pub struct Meta {
     /// [`MAX_DELETIONS`] are listed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deletions: Vec<Ulid>,
+    /// Compaction merges only blocks with the same shard.
+    #[serde(default, skip_serializing_if = "Shard::is_all")]
+    pub shard: Shard,
     /// The version of the rules by which its frames were made the same in all processes. 0 if some may not be.
     #[serde(default)]
     pub frame_rules: u32,
@@ -63,14 +67,14 @@ pub struct Origin {
 /// Separates the name of an ingester from the id of a split.
 const SPLIT: char = '~';
 
-/// A compaction that splits its result gives the flushes to the block of the ordinary services, with one more origin for
-/// the split itself. The blocks of the large services get origins of their own. So no two live blocks share an origin.
+/// A compaction that splits its result gives the flushes to its last block, with one more origin for each other block. These
+/// get an origin of their own. So no two live blocks share an origin.
 impl Origin {
     pub fn of_split(split: Ulid) -> Origin {
         Origin::default().split_by(split)
     }
 
-    /// The origin of the profiles of large services that a split has taken from this one.
+    /// The origin of a block that a split has taken from this one.
     #[must_use]
     pub fn split_by(&self, split: Ulid) -> Origin {
         Origin { ingester: format!("{}{SPLIT}{split}", self.ingester), epoch: self.epoch }
@@ -85,6 +89,12 @@ impl Origin {
     /// This origin, and those from which splits have taken its profiles.
     pub fn with_ancestors(&self) -> impl Iterator<Item = Origin> {
         std::iter::successors(Some(self.clone()), |origin| Some(origin.before_split()?.0))
+    }
+
+    /// Returns false for the origins that splits have made.
+    pub fn is_flush(&self) -> bool {
+        let is_split = self.ingester.rsplit_once(SPLIT).is_some_and(|(_, split)| Ulid::parse(split).is_some());
+        !self.ingester.is_empty() && !is_split
     }
 
     /// The ingester that has flushed the profiles. Empty for the origin of a split itself.
@@ -173,7 +183,7 @@ impl DatasetRows {
             Table::FnTree => self.fn_tree,
             Table::Locations => self.locations,
             Table::Functions => self.functions,
-            Table::SpanFilters => Rows::default(),
+            Table::SpanFilters | Table::Summary(_) => Rows::default(),
             Table::RollUp(Resolution::Block) => self.rollup_block,
             Table::RollUp(Resolution::Hour) => self.rollup_1h,
             Table::RollUp(Resolution::FiveMinutes) => self.rollup_5m,
@@ -249,7 +259,36 @@ impl Meta {
 
     /// The origins (flushes) of the profiles in this block. If two blocks share an origin, both have its profiles.
     pub fn origins(&self) -> &[Origin] {
-        if self.origins.is_empty() { std::slice::from_ref(&self.origin) } else { &self.origins }
+        if self.origins.is_empty() && self.level == 0 { std::slice::from_ref(&self.origin) } else { &self.origins }
+    }
+
+    /// Returns whether this is an entry of a large index. It has no datasets, files, sources or origins of splits; see
+    /// [`Block::detailed`](crate::Block::detailed).
+    pub fn is_brief(&self) -> bool {
+        self.files.is_empty() && self.datasets.is_empty()
+    }
+
+    /// Estimates the bytes that each dataset adds to a merged block. The symbols of flushed blocks mostly repeat.
+    pub fn merged_bytes(&self) -> Vec<u64> {
+        let mut bytes = vec![0.0; self.datasets.len()];
+        for table in Table::known() {
+            let Some(file) = self.files.iter().find(|file| file.path == table.file()) else { continue };
+            let table = if table == Table::SpanFilters { Table::Samples } else { table };
+            if self.level > 0 || matches!(table, Table::Profiles | Table::Samples) {
+                let rows = || self.datasets.iter().map(|dataset| dataset.rows.of(table).1 as f64);
+                let all: f64 = rows().sum();
+                let share = |rows: f64| if all > 0.0 { rows / all } else { 1.0 / self.datasets.len() as f64 };
+                bytes.iter_mut().zip(rows()).for_each(|(sum, rows)| *sum += share(rows) * file.size as f64);
+            }
+        }
+        bytes.into_iter().map(|bytes| bytes as u64).collect()
+    }
+
+    pub(crate) fn memory_bytes(&self) -> usize {
+        let texts = self.datasets.iter().map(|dataset| dataset.service_name.len());
+        let origins = self.origins.iter().map(|origin| size_of_val(origin) + origin.ingester.len());
+        let files = self.files.iter().map(|file| size_of_val(file) + size_of_val(&*file.piece_crc32c));
+        size_of_val(&*self.datasets) + size_of_val(&*self.sources) + texts.chain(origins).chain(files).sum::<usize>()
     }
 
     pub fn range(&self) -> TimeRange {
@@ -260,9 +299,12 @@ impl Meta {
     /// If `time` is `None`, the time range is ignored.
     pub fn may_have(&self, select: &Select, time: Option<TimeRange>) -> bool {
         let within = |range: TimeRange| time.is_none_or(|time| range.overlaps(time));
+        if !within(self.range()) || !self.shard.admits(&select.selector) {
+            return false;
+        }
         let profile_type = select.profile_type.as_ref().map(AskedType::new);
-        within(self.range())
-            && self.datasets.iter().any(|dataset| {
+        self.is_brief()
+            || self.datasets.iter().any(|dataset| {
                 within(dataset.range())
                     && select.selector.admits(names::SERVICE_NAME, &dataset.service_name)
                     && profile_type.as_ref().is_none_or(|asked| asked.may_be_among(&dataset.profile_types))
@@ -277,8 +319,7 @@ impl Meta {
     /// The object keys of the files that are required to read the block: all except those that can be computed from
     /// samples.
     pub fn needed_keys(&self) -> impl Iterator<Item = String> {
-        let needed = |file: &&FileMeta| Table::ALL.iter().any(|table| table.file() == file.path);
-        self.files.iter().filter(needed).map(|file| self.key(&file.path))
+        Table::ALL.into_iter().map(|table| self.key(table.file()))
     }
 
     /// Returns whether the block has files that only make queries faster.

@@ -9,6 +9,7 @@ mod batches;
 mod cache;
 mod columns;
 mod cost;
+mod details;
 mod file;
 mod footer;
 mod hidden;
@@ -24,6 +25,7 @@ mod samples;
 mod series;
 pub mod source;
 mod span_filters;
+mod summary;
 mod sums;
 mod symbols;
 mod verify;
@@ -47,6 +49,7 @@ pub use inside::{ColumnChunk, ParquetLayout, RowGroup};
 pub use naming::{NameSources, Naming};
 pub use sampled::SampleRead;
 pub use samples::FETCH_ROWS;
+pub use summary::{EncodedCode, SummaryReader};
 pub use verify::{BlockDamage, CHUNK_BYTES, MAX_PARALLEL_CHUNKS};
 
 use crate::meta::{DatasetMeta, Meta};
@@ -63,6 +66,8 @@ type Load<T> = for<'a> fn(&'a Block, &'a [usize]) -> Loading<'a, T>;
 pub struct Block {
     bucket: Bucket,
     tenant: TenantId,
+    /// The folder of the tenant in which the block is.
+    folder: &'static str,
     meta: Arc<Meta>,
     cache: Arc<BlockCache>,
     hidden: Arc<[Hidden]>,
@@ -85,6 +90,7 @@ impl Block {
         Ok(Block {
             bucket,
             tenant,
+            folder: "blocks",
             meta,
             cache,
             hidden: Arc::default(),
@@ -123,6 +129,10 @@ impl Block {
     #[must_use]
     pub fn with_datasets(&self, datasets: Range<usize>) -> Self {
         Block { datasets, ..self.clone() }
+    }
+
+    fn key(&self, file: &str) -> String {
+        format!("{}/{}/{}/{file}", self.tenant, self.folder, self.meta.ulid)
     }
 
     pub fn meta(&self) -> &Arc<Meta> {
@@ -256,7 +266,7 @@ impl Block {
             let batch = self.sums_with(&batch, filter, place, load).await?;
             let (mut merger, mut sums, stacks) = (std::mem::take(into), std::mem::take(shared), query.stacks.clone());
             (*into, *shared) = blocking(move || {
-                for (values, names) in batch {
+                for (_, values, names) in batch {
                     match names {
                         StackNames::Own(symbols) => merger.add_stacks(&symbols, values, &stacks),
                         StackNames::Shared(names) => sums.add(&names, &values),
@@ -269,36 +279,47 @@ impl Block {
         Ok(())
     }
 
-    /// Adds the matching samples to `into`, merged by location.
-    pub async fn add_profile(&self, query: &TreeQuery, into: &mut ProfileMerge) -> Result<(), Fault> {
+    /// Adds the matching samples to `into`, merged by location. `of_service` chooses the sum of a service.
+    pub async fn add_profiles<T: Default + Send + 'static>(
+        &self,
+        query: &TreeQuery,
+        into: &mut T,
+        of_service: for<'a> fn(&'a mut T, &str) -> &'a mut ProfileMerge,
+    ) -> Result<(), Fault> {
         let filter = &Filter::new(&query.select);
         for batch in self.candidate_batches(filter, Keeps::Series) {
             let batch = self.sums_with(&batch, filter, None, |block, batch| block.symbols_of(batch).boxed()).await?;
-            let (mut merge, stacks) = (std::mem::take(into), query.stacks.clone());
+            let (mut sums, stacks, meta) = (std::mem::take(into), query.stacks.clone(), self.meta.clone());
             *into = blocking(move || {
-                for (values, all) in batch {
-                    merge.add(&all.symbols, all.translate(values), &stacks);
+                for (dataset, values, all) in batch {
+                    let sum = of_service(&mut sums, &meta.datasets[dataset].service_name);
+                    sum.add(&all.symbols, all.translate(values), &stacks);
                 }
-                Ok(merge)
+                Ok(sums)
             })
             .await?;
         }
         Ok(())
     }
 
-    /// Returns the sums of matching samples by stack, with the symbols that `load` returns for the datasets. Datasets
-    /// without matching profiles are omitted.
+    pub async fn add_profile(&self, query: &TreeQuery, into: &mut ProfileMerge) -> Result<(), Fault> {
+        self.add_profiles(query, into, |sum, _| sum).await
+    }
+
+    /// Returns each dataset with the sums of its matching samples by stack, and with the symbols that `load` returns.
+    /// Datasets without matching profiles are omitted.
     async fn sums_with<T>(
         &self,
         batch: &[usize],
         filter: &Filter<'_>,
         place: Option<QueryPlace<'_>>,
         load: Load<T>,
-    ) -> Result<Vec<(Vec<i64>, T)>, Fault> {
+    ) -> Result<Vec<(usize, Vec<i64>, T)>, Fault> {
         let parts = batches(batch.iter().copied(), |dataset| self.symbol_rows(*dataset));
         let loads = parts.iter().map(|part| load(self, part)).collect();
         let (sums, symbols) = futures::try_join!(self.stack_sums_at(batch, filter, place).boxed(), read_all(loads))?;
-        Ok(sums.into_iter().zip(symbols).filter_map(|(sums, symbols)| Some((sums?, symbols))).collect())
+        let each = batch.iter().zip(sums).zip(symbols);
+        Ok(each.filter_map(|((dataset, sums), symbols)| Some((*dataset, sums?, symbols))).collect())
     }
 
     /// The datasets of this view of the block that may have matching profiles, with their indexes.

@@ -15,7 +15,7 @@ mod sink;
 mod span_filters;
 pub mod stream;
 mod symbols;
-mod table;
+pub(crate) mod table;
 
 use flamestore_memory::Scratch;
 use flamestore_model::{Fault, Labels, TenantId};
@@ -28,6 +28,7 @@ pub use sink::{FileContent, MAX_HELD_BYTES};
 
 use crate::layout::{Packing, SPAN_FILTER_SAMPLES, Table, VERSION};
 use crate::meta::{BlockStats, DatasetMeta, DatasetRows, Meta, Origin, Rows, share_lists};
+use crate::shard::Shard;
 use crate::ulid::Ulid;
 use in_memory::InMemoryDataset;
 use rollup::RollUps;
@@ -199,6 +200,7 @@ impl Writer<'_> {
             sources: block.sources.clone(),
             origins: block.origins.clone(),
             deletions: Vec::new(),
+            shard: Shard::default(),
             frame_rules: FRAME_RULES,
             stats: BlockStats {
                 series: datasets.iter().map(|d| d.rows.series.1).sum(),

@@ -56,7 +56,7 @@ fn main() {
     let before = resident("VmRSS");
     let resources = MergeResources {
         pacing: flamestore_block::Pacing::default(),
-        max_service_nodes: u64::MAX,
+        limits: Default::default(),
         max_bytes: BUDGET,
         spill,
         memory: flamestore_memory::Budget::unlimited(),

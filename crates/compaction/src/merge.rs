@@ -15,11 +15,10 @@ mod joined;
 mod locations;
 pub(crate) mod memory;
 mod profiles;
-mod split;
 mod tree;
 mod used;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -32,8 +31,9 @@ use flamestore_memory::{Budget, Scratch};
 use flamestore_model::{Fault, TenantId};
 
 use crate::plan;
+use crate::split::{BlockLimits, Part, parts};
 use joined::Joined;
-use memory::Memory;
+use memory::{CountedMemory, Memory};
 
 /// Maximum time to wait for memory. After that, the merge fails and is retried later.
 const MAX_WAIT: Duration = Duration::from_secs(60);
@@ -48,8 +48,7 @@ pub struct MergeResources {
     pub spill: Scratch,
     /// The memory budget of the process. A merge starts when it has reserved the memory for reading its sources.
     pub memory: Budget,
-    /// As in [`PlanConfig`](crate::PlanConfig). A service with more nodes in all sources gets blocks of its own.
-    pub max_service_nodes: u64,
+    pub limits: BlockLimits,
     /// Lets the merge pause for queries.
     pub pacing: Pacing,
 }
@@ -57,8 +56,7 @@ pub struct MergeResources {
 /// The result of a merge.
 #[derive(Debug, Clone)]
 pub struct MergeOutput {
-    /// The new blocks, in the order in which they must be uploaded. There is one, unless no profiles are left or a service
-    /// is too large for one block.
+    /// The new blocks, in the order in which they must be uploaded. There is none if no profiles are left.
     pub written: Vec<Written>,
     pub cost: MergeCost,
 }
@@ -76,13 +74,133 @@ pub struct MergeCost {
     pub spilled_bytes: u64,
 }
 
-/// Creates the blocks that replace `sources`. The same sources always give the same ids and the same bytes.
+/// Creates the blocks that replace some sources, one at a time. The same sources always give the same ids and bytes.
 ///
 /// Query results do not change, with one exception: if a repeated push left a profile twice under the same id, it is
-/// kept once. `deletions` are the requests whose profiles the sources hide. These profiles are removed, so the
-/// result depends on the requests.
+/// kept once.
 ///
-/// Fails with `Corrupt` if a source is damaged, naming the file, and with `Unavailable` if the folder is full.
+/// Its methods fail with `Corrupt` if a source is damaged, naming the file, and with `Unavailable` if the folder is full.
+pub struct Merge {
+    sources: Arc<Sources>,
+    parts: VecDeque<Part>,
+    /// The origins of the last block. They tell that the other blocks are complete.
+    last_origins: BTreeSet<Origin>,
+    /// A block waits here until it is known whether it is the last one. Deletions can leave later parts empty.
+    waiting: Option<Written>,
+    held: CountedMemory,
+    cpu: Duration,
+    _stop: Stop,
+}
+
+/// The inputs that all blocks of a merge share.
+struct Sources {
+    blocks: Vec<Arc<BlockSource>>,
+    tenant: TenantId,
+    level: u32,
+    applied_deletions: Vec<Ulid>,
+    /// The memory for pages that are kept from one service to the next.
+    page_budget: u64,
+    spill: Scratch,
+    memory: Memory,
+    pacing: Pacing,
+}
+
+impl Merge {
+    /// Fetches the sources. `deletions` are the requests whose profiles they hide, and which the merge removes. The result is
+    /// divided at the services `cuts`, and wherever the limits require it.
+    pub async fn open(
+        sources: &[Block],
+        tenant: &TenantId,
+        level: u32,
+        deletions: &BTreeSet<Ulid>,
+        cuts: &[String],
+        resources: &MergeResources,
+    ) -> Result<Merge, Fault> {
+        let spill = resources.spill.apart();
+        let needs = sources.iter().map(|block| plan::memory(block.meta())).fold(0, u64::saturating_add);
+        let needs =
+            usize::try_from(needs.min(resources.max_bytes)).unwrap_or(usize::MAX).min(resources.memory.max_bytes());
+        let reserved = resources.memory.reserve(needs, MAX_WAIT).await.ok_or_else(|| {
+            Fault::unavailable(format!(
+                "others take up the memory of the process, and {needs} bytes for a compaction did not come free in {MAX_WAIT:?}"
+            ))
+        })?;
+        let memory = Memory::of(resources.max_bytes, reserved);
+        let mut sorted: Vec<&Block> = sources.iter().collect();
+        sorted.sort_by_key(|block| block.meta().ulid);
+        let (mut blocks, mut held) = (Vec::with_capacity(sorted.len()), memory.hold(0));
+        for block in &sorted {
+            blocks.push(Arc::new(Box::pin(block.source(&spill)).await?));
+            held.set(blocks.iter().map(|source: &Arc<BlockSource>| source.held_bytes()).sum());
+        }
+        let metas: Vec<_> = sorted.iter().map(|block| &**block.meta()).collect();
+        let parts = parts(&metas, id_of(&sorted, tenant, level, deletions), cuts, resources.limits);
+        let sources = Sources {
+            blocks,
+            tenant: tenant.clone(),
+            level,
+            applied_deletions: applied_deletions(&sorted, deletions),
+            page_budget: (resources.max_bytes / 2).saturating_sub(needs as u64),
+            spill,
+            memory: memory.clone(),
+            pacing: resources.pacing.clone(),
+        };
+        Ok(Merge {
+            sources: Arc::new(sources),
+            parts: parts.into(),
+            last_origins: metas.iter().flat_map(|meta| meta.origins()).cloned().collect(),
+            waiting: None,
+            held,
+            cpu: Duration::ZERO,
+            _stop: Stop(memory),
+        })
+    }
+
+    /// The ids of the blocks that are not written yet.
+    pub fn upcoming(&self) -> Vec<Ulid> {
+        self.parts.iter().map(|part| part.ulid).collect()
+    }
+
+    /// Writes the next block. Returns the one before it, which must be uploaded before any later one.
+    pub async fn write_next(&mut self) -> Result<Option<Written>, Fault> {
+        let (Some(part), sources) = (self.parts.pop_front(), self.sources.clone()) else { return Ok(None) };
+        let (written, cpu) = blocking(move || {
+            let start = cpu::of_this_thread();
+            Ok((sources.write(&part)?, cpu::of_this_thread().saturating_sub(start)))
+        })
+        .await?;
+        self.cpu += cpu;
+        Ok(written.and_then(|written| self.replace_waiting(Some(written))))
+    }
+
+    /// Like [`Merge::write_next`], for a block that an interrupted attempt has uploaded.
+    pub fn skip_next(&mut self) -> Option<Written> {
+        let part = self.parts.pop_front()?;
+        self.last_origins.insert(Origin::of_split(part.ulid));
+        self.replace_waiting(None)
+    }
+
+    fn replace_waiting(&mut self, next: Option<Written>) -> Option<Written> {
+        let of_next = next.iter().flat_map(|written| &written.files).map(|(_, file)| file.held_bytes());
+        self.held.set(self.sources.blocks.iter().map(|source| source.held_bytes()).chain(of_next).sum());
+        let before = std::mem::replace(&mut self.waiting, next)?;
+        self.last_origins.insert(Origin::of_split(before.meta.ulid));
+        Some(before)
+    }
+
+    /// Returns the last block, unless it was skipped or no profiles are left.
+    pub fn finish(mut self) -> (Option<Written>, MergeCost) {
+        if let Some(last) = &mut self.waiting {
+            last.meta.origins = self.last_origins.into_iter().collect();
+        }
+        let Sources { blocks, memory, spill, .. } = &*self.sources;
+        let source_bytes = blocks.iter().map(|block| block.meta().stats.bytes).sum();
+        let (peak_bytes, spilled_bytes) = (memory.peak(), spill.written_bytes());
+        (self.waiting, MergeCost { cpu: self.cpu, source_bytes, peak_bytes, spilled_bytes })
+    }
+}
+
+/// Runs a whole [`Merge`] without cuts, and keeps all its blocks.
 pub async fn merge(
     sources: &[Block],
     tenant: &TenantId,
@@ -90,99 +208,69 @@ pub async fn merge(
     deletions: &BTreeSet<Ulid>,
     resources: &MergeResources,
 ) -> Result<MergeOutput, Fault> {
-    let spill = resources.spill.apart();
-    let needs = sources.iter().map(|block| plan::memory(block.meta())).fold(0, u64::saturating_add);
-    let needs = usize::try_from(needs.min(resources.max_bytes)).unwrap_or(usize::MAX).min(resources.memory.max_bytes());
-    let reserved = resources.memory.reserve(needs, MAX_WAIT).await.ok_or_else(|| {
-        Fault::unavailable(format!(
-            "others take up the memory of the process, and {needs} bytes for a compaction did not come free in {MAX_WAIT:?}"
-        ))
-    })?;
-    let memory = Memory::of(resources.max_bytes, reserved);
-    let _stop = Stop(memory.clone());
-    let mut blocks: Vec<&Block> = sources.iter().collect();
-    blocks.sort_by_key(|block| block.meta().ulid);
-    let mut sources = Vec::with_capacity(blocks.len());
-    let mut held = memory.hold(0);
-    for block in &blocks {
-        sources.push(Arc::new(Box::pin(block.source(&spill)).await?));
-        held.set(sources.iter().map(|source: &Arc<BlockSource>| source.held_bytes()).sum());
+    let (mut merge, mut written) = (Merge::open(sources, tenant, level, deletions, &[], resources).await?, Vec::new());
+    for _ in merge.upcoming() {
+        written.extend(merge.write_next().await?);
     }
-    let id = id_of(&blocks, tenant, level, deletions);
-    let parts =
-        split::parts(&blocks.iter().map(|block| &**block.meta()).collect::<Vec<_>>(), id, resources.max_service_nodes);
-    let tenant = tenant.clone();
-    let page_budget = (resources.max_bytes / 2).saturating_sub(needs as u64);
-    let source_bytes = blocks.iter().map(|block| block.meta().stats.bytes).sum();
-    let (counted, folder, pacing) = (memory.clone(), spill.clone(), resources.pacing.clone());
-    let applied_deletions = applied_deletions(&blocks, deletions);
-    let (written, cpu) = blocking(move || {
-        let start = cpu::of_this_thread();
-        let (mut written, mut finished) = (Vec::<Written>::new(), counted.hold(0));
-        let mut is_split_complete = false;
-        for split::Part { ulid, sources: members, services, origins } in parts {
-            let sources: Vec<&Arc<BlockSource>> = members.into_iter().map(|member| &sources[member]).collect();
-            let ids: BTreeSet<Ulid> = sources.iter().map(|source| source.meta().ulid).collect();
-            let (tenant, origin, ids) = (tenant.clone(), Origin::default(), ids.into_iter().collect());
-            let meta = BlockMeta { ulid, tenant, level, origin, sources: ids, origins };
-            let part = write(&sources, &services, &meta, page_budget, &folder, &counted, &pacing)?;
-            is_split_complete = part.is_some();
-            written.extend(part);
-            finished.set(written.iter().flat_map(|part| &part.files).map(|(_, file)| file.held_bytes()).sum());
-        }
-        if !is_split_complete {
-            // Deletions have removed all other services, so the large ones keep the origins of the sources.
-            for origin in written.iter_mut().flat_map(|part| &mut part.meta.origins) {
-                *origin = origin.before_split().map_or_else(|| origin.clone(), |(before, _)| before);
-            }
-            written.iter_mut().for_each(|part| part.meta.origins.sort());
-        }
-        let frame_rules = sources.iter().map(|source| source.meta().frame_rules).min().unwrap_or_default();
-        for Written { meta, .. } in &mut written {
-            (meta.deletions, meta.frame_rules) = (applied_deletions.clone(), frame_rules);
-        }
-        drop(held);
-        Ok((written, cpu::of_this_thread().saturating_sub(start)))
-    })
-    .await?;
-    let cost = MergeCost { cpu, source_bytes, peak_bytes: memory.peak(), spilled_bytes: spill.written_bytes() };
+    let (last, cost) = merge.finish();
+    written.extend(last);
     Ok(MergeOutput { written, cost })
 }
 
-/// Merges some services of the sources. `page_budget` is the memory for pages that are kept from one service to the next.
-fn write(
-    sources: &[&Arc<BlockSource>],
-    services: &BTreeSet<String>,
-    meta: &BlockMeta,
-    page_budget: u64,
-    spill: &Scratch,
-    memory: &Memory,
-    pacing: &Pacing,
-) -> Result<Option<Written>, Fault> {
-    let mut kept_bytes = 0;
-    let mut keeps_pages = |source: &&Arc<BlockSource>| {
-        let with_source = kept_bytes + memory::kept_page_bytes(source.meta());
-        let fits = with_source > kept_bytes && with_source <= page_budget;
-        kept_bytes = if fits { with_source } else { kept_bytes };
-        fits
-    };
-    let keeps_pages: Vec<bool> = sources.iter().map(&mut keeps_pages).collect();
-    let _pages = memory.hold(usize::try_from(kept_bytes).unwrap_or(usize::MAX));
-    let mut datasets = Vec::with_capacity(services.len());
-    for service in services {
-        let mut parts = Vec::new();
-        for (source, keeps_pages) in sources.iter().zip(&keeps_pages) {
-            parts.extend(source.dataset(service)?.map(|dataset| (dataset, *keeps_pages)));
+impl Sources {
+    /// Writes a block with the origin that it has if it is not the last one.
+    fn write(&self, part: &Part) -> Result<Option<Written>, Fault> {
+        let within = |source: &Arc<BlockSource>| part.range.map_or(source.clone(), |range| source.within(range).into());
+        let sources: Vec<Arc<BlockSource>> = part.sources.iter().map(|at| within(&self.blocks[*at])).collect();
+        let first_origin = sources.iter().flat_map(|source| source.meta().origins()).next();
+        let meta = BlockMeta {
+            ulid: part.ulid,
+            tenant: self.tenant.clone(),
+            level: self.level,
+            origin: Origin::default(),
+            sources: Vec::from_iter(BTreeSet::from_iter(sources.iter().map(|source| source.meta().ulid))),
+            origins: Vec::from_iter(first_origin.map(|origin| origin.split_by(part.ulid))),
+        };
+        let mut written = self.write_services(&sources, &part.services, &meta)?;
+        if let Some(Written { meta, .. }) = &mut written {
+            meta.frame_rules = sources.iter().map(|source| source.meta().frame_rules).min().unwrap_or_default();
+            (meta.deletions, meta.shard) = (self.applied_deletions.clone(), part.shard.clone());
         }
-        datasets.push(Joined::of(service, parts, spill, memory));
+        Ok(written)
     }
-    let mut streams: Vec<&mut dyn DatasetStream> = datasets.iter_mut().map(|dataset| dataset as _).collect();
-    let (mut held, mut pause) = (memory.hold(0), pacing.pauses());
-    write_streams(&mut streams, meta, Some(spill), &mut |bytes| {
-        held.set(bytes);
-        pause();
-        memory.check_cancelled()
-    })
+
+    fn write_services(
+        &self,
+        sources: &[Arc<BlockSource>],
+        services: &BTreeSet<String>,
+        meta: &BlockMeta,
+    ) -> Result<Option<Written>, Fault> {
+        let Sources { page_budget, spill, memory, pacing, .. } = self;
+        let mut kept_bytes = 0;
+        let mut keeps_pages = |source: &Arc<BlockSource>| {
+            let with_source = kept_bytes + memory::kept_page_bytes(source.meta());
+            let fits = with_source > kept_bytes && with_source <= *page_budget;
+            kept_bytes = if fits { with_source } else { kept_bytes };
+            fits
+        };
+        let keeps_pages: Vec<bool> = sources.iter().map(&mut keeps_pages).collect();
+        let _pages = memory.hold(usize::try_from(kept_bytes).unwrap_or(usize::MAX));
+        let mut datasets = Vec::with_capacity(services.len());
+        for service in services {
+            let mut parts = Vec::new();
+            for (source, keeps_pages) in sources.iter().zip(&keeps_pages) {
+                parts.extend(source.dataset(service)?.map(|dataset| (dataset, *keeps_pages)));
+            }
+            datasets.push(Joined::of(service, parts, spill, memory));
+        }
+        let mut streams: Vec<&mut dyn DatasetStream> = datasets.iter_mut().map(|dataset| dataset as _).collect();
+        let (mut held, mut pause) = (memory.hold(0), pacing.pauses());
+        write_streams(&mut streams, meta, Some(spill), &mut |bytes| {
+            held.set(bytes);
+            pause();
+            memory.check_cancelled()
+        })
+    }
 }
 
 /// Stops the merge when the caller is dropped, because it runs on a separate thread.

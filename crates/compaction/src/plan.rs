@@ -3,15 +3,18 @@
 //! Each range divides time into windows. A block belongs to the window of its first profile. When a window is over, its
 //! blocks of lower levels are merged into one block of the level of the range, starting with the shortest range. So
 //! each profile is rewritten once per range. The current window is compacted only if it has very many blocks.
+//!
+//! The first compaction divides a large tenant into shards by service. Each shard then has jobs of its own.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use flamestore_block::meta::DatasetMeta;
 use flamestore_block::ulid::block_id;
 use flamestore_block::{Meta, Ulid};
 
 use crate::merge::memory::{kept_page_bytes, reader_bytes};
+use crate::shards::Cuts;
+use crate::split::{BlockLimits, Size, sizes};
 
 /// Number of flushed blocks from which the current window is compacted too.
 pub const MAX_OPEN_BLOCKS: usize = 12;
@@ -32,18 +35,19 @@ pub struct PlanConfig {
     /// Maximum memory of a job. Reading its sources takes at most half of it, as estimated by [`memory`]. So it limits
     /// how many blocks are merged at once, but never prevents a merge.
     pub max_memory_bytes: u64,
-    /// Maximum number of nodes of a service in a merged block, in its trees of stacks and functions. A query reads all of
-    /// these nodes together.
-    pub max_service_nodes: u64,
+    /// The sources of a job have at most twice the bytes of a block, so that it is short.
+    pub limits: BlockLimits,
 }
 
-/// A merge of several blocks into one.
+/// A merge of blocks.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Job {
-    /// Level of the new block.
+    /// Level of the new blocks.
     pub level: u32,
-    /// Sorted by the time of the first profile. A single source is rewritten without its deleted profiles.
+    /// Sorted by the time of the first profile. A single source is split, or rewritten without its deleted profiles.
     pub sources: Vec<Meta>,
+    /// The services at which the result is divided, whatever its size.
+    pub cuts: Vec<String>,
 }
 
 impl Job {
@@ -58,44 +62,50 @@ impl Job {
 
 /// Returns the jobs that can run now, most urgent first. Each block is in at most one job. `blocks` must not include
 /// quarantined blocks. Blocks in `rewrite` have deleted profiles; they are rewritten alone if no other job includes
-/// them.
+/// them. The jobs are final only if none of their sources is [brief](Meta::is_brief).
 pub fn plan(blocks: &[Meta], rewrite: &BTreeSet<Ulid>, now_ms: i64, config: &PlanConfig) -> Vec<Job> {
-    let mut jobs = Vec::new();
-    let mut taken = vec![false; blocks.len()];
+    let (mut jobs, mut taken, mut cuts) = (Vec::new(), BTreeSet::new(), Cuts::latest(blocks));
+    let last_level = u32::try_from(config.ranges.len()).unwrap_or(u32::MAX);
     for (level, range) in (1u32..).zip(&config.ranges) {
-        let mut windows: BTreeMap<Window, Vec<usize>> = BTreeMap::new();
-        for (i, block) in blocks.iter().enumerate().filter(|(_, block)| block.level < level) {
-            windows.entry(Window::of(block, *range)).or_default().push(i);
+        let mut windows: BTreeMap<Window, Vec<&Meta>> = BTreeMap::new();
+        for block in blocks.iter().filter(|block| block.level <= level && block.level < last_level) {
+            windows.entry(Window::of(block, *range)).or_default().push(block);
         }
-        for (window, mut members) in windows {
+        for (window, all) in windows {
+            let mut members: Vec<&Meta> = all.iter().copied().filter(|block| block.level < level).collect();
             // A window waits for the jobs of shorter ranges in it. Otherwise their results would become a second block
             // later.
-            if members.iter().any(|i| taken[*i]) {
+            if members.iter().any(|block| taken.contains(&block.ulid)) {
                 continue;
             }
             let over = window.over_at(config.settle) <= now_ms.saturating_mul(1_000_000);
             if !over && (level > 1 || members.len() < MAX_OPEN_BLOCKS) {
                 continue;
             }
-            members.sort_by_key(|i| (blocks[*i].min_time_nanos, blocks[*i].ulid));
-            // A merge gives large services blocks of their own. These are merged only with each other.
-            let large = large_services(members.iter().map(|i| &blocks[*i]), config.max_service_nodes);
-            let has_only_large = |i: &usize| {
-                !large.is_empty() && blocks[*i].datasets.iter().all(|dataset| large.contains(&*dataset.service_name))
-            };
-            let (of_large, others): (Vec<usize>, Vec<usize>) = members.into_iter().partition(has_only_large);
-            let of_large = batches(blocks, &of_large, config.max_memory_bytes, config.max_service_nodes);
-            for batch in batches(blocks, &others, config.max_memory_bytes, u64::MAX).into_iter().chain(of_large) {
-                batch.iter().for_each(|i| taken[*i] = true);
-                jobs.push(Job { level, sources: batch.into_iter().map(|i| blocks[i].clone()).collect() });
+            members.sort_by_key(|block| (&block.shard, block.min_time_nanos, block.ulid));
+            for group in members.chunk_by(|a, b| a.shard == b.shard) {
+                let cuts = if group[0].shard.is_all() { cuts.for_blocks(group, &all, config) } else { Vec::new() };
+                for batch in batches(group, config).into_iter().filter(|batch| batch.len() > 1 || !cuts.is_empty()) {
+                    taken.extend(batch.iter().map(|block| block.ulid));
+                    jobs.push(Job { level, sources: batch.into_iter().cloned().collect(), cuts: cuts.clone() });
+                }
             }
         }
     }
-    for (block, _) in blocks.iter().zip(taken).filter(|(block, taken)| !taken && rewrite.contains(&block.ulid)) {
+    let free = || blocks.iter().filter(|block| !taken.contains(&block.ulid));
+    // Earlier versions have written blocks of any size. They are split one at a time, the newest first.
+    let oversized = free().filter(|block| is_oversized(block, config)).max_by_key(|block| block.max_time_nanos);
+    let oversized = oversized.filter(|block| !rewrite.contains(&block.ulid));
+    for block in free().filter(|block| rewrite.contains(&block.ulid)).chain(oversized) {
         // Only blocks of level 1 and higher can replace others.
-        jobs.push(Job { level: block.level.max(1), sources: vec![block.clone()] });
+        jobs.push(Job { level: block.level.max(1), sources: vec![block.clone()], cuts: Vec::new() });
     }
     jobs
+}
+
+fn is_oversized(block: &Meta, config: &PlanConfig) -> bool {
+    let can_be_split = !block.shard.is_one_service() || block.min_time_nanos < block.max_time_nanos;
+    block.level > 0 && block.stats.bytes / 2 > config.limits.max_bytes && can_be_split
 }
 
 /// Returns the time, in Unix milliseconds, at which [`plan`] can return jobs for the same blocks. Returns `None` if it
@@ -132,59 +142,29 @@ impl Window {
     }
 }
 
-/// Splits the blocks of a window into batches that fit the budget but have at least two blocks. Single blocks are
-/// dropped.
-fn batches(blocks: &[Meta], members: &[usize], max_memory_bytes: u64, max_service_nodes: u64) -> Vec<Vec<usize>> {
-    let budget = max_memory_bytes / 2;
-    let mut batches: Vec<Vec<usize>> = Vec::new();
-    let (mut open, mut used, mut nodes) = (Vec::new(), 0u64, ServiceNodes::default());
-    for &i in members {
+/// Divides the blocks of one shard and window into batches that fit the limits.
+fn batches<'a>(group: &[&'a Meta], config: &PlanConfig) -> Vec<Vec<&'a Meta>> {
+    let (budget, limits) = (config.max_memory_bytes / 2, config.limits);
+    // The merge could only divide a single service by time again.
+    let is_one_service = sizes(group.iter().copied()).len() == 1;
+    let mut batches: Vec<Vec<&Meta>> = Vec::new();
+    let (mut open, mut used, mut bytes, mut size) = (Vec::new(), 0u64, 0u64, Size::default());
+    for &block in group {
         // A merge is slower if it cannot keep pages, but that is better than merging very few blocks.
-        let needs = memory(&blocks[i]);
-        let needs = needs.max(needs.saturating_add(kept_page_bytes(&blocks[i])).min(budget / MIN_SOURCES));
+        let needs = memory(block);
+        let needs = needs.max(needs.saturating_add(kept_page_bytes(block)).min(budget / MIN_SOURCES));
+        let own = sizes([block]).into_values().next().unwrap_or_default();
         let is_full = open.len() > 1 && (used.saturating_add(needs) > budget || open.len() == MAX_SOURCES);
-        if is_full || !nodes.has_room_for(&blocks[i], max_service_nodes) {
+        let is_long = (open.len() > 1 || block.level > 0) && (bytes + block.stats.bytes) / 2 > limits.max_bytes;
+        if !open.is_empty() && (is_full || is_long || (is_one_service && !size.plus(own).fits(limits))) {
             batches.push(std::mem::take(&mut open));
-            (used, nodes) = (0, ServiceNodes::default());
+            (used, bytes, size) = (0, 0, Size::default());
         }
-        open.push(i);
-        used = used.saturating_add(needs);
-        nodes.add(&blocks[i]);
+        open.push(block);
+        (used, bytes, size) = (used.saturating_add(needs), bytes + block.stats.bytes, size.plus(own));
     }
     batches.push(open);
-    batches.retain(|batch| batch.len() > 1);
     batches
-}
-
-/// The nodes of each service in some blocks. A merged block has at most as many.
-#[derive(Default)]
-pub(crate) struct ServiceNodes<'a>(HashMap<&'a str, u64>);
-
-impl<'a> ServiceNodes<'a> {
-    pub(crate) fn add(&mut self, block: &'a Meta) {
-        for dataset in block.datasets.iter() {
-            let sum = self.0.entry(&dataset.service_name).or_default();
-            *sum = sum.saturating_add(nodes_of(dataset));
-        }
-    }
-
-    pub(crate) fn has_room_for(&self, block: &Meta, max_nodes: u64) -> bool {
-        let fits = |dataset: &DatasetMeta| {
-            self.0.get(&*dataset.service_name).is_none_or(|sum| sum.saturating_add(nodes_of(dataset)) <= max_nodes)
-        };
-        block.datasets.iter().all(fits)
-    }
-}
-
-/// The services that have more than `max_nodes` in all blocks together.
-pub(crate) fn large_services<'a>(blocks: impl Iterator<Item = &'a Meta>, max_nodes: u64) -> BTreeSet<&'a str> {
-    let mut nodes = ServiceNodes::default();
-    blocks.for_each(|block| nodes.add(block));
-    nodes.0.into_iter().filter(|(_, nodes)| *nodes > max_nodes).map(|(service, _)| service).collect()
-}
-
-fn nodes_of(dataset: &DatasetMeta) -> u64 {
-    dataset.rows.stacktraces.1.saturating_add(dataset.rows.fn_tree.1)
 }
 
 /// Estimates the memory for reading a source: pages of its largest dataset, and the footers of its files.
@@ -196,7 +176,7 @@ pub fn memory(block: &Meta) -> u64 {
 #[cfg(test)]
 mod tests {
     use flamestore_block::Origin;
-    use flamestore_block::meta::{DatasetRows, Rows};
+    use flamestore_block::meta::{DatasetMeta, DatasetRows, Rows};
     use proptest::prelude::*;
 
     use super::*;
@@ -217,6 +197,7 @@ mod tests {
             deletions: vec![],
             stats: flamestore_block::meta::BlockStats { series: 1, profiles: 10, samples: 1000, bytes: 5000 },
             datasets: [].into(),
+            shard: Default::default(),
             frame_rules: 0,
             files: vec![],
         }
@@ -227,7 +208,7 @@ mod tests {
             ranges: [1, 2, 8].map(|h| Duration::from_secs(3600 * h)).to_vec(),
             settle: Duration::from_secs(600),
             max_memory_bytes: 1 << 30,
-            max_service_nodes: u64::MAX,
+            limits: BlockLimits::default(),
         }
     }
 
@@ -241,7 +222,8 @@ mod tests {
 
     #[test]
     fn the_id_of_a_job_depends_on_its_blocks_and_level() {
-        let job = |level, ids: &[u128]| Job { level, sources: ids.iter().map(|id| block(*id, 0, 1)).collect() };
+        let job =
+            |level, ids: &[u128]| Job { level, sources: ids.iter().map(|id| block(*id, 0, 1)).collect(), cuts: vec![] };
         assert_eq!(job(1, &[1, 2]).id(), job(1, &[2, 1]).id());
         assert_ne!(job(1, &[1, 2]).id(), job(2, &[1, 2]).id());
         assert_ne!(job(1, &[1, 2]).id(), job(1, &[1, 2, 3]).id());
@@ -339,12 +321,12 @@ mod tests {
             };
             Meta { datasets: services.iter().map(dataset).collect(), ..block(id, 0, id as i64) }
         };
-        let config = PlanConfig { max_service_nodes: 62, ..config() };
+        let config = PlanConfig { limits: BlockLimits { max_service_nodes: 62, ..BlockLimits::default() }, ..config() };
         let sizes = [(1, 10), (2, 10), (3, 25), (4, 30), (5, 1)];
         let alone = sizes.map(|(id, nodes)| with(id, &[("a", nodes)]));
         assert_eq!(ids(&plan(&alone, 9 * HOUR, &config)), [(1, vec![1, 2]), (1, vec![4, 5])]);
         let mut mixed = sizes.map(|(id, nodes)| with(id, &[("a", nodes), ("b", 1)])).to_vec();
-        mixed.push(with(6, &[("a", 30)]));
+        mixed.push(Meta { shard: flamestore_block::Shard::only("a"), ..with(6, &[("a", 30)]) });
         assert_eq!(ids(&plan(&mixed, 9 * HOUR, &config)), [(1, vec![1, 2, 3, 4, 5])]);
     }
 

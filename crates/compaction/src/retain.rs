@@ -87,6 +87,7 @@ mod tests {
             deletions: vec![],
             stats: BlockStats { bytes, ..BlockStats::default() },
             datasets: [].into(),
+            shard: Default::default(),
             frame_rules: 0,
             files: vec![],
         }

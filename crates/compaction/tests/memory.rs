@@ -47,7 +47,7 @@ fn a_merge_of_very_many_stacks_stays_within_its_budget() {
     }
     let resources = MergeResources {
         pacing: flamestore_block::Pacing::default(),
-        max_service_nodes: u64::MAX,
+        limits: Default::default(),
         max_bytes: BUDGET as u64,
         spill,
         memory: flamestore_memory::Budget::unlimited(),

@@ -237,6 +237,9 @@ pub struct CompactorSection {
     pub block_cleanup_enabled: bool,
     /// Memory limit of a job.
     pub max_memory_bytes: u64,
+    /// 0 = no bound.
+    pub max_block_bytes: u64,
+    pub brief_index: bool,
     /// Folder for temporary files of jobs.
     pub data_dir: PathBuf,
     /// 0 = no bound.
@@ -541,6 +544,8 @@ impl Config {
                 disabled_tenants: read.list("compactor.disabled_tenants"),
                 block_cleanup_enabled: read.bool("compactor.block_cleanup_enabled"),
                 max_memory_bytes: read.size("compactor.max_memory_bytes") as u64,
+                max_block_bytes: read.size("compactor.max_block_bytes") as u64,
+                brief_index: read.bool("compactor.brief_index"),
                 data_dir: compactor_dir,
                 max_tenant_bytes: read.size("compactor.max_tenant_bytes") as u64,
             },

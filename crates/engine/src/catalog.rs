@@ -13,7 +13,7 @@ use futures::{StreamExt, TryStreamExt};
 
 use crate::deleted::Deleted;
 use crate::recent_blocks::{Blocks, RecentBlocks};
-use crate::store::TenantBlocks;
+use crate::store::{IndexSummaries, TenantBlocks};
 
 /// The blocks of all tenants in the bucket.
 #[derive(Default)]
@@ -99,7 +99,7 @@ pub(crate) async fn load(source: Source<'_>, mut recent_blocks: Blocks) -> Resul
         }
         catalog.last_epoch = catalog.last_epoch.max(tenant.last_epoch);
         catalog.committed.extend(committed.into_iter().map(|(epoch, part)| (epoch, part, name.clone())));
-        if !blocks.blocks.is_empty() || blocks.partial {
+        if !blocks.blocks.is_empty() || blocks.partial || !blocks.summaries.listed.is_empty() {
             catalog.blocks.insert(name, blocks);
         }
     }
@@ -132,7 +132,11 @@ async fn load_tenant(
     let committed: Vec<(u64, u32)> =
         view.snapshot.origins().filter_map(|origin| Some((origin.epoch, part_of(origin, ingester)?))).collect();
     let last_deleted = view.snapshot.first_epoch_after_deletions().saturating_sub(1);
-    let mut blocks = TenantBlocks { oldest_snapshot: view.snapshot.seq, ..TenantBlocks::default() };
+    let mut blocks = TenantBlocks {
+        oldest_snapshot: view.snapshot.seq,
+        summaries: IndexSummaries::of(&view.snapshot),
+        ..TenantBlocks::default()
+    };
     for (block, fault) in &view.unreadable {
         tracing::error!(%tenant, %block, %fault, "a block cannot be read: answers are partial");
         observer.unreadable(&tenant, fault);

@@ -4,14 +4,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{AnswerSender, Ingester, Presence, Pushed, PushedProfile, Query, Reader, produce};
+use flamestore_api::{
+    Answer, AnswerSender, FoundSummary, Ingester, Presence, Pushed, PushedProfile, Query, Reader, produce,
+};
 use flamestore_block::Ulid;
 use flamestore_clock::{Clock, Rng};
 use flamestore_index::{LocalStore, Snapshot};
 use flamestore_memory::Budget;
-use flamestore_model::{Fault, FaultId, ProfileId, TenantId};
+use flamestore_model::{Fault, FaultId, ProfileId, Select, TenantId};
 use flamestore_objstore::Bucket;
-use flamestore_query::ReadContext;
+use flamestore_query::{ReadContext, ReadSnapshot};
 use flamestore_recovery::WriterRecord;
 use futures::TryStreamExt;
 use parking_lot::RwLock;
@@ -256,6 +258,20 @@ impl Reader for Engine {
             out.send(part).await;
         }
         Ok(())
+    }
+
+    async fn summaries(&self, tenant: &TenantId, select: &Select) -> Result<Answer<Vec<FoundSummary>>, Fault> {
+        let store = self.started()?;
+        let index = store.state.read().blocks.get(tenant).map(|known| known.summaries.clone()).unwrap_or_default();
+        let listed: Vec<_> =
+            index.listed.iter().filter(|it| it.info.window().overlaps(select.range)).cloned().collect();
+        if listed.is_empty() || !self.missing.read().is_empty() {
+            return Ok(Answer::whole(Vec::new()));
+        }
+        let snapshot = store.snapshot(tenant);
+        let new = snapshot.blocks.iter().filter(|it| it.meta().level == 0 && !index.flushes.contains(&it.meta().ulid));
+        let blocks = Arc::new(new.cloned().collect());
+        store.reads.summaries(tenant, listed, &store.reads.reader(ReadSnapshot { blocks, ..snapshot }), select).await
     }
 }
 

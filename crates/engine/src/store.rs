@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use flamestore_block::summary::ListedSummary;
 use flamestore_block::ulid::block_id;
 use flamestore_block::{Block, Meta, Origin, Ulid};
 use flamestore_clock::Clock;
 use flamestore_index::hidden;
 use flamestore_memory::Budget;
-use flamestore_model::{Fault, TenantId};
+use flamestore_model::{Fault, TenantId, TimeRange};
 use flamestore_objstore::Bucket;
 use flamestore_query::{ReadContext, ReadSnapshot};
 use flamestore_wal::Wal;
@@ -87,6 +88,23 @@ pub(crate) struct TenantBlocks {
     pub(crate) oldest_snapshot: u64,
     /// The last epoch that was handed over. A snapshot from before a restore lacks it, but may have a later number.
     pub(crate) handed_over: Option<u64>,
+    pub(crate) summaries: Arc<IndexSummaries>,
+}
+
+/// The summaries of the last known index.
+#[derive(Default)]
+pub(crate) struct IndexSummaries {
+    pub(crate) listed: Vec<ListedSummary>,
+    /// The flushed blocks that this index knows.
+    pub(crate) flushes: HashSet<Ulid>,
+}
+
+impl IndexSummaries {
+    pub(crate) fn of(index: &flamestore_index::Snapshot) -> Arc<Self> {
+        let listed = index.summaries_in(TimeRange { from_nanos: i64::MIN, to_nanos: i64::MAX });
+        let flushes = index.blocks.iter().filter(|meta| meta.level == 0).map(|meta| meta.ulid).collect();
+        Arc::new(IndexSummaries { listed, flushes })
+    }
 }
 
 impl Store {
@@ -177,7 +195,7 @@ impl Store {
     /// and may have been compacted since.
     pub(crate) fn follow(&self, tenant: &TenantId, now: &flamestore_index::Snapshot) -> Result<(), Fault> {
         self.continue_from(now.first_epoch_after_deletions());
-        let hidden = hidden(now);
+        let (hidden, summaries) = (hidden(now), IndexSummaries::of(now));
         let open = |meta: &Meta| {
             Block::open(self.bucket.clone(), tenant.clone(), meta.clone().into(), self.reads.cache.clone())
         };
@@ -206,8 +224,8 @@ impl Store {
                 let hidden = hidden.get(&block.meta().ulid).cloned().unwrap_or_default();
                 *block = Arc::new(block.hiding(hidden));
             }
-            if !blocks.is_empty() || !before.blocks.is_empty() {
-                state.blocks.insert(tenant.clone(), TenantBlocks { blocks: Arc::new(blocks), ..before });
+            if !blocks.is_empty() || !summaries.listed.is_empty() || state.blocks.contains_key(tenant) {
+                state.blocks.insert(tenant.clone(), TenantBlocks { blocks: Arc::new(blocks), summaries, ..before });
             }
             let flushed = |epoch: &&Arc<Epoch>| origins.contains(&self.origin_of(epoch));
             state.flushing.iter().filter(flushed).filter_map(|epoch| epoch.remove(tenant)).collect()

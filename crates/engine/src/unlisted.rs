@@ -63,7 +63,8 @@ impl Engine {
                 parts.push((tenant.clone(), of_parts));
             }
             let own = of_tenant.blocks.iter().filter(|block| store.has_flushed(block)).cloned().collect();
-            *of_tenant = TenantBlocks { blocks: Arc::new(own), partial: false, ..of_tenant.clone() };
+            *of_tenant =
+                TenantBlocks { blocks: Arc::new(own), partial: false, summaries: Arc::default(), ..of_tenant.clone() };
         }
         Ok(parts)
     }

@@ -30,6 +30,7 @@ pub mod group;
 pub mod heatmap;
 pub mod quantity;
 pub mod series;
+pub mod summary;
 pub mod timeline;
 
 pub use diff::Diff;

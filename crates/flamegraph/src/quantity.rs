@@ -6,11 +6,12 @@
 //! 2. [`readings`] turns each profile into a value, and the time for which the value holds.
 //! 3. [`gaps`] extends readings over time in which their instance is alive but has no profile.
 //! 4. [`sum`] integrates the readings over the steps of a range, and [`weights`] plans a flame graph with the same
-//!    weights.
+//!    weights. [`mod@loads`] integrates them for a summary instead.
 
 mod extent;
 mod gaps;
 mod instances;
+mod loads;
 mod readings;
 mod sum;
 mod totals;
@@ -21,6 +22,7 @@ use flamestore_model::{Annotation, ProfileId};
 use serde::{Deserialize, Serialize};
 
 use crate::group::LabelList;
+pub use loads::{loads, summary_range};
 pub use sum::{BYTES_PER_POINT, QuantitySum, read_range};
 pub use weights::{TreePart, TreePlan};
 

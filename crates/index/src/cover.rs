@@ -14,7 +14,10 @@ use flamestore_block::{Meta, Origin, Ulid};
 pub fn cover(mut metas: Vec<Meta>) -> (Vec<Meta>, Vec<Meta>) {
     // A block that was rewritten without deleted profiles has the same origins as its source, and must be preferred.
     let replaced: HashSet<Ulid> = metas.iter().flat_map(|m| m.sources.iter().copied()).collect();
-    metas.sort_by_key(|m| (Reverse(m.origins().len()), replaced.contains(&m.ulid), Reverse(m.ulid)));
+    // The origins that stand for the other blocks of a split add no profiles.
+    let size =
+        |m: &Meta| (m.origins().iter().filter(|origin| !origin.flushed_by().is_empty()).count(), m.origins().len());
+    metas.sort_by_cached_key(|m| (Reverse(size(m)), replaced.contains(&m.ulid), Reverse(m.ulid)));
     let mut covered: HashSet<Origin> = HashSet::new();
     let (mut live, mut redundant) = (Vec::new(), Vec::new());
     for meta in metas {
@@ -25,7 +28,7 @@ pub fn cover(mut metas: Vec<Meta>) -> (Vec<Meta>, Vec<Meta>) {
             live.push(meta);
         }
     }
-    // The large services of a split that was not completed, or that lost against another compaction, are in other blocks.
+    // The profiles of a split that was not completed, or that lost against another compaction, are in other blocks.
     // Such a block is not marked as dead, because the next attempt writes it again under the same id.
     let is_abandoned = |origin: &Origin| {
         let mut splits = origin.with_ancestors().filter_map(|origin| origin.before_split());

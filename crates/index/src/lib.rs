@@ -7,6 +7,7 @@
 //! ([`cover`]). `docs/adr/0006-bucket-index.md` has the reasons. This crate does not depend on queries or on how blocks
 //! are merged.
 
+mod brief;
 pub mod cover;
 mod deletion;
 pub mod hidden;
@@ -16,6 +17,7 @@ pub mod request;
 mod retired;
 pub mod snapshot;
 pub mod store;
+mod summaries;
 pub mod view;
 pub mod writers;
 

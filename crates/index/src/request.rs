@@ -44,7 +44,7 @@ pub struct Request {
 }
 
 impl Request {
-    /// Converts a deletion to its stored form. `listed` must be a snapshot with the blocks of the deletion.
+    /// Converts a deletion to its stored form. `listed` must have the blocks of the deletion, and not as brief entries.
     pub fn of(deletion: &Deletion, listed: &Snapshot) -> Self {
         let mut origins: BTreeMap<String, BTreeSet<u64>> = BTreeMap::new();
         let replaced: BTreeSet<&Ulid> = deletion.replaced.iter().collect();
@@ -76,7 +76,11 @@ impl Request {
     pub fn over(self, live: &[Meta]) -> Deletion {
         let may_have_deleted = |meta: &&Meta| {
             let of_it = |o: Origin| self.origins.get(&o.ingester).is_some_and(|e| e.contains(&o.epoch));
-            !meta.deletions.contains(&self.id) && meta.origins().iter().flat_map(Origin::with_ancestors).any(of_it)
+            // A block of a split has only one origin for all its sources.
+            let has_source = !meta.origins().iter().any(Origin::is_flush)
+                && meta.sources.iter().any(|source| self.blocks.contains(source));
+            !meta.deletions.contains(&self.id)
+                && (has_source || meta.origins().iter().flat_map(Origin::with_ancestors).any(of_it))
         };
         let blocks: Vec<Ulid> = live.iter().filter(may_have_deleted).map(|meta| meta.ulid).collect();
         Deletion {

@@ -1,19 +1,23 @@
 //! The content of a snapshot and its encoding: JSON in a zstd frame.
 //!
-//! Version 2 added writers. A snapshot without writers is written in version 1.
+//! Version 2 added writers, and version 3 has brief entries of blocks. A snapshot is written in the oldest possible one.
 
 use std::collections::HashSet;
 
+use flamestore_block::summary::SummaryInfo;
 use flamestore_block::{Meta, Origin, Ulid};
 use flamestore_model::{Fault, TimeRange};
 use serde::{Deserialize, Serialize};
 
+use crate::brief::Brief;
 use crate::deletion::Deletion;
 use crate::retired::Retired;
 use crate::writers::Writer;
 
 /// The newest version. Readers accept every version up to it.
-pub const VERSION: u32 = 2;
+pub const VERSION: u32 = 3;
+const BRIEF: u32 = 3;
+const WITH_WRITERS: u32 = 2;
 const WITHOUT_WRITERS: u32 = 1;
 /// Maximum decompressed size of a snapshot. It is enough for several hundred thousand blocks.
 pub const MAX_SNAPSHOT_BYTES: usize = 1 << 30;
@@ -23,14 +27,14 @@ pub const KEEP_LOST_MS: i64 = 30 * 86_400_000;
 
 /// The live blocks of a tenant, and those that will be deleted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Snapshot {
+pub struct Snapshot<B = Meta> {
     pub version: u32,
     /// Number of the snapshot, starting at 1. 0 if none was written yet.
     pub seq: u64,
     pub tenant: String,
     pub written_ms: i64,
     /// Sorted by id.
-    pub blocks: Vec<Meta>,
+    pub blocks: Vec<B>,
     /// Sorted by id.
     pub dead: Vec<Dead>,
     /// Blocks that compaction skips because they cannot be read. Sorted by id.
@@ -48,6 +52,32 @@ pub struct Snapshot {
     /// Former writers that may return with profiles.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub retired: Vec<Retired>,
+    /// Sorted by time, and a day before its first hour.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub summaries: Vec<SummaryInfo>,
+    /// The time of the newest profile that was deleted for lack of space.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub evicted_until_nanos: Option<i64>,
+}
+
+impl<B> Snapshot<B> {
+    fn with_blocks<C>(&self, version: u32, blocks: Vec<C>) -> Snapshot<C> {
+        Snapshot {
+            version,
+            seq: self.seq,
+            tenant: self.tenant.clone(),
+            written_ms: self.written_ms,
+            blocks,
+            dead: self.dead.clone(),
+            quarantined: self.quarantined.clone(),
+            lost: self.lost.clone(),
+            deletions: self.deletions.clone(),
+            writers: self.writers.clone(),
+            retired: self.retired.clone(),
+            summaries: self.summaries.clone(),
+            evicted_until_nanos: self.evicted_until_nanos,
+        }
+    }
 }
 
 /// A block that new queries do not read. Its objects are deleted after the deletion delay.
@@ -147,7 +177,18 @@ impl Snapshot {
             deletions: Vec::new(),
             writers: Vec::new(),
             retired: Vec::new(),
+            summaries: Vec::new(),
+            evicted_until_nanos: None,
         }
+    }
+
+    /// Returns whether the blocks are written as [brief](Meta::is_brief) entries, which version 0.2 cannot read.
+    pub fn is_brief(&self) -> bool {
+        self.version == BRIEF
+    }
+
+    pub fn set_brief(&mut self, is_brief: bool) {
+        self.version = if is_brief { BRIEF } else { WITHOUT_WRITERS };
     }
 
     pub fn block(&self, ulid: Ulid) -> Option<&Meta> {
@@ -176,9 +217,19 @@ impl Snapshot {
         }
     }
 
+    /// Replaces the brief entry of a listed block.
+    pub fn add_details(&mut self, meta: Meta) {
+        if let Ok(at) = self.blocks.binary_search_by_key(&meta.ulid, |b| b.ulid) {
+            self.blocks[at] = meta;
+        }
+    }
+
     /// Moves a block from the list to the dead blocks. Returns false if it was not listed.
     pub fn kill(&mut self, ulid: Ulid, why: Why, now_ms: i64) -> bool {
         let Some(meta) = self.remove_listed(ulid) else { return false };
+        if matches!(why, Why::Size | Why::Disk) {
+            self.evicted_until_nanos = self.evicted_until_nanos.max(Some(meta.max_time_nanos));
+        }
         let dead = Dead { ulid, marked_ms: now_ms, why, bytes: meta.stats.bytes, origins: meta.origins().to_vec() };
         if let Err(at) = self.dead.binary_search_by_key(&ulid, |d| d.ulid) {
             self.dead.insert(at, dead);
@@ -200,6 +251,7 @@ impl Snapshot {
     /// Moves a block from the list to the lost blocks. Returns false if it was not listed.
     pub fn lose(&mut self, ulid: Ulid, fault: &str, now_ms: i64) -> bool {
         let Some(meta) = self.remove_listed(ulid) else { return false };
+        self.outdate_summaries(&meta);
         let lost = Lost {
             ulid,
             lost_ms: now_ms,
@@ -247,6 +299,7 @@ impl Snapshot {
                 deletion.apply_to(meta.ulid);
             }
         }
+        self.outdate_summaries(&meta);
         self.add(meta);
     }
 
@@ -299,13 +352,23 @@ impl Snapshot {
         let json = zstd::bulk::Decompressor::new()
             .and_then(|mut zstd| zstd.decompress(bytes, inflated_bytes(bytes)))
             .map_err(|e| Fault::corrupt("an index snapshot cannot be decompressed").caused_by(e))?;
-        let Version { version } = serde_json::from_slice(&json).map_err(refuse)?;
+        // This saves one pass over a large snapshot.
+        let Version { version } = match json.starts_with(br#"{"version":3,"#) {
+            true => Version { version: BRIEF },
+            false => serde_json::from_slice(&json).map_err(refuse)?,
+        };
         if version == 0 || version > VERSION {
             return Err(Fault::corrupt(format!(
                 "an index snapshot has version {version}; this program reads versions 1 to {VERSION}"
             )));
         }
-        let mut read: Snapshot = serde_json::from_slice(&json).map_err(refuse)?;
+        let mut read: Snapshot = if version == BRIEF {
+            let mut brief: Snapshot<Brief> = serde_json::from_slice(&json).map_err(refuse)?;
+            let entries = std::mem::take(&mut brief.blocks);
+            brief.with_blocks(BRIEF, entries.into_iter().map(|entry| entry.into_meta(&brief.tenant)).collect())
+        } else {
+            serde_json::from_slice(&json).map_err(refuse)?
+        };
         read.blocks.sort_by_key(|b| b.ulid);
         read.dead.sort_by_key(|d| d.ulid);
         read.quarantined.sort_by_key(|q| q.ulid);
@@ -317,10 +380,11 @@ impl Snapshot {
         let unwritable = |e: Box<dyn std::error::Error + Send + Sync>| {
             Fault::internal("an index snapshot cannot be encoded").caused_by(e)
         };
-        let needed = if self.writers.is_empty() { WITHOUT_WRITERS } else { VERSION };
-        let json = match self.version == needed || self.version > VERSION {
-            true => serde_json::to_vec(self),
-            false => serde_json::to_vec(&Snapshot { version: needed, ..self.clone() }),
+        let needed = if self.writers.is_empty() { WITHOUT_WRITERS } else { WITH_WRITERS };
+        let json = match self.version {
+            BRIEF => serde_json::to_vec(&self.with_blocks(BRIEF, self.blocks.iter().map(Brief::of).collect())),
+            version if version == needed || version > VERSION => serde_json::to_vec(self),
+            _ => serde_json::to_vec(&self.with_blocks(needed, self.blocks.iter().collect())),
         };
         let json = json.map_err(|e| unwritable(e.into()))?;
         let mut zstd = zstd::bulk::Compressor::new(ZSTD_LEVEL).map_err(|e| unwritable(e.into()))?;

@@ -84,6 +84,7 @@ impl Index {
                     rebuilt.lost = older.lost;
                     rebuilt.writers = older.writers;
                     rebuilt.retired = older.retired;
+                    (rebuilt.version, rebuilt.evicted_until_nanos) = (older.version, older.evicted_until_nanos);
                 }
                 // Requests since the last readable snapshot are read by name, because a listing may be outdated.
                 let first = last_readable.as_ref().map_or(seq.saturating_sub(KEEP_SNAPSHOTS as u64), |older| older.seq);
@@ -176,7 +177,10 @@ impl Index {
             let is_new = |m: &Meta| m.level == 0 && !known.contains(&m.origin) && new.insert(m.origin.clone());
             let (flushed, orphans) = unlisted.into_iter().partition(is_new);
             view.live = flushed;
-            view.live.iter().for_each(|meta| view.snapshot.apply_deletions(meta));
+            for meta in &view.live {
+                view.snapshot.apply_deletions(meta);
+                view.snapshot.outdate_summaries(meta);
+            }
             view.unlisted = view.live.len();
             view.orphans = orphans;
             for listed in &view.snapshot.blocks {
@@ -246,6 +250,7 @@ pub(crate) mod tests {
             deletions: vec![],
             stats: Default::default(),
             datasets: [].into(),
+            shard: Default::default(),
             frame_rules: 0,
             files: vec![],
         }

@@ -71,17 +71,24 @@ impl Snapshot {
         if unlisted.is_empty() {
             return;
         }
-        let mut known: HashSet<&Origin> = self.origins().collect();
+        let oldest = unlisted.iter().map(|meta| meta.origin.epoch).min();
+        let mut known: HashSet<&Origin> = self.origins().filter(|origin| Some(origin.epoch) >= oldest).collect();
         let new: Vec<Meta> = unlisted.into_iter().filter(|meta| known.insert(&meta.origin)).cloned().collect();
         for meta in new {
             self.apply_deletions(&meta);
+            self.outdate_summaries(&meta);
             self.add(meta);
         }
     }
 
     /// The epochs of an ingester whose profiles are in listed blocks, or in blocks that were deleted or lost.
     pub fn epochs_of(&self, ingester: &str) -> HashSet<u64> {
-        self.origins().filter(|origin| origin.ingester == ingester).map(|origin| origin.epoch).collect()
+        self.epochs_since(ingester, 0).collect()
+    }
+
+    /// Like [`Snapshot::epochs_of`], from an epoch on. Epochs can be repeated.
+    pub fn epochs_since(&self, ingester: &str, first: u64) -> impl Iterator<Item = u64> {
+        self.origins().filter(move |origin| origin.epoch >= first && origin.ingester == ingester).map(|it| it.epoch)
     }
 }
 

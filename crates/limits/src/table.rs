@@ -241,6 +241,9 @@ limits! {
         Effect::None("queries are always synchronous");
     /// Retention period of blocks; 0 = use `retention_period`.
     compactor_blocks_retention_period: HumanDuration = HumanDuration::ZERO, Some("compactor.blocks-retention-period"), ENFORCED;
+    /// Retention period of summaries, if they should outlast the profiles. They have the load, functions and libraries of
+    /// each service. 0 = as long as the profiles.
+    summary_retention_period: HumanDuration = HumanDuration::ZERO, Some("compactor.summary-retention-period"), ENFORCED;
     /// Shards a compaction splits blocks into.
     compactor_split_and_merge_shards: u64 = 0, Some("compactor.split-and-merge-shards"), SHARDS;
     /// Shards per stage of a split compaction.
@@ -366,6 +369,12 @@ impl Limits {
     pub fn kept_from_nanos(&self, now_nanos: i64) -> i64 {
         let kept = self.retention().map(|age| i64::try_from(age.as_nanos()).unwrap_or(i64::MAX));
         kept.map_or(i64::MIN, |nanos| now_nanos.saturating_sub(nanos))
+    }
+
+    /// The oldest time that summaries keep after its profiles are deleted. `None` if they do not.
+    pub fn summaries_from_nanos(&self, now_nanos: i64) -> Option<i64> {
+        let period = self.summary_retention_period.enabled().map(|_| self.summary_retention_period.nanos())?;
+        Some(now_nanos.saturating_sub(period).min(self.kept_from_nanos(now_nanos)))
     }
 
     /// Most series of a tenant in the heads of one of `ingesters`; `None` = no bound.

@@ -2,6 +2,7 @@
 //! crate does not know the index, the log or other processes.
 
 mod config;
+mod details;
 mod naming;
 mod observe;
 mod queue;
@@ -9,6 +10,7 @@ mod read_context;
 mod results;
 mod select;
 mod snapshot;
+mod summary;
 mod unreadable;
 
 pub use config::ReadConfig;
@@ -18,4 +20,5 @@ pub use observe::ReadObserver;
 pub use queue::{QueryPermit, QueryQueue, QueueObserver};
 pub use read_context::ReadContext;
 pub use snapshot::{Heads, ReadSnapshot};
+pub use summary::SummaryJob;
 pub use unreadable::UnreadableBlocks;

@@ -111,6 +111,7 @@ impl ReadContext {
         out: &'a AnswerSender,
     ) -> BoxFuture<'a, Result<(), Fault>> {
         Box::pin(async move {
+            let snapshot = Box::pin(self.with_details(tenant, snapshot, queries)).await?;
             let trees = TreeBatch::of(self, tenant, queries);
             let is_repeated = queries.len() > 1 || matches!(queries, [Query::Quantities(_)]);
             let snapshot = if is_repeated { snapshot.with_heads_of(queries) } else { snapshot };

@@ -1,6 +1,7 @@
 //! Query execution. Heads and blocks of one snapshot are read concurrently.
 
 mod bounds;
+pub(crate) mod by_service;
 mod cost;
 mod gather;
 mod groups;
@@ -8,7 +9,7 @@ mod label_hash;
 mod labels;
 pub(crate) mod lists;
 pub(crate) mod memory;
-mod quantities;
+pub(crate) mod quantities;
 mod samples;
 pub(crate) mod trees;
 

@@ -14,6 +14,9 @@ pub struct CostReport {
     pub total: f64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier_total: Option<f64>,
+    /// Only summaries remain before this time, in Unix milliseconds. Absent if the range starts later.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub profiles_from_ms: Option<i64>,
     /// The types that were added up.
     pub profile_types: Vec<String>,
     /// Types that measure the same, but cannot be added.

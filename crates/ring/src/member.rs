@@ -38,7 +38,8 @@ impl fmt::Display for MemberState {
 
 /// The calls that members of this version serve. 0: those of version 0.1. 1: also probes, lookups and repeated uploads.
 /// 2: also points with durations. 3: also whole requests, and reads with several queries, sums and samples.
-pub const PROTOCOL: u32 = 3;
+/// 4: it also reads version 3 of the index.
+pub const PROTOCOL: u32 = 4;
 
 /// A process of the cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -11,6 +11,7 @@ use flamestore_config::Config;
 use flamestore_debuginfo::{DebugFileServer, Debuginfo, DebuginfoConfig, DebuginfoParts};
 use flamestore_index::LocalStore;
 use flamestore_limits::Overrides;
+use flamestore_memory::Budget;
 use flamestore_model::Fault;
 use flamestore_objstore::{Bucket, DiskCache};
 use flamestore_query::{QueryQueue, QueueObserver, ReadConfig, ReadContext};
@@ -191,6 +192,20 @@ impl Context {
     /// Creates the caches for reading heads and blocks at the first call.
     pub async fn reads(&self) -> Result<Arc<ReadContext>, Fault> {
         self.opened_reads.get_or_try_init(|| self.open_reads()).await.cloned()
+    }
+
+    /// Creates a context for the reads of a compactor, which must not evict what queries have cached.
+    pub fn compactor_reads(&self, memory: &Budget) -> Result<Arc<ReadContext>, Fault> {
+        let max_bytes = usize::try_from(self.config.compactor.max_memory_bytes).unwrap_or(usize::MAX);
+        let cache = BlockCache::within(memory, None, max_bytes as u64 / 4);
+        let config = ReadConfig {
+            scratch_dir: self.config.compactor.data_dir.clone(),
+            max_merge_bytes: self.config.querier.max_query_bytes,
+            result_cache_bytes: 0,
+            ..ReadConfig::in_dir(&self.config.pyroscopedb.data_path)
+        };
+        let (bucket, clock) = (self.bucket()?, self.clock.clone());
+        Ok(ReadContext::with_symbolizers(&config, bucket, cache, memory, clock, Arc::new(()), self.debuginfo()?))
     }
 
     async fn open_reads(&self) -> Result<Arc<ReadContext>, Fault> {

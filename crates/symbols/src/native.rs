@@ -132,6 +132,29 @@ impl UsedTables {
         !self.has_failed && is_complete && self.versions.iter().all(is_same)
     }
 
+    /// Returns words for a summary: `BUILD=VERSION`, `BUILD=` for a build without a table, `unread` and `failed`.
+    pub fn to_text(&self) -> String {
+        let word = |(id, version): &(BuildId, Option<TableVersion>)| {
+            format!("{id}={}", version.map_or(String::new(), |version| version.0.to_string()))
+        };
+        let flags = [(self.has_unread_builds, "unread"), (self.has_failed, "failed")];
+        let flags = flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, word)| word.to_owned());
+        self.versions.iter().map(word).chain(flags).collect::<Vec<_>>().join(" ")
+    }
+
+    /// The inverse of [`UsedTables::to_text`]. An unknown word counts as a failure.
+    pub fn parse(text: &str) -> Self {
+        let (mut used, mut versions) = (Self::default(), Vec::new());
+        for word in text.split_whitespace() {
+            match word.split_once('=').map(|(id, version)| (BuildId::parse(id), version.parse().ok())) {
+                Some((Ok(id), version)) => versions.push((id, version.map(TableVersion))),
+                None if word == "unread" => used.has_unread_builds = true,
+                _ => used.has_failed = true,
+            }
+        }
+        UsedTables { versions: sorted(versions), ..used }
+    }
+
     /// Heap memory in bytes.
     pub fn bytes(&self) -> usize {
         let text = |(id, _): &(BuildId, _)| id.as_str().len() + 2 * size_of::<usize>();

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use flamestore_block::{Block, Meta, Ulid, Written, upload};
-use flamestore_compaction::{Job, MergeOutput, MergeResources, merge, plan};
+use flamestore_block::{Block, Meta, Ulid, upload};
+use flamestore_compaction::{BlockLimits, Job, Merge, MergeResources, merge, plan};
 use flamestore_index::{Index, Snapshot, View, Why, hidden};
 use flamestore_lease::TenantLeases;
 use flamestore_model::{Fault, Kind, TenantId};
@@ -12,21 +12,30 @@ use futures::StreamExt;
 use crate::run::Compactor;
 
 impl Compactor {
-    /// Compacts until no job is due or `max_time_on_tenant` is over. Returns the number of finished jobs.
-    pub(crate) async fn compact(&self, tenant: &TenantId) -> Result<usize, Fault> {
+    /// Merges blocks, and then writes the summaries that are due.
+    pub(crate) async fn compact(&self, tenant: &TenantId) -> Result<(), Fault> {
         let index = self.admin.index(tenant);
+        let (view, merged) = match Box::pin(self.merge_blocks(&index)).await {
+            Ok(Some(view)) => (view, Ok(())),
+            merged => (self.admin.view(&index).await?, merged.map(drop)),
+        };
+        merged.and(Box::pin(self.summarise(&index, view)).await)
+    }
+
+    /// Merges until no job is due or `max_time_on_tenant` is over. Returns the last view if no job was due in it.
+    async fn merge_blocks(&self, index: &Index) -> Result<Option<View>, Fault> {
+        let tenant = index.tenant();
         let started = self.clock.monotonic_nanos();
-        let mut created = 0;
         loop {
-            let mut view = self.admin.view(&index).await?;
-            let planned = self.jobs(&view);
+            let mut view = self.admin.view(index).await?;
+            let planned = self.jobs(tenant, &view).await?;
             if planned.is_empty() {
                 self.parts.observer.planned(tenant, 0, 0);
-                return Ok(created);
+                return Ok(Some(view));
             }
             if view.unlisted > 0 {
                 // The commit checks that its sources are still listed, so they must be listed first.
-                view.snapshot = Box::pin(self.list(&index, &view)).await?;
+                view.snapshot = Box::pin(self.list(index, &view)).await?;
             }
             let leases = Box::pin(self.leases.tenant_leases(tenant)).await;
             let (free, leased_by_others): (Vec<Job>, Vec<Job>) =
@@ -37,7 +46,7 @@ impl Compactor {
             // The futures are created before the first await, so that the compiler can prove that the combined future
             // is `Send`.
             let running: Vec<_> =
-                free.into_iter().map(|job| Box::pin(self.leased(&index, &view, job, &leases))).collect();
+                free.into_iter().map(|job| Box::pin(self.leased(index, &view, job, &leases))).collect();
             let mut running = futures::stream::iter(running).buffer_unordered(self.config.concurrency.max(1));
             while let Some(ended) = running.next().await {
                 match ended {
@@ -46,25 +55,39 @@ impl Compactor {
                 }
                 let spent = self.clock.since(started);
                 if self.config.max_time_on_tenant.is_some_and(|max| spent > max) {
-                    return failed.map_or(Ok(created + done), Err);
+                    return failed.map_or(Ok(None), Err);
                 }
             }
-            created += done;
             // Jobs that failed, or that another compactor is doing, are retried in the next run, not at once.
             if let Some(fault) = failed {
                 return Err(fault);
             }
             if done == 0 {
-                return Ok(created);
+                return Ok(None);
             }
         }
     }
 
     /// Plans the jobs. Quarantined blocks are skipped.
-    fn jobs(&self, view: &View) -> Vec<Job> {
-        let readable: Vec<Meta> = view.live.iter().filter(|b| !view.snapshot.is_quarantined(b.ulid)).cloned().collect();
+    async fn jobs(&self, tenant: &TenantId, view: &View) -> Result<Vec<Job>, Fault> {
+        let mut blocks: Vec<Meta> =
+            view.live.iter().filter(|b| !view.snapshot.is_quarantined(b.ulid)).cloned().collect();
         let rewrite = view.snapshot.deletions.iter().flat_map(|d| d.blocks.iter().copied()).collect();
-        plan(&readable, &rewrite, self.clock.now_millis(), &self.config.plan)
+        // The details of sources can change the plan, and bring further blocks into it.
+        let mut tried = BTreeSet::new();
+        loop {
+            let jobs = plan(&blocks, &rewrite, self.clock.now_millis(), &self.config.plan);
+            let sources = jobs.iter().flat_map(|job| &job.sources);
+            let brief: Vec<Meta> = sources.filter(|meta| meta.is_brief() && tried.insert(meta.ulid)).cloned().collect();
+            if brief.is_empty() {
+                return Ok(jobs);
+            }
+            for meta in self.admin.with_details(tenant, &brief).await? {
+                if let Ok(at) = blocks.binary_search_by_key(&meta.ulid, |block| block.ulid) {
+                    blocks[at] = meta;
+                }
+            }
+        }
     }
 
     /// Runs a job if its lease is available. Returns the number of finished jobs, 0 or 1.
@@ -139,36 +162,45 @@ impl Compactor {
         let hidden = hidden(base);
         let mut sources = Vec::with_capacity(job.sources.len());
         for meta in &job.sources {
-            let block = self.admin.open(tenant, meta)?;
+            let block = self.admin.open(tenant, meta).await?;
             sources.push(hidden.get(&meta.ulid).map_or_else(|| block.clone(), |hidden| block.hiding(hidden.clone())));
         }
         let deletions: BTreeSet<Ulid> =
             job.sources.iter().flat_map(|s| base.deletions_of(s.ulid)).map(|d| d.id).collect();
-        let mut created = Vec::new();
-        for written in self.merge(&sources, tenant, job.level, &deletions).await? {
+        let resources = self.resources(self.config.plan.limits);
+        // Boxed because the futures are large and would be part of all their callers' futures.
+        let mut merge = Box::pin(Merge::open(&sources, tenant, job.level, &deletions, &job.cuts, &resources)).await?;
+        let (ids, mut created) = (merge.upcoming(), Vec::new());
+        // The plan would have the same job again and again.
+        if matches!((&job.sources[..], &ids[..]), ([source], [_]) if source.level == job.level) && deletions.is_empty()
+        {
+            return Err(Fault::internal(format!("block {} is too large, but cannot be split", job.sources[0].ulid)));
+        }
+        for id in &ids {
+            // A long split continues where an interrupted attempt has ended.
+            let stored = view.orphans.iter().find(|orphan| orphan.ulid == *id && ids.len() > 1);
+            let before = if stored.is_some() { merge.skip_next() } else { Box::pin(merge.write_next()).await? };
+            if let Some(written) = before {
+                created.push(upload(&self.bucket, tenant, &written).await?.meta);
+            }
+            created.extend(stored.cloned());
+        }
+        let (last, cost) = merge.finish();
+        self.parts.observer.merged(tenant, &cost);
+        if let Some(written) = last {
             created.push(upload(&self.bucket, tenant, &written).await?.meta);
         }
         self.commit(index, view, &job.sources, &deletions, created).await
     }
 
-    async fn merge(
-        &self,
-        sources: &[Block],
-        tenant: &TenantId,
-        level: u32,
-        deletions: &BTreeSet<Ulid>,
-    ) -> Result<Vec<Written>, Fault> {
-        let resources = MergeResources {
+    fn resources(&self, limits: BlockLimits) -> MergeResources {
+        MergeResources {
             max_bytes: self.config.plan.max_memory_bytes,
-            max_service_nodes: self.config.plan.max_service_nodes,
+            limits,
             spill: self.spill.clone(),
             memory: self.parts.memory.clone(),
             pacing: self.parts.pacing.clone(),
-        };
-        // Boxed because the future is large and would be part of all its callers' futures.
-        let MergeOutput { written, cost } = Box::pin(merge(sources, tenant, level, deletions, &resources)).await?;
-        self.parts.observer.merged(tenant, &cost);
-        Ok(written)
+        }
     }
 
     /// Writes a snapshot that lists the new blocks instead of their sources, which makes them live. Fails if a source is no
@@ -251,8 +283,11 @@ impl Compactor {
 
     /// Returns the error if a block is damaged or missing, and `None` if it can be read.
     pub(crate) async fn damage(&self, tenant: &TenantId, meta: &Meta, level: u32) -> Result<Option<Fault>, Fault> {
-        let block = self.admin.open(tenant, meta)?;
-        match self.merge(&[block], tenant, level, &BTreeSet::new()).await {
+        let read = async {
+            let blocks: [Block; 1] = [self.admin.open(tenant, meta).await?];
+            Box::pin(merge(&blocks, tenant, level, &BTreeSet::new(), &self.resources(BlockLimits::default()))).await
+        };
+        match read.await {
             Err(found) if found.is_data_loss() => Ok(Some(found)),
             Err(other) => Err(other),
             Ok(_) => Ok(None),

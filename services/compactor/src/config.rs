@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use flamestore_admin::AdminConfig;
-use flamestore_compaction::PlanConfig;
+use flamestore_compaction::{BlockLimits, PlanConfig};
 use flamestore_config::Config;
 use flamestore_config::config::Backend;
 use flamestore_model::TenantId;
@@ -27,6 +27,8 @@ pub struct CompactorConfig {
     pub compaction_interval: Duration,
     pub enforcement_interval: Duration,
     pub plan: PlanConfig,
+    /// Whether a large index may have brief entries.
+    pub brief_index: bool,
     /// Folder for temporary files of merges. Other processes must not use it.
     pub data_dir: PathBuf,
     /// Number of concurrent jobs.
@@ -66,11 +68,15 @@ impl CompactorConfig {
                 ranges: compactor.block_ranges.clone(),
                 settle: db.max_block_duration.min(config.ingester.max_head_age) + SETTLE_BEYOND_HEAD,
                 max_memory_bytes: compactor.max_memory_bytes,
-                max_service_nodes: match config.querier.max_query_bytes {
-                    0 => u64::MAX,
-                    bytes => (bytes / QUERY_BYTES_PER_NODE) as u64,
+                limits: BlockLimits {
+                    max_bytes: Some(compactor.max_block_bytes).filter(|bytes| *bytes > 0).unwrap_or(u64::MAX),
+                    max_service_nodes: match config.querier.max_query_bytes {
+                        0 => u64::MAX,
+                        bytes => (bytes / QUERY_BYTES_PER_NODE) as u64,
+                    },
                 },
             },
+            brief_index: compactor.brief_index,
             data_dir: compactor.data_dir.clone(),
             concurrency: compactor.compaction_concurrency,
             max_time_on_tenant: compactor.max_compaction_time,

@@ -35,7 +35,7 @@ impl Resource {
         match self {
             Resource::Bytes => block.stats.bytes,
             // With the folder of the block.
-            Resource::Files => block.files.len() as u64 + 1,
+            Resource::Files => block.needed_keys().count().max(block.files.len()) as u64 + 1,
         }
     }
 }

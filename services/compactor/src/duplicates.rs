@@ -67,7 +67,7 @@ impl Compactor {
         };
         let mut sources = Vec::new();
         for meta in view.live.iter().filter(is_recent).filter(|meta| !view.snapshot.is_quarantined(meta.ulid)) {
-            match self.admin.open(tenant, meta)?.cost(select, true).await {
+            match async { self.admin.open(tenant, meta).await?.cost(select, true).await }.await {
                 Ok(cost) => sources.extend((cost.profiles > 0).then(|| meta.clone())),
                 Err(fault) if fault.is_data_loss() => {}
                 Err(fault) => return Err(fault),
@@ -82,7 +82,7 @@ impl Compactor {
         sources.sort_by_key(|meta| (meta.min_time_nanos, meta.ulid));
         let has_all = sources.len() <= MAX_SOURCES;
         sources.truncate(MAX_SOURCES);
-        let job = Job { level: sources.iter().map(|meta| meta.level).fold(1, u32::max), sources };
+        let job = Job { level: sources.iter().map(|meta| meta.level).fold(1, u32::max), sources, cuts: Vec::new() };
         match self.leased(&index, &view, job, &self.leases.tenant_leases(tenant).await).await? {
             0 => Err(Fault::unavailable("another compactor is merging the blocks: try again later")),
             _ if has_all => Ok(()),

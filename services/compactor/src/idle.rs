@@ -105,7 +105,9 @@ impl Compactor {
             is_shared: self.is_shared(view),
             since_ms: self.clock.now_millis(),
             clean_at_ms,
-            compact_at_ms: next_due(&view.live, self.clock.now_millis(), &self.config.plan),
+            compact_at_ms: (next_due(&view.live, self.clock.now_millis(), &self.config.plan).into_iter())
+                .chain(self.next_summary_ms(tenant, &view.snapshot))
+                .min(),
             counted: self.counted(view),
         };
         let mut tenants = self.idle.0.lock();
@@ -143,7 +145,12 @@ impl Compactor {
         let leases = has_leases.then(|| after(now_ms, SWEEP_AFTER));
         let trim = Some(after(snapshot.written_ms, KEEP_SNAPSHOTS_FOR))
             .filter(|at| (snapshot.seq > KEEP_SNAPSHOTS as u64 || !snapshot.deletions.is_empty()) && *at >= now_ms);
-        Some([receipts, dead, leases, trim].into_iter().flatten().min().unwrap_or(i64::MAX))
+        // Summaries expire by the hour, and the conversion of an index may wait for other members.
+        let summaries = (!snapshot.summaries.is_empty()).then(|| after(now_ms, Duration::from_secs(3600)));
+        if self.needs_conversion(snapshot) {
+            return None;
+        }
+        Some([receipts, dead, leases, trim, summaries].into_iter().flatten().min().unwrap_or(i64::MAX))
     }
 
     /// Returns whether a cleanup can skip a tenant. If `checks` is false, only shared tenants are compared with the

@@ -1,4 +1,4 @@
-//! The compactor merges blocks into larger ones and deletes expired blocks.
+//! The compactor merges blocks, writes summaries and deletes what has expired.
 //!
 //! [`Compactor::run`] is the main loop. All changes are committed in the bucket index (`flamestore-index`): a compacted
 //! block becomes live when the next snapshot lists it. A block to delete is first marked in the index, and its objects
@@ -19,8 +19,11 @@ mod damaged;
 mod debug_info;
 mod duplicates;
 mod idle;
+mod index_form;
 mod metrics;
 mod role;
+mod summaries;
+mod summary_sweep;
 
 pub use config::CompactorConfig;
 pub use disk::{Disk, FileSystem, Resource, Space};

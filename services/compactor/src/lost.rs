@@ -183,7 +183,12 @@ impl Compactor {
             }
         }
         let has_meta = self.bucket.head(&meta_key(tenant, meta.ulid)).await?.is_some();
-        Ok(if has_meta { Presence::Complete } else { Presence::MetaMissing })
+        Ok(match has_meta {
+            true => Presence::Complete,
+            // The index has no copy from which it could be restored.
+            false if meta.is_brief() => Presence::ObjectMissing(meta_key(tenant, meta.ulid)),
+            false => Presence::MetaMissing,
+        })
     }
 
     /// Returns whether an object of a damaged block was written after the damage was found.

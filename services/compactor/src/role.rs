@@ -1,6 +1,7 @@
 //! The compactor as a role of a process.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use flamestore_admin::Admin;
@@ -16,6 +17,11 @@ use tokio_util::sync::CancellationToken;
 use crate::metrics::Recorder;
 use crate::{Compactor, CompactorConfig, CompactorParts, FileSystem, debug_info};
 
+/// The first protocol whose members read version 3 of the index.
+const BRIEF_INDEX_SINCE: u32 = 4;
+/// Time after its start in which a process may not know all members.
+const GOSSIP_TIME: Duration = Duration::from_secs(60);
+
 pub const ROLE: RoleSpec = RoleSpec {
     role: Role::Compactor,
     memory: &[MemoryUse::Compaction],
@@ -25,9 +31,18 @@ pub const ROLE: RoleSpec = RoleSpec {
 };
 
 fn build(context: &Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
+    let memory = context.memory.budget.part("compaction", context.memory.parts.compaction);
+    let (cluster, is_standalone, started) =
+        (context.cluster.clone(), context.is_standalone, context.clock.monotonic_nanos());
+    let is_upgraded = move || {
+        let knows_members = is_standalone || cluster.clock().since(started) >= GOSSIP_TIME;
+        knows_members && cluster.members().iter().all(|member| member.protocol >= BRIEF_INDEX_SINCE)
+    };
     let parts = CompactorParts {
         name: context.me().id,
-        memory: context.memory.budget.part("compaction", context.memory.parts.compaction),
+        reads: context.compactor_reads(&memory)?,
+        is_upgraded: Box::new(is_upgraded),
+        memory,
         pacing: context.pacing(),
         disk: Arc::new(FileSystem),
         observer: Recorder::new(context.clone()),

@@ -13,6 +13,7 @@ use flamestore_lease::Leases;
 use flamestore_memory::{Budget, Scratch};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
+use flamestore_query::ReadContext;
 use tokio::sync::Mutex;
 use tokio::time::{MissedTickBehavior, interval};
 
@@ -30,6 +31,10 @@ pub struct CompactorParts {
     /// For merging.
     pub memory: Budget,
     pub pacing: Pacing,
+    /// For writing summaries.
+    pub reads: Arc<ReadContext>,
+    /// Returns whether all members of the cluster can read a brief index.
+    pub is_upgraded: Box<dyn Fn() -> bool + Send + Sync>,
     pub disk: Arc<dyn Disk>,
     pub observer: Arc<dyn CompactorObserver>,
 }
@@ -52,6 +57,8 @@ pub struct Compactor {
     pub(crate) leases: Leases,
     /// For each [`crate::Resource`].
     pub(crate) disk: Mutex<[free_space::DiskState; 2]>,
+    /// Held while the main loop compacts.
+    pub(crate) compacting: Mutex<()>,
     pub(crate) idle: Idle,
     pub(crate) duplicates: DuplicateRequests,
     /// Start time of this process. Older unfinished files belong to other processes.
@@ -74,6 +81,7 @@ impl Compactor {
             spill,
             leases,
             disk: Mutex::default(),
+            compacting: Mutex::default(),
             idle: Idle::default(),
             duplicates: DuplicateRequests::new(),
             started_ms,
@@ -95,26 +103,32 @@ impl Compactor {
         let (mut compact, mut clean) =
             (every(self.config.compaction_interval), every(self.config.admin.cleanup_interval));
         // Errors have been reported, and the next round retries.
-        let rounds = async {
-            let mut cleanups = 0u64;
+        let cleanups = async {
+            for round in 0u64.. {
+                clean.tick().await;
+                drop(self.clean_changed(round % CHECK_EVERY == 0).await);
+            }
+        };
+        let compactions = async {
             loop {
-                let _ = tokio::select! {
-                    _ = clean.tick() => {
-                        cleanups += 1;
-                        self.clean_changed(cleanups % CHECK_EVERY == 1).await
-                    }
-                    _ = compact.tick() => self.compact_changed().await,
-                    Some((ids, done)) = self.duplicates.next() => {
-                        // The ingester may have stopped waiting.
-                        drop(done.send(self.merge_duplicates(ids).await));
-                        Ok(())
-                    }
+                let duplicates = tokio::select! {
+                    biased;
+                    Some(request) = self.duplicates.next() => Some(request),
+                    _ = compact.tick() => None,
                 };
+                let _compacting = self.compacting.lock().await;
+                match duplicates {
+                    // The ingester may have stopped waiting.
+                    Some((ids, done)) => drop(done.send(self.merge_duplicates(ids).await)),
+                    None => drop(self.compact_changed().await),
+                }
             }
         };
         tokio::select! {
+            biased;
             () = stop => {}
-            () = rounds => {}
+            () = cleanups => {}
+            () = compactions => {}
             // Runs concurrently, because the disk may fill up during a merge, also because of it.
             () = self.watch_disk_space() => {}
         }
@@ -175,7 +189,7 @@ impl Compactor {
     /// Compacts a tenant. Returns false if the folder does not belong to a tenant.
     async fn compact_found(&self, tenant: &TenantId) -> Result<bool, Fault> {
         match self.found(tenant.clone()).await? {
-            Some(_) => Box::pin(self.compact(tenant)).await.map(|_| true),
+            Some(_) => Box::pin(self.compact(tenant)).await.map(|()| true),
             None => Ok(false),
         }
     }
@@ -254,7 +268,12 @@ impl Compactor {
         // Orphans go first, because they count as new flushes once no dead block names their origins.
         let orphans = Box::pin(self.sweep_orphans(&index, &view)).await;
         let (_, swept) = self.sweep(&index, &view, false).await;
-        let finished = Box::pin(self.finish_requests(&index, &view)).await;
+        let has_summaries = folders.contains("summaries") || !view.snapshot.summaries.is_empty();
+        let new_summaries = if has_summaries { Box::pin(self.sweep_summaries(&index, &view)).await } else { Ok(0) };
+        // A summary that is not listed may have deleted profiles.
+        let is_settled = matches!(new_summaries, Ok(0));
+        let finished = if is_settled { Box::pin(self.finish_requests(&index, &view)).await } else { Ok(()) };
+        let converted = Box::pin(self.convert_index(&index, &view)).await;
         let leases = if folders.contains("leases") { Box::pin(self.leases.sweep_leases(tenant)).await } else { Ok(0) };
         // Trimming is skipped if the index has not changed for a while, because it was trimmed before.
         let unchanged_for =
@@ -270,10 +289,12 @@ impl Compactor {
             .and(requests)
             .and(swept)
             .and(orphans)
+            .and(new_summaries.map(drop))
             .and(finished)
+            .and(converted)
             .and(leases.map(drop))
             .and(trimmed.map(drop));
-        if cleaned.is_ok() {
+        if cleaned.is_ok() && is_settled {
             self.end_look(tenant, &view, look, has_leases);
         }
         cleaned

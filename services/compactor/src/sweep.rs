@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use flamestore_block::meta::meta_key;
+use flamestore_block::meta::{META_FILE, meta_key};
 use flamestore_block::upload::SAFE_UPLOAD_TIME;
 use flamestore_block::{Meta, Ulid};
 use flamestore_index::{Dead, Index, Snapshot, View};
@@ -88,10 +88,14 @@ impl Compactor {
         if !view.snapshot.deletions.iter().any(|deletion| deletion.awaits_cleanup() && deletion.may_concern(ulid)) {
             return usual;
         }
-        let is_compacting = self.leases.tenant_leases(tenant).await.has_others();
-        let delay =
-            self.config.admin.deletion_delay.max(if is_compacting { MAX_MERGE_UPLOAD } else { SAFE_UPLOAD_TIME });
+        let delay = self.config.admin.deletion_delay.max(self.upload_delay(tenant).await);
         Some(usual.map_or(delay, |usual| usual.min(delay)))
+    }
+
+    /// Returns the time after its last object in which something may still be committed.
+    pub(crate) async fn upload_delay(&self, tenant: &TenantId) -> Duration {
+        let is_compacting = self.compacting.try_lock().is_err() || self.leases.tenant_leases(tenant).await.has_others();
+        if is_compacting { MAX_MERGE_UPLOAD.max(self.config.compaction_interval) } else { SAFE_UPLOAD_TIME }
     }
 
     async fn sweep_orphan(&self, index: &Index, view: &View, ulid: Ulid) -> Result<(), Fault> {
@@ -118,7 +122,11 @@ impl Compactor {
 
     /// Returns the time of the last write to a block, or `None` if it has no objects.
     pub(crate) async fn last_written(&self, tenant: &TenantId, ulid: Ulid) -> Result<Option<i64>, Fault> {
-        let objects: Vec<_> = self.bucket.list(&block_folder(tenant, ulid)).try_collect().await?;
+        self.last_written_in(&block_folder(tenant, ulid)).await
+    }
+
+    pub(crate) async fn last_written_in(&self, folder: &str) -> Result<Option<i64>, Fault> {
+        let objects: Vec<_> = self.bucket.list(folder).try_collect().await?;
         Ok(objects.iter().map(|o| o.modified_ms).max())
     }
 
@@ -126,36 +134,35 @@ impl Compactor {
         self.delete_block_measured(tenant, ulid, || {}).await
     }
 
-    /// Deletes the `meta.json` first, so that the rest no longer counts as a block. `measure` is called before and
-    /// after each further deletion.
+    /// Deletes a block or a summary. Its `meta.json` goes first, so that the rest no longer counts. `measure` is called
+    /// before and after each further deletion.
+    pub(crate) async fn delete_folder(&self, folder: &str, mut measure: impl FnMut() + Send) -> Result<(), Fault> {
+        self.bucket.delete(&format!("{folder}/{META_FILE}")).await?;
+        let (mut listed, mut keys) = (self.bucket.list(folder), Vec::new());
+        while let Some(object) = listed.try_next().await? {
+            keys.push(object.key);
+            if keys.len() > MAX_OBJECTS {
+                return Err(Fault::internal(format!(
+                    "{folder} has more objects than a block can have: check its content"
+                )));
+            }
+        }
+        for key in keys {
+            measure();
+            self.bucket.delete(&key).await?;
+            measure();
+        }
+        self.bucket.remove_folder(folder).await;
+        Ok(())
+    }
+
     pub(crate) async fn delete_block_measured(
         &self,
         tenant: &TenantId,
         ulid: Ulid,
-        mut measure: impl FnMut() + Send,
+        measure: impl FnMut() + Send,
     ) -> Result<(), Fault> {
-        let delete = async {
-            self.bucket.delete(&meta_key(tenant, ulid)).await?;
-            let mut listed = self.bucket.list(&block_folder(tenant, ulid));
-            let mut keys = Vec::new();
-            while let Some(object) = listed.try_next().await? {
-                keys.push(object.key);
-                if keys.len() > MAX_OBJECTS {
-                    return Err(Fault::internal(format!(
-                        "{} has more objects than a block can have: check its content",
-                        block_folder(tenant, ulid)
-                    )));
-                }
-            }
-            for key in keys {
-                measure();
-                self.bucket.delete(&key).await?;
-                measure();
-            }
-            self.bucket.remove_folder(&block_folder(tenant, ulid)).await;
-            Ok(())
-        };
-        let deleted = delete.await;
+        let deleted = self.delete_folder(&block_folder(tenant, ulid), measure).await;
         match &deleted {
             Ok(()) => self.parts.observer.deleted(tenant),
             Err(fault) => {

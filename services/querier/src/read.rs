@@ -18,17 +18,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{AnswerSender, MISSING_BUCKET, Query, Reader, next_part, produce};
+use flamestore_api::{Answer, AnswerSender, FoundSummary, MISSING_BUCKET, Query, Reader, next_part, produce};
 use flamestore_clock::Clock;
 use flamestore_index::{Retired, Snapshot};
-use flamestore_model::{Fault, FaultId, TenantId};
-use flamestore_objstore::Bucket;
+use flamestore_model::{Fault, FaultId, Select, TenantId};
+use flamestore_query::ReadContext;
 use flamestore_remote::Peers;
 use flamestore_ring::{Cluster, Role};
 use parking_lot::Mutex;
 
 use crate::snapshots::Snapshots;
-use ingesters::missing_ingester;
+use ingesters::{Ingesters, missing_ingester};
 use layout::ServiceRanges;
 use sources::Sources;
 
@@ -53,6 +53,8 @@ struct Shared {
     peers: Arc<Peers>,
     snapshots: Snapshots,
     ranges: ServiceRanges,
+    /// For summaries, and for the details of blocks.
+    reads: Arc<ReadContext>,
     max_merge_bytes: usize,
 }
 
@@ -68,12 +70,15 @@ impl ClusterReader {
     pub(crate) fn new(
         cluster: Arc<Cluster>,
         peers: Arc<Peers>,
-        bucket: Bucket,
+        reads: Arc<ReadContext>,
         clock: Arc<dyn Clock>,
         max_merge_bytes: usize,
     ) -> Self {
-        let (snapshots, ranges) = (Snapshots::new(bucket, clock), ServiceRanges::new());
-        ClusterReader { shared: Arc::new(Shared { cluster, peers, snapshots, ranges, max_merge_bytes }), pinned: None }
+        let (snapshots, ranges) = (Snapshots::new(reads.bucket.clone(), clock), ServiceRanges::new());
+        ClusterReader {
+            shared: Arc::new(Shared { cluster, peers, snapshots, ranges, reads, max_merge_bytes }),
+            pinned: None,
+        }
     }
 
     async fn listing(&self, tenant: &TenantId, is_outdated: bool) -> Result<Listing, Fault> {
@@ -169,6 +174,22 @@ impl Reader for ClusterReader {
             }
         }
         Ok(())
+    }
+
+    async fn summaries(&self, tenant: &TenantId, select: &Select) -> Result<Answer<Vec<FoundSummary>>, Fault> {
+        for tries in 0..MAX_TRIES {
+            let Listing { snapshot, missing } = self.listing(tenant, tries > 0).await?;
+            if !missing.is_empty() {
+                break;
+            }
+            let unlisted = Ingesters(Sources { shared: &self.shared, listed: &snapshot, cluster: self });
+            match self.shared.reads.summaries(tenant, snapshot.summaries_in(select.range), &unlisted, select).await {
+                Err(fault) if fault.id == FaultId::IndexMoved => {}
+                Ok(found) if found.partial && self.shared.has_former_writer(tenant, &snapshot).await => {}
+                found => return found,
+            }
+        }
+        Ok(Answer::whole(Vec::new()))
     }
 
     fn for_request(&self) -> Option<Arc<dyn Reader>> {

@@ -19,13 +19,13 @@ pub const ROLE: RoleSpec = RoleSpec {
     memory: &[MemoryUse::Queries],
     needs: Some(Role::StoreGateway),
     member_id: None,
-    build: |context| Box::pin(async move { build(&context) }),
+    build: |context| Box::pin(async move { build(&context).await }),
 };
 
-fn build(context: &Context) -> Result<Arc<dyn Component>, Fault> {
+async fn build(context: &Context) -> Result<Arc<dyn Component>, Fault> {
     let Context { cluster, peers, clock, config, .. } = context;
-    let (bucket, max_bytes) = (context.bucket()?, config.querier.max_query_bytes);
-    let reader = Arc::new(ClusterReader::new(cluster.clone(), peers.clone(), bucket, clock.clone(), max_bytes));
+    let (reads, max_bytes) = (context.reads().await?, config.querier.max_query_bytes);
+    let reader = Arc::new(ClusterReader::new(cluster.clone(), peers.clone(), reads, clock.clone(), max_bytes));
     // The ingester of a standalone process answers whole reads: see ADR 10.
     if !context.is_standalone {
         peers.local.querier.set(reader.clone());

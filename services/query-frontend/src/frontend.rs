@@ -5,7 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use bytes::Bytes;
 use flamestore_analysis::{AnyRequest, AnyResponse, Caller, Queriers, QueryLimits, Session};
-use flamestore_api::{Answer, MISSING_BUCKET, blocking, pack, unpack};
+use flamestore_api::{Answer, MISSING_BUCKET, MISSING_PROFILES, blocking, pack, unpack};
 use flamestore_memory::TenantSlots;
 use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_query::{QueryPermit, QueryQueue};
@@ -84,7 +84,9 @@ impl Frontend {
     }
 
     fn count_partial<T>(&self, answer: Result<Answer<T>, Fault>) -> Result<Answer<T>, Fault> {
-        if answer.as_ref().map_or_else(|fault| fault.id == FaultId::PartialResult, |answer| answer.partial) {
+        // Expired profiles are no failure.
+        let lacks_data = |answer: &Answer<T>| answer.partial && answer.missing != [MISSING_PROFILES];
+        if answer.as_ref().map_or_else(|fault| fault.id == FaultId::PartialResult, lacks_data) {
             self.context.metrics.query.partial_responses_total.inc();
         }
         answer

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, Weak};
 
+use flamestore_flamegraph::summary::Section;
 use flamestore_flamegraph::{SharedStacks, SharedTree};
 use flamestore_memory::{Budget, CacheMemory, Release};
 use flamestore_model::{Fault, TenantId};
@@ -18,6 +19,7 @@ use quick_cache::Weighter;
 use quick_cache::sync::Cache;
 
 use crate::layout::{Resolution, Table};
+use crate::meta::Meta;
 use crate::read::file::OpenFile;
 use crate::read::footer::PageIndex;
 use crate::read::naming::NameSources;
@@ -56,6 +58,10 @@ pub(crate) struct Key {
 /// The kind of a cache entry. Datasets are identified by their index in the meta.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum CachedItem {
+    /// The `meta.json` of a block or a summary.
+    Meta,
+    /// All sections of a summary.
+    Sections,
     Footer(Table),
     /// The page index of a row group of a large file.
     Pages(Table, u32),
@@ -70,6 +76,8 @@ pub(crate) enum CachedItem {
 
 #[derive(Clone)]
 pub(crate) enum Entry {
+    Meta(Arc<Meta>),
+    Sections(Arc<[Section]>),
     Footer(Arc<OpenFile>),
     Pages(Arc<PageIndex>),
     Series(Arc<SeriesRows>),
@@ -83,7 +91,7 @@ impl Entry {
     pub(crate) fn sources(&self) -> Option<&NameSources> {
         match self {
             Entry::Names(_, sources) | Entry::Symbols(_, sources) | Entry::SharedNames(_, sources) => Some(sources),
-            Entry::Footer(_) | Entry::Pages(_) | Entry::Series(_) | Entry::RollUp(_) => None,
+            _ => None,
         }
     }
 }
@@ -106,6 +114,8 @@ const USUAL_ENTRY_BYTES: u64 = 64 << 10;
 impl Weighter<Key, Entry> for Bytes {
     fn weight(&self, _: &Key, entry: &Entry) -> u64 {
         let content = match entry {
+            Entry::Meta(meta) => meta.memory_bytes(),
+            Entry::Sections(sections) => sections.iter().map(Section::bytes).sum(),
             Entry::Footer(f) => f.bytes(),
             Entry::Pages(p) => p.bytes(),
             Entry::Series(s) => s.bytes(),

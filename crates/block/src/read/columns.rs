@@ -10,7 +10,8 @@ use flamestore_model::Fault;
 use parking_lot::Mutex;
 use parquet::column::reader::ColumnReaderImpl;
 use parquet::data_type::{
-    BoolType, ByteArray, ByteArrayType, DataType, FixedLenByteArray, FixedLenByteArrayType, Int32Type, Int64Type,
+    BoolType, ByteArray, ByteArrayType, DataType, DoubleType, FixedLenByteArray, FixedLenByteArrayType, Int32Type,
+    Int64Type,
 };
 use parquet::file::reader::SerializedPageReader;
 
@@ -149,6 +150,14 @@ impl Checked {
 
     pub(crate) fn i64s(&self, path: &str, rows: &[Range<u64>]) -> Result<Vec<i64>, Fault> {
         self.required::<Int64Type>(path, rows)
+    }
+
+    pub(crate) fn f64s(&self, path: &str, rows: &[Range<u64>]) -> Result<Vec<f64>, Fault> {
+        self.required::<DoubleType>(path, rows)
+    }
+
+    pub(crate) fn required_texts(&self, path: &str, rows: &[Range<u64>]) -> Result<Vec<ByteArray>, Fault> {
+        self.required::<ByteArrayType>(path, rows)
     }
 
     pub(crate) fn bools(&self, path: &str, rows: &[Range<u64>]) -> Result<Vec<bool>, Fault> {

@@ -76,7 +76,7 @@ impl Block {
 
     async fn load_footer(&self, table: Table) -> Result<OpenFile, Fault> {
         let file = self.meta.file(table)?;
-        let key = self.meta.key(&file.path);
+        let key = self.key(&file.path);
         let (is_small, has_small_tail) = (file.size <= WHOLE_FILE_BYTES, file.tail_bytes <= WHOLE_TAIL_BYTES);
         let bytes = if is_small { file.size } else { file.tail_bytes.min(WHOLE_TAIL_BYTES).min(file.size) };
         let mut fetched = self.fetch(key.clone(), file, std::slice::from_ref(&(file.size - bytes..file.size))).await?;
@@ -109,7 +109,7 @@ impl Block {
         let load = async |missing: Vec<usize>| {
             let (file, footer) = (self.meta.file(table)?, open.footer.clone());
             let ranges: Vec<_> = missing.iter().flat_map(|group| footer.index_ranges(*group)).collect();
-            let fetched = self.fetch(self.meta.key(&file.path), file, &ranges).await?;
+            let fetched = self.fetch(self.key(&file.path), file, &ranges).await?;
             blocking(move || {
                 let sparse = fetched.check()?;
                 missing.iter().map(|group| footer.read_index(&sparse, *group, &sparse.key).map(Entry::Pages)).collect()
@@ -126,7 +126,7 @@ impl Block {
     pub(crate) async fn columns(&self, table: Table, paths: &[&str], rows: &[Range<u64>]) -> Result<Columns, Fault> {
         let open = self.open_file(table).await?;
         let (footer, file) = (open.footer.clone(), self.meta.file(table)?);
-        let (key, all) = (self.meta.key(&file.path), footer.rows());
+        let (key, all) = (self.key(&file.path), footer.rows());
         if rows.iter().any(|r| r.start > r.end || r.end > all) {
             return Err(corrupt(&key, format_args!("it has {all} rows, but others refer to rows beyond")));
         }

@@ -6,7 +6,7 @@ use crate::read::Block;
 use crate::read::series::SeriesRows;
 
 /// The profiles that one deletion request selects.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Hidden {
     pub selector: Selector,
     pub range: TimeRange,

@@ -14,7 +14,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use flamestore_memory::Scratch;
-use flamestore_model::Fault;
+use flamestore_model::{Fault, Selector, TimeRange};
 use flamestore_objstore::PART_BYTES;
 
 pub use profiles::{ProfileHead, ProfileReader};
@@ -102,6 +102,16 @@ fn check(key: &str, start: u64, bytes: &[u8], piece: u64, crcs: &[u32]) -> Resul
 impl BlockSource {
     pub fn meta(&self) -> &Arc<Meta> {
         &self.meta
+    }
+
+    /// Returns the same block without the profiles outside of a time range.
+    #[must_use]
+    pub fn within(&self, range: TimeRange) -> Self {
+        let before = range.from_nanos.checked_sub(1).map(|to_nanos| TimeRange { from_nanos: i64::MIN, to_nanos });
+        let after = range.to_nanos.checked_add(1).map(|from_nanos| TimeRange { from_nanos, to_nanos: i64::MAX });
+        let outside = before.into_iter().chain(after).map(|range| Hidden { selector: Selector::default(), range });
+        let hidden = self.hidden.iter().cloned().chain(outside).collect();
+        BlockSource { meta: self.meta.clone(), hidden, tables: self.tables.clone(), held: 0 }
     }
 
     /// Heap memory of the data that is not on disk.

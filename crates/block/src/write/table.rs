@@ -231,6 +231,7 @@ impl PageWriter for Pages {
 enum Values {
     U32(Vec<i32>),
     I64(Vec<i64>),
+    F64(Vec<f64>),
     Bool(Vec<bool>),
     Text(Vec<ByteArray>),
     Fixed(Vec<FixedLenByteArray>),
@@ -243,6 +244,7 @@ impl ColumnBuffer {
         let values = match &writer {
             ColumnWriter::BoolColumnWriter(_) => Values::Bool(Vec::new()),
             ColumnWriter::Int32ColumnWriter(_) => Values::U32(Vec::new()),
+            ColumnWriter::DoubleColumnWriter(_) => Values::F64(Vec::new()),
             ColumnWriter::ByteArrayColumnWriter(_) => Values::Text(Vec::new()),
             ColumnWriter::FixedLenByteArrayColumnWriter(_) => Values::Fixed(Vec::new()),
             _ => Values::I64(Vec::new()),
@@ -262,6 +264,7 @@ impl ColumnBuffer {
         let values = match &self.values {
             Values::U32(v) => v.capacity() * 4,
             Values::I64(v) => v.capacity() * 8,
+            Values::F64(v) => v.capacity() * 8,
             Values::Bool(v) => v.capacity(),
             Values::Text(v) => v.capacity() * size_of::<ByteArray>(),
             Values::Fixed(v) => v.capacity() * (size_of::<FixedLenByteArray>() + 16),
@@ -282,6 +285,9 @@ impl ColumnBuffer {
                 move_all(w, v, definition_levels, repetition_levels)?
             }
             (ColumnWriter::Int64ColumnWriter(w), Values::I64(v)) => {
+                move_all(w, v, definition_levels, repetition_levels)?
+            }
+            (ColumnWriter::DoubleColumnWriter(w), Values::F64(v)) => {
                 move_all(w, v, definition_levels, repetition_levels)?
             }
             (ColumnWriter::ByteArrayColumnWriter(w), Values::Text(v)) => {
@@ -322,6 +328,12 @@ impl Group {
 
     pub(crate) fn i64(&mut self, column: usize, value: i64) {
         if let Values::I64(v) = &mut self.columns[column].values {
+            v.push(value);
+        }
+    }
+
+    pub(crate) fn f64(&mut self, column: usize, value: f64) {
+        if let Values::F64(v) = &mut self.columns[column].values {
             v.push(value);
         }
     }

@@ -83,7 +83,7 @@ fn a_service_that_is_too_large_gets_blocks_of_its_own() {
         let resources = MergeResources {
             pacing: flamestore_block::Pacing::default(),
             max_bytes: 1 << 30,
-            max_service_nodes,
+            limits: flamestore_compaction::BlockLimits { max_service_nodes, ..Default::default() },
             spill,
             memory: Budget::unlimited(),
         };
@@ -95,7 +95,7 @@ fn a_service_that_is_too_large_gets_blocks_of_its_own() {
         let samples: u64 = written.iter().map(|block| block.meta.stats.samples).sum();
         assert_eq!(samples, sources.iter().map(|block| block.meta().stats.samples).sum::<u64>());
         let origins: BTreeSet<_> = written.iter().flat_map(|block| block.meta.origins()).collect();
-        assert_eq!(origins.len(), 3 + 3 + 1, "no two blocks share an origin");
+        assert_eq!(origins.len(), 3 + 2 + 2, "no two blocks share an origin");
 
         let selector = Selector::parse("{service_name!=\"large\"}").unwrap();
         let others: Arc<[Hidden]> =
@@ -103,8 +103,8 @@ fn a_service_that_is_too_large_gets_blocks_of_its_own() {
         let sources: Vec<Block> = sources.iter().map(|block| block.hiding(others.clone())).collect();
         let alone = Box::pin(merge(&sources, &TenantId::anonymous(), 1, &BTreeSet::new(), &resources)).await;
         let alone = alone.unwrap().written;
-        let origins: BTreeSet<_> = alone.iter().flat_map(|block| block.meta.origins()).collect();
+        let last: BTreeSet<_> = alone[1].meta.origins().iter().filter(|origin| origin.is_flush()).collect();
         let flushes: BTreeSet<_> = sources.iter().flat_map(|block| block.meta().origins()).collect();
-        assert_eq!((alone.len(), origins), (2, flushes), "the other services are deleted, so nothing is split off");
+        assert_eq!((alone.len(), last), (2, flushes), "the other services are deleted, so another block is the last");
     });
 }

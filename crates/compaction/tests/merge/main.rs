@@ -48,7 +48,7 @@ fn open(bucket: &Bucket, meta: Meta, hidden: Vec<Hidden>) -> Block {
 async fn merged(sources: &[Block], spill: &Scratch, max_bytes: u64) -> Result<MergeOutput, Fault> {
     let resources = MergeResources {
         pacing: flamestore_block::Pacing::default(),
-        max_service_nodes: u64::MAX,
+        limits: Default::default(),
         max_bytes,
         spill: spill.clone(),
         memory: flamestore_memory::Budget::unlimited(),

@@ -246,6 +246,20 @@ pub(super) const KEYS: &[Key] = &[
         "Memory budget of one compaction; the excess spills to compactor.data_dir. auto = a share of the memory limit.",
     ),
     Key::ours(
+        "compactor.max_block_bytes",
+        "compactor.max-block-bytes",
+        Int,
+        "536870912",
+        "Size above which compacted blocks are split by service. 0 = never.",
+    ),
+    Key::ours(
+        "compactor.brief_index",
+        "compactor.brief-index",
+        Bool,
+        "true",
+        "Lets the index of a large tenant list its blocks without details. Version 0.2 cannot read such an index; false converts it back.",
+    ),
+    Key::ours(
         "compactor.max_tenant_bytes",
         "compactor.max-tenant-bytes",
         Int,

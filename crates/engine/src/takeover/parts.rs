@@ -32,7 +32,7 @@ impl Parts {
             max_bytes: max_bytes as u64,
             spill: Scratch::new(&dir.0, "pyroscopedb.data_path"),
             memory: Budget::unlimited(),
-            max_service_nodes: u64::MAX,
+            limits: Default::default(),
             pacing,
         };
         Ok(Parts { disk: Bucket::filesystem(&dir.0)?, blocks: Mutex::default(), resources, _dir: dir })

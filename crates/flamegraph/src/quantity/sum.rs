@@ -14,6 +14,7 @@ use super::{Quantities, QuantityKind, QuantityOptions, QuantitySeries, StepExemp
 use crate::budget;
 use crate::group::{LabelList, key_of};
 use crate::series::annotate;
+use crate::summary::Load;
 
 /// The longest interval between profiles that every window recognises: five minutes, with some delay.
 const MAX_INTERVAL: i64 = 310 * SECOND;
@@ -110,6 +111,25 @@ impl QuantitySum {
             annotate(self.annotations.entry(self.steps.index_of(note.time_nanos)).or_default(), &note.annotation);
         }
         Ok(())
+    }
+
+    /// Adds the part of the loads of a service that is in a window. `group` has its labels of [`QuantityOptions::group_by`].
+    /// A load that reaches over the end of a step or of the window is divided in proportion.
+    ///
+    /// # Errors
+    /// The groups need more memory than allowed.
+    pub fn add_loads(&mut self, window: TimeRange, group: LabelList, loads: &[Load]) -> Result<(), Fault> {
+        let Some(window) = Extent::of(window).cut(self.steps.range) else { return Ok(()) };
+        self.total.add_loads(window, loads);
+        if self.options.group_by.is_empty() {
+            return Ok(());
+        }
+        let number = self.group(group)?;
+        let group = &mut self.groups[number];
+        self.bytes -= group.bytes();
+        group.add_loads(window, loads);
+        self.bytes += group.bytes();
+        budget::within(self.bytes, self.max_bytes)
     }
 
     /// Returns the groups of an instance, and enters the group of each of its series. A series that has no profile in the

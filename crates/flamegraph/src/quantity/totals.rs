@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::extent::{Extent, MILLISECOND, Steps, unite};
 use super::{QuantityPoint, QuantitySeries, StepExemplar, Summary};
+use crate::summary::Load;
 
 /// The integrals of one step.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
@@ -101,7 +102,29 @@ impl Totals {
         }
     }
 
+    pub(super) fn add_loads(&mut self, window: Extent, loads: &[Load]) {
+        for load in loads {
+            let whole = Extent { from: load.from_nanos, until: load.until_nanos };
+            let Some(extent) = whole.cut(window) else { continue };
+            for (step, seconds) in self.steps.overlaps(extent) {
+                let (cell, share) = (&mut self.cells[step], seconds / whole.seconds());
+                cell.amount += load.amount * share;
+                cell.alive += load.instance_seconds * share;
+                cell.profiled += load.profiled_seconds * share;
+            }
+            if window.contains(whole.from) {
+                self.sum += load.total as f64;
+                self.profiles += load.profiles;
+            }
+            self.cover(extent);
+        }
+    }
+
     fn cover(&mut self, extent: Extent) {
+        if let Some(last) = self.covered.last_mut().filter(|last| last.until == extent.from) {
+            last.until = extent.until;
+            return;
+        }
         if self.covered.len() == self.covered.capacity() {
             unite(&mut self.covered);
             self.covered.reserve(self.covered.len());

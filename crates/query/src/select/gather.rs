@@ -49,6 +49,17 @@ impl ReadContext {
         query: &G::Query,
         bounds: Arc<Bounds>,
     ) -> Result<Answer<G>, Fault> {
+        Ok(self.gather_with_tables(tenant, snapshot, query, bounds).await?.0)
+    }
+
+    /// Also returns the lookup tables on which the result of the blocks depends.
+    pub(crate) async fn gather_with_tables<G: Gather>(
+        &self,
+        tenant: &TenantId,
+        snapshot: ReadSnapshot,
+        query: &G::Query,
+        bounds: Arc<Bounds>,
+    ) -> Result<(Answer<G>, UsedTables), Fault> {
         let tables = QueryTables::new(self.naming.clone(), tenant.clone());
         let heads =
             gather_heads::<G>(snapshot.heads, query.clone(), tables.clone(), bounds.clone(), self.memory.clone());
@@ -82,7 +93,7 @@ impl ReadContext {
             }
         };
         let missing = block_query.bucket_failed.is_cancelled().then(|| MISSING_BUCKET.to_owned()).into_iter().collect();
-        Ok(Answer { value, partial: partial || snapshot.partial, missing, reads })
+        Ok((Answer { value, partial: partial || snapshot.partial, missing, reads }, tables))
     }
 }
 

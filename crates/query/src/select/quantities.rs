@@ -88,7 +88,7 @@ fn has(services: &Services, service: &str) -> bool {
     (&**services.start()..=&**services.end()).contains(&service)
 }
 
-fn restricted(blocks: &[Arc<Block>], services: &Services) -> ReadSnapshot {
+pub(crate) fn restricted(blocks: &[Arc<Block>], services: &Services) -> ReadSnapshot {
     let of_block = |block: &Arc<Block>| {
         let datasets = &block.meta().datasets;
         let first = datasets.partition_point(|dataset| *dataset.service_name < **services.start());

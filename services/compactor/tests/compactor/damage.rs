@@ -133,7 +133,7 @@ async fn found_in(world: &World, meta: &Meta) -> Option<String> {
     let spill = Scratch::new(world.dir.path().join("spill"), "compactor.data_dir");
     let resources = MergeResources {
         pacing: flamestore_block::Pacing::default(),
-        max_service_nodes: u64::MAX,
+        limits: Default::default(),
         max_bytes: 64 << 20,
         spill,
         memory: flamestore_memory::Budget::unlimited(),

@@ -42,7 +42,7 @@ fn a_large_service_does_not_keep_the_others_from_being_compacted() {
     runtime().block_on(async {
         // A block has 14 nodes of `svc-0` and 6 of each other service.
         let mut world = filled(|config| {
-            config.plan.max_service_nodes = 27;
+            config.plan.limits.max_service_nodes = 27;
             config.plan.ranges = vec![Duration::from_secs(3600), Duration::from_secs(24 * 3600)];
         })
         .await;

@@ -13,5 +13,7 @@ mod lost;
 #[path = "../shared/peers.rs"]
 mod peers;
 mod same;
+mod shards;
 mod sim;
+mod summaries;
 mod support;

@@ -119,9 +119,10 @@ impl World {
                 ranges: [1, 2, 4].map(|h| Duration::from_secs(3600 * h)).to_vec(),
                 settle: Duration::from_secs(300),
                 max_memory_bytes: 64 << 20,
-                max_service_nodes: u64::MAX,
+                limits: Default::default(),
             },
             data_dir: dir.join("compactor"),
+            brief_index: true,
             concurrency: 1,
             max_time_on_tenant: None,
             disk: None,
@@ -143,6 +144,15 @@ impl World {
         let name = engine.name().unwrap();
         let parts = CompactorParts {
             pacing: flamestore_block::Pacing::default(),
+            reads: ReadContext::new(
+                &ReadConfig::in_dir(dir),
+                bucket.clone(),
+                BlockCache::new(1 << 20),
+                &flamestore_memory::Budget::unlimited(),
+                clock.clone(),
+                Arc::new(()),
+            ),
+            is_upgraded: Box::new(|| true),
             name,
             memory: flamestore_memory::Budget::unlimited(),
             disk: Arc::new(FileSystem),

@@ -6,6 +6,7 @@ use flamestore_block::upload::committed;
 use flamestore_block::{Meta, Ulid};
 use flamestore_index::{Snapshot, View};
 use flamestore_model::{Fault, TenantId};
+use futures::{StreamExt, TryStreamExt};
 
 use crate::blocks::row::{Row, State};
 use crate::blocks::store::Store;
@@ -84,7 +85,20 @@ pub(crate) fn ids(texts: &[String]) -> Result<Vec<Ulid>, Failure> {
 }
 
 pub(crate) fn view(store: &Store, tenant: &TenantId) -> Result<View, Failure> {
-    store.wait(store.index(tenant).view(MAX_PARALLEL_METAS))
+    let index = &store.index(tenant);
+    store.wait(async {
+        let mut view = index.view(MAX_PARALLEL_METAS).await?;
+        // A block whose `meta.json` cannot be read stays brief; `verify` reports it.
+        let load = |meta: Meta| async move {
+            match if meta.is_brief() { index.read_meta(meta.ulid).await } else { Ok(None) } {
+                Err(fault) if !fault.is_data_loss() => Err(fault),
+                read => Ok(read.ok().flatten().unwrap_or(meta)),
+            }
+        };
+        let live = futures::stream::iter(std::mem::take(&mut view.live)).map(load);
+        view.live = live.buffered(MAX_PARALLEL_METAS).try_collect().await?;
+        Ok(view)
+    })
 }
 
 /// Returns the blocks with these ids, in the same order. Fails if one does not exist.

@@ -130,6 +130,15 @@ impl Client {
         (reply, nodes.map(|node| (graph.names[node[3] as usize].parse().unwrap(), node[2] / SAMPLE_NANOS)).collect())
     }
 
+    /// Returns the profiles up to `until_ms` that have a cost.
+    pub(crate) async fn costs(&self, tenant: usize, until_ms: i64) -> (Reply, Vec<usize>) {
+        let path = format!("/api/v1/costs?from={}&until={}&limit=1000", until_ms - RANGE_MS, until_ms + 1);
+        let reply = self.send(tenant, Request::get(path), Vec::new(), Duration::from_secs(8)).await;
+        let report: Value = serde_json::from_slice(&reply.body).unwrap_or_default();
+        let rows = report["rows"].as_array().into_iter().flatten();
+        (reply, rows.map(|row| row["name"].as_str().unwrap().parse().unwrap()).collect())
+    }
+
     /// Deletes the profiles of a service. Without one, removes the tenant.
     pub(crate) async fn delete(&self, tenant: usize, service: Option<u64>, until_ms: i64) -> Reply {
         let path = match service {

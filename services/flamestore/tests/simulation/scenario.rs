@@ -66,6 +66,11 @@ pub(crate) async fn run(seed: u64, plan: Plan, dir: &Path) -> Result<(), String>
     })
 }
 
+/// Whether the tenants are stored like large ones: in split blocks, with a brief index and summaries.
+fn is_large(seed: u64) -> bool {
+    seed % 5 == 2
+}
+
 impl Scenario {
     fn new(seed: u64, dir: &Path) -> Self {
         let (mode, rng) = ([Mode::Sync, Mode::Async, Mode::None][(seed % 3) as usize], SeededRng::new(!seed));
@@ -80,7 +85,12 @@ impl Scenario {
             "-querier.max-query-length=0",
             "-tenant-settings.recording-rules.enabled=true",
         ];
-        let flags: Vec<String> = flags.map(String::from).into();
+        let mut flags: Vec<String> = flags.map(String::from).into();
+        if is_large(seed) {
+            flags.extend(
+                ["-compactor.max-block-bytes=6000", "-compactor.summary-retention-period=90d"].map(String::from),
+            );
+        }
         let (world, history) = (World::new(seed), vec![flags[..2].join(" ")]);
         let (pods, model, clients, pushes, checks) = Default::default();
         Scenario {
@@ -196,8 +206,10 @@ impl Scenario {
             let (world, model, clients) = (self.world.clone(), self.model.clone(), self.clients.lock().clone());
             let client = clients[(self.checks.len() / TENANTS + tenant) % clients.len()].clone();
             self.checks.spawn(async move {
-                if let Err(violation) = check(&world, &model, &client, tenant, false).await {
-                    model.lock().violations.push(violation);
+                for is_of_the_past in [false].into_iter().chain(is_large(world.seed).then_some(true)) {
+                    if let Err(violation) = check(&world, &model, &client, tenant, is_of_the_past).await {
+                        model.lock().violations.push(violation);
+                    }
                 }
             });
         }
@@ -428,7 +440,14 @@ pub(crate) async fn check(
 ) -> Result<Option<Problem>, String> {
     let (started, stranded_after) = (world.elapsed(), model.lock().stranded_after);
     let until_ms = world.clock.now_millis() + if is_of_the_past { -3_600_000 } else { 600_000 };
-    let (Reply { status, missing, body }, counts) = client.query(tenant, until_ms).await;
+    // Costs come from summaries. They show which profiles count, but not how often.
+    let (Reply { status, missing, body }, counts) = if is_large(world.seed) && is_of_the_past {
+        let (reply, numbers) = client.costs(tenant, until_ms).await;
+        let sent = |number: usize| (number, model.lock().profiles.get(number).map_or(1, |profile| profile.sent));
+        (reply, numbers.into_iter().map(sent).collect())
+    } else {
+        client.query(tenant, until_ms).await
+    };
     match status {
         200 => {
             let answer = Answer {

@@ -1,18 +1,19 @@
 //! Divides the blocks that a read needs among the store-gateways.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_api::{AnswerStream, BlockRef, DeletedProfiles, Query, Scope, produce};
-use flamestore_block::Meta;
+use flamestore_block::{Block, Meta, Ulid};
 use flamestore_index::hidden;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, TenantId};
 use flamestore_remote::{Failover, STREAMS_SINCE, no_member};
 use flamestore_ring::{Ring, Role};
+use futures::StreamExt;
 
 use super::layout::{Layout, Owner, window_of};
 use super::sources::Sources;
@@ -21,6 +22,8 @@ use super::sources::Sources;
 const HEDGE_AFTER: Duration = Duration::from_secs(3);
 /// Maximum number of store-gateways that are tried for the same blocks.
 const MAX_GATEWAYS: usize = 3;
+/// Number of `meta.json` files that a read fetches concurrently.
+const PARALLEL_METAS: usize = 64;
 
 /// The unit that one store-gateway reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -60,7 +63,12 @@ pub(super) struct Shares {
 impl Sources<'_> {
     /// Divides the blocks that may have matching profiles. While a store-gateway of an earlier version runs, they are divided
     /// only by time.
-    pub(super) fn shares(&self, tenant: &TenantId, queries: &[Query], division: Division) -> Result<Shares, Fault> {
+    pub(super) async fn shares(
+        &self,
+        tenant: &TenantId,
+        queries: &[Query],
+        division: Division,
+    ) -> Result<Shares, Fault> {
         let ring = self.shared.cluster.ring(Role::StoreGateway);
         let division = if ring.members().all(|it| it.protocol >= STREAMS_SINCE) { division } else { Division::Time };
         let may_have =
@@ -74,20 +82,31 @@ impl Sources<'_> {
         }
         let is_divided = division != Division::Time && ring.len() > 1;
         let (hidden, mut layouts, mut shares) = (hidden(self.listed), BTreeMap::new(), BTreeMap::new());
+        let details = if is_divided { self.details(tenant, &blocks).await } else { HashMap::new() };
         for meta in blocks {
+            let meta = details.get(&meta.ulid).map_or(meta, |details| details);
+            // Without the names of its services, a block cannot be given to their owners.
+            if meta.is_brief() && is_divided && division == Division::Services {
+                return Box::pin(self.shares(tenant, queries, Division::Time)).await;
+            }
             let window = if division == Division::Services { newest } else { window_of(meta) };
             let layout = layouts.entry(window).or_insert_with(|| {
-                let cuts =
-                    if is_divided { self.shared.ranges.cuts(tenant, self.listed, window) } else { Arc::default() };
+                let cuts = if is_divided {
+                    self.shared.ranges.cuts(tenant, self.listed, &details, window)
+                } else {
+                    Arc::default()
+                };
                 // A range of services keeps its owner, and its cached results, when a new window begins.
                 Layout::new(tenant, if division == Division::Services { 0 } else { window }, cuts, &ring)
             });
             let deleted = hidden.get(&meta.ulid).into_iter().flat_map(|hidden| hidden.iter());
             let deleted: Vec<_> =
                 deleted.map(|h| DeletedProfiles { selector: h.selector.clone(), range: h.range }).collect();
-            for (owner, datasets) in
-                if is_divided { divide(meta, queries, layout) } else { vec![(layout.owner(""), Vec::new())] }
-            {
+            for (owner, datasets) in if is_divided && !meta.is_brief() {
+                divide(meta, queries, layout)
+            } else {
+                vec![(layout.owner(""), Vec::new())]
+            } {
                 let share = shares.entry(owner.member).or_insert_with(|| Share {
                     ring: ring.clone(),
                     owner,
@@ -98,6 +117,31 @@ impl Sources<'_> {
         }
         let layout = layouts.remove(&newest).filter(|_| division == Division::Services);
         Ok(Shares { shares: shares.into_values().collect(), layout })
+    }
+
+    /// Loads the details of brief blocks: of the selected ones, and of those whose services the layout needs. The store-gateway
+    /// reports a block that cannot be read.
+    async fn details(&self, tenant: &TenantId, selected: &[&Meta]) -> HashMap<Ulid, Arc<Meta>> {
+        let (windows, reads): (BTreeSet<i64>, _) =
+            (selected.iter().map(|meta| window_of(meta)).collect(), &self.shared.reads);
+        let others = self.listed.blocks.iter().filter(|meta| meta.shard.is_all() && windows.contains(&window_of(meta)));
+        let mut brief = BTreeMap::new();
+        for meta in selected.iter().copied().chain(others).filter(|meta| meta.is_brief()) {
+            brief.entry(meta.ulid).or_insert_with(|| {
+                Block::open(reads.bucket.clone(), tenant.clone(), Arc::new(meta.clone()), reads.cache.clone())
+            });
+        }
+        let load = |block: Result<Block, Fault>| async move { block?.detailed().await };
+        let mut loaded = futures::stream::iter(brief.into_values()).map(load).buffered(PARALLEL_METAS);
+        let mut details = HashMap::new();
+        while let Some(block) = loaded.next().await {
+            match block {
+                Ok(block) => drop(details.insert(block.meta().ulid, block.meta().clone())),
+                Err(fault) if fault.is_data_loss() => {}
+                Err(_) => break,
+            }
+        }
+        details
     }
 
     /// Reads a share from its owner, or else from the next store-gateways on the ring.

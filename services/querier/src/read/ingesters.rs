@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
-use flamestore_api::{Answer, AnswerPart, AnswerSender, AnswerStream, Query, Scope, Unlisted, next_part, produce};
+use async_trait::async_trait;
+use flamestore_api::{
+    Answer, AnswerPart, AnswerSender, AnswerStream, Query, Reader, Scope, Unlisted, combine, next_part, produce,
+};
 use flamestore_index::Writer;
 use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_remote::is_unreachable;
@@ -14,6 +17,16 @@ use super::sources::Sources;
 const UNRESPONSIVE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time in which gossip usually announces a new member.
 const GOSSIP_DELAY: Duration = Duration::from_secs(3);
+
+/// Reads only the ingesters.
+pub(super) struct Ingesters<'a>(pub(super) Sources<'a>);
+
+#[async_trait]
+impl Reader for Ingesters<'_> {
+    async fn read(&self, tenant: &TenantId, queries: &[Query], out: &AnswerSender) -> Result<(), Fault> {
+        combine(queries, self.0.ingesters(tenant, queries), self.0.merge_limits(), out).await
+    }
+}
 
 impl Sources<'_> {
     /// Returns a stream for each writer. If one does not respond and may have profiles in the time range of a query, its
@@ -55,9 +68,9 @@ impl Sources<'_> {
     ) -> Result<(), Fault> {
         let unreachable = |why: &'static str| Fault::of(FaultId::PartUnreachable, why);
         let member = self.member(writer).await.ok_or_else(|| unreachable("it is not a member of the cluster"))?;
-        let mut listed_epochs: Vec<u64> =
-            self.listed.epochs_of(&writer.ingester).into_iter().filter(|epoch| *epoch >= writer.from_epoch).collect();
+        let mut listed_epochs: Vec<u64> = self.listed.epochs_since(&writer.ingester, writer.from_epoch).collect();
         listed_epochs.sort_unstable();
+        listed_epochs.dedup();
         let scope =
             &Scope::Unlisted(Unlisted { snapshot: self.listed.seq, from_epoch: writer.from_epoch, listed_epochs });
         let (peer, queries) = (self.shared.peers.of(&member), *left);

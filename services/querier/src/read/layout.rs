@@ -4,10 +4,10 @@
 //! places these ranges, so that most stay where they are cached when a store-gateway comes or goes. Queriers that disagree
 //! lose only this locality.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-use flamestore_block::Meta;
+use flamestore_block::{Meta, Ulid};
 use flamestore_index::Snapshot;
 use flamestore_model::TenantId;
 use flamestore_ring::{Ring, key};
@@ -34,12 +34,23 @@ impl ServiceRanges {
         ServiceRanges(Cache::new(MAX_CACHED_WINDOWS))
     }
 
-    pub(super) fn cuts(&self, tenant: &TenantId, listed: &Snapshot, window: i64) -> Cuts {
+    /// `details` has the brief blocks without a shard.
+    pub(super) fn cuts(
+        &self,
+        tenant: &TenantId,
+        listed: &Snapshot,
+        details: &HashMap<Ulid, Arc<Meta>>,
+        window: i64,
+    ) -> Cuts {
         let key = (tenant.clone(), listed.seq, window);
         self.0.get(&key).unwrap_or_else(|| {
-            let datasets =
-                listed.blocks.iter().filter(|meta| window_of(meta) == window).flat_map(|meta| meta.datasets.iter());
-            let found = cuts(datasets.map(|dataset| &*dataset.service_name).collect());
+            let mut services = BTreeSet::new();
+            for meta in listed.blocks.iter().filter(|meta| window_of(meta) == window) {
+                let meta = details.get(&meta.ulid).filter(|_| meta.shard.is_all()).map_or(meta, |details| details);
+                services.extend(meta.datasets.iter().map(|dataset| &*dataset.service_name));
+                services.extend(meta.is_brief().then_some(&*meta.shard.from));
+            }
+            let found = cuts(services);
             self.0.insert(key, found.clone());
             found
         })

@@ -27,10 +27,10 @@ impl Sources<'_> {
             .iter()
             .filter_map(|query| if let Query::Quantities(query) = query { Some(query) } else { None })
             .collect();
-        let Shares { shares, layout } = self.shares(tenant, queries, Division::Services)?;
+        let Shares { shares, layout } = self.shares(tenant, queries, Division::Services).await?;
         // Reading samples costs far more than sending points, so a few services over a long range are spread by time.
         let is_better_by_time = sums.iter().any(|query| query.points.reads_samples())
-            && self.shares(tenant, queries, Division::ServicesAndTime)?.shares.len() > shares.len();
+            && self.shares(tenant, queries, Division::ServicesAndTime).await?.shares.len() > shares.len();
         if is_better_by_time || (layout.is_none() && !shares.is_empty()) {
             return self.sum_here(tenant, &sums, out).await;
         }

@@ -30,7 +30,7 @@ impl Reader for Sources<'_> {
             if queries.iter().any(Query::is_list) {
                 sources = started(sources).await?;
             }
-            let shares = self.shares(tenant, queries, Division::of(queries))?.shares;
+            let shares = self.shares(tenant, queries, Division::of(queries)).await?.shares;
             sources.extend(shares.into_iter().map(|share| self.gateway(tenant, share, queries.into())));
             combine(queries, sources, self.merge_limits(), out).await?;
         }

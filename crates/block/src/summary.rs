@@ -1,0 +1,145 @@
+//! Summaries: the load, functions and libraries of all services of a tenant for an hour or a day.
+//!
+//! A summary is a folder of Parquet files like a block, but it belongs to a window of time. So it stays valid when blocks are
+//! merged. See `docs/reference/summary-format.md` and ADR 26.
+
+mod write;
+
+use std::collections::BTreeSet;
+
+use flamestore_model::{Fault, TenantId, TimeRange};
+use flamestore_objstore::{Bucket, sealed};
+use serde::{Deserialize, Serialize};
+
+pub use flamestore_flamegraph::quantity::summary_range;
+pub use write::{CodeSums, SectionInput, SummaryWriter, WrittenSummary};
+
+use crate::meta::{FileMeta, META_FILE};
+use crate::read::Hidden;
+use crate::ulid::Ulid;
+
+/// Raise it when the files or the definitions of frames and quantities change. Summaries are then written again.
+pub const SUMMARY_VERSION: u32 = 1;
+
+/// The length of a window. Windows start at its multiples since the Unix epoch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Period {
+    Day,
+    Hour,
+}
+
+impl Period {
+    pub const ALL: [Period; 2] = [Period::Day, Period::Hour];
+
+    pub const fn nanos(self) -> i64 {
+        match self {
+            Period::Day => 24 * Period::Hour.nanos(),
+            Period::Hour => 3_600_000_000_000,
+        }
+    }
+
+    /// The length of the buckets of its load.
+    pub const fn bucket_nanos(self) -> i64 {
+        match self {
+            Period::Day => Period::Hour.nanos(),
+            Period::Hour => Period::Hour.nanos() / 60,
+        }
+    }
+
+    /// The window that has a time.
+    pub fn around(self, time_nanos: i64) -> TimeRange {
+        let from_nanos = time_nanos.saturating_sub(time_nanos.rem_euclid(self.nanos()));
+        TimeRange { from_nanos, to_nanos: from_nanos.saturating_add(self.nanos() - 1) }
+    }
+
+    /// The folder within a tenant.
+    pub const fn folder(self) -> &'static str {
+        match self {
+            Period::Day => "summaries/day",
+            Period::Hour => "summaries/hour",
+        }
+    }
+}
+
+/// The entry of a summary in the index.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SummaryInfo {
+    pub version: u32,
+    /// Its time is the start of the window.
+    pub ulid: Ulid,
+    pub period: Period,
+    /// The window has no data, and the summary has no objects.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_empty: bool,
+    /// Some names depend on debug information.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_addresses: bool,
+    /// The deletion requests whose profiles it does not have.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub deletions: Vec<Ulid>,
+    /// The services whose profiles have changed since it was written.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub changed: BTreeSet<String>,
+    /// The same for too many services, or for unknown ones.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_outdated: bool,
+}
+
+impl SummaryInfo {
+    /// Each changed service costs a query a read of its own.
+    pub const MAX_CHANGED: usize = 64;
+
+    pub fn window(&self) -> TimeRange {
+        self.period.around((self.ulid.unix_ms() as i64).saturating_mul(1_000_000))
+    }
+
+    /// The times of the profiles on which it depends.
+    pub fn inputs(&self) -> TimeRange {
+        summary_range(self.window())
+    }
+
+    pub fn mark_changed(&mut self, service: &str) {
+        self.changed.extend((!self.is_outdated).then(|| service.to_owned()));
+        if self.changed.len() > Self::MAX_CHANGED {
+            (self.is_outdated, self.changed) = (true, BTreeSet::new());
+        }
+    }
+
+    /// Returns whether the services that are not in `changed` have the sums of their blocks.
+    pub fn is_valid(&self) -> bool {
+        self.version == SUMMARY_VERSION && !self.is_outdated
+    }
+}
+
+/// A summary with the state of its index.
+#[derive(Debug, Clone)]
+pub struct ListedSummary {
+    pub info: SummaryInfo,
+    /// The deletions that it does not have yet.
+    pub hidden: Vec<Hidden>,
+    /// Blocks of its window were deleted for lack of space.
+    pub is_evicted: bool,
+}
+
+/// The `meta.json` of a summary.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct SummaryMeta {
+    pub summary: SummaryInfo,
+    pub(crate) files: Vec<FileMeta>,
+}
+
+pub fn summary_folder(tenant: &TenantId, period: Period, ulid: Ulid) -> String {
+    format!("{tenant}/{}/{ulid}", period.folder())
+}
+
+impl SummaryMeta {
+    pub async fn read(bucket: &Bucket, folder: &str) -> Result<Self, Fault> {
+        let key = format!("{folder}/{META_FILE}");
+        let meta: SummaryMeta = sealed::open(&bucket.get(&key).await?).map_err(|fault| fault.at(&key))?;
+        if meta.summary.version > SUMMARY_VERSION {
+            return Err(Fault::invalid(format!("{key} has a newer version than this program reads")));
+        }
+        Ok(meta)
+    }
+}

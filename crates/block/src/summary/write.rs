@@ -1,0 +1,148 @@
+//! Writes the files of a summary, section by section.
+
+use std::collections::BTreeMap;
+
+use flamestore_flamegraph::CodeCost;
+use flamestore_flamegraph::summary::{CodeRow, Load};
+use flamestore_memory::Scratch;
+use flamestore_model::frame::CodeKind;
+use flamestore_model::{Fault, TenantId, TimeRange};
+use flamestore_objstore::{Bucket, sealed};
+use parquet::data_type::ByteArray;
+
+use super::{SummaryInfo, SummaryMeta, summary_folder};
+use crate::layout::{Packing, SummaryTable, Table};
+use crate::meta::META_FILE;
+use crate::upload::put_file;
+use crate::write::table::{EncodeOptions, Encoded, Group, TableWriter};
+
+/// Sums by function and library.
+#[derive(Debug, Default)]
+pub struct CodeSums(BTreeMap<(String, String), (CodeKind, CodeCost)>);
+
+impl CodeSums {
+    pub fn add(&mut self, CodeRow { function, library, kind, cost }: CodeRow<'_>) {
+        let (_, sum) = self.0.entry((function.to_owned(), library.to_owned())).or_insert((kind, CodeCost::default()));
+        sum.self_value = sum.self_value.saturating_add(cost.self_value);
+        sum.total = sum.total.saturating_add(cost.total);
+    }
+}
+
+/// A [`Section`](flamestore_flamegraph::summary::Section) with its rows.
+#[derive(Debug, Default)]
+pub struct SectionInput {
+    pub labels: String,
+    pub times: Option<TimeRange>,
+    pub total: i64,
+    pub has_annotations: bool,
+    pub symbol_tables: String,
+    pub load: Vec<Load>,
+    pub functions: CodeSums,
+    pub libraries: CodeSums,
+}
+
+pub struct SummaryWriter {
+    services: TableWriter,
+    load: TableWriter,
+    functions: TableWriter,
+    libraries: TableWriter,
+    is_empty: bool,
+    has_addresses: bool,
+}
+
+/// An encoded summary that is not uploaded yet.
+pub struct WrittenSummary {
+    info: SummaryInfo,
+    files: Vec<(&'static str, Encoded)>,
+}
+
+impl SummaryWriter {
+    pub fn new(spill: &Scratch) -> Result<Self, Fault> {
+        let options = EncodeOptions { packing: Packing::Dense, spill: Some(spill.clone()) };
+        let [services, load, functions, libraries] =
+            SummaryTable::ALL.map(|table| TableWriter::new(Table::Summary(table), &options));
+        let (services, load, functions, libraries) = (services?, load?, functions?, libraries?);
+        Ok(SummaryWriter { services, load, functions, libraries, is_empty: true, has_addresses: false })
+    }
+
+    /// Sections must be sorted by profile type and service, and unique.
+    pub fn add(&mut self, profile_type: &str, service: &str, section: &SectionInput) -> Result<(), Fault> {
+        self.is_empty = false;
+        self.has_addresses |= !section.symbol_tables.is_empty();
+        let key = [ByteArray::from(service), ByteArray::from(profile_type)];
+        let row = next_row(&mut self.services, &key)?;
+        let times = section.times.unwrap_or(TimeRange { from_nanos: 1, to_nanos: 0 });
+        row.text(2, &section.labels.as_str().into());
+        row.i64(3, times.from_nanos);
+        row.i64(4, times.to_nanos);
+        row.i64(5, section.total);
+        row.bool(6, section.has_annotations);
+        row.text(7, &section.symbol_tables.as_str().into());
+        row.u64(8, section.load.len() as u64);
+        row.u64(9, section.functions.0.len() as u64);
+        row.u64(10, section.libraries.0.len() as u64);
+        row.rows(1)?;
+        self.load.dataset()?;
+        for load in &section.load {
+            let row = next_row(&mut self.load, &key)?;
+            row.i64(2, load.from_nanos);
+            row.i64(3, load.until_nanos - load.from_nanos);
+            row.f64(4, load.amount);
+            row.f64(5, load.instance_seconds);
+            row.f64(6, load.profiled_seconds);
+            row.i64(7, load.total);
+            row.u64(8, load.profiles);
+            row.rows(1)?;
+        }
+        add_code(&mut self.functions, &key, &section.functions, true)?;
+        add_code(&mut self.libraries, &key, &section.libraries, false)
+    }
+
+    pub fn finish(self, info: SummaryInfo) -> Result<WrittenSummary, Fault> {
+        let info = SummaryInfo { is_empty: self.is_empty, has_addresses: self.has_addresses, ..info };
+        let tables = SummaryTable::ALL.into_iter().zip([self.services, self.load, self.functions, self.libraries]);
+        let files = tables.map(|(table, writer)| Ok((Table::Summary(table).file(), writer.finish()?)));
+        Ok(WrittenSummary { info, files: files.collect::<Result<_, Fault>>()? })
+    }
+}
+
+/// Begins a row with its service and profile type.
+fn next_row<'a>(table: &'a mut TableWriter, key: &[ByteArray; 2]) -> Result<&'a mut Group, Fault> {
+    let row = table.next_row()?;
+    key.iter().enumerate().for_each(|(column, text)| row.text(column, text));
+    Ok(row)
+}
+
+fn add_code(table: &mut TableWriter, key: &[ByteArray; 2], sums: &CodeSums, has_functions: bool) -> Result<(), Fault> {
+    table.dataset()?;
+    for ((function, library), (kind, cost)) in &sums.0 {
+        let row = next_row(table, key)?;
+        row.text(2, &library.as_str().into());
+        row.text(3, &kind.words().into());
+        row.i64(4, cost.self_value);
+        row.i64(5, cost.total);
+        if has_functions {
+            row.text(6, &function.as_str().into());
+        }
+        row.rows(1)?;
+    }
+    Ok(())
+}
+
+impl WrittenSummary {
+    /// Uploads the files, and then `meta.json`. Returns the entry for the index.
+    pub async fn upload(self, bucket: &Bucket, tenant: &TenantId) -> Result<SummaryInfo, Fault> {
+        let WrittenSummary { info, files } = self;
+        if info.is_empty {
+            return Ok(info);
+        }
+        let folder = summary_folder(tenant, info.period, info.ulid);
+        let meta = SummaryMeta { summary: info, files: files.iter().map(|(name, file)| file.describe(name)).collect() };
+        for (name, file) in files {
+            put_file(bucket, format!("{folder}/{name}"), file.content).await?;
+        }
+        let json = serde_json::to_vec(&meta).map_err(|e| Fault::internal("cannot encode a summary").caused_by(e))?;
+        bucket.put(&format!("{folder}/{META_FILE}"), sealed::seal(json).into()).await?;
+        Ok(meta.summary)
+    }
+}

@@ -1,0 +1,150 @@
+//! Divides the result of a merge into blocks of bounded size, by ranges of service names. A service that is too large for
+//! one block gets blocks of its own, by time.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use flamestore_block::ulid::block_id;
+use flamestore_block::{Meta, Shard, Ulid};
+use flamestore_model::TimeRange;
+
+/// The limits of a compacted block. The default has none.
+#[derive(Debug, Clone, Copy)]
+pub struct BlockLimits {
+    /// The size of a new block is estimated from its sources, so it can be somewhat larger.
+    pub max_bytes: u64,
+    /// Maximum number of nodes of a service, in its trees of stacks and functions. A query reads all of them together.
+    pub max_service_nodes: u64,
+}
+
+impl Default for BlockLimits {
+    fn default() -> Self {
+        BlockLimits { max_bytes: u64::MAX, max_service_nodes: u64::MAX }
+    }
+}
+
+/// The estimated size of a service after a merge.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Size {
+    pub(crate) bytes: u64,
+    nodes: u64,
+}
+
+impl Size {
+    pub(crate) fn plus(self, other: Size) -> Size {
+        Size { bytes: self.bytes.saturating_add(other.bytes), nodes: self.nodes.saturating_add(other.nodes) }
+    }
+
+    pub(crate) fn fits(self, limits: BlockLimits) -> bool {
+        self.bytes <= limits.max_bytes && self.nodes <= limits.max_service_nodes
+    }
+}
+
+pub(crate) fn sizes<'a>(blocks: impl IntoIterator<Item = &'a Meta>) -> BTreeMap<&'a str, Size> {
+    let mut sizes: BTreeMap<&str, Size> = BTreeMap::new();
+    for block in blocks {
+        for (dataset, bytes) in block.datasets.iter().zip(block.merged_bytes()) {
+            let nodes = dataset.rows.stacktraces.1.saturating_add(dataset.rows.fn_tree.1);
+            let sum = sizes.entry(&dataset.service_name).or_default();
+            *sum = sum.plus(Size { bytes, nodes });
+        }
+    }
+    sizes
+}
+
+/// Returns the first service of each range but the first, so that the ranges are equal and have at most about `max_bytes`.
+pub(crate) fn even_cuts(services: &[(&str, u64)], max_bytes: u64) -> Vec<String> {
+    let total: u128 = services.iter().map(|(_, bytes)| u128::from(*bytes)).sum();
+    let ranges = total.div_ceil(u128::from(max_bytes.max(1)));
+    let (mut cuts, mut before, mut last) = (Vec::new(), 0, None);
+    for (service, bytes) in services.iter().filter(|_| ranges > 1) {
+        let range = ((before + u128::from(*bytes / 2)) * ranges / total).min(ranges - 1);
+        if last.replace(range).is_some_and(|last| last < range) {
+            cuts.push((*service).to_owned());
+        }
+        before += u128::from(*bytes);
+    }
+    cuts
+}
+
+/// A block to write.
+pub(crate) struct Part {
+    pub(crate) ulid: Ulid,
+    /// Indexes of its sources, in ascending order.
+    pub(crate) sources: Vec<usize>,
+    pub(crate) services: BTreeSet<String>,
+    pub(crate) shard: Shard,
+    /// `None` for all times.
+    pub(crate) range: Option<TimeRange>,
+}
+
+/// `id` is the id of a result that is not divided. `cuts` are sorted names at which it is divided whatever its size.
+pub(crate) fn parts(sources: &[&Meta], id: Ulid, cuts: &[String], limits: BlockLimits) -> Vec<Part> {
+    let is_common = |shard: &Shard| sources.iter().all(|source| source.shard == *shard);
+    let whole = sources.first().map(|first| first.shard.clone()).filter(is_common).unwrap_or_default();
+    let (sizes, mut parts) = (sizes(sources.iter().copied()), Vec::new());
+    // The nodes of a single source cannot be reduced by a split.
+    let limits = if sources.len() > 1 { limits } else { BlockLimits { max_service_nodes: u64::MAX, ..limits } };
+    for shard in whole.cut(cuts) {
+        let mut others = Vec::new();
+        for (service, size) in sizes.iter().filter(|(service, _)| shard.has(service)) {
+            match size.fits(limits) {
+                true => others.push((*service, size.bytes)),
+                false => parts.extend(of_large_service(sources, service, limits)),
+            }
+        }
+        for shard in shard.cut(&even_cuts(&others, limits.max_bytes)) {
+            let services = others.iter().filter(|(name, _)| shard.has(name)).map(|(name, _)| (*name).to_owned());
+            let (services, sources) = (services.collect(), (0..sources.len()).collect());
+            parts.push(Part { ulid: id, sources, services, shard, range: None });
+        }
+    }
+    parts.retain(|part| !part.services.is_empty());
+    if !matches!(&parts[..], [only] if only.shard == whole) {
+        // Compactors with different settings must not write different blocks under one id.
+        let settings = format!("{} {} {cuts:?}", limits.max_bytes, limits.max_service_nodes);
+        for (number, part) in (0u64..).zip(&mut parts) {
+            part.ulid = block_id(id.unix_ms(), &[&id.0.to_be_bytes(), settings.as_bytes(), &number.to_le_bytes()]);
+        }
+    }
+    parts
+}
+
+/// Groups the sources by time, within the limits. A source that alone is far too large is cut into equal times.
+fn of_large_service(sources: &[&Meta], service: &str, limits: BlockLimits) -> Vec<Part> {
+    let of_source = |(at, source): (usize, &&Meta)| {
+        let dataset = source.datasets.iter().find(|dataset| dataset.service_name == service)?;
+        Some((dataset.range(), at, *sizes([*source]).get(service)?))
+    };
+    let mut by_time: Vec<_> = sources.iter().enumerate().filter_map(of_source).collect();
+    by_time.sort_by_key(|(range, at, _)| (range.from_nanos, *at));
+    let mut runs: Vec<(BTreeSet<usize>, Size, TimeRange)> = Vec::new();
+    for (range, at, size) in by_time {
+        match runs.last_mut().filter(|(_, sum, _)| sum.plus(size).fits(limits)) {
+            Some((run, sum, _)) => {
+                run.insert(at);
+                *sum = sum.plus(size);
+            }
+            None => runs.push((BTreeSet::from([at]), size, range)),
+        }
+    }
+    let mut parts = Vec::new();
+    for (run, size, range) in runs {
+        let part = |range| Part {
+            ulid: Ulid(0),
+            sources: run.iter().copied().collect(),
+            services: BTreeSet::from([service.to_owned()]),
+            shard: Shard::only(service),
+            range,
+        };
+        if size.bytes <= limits.max_bytes.saturating_add(limits.max_bytes / 2) {
+            parts.push(part(None));
+            continue;
+        }
+        let (from, length) = (i128::from(range.from_nanos), i128::from(range.to_nanos.abs_diff(range.from_nanos)) + 1);
+        let count = i128::from(size.bytes.div_ceil(limits.max_bytes.max(1))).min(length);
+        let start = |n: i128| from + length * n / count;
+        let slice = |n| TimeRange { from_nanos: start(n) as i64, to_nanos: (start(n + 1) - 1) as i64 };
+        parts.extend((0..count).map(|n| part(Some(slice(n)))));
+    }
+    parts
+}

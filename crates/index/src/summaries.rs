@@ -1,0 +1,47 @@
+//! The summaries of a tenant, and the changes of blocks that they do not have.
+
+use flamestore_block::Meta;
+use flamestore_block::summary::{ListedSummary, SummaryInfo};
+use flamestore_model::TimeRange;
+
+use crate::deletion::Deletion;
+use crate::snapshot::Snapshot;
+
+impl Deletion {
+    /// Returns whether a summary may still have profiles of this request.
+    pub fn awaits(&self, summary: &SummaryInfo) -> bool {
+        !summary.is_empty && self.range().overlaps(summary.inputs()) && !summary.deletions.contains(&self.id)
+    }
+}
+
+impl Snapshot {
+    /// Returns the summaries whose windows overlap a range.
+    pub fn summaries_in(&self, range: TimeRange) -> Vec<ListedSummary> {
+        let listed = |info: &SummaryInfo| ListedSummary {
+            hidden: self.deletions.iter().filter(|it| it.awaits(info)).filter_map(Deletion::hidden).collect(),
+            is_evicted: self.evicted_until_nanos >= Some(info.window().from_nanos),
+            info: info.clone(),
+        };
+        self.summaries.iter().filter(|info| info.window().overlaps(range)).map(listed).collect()
+    }
+
+    /// Lists a summary. Returns the one that it replaces.
+    pub fn enter_summary(&mut self, new: SummaryInfo) -> Option<SummaryInfo> {
+        let key = |info: &SummaryInfo| (info.ulid.unix_ms(), info.period);
+        match self.summaries.binary_search_by_key(&key(&new), key) {
+            Ok(at) => return Some(std::mem::replace(&mut self.summaries[at], new)),
+            Err(at) => self.summaries.insert(at, new),
+        }
+        None
+    }
+
+    /// Marks the services of a block that appears or disappears in the summaries of its time.
+    pub(crate) fn outdate_summaries(&mut self, block: &Meta) {
+        for summary in self.summaries.iter_mut().filter(|summary| summary.inputs().overlaps(block.range())) {
+            summary.is_outdated |= block.is_brief();
+            let inputs = summary.inputs();
+            let changed = block.datasets.iter().filter(|dataset| dataset.range().overlaps(inputs));
+            changed.for_each(|dataset| summary.mark_changed(&dataset.service_name));
+        }
+    }
+}

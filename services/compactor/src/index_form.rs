@@ -1,0 +1,51 @@
+//! Makes the entries of a large index brief, and gives them their details again before a rollback.
+
+use flamestore_block::Meta;
+use flamestore_index::{Index, Snapshot, View};
+use flamestore_model::Fault;
+
+use crate::run::Compactor;
+
+/// Number of services, summed over all blocks, from which an index is brief. They take about 3 MB of JSON.
+const MAX_DATASETS: usize = 4096;
+
+impl Compactor {
+    pub(crate) fn needs_conversion(&self, snapshot: &Snapshot) -> bool {
+        if snapshot.is_brief() {
+            return !self.config.brief_index;
+        }
+        let is_split = |meta: &Meta| !meta.shard.is_all() && !meta.shard.is_one_service();
+        let datasets: usize = snapshot.blocks.iter().map(|meta| meta.datasets.len()).sum();
+        self.config.brief_index && (datasets > MAX_DATASETS || snapshot.blocks.iter().any(is_split))
+    }
+
+    pub(crate) async fn convert_index(&self, index: &Index, view: &View) -> Result<(), Fault> {
+        if !self.needs_conversion(&view.snapshot) {
+            return Ok(());
+        }
+        if view.snapshot.is_brief() {
+            let detailed = self.admin.with_details(index.tenant(), &view.snapshot.blocks).await?;
+            let edit = |snapshot: &mut Snapshot| {
+                detailed.iter().for_each(|meta| snapshot.add_details(meta.clone()));
+                if let Some(meta) = snapshot.blocks.iter().find(|meta| meta.is_brief()) {
+                    return Err(Fault::unavailable(format!("the index stays brief until block {} is read", meta.ulid)));
+                }
+                snapshot.set_brief(false);
+                Ok(())
+            };
+            self.admin.edit(index, view, edit).await?;
+            tracing::info!(target: "compactor", tenant = %index.tenant(), "compactor: the index has the details of its blocks");
+            return Ok(());
+        }
+        if !(self.parts.is_upgraded)() {
+            return Ok(());
+        }
+        let edit = |snapshot: &mut Snapshot| {
+            snapshot.set_brief(true);
+            Ok(())
+        };
+        self.admin.edit(index, view, edit).await?;
+        tracing::info!(target: "compactor", tenant = %index.tenant(), "compactor: the index is now brief (version 3)");
+        Ok(())
+    }
+}

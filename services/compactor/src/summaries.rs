@@ -1,0 +1,321 @@
+//! Writes the summaries of a tenant: each hour soon after its end, and each day from its hours.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use flamestore_block::summary::{ListedSummary, Period, SUMMARY_VERSION, SummaryInfo, summary_folder, summary_range};
+use flamestore_block::ulid::block_id;
+use flamestore_block::{Block, Ulid};
+use flamestore_index::{Index, Snapshot, View, hidden};
+use flamestore_model::{Fault, Kind, TenantId, TimeRange};
+use flamestore_query::SummaryJob;
+use futures::{StreamExt, TryStreamExt};
+
+use crate::run::Compactor;
+
+/// Smaller tenants need no summaries, unless these should outlast their profiles.
+const MIN_PROFILES: u64 = 50_000;
+/// A block with a stray profile can span years. Only this many hours before its end are summarised.
+const MAX_BLOCK_HOURS: i64 = 32 * 24;
+/// Interval at which the names in summaries are compared with debug information, if nothing else happens.
+const CHECK_NAMES_MS: i64 = 3_600_000;
+
+/// The times that decide about the summaries of a tenant.
+#[derive(Clone, Copy)]
+pub(crate) struct Ages {
+    /// Profiles before this time may be deleted.
+    profiles_from_nanos: i64,
+    /// `None` if summaries do not outlast profiles.
+    summaries_from_nanos: Option<i64>,
+}
+
+impl Ages {
+    /// Returns whether a window cannot be summarised again.
+    pub(crate) fn is_final(self, window: TimeRange) -> bool {
+        window.from_nanos < self.profiles_from_nanos
+    }
+
+    pub(crate) fn is_expired(self, window: TimeRange) -> bool {
+        self.summaries_from_nanos.map_or(self.is_final(window), |from_nanos| window.to_nanos < from_nanos)
+    }
+
+    /// Returns whether the summary of an hour needs no work, apart from its names.
+    fn is_current(self, ListedSummary { info, hidden, .. }: &ListedSummary) -> bool {
+        hidden.is_empty() && (is_unchanged(info) || self.is_final(info.window()))
+    }
+}
+
+fn is_unchanged(info: &SummaryInfo) -> bool {
+    info.is_valid() && info.changed.is_empty()
+}
+
+/// The state of one day.
+#[derive(Default)]
+struct Day {
+    /// By their start: the hours that have profiles or a summary.
+    hours: BTreeMap<i64, Option<ListedSummary>>,
+    summary: Option<ListedSummary>,
+}
+
+impl Day {
+    fn needs_summary(&self) -> bool {
+        self.summary.as_ref().is_none_or(|day| !day.hidden.is_empty() || !is_unchanged(&day.info))
+    }
+}
+
+/// The entry of a new summary, whose id is not used again.
+fn new_info(base: &Snapshot, period: Period, from_nanos: i64, now_nanos: i64) -> SummaryInfo {
+    let numbers = [period.nanos().to_le_bytes(), base.seq.to_le_bytes(), now_nanos.to_le_bytes()];
+    let mut info = SummaryInfo {
+        version: SUMMARY_VERSION,
+        ulid: block_id((from_nanos / 1_000_000) as u64, &[b"summary", base.tenant.as_bytes(), numbers.as_flattened()]),
+        period,
+        is_empty: false,
+        has_addresses: false,
+        deletions: Vec::new(),
+        changed: BTreeSet::new(),
+        is_outdated: false,
+    };
+    info.deletions = base.deletions.iter().filter(|deletion| deletion.awaits(&info)).map(|it| it.id).collect();
+    info
+}
+
+impl Compactor {
+    pub(crate) fn ages(&self, tenant: &TenantId, snapshot: &Snapshot) -> Ages {
+        let (limits, now_nanos) = (self.admin.parts.overrides.of(tenant), self.admin.deletion_clock.now_nanos());
+        let after_evicted = snapshot.evicted_until_nanos.map_or(0, |nanos| nanos.saturating_add(1));
+        Ages {
+            profiles_from_nanos: limits.kept_from_nanos(now_nanos).max(after_evicted).max(0),
+            summaries_from_nanos: limits.summaries_from_nanos(now_nanos),
+        }
+    }
+
+    /// Returns the time at which all profiles that a window depends on are expected in blocks.
+    fn settled_ms(&self, period: Period, from_nanos: i64) -> i64 {
+        let inputs = summary_range(period.around(from_nanos));
+        (inputs.to_nanos / 1_000_000).saturating_add(self.config.plan.settle.as_millis() as i64)
+    }
+
+    fn days(&self, snapshot: &Snapshot, ages: Ages) -> BTreeMap<i64, Day> {
+        let mut days: BTreeMap<i64, Day> = BTreeMap::new();
+        let profiles: u64 = snapshot.blocks.iter().map(|block| block.stats.profiles).sum();
+        if profiles < MIN_PROFILES && ages.summaries_from_nanos.is_none() && snapshot.summaries.is_empty() {
+            return days;
+        }
+        let hour_nanos = Period::Hour.nanos();
+        let hours = |range: TimeRange| (range.from_nanos / hour_nanos, range.to_nanos / hour_nanos);
+        let ranges: BTreeSet<(i64, i64)> = snapshot.blocks.iter().map(|block| hours(block.range())).collect();
+        for hour in ranges.into_iter().flat_map(|(first, last)| first.max(last - MAX_BLOCK_HOURS)..=last) {
+            let from_nanos = hour * hour_nanos;
+            if !ages.is_final(Period::Hour.around(from_nanos)) {
+                days.entry(Period::Day.around(from_nanos).from_nanos).or_default().hours.insert(from_nanos, None);
+            }
+        }
+        let all = snapshot.summaries_in(TimeRange { from_nanos: 0, to_nanos: i64::MAX });
+        for summary in all.into_iter().filter(|summary| !ages.is_expired(summary.info.window())) {
+            let from_nanos = summary.info.window().from_nanos;
+            let day = days.entry(Period::Day.around(from_nanos).from_nanos).or_default();
+            match summary.info.period {
+                Period::Day => day.summary = Some(summary),
+                Period::Hour => drop(day.hours.insert(from_nanos, Some(summary))),
+            }
+        }
+        // The last profile of an hour reaches into the next one, so a day needs all its hours.
+        for (from_nanos, day) in &mut days {
+            let hours = (0..24).map(|hour| from_nanos + hour * hour_nanos);
+            let last = day.hours.keys().last().copied().unwrap_or(*from_nanos);
+            let is_over = self.settled_ms(Period::Day, *from_nanos) <= self.clock.now_millis();
+            for hour in hours.filter(|hour| (is_over || *hour <= last) && !ages.is_final(Period::Hour.around(*hour))) {
+                day.hours.entry(hour).or_default();
+            }
+        }
+        days
+    }
+
+    /// Returns the time at which the next summary is due, unless the index changes.
+    pub(crate) fn next_summary_ms(&self, tenant: &TenantId, snapshot: &Snapshot) -> Option<i64> {
+        let (ages, mut due) = (self.ages(tenant, snapshot), Vec::new());
+        for (from_nanos, day) in self.days(snapshot, ages) {
+            let hours = day.hours.iter().filter(|(_, summary)| !summary.as_ref().is_some_and(|it| ages.is_current(it)));
+            due.extend(hours.map(|(hour, _)| self.settled_ms(Period::Hour, *hour)));
+            let is_needed = day.needs_summary() && !ages.is_expired(Period::Day.around(from_nanos));
+            due.extend(is_needed.then(|| self.settled_ms(Period::Day, from_nanos)));
+        }
+        let has_addresses = snapshot.summaries.iter().any(|summary| summary.has_addresses);
+        due.into_iter().chain(has_addresses.then(|| self.clock.now_millis() + CHECK_NAMES_MS)).min()
+    }
+
+    /// Writes the summaries that are due, the newest first, for at most half of the compaction interval.
+    pub(crate) async fn summarise(&self, index: &Index, mut view: View) -> Result<(), Fault> {
+        let (ages, started, mut last) =
+            (self.ages(index.tenant(), &view.snapshot), self.clock.monotonic_nanos(), Ok(()));
+        let days = self.days(&view.snapshot, ages);
+        if view.unlisted > 0 && !days.is_empty() {
+            view.snapshot = Box::pin(self.list(index, &view)).await?;
+        }
+        let has_time = || self.clock.since(started) <= self.config.compaction_interval / 2;
+        for (from_nanos, day) in self.days(&view.snapshot, ages).into_iter().rev().take_while(|_| has_time()) {
+            last = Box::pin(self.summarise_day(index, &view, from_nanos, day, ages, &has_time)).await.and(last);
+        }
+        last.inspect_err(|fault| {
+            tracing::warn!(
+                target: "compactor", tenant = %index.tenant(), %fault,
+                "compactor: a summary cannot be written; queries read the samples, and the next run will retry it"
+            );
+        })
+    }
+
+    async fn summarise_day(
+        &self,
+        index: &Index,
+        view: &View,
+        from_nanos: i64,
+        mut day: Day,
+        ages: Ages,
+        has_time: &(dyn Fn() -> bool + Sync),
+    ) -> Result<(), Fault> {
+        let (tenant, base, now_ms) = (index.tenant(), &view.snapshot, self.clock.now_millis());
+        let mut due = Vec::new();
+        for (hour, summary) in day.hours.iter().filter(|(hour, _)| self.settled_ms(Period::Hour, **hour) <= now_ms) {
+            let is_current = match summary.as_ref().filter(|summary| ages.is_current(summary)) {
+                Some(summary) if ages.is_final(summary.info.window()) => true,
+                Some(summary) => self.parts.reads.has_outdated_names(tenant, &summary.info).await.is_ok_and(|it| !it),
+                None => false,
+            };
+            due.extend((!is_current).then_some(*hour));
+        }
+        let wants_day = (day.needs_summary() || !due.is_empty())
+            && self.settled_ms(Period::Day, from_nanos) <= now_ms
+            && !ages.is_expired(Period::Day.around(from_nanos));
+        if due.is_empty() && !wants_day {
+            return Ok(());
+        }
+        let job = block_id((from_nanos / 1_000_000) as u64, &[b"summaries"]);
+        let leases = Box::pin(self.leases.tenant_leases(tenant)).await;
+        let Some(lease) = Box::pin(self.leases.lease(tenant, job, vec![job], &leases)).await else { return Ok(()) };
+        let work = async {
+            let (mut written, mut last) = (Vec::new(), Ok(()));
+            for hour in due.iter().rev().take_while(|_| has_time()) {
+                let earlier = day.hours.remove(hour).flatten();
+                match Box::pin(self.summarise_hour(tenant, base, *hour, earlier, ages)).await {
+                    Ok(info) => {
+                        day.hours.insert(
+                            *hour,
+                            Some(ListedSummary { info: info.clone(), hidden: Vec::new(), is_evicted: false }),
+                        );
+                        written.push(info);
+                    }
+                    Err(fault) => last = Err(fault),
+                }
+            }
+            if wants_day && written.len() == due.len() {
+                let info = new_info(base, Period::Day, from_nanos, self.clock.now_nanos());
+                let job = SummaryJob { info, earlier: day.hours.into_values().flatten().collect(), blocks: None };
+                last = self.write_summary(tenant, job).await.map(|info| written.push(info));
+            }
+            Box::pin(self.commit_summaries(index, view, from_nanos, written)).await.and(last)
+        };
+        let renewing = async {
+            Box::pin(self.leases.renew(&lease)).await;
+            std::future::pending().await
+        };
+        let ended = tokio::select! {
+            biased;
+            ended = Box::pin(work) => ended,
+            () = renewing => Ok(()),
+        };
+        self.leases.release(&lease).await;
+        ended
+    }
+
+    async fn summarise_hour(
+        &self,
+        tenant: &TenantId,
+        base: &Snapshot,
+        from_nanos: i64,
+        earlier: Option<ListedSummary>,
+        ages: Ages,
+    ) -> Result<SummaryInfo, Fault> {
+        let info = new_info(base, Period::Hour, from_nanos, self.clock.now_nanos());
+        if ages.is_final(info.window()) {
+            return self
+                .write_summary(tenant, SummaryJob { info, earlier: Vec::from_iter(earlier), blocks: None })
+                .await;
+        }
+        let (hidden, inputs) = (&hidden(base), info.inputs());
+        let open = |ulid: Ulid| async move {
+            let meta = base.block(ulid).filter(|_| !base.is_quarantined(ulid));
+            let meta = meta.ok_or_else(|| Fault::unavailable(format!("block {ulid} is quarantined")))?;
+            let reads = &self.parts.reads;
+            let block = Block::open(self.bucket.clone(), tenant.clone(), Arc::new(meta.clone()), reads.cache.clone())?;
+            Ok::<_, Fault>(Arc::new(block.detailed().await?.hiding(hidden.get(&ulid).cloned().unwrap_or_default())))
+        };
+        let blocks = futures::stream::iter(blocks_in(base, inputs)).map(open);
+        let blocks = Some(blocks.buffered(self.config.admin.max_parallel_metas.max(1)).try_collect::<Vec<_>>().await?);
+        if let Some(earlier) = earlier.filter(|earlier| earlier.info.is_valid()) {
+            let job = SummaryJob { info: info.clone(), earlier: vec![earlier], blocks: blocks.clone() };
+            match self.write_summary(tenant, job).await {
+                Err(fault) if fault.is_data_loss() => {}
+                written => return written,
+            }
+        }
+        self.write_summary(tenant, SummaryJob { info, earlier: Vec::new(), blocks }).await
+    }
+
+    async fn write_summary(&self, tenant: &TenantId, job: SummaryJob) -> Result<SummaryInfo, Fault> {
+        let started = self.clock.monotonic_nanos();
+        let info = Box::pin(self.parts.reads.summarise(tenant, job)).await?.upload(&self.bucket, tenant).await?;
+        if !info.is_empty {
+            let (summary, took) = (summary_folder(tenant, info.period, info.ulid), self.clock.since(started));
+            tracing::info!(target: "compactor", summary, seconds = took.as_secs_f64(), "compactor: summary written");
+        }
+        Ok(info)
+    }
+
+    /// Lists the new summaries of a day, unless their blocks have changed in the meantime. Deletes those that they replace.
+    async fn commit_summaries(
+        &self,
+        index: &Index,
+        view: &View,
+        day_nanos: i64,
+        written: Vec<SummaryInfo>,
+    ) -> Result<(), Fault> {
+        let (mut replaced, day) = (Vec::new(), Period::Day.around(day_nanos));
+        let edit = |snapshot: &mut Snapshot| {
+            replaced.clear();
+            if written.iter().any(|info| snapshot.summaries.iter().any(|listed| listed.ulid == info.ulid)) {
+                return Ok(());
+            }
+            let of_day = |snapshot: &Snapshot| {
+                Vec::from_iter(snapshot.summaries.iter().filter(|it| it.window().overlaps(day)).cloned())
+            };
+            let has_same_blocks =
+                |info: &SummaryInfo| blocks_in(snapshot, info.inputs()) == blocks_in(&view.snapshot, info.inputs());
+            if of_day(snapshot) != of_day(&view.snapshot) || !written.iter().all(has_same_blocks) {
+                return Err(Fault::new(
+                    Kind::Conflict,
+                    "the blocks or summaries of a day have changed in the meantime",
+                ));
+            }
+            // A day must not outlast a change of its hours, which may be a change of names.
+            let days = snapshot.summaries.iter_mut().filter(|it| it.period == Period::Day && it.window() == day);
+            days.for_each(|summary| summary.is_outdated |= !written.is_empty());
+            replaced.extend(written.iter().filter_map(|info| snapshot.enter_summary(info.clone())));
+            Ok(())
+        };
+        let (unused, ended) = match self.admin.edit(index, view, edit).await {
+            Ok(_) => (replaced, Ok(())),
+            Err(fault) if fault.kind == Kind::Conflict => (written, Ok(())),
+            // The edit may have been written.
+            Err(fault) => (Vec::new(), Err(fault)),
+        };
+        for info in unused.iter().filter(|info| !info.is_empty) {
+            self.delete_folder(&summary_folder(index.tenant(), info.period, info.ulid), || {}).await?;
+        }
+        ended
+    }
+}
+
+fn blocks_in(snapshot: &Snapshot, range: TimeRange) -> Vec<Ulid> {
+    snapshot.blocks.iter().filter(|block| block.range().overlaps(range)).map(|block| block.ulid).collect()
+}
