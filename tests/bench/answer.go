@@ -96,6 +96,9 @@ func (q query) expected(records []record, withFailed bool) (figure int64) {
 	if q.method == timeSeries {
 		start -= q.step.Milliseconds() // a point has the profiles of the step before it
 	}
+	if q.earlier > 0 {
+		figure = query{service: q.service, start: q.start.Add(-q.earlier), end: q.end.Add(-q.earlier)}.expected(records, withFailed)
+	}
 	seen := map[[3]string]bool{}
 	once := func(key [3]string, entries int) {
 		if !seen[key] {

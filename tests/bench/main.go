@@ -24,6 +24,7 @@ var scenarios = []scenario{
 	{"fleet", "push, query, replay and compaction with one of seven shapes of fleets", declareFleet},
 	{"steady", "a fleet that pushes in real time, while a user queries", declareSteady},
 	{"month", "a month of profiles, queried over 1, 7 and 30 days", declareMonth},
+	{"history", "days of a large fleet: merges, summaries, and what cold queries read from S3", declareHistory},
 	{"scale", "how concurrent queries spread over queriers and store-gateways", declareScale},
 	{"analysis", "CPU of comparisons, analyses and exports, against another build", declareAnalysis},
 	{"regressions", "CPU of the search for regressions, against that of the pushes", declareRegressions},

@@ -49,6 +49,7 @@ func TestWrongUsageIsExplained(t *testing.T) {
 	checkRun(t, "push -binary x -steps flush,typo", 2, `unknown stage "typo"`)
 	checkRun(t, "steady -binary x -memory 4GB", 2, "GiB")
 	checkRun(t, "steady -binary x -pods 0", 2, "positive")
+	checkRun(t, "history -binary x -every 7m", 1, "divide an hour")
 	checkRun(t, "fleet -binary x -shape round", 1, `unknown shape "round"`)
 }
 

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -63,6 +65,15 @@ func (p *process) cpu() time.Duration {
 		<-p.exited
 	}
 	return p.child.ProcessState.UserTime() + p.child.ProcessState.SystemTime()
+}
+
+// isRunnable reports whether a thread runs, or waits for a core.
+func (p *process) isRunnable() bool {
+	threads, _ := filepath.Glob(fmt.Sprint("/proc/", p.pid, "/task/*/stat"))
+	return slices.ContainsFunc(threads, func(path string) bool {
+		stat, _ := os.ReadFile(path)
+		return strings.Contains(string(stat), ") R ")
+	})
 }
 
 func (p *process) residentMiB() float64 { return p.statusMiB("VmRSS:") }

@@ -42,12 +42,38 @@ func (p *program) usualFunction(r *rand.Rand) (name string, inStack []bool) {
 			break
 		}
 	}
+	return name, p.stacksWith(name)
+}
+
+func (p *program) stacksWith(name string) (inStack []bool) {
 	for _, stack := range p.stacks {
 		inStack = append(inStack, slices.ContainsFunc(stack, func(l int) bool {
 			return slices.ContainsFunc(p.locations[l].lines, func(l line) bool { return p.functions[l.function].name == name })
 		}))
 	}
-	return name, inStack
+	return inStack
+}
+
+// withRareStacks returns a copy in which two thirds of the samples have one of 100,000 further stacks.
+func (p *program) withRareStacks(r *rand.Rand) *program {
+	const rare = 100_000
+	wider, weight := *p, 2*p.cumulative[len(p.cumulative)-1]
+	wider.stacks, wider.cumulative = slices.Clone(p.stacks), slices.Clone(p.cumulative)
+	for i := range rare {
+		share := math.Sqrt(float64(i+1)/rare) - math.Sqrt(float64(i)/rare)
+		wider.add(splice(r, p.stacks[r.IntN(len(p.stacks))], p.stacks[r.IntN(len(p.stacks))]), share*weight)
+	}
+	return &wider
+}
+
+// tiny returns a program with the last three calls of 30 stacks.
+func (p *program) tiny(r *rand.Rand) *program {
+	small := &program{functions: p.functions, locations: p.locations}
+	for range 30 {
+		stack := p.stacks[p.draw(r)]
+		small.add(stack[:min(len(stack), 3)], 1)
+	}
+	return small
 }
 
 // programOrder fixes which service runs which program, because queries select the first service. Other programs of

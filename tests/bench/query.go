@@ -11,7 +11,7 @@ import (
 const cpuProfileType = "process_cpu:cpu:nanoseconds:cpu:nanoseconds"
 
 // sparklineSteps is the number of steps of a timeline that the web UI joins to one step of a sparkline.
-const sparklineSteps = 3
+const sparklineSteps = 4
 
 // A method is one of querier.v1.QuerierService, or one of the routes /pyroscope/render and /api/v1/compare.
 type method string
@@ -45,7 +45,8 @@ type query struct {
 	function   string
 	span       uint64
 	maxNodes   int64
-	byServices bool // a list of series has only the service and the profile type
+	earlier    time.Duration // a comparison is with the range so much earlier, and not of the halves
+	byServices bool          // a list of series has only the service and the profile type
 }
 
 // servicesQuery and sparklinesQuery are the first page of the web UI.
@@ -127,6 +128,9 @@ func (q query) parameters() parameters {
 		middle := q.start.Add(q.end.Sub(q.start) / 2).Truncate(time.Second)
 		left := query{method: flameGraph, service: q.service, start: q.start, end: middle}
 		right := query{method: flameGraph, service: q.service, start: middle, end: q.end}
+		if q.earlier > 0 {
+			left.start, left.end, right.start = q.start.Add(-q.earlier), q.end.Add(-q.earlier), q.start
+		}
 		return parameters{{"left", 1, left.parameters()}, {"right", 2, right.parameters()}}
 	}
 	all := append(selection, bounds...)

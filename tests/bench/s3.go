@@ -14,13 +14,14 @@ import (
 	"time"
 )
 
+const s3Key, s3Secret = "bench", "bench-secret"
+
 // startS3 serves a folder as a bucket on loopback, until the end of the run. It returns the flags for Flamestore.
 func (b *bench) startS3(bucketDir string, delay time.Duration, logPath string) []string {
-	const key, secret = "bench", "bench-secret"
 	check(os.MkdirAll(bucketDir, 0o755))
 	address := "127.0.0.1:" + freePorts(1)[0]
 	child := exec.Command("versitygw", "--quiet", "--port", address, "posix", filepath.Dir(bucketDir))
-	child.Env = []string{"ROOT_ACCESS_KEY=" + key, "ROOT_SECRET_KEY=" + secret}
+	child.Env = []string{"ROOT_ACCESS_KEY=" + s3Key, "ROOT_SECRET_KEY=" + s3Secret}
 	b.onClose(startProcess("versitygw", "", logPath, child).kill)
 	listens := poll(b.clock, time.Minute, 50*time.Millisecond, func() bool {
 		connection, err := net.Dial("tcp", address)
@@ -32,9 +33,13 @@ func (b *bench) startS3(bucketDir string, delay time.Duration, logPath string) [
 	if delay > 0 {
 		address = b.startDelayingProxy(address, delay)
 	}
+	return s3Flags(address, bucketDir)
+}
+
+func s3Flags(address, bucketDir string) []string {
 	return []string{"-storage.backend=s3", "-storage.s3.endpoint=" + address, "-storage.s3.insecure=true",
 		"-storage.s3.bucket-name=" + filepath.Base(bucketDir), "-storage.s3.region=us-east-1",
-		"-storage.s3.access-key-id=" + key, "-storage.s3.secret-access-key=" + secret}
+		"-storage.s3.access-key-id=" + s3Key, "-storage.s3.secret-access-key=" + s3Secret}
 }
 
 // startDelayingProxy returns its address. It keeps the Host header, which is part of the signature.

@@ -37,13 +37,17 @@ func (b *bench) newServer(t target, since time.Time, compaction compaction) *ser
 		s.connect(since)
 		return s
 	}
-	s.client, s.isFlamestore, s.dir = newClient(""), true, b.folder()
-	s.storeFlags = []string{"-storage.backend=filesystem", "-storage.filesystem.dir=" + s.bucketDir()}
+	s.useFolder(b.folder())
 	if s.s3 {
 		s.storeFlags = b.startS3(s.bucketDir(), s.s3Delay, filepath.Join(s.dir, "s3.log"))
 	}
 	s.start(compaction)
 	return s
+}
+
+func (s *server) useFolder(dir string) {
+	s.client, s.isFlamestore, s.dir = newClient(""), true, dir
+	s.storeFlags = []string{"-storage.backend=filesystem", "-storage.filesystem.dir=" + s.bucketDir()}
 }
 
 func (s *server) connect(since time.Time) {

@@ -65,14 +65,18 @@ func versionName(deploy uint64) string { return fmt.Sprintf("1.%d.0", deploy) }
 func (s *shape) podsAt(elapsed time.Duration) (pods []pod) {
 	for slot := range uint64(s.pods) {
 		for service := range uint64(s.services) {
-			p := pod{service: service, slot: slot}
-			if life := uint64(s.podLifetime); life > 0 {
-				p.deploy = (uint64(elapsed) + mix(service)%life) / life
-			}
-			pods = append(pods, p)
+			pods = append(pods, s.podAt(service, slot, elapsed))
 		}
 	}
 	return pods
+}
+
+func (s *shape) podAt(service, slot uint64, elapsed time.Duration) pod {
+	p := pod{service: service, slot: slot}
+	if life := uint64(s.podLifetime); life > 0 {
+		p.deploy = (uint64(elapsed) + mix(service)%life) / life
+	}
+	return p
 }
 
 // series has 18 labels, 6 of which change with the pod or the deploy.
