@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use flamestore_block::ulid::block_id;
 use flamestore_block::{Meta, Ulid};
 use flamestore_index::{Deletion, Index, Request, Snapshot, View, hidden};
+use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, FaultId, Kind, QueryText, Select, Selector, TenantId, TimeRange};
 
 use crate::admin::Admin;
@@ -91,6 +92,7 @@ impl Admin {
         let index = self.index(tenant);
         let view = self.view(&index).await?;
         let (parsed, range) = selection.unwrap_or_else(|| (Selector::default(), remove::range(&view, asked_ms)));
+        self.check_summaries(tenant, &view.snapshot, &parsed, range)?;
         let (selector, Matches { profiles, untouched }) =
             (parsed.to_string(), self.matching(tenant, &view, &parsed, range).await?);
         let is_touched = |block: &&Meta| {
@@ -148,6 +150,30 @@ impl Admin {
             "compactor: deletion on request: hidden from queries"
         );
         Ok(self.copies(&view).await.receipt(deletion, &edited))
+    }
+
+    /// Where only summaries remain, a request removes all that may match. That must not hit services by accident.
+    fn check_summaries(
+        &self,
+        tenant: &TenantId,
+        index: &Snapshot,
+        selector: &Selector,
+        range: TimeRange,
+    ) -> Result<(), Fault> {
+        let limits = self.parts.overrides.of(tenant);
+        let gone_nanos =
+            limits.kept_from_nanos(self.deletion_clock.now_nanos()).max(index.evicted_until_nanos.unwrap_or(0));
+        let expired = TimeRange { to_nanos: range.to_nanos.min(gone_nanos), ..range };
+        let names_services = selector.matchers.is_empty() || selector.matchers.iter().any(|it| it.name == SERVICE_NAME);
+        let has_summaries =
+            !expired.is_empty() && index.summaries.iter().any(|it| !it.is_empty && it.window().overlaps(expired));
+        if has_summaries && !names_services && limits.summary_retention_period.enabled().is_some() {
+            return Err(Fault::invalid(
+                "query: only summaries remain of a part of the range, and each hour of a service that may match would be \
+                 removed whole: name the services with service_name, or start the range later",
+            ));
+        }
+        Ok(())
     }
 
     async fn matching(
@@ -272,7 +298,9 @@ impl Admin {
 
     /// A request outlasts its receipt until retention hides its profiles too.
     fn expires_ms(&self, tenant: &TenantId, deletion: &Deletion) -> i64 {
-        let retention = self.parts.overrides.of(tenant).retention();
+        let limits = self.parts.overrides.of(tenant);
+        let retention =
+            limits.retention().map(|period| period.max(limits.summary_retention_period.enabled().unwrap_or_default()));
         let retention_ms = retention.and_then(|period| i64::try_from(period.as_millis()).ok()).unwrap_or(i64::MAX);
         let newest_ms = deletion.asked_ms.min(deletion.until_nanos / 1_000_000).max(0);
         newest_ms.saturating_add(retention_ms).max(deletion.asked_ms.saturating_add(KEEP_RECEIPTS_MS + 1))

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use flamestore_api::{
-    Answer, AnswerPart, AnswerSender, AnswerStream, MISSING_PROFILES, MergeLimits, Query, QueryResult, Reader,
-    blocking, combine, produce, whole,
+    Answer, AnswerPart, AnswerSender, AnswerStream, FoundSummary, MISSING_PROFILES, MergeLimits, Query, QueryResult,
+    Reader, blocking, combine, produce, whole,
 };
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, FaultId, Matcher, QueryReport, Select, TenantId, TimeRange};
@@ -14,7 +14,7 @@ use futures::{StreamExt, TryStreamExt};
 
 use crate::limits::{QueryLimits, TenantLimits};
 use crate::request::{AnyRequest, AnyResponse};
-use crate::summaries::plan::is_day;
+use crate::summaries::plan::{is_day, profiles_from};
 
 /// Maximum number of tenants that one query reads concurrently.
 const MAX_FAN_OUT: usize = 16;
@@ -176,13 +176,12 @@ impl Session {
         let (Some(asked), Some(oldest_nanos)) = (asked.reduce(TimeRange::span), tenant.summaries_from_nanos) else {
             return Ok(false);
         };
-        let to_nanos = asked.to_nanos.min(tenant.kept_from_nanos.saturating_sub(1));
-        let expired = TimeRange { from_nanos: asked.from_nanos.max(oldest_nanos), to_nanos };
-        if expired.is_empty() {
-            return Ok(false);
-        }
-        let summaries = self.reader.summaries(&tenant.id, &Select::everything(expired)).await?.value;
-        Ok(summaries.iter().any(|summary| summary.files.is_some() && !is_day(summary)))
+        let asked = TimeRange { from_nanos: asked.from_nanos.max(oldest_nanos), ..asked };
+        let has_expired_profiles = |summary: &FoundSummary| {
+            let first_nanos = summary.window.from_nanos.max(asked.from_nanos);
+            summary.files.is_some() && !is_day(summary) && first_nanos < profiles_from(summary, tenant)
+        };
+        Ok(self.reader.summaries(&tenant.id, asked, None).await?.value.iter().any(has_expired_profiles))
     }
 
     /// Adds what an answer has read and missed to the report. Fails if the tenant refuses partial answers.

@@ -234,9 +234,14 @@ pub trait Reader: Send + Sync {
         None
     }
 
-    /// Returns the summaries that overlap the range of a selection, sorted by time. They are only compared with the selected
-    /// profiles.
-    async fn summaries(&self, _: &TenantId, _: &Select) -> Result<Answer<Vec<FoundSummary>>, Fault> {
+    /// Returns the summaries that overlap a range, sorted by time. The newest profiles that they lack are looked for only among
+    /// the selected ones.
+    async fn summaries(
+        &self,
+        _: &TenantId,
+        _: TimeRange,
+        _: Option<&Select>,
+    ) -> Result<Answer<Vec<FoundSummary>>, Fault> {
         Ok(Answer::whole(Vec::new()))
     }
 

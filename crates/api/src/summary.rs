@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use flamestore_flamegraph::summary::{CodeRow, CodeTable, Load, Section};
+use flamestore_flamegraph::summary::{CodeRow, CodeTable, LoadRow, Section};
 use flamestore_model::labels::LabelLookup;
 use flamestore_model::labels::names::{OTEL, PROFILE_TYPE};
 use flamestore_model::{Fault, Labels, Reads, Selector, TimeRange};
@@ -21,8 +21,8 @@ pub struct FoundSummary {
     pub changed: Option<BTreeSet<String>>,
     /// Deleted profiles that it may still have.
     pub deleted: Vec<DeletedProfiles>,
-    /// Profiles of its window were deleted for lack of space.
-    pub is_evicted: bool,
+    /// The time of the newest profile of the tenant that has expired.
+    pub evicted_until_nanos: Option<i64>,
     /// `None` if the window has no data.
     pub files: Option<Arc<dyn SummaryFiles>>,
 }
@@ -40,7 +40,7 @@ pub trait SummaryFiles: Send + Sync {
     /// Prepares reads of a table of code, or else of the load.
     async fn open_ahead(&self, code: Option<CodeTable>);
 
-    async fn loads(&self, rows: Vec<Range<u64>>) -> Result<Vec<Load>, Fault>;
+    async fn loads(&self, rows: Vec<Range<u64>>) -> Result<Vec<LoadRow>, Fault>;
 
     async fn code(&self, table: CodeTable, rows: Vec<Range<u64>>) -> Result<CodeDecoder, Fault>;
 

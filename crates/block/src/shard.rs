@@ -26,6 +26,11 @@ impl Shard {
         self.until.as_ref().and_then(|until| until.strip_suffix('\0')) == Some(&self.from)
     }
 
+    /// Returns whether it is a range that several services can share, but not all.
+    pub fn is_range(&self) -> bool {
+        !self.is_all() && !self.is_one_service()
+    }
+
     pub fn has(&self, service: &str) -> bool {
         *self.from <= *service && self.until.as_deref().is_none_or(|until| service < until)
     }

@@ -84,6 +84,9 @@ pub struct SummaryInfo {
     /// The same for too many services, or for unknown ones.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_outdated: bool,
+    /// The time at which a cleanup has found it past its retention.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expired_ms: Option<i64>,
 }
 
 impl SummaryInfo {
@@ -118,8 +121,8 @@ pub struct ListedSummary {
     pub info: SummaryInfo,
     /// The deletions that it does not have yet.
     pub hidden: Vec<Hidden>,
-    /// Blocks of its window were deleted for lack of space.
-    pub is_evicted: bool,
+    /// The time of the newest profile of the tenant that has expired.
+    pub evicted_until_nanos: Option<i64>,
 }
 
 /// The `meta.json` of a summary.

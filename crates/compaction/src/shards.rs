@@ -20,14 +20,10 @@ const MAX_EXCESS: usize = 4;
 /// The first service of each shard but the first, sorted.
 pub(crate) struct Cuts(Vec<String>);
 
-fn is_shard(block: &&Meta) -> bool {
-    !block.shard.is_all() && !block.shard.is_one_service()
-}
-
 impl Cuts {
     /// The names that the latest compaction has used.
     pub(crate) fn latest(blocks: &[Meta]) -> Self {
-        let shards = || blocks.iter().filter(is_shard);
+        let shards = || blocks.iter().filter(|block| block.shard.is_range());
         let Some(newest) = shards().max_by_key(|block| block.max_time_nanos) else { return Cuts(Vec::new()) };
         let middle = newest.min_time_nanos.midpoint(newest.max_time_nanos);
         let siblings = shards().filter(|block| block.level == newest.level && block.range().contains(middle));
@@ -52,7 +48,7 @@ impl Cuts {
         };
         let shards = Shard::default().cut(&self.0);
         let fit = shards.len() > 1 && shards.iter().all(|shard| bytes_of(shard) <= max_bytes.saturating_mul(2));
-        if fit && window.iter().any(is_shard) {
+        if fit && window.iter().any(|block| block.shard.is_range()) {
             return self.0.clone();
         }
         if window.iter().map(|block| block.stats.bytes).sum::<u64>() < max_bytes / MIN_WINDOW_FRACTION {

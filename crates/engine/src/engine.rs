@@ -11,7 +11,7 @@ use flamestore_block::Ulid;
 use flamestore_clock::{Clock, Rng};
 use flamestore_index::{LocalStore, Snapshot};
 use flamestore_memory::Budget;
-use flamestore_model::{Fault, FaultId, ProfileId, Select, TenantId};
+use flamestore_model::{Fault, FaultId, ProfileId, Select, TenantId, TimeRange};
 use flamestore_objstore::Bucket;
 use flamestore_query::{ReadContext, ReadSnapshot};
 use flamestore_recovery::WriterRecord;
@@ -260,11 +260,15 @@ impl Reader for Engine {
         Ok(())
     }
 
-    async fn summaries(&self, tenant: &TenantId, select: &Select) -> Result<Answer<Vec<FoundSummary>>, Fault> {
+    async fn summaries(
+        &self,
+        tenant: &TenantId,
+        range: TimeRange,
+        select: Option<&Select>,
+    ) -> Result<Answer<Vec<FoundSummary>>, Fault> {
         let store = self.started()?;
         let index = store.state.read().blocks.get(tenant).map(|known| known.summaries.clone()).unwrap_or_default();
-        let listed: Vec<_> =
-            index.listed.iter().filter(|it| it.info.window().overlaps(select.range)).cloned().collect();
+        let listed: Vec<_> = index.listed.iter().filter(|it| it.info.window().overlaps(range)).cloned().collect();
         if listed.is_empty() || !self.missing.read().is_empty() {
             return Ok(Answer::whole(Vec::new()));
         }

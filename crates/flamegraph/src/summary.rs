@@ -44,7 +44,7 @@ impl Section {
 
 /// The integrals of a service over a time without a gap, within one minute or hour.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub struct Load {
+pub struct LoadRow {
     pub from_nanos: i64,
     /// Excluded.
     pub until_nanos: i64,
@@ -59,10 +59,11 @@ pub struct Load {
     pub profiles: u64,
 }
 
-impl Load {
+impl LoadRow {
     /// Appends a load, or adds it to the last one if it continues that within a bucket.
-    pub fn append_to(self, loads: &mut Vec<Load>, bucket_nanos: i64) {
-        let continues = |last: &&mut Load| last.until_nanos == self.from_nanos && self.from_nanos % bucket_nanos != 0;
+    pub fn append_to(self, loads: &mut Vec<LoadRow>, bucket_nanos: i64) {
+        let continues =
+            |last: &&mut LoadRow| last.until_nanos == self.from_nanos && self.from_nanos % bucket_nanos != 0;
         let Some(last) = loads.last_mut().filter(continues) else { return loads.push(self) };
         last.until_nanos = self.until_nanos;
         last.amount += self.amount;

@@ -80,7 +80,9 @@ impl Request {
             let has_source = !meta.origins().iter().any(Origin::is_flush)
                 && meta.sources.iter().any(|source| self.blocks.contains(source));
             !meta.deletions.contains(&self.id)
-                && (has_source || meta.origins().iter().flat_map(Origin::with_ancestors).any(of_it))
+                && (has_source
+                    || self.blocks.contains(&meta.ulid)
+                    || meta.origins().iter().flat_map(Origin::with_ancestors).any(of_it))
         };
         let blocks: Vec<Ulid> = live.iter().filter(may_have_deleted).map(|meta| meta.ulid).collect();
         Deletion {

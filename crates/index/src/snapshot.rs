@@ -55,7 +55,7 @@ pub struct Snapshot<B = Meta> {
     /// Sorted by time, and a day before its first hour.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub summaries: Vec<SummaryInfo>,
-    /// The time of the newest profile that was deleted for lack of space.
+    /// The time of the newest profile that was deleted by retention or for lack of space.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub evicted_until_nanos: Option<i64>,
 }
@@ -227,7 +227,7 @@ impl Snapshot {
     /// Moves a block from the list to the dead blocks. Returns false if it was not listed.
     pub fn kill(&mut self, ulid: Ulid, why: Why, now_ms: i64) -> bool {
         let Some(meta) = self.remove_listed(ulid) else { return false };
-        if matches!(why, Why::Size | Why::Disk) {
+        if matches!(why, Why::Retention | Why::Size | Why::Disk) {
             self.evicted_until_nanos = self.evicted_until_nanos.max(Some(meta.max_time_nanos));
         }
         let dead = Dead { ulid, marked_ms: now_ms, why, bytes: meta.stats.bytes, origins: meta.origins().to_vec() };
@@ -288,6 +288,7 @@ impl Snapshot {
     pub fn restore(&mut self, meta: Meta) {
         if let Ok(at) = self.dead.binary_search_by_key(&meta.ulid, |d| d.ulid) {
             self.dead.remove(at);
+            self.evicted_until_nanos = self.evicted_until_nanos.min(meta.min_time_nanos.checked_sub(1));
             self.list_again(meta);
         }
     }

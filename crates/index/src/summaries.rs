@@ -1,7 +1,7 @@
 //! The summaries of a tenant, and the changes of blocks that they do not have.
 
 use flamestore_block::Meta;
-use flamestore_block::summary::{ListedSummary, SummaryInfo};
+use flamestore_block::summary::{ListedSummary, Period, SummaryInfo};
 use flamestore_model::TimeRange;
 
 use crate::deletion::Deletion;
@@ -19,20 +19,31 @@ impl Snapshot {
     pub fn summaries_in(&self, range: TimeRange) -> Vec<ListedSummary> {
         let listed = |info: &SummaryInfo| ListedSummary {
             hidden: self.deletions.iter().filter(|it| it.awaits(info)).filter_map(Deletion::hidden).collect(),
-            is_evicted: self.evicted_until_nanos >= Some(info.window().from_nanos),
+            evicted_until_nanos: self.evicted_until_nanos,
             info: info.clone(),
         };
         self.summaries.iter().filter(|info| info.window().overlaps(range)).map(listed).collect()
     }
 
-    /// Lists a summary. Returns the one that it replaces.
+    /// Lists a summary. Returns the one that it replaces. A new hour outdates its day.
     pub fn enter_summary(&mut self, new: SummaryInfo) -> Option<SummaryInfo> {
+        let days =
+            self.summaries.iter_mut().filter(|day| day.period == Period::Day && day.window().covers(new.window()));
+        days.for_each(|day| day.is_outdated = true);
         let key = |info: &SummaryInfo| (info.ulid.unix_ms(), info.period);
         match self.summaries.binary_search_by_key(&key(&new), key) {
             Ok(at) => return Some(std::mem::replace(&mut self.summaries[at], new)),
             Err(at) => self.summaries.insert(at, new),
         }
         None
+    }
+
+    /// Lists a summary that the index had lost, unless its window has another one.
+    pub fn adopt_summary(&mut self, found: &SummaryInfo) {
+        if self.summaries.iter().all(|listed| listed.window() != found.window()) {
+            self.deletions.iter_mut().filter(|it| it.awaits(found)).for_each(|deletion| deletion.done_ms = None);
+            self.enter_summary(found.clone());
+        }
     }
 
     /// Marks the services of a block that appears or disappears in the summaries of its time.

@@ -11,7 +11,7 @@ use flamestore_api::{Answer, CodeDecoder, DeletedProfiles, FoundSummary, Reader,
 use flamestore_block::read::SummaryReader;
 use flamestore_block::summary::{ListedSummary, SummaryInfo};
 use flamestore_block::{BlockCache, Hidden};
-use flamestore_flamegraph::summary::{CodeTable, Load, Section};
+use flamestore_flamegraph::summary::{CodeTable, LoadRow, Section};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Reads, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::{Account, Bucket};
@@ -46,19 +46,15 @@ impl ReadContext {
         tenant: &TenantId,
         mut listed: Vec<ListedSummary>,
         unlisted: &dyn Reader,
-        select: &Select,
+        select: Option<&Select>,
     ) -> Result<Answer<Vec<FoundSummary>>, Fault> {
-        let Some(range) = listed.iter().map(|summary| summary.info.inputs()).reduce(TimeRange::span) else {
-            return Ok(Answer::whole(Vec::new()));
-        };
-        let select = Select {
-            profile_type: select.profile_type.clone(),
-            selector: select.selector.clone(),
-            ..Select::everything(range)
-        };
-        let query =
-            TreeQuery { group_by: Some(vec![SERVICE_NAME.to_owned()]), uncached: true, ..TreeQuery::whole(select) };
-        let (late, rest) = unlisted.points(tenant, &query).await?.split();
+        let (mut late, mut rest) = (Vec::new(), Answer::whole(()));
+        if let Some((select, range)) = select.zip(listed.iter().map(|it| it.info.inputs()).reduce(TimeRange::span)) {
+            let (select, group_by) = (Select { range, ..select.clone() }, Some(vec![SERVICE_NAME.to_owned()]));
+            late = rest.add(
+                unlisted.points(tenant, &TreeQuery { group_by, uncached: true, ..TreeQuery::whole(select) }).await?,
+            );
+        }
         for series in late {
             let times = series.points.iter().map(|point| point.time_nanos);
             let Some((from_nanos, to_nanos)) = times.clone().min().zip(times.max()) else { continue };
@@ -69,12 +65,12 @@ impl ReadContext {
             }
         }
         let tables = QueryTables::new(self.naming.clone(), tenant.clone());
-        let found = |ListedSummary { info, hidden, is_evicted }| FoundSummary {
+        let found = |ListedSummary { info, hidden, evicted_until_nanos }| FoundSummary {
             window: info.window(),
             bucket_nanos: info.period.bucket_nanos(),
             changed: info.is_valid().then(|| info.changed.clone()),
             deleted: hidden.into_iter().map(|Hidden { selector, range }| DeletedProfiles { selector, range }).collect(),
-            is_evicted,
+            evicted_until_nanos,
             files: (!info.is_empty).then(|| Arc::new(self.stored_summary(tenant, info, &tables)) as _),
         };
         Ok(rest.map(|()| listed.into_iter().map(found).collect()))
@@ -114,7 +110,7 @@ impl SummaryFiles for StoredSummary {
         }
     }
 
-    async fn loads(&self, rows: Vec<Range<u64>>) -> Result<Vec<Load>, Fault> {
+    async fn loads(&self, rows: Vec<Range<u64>>) -> Result<Vec<LoadRow>, Fault> {
         self.reported(self.open().await?.loads(rows).await)
     }
 

@@ -1,6 +1,5 @@
 //! Makes the entries of a large index brief, and gives them their details again before a rollback.
 
-use flamestore_block::Meta;
 use flamestore_index::{Index, Snapshot, View};
 use flamestore_model::Fault;
 
@@ -14,9 +13,9 @@ impl Compactor {
         if snapshot.is_brief() {
             return !self.config.brief_index;
         }
-        let is_split = |meta: &Meta| !meta.shard.is_all() && !meta.shard.is_one_service();
+
         let datasets: usize = snapshot.blocks.iter().map(|meta| meta.datasets.len()).sum();
-        self.config.brief_index && (datasets > MAX_DATASETS || snapshot.blocks.iter().any(is_split))
+        self.config.brief_index && (datasets > MAX_DATASETS || snapshot.blocks.iter().any(|meta| meta.shard.is_range()))
     }
 
     pub(crate) async fn convert_index(&self, index: &Index, view: &View) -> Result<(), Fault> {

@@ -63,6 +63,13 @@ impl Day {
     }
 }
 
+/// A change of the summaries of one day.
+#[derive(Default)]
+struct Update {
+    written: Vec<SummaryInfo>,
+    dropped: Vec<SummaryInfo>,
+}
+
 /// The entry of a new summary, whose id is not used again.
 fn new_info(base: &Snapshot, period: Period, from_nanos: i64, now_nanos: i64) -> SummaryInfo {
     let numbers = [period.nanos().to_le_bytes(), base.seq.to_le_bytes(), now_nanos.to_le_bytes()];
@@ -75,6 +82,7 @@ fn new_info(base: &Snapshot, period: Period, from_nanos: i64, now_nanos: i64) ->
         deletions: Vec::new(),
         changed: BTreeSet::new(),
         is_outdated: false,
+        expired_ms: None,
     };
     info.deletions = base.deletions.iter().filter(|deletion| deletion.awaits(&info)).map(|it| it.id).collect();
     info
@@ -149,8 +157,11 @@ impl Compactor {
     pub(crate) async fn summarise(&self, index: &Index, mut view: View) -> Result<(), Fault> {
         let (ages, started, mut last) =
             (self.ages(index.tenant(), &view.snapshot), self.clock.monotonic_nanos(), Ok(()));
-        let days = self.days(&view.snapshot, ages);
-        if view.unlisted > 0 && !days.is_empty() {
+        // Version 0.2 drops the list of summaries whenever it changes the index.
+        if self.days(&view.snapshot, ages).is_empty() || !(self.parts.is_upgraded)() {
+            return Ok(());
+        }
+        if view.unlisted > 0 {
             view.snapshot = Box::pin(self.list(index, &view)).await?;
         }
         let has_time = || self.clock.since(started) <= self.config.compaction_interval / 2;
@@ -170,11 +181,11 @@ impl Compactor {
         index: &Index,
         view: &View,
         from_nanos: i64,
-        mut day: Day,
+        day: Day,
         ages: Ages,
         has_time: &(dyn Fn() -> bool + Sync),
     ) -> Result<(), Fault> {
-        let (tenant, base, now_ms) = (index.tenant(), &view.snapshot, self.clock.now_millis());
+        let (tenant, now_ms) = (index.tenant(), self.clock.now_millis());
         let mut due = Vec::new();
         for (hour, summary) in day.hours.iter().filter(|(hour, _)| self.settled_ms(Period::Hour, **hour) <= now_ms) {
             let is_current = match summary.as_ref().filter(|summary| ages.is_current(summary)) {
@@ -193,28 +204,7 @@ impl Compactor {
         let job = block_id((from_nanos / 1_000_000) as u64, &[b"summaries"]);
         let leases = Box::pin(self.leases.tenant_leases(tenant)).await;
         let Some(lease) = Box::pin(self.leases.lease(tenant, job, vec![job], &leases)).await else { return Ok(()) };
-        let work = async {
-            let (mut written, mut last) = (Vec::new(), Ok(()));
-            for hour in due.iter().rev().take_while(|_| has_time()) {
-                let earlier = day.hours.remove(hour).flatten();
-                match Box::pin(self.summarise_hour(tenant, base, *hour, earlier, ages)).await {
-                    Ok(info) => {
-                        day.hours.insert(
-                            *hour,
-                            Some(ListedSummary { info: info.clone(), hidden: Vec::new(), is_evicted: false }),
-                        );
-                        written.push(info);
-                    }
-                    Err(fault) => last = Err(fault),
-                }
-            }
-            if wants_day && written.len() == due.len() {
-                let info = new_info(base, Period::Day, from_nanos, self.clock.now_nanos());
-                let job = SummaryJob { info, earlier: day.hours.into_values().flatten().collect(), blocks: None };
-                last = self.write_summary(tenant, job).await.map(|info| written.push(info));
-            }
-            Box::pin(self.commit_summaries(index, view, from_nanos, written)).await.and(last)
-        };
+        let work = self.update_day(index, view, day, &due, wants_day.then_some(from_nanos), has_time);
         let renewing = async {
             Box::pin(self.leases.renew(&lease)).await;
             std::future::pending().await
@@ -226,6 +216,51 @@ impl Compactor {
         };
         self.leases.release(&lease).await;
         ended
+    }
+
+    /// Writes the hours in `due`, and then the day that starts at `day_nanos`.
+    async fn update_day(
+        &self,
+        index: &Index,
+        view: &View,
+        mut day: Day,
+        due: &[i64],
+        day_nanos: Option<i64>,
+        has_time: &(dyn Fn() -> bool + Sync),
+    ) -> Result<(), Fault> {
+        let (tenant, base, ages) = (index.tenant(), &view.snapshot, self.ages(index.tenant(), &view.snapshot));
+        let (mut update, mut last) = (Update::default(), Ok(()));
+        for hour in due.iter().rev().take_while(|_| has_time()) {
+            let earlier = day.hours.remove(hour).flatten();
+            match Box::pin(self.summarise_hour(tenant, base, *hour, earlier.clone(), ages)).await {
+                Ok(info) => {
+                    update.written.push(info.clone());
+                    day.hours
+                        .insert(*hour, Some(ListedSummary { info, hidden: Vec::new(), evicted_until_nanos: None }));
+                }
+                Err(fault) => {
+                    // A deletion does not wait for a summary that is damaged, or whose samples exist.
+                    let can_go = |it: &ListedSummary| fault.is_data_loss() || !ages.is_final(it.info.window());
+                    update.dropped.extend(earlier.filter(|it| !it.hidden.is_empty() && can_go(it)).map(|it| it.info));
+                    last = Err(fault);
+                }
+            }
+        }
+        if let Some(from_nanos) = day_nanos.filter(|_| update.written.len() == due.len()) {
+            let (info, hours) =
+                (new_info(base, Period::Day, from_nanos, self.clock.now_nanos()), day.hours.into_values());
+            let earlier: Vec<ListedSummary> = hours.flatten().collect();
+            let job = SummaryJob { info, earlier: earlier.clone(), blocks: None };
+            last = self.write_summary(tenant, job).await.map(|info| update.written.push(info));
+            for hour in earlier.into_iter().filter(|_| last.as_ref().is_err_and(Fault::is_data_loss)) {
+                let copy = SummaryJob { info: hour.info.clone(), earlier: vec![hour.clone()], blocks: None };
+                if Box::pin(self.parts.reads.summarise(tenant, copy)).await.is_err_and(|fault| fault.is_data_loss()) {
+                    update.dropped.push(hour.info);
+                }
+            }
+        }
+        update.dropped.extend(day.summary.filter(|it| last.is_err() && !it.hidden.is_empty()).map(|it| it.info));
+        Box::pin(self.commit_summaries(index, view, update)).await.and(last)
     }
 
     async fn summarise_hour(
@@ -272,15 +307,11 @@ impl Compactor {
         Ok(info)
     }
 
-    /// Lists the new summaries of a day, unless their blocks have changed in the meantime. Deletes those that they replace.
-    async fn commit_summaries(
-        &self,
-        index: &Index,
-        view: &View,
-        day_nanos: i64,
-        written: Vec<SummaryInfo>,
-    ) -> Result<(), Fault> {
-        let (mut replaced, day) = (Vec::new(), Period::Day.around(day_nanos));
+    /// Changes the summaries of a day, unless they or their blocks have changed in the meantime. Deletes the unused objects.
+    async fn commit_summaries(&self, index: &Index, view: &View, update: Update) -> Result<(), Fault> {
+        let Update { written, dropped } = update;
+        let Some(any) = written.iter().chain(&dropped).next() else { return Ok(()) };
+        let (mut replaced, day) = (Vec::new(), Period::Day.around(any.window().from_nanos));
         let edit = |snapshot: &mut Snapshot| {
             replaced.clear();
             if written.iter().any(|info| snapshot.summaries.iter().any(|listed| listed.ulid == info.ulid)) {
@@ -297,10 +328,8 @@ impl Compactor {
                     "the blocks or summaries of a day have changed in the meantime",
                 ));
             }
-            // A day must not outlast a change of its hours, which may be a change of names.
-            let days = snapshot.summaries.iter_mut().filter(|it| it.period == Period::Day && it.window() == day);
-            days.for_each(|summary| summary.is_outdated |= !written.is_empty());
             replaced.extend(written.iter().filter_map(|info| snapshot.enter_summary(info.clone())));
+            replaced.extend(snapshot.summaries.extract_if(.., |info| dropped.iter().any(|it| it.ulid == info.ulid)));
             Ok(())
         };
         let (unused, ended) = match self.admin.edit(index, view, edit).await {

@@ -12,6 +12,11 @@ impl Compactor {
     /// Returns the number of unlisted summaries that are too new to be deleted.
     pub(crate) async fn sweep_summaries(&self, index: &Index, view: &View) -> Result<usize, Fault> {
         let (tenant, ages) = (index.tenant(), self.ages(index.tenant(), &view.snapshot));
+        let (now_ms, delay_ms) =
+            (self.admin.deletion_clock.now_millis(), self.config.admin.deletion_delay.as_millis() as i64);
+        // A wrong clock or setting can be corrected within the delay.
+        let expired_ms =
+            |info: &SummaryInfo| ages.is_expired(info.window()).then(|| info.expired_ms.unwrap_or(now_ms).min(now_ms));
         let (mut dropped, mut adopted, mut unlisted) = (Vec::new(), Vec::new(), Vec::new());
         for period in Period::ALL {
             let names = self.bucket.list_dirs(&format!("{tenant}/{}", period.folder())).await?;
@@ -21,7 +26,9 @@ impl Compactor {
             for info in &listed {
                 let meta_key = || format!("{}/{META_FILE}", summary_folder(tenant, period, info.ulid));
                 let is_unseen = !info.is_empty && folders.binary_search(&info.ulid).is_err();
-                if ages.is_expired(info.window()) || (is_unseen && self.bucket.head(&meta_key()).await?.is_none()) {
+                if expired_ms(info).is_some_and(|ms| ms.saturating_add(delay_ms) <= now_ms)
+                    || (is_unseen && self.bucket.head(&meta_key()).await?.is_none())
+                {
                     dropped.push((*info).clone());
                 }
             }
@@ -29,7 +36,8 @@ impl Compactor {
             {
                 // An index that was rebuilt, or written by version 0.2, has lost the summaries of times without profiles.
                 let (window, folder) = (window_of(period, ulid), summary_folder(tenant, period, ulid));
-                let is_lost = ages.is_final(window)
+                let is_lost = period == Period::Hour
+                    && ages.is_final(window)
                     && !ages.is_expired(window)
                     && listed.binary_search_by_key(&ulid.unix_ms(), |info| info.ulid.unix_ms()).is_err();
                 match if is_lost { Some(SummaryMeta::read(&self.bucket, &folder).await) } else { None } {
@@ -41,14 +49,12 @@ impl Compactor {
         }
         let edit = |snapshot: &mut Snapshot| {
             snapshot.summaries.retain(|info| dropped.iter().all(|gone| gone.ulid != info.ulid));
-            for info in &adopted {
-                if snapshot.summaries.iter().all(|listed| listed.window() != info.window()) {
-                    snapshot.enter_summary(info.clone());
-                }
-            }
+            snapshot.summaries.iter_mut().for_each(|info| info.expired_ms = expired_ms(info));
+            adopted.iter().for_each(|info| snapshot.adopt_summary(info));
             Ok(())
         };
-        if !dropped.is_empty() || !adopted.is_empty() {
+        let has_new_marks = view.snapshot.summaries.iter().any(|info| info.expired_ms != expired_ms(info));
+        if has_new_marks || !dropped.is_empty() || !adopted.is_empty() {
             self.admin.edit(index, view, edit).await?;
         }
         for info in dropped.iter().filter(|info| !info.is_empty) {

@@ -105,7 +105,12 @@ impl Compactor {
         let may_be_written =
             self.admin.parts.store.as_ref().is_some_and(|store| store.pending_block_ids(tenant).contains(&ulid));
         let was_partial = view.partial.contains(&ulid);
-        if may_be_written || (was_partial && self.bucket.head(&meta_key(tenant, ulid)).await?.is_some()) {
+        // A merge of this process may be writing the same block again.
+        let not_compacting = self.compacting.try_lock();
+        if may_be_written || (was_partial && not_compacting.is_err()) {
+            return Ok(());
+        }
+        if was_partial && self.bucket.head(&meta_key(tenant, ulid)).await?.is_some() {
             return Ok(());
         }
         // A rebuilt index may list the block in the meantime.

@@ -21,7 +21,7 @@ use async_trait::async_trait;
 use flamestore_api::{Answer, AnswerSender, FoundSummary, MISSING_BUCKET, Query, Reader, next_part, produce};
 use flamestore_clock::Clock;
 use flamestore_index::{Retired, Snapshot};
-use flamestore_model::{Fault, FaultId, Select, TenantId};
+use flamestore_model::{Fault, FaultId, Select, TenantId, TimeRange};
 use flamestore_query::ReadContext;
 use flamestore_remote::Peers;
 use flamestore_ring::{Cluster, Role};
@@ -176,14 +176,19 @@ impl Reader for ClusterReader {
         Ok(())
     }
 
-    async fn summaries(&self, tenant: &TenantId, select: &Select) -> Result<Answer<Vec<FoundSummary>>, Fault> {
+    async fn summaries(
+        &self,
+        tenant: &TenantId,
+        range: TimeRange,
+        select: Option<&Select>,
+    ) -> Result<Answer<Vec<FoundSummary>>, Fault> {
         for tries in 0..MAX_TRIES {
             let Listing { snapshot, missing } = self.listing(tenant, tries > 0).await?;
             if !missing.is_empty() {
                 break;
             }
             let unlisted = Ingesters(Sources { shared: &self.shared, listed: &snapshot, cluster: self });
-            match self.shared.reads.summaries(tenant, snapshot.summaries_in(select.range), &unlisted, select).await {
+            match self.shared.reads.summaries(tenant, snapshot.summaries_in(range), &unlisted, select).await {
                 Err(fault) if fault.id == FaultId::IndexMoved => {}
                 Ok(found) if found.partial && self.shared.has_former_writer(tenant, &snapshot).await => {}
                 found => return found,

@@ -15,6 +15,8 @@ use crate::session::Session;
 
 /// Number of summaries that are opened concurrently.
 const PARALLEL_SUMMARIES: usize = 64;
+/// Maximum number of services whose samples of a day are read before its hours are tried.
+const MAX_MISSED_IN_DAY: usize = 8;
 const HOUR_NANOS: i64 = 3_600_000_000_000;
 
 /// The question to summaries.
@@ -86,6 +88,8 @@ pub(crate) struct Plan {
     /// The ranges to read from samples: for all services under `None`, and in addition for single ones.
     rest: BTreeMap<Option<String>, Vec<TimeRange>>,
     listing: Answer<()>,
+    /// Days whose hours may answer more: a label such as the version can have one value in most of them.
+    coarse_days: Vec<TimeRange>,
 }
 
 impl Plan {
@@ -110,6 +114,11 @@ pub(crate) fn is_day(summary: &FoundSummary) -> bool {
     summary.window.to_nanos - summary.window.from_nanos > HOUR_NANOS
 }
 
+/// The time before which profiles may be deleted.
+pub(crate) fn profiles_from(summary: &FoundSummary, tenant: &TenantLimits) -> i64 {
+    tenant.kept_from_nanos.max(summary.evicted_until_nanos.map_or(i64::MIN, |nanos| nanos.saturating_add(1)))
+}
+
 fn joined(mut ranges: Vec<TimeRange>) -> Vec<TimeRange> {
     ranges.sort_unstable_by_key(|range| range.from_nanos);
     ranges.dedup_by(|next, last| {
@@ -127,6 +136,7 @@ pub(crate) type PartOf<'a> = dyn Fn(&FoundSummary, TimeRange) -> Option<TimeRang
 struct Choice {
     summary: FoundSummary,
     range: TimeRange,
+    lacks_samples: bool,
     is_final: bool,
     sections: Arc<[Section]>,
 }
@@ -147,7 +157,7 @@ impl Session {
             return Ok(None);
         }
         'summaries: while !skipped.all {
-            let (mut found, listing) = self.reader.summaries(&tenant.id, &select).await?.split();
+            let (mut found, listing) = self.reader.summaries(&tenant.id, select.range, Some(&select)).await?.split();
             found.retain(|summary| !skipped.windows.contains(&summary.window));
             let (choices, gaps) = divide(found, select.range, tenant, needs, part_of);
             let content = needs.content;
@@ -167,7 +177,11 @@ impl Session {
                 break;
             }
             let (needs, services) = (needs.clone(), skipped.services.clone());
-            return blocking(move || select_sections(choices, gaps, &needs, &services, listing)).await?.map(Some);
+            let plan = blocking(move || select_sections(choices, gaps, &needs, &services, listing)).await??;
+            if plan.coarse_days.is_empty() {
+                return Ok(Some(plan));
+            }
+            skipped.windows.extend(plan.coarse_days);
         }
         Ok(None)
     }
@@ -185,7 +199,7 @@ fn divide(
     let (mut choices, mut gaps) = (Vec::new(), vec![range]);
     for summary in found {
         let window = summary.window;
-        let lacks_samples = summary.is_evicted || window.from_nanos < tenant.kept_from_nanos;
+        let lacks_samples = window.from_nanos < profiles_from(&summary, tenant);
         let is_allowed = if lacks_samples { tenant.summaries_from_nanos.is_some() } else { !needs.prefers_samples };
         // An hour without samples is the best that is left, also for a part of it.
         let is_final = lacks_samples && !is_day(&summary);
@@ -200,7 +214,7 @@ fn divide(
             TimeRange { from_nanos: range.to_nanos + 1, to_nanos },
         ];
         gaps.splice(at..=at, around.into_iter().filter(|gap| !gap.is_empty()));
-        choices.push(Choice { summary, range, is_final, sections: Arc::default() });
+        choices.push(Choice { summary, range, lacks_samples, is_final, sections: Arc::default() });
     }
     (choices, gaps)
 }
@@ -242,9 +256,11 @@ fn select_sections(
     let selector = &of_type.fold(selector.clone(), Selector::and);
     let asked = profile_type.as_ref().map(AskedType::new);
     let (mut pieces, mut rest) = (Vec::new(), BTreeMap::from([(None, gaps)]));
+    let mut coarse_days = Vec::new();
     // Most services have the same labels in all summaries.
     let mut parsed: HashMap<Arc<str>, Arc<SharedLabels>> = HashMap::default();
-    for Choice { summary, range, is_final, sections } in choices {
+    for Choice { summary, range, lacks_samples, is_final, sections } in choices {
+        let has_hours = is_day(&summary);
         let FoundSummary { window, changed, deleted, files, .. } = summary;
         let changed = changed.into_iter().filter(|_| !is_final).chain(skipped.get(&window).cloned()).flatten();
         let mut missed: BTreeSet<String> = changed.filter(|service| selector.admits(SERVICE_NAME, service)).collect();
@@ -276,6 +292,9 @@ fn select_sections(
             }
         }
         chosen.retain(|(at, _)| !missed.contains(&*sections[*at].service));
+        if has_hours && missed.len() > if lacks_samples { 0 } else { MAX_MISSED_IN_DAY } {
+            coarse_days.push(window);
+        }
         if missed.len() > chosen.len() && !is_final {
             rest.entry(None).or_default().push(range);
             continue;
@@ -284,7 +303,12 @@ fn select_sections(
         let files = files.filter(|_| !chosen.is_empty());
         pieces.extend(files.map(|files| Arc::new(Piece { window, range, is_final, files, all: sections, chosen })));
     }
-    Ok(Plan { pieces, rest: rest.into_iter().map(|(service, ranges)| (service, joined(ranges))).collect(), listing })
+    Ok(Plan {
+        pieces,
+        rest: rest.into_iter().map(|(service, ranges)| (service, joined(ranges))).collect(),
+        listing,
+        coarse_days,
+    })
 }
 
 /// Returns whether a section has data of a range, or `None` if that is unknown. Only series need a profile that starts in it.

@@ -5,7 +5,7 @@ use std::slice;
 use std::sync::Arc;
 
 use flamestore_flamegraph::CodeCost;
-use flamestore_flamegraph::summary::{CodeRow, CodeTable, Load, Section};
+use flamestore_flamegraph::summary::{CodeRow, CodeTable, LoadRow, Section};
 use flamestore_model::frame::CodeKind;
 use flamestore_model::{Fault, TenantId, TimeRange};
 use flamestore_objstore::Bucket;
@@ -77,7 +77,7 @@ impl SummaryReader {
     }
 
     /// Returns the loads in some ascending ranges of rows.
-    pub async fn loads(&self, rows: Vec<Range<u64>>) -> Result<Vec<Load>, Fault> {
+    pub async fn loads(&self, rows: Vec<Range<u64>>) -> Result<Vec<LoadRow>, Fault> {
         let columns = self.columns(Table::Summary(SummaryTable::Load), 2, &rows).await?;
         blocking(move || {
             let columns = columns.check()?;
@@ -87,7 +87,7 @@ impl SummaryReader {
                 ["amount", "instance_seconds", "profiled_seconds"].map(|path| columns.f64s(path, &rows));
             let (from, nanos, total, profiles) = (from?, nanos?, total?, profiles?);
             let (amount, alive, profiled) = (amount?, alive?, profiled?);
-            let load = |row: usize| Load {
+            let load = |row: usize| LoadRow {
                 from_nanos: from[row],
                 until_nanos: from[row].saturating_add(nanos[row]),
                 amount: amount[row],

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use flamestore_flamegraph::CodeCost;
-use flamestore_flamegraph::summary::{CodeRow, Load};
+use flamestore_flamegraph::summary::{CodeRow, LoadRow};
 use flamestore_memory::Scratch;
 use flamestore_model::frame::CodeKind;
 use flamestore_model::{Fault, TenantId, TimeRange};
@@ -36,7 +36,7 @@ pub struct SectionInput {
     pub total: i64,
     pub has_annotations: bool,
     pub symbol_tables: String,
-    pub load: Vec<Load>,
+    pub load: Vec<LoadRow>,
     pub functions: CodeSums,
     pub libraries: CodeSums,
 }

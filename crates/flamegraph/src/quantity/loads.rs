@@ -6,7 +6,7 @@ use super::extent::{Extent, SECOND};
 use super::instances::Service;
 use super::sum::read_range;
 use super::{QuantityKind, gaps, readings};
-use crate::summary::Load;
+use crate::summary::LoadRow;
 
 /// The longest interval between profiles that a summary recognises: an hour, with some delay.
 const MAX_INTERVAL: i64 = 3_720 * SECOND;
@@ -19,7 +19,7 @@ pub fn summary_range(window: TimeRange) -> TimeRange {
 }
 
 /// Returns the loads in a window, sorted. `series` has all timed points of one service in [`summary_range`].
-pub fn loads(kind: QuantityKind, window: TimeRange, bucket_nanos: i64, series: &[&SeriesPoints]) -> Vec<Load> {
+pub fn loads(kind: QuantityKind, window: TimeRange, bucket_nanos: i64, series: &[&SeriesPoints]) -> Vec<LoadRow> {
     let service = Service::of(series);
     let mut instances = readings::of_service(&service, kind, Extent::of(summary_range(window)), MAX_INTERVAL);
     let mut pieces = Vec::new();
@@ -30,8 +30,8 @@ pub fn loads(kind: QuantityKind, window: TimeRange, bucket_nanos: i64, series: &
             from = end;
         }
     }
-    let empty = |piece: &Extent| Load { from_nanos: piece.from, until_nanos: piece.until, ..Load::default() };
-    let mut loads: Vec<Load> = pieces.iter().map(empty).collect();
+    let empty = |piece: &Extent| LoadRow { from_nanos: piece.from, until_nanos: piece.until, ..LoadRow::default() };
+    let mut loads: Vec<LoadRow> = pieces.iter().map(empty).collect();
     for reading in instances.iter().flatten() {
         let total = reading.parts.iter().map(|part| part.point.total).fold(0, i64::saturating_add);
         let first = pieces.partition_point(|piece| piece.until <= reading.held.from);

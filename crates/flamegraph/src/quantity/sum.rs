@@ -14,7 +14,7 @@ use super::{Quantities, QuantityKind, QuantityOptions, QuantitySeries, StepExemp
 use crate::budget;
 use crate::group::{LabelList, key_of};
 use crate::series::annotate;
-use crate::summary::Load;
+use crate::summary::LoadRow;
 
 /// The longest interval between profiles that every window recognises: five minutes, with some delay.
 const MAX_INTERVAL: i64 = 310 * SECOND;
@@ -118,7 +118,7 @@ impl QuantitySum {
     ///
     /// # Errors
     /// The groups need more memory than allowed.
-    pub fn add_loads(&mut self, window: TimeRange, group: LabelList, loads: &[Load]) -> Result<(), Fault> {
+    pub fn add_loads(&mut self, window: TimeRange, group: LabelList, loads: &[LoadRow]) -> Result<(), Fault> {
         let Some(window) = Extent::of(window).cut(self.steps.range) else { return Ok(()) };
         self.total.add_loads(window, loads);
         if self.options.group_by.is_empty() {

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::extent::{Extent, MILLISECOND, Steps, unite};
 use super::{QuantityPoint, QuantitySeries, StepExemplar, Summary};
-use crate::summary::Load;
+use crate::summary::LoadRow;
 
 /// The integrals of one step.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
@@ -102,7 +102,7 @@ impl Totals {
         }
     }
 
-    pub(super) fn add_loads(&mut self, window: Extent, loads: &[Load]) {
+    pub(super) fn add_loads(&mut self, window: Extent, loads: &[LoadRow]) {
         for load in loads {
             let whole = Extent { from: load.from_nanos, until: load.until_nanos };
             let Some(extent) = whole.cut(window) else { continue };

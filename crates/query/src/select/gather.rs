@@ -49,10 +49,12 @@ impl ReadContext {
         query: &G::Query,
         bounds: Arc<Bounds>,
     ) -> Result<Answer<G>, Fault> {
-        Ok(self.gather_with_tables(tenant, snapshot, query, bounds).await?.0)
+        let (answer, tables) = self.gather_with_tables(tenant, snapshot, query, bounds).await?;
+        // Filters and comparisons would take the missing names for missing cost.
+        Ok(Answer { partial: answer.partial || tables.has_failed(), ..answer })
     }
 
-    /// Also returns the lookup tables on which the result of the blocks depends.
+    /// Also returns the lookup tables on which the result of the blocks depends. Their failure does not make it partial.
     pub(crate) async fn gather_with_tables<G: Gather>(
         &self,
         tenant: &TenantId,
@@ -78,8 +80,7 @@ impl ReadContext {
         let reads = account.reads();
         self.observer.read(tenant, &reads, self.clock.since(started));
         let (of_heads, Sum { value, partial, tables, mut reservation }) = gathered?;
-        // Filters and comparisons would take the missing names for missing cost.
-        let partial = partial || tables.has_failed() || block_query.tables.head_lacks_names();
+        let partial = partial || block_query.tables.head_lacks_names();
         let value = match value {
             None => of_heads,
             Some(sum) => {

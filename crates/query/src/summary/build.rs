@@ -57,7 +57,8 @@ impl ReadContext {
         }
         let summary = self.stored_summary(tenant, info.clone(), &tables);
         for same in summary.sections().await?.chunk_by(|a, b| a.symbol_tables == b.symbol_tables) {
-            if !summary.has_current_names(&same[0]).await {
+            // A lookup that has failed would probably fail again.
+            if !UsedTables::parse(&same[0].symbol_tables).has_failed() && !summary.has_current_names(&same[0]).await {
                 return Ok(true);
             }
         }
@@ -167,8 +168,7 @@ impl ReadContext {
         services: &Sums,
     ) -> Result<(BTreeMap<String, ProfileMerge>, UsedTables), Fault> {
         match self.gather_with_tables::<ProfilesByService>(tenant, snapshot.clone(), query, self.bounds.clone()).await {
-            // Names that could not be looked up are never current, so queries read the samples of these sections.
-            Ok((answer, tables)) if !answer.partial || tables.has_failed() => return Ok((answer.value.0, tables)),
+            Ok((answer, tables)) if !answer.partial => return Ok((answer.value.0, tables)),
             Ok(_) => return Err(unreadable()),
             Err(fault) if fault.id != FaultId::MergeTooLarge => return Err(fault),
             Err(_) => {}
@@ -179,7 +179,8 @@ impl ReadContext {
             let answer = reader.profile(tenant, query).await?;
             profiles.insert(service.to_string(), if answer.partial { Err(unreadable()) } else { Ok(answer.value) }?);
         }
-        Ok((profiles, UsedTables::default()))
+        // The tables of these merges are unknown, so queries read the samples as long as they exist.
+        Ok((profiles, UsedTables::failed()))
     }
 }
 

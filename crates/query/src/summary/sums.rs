@@ -4,7 +4,7 @@ use flamestore_api::SharedLabels;
 use flamestore_block::summary::{CodeSums, SectionInput};
 use flamestore_flamegraph::ProfileMerge;
 use flamestore_flamegraph::quantity::loads;
-use flamestore_flamegraph::summary::{CodeRow, CodeTable, Load, Section};
+use flamestore_flamegraph::summary::{CodeRow, CodeTable, LoadRow, Section};
 use flamestore_model::frame::{Frame, OwnCode, function_of};
 use flamestore_model::{Fault, QuantityKind, SeriesPoints, TimeRange};
 use flamestore_symbols::native::UsedTables;
@@ -54,7 +54,7 @@ impl SectionSums {
     }
 
     /// Adds a section of another summary, without its code. Sections must be added in the order of time.
-    pub(super) fn add_section(&mut self, section: &Section, loads: &[Load], bucket_nanos: i64) -> Result<(), Fault> {
+    pub(super) fn add_section(&mut self, section: &Section, loads: &[LoadRow], bucket_nanos: i64) -> Result<(), Fault> {
         let labels = SharedLabels::parse(&section.labels)?;
         self.labels = self.labels.take().into_iter().chain([labels]).reduce(SharedLabels::join);
         self.tables = UsedTables::union([&self.tables, &UsedTables::parse(&section.symbol_tables)]);

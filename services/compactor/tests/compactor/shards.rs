@@ -69,6 +69,7 @@ fn a_large_tenant_gets_blocks_by_service_and_a_deletion_rewrites_one() {
         let (admin, selector) = (world.compactor().admin.clone(), "{service_name=~\"svc-7\"}");
         let receipt = admin.delete(&tenant_of(0), selector, from_ms, from_ms + 120_000).await.unwrap();
         assert_eq!((receipt.profiles, receipt.blocks_to_rewrite), (Some(1), 1));
+        drop(admin);
         world.pushed.retain(|pushed| pushed.service != 7 || pushed.time > START_NANOS + 120_000_000_000);
 
         // The replaced blocks are still in the bucket, and the new index must choose among them.
@@ -98,11 +99,12 @@ fn a_large_block_of_an_earlier_version_is_split_across_crashes() {
             world.calls_left.store(60, SeqCst);
             drop(world.compactor().compact_all().await);
             world.calls_left.store(-1, SeqCst);
-            assert_eq!(world.answers().await, before);
+            assert_eq!(world.answered(0, "during the split").await.0.len(), world.pushed.len());
             crashes += 1;
             assert!(crashes < 20, "the split makes no progress");
         }
         assert!(crashes > 1);
+        assert_eq!(world.answers().await, before);
         assert_split(&detailed(&world).await);
     });
 }

@@ -265,7 +265,16 @@ fn a_damaged_or_missing_summary_changes_no_answer() {
         compare(&world, "with damage").await;
         assert!(blocks_read(&world).await > 0 && !world.events.corrupt.lock().is_empty());
 
-        for key in keys {
+        let admin = world.compactor().admin.clone();
+        admin.delete(&tenant_of(0), "{service_name=\"svc-1\"}", START_MS, START_MS + HOUR_MS).await.unwrap();
+        for _ in 0..6 {
+            world.clock.advance(Duration::from_secs(1200));
+            drop(world.compactor().compact_all().await);
+            world.compactor().clean_all().await.unwrap();
+        }
+        assert_eq!(serde_json::to_value(admin.deletions(&tenant_of(0)).await.unwrap()[0].state).unwrap(), "done");
+
+        for key in summary_objects(&world).await {
             world.bucket.delete(&key).await.unwrap();
         }
         world.compactor().clean_all().await.unwrap();
@@ -294,6 +303,14 @@ fn summaries_outlast_their_profiles_but_not_a_deletion() {
         maintain(&world).await;
         before[0]["Costs"]["profilesFromMs"] = json!(world.clock.now_millis() - 24 * HOUR_MS);
 
+        // A longer retention brings no profiles back, and a wrong one deletes nothing at once.
+        set_limits(&world, "30d");
+        maintain(&world).await;
+        let of_service = run(&world, quantities(TYPE, "{service_name=\"svc-1\"}", day, Default::default()), true).await;
+        assert_eq!(of_service.value["Quantities"]["total"]["summary"]["profiles"], 2 * 24 * 30);
+        world.compactor().admin.parts.overrides.replace([]);
+        maintain(&world).await;
+
         // The summaries return to an index that was lost.
         world.damage_index(0, usize::MAX).await;
         world.crash().await;
@@ -310,6 +327,8 @@ fn summaries_outlast_their_profiles_but_not_a_deletion() {
         }
 
         let admin = world.compactor().admin.clone();
+        let refused = admin.delete(&tenant_of(0), "{pod=\"p0\"}", day[0], day[1]).await.unwrap_err();
+        assert!(refused.message.contains("name the services"), "{refused}");
         let receipt = admin.delete(&tenant_of(0), "{service_name=\"svc-1\"}", day[0], day[1]).await.unwrap();
         assert_eq!(serde_json::to_value(receipt.state).unwrap(), "rewritten");
         maintain(&world).await;

@@ -1,0 +1,90 @@
+//! Tests the first stored summaries, split blocks and brief index.
+//!
+//! `tests/golden/summaries/1` has two hours of four services. They use 1, 2, 3 and 4 cores in a function of their own, and
+//! half a core each in `gc`.
+
+use std::path::Path;
+
+use flamestore_tests::golden::{self, TIMELESS};
+use flamestore_tests::member::{Member, shared_directory};
+use flamestore_tests::{Client, Server, tools, until};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::{answer, python};
+
+const START: i64 = 1_763_683_200;
+const END: i64 = START + 7200;
+const KEEP_SUMMARIES: &str = "-compactor.summary-retention-period=36500d";
+
+fn bucket() -> TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    golden::copy(&Path::new(env!("CARGO_MANIFEST_DIR")).join("golden/summaries/1"), dir.path(), |_| true);
+    dir
+}
+
+fn flags(bucket: &TempDir, more: &[&str]) -> Vec<String> {
+    let own = TIMELESS.iter().chain(more).map(|flag| (*flag).to_owned());
+    shared_directory(bucket.path()).into_iter().chain(own).collect()
+}
+
+/// Returns the millicores of each row, and the number of blocks that were read.
+fn costs(client: &Client, by: &str, from: i64) -> Result<(Value, u64), String> {
+    let response = client.fetch(&format!("/api/v1/costs?by={by}&from={from}&until={END}"))?;
+    let report: Value = serde_json::from_slice(response.body()).map_err(|e| e.to_string())?;
+    let rows = report["rows"].as_array().filter(|_| !response.headers().contains_key("x-flamestore-partial"));
+    let row = |row: &Value| json!([row["name"], (row["self"].as_f64().unwrap() * 1000.0).round() as i64]);
+    let mut rows: Vec<Value> = rows.ok_or_else(|| format!("{response:?}"))?.iter().map(row).collect();
+    rows.sort_by_key(Value::to_string);
+    let stats = response.headers()["x-flamestore-query-stats"].to_str().unwrap();
+    Ok((rows.into(), stats.trim_start_matches("blocks=").split(',').next().unwrap().parse().unwrap()))
+}
+
+fn functions() -> Value {
+    json!([
+        ["cart.work", 1000],
+        ["gc", 2000],
+        ["main", 0],
+        ["search.work", 2000],
+        ["shop.work", 3000],
+        ["users.work", 4000]
+    ])
+}
+
+#[test]
+fn a_cluster_reads_whole_hours_from_summaries_and_the_rest_from_split_blocks() {
+    let (bucket, mut members) = (bucket(), Vec::new());
+    for (name, roles) in [("a", "store-gateway"), ("b", "store-gateway"), ("c", "querier,query-frontend")] {
+        members.push(Member::start(name, roles, &flags(&bucket, &[]), &members));
+    }
+    let client = members[2].server.client();
+    let (rows, blocks) = until("complete costs", || costs(&client, "function", START + 1800));
+    assert!(rows == functions() && blocks > 0, "{rows} from {blocks} blocks");
+    assert_eq!(costs(&client, "function", START + 3600).unwrap().0, functions());
+    assert_eq!(costs(&client, "team", START).unwrap(), (json!([["t0", 7000], ["t1", 5000]]), 0));
+    assert_eq!(client.cpu("{service_name=\"shop\"}", START, END).total, 7200 * 3_500_000_000);
+}
+
+#[test]
+fn costs_remain_after_the_profiles_have_expired() {
+    let bucket = bucket();
+    let flags = flags(&bucket, &["-compactor.blocks-retention-period=1d", KEEP_SUMMARIES]);
+    let server = Server::start(&flags.iter().map(String::as_str).collect::<Vec<_>>());
+    server.wait_for_log("block marked for deletion");
+    assert_eq!(costs(&server.client(), "function", START + 1800).unwrap().0, functions());
+    let (flame, missing) = server.client().found_cpu("{}", START, END).unwrap();
+    assert!(flame.total == 0 && missing.is_some_and(|missing| missing.contains("only their summaries remain")));
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn duckdb_runs_the_recipes_for_summaries() {
+    if !tools::python_has("duckdb") {
+        return;
+    }
+    let (root, mut script) = (Path::new(env!("CARGO_MANIFEST_DIR")), python("summaries.py"));
+    script.arg(root.join("../docs/reference/summary-format.md")).arg(root.join("golden/summaries/1/anonymous"));
+    let found = answer(&mut script);
+    assert_eq!(found[0][0], json!(["users.work", "users", 4 * 7_200_000_000_000_i64, 4 * 7_200_000_000_000_i64]));
+    assert_eq!(found[1][0], json!(["2025-11-21", "cart", 3.0]));
+}
