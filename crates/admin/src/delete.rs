@@ -22,6 +22,8 @@ pub const MAX_OPEN_DELETIONS: usize = 100;
 const KEEP_RECEIPTS_MS: i64 = 30 * 86_400_000;
 /// Maximum number of older requests that stay in the index, for disks that return late.
 const MAX_OLD_REQUESTS: usize = 1000;
+/// Profiles within this time of their retention may expire before their summaries are written again.
+const EXPIRES_SOON_NANOS: i64 = 86_400_000_000_000;
 
 /// Returns whether a request is listed and counts for the limit.
 fn has_receipt(deletion: &Deletion, snapshot: &Snapshot, now_ms: i64) -> bool {
@@ -163,14 +165,15 @@ impl Admin {
         let limits = self.parts.overrides.of(tenant);
         let gone_nanos =
             limits.kept_from_nanos(self.deletion_clock.now_nanos()).max(index.evicted_until_nanos.unwrap_or(0));
-        let expired = TimeRange { to_nanos: range.to_nanos.min(gone_nanos), ..range };
+        let expired =
+            TimeRange { to_nanos: range.to_nanos.min(gone_nanos.saturating_add(EXPIRES_SOON_NANOS)), ..range };
         let names_services = selector.matchers.is_empty() || selector.matchers.iter().any(|it| it.name == SERVICE_NAME);
         let has_summaries =
             !expired.is_empty() && index.summaries.iter().any(|it| !it.is_empty && it.window().overlaps(expired));
         if has_summaries && !names_services && limits.summary_retention_period.enabled().is_some() {
             return Err(Fault::invalid(
-                "query: only summaries remain of a part of the range, and each hour of a service that may match would be \
-                 removed whole: name the services with service_name, or start the range later",
+                "query: a part of the range has expired or will within a day, so each hour of a service that may match would be \
+                 removed from the summaries: name the services with service_name, or start the range later",
             ));
         }
         Ok(())

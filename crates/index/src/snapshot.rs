@@ -288,7 +288,7 @@ impl Snapshot {
     pub fn restore(&mut self, meta: Meta) {
         if let Ok(at) = self.dead.binary_search_by_key(&meta.ulid, |d| d.ulid) {
             self.dead.remove(at);
-            self.evicted_until_nanos = self.evicted_until_nanos.min(meta.min_time_nanos.checked_sub(1));
+            self.evicted_until_nanos = self.evicted_until_nanos.min(meta.max_time_nanos.checked_sub(1));
             self.list_again(meta);
         }
     }

@@ -1,6 +1,7 @@
 //! Compaction of one tenant: merges blocks, uploads the result and commits it in the index.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use flamestore_block::{Block, Meta, Ulid, upload};
 use flamestore_compaction::{BlockLimits, Job, Merge, MergeResources, merge, plan};
@@ -170,13 +171,15 @@ impl Compactor {
         let resources = self.resources(self.config.plan.limits);
         // Boxed because the futures are large and would be part of all their callers' futures.
         let mut merge = Box::pin(Merge::open(&sources, tenant, job.level, &deletions, &job.cuts, &resources)).await?;
-        let (ids, mut created) = (merge.upcoming(), Vec::new());
+        let (ids, mut created) = (Arc::<[Ulid]>::from(merge.upcoming()), Vec::new());
+        self.merging.lock().retain(|ids| ids.strong_count() > 0);
+        self.merging.lock().push(Arc::downgrade(&ids));
         // The plan would have the same job again and again.
         if matches!((&job.sources[..], &ids[..]), ([source], [_]) if source.level == job.level) && deletions.is_empty()
         {
             return Err(Fault::internal(format!("block {} is too large, but cannot be split", job.sources[0].ulid)));
         }
-        for id in &ids {
+        for id in ids.iter() {
             // A long split continues where an interrupted attempt has ended.
             let stored = view.orphans.iter().find(|orphan| orphan.ulid == *id && ids.len() > 1);
             let before = if stored.is_some() { merge.skip_next() } else { Box::pin(merge.write_next()).await? };

@@ -1,11 +1,11 @@
 //! The main loop of the compactor: compaction, cleanup and disk checks.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use flamestore_admin::Admin;
-use flamestore_block::Pacing;
+use flamestore_block::{Pacing, Ulid};
 use flamestore_clock::Clock;
 use flamestore_index::store::KEEP_SNAPSHOTS_FOR;
 use flamestore_index::{Index, Snapshot, View};
@@ -59,6 +59,8 @@ pub struct Compactor {
     pub(crate) disk: Mutex<[free_space::DiskState; 2]>,
     /// Held while the main loop compacts.
     pub(crate) compacting: Mutex<()>,
+    /// The blocks that each running merge writes.
+    pub(crate) merging: parking_lot::Mutex<Vec<Weak<[Ulid]>>>,
     pub(crate) idle: Idle,
     pub(crate) duplicates: DuplicateRequests,
     /// Start time of this process. Older unfinished files belong to other processes.
@@ -82,6 +84,7 @@ impl Compactor {
             leases,
             disk: Mutex::default(),
             compacting: Mutex::default(),
+            merging: Default::default(),
             idle: Idle::default(),
             duplicates: DuplicateRequests::new(),
             started_ms,

@@ -63,6 +63,12 @@ impl Day {
     }
 }
 
+/// The starts of the windows to write. The day follows its hours.
+struct Due {
+    hours: Vec<i64>,
+    day: Option<i64>,
+}
+
 /// A change of the summaries of one day.
 #[derive(Default)]
 struct Update {
@@ -204,7 +210,8 @@ impl Compactor {
         let job = block_id((from_nanos / 1_000_000) as u64, &[b"summaries"]);
         let leases = Box::pin(self.leases.tenant_leases(tenant)).await;
         let Some(lease) = Box::pin(self.leases.lease(tenant, job, vec![job], &leases)).await else { return Ok(()) };
-        let work = self.update_day(index, view, day, &due, wants_day.then_some(from_nanos), has_time);
+        let work =
+            self.update_day(index, view, day, Due { hours: due, day: wants_day.then_some(from_nanos) }, ages, has_time);
         let renewing = async {
             Box::pin(self.leases.renew(&lease)).await;
             std::future::pending().await
@@ -218,19 +225,18 @@ impl Compactor {
         ended
     }
 
-    /// Writes the hours in `due`, and then the day that starts at `day_nanos`.
     async fn update_day(
         &self,
         index: &Index,
         view: &View,
         mut day: Day,
-        due: &[i64],
-        day_nanos: Option<i64>,
+        due: Due,
+        ages: Ages,
         has_time: &(dyn Fn() -> bool + Sync),
     ) -> Result<(), Fault> {
-        let (tenant, base, ages) = (index.tenant(), &view.snapshot, self.ages(index.tenant(), &view.snapshot));
+        let (tenant, base) = (index.tenant(), &view.snapshot);
         let (mut update, mut last) = (Update::default(), Ok(()));
-        for hour in due.iter().rev().take_while(|_| has_time()) {
+        for hour in due.hours.iter().rev().take_while(|_| has_time()) {
             let earlier = day.hours.remove(hour).flatten();
             match Box::pin(self.summarise_hour(tenant, base, *hour, earlier.clone(), ages)).await {
                 Ok(info) => {
@@ -246,13 +252,15 @@ impl Compactor {
                 }
             }
         }
-        if let Some(from_nanos) = day_nanos.filter(|_| update.written.len() == due.len()) {
+        if let Some(from_nanos) = due.day.filter(|_| update.written.len() == due.hours.len()) {
             let (info, hours) =
                 (new_info(base, Period::Day, from_nanos, self.clock.now_nanos()), day.hours.into_values());
             let earlier: Vec<ListedSummary> = hours.flatten().collect();
             let job = SummaryJob { info, earlier: earlier.clone(), blocks: None };
             last = self.write_summary(tenant, job).await.map(|info| update.written.push(info));
-            for hour in earlier.into_iter().filter(|_| last.as_ref().is_err_and(Fault::is_data_loss)) {
+            // A damaged hour is written again from its samples. Without them, its intact files are all that is left.
+            let is_damaged = last.as_ref().is_err_and(Fault::is_data_loss);
+            for hour in earlier.into_iter().filter(|hour| is_damaged && !ages.is_final(hour.info.window())) {
                 let copy = SummaryJob { info: hour.info.clone(), earlier: vec![hour.clone()], blocks: None };
                 if Box::pin(self.parts.reads.summarise(tenant, copy)).await.is_err_and(|fault| fault.is_data_loss()) {
                     update.dropped.push(hour.info);

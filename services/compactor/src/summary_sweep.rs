@@ -38,7 +38,6 @@ impl Compactor {
                 let (window, folder) = (window_of(period, ulid), summary_folder(tenant, period, ulid));
                 let is_lost = period == Period::Hour
                     && ages.is_final(window)
-                    && !ages.is_expired(window)
                     && listed.binary_search_by_key(&ulid.unix_ms(), |info| info.ulid.unix_ms()).is_err();
                 match if is_lost { Some(SummaryMeta::read(&self.bucket, &folder).await) } else { None } {
                     Some(Ok(meta)) => adopted.push(meta.summary),

@@ -1,6 +1,7 @@
 //! Deletes the objects of marked blocks, interrupted compactions and interrupted uploads.
 
 use std::collections::BTreeSet;
+use std::sync::Weak;
 use std::time::Duration;
 
 use flamestore_block::meta::{META_FILE, meta_key};
@@ -105,9 +106,7 @@ impl Compactor {
         let may_be_written =
             self.admin.parts.store.as_ref().is_some_and(|store| store.pending_block_ids(tenant).contains(&ulid));
         let was_partial = view.partial.contains(&ulid);
-        // A merge of this process may be writing the same block again.
-        let not_compacting = self.compacting.try_lock();
-        if may_be_written || (was_partial && not_compacting.is_err()) {
+        if may_be_written || self.merging.lock().iter().filter_map(Weak::upgrade).any(|ids| ids.contains(&ulid)) {
             return Ok(());
         }
         if was_partial && self.bucket.head(&meta_key(tenant, ulid)).await?.is_some() {

@@ -28,6 +28,8 @@ use crate::snapshot::ReadSnapshot;
 const MAX_SERVICES: usize = 64;
 /// Memory for a stack, a profile or a row of code of these services.
 const ROW_BYTES: u64 = 256;
+/// Time after its window in which a summary is written again because a lookup of names has failed.
+const RETRY_NAMES_NANOS: i64 = 86_400_000_000_000;
 
 pub struct SummaryJob {
     pub info: SummaryInfo,
@@ -56,9 +58,10 @@ impl ReadContext {
             return Ok(false);
         }
         let summary = self.stored_summary(tenant, info.clone(), &tables);
+        let is_old = info.window().to_nanos < self.clock.now_nanos() - RETRY_NAMES_NANOS;
         for same in summary.sections().await?.chunk_by(|a, b| a.symbol_tables == b.symbol_tables) {
-            // A lookup that has failed would probably fail again.
-            if !UsedTables::parse(&same[0].symbol_tables).has_failed() && !summary.has_current_names(&same[0]).await {
+            let is_given_up = is_old && UsedTables::parse(&same[0].symbol_tables).has_failed();
+            if !is_given_up && !summary.has_current_names(&same[0]).await {
                 return Ok(true);
             }
         }

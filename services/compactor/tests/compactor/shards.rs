@@ -91,7 +91,8 @@ fn a_large_block_of_an_earlier_version_is_split_across_crashes() {
         world.compactor().compact_all().await.unwrap();
         assert_eq!(live(&world, 0).await.len(), 1);
         let before = world.answers().await;
-        world.setup.tune = split;
+        assert!(live(&world, 0).await[0].stats.bytes > 60_000);
+        world.setup.tune = |config| config.plan.limits.max_bytes = 30_000;
         let mut crashes = 0;
         while live(&world, 0).await.len() == 1 {
             world.crash().await;
