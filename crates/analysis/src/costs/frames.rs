@@ -37,6 +37,9 @@ struct Stored {
     fraction: f64,
 }
 
+/// Sections of one summary that are read together.
+type Batch = (Arc<Piece>, Vec<Stored>);
+
 impl Session {
     pub(super) async fn add_frames(&self, table: Table, parts: Parts) -> Result<Table, Fault> {
         let (choice, parts, mut skipped) = (&table.choice, Arc::new(parts), Skipped::default());
@@ -69,7 +72,7 @@ impl Session {
         &self,
         mut table: Table,
         all: &Arc<Parts>,
-        summaries: Option<(&Plan, &Vec<(Arc<Piece>, Vec<Stored>)>)>,
+        summaries: Option<(&Plan, &[Batch])>,
     ) -> Result<(Table, Vec<f64>), Fault> {
         let (mut totals, mut counts, mut queries) = (vec![0.0; all.parts.len()], Vec::new(), Vec::new());
         for stored in summaries.iter().flat_map(|(_, pieces)| pieces.iter()).flat_map(|(_, stored)| stored) {
@@ -105,7 +108,7 @@ impl Session {
     }
 }
 
-fn stored_sections(plan: &Plan, all: &Parts, label: Option<&str>) -> Vec<(Arc<Piece>, Vec<Stored>)> {
+fn stored_sections(plan: &Plan, all: &Parts, label: Option<&str>) -> Vec<Batch> {
     let whole = all.parts.iter().zip(0..).filter(|(part, _)| part.query.select.range == all.select.range);
     let numbers: HashMap<(&str, &str), usize> = whole.map(|(part, at)| ((&*part.service, &*part.value), at)).collect();
     let nanos = |range: TimeRange| (range.to_nanos - range.from_nanos + 1) as f64;
@@ -127,11 +130,11 @@ async fn add_stored(
     mut table: Table,
     all: &Arc<Parts>,
     code: CodeTable,
-    batches: Vec<(Arc<Piece>, Vec<Stored>)>,
+    batches: Vec<Batch>,
     scales: Arc<[f64]>,
     skipped: &mut Skipped,
 ) -> Result<Option<Table>, Fault> {
-    let read = move |(piece, stored): (Arc<Piece>, Vec<Stored>)| async move {
+    let read = move |(piece, stored): Batch| async move {
         let rows = stored.iter().map(|stored| stored.section.rows(code)).collect();
         (piece.files.code(code, rows).await, piece, stored)
     };
