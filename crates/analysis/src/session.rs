@@ -165,10 +165,7 @@ impl Session {
     }
 
     async fn lacks_profiles(&self, tenant: &TenantLimits, queries: &[Query]) -> Result<bool, Fault> {
-        // Lists of labels are complete for all profiles that can be read, unless they decide which services are read.
-        let is_general = |matcher: &Matcher| matcher.name == names::SERVICE_NAME || matcher.name.starts_with("__");
         let asked = queries.iter().filter_map(|query| match query {
-            Query::Labels(query) if query.select.selector.matchers.iter().all(is_general) => None,
             Query::Cost { .. } => None,
             Query::Quantities(query) => Some(query.steps.window),
             query => Some(query.select()?.range),

@@ -138,14 +138,24 @@ impl Session {
         tenant: &TenantLimits,
         query: &LabelQuery,
     ) -> Result<Option<(Answer<QueryResult>, Vec<Query>)>, Fault> {
-        let LabelsWanted::Of(names) = &query.wanted else { return Ok(None) };
-        let (select, prefers_samples) = (query.select.clone(), names_one_service(&query.select));
+        let (names, prefers_samples) = match &query.wanted {
+            LabelsWanted::Of(names) => (names.clone(), names_one_service(&query.select)),
+            // A section also has the names of series that ended shortly before its window.
+            LabelsWanted::Names => (Vec::new(), true),
+            LabelsWanted::All => return Ok(None),
+        };
+        let (select, wants_names) = (query.select.clone(), query.wanted == LabelsWanted::Names);
         let needs = Needs { select, labels: names.clone(), prefers_samples, ..Needs::of(Content::Series) };
         let part_of =
             |summary: &FoundSummary, overlap| (!is_day(summary) || overlap == summary.window).then_some(overlap);
         let Some(plan) = self.plan(tenant, &needs, &mut Skipped::default(), &part_of).await? else { return Ok(None) };
-        let (pieces, names) = (plan.pieces.clone(), BTreeSet::from_iter(names.iter().cloned()));
+        let (pieces, names) = (plan.pieces.clone(), BTreeSet::from_iter(names));
         let sets = blocking(move || {
+            if wants_names {
+                let all = pieces.iter().flat_map(|piece| piece.sections()).flat_map(|(_, labels)| labels.names());
+                let set = |name: &str| vec![Label { name: name.into(), value: Arc::default() }];
+                return BTreeSet::from_iter(all).into_iter().map(set).collect();
+            }
             let values: foldhash::HashSet<Vec<&str>> = (pieces.iter().flat_map(|piece| piece.sections()))
                 .map(|(_, labels)| names.iter().map(|name| labels.value(name).unwrap_or_default()).collect())
                 .collect();

@@ -79,6 +79,10 @@ impl SharedLabels {
         self
     }
 
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        self.0.keys().map(String::as_str)
+    }
+
     /// The value in all series, which is empty if they lack the label. `None` if they differ.
     pub fn value(&self, name: &str) -> Option<&str> {
         self.0.get(name).map_or(Some(""), Option::as_deref)

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use flamestore_api::{Answer, FoundSummary, SharedLabels, SummaryFiles, blocking};
+use flamestore_api::{Answer, FoundSummary, MISSING_PROFILES, SharedLabels, SummaryFiles, blocking};
 use flamestore_flamegraph::summary::{CodeTable, Section};
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::{AskedType, Fault, Matcher, Select, Selector, TimeRange};
@@ -195,6 +195,18 @@ fn divide(
     needs: &Needs,
     part_of: &PartOf<'_>,
 ) -> (Vec<Choice>, Vec<TimeRange>) {
+    // An hour without samples never gets the profiles that arrive late, and its day does not know of them.
+    for summary in
+        found.iter_mut().filter(|summary| !is_day(summary) && summary.window.to_nanos < tenant.kept_from_nanos)
+    {
+        summary.changed = Some(BTreeSet::new());
+    }
+    let is_incomplete = |hour: &&FoundSummary| {
+        let is_changed = hour.changed.as_ref().is_some_and(|changed| !changed.is_empty());
+        is_changed && !is_day(hour) && hour.window.from_nanos < profiles_from(hour, tenant)
+    };
+    let incomplete: Vec<TimeRange> = found.iter().filter(is_incomplete).map(|hour| hour.window).collect();
+    found.retain(|summary| !is_day(summary) || !incomplete.iter().any(|hour| summary.window.covers(*hour)));
     found.sort_by_key(|summary| !is_day(summary));
     let (mut choices, mut gaps) = (Vec::new(), vec![range]);
     for summary in found {
@@ -249,7 +261,7 @@ fn select_sections(
     gaps: Vec<TimeRange>,
     needs: &Needs,
     skipped: &HashMap<TimeRange, BTreeSet<String>>,
-    listing: Answer<()>,
+    mut listing: Answer<()>,
 ) -> Result<Plan, Fault> {
     let Select { selector, profile_type, .. } = &needs.select;
     let of_type = profile_type.iter().map(|profile_type| Matcher::equal(PROFILE_TYPE, profile_type.to_string()));
@@ -262,7 +274,14 @@ fn select_sections(
     for Choice { summary, range, lacks_samples, is_final, sections } in choices {
         let has_hours = is_day(&summary);
         let FoundSummary { window, changed, deleted, files, .. } = summary;
-        let changed = changed.into_iter().filter(|_| !is_final).chain(skipped.get(&window).cloned()).flatten();
+        let mut changed = changed.unwrap_or_default();
+        // Their sections are better than the late profiles alone.
+        if is_final && changed.iter().any(|service| selector.admits(SERVICE_NAME, service)) {
+            changed.retain(|service| sections.iter().all(|section| *section.service != **service));
+            listing.partial = true;
+            listing.missing.push(MISSING_PROFILES.to_owned());
+        }
+        let changed = changed.into_iter().chain(skipped.get(&window).into_iter().flatten().cloned());
         let mut missed: BTreeSet<String> = changed.filter(|service| selector.admits(SERVICE_NAME, service)).collect();
         let (mut chosen, mut first) = (Vec::new(), 0);
         for of_type in sections.chunk_by(|a, b| a.profile_type == b.profile_type) {

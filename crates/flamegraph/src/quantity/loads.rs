@@ -21,7 +21,9 @@ pub fn summary_range(window: TimeRange) -> TimeRange {
 /// Returns the loads in a window, sorted. `series` has all timed points of one service in [`summary_range`].
 pub fn loads(kind: QuantityKind, window: TimeRange, bucket_nanos: i64, series: &[&SeriesPoints]) -> Vec<LoadRow> {
     let service = Service::of(series);
-    let mut instances = readings::of_service(&service, kind, Extent::of(summary_range(window)), MAX_INTERVAL);
+    // Two profiles are no schedule, even if a third one would be outside of the range.
+    let always = Extent { from: i64::MIN, until: i64::MAX };
+    let mut instances = readings::of_service(&service, kind, always, MAX_INTERVAL);
     let mut pieces = Vec::new();
     for Extent { mut from, until } in Extent::of(window).within(&gaps::fill(&mut instances)) {
         while from < until {
@@ -46,4 +48,33 @@ pub fn loads(kind: QuantityKind, window: TimeRange, bucket_nanos: i64, series: &
         }
     }
     loads
+}
+
+#[cfg(test)]
+mod tests {
+    use flamestore_model::{Labels, Point, ProfileId};
+
+    use super::*;
+
+    const HOUR: i64 = 3600 * SECOND;
+
+    /// Returns the amount of the fourth hour, for profiles of 6 s with the value 6 in some hours.
+    fn amount(hours: &[i64]) -> f64 {
+        let point = |hour: &i64| {
+            let profile_id = ProfileId::v7(*hour as u64, 0);
+            Point { time_nanos: hour * HOUR, duration_nanos: 6 * SECOND, total: 6, profile_id }
+        };
+        let series = SeriesPoints {
+            labels: Labels::from_pairs([("a", "b")]),
+            points: hours.iter().map(point).collect(),
+            notes: vec![],
+        };
+        let window = TimeRange { from_nanos: 3 * HOUR, to_nanos: 4 * HOUR - 1 };
+        loads(QuantityKind::Rate, window, HOUR, &[&series]).iter().map(|load| load.amount).sum::<f64>().round()
+    }
+
+    #[test]
+    fn an_hourly_profile_holds_for_an_hour_but_two_profiles_are_no_schedule() {
+        assert_eq!([amount(&[0, 1, 2, 3]), amount(&[3, 4]), amount(&[2, 3])], [3600.0, 6.0, 6.0]);
+    }
 }

@@ -308,6 +308,12 @@ fn summaries_outlast_their_profiles_but_not_a_deletion() {
         maintain(&world).await;
         let of_service = run(&world, quantities(TYPE, "{service_name=\"svc-1\"}", day, Default::default()), true).await;
         assert_eq!(of_service.value["Quantities"]["total"]["summary"]["profiles"], 2 * 24 * 30);
+        push(&world, vec![profile(&world, 7, 0, START_MS + HOUR_MS, TYPE)]).await;
+        world.engine().flush().await.unwrap();
+        maintain(&world).await;
+        let with_backfill =
+            run(&world, quantities(TYPE, "{service_name=\"svc-7\"}", day, Default::default()), true).await;
+        assert!(with_backfill.partial && with_backfill.value["Quantities"]["total"]["summary"]["profiles"] == 1);
         world.compactor().admin.parts.overrides.replace([]);
         maintain(&world).await;
 
@@ -320,6 +326,11 @@ fn summaries_outlast_their_profiles_but_not_a_deletion() {
             let answer = run(&world, request.clone(), true).await;
             assert!(!answer.partial);
             assert_same(&answer.value, before, "without profiles");
+        }
+        for (wanted, is_partial) in [(LabelsWanted::Names, false), (LabelsWanted::All, true)] {
+            let select = Select::everything(TimeRange::from_millis(day[0], day[1]));
+            let answer = run(&world, LabelQuery { select, wanted }, true).await;
+            assert_eq!((answer.partial, answer.value.to_string().contains("pod")), (is_partial, !is_partial));
         }
         let of_pod = quantities(TYPE, "{pod=\"p0\"}", day, QuantityOptions::default());
         for request in [AnyRequest::from(of_pod), costs("{pod=\"p0\"}", day[0], day[1]).into()] {
