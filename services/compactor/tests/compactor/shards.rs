@@ -93,18 +93,24 @@ fn a_large_block_of_an_earlier_version_is_split_across_crashes() {
         let before = world.answers().await;
         assert!(live(&world, 0).await[0].stats.bytes > 60_000);
         world.setup.tune = |config| config.plan.limits.max_bytes = 30_000;
-        let mut crashes = 0;
-        while live(&world, 0).await.len() == 1 {
+        let mut uploaded = Vec::new();
+        for calls in (40..).step_by(8).take(20) {
             world.crash().await;
-            // These calls are enough for one or two blocks, so the split ends only if it continues.
-            world.calls_left.store(60, SeqCst);
+            world.calls_left.store(calls, SeqCst);
             drop(world.compactor().compact_all().await);
             world.calls_left.store(-1, SeqCst);
-            assert_eq!(world.answered(0, "during the split").await.0.len(), world.pushed.len());
-            crashes += 1;
-            assert!(crashes < 20, "the split makes no progress");
+            uploaded = world.compactor().admin.index(&tenant_of(0)).view(4).await.unwrap().orphans;
+            if uploaded.len() > 1 {
+                break;
+            }
         }
-        assert!(crashes > 1);
+        world.crash().await;
+        assert_eq!(world.answered(0, "during the split").await.0.len(), world.pushed.len());
+        let earlier_calls = world.injector.trace().len();
+        world.compactor().compact_all().await.unwrap();
+        let (calls, blocks) = (world.injector.trace()[earlier_calls..].join("\n"), live(&world, 0).await);
+        assert!(uploaded.len() > 1 && uploaded.iter().all(|block| blocks.contains(block)));
+        assert!(uploaded.iter().all(|block| !calls.contains(&block.ulid.to_string())), "they are not written again");
         assert_eq!(world.answers().await, before);
         assert_split(&detailed(&world).await);
     });

@@ -342,6 +342,8 @@ fn summaries_outlast_their_profiles_but_not_a_deletion() {
         assert!(refused.message.contains("name the services"), "{refused}");
         let receipt = admin.delete(&tenant_of(0), "{service_name=\"svc-1\"}", day[0], day[1]).await.unwrap();
         assert_eq!(serde_json::to_value(receipt.state).unwrap(), "rewritten");
+        world.clock.advance(Duration::from_secs(3600));
+        maintain(&world).await;
         maintain(&world).await;
         let rows = RowChoice { by: "service".into(), function: None, library: None };
         let answer = run(&world, CostsRequest { rows, ..costs("{}", day[0], day[1]) }, true).await;
