@@ -121,6 +121,13 @@ impl Kind {
             _ => serde_json::from_str(&text).expect("JSON"),
         };
         round(&mut answer);
+        // Version 0.2 names no caller and no group, so its sentence differs too.
+        for regression in answer.get_mut("regressions").and_then(Value::as_array_mut).into_iter().flatten() {
+            regression
+                .as_object_mut()
+                .expect("a regression")
+                .retain(|key, _| !["caller", "group", "summary"].contains(&&**key));
+        }
         if answer["partial"] == true { Err(format!("{answer}")) } else { Ok(answer) }
     }
 }
