@@ -120,6 +120,7 @@ paths:
         - { name: function, in: query, schema: { type: string } }
         - { name: library, in: query, schema: { type: string } }
         - { name: compare, in: query, schema: { type: string }, example: 7d }
+        - { name: round, in: query, schema: { type: boolean, default: false } }
         - { name: sort, in: query, schema: { type: string, enum: [self, total], default: self } }
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 100 } }
       responses:

@@ -194,6 +194,27 @@ fn a_comparison_names_the_cause_for_versions_labels_and_ranges() {
 }
 
 #[test]
+fn a_leak_of_any_speed_is_the_first_row_of_a_comparison() {
+    let (server, start) = (Server::start(&["-validation.reject-older-than=0"]), now() - 120 * MINUTE);
+    let client = server.client();
+    let constant: String = (0..20).map(|n| format!("main;load;f{n} {}\n", 10 << 20)).collect();
+    for (mib, shown) in [(20, "20.0"), (100, "100"), (300, "300")] {
+        for minute in (0..120).step_by(3) {
+            let [from, until] = [minute, minute + 3].map(|minute| start + minute * MINUTE);
+            let path = format!("/ingest?name=app{mib}.inuse_space&format=folded&units=bytes&from={from}&until={until}");
+            let stacks = format!("{constant}main;serve;leak {}\n", (mib << 20) * minute / 60);
+            assert_eq!(client.post(&path, "text/plain", &[], stacks.as_bytes()).expect("a response").0, 200);
+        }
+        let (service, from, until) = (format!("app{mib}"), start + 60 * MINUTE, start + 120 * MINUTE);
+        let arguments = json!({"service": service, "profile_type": "inuse_space", "from": from, "until": until});
+        has(
+            &call(&client, "compare", arguments),
+            &["function\nslower", &format!("(+{shown} MiB an hour) leak\nLeft out: no")],
+        );
+    }
+}
+
+#[test]
 fn costs_lead_from_a_library_to_its_services() {
     let server = Server::start(&[]);
     let client = server.client();

@@ -1,5 +1,6 @@
 //! Tests `/api/v1/regressions` and `/api/v1/deploys` with profiles that are pushed with old times.
 
+use flamestore_pprof::encode::PprofWriter;
 use flamestore_tests::Server;
 use flamestore_tests::history::{CALLER, CAUSE, END, FLAGS, Past, SLOWER, USUAL, Work};
 use serde_json::{Value, json};
@@ -209,4 +210,32 @@ fn work_of_the_runtime_is_an_effect_and_a_cause_names_the_own_code_that_calls_it
     assert_eq!(names, json!(["bytes.Clone", "main.cache", "garbage-collection"]));
     assert_near(&allocates["allocations"], 1.0, 0.01);
     assert_eq!(found("tuned").0, json!(["runtime.gcDrain", null, "garbage-collection"]));
+}
+
+#[test]
+fn source_files_tell_the_own_code_if_names_do_not() {
+    let (server, past) = (start(&[]), Past::start());
+    let client = server.client();
+    let (own, library) = ("/app/shop.py", "/venv/site-packages/schema/core.py");
+    for minute in (180..END).step_by(5) {
+        let (mut writer, version) = (PprofWriter::new(), 1 + i64::from(minute >= 210));
+        writer.sample_type("cpu", "nanoseconds");
+        writer.period("cpu", "nanoseconds", 10_000_000);
+        let frames = [("order", own), ("Schema.load", library), ("Schema.check", library), ("render", own)];
+        let [order, load, check, render] = frames.map(|(name, file)| {
+            let [name, file] = [name, file].map(|text| writer.string(text));
+            let function = writer.function(name, name, file, 1);
+            writer.location(0, 0, &[(function, 2)], false)
+        });
+        for (stack, samples) in
+            [(&[check, load, order][..], 3001 * version), (&[load, order], 3000), (&[render], 15_000)]
+        {
+            writer.sample(stack, &[samples * 10_000_000], &[]);
+        }
+        let [from, until] = [minute, minute + 5].map(|minute| past.time_ms(minute) / 1000);
+        let path = format!("/ingest?name=shop%7Bversion%3D{version}%7D&format=pprof&from={from}&until={until}");
+        assert_eq!(client.post(&path, "", &[], &writer.finish()).expect("an answer").0, 200);
+    }
+    let found = past.get(&client, "regressions", 200..END, "shop");
+    assert_eq!(fields(&found["regressions"], &["function", "caller"]), json!([["Schema.check", "order"]]), "{found:#}");
 }

@@ -47,7 +47,6 @@ type storage struct {
 	blocks            []block
 	profiles          float64
 	bytes, indexBytes float64
-	largestBytes      float64
 	bytesByKindOfFile map[string]float64
 }
 
@@ -56,13 +55,11 @@ func (s *server) storage() storage {
 	tenant := filepath.Join(s.bucketDir(), "anonymous")
 	st := storage{blocks: must(s.blocks()), profiles: float64(s.ledger.totals().profiles), bytesByKindOfFile: map[string]float64{}}
 	for _, b := range st.blocks {
-		before := st.bytes
 		for _, file := range must(os.ReadDir(filepath.Join(tenant, "blocks", b.Block))) {
 			size := float64(must(file.Info()).Size())
 			st.bytes += size
 			st.bytesByKindOfFile[kindOfFile(file.Name())] += size
 		}
-		st.largestBytes = max(st.largestBytes, st.bytes-before)
 	}
 	for _, snapshot := range must(filepath.Glob(filepath.Join(tenant, "index", "*.json.zst"))) {
 		if info, err := os.Stat(snapshot); err == nil {

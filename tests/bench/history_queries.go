@@ -6,6 +6,7 @@ import (
 	"math"
 	"net/http/httptest"
 	"net/url"
+	"regexp"
 	"slices"
 	"syscall"
 	"time"
@@ -22,7 +23,7 @@ func timelineStep(length time.Duration) time.Duration {
 }
 
 // askAll starts the stopped server for each row.
-func (h *history) askAll(s *server) {
+func (h *history) askAll(s *server, only *regexp.Regexp) {
 	b, bucket := s.bench, &countingS3{dir: s.bucketDir()}
 	listener := httptest.NewServer(bucket)
 	b.onClose(func() { listener.Listener.Close() })
@@ -30,9 +31,10 @@ func (h *history) askAll(s *server) {
 	s.client.http.Timeout = 11 * time.Minute
 	for service := range h.Services {
 		all := newSeries("__name__", "process_cpu", "service_name", serviceName(uint64(service)))
-		for hour, sums := range h.Pushed {
-			s.ledger.all = append(s.ledger.all, record{series: all, timeMS: h.start().Add(time.Duration(hour)*time.Hour).UnixMilli() + 1,
-				types: 1, cpuNanos: sums[service].CPU, watch: watch{inFunction: sums[service].InFunction}})
+		for hour := range 24 * (h.Days + 1) {
+			sums := h.Pushed[23-hour%24][service]
+			s.ledger.all = append(s.ledger.all, record{series: all, timeMS: h.End.Add(-time.Duration(hour+1)*time.Hour).UnixMilli() + 1,
+				types: 1, cpuNanos: sums.CPU, watch: watch{inFunction: sums.InFunction}})
 		}
 	}
 
@@ -46,47 +48,47 @@ func (h *history) askAll(s *server) {
 			fmt.Sprint(bucket.requests.Load()), figure(rounds), figure(spent.peakMiB)))
 	}
 	row("start", "-", func() float64 { s.start(withoutCompaction); return math.NaN() })
-	for _, length := range slices.Compact([]time.Duration{time.Hour, min(day, h.Length), h.Length}) {
+	for _, length := range slices.Compact([]time.Duration{time.Hour, day, time.Duration(h.Days) * day}) {
 		label := fmt.Sprint(length.Hours(), " h")
-		cold := func(name string, work func()) {
+		cold := func(name string, work func()) bool {
+			if !only.MatchString(name + ", " + label) {
+				return false
+			}
 			s.restart()
 			row(name, label, func() float64 { return float64(bucket.rounds(s, work)) })
+			return true
 		}
 		// ask sends the first query, and then the others together.
 		ask := func(name string, queries ...query) {
 			replies := make([]reply, len(queries))
-			cold(name, func() {
+			if !cold(name, func() {
 				replies[0] = s.ask(queries[0])
 				parallel(len(queries), upTo(len(queries)-1), func(i int) { replies[i+1] = s.ask(queries[i+1]) })
-			})
+			}) {
+				return
+			}
 			for _, r := range replies {
 				r.query.name = name + ", " + label
 				s.verify(r)
 			}
 		}
-		end, step := h.End.Add(-min(2*time.Hour, h.Length-length)), timelineStep(length)
+		end, step := h.End.Add(-6*time.Hour), timelineStep(length)
 		start := end.Add(-length)
 		page := []query{servicesQuery("", start, end), sparklinesQuery("", start, end, step)}
-		if length <= day {
+		if length <= day && h.Days > 1 {
 			page = append(page, sparklinesQuery("", start.Add(-day), end.Add(-day), 0))
 		}
-		ask("services", page[0])
-		ask("sparklines", page[1])
 		ask("first page", page...)
 
 		one := query{method: flameGraph, service: serviceName(0), start: start, end: end, asJSON: true}
 		function, comparison := one, one
 		function.method, function.function, function.groupBy, function.step = quantities, h.Function, "version", step/sparklineSteps
-		comparison.method = compareHalves
-		for _, earlier := range []time.Duration{day, 7 * day} {
-			if !start.Add(-earlier).Before(h.start()) {
-				comparison.earlier = earlier
-			}
-		}
+		// The days are copies, so the same hours would have the same samples.
+		comparison.method, comparison.earlier = compareHalves, 7*day+time.Hour
 		ask("flame graph", one)
 		ask("function", function)
-		ask("comparison", comparison)
-		if h.Length > day { // a shorter history may have no baseline
+		if length <= day && h.Days > 7 {
+			ask("comparison", comparison)
 			cold("regressions", func() {
 				if _, findings := s.analyse(one, 1); findings > 0 {
 					abortf("regressions, %s: %d false findings", label, findings)
@@ -102,7 +104,7 @@ func (h *history) askAll(s *server) {
 
 // checkCosts asks for all rows. They are rates, and a pod starts its profiles up to a second after the range does.
 func (h *history) checkCosts(s *server, by string, q query) {
-	values := url.Values{"by": {by}, "limit": {"10000"}, "from": {fmt.Sprint(q.start.UnixMilli())}, "until": {fmt.Sprint(q.end.UnixMilli())}}
+	values := url.Values{"by": {by}, "limit": {"10000"}, "round": {"true"}, "from": {fmt.Sprint(q.start.UnixMilli())}, "until": {fmt.Sprint(q.end.UnixMilli())}}
 	var report struct {
 		Total float64
 		Rows  []struct {

@@ -66,16 +66,6 @@ func (p *program) withRareStacks(r *rand.Rand) *program {
 	return &wider
 }
 
-// tiny returns a program with the last three calls of 30 stacks.
-func (p *program) tiny(r *rand.Rand) *program {
-	small := &program{functions: p.functions, locations: p.locations}
-	for range 30 {
-		stack := p.stacks[p.draw(r)]
-		small.add(stack[:min(len(stack), 3)], 1)
-	}
-	return small
-}
-
 // programOrder fixes which service runs which program, because queries select the first service. Other programs of
 // a corpus follow in alphabetical order.
 var programOrder = []string{"webapp", "parca", "pyroscope-v1", "nethttp", "pyroscope-v2", "compiler"}

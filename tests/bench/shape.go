@@ -79,8 +79,10 @@ func (s *shape) podAt(service, slot uint64, elapsed time.Duration) pod {
 	return p
 }
 
-// series has 18 labels, 6 of which change with the pod or the deploy.
-func (s *shape) series(p pod, k kind) *series {
+func (s *shape) series(p pod, k kind) *series { return newSeries(s.labels(p, k)...) }
+
+// labels returns 18 names and values in turn. Six of them change with the pod or the deploy.
+func (s *shape) labels(p pod, k kind) []string {
 	app, set, id := fmt.Sprint("service-", p.service), mix(p.service, p.deploy)>>24, p.id()
 	labels := []string{"__name__", []string{"process_cpu", "memory"}[k], "__delta__", "false", "service_name", serviceName(p.service),
 		"namespace", fmt.Sprint("team-", p.service%20), "container", app, "app_kubernetes_io_name", app,
@@ -92,5 +94,5 @@ func (s *shape) series(p pod, k kind) *series {
 			"node", fmt.Sprintf("ip-10-0-%d-%d.eu-central-1.compute.internal", node/250, node%250),
 			"zone", fmt.Sprintf("eu-central-1%c", 'a'+rune(node%3)), "version", versionName(p.deploy))
 	}
-	return newSeries(labels...)
+	return labels
 }

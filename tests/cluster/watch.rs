@@ -189,7 +189,8 @@ fn stored_findings_of_version_1_can_be_read() {
     fs::create_dir_all(&settings).unwrap();
     let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("golden/findings/1.json");
     fs::copy(sample, settings.join("regressions.00000000000000000001.json")).unwrap();
-    assert_eq!(only_finding(&server.client(), "accepted")["function"], "encode");
+    let finding = only_finding(&server.client(), "accepted");
+    assert_eq!((&finding["function"], finding["group"].as_str().map(str::len)), (&json!("encode"), Some(16)));
 }
 
 #[test]

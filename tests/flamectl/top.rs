@@ -109,15 +109,17 @@ fn the_table_has_the_change_and_names_what_cannot_be_added() {
 #[test]
 fn a_leak_is_the_first_row_of_a_comparison_and_memory_is_a_level() {
     let fleet = Fleet::start();
-    for minute in 0..120 {
-        let constant: String = (0..20).map(|n| format!("main;load;f{n} {}\n", 10 << 20)).collect();
-        let stacks = format!("{constant}main;serve;leak {}\n", (5 * minute) << 20);
-        fleet.push("app.inuse_space", minute..minute + 1, &stacks);
+    let constant: String = (0..20).map(|n| format!("main;load;f{n} {}\n", 10 << 20)).collect();
+    for (mib, shown) in [(20, "20.0"), (100, "100"), (300, "300")] {
+        for minute in (0..120).step_by(3) {
+            let stacks = format!("{constant}main;serve;leak {}\n", (mib << 20) * minute / 60);
+            fleet.push(&format!("app{mib}.inuse_space"), minute..minute + 3, &stacks);
+        }
+        let ran = fleet.run(60..120, &["diff", &format!("app{mib}"), "--type", "inuse_space", "--offset", "1h"]);
+        let first =
+            words(&ran).lines().skip_while(|line| !line.ends_with("FUNCTION")).nth(1).unwrap_or_default().to_owned();
+        assert!(first.contains(" slower ") && first.ends_with(&format!(" leak (+{shown} MiB an hour)")), "{ran:?}");
     }
-    let ran = fleet.run(60..120, &["diff", "app", "--type", "inuse_space", "--offset", "1h"]);
-    let first =
-        words(&ran).lines().skip_while(|line| !line.ends_with("FUNCTION")).nth(1).unwrap_or_default().to_owned();
-    assert!(first.contains(" slower ") && first.ends_with(" leak (+300 MiB an hour)"), "{ran:?}");
     let ran = fleet.run(60..120, &["top", "--type", "inuse_space", "--function", "load", "--by", "service"]);
-    assert!(words(&ran).ends_with("0 B 0.0% 200 MiB - - app\n"), "{ran:?}");
+    assert!(words(&ran).contains("0 B 0.0% 200 MiB - - app300\n"), "{ran:?}");
 }

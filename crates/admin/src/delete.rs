@@ -10,7 +10,7 @@ use flamestore_block::ulid::block_id;
 use flamestore_block::{Meta, Ulid};
 use flamestore_index::{Deletion, Index, Request, Snapshot, View, hidden};
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, FaultId, Kind, QueryText, Select, Selector, TenantId, TimeRange};
+use flamestore_model::{Fault, FaultId, Kind, MatchOp, Matcher, QueryText, Select, Selector, TenantId, TimeRange};
 
 use crate::admin::Admin;
 use crate::receipt::{DeletionReceipt, DeletionState, blocks_to_delete};
@@ -167,13 +167,15 @@ impl Admin {
             limits.kept_from_nanos(self.deletion_clock.now_nanos()).max(index.evicted_until_nanos.unwrap_or(0));
         let expired =
             TimeRange { to_nanos: range.to_nanos.min(gone_nanos.saturating_add(EXPIRES_SOON_NANOS)), ..range };
-        let names_services = selector.matchers.is_empty() || selector.matchers.iter().any(|it| it.name == SERVICE_NAME);
+        let is_name = |it: &Matcher| it.name == SERVICE_NAME && matches!(it.op, MatchOp::Equal | MatchOp::Regex);
+        let names_services =
+            selector.matchers.iter().all(|it| it.name == SERVICE_NAME) || selector.matchers.iter().any(is_name);
         let has_summaries =
             !expired.is_empty() && index.summaries.iter().any(|it| !it.is_empty && it.window().overlaps(expired));
         if has_summaries && !names_services && limits.summary_retention_period.enabled().is_some() {
             return Err(Fault::invalid(
                 "query: a part of the range has expired or will within a day, so each hour of a service that may match would be \
-                 removed from the summaries: name the services with service_name, or start the range later",
+                 removed from the summaries: name the services with service_name= or =~, or start the range later",
             ));
         }
         Ok(())

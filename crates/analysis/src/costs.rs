@@ -3,6 +3,7 @@
 //! The rate or level of each service comes from its quantities. Its frames share that by their sums.
 
 mod frames;
+mod round;
 mod table;
 mod types;
 
@@ -35,6 +36,8 @@ pub struct CostsRequest {
     pub offset_ms: i64,
     /// The distance to an earlier range that is read too.
     pub compare_ms: Option<i64>,
+    /// Whether the range of many services may be rounded to hours with summaries.
+    pub rounds: bool,
     pub rows: RowChoice,
     pub sorts_by_total: bool,
     pub limit: usize,
@@ -53,8 +56,18 @@ impl CostsRequest {
     /// Asks for the hundred functions with the largest self values.
     pub fn new(QueryText { profile_type, selector, offset_ms }: QueryText, from_ms: i64, until_ms: i64) -> Self {
         let rows = RowChoice { by: "function".to_owned(), function: None, library: None };
-        let (compare_ms, sorts_by_total, limit) = (None, false, 100);
-        CostsRequest { profile_type, selector, from_ms, until_ms, offset_ms, compare_ms, rows, sorts_by_total, limit }
+        CostsRequest {
+            profile_type,
+            selector,
+            from_ms,
+            until_ms,
+            offset_ms,
+            compare_ms: None,
+            rounds: false,
+            rows,
+            sorts_by_total: false,
+            limit: 100,
+        }
     }
 }
 
@@ -70,11 +83,16 @@ struct Part {
 impl Session {
     pub(crate) async fn costs(&self, request: CostsRequest) -> Result<CostReport, Fault> {
         let mut table = Table::new(request.rows.clone(), self.limits.own_code.clone(), self.max_bytes);
-        let (asked, mut reports) = (self.limits.checked(request.from_ms, request.until_ms)?, Vec::new());
-        let mut profiles_from_ms = None;
+        let exact = self.limits.checked(request.from_ms, request.until_ms)?;
+        let rounded_ms = self.rounded(&request).await?;
+        let asked = rounded_ms.map(|[from_ms, until_ms]| TimeRange::from_millis(from_ms, until_ms)).or(exact);
+        let (mut profiles_from_ms, mut reports) = (None, Vec::new());
         for (side, back_ms) in [Some(0), request.compare_ms].into_iter().flatten().enumerate() {
-            let range =
-                asked.and_then(|range| self.limits.moved_back(range, request.offset_ms.saturating_add(back_ms)));
+            let offset_ms = request.offset_ms.saturating_add(back_ms);
+            let mut range = asked.and_then(|range| self.limits.moved_back(range, offset_ms));
+            if rounded_ms.is_some() {
+                range = range.and_then(|range| self.in_whole_hours(range, offset_ms));
+            }
             if range.is_some_and(|range| range.from_nanos / 1_000_000 < self.limits.profiles_from_ms()) {
                 profiles_from_ms = Some(self.limits.profiles_from_ms());
             }
@@ -86,7 +104,7 @@ impl Session {
             reports.push(report);
         }
         let earlier_total = reports.get(1).map(|it| it.total);
-        let mut report = CostReport { earlier_total, profiles_from_ms, ..reports.swap_remove(0) };
+        let mut report = CostReport { earlier_total, profiles_from_ms, rounded_ms, ..reports.swap_remove(0) };
         blocking(move || {
             report.rows = table.into_rows(request.compare_ms.is_some());
             let rank = |row: &CostRow| if request.sorts_by_total { row.cost.total } else { row.cost.own };
@@ -112,7 +130,7 @@ impl Session {
             let (from_ms, until_ms) = (range.from_nanos / 1_000_000 - MAX_PROFILE_MS, range.to_nanos / 1_000_000);
             self.limits.moved_back(TimeRange::from_millis(from_ms, until_ms), 0)
         });
-        let (report, types) = self.types_to_add(request, wider, unit).await?;
+        let (report, types) = self.types_to_add(request, wider.map(without_end), unit).await?;
         let Some((range, wider)) = range.zip(wider) else { return Ok((report, Vec::new())) };
         let group_by: Vec<String> = [SERVICE_NAME].into_iter().chain(request.rows.label()).map(str::to_owned).collect();
         let options = QuantityOptions { group_by: group_by.clone(), ..QuantityOptions::default() };

@@ -140,7 +140,7 @@ impl QueryLimits {
 
     /// Returns the oldest time that queries can read. An offset extends the maximum lookback, but never beyond the
     /// retention, even if a block still has expired profiles.
-    fn oldest_ms(&self, offset_ms: i64) -> i64 {
+    pub(crate) fn oldest_ms(&self, offset_ms: i64) -> i64 {
         let lookback = Some(self.max_lookback_ms).filter(|ms| *ms > 0);
         let reach = lookback.map_or(i64::MIN, |ms| self.now_ms.saturating_sub(ms.saturating_add(offset_ms)));
         // Each tenant is read with its own retention, so the longest one applies here.

@@ -10,9 +10,9 @@ mod history;
 mod screen;
 mod subjects;
 
-use flamestore_detect::{BASELINE_MS, Sufficiency};
+use flamestore_detect::{BASELINE_MS, Detected, Sufficiency};
 use flamestore_model::{Fault, Selector};
-use flamestore_report::regressions::{CheckStatus, DeployMark, Regression, RegressionReport};
+use flamestore_report::regressions::{CheckStatus, DeployMark, RegressionReport};
 use serde::{Deserialize, Serialize};
 
 use crate::session::Session;
@@ -66,13 +66,13 @@ impl Session {
         let detection = history.detect(from_ms, until_ms).await?;
         let deploys = if lists_deploys { history.deploys(from_ms, until_ms).await? } else { Vec::new() };
 
-        let is_selected = |regression: &Regression| match (&regression.version_label, &regression.version) {
-            (Some(label), Some(version)) => request.selector.admits(label, version),
+        let is_selected = |found: &&Detected| match (&history.version_label, &found.version) {
+            (Some(label), Some(version)) if !version.is_empty() => request.selector.admits(label, version),
             _ => true,
         };
         let mut regressions = Vec::new();
-        for found in &detection.regressions {
-            regressions.extend(Some(history.describe(found, &detection.regressions).await?).filter(is_selected));
+        for found in detection.regressions.iter().filter(is_selected) {
+            regressions.push(history.describe(found, &detection.regressions).await?);
         }
 
         let partial = self.is_partial();

@@ -19,7 +19,7 @@ use crate::limits::TenantLimits;
 use crate::session::Session;
 use plan::{Content, Needs, Piece, Plan, Skipped, is_day};
 
-/// Number of summaries whose load is read concurrently. Each has a few megabytes for 1,000 services.
+/// Number of summaries whose load is read concurrently. Each has up to two megabytes for 1,000 services.
 const PARALLEL_LOADS: usize = 32;
 
 /// The blocks of one service are as cheap as the summaries of all.
@@ -113,22 +113,21 @@ impl Session {
         };
         let mut reads = futures::stream::iter(plan.pieces.clone()).map(read).buffered(PARALLEL_LOADS);
         let mut sum = query.empty_sum(self.max_bytes);
-        while let Some((loads, piece)) = reads.next().await {
-            let Some(loads) = skipped.unless_read(piece.window, loads) else { return Ok(None) };
-            let group_by = query.steps.options.group_by.clone();
+        while let Some((decode, piece)) = reads.next().await {
+            let (window, group_by) = (piece.window, query.steps.options.group_by.clone());
+            let Some(decode) = skipped.unless_read(window, decode) else { return Ok(None) };
             let add = move || {
-                let mut loads = &loads[..];
-                for (section, labels) in piece.sections() {
-                    let own;
-                    (own, loads) = loads.split_at((section.load.end - section.load.start) as usize);
+                let labels: Vec<_> = piece.sections().map(|(_, labels)| labels).collect();
+                decode(&mut |at, loads| {
                     let pair = |name: &String| {
-                        Some((name.clone(), labels.value(name).filter(|it| !it.is_empty())?.to_owned()))
+                        Some((name.clone(), labels[at].value(name).filter(|it| !it.is_empty())?.to_owned()))
                     };
-                    sum.add_loads(piece.range, group_by.iter().filter_map(pair).collect(), own)?;
-                }
-                Ok::<_, Fault>(sum)
+                    sum.add_loads(piece.range, group_by.iter().filter_map(pair).collect(), loads)
+                })?;
+                Ok(sum)
             };
-            sum = blocking(add).await??;
+            let Some(added) = skipped.unless_damaged(window, blocking(add).await?)? else { return Ok(None) };
+            sum = added;
         }
         Ok(Some(sum))
     }

@@ -17,7 +17,7 @@ pub use packed::{pack, unpack};
 pub use read::{Answer, MISSING_BUCKET, MISSING_PROFILES, Query, QueryResult, Reader};
 pub use scope::{BlockRef, DeletedProfiles, Scope, Unlisted, UnreadableBlock};
 pub use stream::{AnswerPart, AnswerSender, AnswerStream, next_part, produce};
-pub use summary::{CodeDecoder, FoundSummary, SharedLabels, SummaryFiles};
+pub use summary::{CodeDecoder, FoundSummary, LoadDecoder, SharedLabels, SummaryFiles};
 pub use sums::{QuantityQuery, QuantitySteps, SeriesQuery};
 pub use write::{Health, Ingester, Lookup, Presence, Pushed, PushedProfile};
 

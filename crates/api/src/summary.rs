@@ -31,6 +31,10 @@ pub struct FoundSummary {
 pub type CodeDecoder =
     Box<dyn FnOnce(&mut dyn FnMut(usize, CodeRow<'_>) -> Result<(), Fault>) -> Result<(), Fault> + Send>;
 
+/// The same for the load, with all rows of a range at once.
+pub type LoadDecoder =
+    Box<dyn FnOnce(&mut dyn FnMut(usize, &[LoadRow]) -> Result<(), Fault>) -> Result<(), Fault> + Send>;
+
 /// Ranges of rows must be ascending.
 #[async_trait]
 pub trait SummaryFiles: Send + Sync {
@@ -40,7 +44,7 @@ pub trait SummaryFiles: Send + Sync {
     /// Prepares reads of a table of code, or else of the load.
     async fn open_ahead(&self, code: Option<CodeTable>);
 
-    async fn loads(&self, rows: Vec<Range<u64>>) -> Result<Vec<LoadRow>, Fault>;
+    async fn loads(&self, rows: Vec<Range<u64>>) -> Result<LoadDecoder, Fault>;
 
     async fn code(&self, table: CodeTable, rows: Vec<Range<u64>>) -> Result<CodeDecoder, Fault>;
 

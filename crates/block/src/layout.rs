@@ -19,7 +19,7 @@ pub const VERSION: u32 = 1;
 /// Revision of the writer. Increase it if a compacted block with the same rows gets different bytes, for example after an
 /// update of a library. Its id depends on the revision, so two versions of the program never write different bytes
 /// under the same id during an upgrade.
-pub const REVISION: u32 = 5;
+pub const REVISION: u32 = 6;
 
 /// Number of consecutive samples that share a row of span_filters.parquet.
 pub(crate) const SPAN_FILTER_SAMPLES: u64 = 32 << 10;
@@ -47,6 +47,9 @@ pub(crate) enum Table {
 /// The length of the buckets of a roll-up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) enum Resolution {
+    /// The whole block for all series of a profile type. One stack has the total of all with the same functions, so only
+    /// trees can use it.
+    Tree,
     /// The whole block. There is one bucket for each series, or for all series of a profile type.
     Block,
     Hour,
@@ -55,15 +58,21 @@ pub(crate) enum Resolution {
 
 impl Resolution {
     /// Sorted from long to short.
-    pub(crate) const ALL: [Resolution; 3] = [Resolution::Block, Resolution::Hour, Resolution::FiveMinutes];
+    pub(crate) const ALL: [Resolution; 4] =
+        [Resolution::Tree, Resolution::Block, Resolution::Hour, Resolution::FiveMinutes];
 
     /// The length of a bucket. Buckets start at multiples of it. `None` if the bucket spans the whole block.
     pub(crate) const fn nanos(self) -> Option<i64> {
         match self {
-            Resolution::Block => None,
+            Resolution::Tree | Resolution::Block => None,
             Resolution::Hour => Some(3_600_000_000_000),
             Resolution::FiveMinutes => Some(300_000_000_000),
         }
+    }
+
+    /// Maximum number of totals of a bucket. The writer needs up to 32 MiB for a tree, and 13 MiB for another bucket.
+    pub(crate) const fn max_totals(self) -> usize {
+        if matches!(self, Resolution::Tree) { 900_000 } else { 1 << 18 }
     }
 }
 
@@ -195,6 +204,10 @@ impl Optional {
 }
 
 impl Table {
+    pub(crate) const fn is_tree(self) -> bool {
+        matches!(self, Table::RollUp(Resolution::Tree) | Table::RollUpSamples(Resolution::Tree))
+    }
+
     /// The tables that every block has.
     pub(crate) const ALL: [Table; 7] = [
         Table::Series,
@@ -223,9 +236,11 @@ impl Table {
             Table::Functions => "functions",
             Table::SpanFilters => "span_filters",
             Table::Summary(_) => "summary",
+            Table::RollUp(Resolution::Tree) => "rollup_tree",
             Table::RollUp(Resolution::Block) => "rollup_block",
             Table::RollUp(Resolution::Hour) => "rollup_1h",
             Table::RollUp(Resolution::FiveMinutes) => "rollup_5m",
+            Table::RollUpSamples(Resolution::Tree) => "rollup_tree_samples",
             Table::RollUpSamples(Resolution::Block) => "rollup_block_samples",
             Table::RollUpSamples(Resolution::Hour) => "rollup_1h_samples",
             Table::RollUpSamples(Resolution::FiveMinutes) => "rollup_5m_samples",
@@ -243,9 +258,11 @@ impl Table {
             Table::Functions => "functions.parquet",
             Table::SpanFilters => "span_filters.parquet",
             Table::Summary(table) => table.file(),
+            Table::RollUp(Resolution::Tree) => "rollup_tree.parquet",
             Table::RollUp(Resolution::Block) => "rollup_block.parquet",
             Table::RollUp(Resolution::Hour) => "rollup_1h.parquet",
             Table::RollUp(Resolution::FiveMinutes) => "rollup_5m.parquet",
+            Table::RollUpSamples(Resolution::Tree) => "rollup_tree_samples.parquet",
             Table::RollUpSamples(Resolution::Block) => "rollup_block_samples.parquet",
             Table::RollUpSamples(Resolution::Hour) => "rollup_1h_samples.parquet",
             Table::RollUpSamples(Resolution::FiveMinutes) => "rollup_5m_samples.parquet",

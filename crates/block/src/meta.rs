@@ -171,6 +171,10 @@ pub struct DatasetRows {
     pub rollup_5m: Rows,
     #[serde(default, skip_serializing_if = "Rows::is_none")]
     pub rollup_5m_samples: Rows,
+    #[serde(default, skip_serializing_if = "Rows::is_none")]
+    pub rollup_tree: Rows,
+    #[serde(default, skip_serializing_if = "Rows::is_none")]
+    pub rollup_tree_samples: Rows,
 }
 
 impl DatasetRows {
@@ -184,9 +188,11 @@ impl DatasetRows {
             Table::Locations => self.locations,
             Table::Functions => self.functions,
             Table::SpanFilters | Table::Summary(_) => Rows::default(),
+            Table::RollUp(Resolution::Tree) => self.rollup_tree,
             Table::RollUp(Resolution::Block) => self.rollup_block,
             Table::RollUp(Resolution::Hour) => self.rollup_1h,
             Table::RollUp(Resolution::FiveMinutes) => self.rollup_5m,
+            Table::RollUpSamples(Resolution::Tree) => self.rollup_tree_samples,
             Table::RollUpSamples(Resolution::Block) => self.rollup_block_samples,
             Table::RollUpSamples(Resolution::Hour) => self.rollup_1h_samples,
             Table::RollUpSamples(Resolution::FiveMinutes) => self.rollup_5m_samples,
@@ -226,6 +232,17 @@ pub struct FileMeta {
 }
 
 impl Meta {
+    /// Returns what remains of it in an index that 0.2 has edited.
+    #[must_use]
+    pub fn without_trees(&self) -> Meta {
+        let without = |dataset: &DatasetMeta| {
+            let rows =
+                DatasetRows { rollup_tree: Rows::default(), rollup_tree_samples: Rows::default(), ..dataset.rows };
+            DatasetMeta { rows, ..dataset.clone() }
+        };
+        Meta { datasets: self.datasets.iter().map(without).collect(), ..self.clone() }
+    }
+
     /// Parses `meta.json`. Fails if the version is newer than [`VERSION`] or if the checksum does not match.
     pub fn from_json(bytes: &[u8]) -> Result<Self, Fault> {
         #[derive(Deserialize)]

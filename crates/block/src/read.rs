@@ -49,7 +49,7 @@ pub use inside::{ColumnChunk, ParquetLayout, RowGroup};
 pub use naming::{NameSources, Naming};
 pub use sampled::SampleRead;
 pub use samples::FETCH_ROWS;
-pub use summary::{EncodedCode, SummaryReader};
+pub use summary::{EncodedCode, EncodedLoads, SummaryReader};
 pub use verify::{BlockDamage, CHUNK_BYTES, MAX_PARALLEL_CHUNKS};
 
 use crate::meta::{DatasetMeta, Meta};
@@ -73,6 +73,8 @@ pub struct Block {
     hidden: Arc<[Hidden]>,
     /// Whether to ignore roll-ups and span filters.
     raw_only: bool,
+    /// Whether the query tells stacks apart only by their functions.
+    by_function: bool,
     /// The datasets that this process answers for, as sorted ranges of indexes in [`Meta::datasets`]. `None` means all.
     share: Option<Arc<[Range<usize>]>>,
     /// The datasets that one step of a query reads.
@@ -95,6 +97,7 @@ impl Block {
             cache,
             hidden: Arc::default(),
             raw_only: false,
+            by_function: false,
             share: None,
             datasets: 0..usize::MAX,
             naming: None,
@@ -257,13 +260,13 @@ impl Block {
         into: &mut TreeMerger,
         shared: &mut SharedSums,
     ) -> Result<(), Fault> {
-        let filter = &Filter::new(&query.select);
+        let (filter, block) = (&Filter::new(&query.select), Block { by_function: true, ..self.clone() });
         for batch in self.candidate_batches(filter, Keeps::Series) {
             let load: Load<StackNames> = match query.uncached {
                 true => |block, batch| block.uncached_names_of(batch).boxed(),
                 false => |block, batch| block.names_of(batch).boxed(),
             };
-            let batch = self.sums_with(&batch, filter, place, load).await?;
+            let batch = block.sums_with(&batch, filter, place, load).await?;
             let (mut merger, mut sums, stacks) = (std::mem::take(into), std::mem::take(shared), query.stacks.clone());
             (*into, *shared) = blocking(move || {
                 for (_, values, names) in batch {

@@ -53,6 +53,11 @@ impl Period {
         TimeRange { from_nanos, to_nanos: from_nanos.saturating_add(self.nanos() - 1) }
     }
 
+    /// The window of the summary with an id.
+    pub fn window_of(self, ulid: Ulid) -> TimeRange {
+        self.around((ulid.unix_ms() as i64).saturating_mul(1_000_000))
+    }
+
     /// The folder within a tenant.
     pub const fn folder(self) -> &'static str {
         match self {
@@ -94,7 +99,7 @@ impl SummaryInfo {
     pub const MAX_CHANGED: usize = 64;
 
     pub fn window(&self) -> TimeRange {
-        self.period.around((self.ulid.unix_ms() as i64).saturating_mul(1_000_000))
+        self.period.window_of(self.ulid)
     }
 
     /// The times of the profiles on which it depends.

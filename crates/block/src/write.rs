@@ -151,7 +151,8 @@ struct Writer<'t> {
 impl Writer<'_> {
     fn dataset(&mut self, dataset: &mut dyn DatasetStream, survey: &Survey) -> Result<SymbolRows, Fault> {
         let service = ByteArray::from(dataset.service_name());
-        let rows = self.symbols.dataset(&service, dataset)?;
+        let same = self.roll_ups.as_mut().map(|roll_ups| &mut roll_ups.same_functions);
+        let rows = self.symbols.dataset(&service, dataset, same)?;
         self.report_progress()?;
         self.series.dataset()?;
         self.profiles.dataset()?;

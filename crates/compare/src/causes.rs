@@ -13,7 +13,7 @@ use flamestore_model::QuantityKind;
 use flamestore_model::frame::is_closure;
 
 use crate::keys::{Key, Keys, Layout};
-use crate::noise::{Noise, Sums, deviance, sums_of, without};
+use crate::noise::{Noise, Sums, concentration, deviance, sums_of, without};
 use crate::stacks::{Pair, ROOT, Stacks, add, excess};
 
 /// The number of nodes and keys that all rounds may visit together, and the limits for the number of rounds.
@@ -28,8 +28,11 @@ const CALL_PENALTY: f64 = 4.0;
 const TIE: f64 = 8.0;
 /// A cost that changed by less is considered as unchanged when two explanations tie.
 const STEADY_COST: f64 = 0.05;
-/// A change of a cost that a steady one cannot be mistaken for.
+/// A change of a cost that a steady one cannot be mistaken for, if it is also this many times as large.
 const GROSS_COST: f64 = 0.25;
+const STEADIER: f64 = 3.0;
+/// A smaller part of the baseline does not show the change that all functions share.
+const MIN_REFERENCE: f64 = 0.15;
 /// Two opposite changes are one move if their self values cancel to this degree.
 const MIN_CANCELLED: f64 = 0.75;
 /// The number of functions of a change whose self values are compared for that.
@@ -196,9 +199,25 @@ impl Search<'_> {
         Some(Candidate { key, set, rest, dispersion: noise.dispersion(key, set, rest), score: deviance - penalty })
     }
 
+    /// Returns how far a ratio between the sides is from that at equal cost.
+    fn cost_change(&self, ratio: f64) -> f64 {
+        (ratio / self.expected_scale).ln().abs()
+    }
+
+    /// Most of the baseline has not changed if it has kept its cost far better than the rest, such as the threads of a runtime.
+    /// Many stacks that are nearly the whole program are a cause only if the few others have kept their cost.
+    fn is_reference(&self, candidate: &Candidate) -> bool {
+        let Candidate { set, rest, .. } = candidate;
+        let [of_set, of_rest] = [set, rest].map(|sums| self.cost_change(sums[1] / sums[0]));
+        let is_program =
+            rest[0] < MIN_REFERENCE * self.totals[ROOT as usize][0] && concentration(*set) < concentration(*rest);
+        set[0] > rest[0] && of_rest > if is_program { STEADY_COST } else { GROSS_COST.max(STEADIER * of_set) }
+    }
+
     fn choose(&self, candidates: &[Candidate]) -> Option<Candidate> {
         let best = |has_grown: bool| {
-            let all = candidates.iter().filter(move |c| c.has_grown() == has_grown && c.is_significant(self.noise));
+            let is_cause = |c: &&Candidate| c.is_significant(self.noise) && !self.is_reference(c);
+            let all = candidates.iter().filter(move |c| c.has_grown() == has_grown).filter(is_cause);
             let top = all.clone().map(|c| c.score).reduce(f64::max)?;
             self.end_of_chain(&all.filter(|c| c.score >= top - top.abs() * 1e-9).copied().collect::<Vec<_>>())
         };
@@ -206,12 +225,6 @@ impl Search<'_> {
             (Some(grown), Some(shrunk)) => (grown, shrunk),
             (grown, shrunk) => return grown.or(shrunk),
         };
-        // Most of the baseline has not shrunk if it alone has kept its cost.
-        let has_changed = |ratio: f64, margin: f64| (ratio / self.expected_scale).ln().abs() > margin;
-        let is_steady = !has_changed(shrunk.set[1] / shrunk.set[0], STEADY_COST);
-        if shrunk.set[0] > shrunk.rest[0] && is_steady && has_changed(shrunk.scale(), GROSS_COST) {
-            return Some(grown);
-        }
         if (grown.score - shrunk.score).abs() > TIE * grown.dispersion.max(shrunk.dispersion) {
             return Some(if grown.score > shrunk.score { grown } else { shrunk });
         }
@@ -219,7 +232,7 @@ impl Search<'_> {
         // Otherwise the smaller set of stacks is the cause.
         let steady =
             if self.noise.quantity == QuantityKind::Rate { self.noise.of_cost.max(STEADY_COST) } else { STEADY_COST };
-        let rank = |c: &Candidate| (has_changed(c.scale(), steady), c.set[0] + c.set[1]);
+        let rank = |c: &Candidate| (self.cost_change(c.scale()) > steady, c.set[0] + c.set[1]);
         Some(if rank(&grown) <= rank(&shrunk) { grown } else { shrunk })
     }
 

@@ -35,6 +35,12 @@ pub struct CauseStacks {
 }
 
 impl CauseStacks {
+    /// Returns all stacks of a function that both sides have.
+    pub fn whole(name: Arc<str>, values: [f64; 2]) -> CauseStacks {
+        let (sets, names) = (vec![StackSet::Total(name.clone())], [name.clone(), name]);
+        CauseStacks { names, sets, values, replaced: 0.0, new_sets: Vec::new(), new_value: 0.0 }
+    }
+
     /// Returns the new stacks of a cause that also has old ones. The noise of the old ones does not apply to them.
     pub fn new_part(&self) -> Option<CauseStacks> {
         let part = || CauseStacks {

@@ -17,6 +17,8 @@ const TYPICAL_FREEDOM: f64 = 4.0;
 /// The right side counts with at most this multiple of the baseline's dispersion. A regression that begins within its
 /// range, or in some of its instances, would otherwise hide itself.
 const MAX_RIGHT_DISPERSION: f64 = 3.0;
+/// Beside a baseline that hardly varies, the cost of one new instance may still be off by this part.
+const COST_NOISE_OF_NEW_INSTANCE: f64 = 0.4;
 /// Measured variation counts this many times, because it is an estimate from a few parts.
 const MARGIN: f64 = 1.5;
 /// The number of the largest stacks whose scatter is measured, and the minimum for a measurement.
@@ -38,6 +40,11 @@ pub(crate) fn sums_of([left, right]: Pair) -> Sums {
 
 pub(crate) fn without(whole: Sums, set: Sums) -> Sums {
     [0, 1, 2].map(|i| (whole[i] - set[i]).max(0.0))
+}
+
+/// Returns the sum of the squared parts that single stacks have of a set: 1 for one stack.
+pub(crate) fn concentration([left, right, squares]: Sums) -> f64 {
+    if left + right > 0.0 { squares / (left + right).powi(2) } else { 0.0 }
 }
 
 /// Returns the G statistic for the hypothesis that two sets of stacks changed by the same factor. It has the unit of
@@ -95,11 +102,17 @@ impl Split {
     }
 
     /// Returns the relative change of the cost that the variation between parts causes in 1 of 20 comparisons.
-    fn cost_noise(&self) -> f64 {
-        let Some((variance, freedom)) = self.sides.iter().find_map(Spread::cost_variance) else { return 0.0 };
-        // The first terms of the series for the 97.5 % quantile of Student's t.
-        let quantile = 1.96 + 2.37 / freedom + 2.82 / freedom.powi(2) + 2.56 / freedom.powi(3);
-        quantile * (variance * (1.0 / self.counts[0] + 1.0 / self.counts[1])).sqrt()
+    /// The right side varies like the baseline, or within a limit more if its own variation counts.
+    fn cost_noise(&self, counts_right: bool) -> f64 {
+        let [left, right] = self.sides.each_ref().map(|side| {
+            let (variance, freedom) = side.cost_variance()?;
+            // The first terms of the series for the 97.5 % quantile of Student's t.
+            Some((1.96 + 2.37 / freedom + 2.82 / freedom.powi(2) + 2.56 / freedom.powi(3)).powi(2) * variance)
+        });
+        let usual = left.or(right).unwrap_or(0.0);
+        let limit = (MAX_RIGHT_DISPERSION * usual).max(COST_NOISE_OF_NEW_INSTANCE.powi(2));
+        let right = right.filter(|_| counts_right).map_or(usual, |own| own.max(usual).min(limit));
+        (usual / self.counts[0] + right / self.counts[1]).sqrt()
     }
 }
 
@@ -133,12 +146,9 @@ impl Noise {
         let whole = stacks.totals(&stacks.own)[0];
         let tests = keys.iter().filter(|[left, right]| left + right >= MIN_TESTED_SAMPLES * weight).count();
         let sampling = 1.96 * (weight / whole[0] + weight / whole[1]).sqrt();
-        let of_cost = splits
-            .iter()
-            .zip(is_shared)
-            .filter(|(_, is_shared)| !is_shared)
-            .map(|(split, _)| split.cost_noise())
-            .fold(sampling, f64::max);
+        // New instances can differ more than old ones. But a change within the time of the right side is no noise.
+        let of_parts = [splits[0].cost_noise(false), splits[1].cost_noise(true)].into_iter().zip(is_shared);
+        let of_cost = of_parts.filter(|(_, is_shared)| !is_shared).fold(sampling, |most, (noise, _)| most.max(noise));
         Noise {
             quantity,
             weight,
@@ -153,7 +163,6 @@ impl Noise {
     /// Returns the dispersion for the test of a key, whose stacks have the values `set`, against `rest`.
     pub(crate) fn dispersion(&self, key: usize, set: Sums, rest: Sums) -> f64 {
         let size = |sums: Sums| sums[0] + sums[1];
-        let concentration = |sums: Sums| if size(sums) > 0.0 { sums[2] / size(sums).powi(2) } else { 0.0 };
         let share = size(set) / (size(set) + size(rest));
         let sampling = 1.0 / (set[0] + rest[0]) + 1.0 / (set[1] + rest[1]);
         let shared = if self.splits[1].is_measured() { 0.0 } else { SHARED_SCATTER };

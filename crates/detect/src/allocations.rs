@@ -4,7 +4,7 @@ use crate::contrast::explain;
 use crate::detection::Detected;
 use crate::fleet::Fleet;
 use crate::history::{History, ValueMeaning};
-use crate::place::Place;
+use crate::place::{Ownership, Place};
 use crate::reader::Reader;
 
 /// A function explains the collections if the allocations grew by this part of their relative growth.
@@ -40,8 +40,7 @@ pub async fn allocator<H: History>(
         .map(|cause| (cause, (cause.values[1] / explanation.scale - cause.values[0]) / left.total() as f64));
     let needed = MIN_EXPLAINED * (collections.change / collections.before.share).min(1.0);
     let largest = changes.max_by(|a, b| a.1.total_cmp(&b.1)).filter(|(_, change)| *change >= needed);
-    Ok(largest.map(|(cause, change)| {
-        let caller = Place::of([&left, &right], &cause.names, history.own_code()).caller;
-        Allocator { function: cause.names[1].to_string(), caller, change }
-    }))
+    let Some((cause, change)) = largest else { return Ok(None) };
+    let caller = Place::of([&left, &right], &cause.names, &Ownership::read(history, sides[1]).await?).caller;
+    Ok(Some(Allocator { function: cause.names[1].to_string(), caller, change }))
 }

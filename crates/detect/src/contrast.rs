@@ -3,16 +3,18 @@
 //! The noise of a function has four parts: sampling, its variation over time, its variation between instances, and the
 //! scatter of all other functions between the same two sides. The last one shows how much builds differ.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use flamestore_compare::{CauseStacks, Comparer, Explanation, Setting, Side};
+use flamestore_compare::{CauseStacks, Comparer, Explanation, Setting, Side, StackSet};
 use flamestore_flamegraph::Tree;
+use flamestore_model::frame::RuntimeWork;
 
 use crate::ShareEstimate;
 use crate::cell::{Cell, Key};
 use crate::grid::Grid;
 use crate::history::{History, ValueMeaning};
-use crate::place::{Place, compiling};
+use crate::place::{Ownership, Place, callers_of_new_code, compiling, lost_share};
 use crate::reader::Reader;
 use crate::statistics::{Share, excess_variance, variance_within};
 use crate::window::Window;
@@ -21,6 +23,15 @@ use crate::window::Window;
 pub(crate) const MIN_CHANGE: f64 = 0.007;
 /// A regression has at least this many standard deviations.
 const MIN_SCORE: f64 = 5.0;
+/// Few functions call new code, so their growth needs fewer standard deviations of sampling.
+const MIN_SCORE_IF_REWRITTEN: f64 = 3.0;
+/// If a caller has lost code with this part of the change of a cause, it must grow by this many standard deviations of sampling.
+const MIN_LOST: f64 = 0.25;
+const MIN_CALLER_SCORE: f64 = 2.0;
+/// Unchanged code scatters by less than this relative deviation. Another runtime or compiler can do more.
+const GROSS_SCATTER: f64 = 0.15;
+/// A caller with a larger share says too little about a change of its callees.
+const MAX_CALLER_SHARE: f64 = 0.5;
 /// The relative deviation that is assumed even if none is measured.
 pub(crate) const MIN_DEVIATION: f64 = 0.012;
 /// Single functions differ between builds by more than the scatter shows. Below this change, the assumed deviation is
@@ -66,7 +77,8 @@ pub(crate) struct Suspect {
     /// The part of the second side that the change is.
     pub(crate) part: f64,
     pub(crate) place: Place,
-    /// The change that the caller of `place` has at least. 0 if that caller is too large to tell.
+    /// The change that the caller of `place` has at least, by its own growth or by that of the causes below it.
+    /// 0 if that caller is too large to tell.
     pub(crate) caller_change: f64,
     /// The shares of the whole function. The first includes the work that it has replaced.
     pub(crate) shares: [ShareEstimate; 2],
@@ -92,8 +104,6 @@ pub(crate) struct Contrast {
     pub(crate) suspects: Vec<Suspect>,
     /// The functions that were renamed or inlined, with their new names.
     pub(crate) moved: Vec<(Key, Option<Key>)>,
-    /// The runtime of the second side still compiles more than that of the first.
-    pub(crate) is_warming_up: bool,
 }
 
 /// Returns the causes of the difference between two trees. `profiled` turns their totals into the cost of an instance.
@@ -115,8 +125,14 @@ pub(crate) fn function_of(cause: &CauseStacks) -> Vec<Key> {
     distinct(cause.names.iter().map(|name| Key::total(name)))
 }
 
+/// Returns the work of the runtime, if all stacks of a cause are calls of it.
+fn called_work(cause: &CauseStacks) -> Option<RuntimeWork> {
+    let work = |set: &StackSet| if let StackSet::Call(_, callee) = set { RuntimeWork::of(callee) } else { None };
+    cause.sets.iter().map(work).reduce(|a, b| a.filter(|_| a == b))?
+}
+
 fn distinct(keys: impl Iterator<Item = Key>) -> Vec<Key> {
-    keys.collect::<std::collections::BTreeSet<_>>().into_iter().collect()
+    keys.collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 /// A cause under test.
@@ -130,6 +146,8 @@ struct Trial {
     extent: f64,
     /// It counts only if no narrower cause does.
     is_fallback: bool,
+    /// The standard deviations of sampling that it needs.
+    min_score: f64,
     /// The shares of its stacks among those and the unchanged ones.
     shares: [Share; 2],
     /// The relative variance that is known so far.
@@ -139,7 +157,8 @@ struct Trial {
 impl Trial {
     fn stands(&self) -> bool {
         let assumed = if self.suspect.change < SMALL_CHANGE { MIN_DEVIATION_IF_SMALL } else { MIN_DEVIATION };
-        self.shares[0].score(self.shares[1], self.variance + assumed.powi(2)) >= MIN_SCORE
+        let variance = (self.variance + assumed.powi(2)) * (MIN_SCORE / self.min_score).powi(2);
+        self.shares[0].score(self.shares[1], variance) >= self.min_score
     }
 
     /// A single process can have a function that takes more than in others, by its JIT compiler or its garbage collector.
@@ -156,14 +175,22 @@ impl Trial {
 }
 
 impl Contrast {
+    /// While the runtime of the second side compiles more than that of the first, the next of `warmer` replaces that side.
     pub(crate) async fn read<H: History>(
         reader: &mut Reader<'_, H>,
         grid: &Grid,
-        windows: [Window; 2],
+        mut windows: [Window; 2],
+        warmer: Vec<Window>,
     ) -> Result<Contrast, H::Error> {
-        let [(left, left_cell), (right, right_cell)] = reader.sides([&windows[0].scope, &windows[1].scope]).await?;
-        let (cells, is_warming_up) = ([left_cell, right_cell], compiling(&right) >= compiling(&left) + WARMING_UP);
-        let mut this = Contrast { windows, cells, suspects: Vec::new(), moved: Vec::new(), is_warming_up };
+        let mut sides = reader.sides([&windows[0].scope, &windows[1].scope]).await?;
+        for window in warmer {
+            if compiling(&sides[1].0) >= compiling(&sides[0].0) + WARMING_UP {
+                windows[1] = window;
+                sides = reader.sides([&windows[0].scope, &windows[1].scope]).await?;
+            }
+        }
+        let [(left, left_cell), (right, right_cell)] = sides;
+        let mut this = Contrast { windows, cells: [left_cell, right_cell], suspects: Vec::new(), moved: Vec::new() };
         if !this.has_samples() {
             return Ok(this);
         }
@@ -173,13 +200,20 @@ impl Contrast {
         let moved = explanation.moved.iter().map(|(old, new)| (Key::total(old), new.as_deref().map(Key::total)));
         this.moved = moved.filter(|(old, _)| this.cells[0].share(&[*old]).value > 0.0).collect();
         let mut trials = this.trials([&left, &right], &explanation, grid);
-        for trial in &mut trials {
-            trial.suspect.place = Place::of([&left, &right], &trial.names, reader.history.own_code());
-            if let Some(caller) = &trial.suspect.place.caller {
-                let [old, new] = this.cells.each_ref().map(|cell| cell.share(&[Key::total(caller)]));
-                let growth = (new.value - old.value - old.sampling_variance(new).sqrt()) / (1.0 - new.value);
-                trial.suspect.caller_change = if old.value > 0.0 && old.value < 0.5 { growth } else { 0.0 };
+        if !trials.is_empty() {
+            let ownership = Ownership::read(reader.history, &this.windows[1].scope).await?;
+            for Trial { suspect, names, .. } in &mut trials {
+                // A function that only calls the runtime more often can have other growth by chance.
+                if suspect.place.work.is_none() {
+                    suspect.place = Place::of([&left, &right], names, &ownership);
+                }
+                if let Some(caller) = &suspect.place.caller {
+                    let [old, new] = this.cells.each_ref().map(|cell| cell.share(&[Key::total(caller)]));
+                    let growth = (new.value - old.value - old.sampling_variance(new).sqrt()) / (1.0 - new.value);
+                    suspect.caller_change = if old.value > 0.0 && old.value < MAX_CALLER_SHARE { growth } else { 0.0 };
+                }
             }
+            trials.retain(|trial| this.is_new_work(&trial.suspect, [&left, &right], &explanation));
         }
         drop((left, right));
         if trials.is_empty() {
@@ -187,16 +221,36 @@ impl Contrast {
         }
         let [before, after] = reader.instances([&this.windows[0].scope, &this.windows[1].scope], MAX_INSTANCES).await?;
         let (jump, instances) = (largest_jump(&before), this.windows[1].load.instances());
-        for mut trial in trials {
-            this.add_instances(&mut trial, grid, [&before, &after]);
-            if trial.stands()
-                && trial.exceeds_processes(jump, instances)
-                && (!trial.is_fallback || this.suspects.is_empty())
-            {
+        for trial in &mut trials {
+            this.add_instances(trial, grid, [&before, &after]);
+        }
+        trials.retain(Trial::stands);
+        this.add_up_by_caller(&mut trials);
+        for trial in trials {
+            // Work of the runtime is an effect, so its cause may still be missing.
+            let is_effect = |other: &Suspect| other.place.work.is_some() && trial.suspect.place.work.is_none();
+            if trial.exceeds_processes(jump, instances) && (!trial.is_fallback || this.suspects.iter().all(is_effect)) {
                 this.suspects.push(trial.suspect);
             }
         }
         Ok(this)
+    }
+
+    /// Causes below one small caller are one change of that caller.
+    fn add_up_by_caller(&self, trials: &mut [Trial]) {
+        let mut sums: BTreeMap<Key, f64> = BTreeMap::new();
+        let caller = |trial: &Trial| {
+            let key = Key::total(trial.suspect.place.caller.as_deref()?);
+            (!trial.is_fallback && self.cells[0].share(&[key]).value < MAX_CALLER_SHARE).then_some(key)
+        };
+        for trial in &*trials {
+            if let Some(key) = caller(trial) {
+                *sums.entry(key).or_default() += trial.suspect.change;
+            }
+        }
+        for trial in trials {
+            trial.suspect.caller_change = trial.suspect.caller_change.max(caller(trial).map_or(0.0, |key| sums[&key]));
+        }
     }
 
     pub(crate) fn has_samples(&self) -> bool {
@@ -211,11 +265,6 @@ impl Contrast {
     /// Returns the causes that stand out from sampling, from the variation over time and from the scatter.
     fn trials(&self, trees: [&Tree; 2], explanation: &Explanation, grid: &Grid) -> Vec<Trial> {
         let Explanation { causes, grown, scale, .. } = explanation;
-        let is_gross = |cause: &&CauseStacks| (cause.values[1] / scale / cause.values[0]).ln().abs() >= GROSS_CHANGE;
-        let gross: Vec<Key> = causes.iter().filter(is_gross).take(MAX_CAUSES).flat_map(keys_of).collect();
-        let without = |keys: &[Key]| [0, 1].map(|side| Cell::without(trees[side], keys, self.cells[side].sample()));
-        let lag_ms = (self.windows[1].load.centre_ms - self.windows[0].load.centre_ms).abs();
-
         let new_parts: Vec<CauseStacks> = causes.iter().filter_map(CauseStacks::new_part).collect();
         let mut candidates: Vec<Trial> =
             causes.iter().chain(&new_parts).filter_map(|cause| self.trial(cause, *scale, grid)).collect();
@@ -224,13 +273,18 @@ impl Contrast {
         let fallbacks = grown.iter().filter_map(|cause| self.trial(cause, *scale, grid)).filter(Trial::stands);
         let fallbacks = fallbacks.filter(|trial| trial.suspect.change >= SMALL_CHANGE).take(MAX_FALLBACKS);
         let fallbacks = fallbacks.map(|trial| Trial { is_fallback: true, ..trial });
+        let rewritten = callers_of_new_code(trees).into_iter();
+        let rewritten = rewritten.filter_map(|(name, share)| self.rewritten(name, share, *scale, grid));
+        let mut rewritten: Vec<Trial> = rewritten.filter(Trial::stands).collect();
+        rewritten.sort_by(|a, b| b.suspect.change.total_cmp(&a.suspect.change));
+        let fallbacks = fallbacks.chain(rewritten.into_iter().take(MAX_FALLBACKS));
+        let lag_ms = (self.windows[1].load.centre_ms - self.windows[0].load.centre_ms).abs();
         for mut trial in candidates.into_iter().filter(Trial::stands).take(MAX_CAUSES).chain(fallbacks) {
             trial.variance = grid.trace(&trial.suspect.keys).variance_beside(lag_ms, self.windows[1].scope.from_ms);
             if !trial.stands() {
                 continue;
             }
-            let rest = without(&[&gross[..], &trial.suspect.keys].concat());
-            trial.variance += scatter(&rest, self.concentration(trees[0], &trial.suspect.keys));
+            trial.variance += self.scatter_beside(&trial.suspect.keys, trees, explanation);
             // A function and its caller are one cause.
             let remains = |inner: &[Key], outer: &[Key]| {
                 let rest = Cell::without(trees[1], outer, 1.0);
@@ -244,6 +298,42 @@ impl Contrast {
             }
         }
         trials
+    }
+
+    /// Returns the trial of all work below a function of both sides, if it has grown within the share of its new code.
+    fn rewritten(&self, name: &str, new_share: f64, scale: f64, grid: &Grid) -> Option<Trial> {
+        let values = self.cells.each_ref().map(|cell| cell.share(&[Key::total(name)]).value * cell.total);
+        let trial = self.trial(&CauseStacks::whole(name.into(), values), scale, grid)?;
+        let Suspect { change, part, levels: [old, _], .. } = trial.suspect;
+        // One that has more than doubled may only be named in more stacks.
+        let is_rewritten = change >= SMALL_CHANGE && part <= new_share && (change..MAX_CALLER_SHARE).contains(&old);
+        is_rewritten.then_some(Trial { is_fallback: true, min_score: MIN_SCORE_IF_REWRITTEN, ..trial })
+    }
+
+    /// Returns the relative variance of some stacks by the scatter of the other ones.
+    fn scatter_beside(&self, keys: &[Key], trees: [&Tree; 2], explanation: &Explanation) -> f64 {
+        let Explanation { causes, scale, .. } = explanation;
+        let is_gross = |cause: &&CauseStacks| (cause.values[1] / scale / cause.values[0]).ln().abs() >= GROSS_CHANGE;
+        let mut changed: Vec<Key> = causes.iter().filter(is_gross).take(MAX_CAUSES).flat_map(keys_of).collect();
+        changed.extend(keys);
+        let rest = [0, 1].map(|side| Cell::without(trees[side], &changed, self.cells[side].sample()));
+        scatter(&rest, self.concentration(trees[0], keys))
+    }
+
+    /// Where a caller has lost code, or all functions have changed, a cause may be old work under another name. It is new
+    /// work only if that caller has grown too, beyond sampling and by more than the other functions scatter.
+    fn is_new_work(&self, suspect: &Suspect, trees: [&Tree; 2], explanation: &Explanation) -> bool {
+        let Some(caller) = &suspect.place.caller else { return true };
+        let keys = [Key::total(caller)];
+        let [old, new] = self.cells.each_ref().map(|cell| cell.share(&keys));
+        let scatter = self.scatter_beside(&keys, trees, explanation);
+        let has_lost = || lost_share(trees, caller, &explanation.moved) >= MIN_LOST * suspect.change;
+        if old.value >= MAX_CALLER_SHARE || !(scatter >= GROSS_SCATTER.powi(2) || has_lost()) {
+            return true;
+        }
+        let growth = new.value * self.cells[1].total / self.cells[0].total / explanation.scale - old.value;
+        let grown = Share { value: (old.value + growth) / (1.0 + growth), ..new };
+        growth >= suspect.change / 2.0 && old.score(grown, scatter / MIN_CALLER_SCORE.powi(2)) >= MIN_CALLER_SCORE
     }
 
     /// Returns `None` if a cause is too small, if its function did not grow as a whole, or if only the load fell.
@@ -263,7 +353,7 @@ impl Contrast {
         let before = Share { value: cause.values[0] / left, samples: self.cells[0].samples };
         let after = Share { value: (before.value + change) / (1.0 + change), samples: self.cells[1].samples };
         let shares = [0, 1].map(|side| self.cells[side].share(&function).estimate(0.0));
-        let (part, place) = (change * scale * left / right, Place::default());
+        let (part, place) = (change * scale * left / right, Place { work: called_work(cause), ..Place::default() });
         let suspect = Suspect {
             function: cause.names[1].clone(),
             keys,
@@ -290,6 +380,7 @@ impl Contrast {
             function,
             replaced,
             is_fallback: false,
+            min_score: MIN_SCORE,
             shares: [before, after],
             variance: 0.0,
         })

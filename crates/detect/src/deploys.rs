@@ -66,12 +66,10 @@ pub(crate) async fn compare<H: History>(
         let from_ms = windows.at(&runs[old], until_ms, -1).scope.from_ms.min(runs[new].from_ms);
         let before = windows.of(&runs[old], from_ms, until_ms);
         if after.load.covered_ms >= before.load.covered_ms.min(MIN_AGE as f64) {
-            let mut contrast = Contrast::read(reader, grid, [before.clone(), after.clone()]).await?;
-            let warm_ms = after.scope.from_ms + (after.scope.length() / 3).min(WARM_AGE);
-            let warm = windows.at(&runs[new], warm_ms, 1);
-            if contrast.is_warming_up && warm.load.covered_ms >= MIN_AGE as f64 {
-                contrast = Contrast::read(reader, grid, [before, warm]).await?;
-            }
+            let longest_ms = (after.scope.length() / 3).min(WARM_AGE);
+            let warmer = [longest_ms / 4, longest_ms].map(|ms| windows.at(&runs[new], after.scope.from_ms + ms, 1));
+            let warmer = warmer.into_iter().filter(|window| window.load.covered_ms >= MIN_AGE as f64).collect();
+            let contrast = Contrast::read(reader, grid, [before, after], warmer).await?;
             let mut deploy = Deploy { old, new, contrast, has_other_change: false };
             for suspect in std::mem::take(&mut deploy.contrast.suspects) {
                 if belongs_to_version(reader, windows.fleet, grid, &deploy, &suspect).await? {

@@ -73,7 +73,7 @@ pub(crate) struct Fleet {
     /// All versions together.
     pub(crate) whole: Run,
     /// The longest time that the profiles of a version stand for.
-    profile_ms: i64,
+    pub(crate) profile_ms: i64,
 }
 
 impl Fleet {

@@ -13,7 +13,7 @@ use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::levels::{Level, Levels};
 use crate::lives::{Life, MIN_FAST_LIFE, MIN_LIFE, lives, previous};
 use crate::onset::{Onset, onset};
-use crate::place::Place;
+use crate::place::{Ownership, Place};
 use crate::ramp::{Ramp, gives_back};
 use crate::reader::Reader;
 use crate::statistics::median;
@@ -205,15 +205,23 @@ async fn leaks_in<H: History>(
     let profiled = sides.each_ref().map(|side| side.cell.total / side.value);
     let explanation = explain([&left, &right], profiled, measure, reader.max_bytes);
     let service = Levels::read(reader, fleet, &HistoryScope::all(fleet.whole.from_ms, fleet.whole.until_ms)).await?;
-    let leak = |cause: CauseStacks| {
+    let with_ramp = |cause: CauseStacks| {
         let keys = keys_of(&cause);
         let growth = cause.values[1] / profiled[1] - cause.values[0] / profiled[0];
         let ramp = ramp_of(levels, &keys, measure).filter(|_| growth >= MIN_GROWTH / 2.0 * sides[0].value)?;
         let follows_load = [levels, &service].into_iter().any(|levels| gives_back(&levels.of(&keys), ramp.growth()));
-        let place = (!follows_load).then(|| Place::of([&left, &right], &cause.names, reader.history.own_code()))?;
-        Some(Leak { cause, ramp, sides: sides.clone(), place })
+        (!follows_load).then_some((cause, ramp))
     };
-    Ok(explanation.causes.into_iter().filter_map(leak).collect())
+    let growing: Vec<_> = explanation.causes.into_iter().filter_map(with_ramp).collect();
+    if growing.is_empty() {
+        return Ok(Vec::new());
+    }
+    let ownership = Ownership::read(reader.history, &sides[1].scope).await?;
+    let leak = |(cause, ramp): (CauseStacks, _)| {
+        let place = Place::of([&left, &right], &cause.names, &ownership);
+        Leak { cause, ramp, sides: sides.clone(), place }
+    };
+    Ok(growing.into_iter().map(leak).collect())
 }
 
 /// Returns the functions that are large enough at the end to have a leak.

@@ -1,5 +1,7 @@
 //! The interface to stored profiles. Times are Unix milliseconds, and the end of a range is excluded.
 
+use std::collections::BTreeMap;
+
 use flamestore_flamegraph::Tree;
 use flamestore_model::QuantityKind;
 use flamestore_model::frame::OwnCode;
@@ -11,6 +13,11 @@ pub trait History: Sync {
 
     fn own_code(&self) -> OwnCode<'_> {
         OwnCode::default()
+    }
+
+    /// Returns for the functions with a source file whether they are own code. Trees have only names, which often do not tell.
+    fn owners(&self, _: &HistoryScope) -> impl Future<Output = Result<BTreeMap<String, bool>, Self::Error>> + Send {
+        async { Ok(BTreeMap::new()) }
     }
 
     /// Returns the rate or level of each version, in at most 2,000 steps of whole minutes. Profiles without a version

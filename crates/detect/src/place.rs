@@ -7,10 +7,36 @@ use flamestore_flamegraph::Tree;
 use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork};
 use foldhash::HashSet;
 
+use crate::history::{History, HistoryScope};
+
+/// Source files are read from this time at the end of a side.
+const FILES_MS: i64 = 15 * crate::MINUTE;
+
+/// Tells the own code of a service from its libraries.
+pub(crate) struct Ownership<'a> {
+    by_name: OwnCode<'a>,
+    by_file: BTreeMap<String, bool>,
+}
+
+impl<'a> Ownership<'a> {
+    pub(crate) async fn read<H: History>(history: &'a H, side: &HistoryScope) -> Result<Self, H::Error> {
+        let end = side.during(side.from_ms.max(side.until_ms - FILES_MS), side.until_ms);
+        Ok(Ownership { by_name: history.own_code(), by_file: history.owners(&end).await? })
+    }
+
+    /// Returns `None` if neither the name nor the file of a function tells.
+    fn is_own(&self, name: &str) -> Option<bool> {
+        self.by_file.get(name).copied().or_else(|| {
+            let origin = Frame { name, ..Frame::default() }.origin(self.by_name);
+            (!origin.library.is_empty()).then_some(origin.kind == CodeKind::Own)
+        })
+    }
+}
+
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Place {
-    /// The nearest own code above most of the growth, unless the function is own code itself. If no name tells its library,
-    /// it is the direct caller.
+    /// The nearest own code above most of the growth, unless the function is own code itself. If nothing tells the
+    /// libraries, it is the direct caller.
     pub(crate) caller: Option<String>,
     /// Set if most of the growth is work of the runtime.
     pub(crate) work: Option<RuntimeWork>,
@@ -19,9 +45,8 @@ pub(crate) struct Place {
 }
 
 impl Place {
-    pub(crate) fn of(trees: [&Tree; 2], names: &[Arc<str>; 2], own: OwnCode<'_>) -> Place {
-        let origin = |name: &str| Frame { name, ..Frame::default() }.origin(own);
-        let itself = origin(&names[1]);
+    pub(crate) fn of(trees: [&Tree; 2], names: &[Arc<str>; 2], ownership: &Ownership<'_>) -> Place {
+        let itself = ownership.is_own(&names[1]);
         let (mut callers, mut works) =
             (BTreeMap::<Option<&str>, f64>::new(), BTreeMap::<Option<RuntimeWork>, f64>::new());
         for ((tree, name), sign) in trees.into_iter().zip(names).zip([-1.0, 1.0]) {
@@ -32,14 +57,12 @@ impl Place {
                 let parent = tree.parents()[node as usize];
                 let (caller, work, is_inside) = above[parent as usize];
                 let frame = tree.name_of(node);
-                let (is_own, own_work) = *facts[tree.name_ids()[node as usize] as usize].get_or_insert_with(|| {
-                    let found = origin(frame);
-                    (found.kind == CodeKind::Own && !found.library.is_empty(), RuntimeWork::of(frame))
-                });
+                let (is_own, own_work) = *facts[tree.name_ids()[node as usize] as usize]
+                    .get_or_insert_with(|| (ownership.is_own(frame) == Some(true), RuntimeWork::of(frame)));
                 let work = work.or(own_work);
                 let share = |values: &[i64]| sign * values[node as usize] as f64 / totals[0] as f64;
                 if !is_inside && frame == &**name {
-                    let direct = Some(tree.name_of(parent)).filter(|_| parent != 0 && itself.library.is_empty());
+                    let direct = Some(tree.name_of(parent)).filter(|_| parent != 0 && itself.is_none());
                     *callers.entry(caller.or(direct)).or_default() += share(&totals);
                 }
                 let is_inside = is_inside || frame == &**name;
@@ -50,26 +73,51 @@ impl Place {
             }
         }
         let work = largest(works);
-        let is_own = itself.kind == CodeKind::Own && !itself.library.is_empty();
+        let caller = largest(callers).filter(|_| itself != Some(true) && work.is_none());
         Place {
-            caller: largest(callers).filter(|_| !is_own && work.is_none()).map(str::to_owned),
+            caller: caller.map(str::to_owned),
             work,
-            new_share: new_share(trees, &names[1]),
+            new_share: unknown_share(trees[1], &names[1], &functions(trees[0])),
         }
     }
 }
 
-fn new_share([old, new]: [&Tree; 2], function: &str) -> f64 {
-    let known: HashSet<&str> = (1..=old.len() as u32).map(|node| old.name_of(node)).collect();
-    // For each node: whether it is within the function, and whether also within new code.
-    let (mut above, mut sum) = (vec![(false, false); new.len() + 1], 0.0);
-    for (node, value) in new.self_values().iter().enumerate().skip(1) {
-        let ((is_inside, is_new), name) = (above[new.parents()[node] as usize], new.name_of(node as u32));
+fn functions(tree: &Tree) -> HashSet<&str> {
+    (1..=tree.len() as u32).map(|node| tree.name_of(node)).collect()
+}
+
+/// Returns the functions of both sides that call new code, each with the share of the second side that this code has.
+pub(crate) fn callers_of_new_code([old, new]: [&Tree; 2]) -> BTreeMap<&str, f64> {
+    let (known, totals, mut callers) = (functions(old), new.totals(), BTreeMap::new());
+    let mut is_new = vec![false; totals.len()];
+    for node in 1..totals.len() {
+        let parent = new.parents()[node];
+        is_new[node] = is_new[parent as usize] || !known.contains(new.name_of(node as u32));
+        if is_new[node] && !is_new[parent as usize] && parent != 0 {
+            *callers.entry(new.name_of(parent)).or_default() += totals[node] as f64 / totals[0] as f64;
+        }
+    }
+    callers
+}
+
+/// Returns the share of the first side that is within a function, in code that has neither stayed nor moved.
+pub(crate) fn lost_share([old, new]: [&Tree; 2], function: &str, moved: &[(Arc<str>, Option<Arc<str>>)]) -> f64 {
+    let mut known = functions(new);
+    known.extend(moved.iter().map(|(name, _)| &**name));
+    unknown_share(old, function, &known)
+}
+
+/// Returns the share of a tree that is within a function, and there within one that is not known.
+fn unknown_share(tree: &Tree, function: &str, known: &HashSet<&str>) -> f64 {
+    // For each node: whether it is within the function, and whether also within unknown code.
+    let (mut above, mut sum) = (vec![(false, false); tree.len() + 1], 0.0);
+    for (node, value) in tree.self_values().iter().enumerate().skip(1) {
+        let ((is_inside, is_unknown), name) = (above[tree.parents()[node] as usize], tree.name_of(node as u32));
         let is_inside = is_inside || name == function;
-        above[node] = (is_inside, is_new || (is_inside && !known.contains(name)));
+        above[node] = (is_inside, is_unknown || (is_inside && !known.contains(name)));
         sum += if above[node].1 { *value as f64 } else { 0.0 };
     }
-    sum / (new.total() as f64).max(1.0)
+    sum / (tree.total() as f64).max(1.0)
 }
 
 fn largest<T>(growths: impl IntoIterator<Item = (Option<T>, f64)>) -> Option<T> {

@@ -14,8 +14,9 @@ use crate::reader::{cell_of, cells_of};
 use crate::statistics::Share;
 use crate::{HOUR, MINUTE, canary};
 
-/// The time that is read.
+/// The time that is read, and at least that of some profiles: two show that a version has ended, and the last can be missing.
 const RECENT: i64 = 15 * MINUTE;
+const RECENT_PROFILES: i64 = 4;
 /// A fast growth has ended if it stands still for this long.
 const STILL: i64 = 40 * MINUTE;
 /// Drift can take back a rise that is smaller than this part of the old share.
@@ -36,8 +37,12 @@ pub async fn recheck<H: History>(
     known: &Detected,
     until_ms: i64,
 ) -> Result<Recheck, H::Error> {
-    let recent = HistoryScope::all(until_ms - RECENT, until_ms);
-    let Some(fleet) = Fleet::read(history, &recent).await? else { return Ok(Recheck::Unknown) };
+    let mut recent = HistoryScope::all(until_ms - RECENT, until_ms);
+    let Some(mut fleet) = Fleet::read(history, &recent).await? else { return Ok(Recheck::Unknown) };
+    if RECENT_PROFILES * fleet.profile_ms > RECENT {
+        recent.from_ms = until_ms - RECENT_PROFILES * fleet.profile_ms;
+        fleet = Fleet::read(history, &recent).await?.unwrap_or(fleet);
+    }
     let running: Vec<&Run> = fleet.runs.iter().filter(|run| !fleet.continues_after(run.until_ms)).collect();
     let is_version = |run: &Run, version: &Option<String>| version.as_ref() == Some(&run.version);
     if running.iter().all(|run| is_version(run, &known.previous_version)) {

@@ -64,7 +64,7 @@ pub(crate) async fn regressions<H: History>(
         if compared.iter().any(|contrast| contrast.windows[1].scope == sides[1].scope) {
             continue;
         }
-        let contrast = Contrast::read(reader, grid, sides).await?;
+        let contrast = Contrast::read(reader, grid, sides, Vec::new()).await?;
         for suspect in &contrast.suspects {
             found.extend(confirm(reader, windows.fleet, grid, &contrast, suspect).await?);
         }

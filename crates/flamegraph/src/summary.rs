@@ -60,10 +60,9 @@ pub struct LoadRow {
 }
 
 impl LoadRow {
-    /// Appends a load, or adds it to the last one if it continues that within a bucket.
-    pub fn append_to(self, loads: &mut Vec<LoadRow>, bucket_nanos: i64) {
-        let continues =
-            |last: &&mut LoadRow| last.until_nanos == self.from_nanos && self.from_nanos % bucket_nanos != 0;
+    /// Appends a load, or adds it to the last one if it continues that and `may_join` allows it.
+    pub fn append_to(self, loads: &mut Vec<LoadRow>, may_join: bool) {
+        let continues = |last: &&mut LoadRow| may_join && last.until_nanos == self.from_nanos;
         let Some(last) = loads.last_mut().filter(continues) else { return loads.push(self) };
         last.until_nanos = self.until_nanos;
         last.amount += self.amount;

@@ -188,14 +188,19 @@ impl Leases {
         Ok(put == Put::Created)
     }
 
-    /// Extends a lease until another compactor has taken it over. The job continues in that case, and its work is done
-    /// twice.
-    pub async fn renew(&self, lease: &Lease) {
-        loop {
+    /// Renews a lease while `work` runs. The work continues if another compactor takes over.
+    pub async fn hold_during<T>(&self, lease: &Lease, work: impl Future<Output = T>) -> T {
+        let renewing = async {
             tokio::time::sleep(RENEW_EVERY).await;
-            if !self.renew_once(lease).await {
-                return;
+            while Box::pin(self.renew_once(lease)).await {
+                tokio::time::sleep(RENEW_EVERY).await;
             }
+            std::future::pending().await
+        };
+        tokio::select! {
+            biased;
+            ended = work => ended,
+            never = renewing => never,
         }
     }
 

@@ -26,7 +26,7 @@ impl Toolbox {
         let filter = arguments.get("name_filter");
         let search = Search::new(filter.unwrap_or_default(), Vec::new());
         let request = CompareRequest { left: side(&left), right: side(&right), limit: MAX_ROWS, search };
-        let report = self.caller.run(request).await?;
+        let report = self.caller.run(request).await?.at_right_load();
         if report.verdict == Conclusion::NoData {
             let (name, empty) = if report.left.sum == 0 { ("the baseline", &left) } else { ("the selection", &right) };
             let (query, period) = (empty.query(), empty.period);
@@ -138,7 +138,13 @@ fn verdict(report: &Report) -> String {
     let (change, noise) = (report.change.unwrap_or_default() * 100.0, percentage(report.noise));
     let is_truncated = report.warnings.contains(&Warning::Truncated);
     let truncated = if is_truncated { " Some frames did not fit into memory and count as their callers." } else { "" };
-    format!("Verdict: {words}. The cost of an instance changed by {change:+.1}% (noise {noise}).{truncated}")
+    let has_common = report.verdict == Conclusion::Changed && report.common != 0.0;
+    let common = if has_common {
+        format!(" That includes {:+.1}% by which all functions changed alike.", report.common * 100.0)
+    } else {
+        String::new()
+    };
+    format!("Verdict: {words}. The cost of an instance changed by {change:+.1}% (noise {noise}).{common}{truncated}")
 }
 
 fn cells(row: &Row, scope: &Scope, arguments: &Arguments) -> Vec<String> {

@@ -7,7 +7,7 @@ use flamestore_report::costs::{CostRow, UncountedServices};
 
 use crate::arguments::Arguments;
 use crate::page::{Page, Table, header, percentage};
-use crate::scope::{self, HOUR_MS};
+use crate::scope::{self, HOUR_MS, Period};
 use crate::tools::Tool;
 use crate::{Toolbox, names};
 
@@ -28,12 +28,14 @@ impl Toolbox {
                 .map(parse_offset_ms)
                 .transpose()
                 .map_err(|fault| fault.at("compare"))?,
+            rounds: arguments.get("rounding") != Some("none"),
             rows: RowChoice { by: by.to_owned(), function, library },
             sorts_by_total: arguments.get("sort_by") == Some("total"),
             limit: arguments.max_rows(),
             ..CostsRequest::new(QueryText { profile_type, selector, offset_ms: 0 }, period.from_ms, period.until_ms)
         };
         let report = self.caller.run(request).await?;
+        let period = report.rounded_ms.map_or(period, |[from_ms, until_ms]| Period { from_ms, until_ms });
 
         let share = |cost: f64| if report.total > 0.0 { cost / report.total } else { 0.0 };
         let row = |row: &CostRow| {
@@ -53,9 +55,11 @@ impl Toolbox {
         let mut notes = vec![format!("Total: {} on average {period}.", report.show(report.total))];
         notes.extend(report.left_out.iter().map(UncountedServices::sentence));
         let same = period.fixed_in(arguments.only(&["service", "labels", "profile_type"]));
+        let costs =
+            period.fixed_in(arguments.only(&["service", "labels", "profile_type", "rounding"])).with("by", "service");
         let next = match (by, report.rows.iter().find(|row| !row.name.is_empty())) {
-            ("library", Some(row)) => (Tool::Costs, same.with("library", &*row.name).with("by", "service")),
-            ("function", Some(row)) => (Tool::Costs, same.with("function", &*row.name).with("by", "service")),
+            ("library", Some(row)) => (Tool::Costs, costs.with("library", &*row.name)),
+            ("function", Some(row)) => (Tool::Costs, costs.with("function", &*row.name)),
             ("service", Some(row)) => (Tool::TopFunctions, same.with("service", &*row.name)),
             _ => (Tool::Services, period.fixed_in(arguments.only(&["labels"]))),
         };

@@ -90,6 +90,11 @@ const COSTS: &[Parameter] = &[
     text("function", "Counts only the function with this whole name."),
     text("library", "Counts only the functions of this library."),
     text("compare", "Also shows the change since the range this much earlier, such as 7d."),
+    Parameter {
+        name: "rounding",
+        form: Form::OneOf(&["hours", "none"]),
+        description: "hours (default): rounds the range for more than 100 services. none can take minutes for them.",
+    },
 ];
 
 impl Tool {

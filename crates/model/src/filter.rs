@@ -3,6 +3,7 @@
 
 use crate::ids::ProfileId;
 use crate::labels::LabelLookup;
+use crate::labels::names::SERVICE_NAME;
 use crate::otel_type::AskedType;
 use crate::select::Select;
 use crate::time::TimeRange;
@@ -33,6 +34,15 @@ impl<'a> Filter<'a> {
     /// Whether series of one of these types can match.
     pub fn admits_types(&self, stored: &[String]) -> bool {
         self.profile_type.as_ref().is_none_or(|asked| asked.may_be_among(stored))
+    }
+
+    /// Whether it has a matcher for another label than the service. Internal labels are in nearly every query and rarely select.
+    pub fn selects_within_services(&self) -> bool {
+        self.select
+            .selector
+            .matchers
+            .iter()
+            .any(|matcher| matcher.name != SERVICE_NAME && !matcher.name.starts_with("__"))
     }
 
     /// Whether a series can have matching profiles; `range` is that of its profiles.

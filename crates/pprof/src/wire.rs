@@ -63,12 +63,20 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads a number. This code does not branch on the length, because the processor could not predict it.
+    /// Reads a number. The processor can predict whether a field has at most two bytes, but not whether it has one or two.
     #[inline]
     pub(crate) fn varint(&mut self) -> Result<u64, Broken> {
         const CONTINUE: u64 = 0x8080_8080_8080_8080;
         if let Some(eight) = self.text.get(self.at..).and_then(|rest| rest.first_chunk()) {
             let word = u64::from_le_bytes(*eight);
+            if word & 0x8080 != 0x8080 {
+                let second = word >> 7 & 1;
+                if second as usize >= self.end - self.at {
+                    return Err(TRUNCATED);
+                }
+                self.at += 1 + second as usize;
+                return Ok((word & 0x7f) | ((word >> 1 & 0x3f80) * second));
+            }
             let last = !word & CONTINUE;
             if last != 0 {
                 let len = last.trailing_zeros() as usize / 8 + 1;

@@ -7,11 +7,11 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use flamestore_api::{Answer, CodeDecoder, DeletedProfiles, FoundSummary, Reader, SummaryFiles};
+use flamestore_api::{Answer, CodeDecoder, DeletedProfiles, FoundSummary, LoadDecoder, Reader, SummaryFiles};
 use flamestore_block::read::SummaryReader;
 use flamestore_block::summary::{ListedSummary, SummaryInfo};
 use flamestore_block::{BlockCache, Hidden};
-use flamestore_flamegraph::summary::{CodeTable, LoadRow, Section};
+use flamestore_flamegraph::summary::{CodeTable, Section};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Reads, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::{Account, Bucket};
@@ -89,11 +89,18 @@ impl StoredSummary {
     }
 
     fn reported<T>(&self, read: Result<T, Fault>) -> Result<T, Fault> {
-        if let Some(fault) = read.as_ref().err().filter(|fault| fault.is_data_loss()) {
-            tracing::warn!(tenant = %self.tenant, %fault, "a summary cannot be read: the samples are read instead");
-            self.observer.unreadable(&self.tenant, fault);
+        read.inspect_err(|fault| self.reporter()(fault))
+    }
+
+    /// Returns a function that logs and counts damage.
+    fn reporter(&self) -> impl FnOnce(&Fault) + Send + use<> {
+        let (tenant, observer) = (self.tenant.clone(), self.observer.clone());
+        move |fault: &Fault| {
+            if fault.is_data_loss() {
+                tracing::warn!(%tenant, %fault, "a summary cannot be read: the samples are read instead");
+                observer.unreadable(&tenant, fault);
+            }
         }
-        read
     }
 }
 
@@ -110,13 +117,16 @@ impl SummaryFiles for StoredSummary {
         }
     }
 
-    async fn loads(&self, rows: Vec<Range<u64>>) -> Result<Vec<LoadRow>, Fault> {
-        self.reported(self.open().await?.loads(rows).await)
+    async fn loads(&self, rows: Vec<Range<u64>>) -> Result<LoadDecoder, Fault> {
+        let encoded = self.reported(self.open().await?.loads(rows).await)?;
+        let report = self.reporter();
+        Ok(Box::new(move |found| encoded.decode(found).inspect_err(report)))
     }
 
     async fn code(&self, table: CodeTable, rows: Vec<Range<u64>>) -> Result<CodeDecoder, Fault> {
         let encoded = self.reported(self.open().await?.code(table, rows).await)?;
-        Ok(Box::new(move |found| encoded.decode(found)))
+        let report = self.reporter();
+        Ok(Box::new(move |found| encoded.decode(found).inspect_err(report)))
     }
 
     async fn has_current_names(&self, section: &Section) -> bool {

@@ -30,6 +30,18 @@ pub struct Report {
     pub rows: Vec<Row>,
 }
 
+impl Report {
+    /// Converts the changes of the rows from the load of the baseline to that of the right side. The causes and `common` then
+    /// add up to `change`, as people expect.
+    pub fn at_right_load(mut self) -> Report {
+        for row in &mut self.rows {
+            let calls = row.callers.iter_mut().chain(&mut row.callees).map(|call| &mut call.change);
+            calls.chain([&mut row.change, &mut row.noise]).for_each(|change| *change *= 1.0 + self.common);
+        }
+        self
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct SideSummary {
     pub sum: i64,

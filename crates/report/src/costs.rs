@@ -17,6 +17,9 @@ pub struct CostReport {
     /// Only summaries remain before this time, in Unix milliseconds. Absent if the range starts later.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profiles_from_ms: Option<i64>,
+    /// The start and the end of the range, if it was rounded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rounded_ms: Option<[i64; 2]>,
     /// The types that were added up.
     pub profile_types: Vec<String>,
     /// Types that measure the same, but cannot be added.

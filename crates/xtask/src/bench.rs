@@ -17,7 +17,7 @@ pub(crate) fn run(args: &[&str]) -> Result<(), Failure> {
     // Paths in flags are relative to the folder of the caller.
     bench.current_dir(env::current_dir()?).args(args.iter().take(1));
     if needs_build(args) {
-        cargo(&["build", "--release", "--package", "flamestore"])?;
+        cargo(&["build", "--release", "--package", "flamestore", "--package", "flamestore-bench-fill"])?;
         bench.arg("-binary").arg(target.join("release/flamestore"));
     }
     finish(bench.args(args.iter().skip(1)))

@@ -188,7 +188,7 @@ const ROLES: &[(&str, &[&str])] = &[
 ];
 
 /// Crates that may use all others.
-const FREE: &[&str] = &["flamestore", "tests", "xtask"];
+const FREE: &[&str] = &["bench-fill", "flamestore", "tests", "xtask"];
 
 pub(crate) fn check() -> Result<(), Failure> {
     let text = output(Path::new("cargo"), &["metadata", "--format-version=1", "--no-deps"])?;

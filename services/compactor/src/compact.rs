@@ -104,15 +104,7 @@ impl Compactor {
             self.report_conflict(index.tenant(), &job);
             return Ok(0);
         };
-        let renewing = async {
-            Box::pin(self.leases.renew(&lease)).await;
-            std::future::pending().await
-        };
-        let ended = tokio::select! {
-            biased;
-            ended = Box::pin(self.attempt(index, view, job)) => ended,
-            () = renewing => Ok(()),
-        };
+        let ended = self.leases.hold_during(&lease, Box::pin(self.attempt(index, view, job))).await;
         if ended.is_err() {
             self.leases.release(&lease).await;
         }

@@ -101,15 +101,7 @@ impl Compactor {
         let Some(lease) = Box::pin(self.leases.lease(tenant, job, vec![job], &leases)).await else { return Ok(()) };
         let work =
             self.update_day(index, view, day, Due { hours: due, day: wants_day.then_some(from_nanos) }, ages, has_time);
-        let renewing = async {
-            Box::pin(self.leases.renew(&lease)).await;
-            std::future::pending().await
-        };
-        let ended = tokio::select! {
-            biased;
-            ended = Box::pin(work) => ended,
-            () = renewing => Ok(()),
-        };
+        let ended = self.leases.hold_during(&lease, Box::pin(work)).await;
         self.leases.release(&lease).await;
         ended
     }

@@ -4,7 +4,7 @@ use flamestore_block::Ulid;
 use flamestore_block::meta::META_FILE;
 use flamestore_block::summary::{Period, SummaryInfo, SummaryMeta, summary_folder};
 use flamestore_index::{Index, Snapshot, View};
-use flamestore_model::{Fault, TimeRange};
+use flamestore_model::Fault;
 
 use crate::run::Compactor;
 
@@ -35,7 +35,7 @@ impl Compactor {
             for ulid in folders.into_iter().filter(|ulid| listed.binary_search_by_key(ulid, |info| info.ulid).is_err())
             {
                 // An index that was rebuilt, or written by version 0.2, has lost the summaries of times without profiles.
-                let (window, folder) = (window_of(period, ulid), summary_folder(tenant, period, ulid));
+                let (window, folder) = (period.window_of(ulid), summary_folder(tenant, period, ulid));
                 let is_lost = period == Period::Hour
                     && ages.is_final(window)
                     && listed.binary_search_by_key(&ulid.unix_ms(), |info| info.ulid.unix_ms()).is_err();
@@ -79,8 +79,4 @@ impl Compactor {
         let is_it = |info: &SummaryInfo| summary_folder(index.tenant(), info.period, info.ulid) == folder;
         Ok(index.latest().await?.snapshot.is_ok_and(|latest| !latest.summaries.iter().any(is_it)))
     }
-}
-
-fn window_of(period: Period, ulid: Ulid) -> TimeRange {
-    period.around((ulid.unix_ms() as i64).saturating_mul(1_000_000))
 }

@@ -14,7 +14,7 @@ use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::selector;
 use crate::series::write_json;
-use crate::times::{self, RangeArgs};
+use crate::times::{self, Range, RangeArgs};
 
 /// List what costs most in all services: functions, libraries, services, or the values of a label.
 ///
@@ -42,6 +42,10 @@ pub(crate) struct Top {
 
     #[command(flatten)]
     range: RangeArgs,
+
+    /// Do not round the range to hours with summaries. With more than 100 services, this can take minutes.
+    #[arg(long)]
+    exact: bool,
 
     /// Also show the change since the range this much earlier, such as `7d`.
     #[arg(long, value_name = "DURATION")]
@@ -76,11 +80,13 @@ pub(crate) fn run(client: &Client, args: &Top) -> Result<Exit, Failure> {
         .append_pair("query", &(wanted.type_word.unwrap_or_default() + &wanted.labels))
         .extend_pairs([("from", range.from_ms), ("until", range.until_ms)].map(|(name, ms)| (name, ms.to_string())))
         .extend_pairs([("by", &args.by), ("sort", &args.sort), ("limit", &args.limit.to_string())])
+        .extend_pairs((!args.exact).then_some(("round", "true")))
         .extend_pairs(optional.into_iter().filter_map(|(name, value)| Some((name, value.as_ref()?))))
         .finish();
     let response: Value =
         serde_json::from_str(&client.get(&format!("/api/v1/costs?{query}"))?).map_err(Failure::bad_answer)?;
     let report = CostReport::deserialize(&response).map_err(Failure::bad_answer)?;
+    let range = report.rounded_ms.map_or(range, |[from_ms, until_ms]| Range { from_ms, until_ms });
     for left_out in &report.left_out {
         eprintln!("flamectl: warning: {}", plain(&left_out.sentence()));
     }

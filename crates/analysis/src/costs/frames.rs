@@ -16,8 +16,8 @@ use super::table::Table;
 use crate::session::{Session, with_visible_series};
 use crate::summaries::plan::{Content, Needs, Piece, Plan, Skipped};
 
-/// Maximum number of sections whose rows are fetched together, and the number of concurrent fetches.
-const SECTIONS_PER_READ: usize = 128;
+/// The rows of a table are fetched in parts of about this size, and this many parts concurrently.
+const ROWS_PER_READ: u64 = 128 << 10;
 const PARALLEL_READS: usize = 16;
 
 /// The parts of one profile type.
@@ -56,7 +56,7 @@ impl Session {
             let needs = Needs { select, labels, ..Needs::of(Content::Code(code)) };
             let part_of = |summary: &FoundSummary, overlap| (overlap == summary.window).then_some(overlap);
             while let Some(plan) = self.plan(tenant, &needs, &mut skipped, &part_of).await? {
-                let stored = stored_sections(&plan, &parts, choice.label());
+                let stored = stored_sections(&plan, &parts, choice.label(), code);
                 let (table, scales) = self.add_samples(table.clone(), &parts, Some((&plan, &stored))).await?;
                 if let Some(table) = add_stored(table, &parts, code, stored, scales.into(), &mut skipped).await? {
                     self.note(tenant, &plan.answer())?;
@@ -108,7 +108,7 @@ impl Session {
     }
 }
 
-fn stored_sections(plan: &Plan, all: &Parts, label: Option<&str>) -> Vec<Batch> {
+fn stored_sections(plan: &Plan, all: &Parts, label: Option<&str>, code: CodeTable) -> Vec<Batch> {
     let whole = all.parts.iter().zip(0..).filter(|(part, _)| part.query.select.range == all.select.range);
     let numbers: HashMap<(&str, &str), usize> = whole.map(|(part, at)| ((&*part.service, &*part.value), at)).collect();
     let nanos = |range: TimeRange| (range.to_nanos - range.from_nanos + 1) as f64;
@@ -120,7 +120,8 @@ fn stored_sections(plan: &Plan, all: &Parts, label: Option<&str>) -> Vec<Batch> 
             let (part, fraction) = (numbers.get(&(&*section.service, value)), nanos(piece.range) / nanos(piece.window));
             stored.extend(part.map(|part| Stored { section: section.clone(), part: *part, fraction }));
         }
-        batches.extend(stored.chunks(SECTIONS_PER_READ).map(|batch| (piece.clone(), batch.to_vec())));
+        let read_of = |stored: &Stored| stored.section.rows(code).start / ROWS_PER_READ;
+        batches.extend(stored.chunk_by(|a, b| read_of(a) == read_of(b)).map(|batch| (piece.clone(), batch.to_vec())));
     }
     batches
 }
@@ -156,11 +157,9 @@ async fn add_stored(
             })?;
             Ok::<_, Fault>((table, ambiguous))
         };
-        let added = match blocking(add).await? {
-            Err(fault) if !fault.is_data_loss() => return Err(fault),
-            added => skipped.unless_read(piece.window, added),
+        let Some((added, ambiguous)) = skipped.unless_damaged(piece.window, blocking(add).await?)? else {
+            return Ok(None);
         };
-        let Some((added, ambiguous)) = added else { return Ok(None) };
         (table, is_complete) = (added, is_complete && ambiguous.is_empty());
         skipped.services.entry(piece.window).or_default().extend(ambiguous);
     }

@@ -1,6 +1,6 @@
 //! Reads the stored profiles of one subject for the detection.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use flamestore_api::{QuantityQuery, Query, blocking};
@@ -9,10 +9,10 @@ use flamestore_detect::{
 };
 use flamestore_flamegraph::Tree;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
-use flamestore_model::frame::OwnCode;
+use flamestore_model::frame::{CodeKind, OwnCode, function_of};
 use flamestore_model::labels::names;
 use flamestore_model::{
-    Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, Select, Selector, SeriesPoints, TimeRange, TreeQuery,
+    Fault, Kind, LabelQuery, LabelSet, LabelsWanted, Matcher, Select, Selector, SeriesPoints, TimeRange, TreeQuery,
     TypeWanted, Unit,
 };
 
@@ -133,6 +133,42 @@ impl StoredHistory<'_> {
 
     /// Searches the allocations of the service, if it has some, for the cause of more garbage collection.
     pub(super) async fn allocator(&self, collections: &Detected) -> Result<Option<Allocator>, Fault> {
+        self.unless_refused("allocations", self.read_allocator(collections).await)
+    }
+
+    /// A finding stands without a read that exceeds a limit. Other faults may be temporary, so they fail the analysis.
+    fn unless_refused<T: Default>(&self, what: &str, result: Result<T, Fault>) -> Result<T, Fault> {
+        result.or_else(|fault| {
+            if fault.kind != Kind::Invalid {
+                return Err(fault);
+            }
+            tracing::warn!(service = self.subject.service, %fault, "cannot read the {what} for a finding");
+            Ok(T::default())
+        })
+    }
+
+    /// Functions can share a name, such as `<lambda>`. It is own code only if all of them are.
+    async fn read_owners(&self, scope: &HistoryScope) -> Result<BTreeMap<String, bool>, Fault> {
+        let query = Query::Profile(self.wanted(scope).within(self.readable(scope).map(without_end)));
+        let profile = self.session.read(query).await?.profile()?.value;
+        let (prefixes, service) = (self.session.limits.own_code.clone(), self.subject.service.clone());
+        blocking(move || {
+            let functions = profile.cost_by(|frame| {
+                let origin = (!frame.file.is_empty())
+                    .then(|| frame.origin(OwnCode { prefixes: &prefixes, service: &service }))?;
+                (!origin.library.is_empty())
+                    .then(|| (function_of(frame.name).into_owned(), origin.kind == CodeKind::Own))
+            });
+            let mut owners = BTreeMap::new();
+            for ((name, is_own), _) in functions {
+                *owners.entry(name).or_insert(true) &= is_own;
+            }
+            owners
+        })
+        .await
+    }
+
+    async fn read_allocator(&self, collections: &Detected) -> Result<Option<Allocator>, Fault> {
         let range = self.readable(&collections.regressed).unwrap_or(TimeRange::EMPTY);
         let select = Select { selector: self.selector.clone(), ..Select::everything(range) };
         let wanted = LabelsWanted::Of([names::SERVICE_NAME, names::PROFILE_TYPE].map(str::to_owned).into());
@@ -215,6 +251,10 @@ impl History for StoredHistory<'_> {
 
     fn own_code(&self) -> OwnCode<'_> {
         OwnCode { prefixes: &self.session.limits.own_code, service: &self.subject.service }
+    }
+
+    async fn owners(&self, scope: &HistoryScope) -> Result<BTreeMap<String, bool>, Fault> {
+        self.unless_refused("source files", self.read_owners(scope).await)
     }
 
     async fn timeline(&self, scope: &HistoryScope, step_ms: i64) -> Result<Vec<VersionSeries>, Fault> {

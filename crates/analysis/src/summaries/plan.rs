@@ -1,5 +1,6 @@
 //! Divides a selection into the sections of summaries that can answer it, and the rest.
 
+use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -63,6 +64,14 @@ impl Skipped {
             self.windows.insert(window);
         };
         read.map_err(skip).ok()
+    }
+
+    /// The same for rows that are decoded and added, which can also fail for the limits of the request.
+    pub(crate) fn unless_damaged<T>(&mut self, window: TimeRange, added: Result<T, Fault>) -> Result<Option<T>, Fault> {
+        match added {
+            Err(fault) if !fault.is_data_loss() => Err(fault),
+            added => Ok(self.unless_read(window, added)),
+        }
     }
 }
 
@@ -270,7 +279,7 @@ fn select_sections(
     let (mut pieces, mut rest) = (Vec::new(), BTreeMap::from([(None, gaps)]));
     let mut coarse_days = Vec::new();
     // Most services have the same labels in all summaries.
-    let mut parsed: HashMap<Arc<str>, Arc<SharedLabels>> = HashMap::default();
+    let mut parsed: HashMap<Arc<str>, (Arc<SharedLabels>, Option<bool>)> = HashMap::default();
     for Choice { summary, range, lacks_samples, is_final, sections } in choices {
         let has_hours = is_day(&summary);
         let FoundSummary { window, changed, deleted, files, .. } = summary;
@@ -291,11 +300,14 @@ fn select_sections(
                 continue;
             }
             for (at, section) in numbers.zip(of_type).filter(|(_, it)| selector.admits(SERVICE_NAME, &it.service)) {
-                if !parsed.contains_key(&section.labels) {
-                    parsed.insert(section.labels.clone(), Arc::new(SharedLabels::parse(&section.labels)?));
-                }
-                let labels = &parsed[&section.labels];
-                let (matches, has_profile) = (labels.matches(selector), has_profile(section, range, needs.content));
+                let (labels, matches) = match parsed.entry(section.labels.clone()) {
+                    Entry::Occupied(known) => known.into_mut(),
+                    Entry::Vacant(new) => {
+                        let labels = Arc::new(SharedLabels::parse(&section.labels)?);
+                        new.insert((labels.clone(), labels.matches(selector)))
+                    }
+                };
+                let (matches, has_profile) = (*matches, has_profile(section, range, needs.content));
                 if matches == Some(false) || has_profile == Some(false) {
                     continue;
                 }

@@ -48,16 +48,17 @@ impl Block {
     pub(crate) async fn footers_ahead(&self, dataset: usize, filter: &Filter<'_>) {
         let Ok(known) = self.dataset(dataset) else { return };
         let whole = filter.takes_all(known.range()) && self.hidden.is_empty();
-        let resolutions: Vec<Resolution> = Resolution::ALL
-            .into_iter()
+        let resolutions: Vec<Resolution> = (self.resolutions())
             .filter(|r| self.rolls_up(filter) && known.rows.of(Table::RollUp(*r)).1 > 0)
-            .filter(|r| whole == (*r == Resolution::Block))
+            .filter(|r| whole == r.nanos().is_none())
             .collect();
         let mut tables: Vec<Table> =
             resolutions.iter().flat_map(|r| [Table::RollUp(*r), Table::RollUpSamples(*r)]).collect();
         tables.extend((!whole).then_some(Table::Profiles));
         tables.extend(self.uses_span_filters(filter).then_some(Table::SpanFilters));
-        tables.extend((!whole || resolutions.is_empty()).then_some(Table::Samples));
+        // A tree has no totals for single series.
+        let lacks_totals = resolutions.iter().all(|r| *r == Resolution::Tree && filter.selects_within_services());
+        tables.extend((!whole || lacks_totals).then_some(Table::Samples));
         self.open_ahead(tables).await;
     }
 

@@ -51,6 +51,12 @@ impl Block {
         !self.raw_only && !filter.looks_at_ids() && !filter.looks_at_samples()
     }
 
+    /// The resolutions that a query can use, from long to short.
+    pub(crate) fn resolutions(&self) -> impl Iterator<Item = Resolution> + use<> {
+        let by_function = self.by_function;
+        Resolution::ALL.into_iter().filter(move |resolution| by_function || *resolution != Resolution::Tree)
+    }
+
     /// Selects the longest buckets that are completely in the range of the query, and removes their profiles from the
     /// pieces, which must be whole series. Series with deleted profiles are read from samples.
     pub(crate) async fn roll_up(&self, datasets: &mut [Matching], filter: &Filter<'_>) -> Result<Vec<Totals>, Fault> {
@@ -62,10 +68,9 @@ impl Block {
             pieces.extract_if(.., |piece| !hidden::times(&self.hidden, rows, piece.row).is_empty()).collect()
         };
         let hidden: Vec<Vec<Piece>> = datasets.iter_mut().map(take_hidden).collect();
-        for resolution in Resolution::ALL {
+        for resolution in self.resolutions() {
             let may_help = |of: &Matching| {
-                let helps =
-                    |piece: &Piece| resolution != Resolution::Block || filter.takes_all(of.rows[piece.row].range);
+                let helps = |piece: &Piece| resolution.nanos().is_some() || filter.takes_all(of.rows[piece.row].range);
                 self.rows_of(of.dataset).of(Table::RollUp(resolution)).1 > 0 && of.pieces.iter().any(helps)
             };
             let helped: Vec<_> = datasets.iter_mut().zip(&mut taken).filter(|(of, _)| may_help(of)).collect();

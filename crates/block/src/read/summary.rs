@@ -14,10 +14,13 @@ use crate::layout::{SummaryTable, Table};
 use crate::meta::Meta;
 use crate::read::cache::{CachedItem, Entry, Key};
 use crate::read::columns::{Checked, Columns};
+use crate::read::rollup::joined;
 use crate::read::{Block, BlockCache, blocking};
 use crate::refusal::corrupt;
 use crate::summary::{SummaryInfo, SummaryMeta, summary_folder};
 
+/// Number of ranges of loads that are decoded at once. Their rows fit into the cache of a core.
+const DECODED_RANGES: usize = 32;
 const KINDS: [CodeKind; 4] = [CodeKind::Runtime, CodeKind::StandardLibrary, CodeKind::Dependency, CodeKind::Own];
 
 /// It is cheap to clone.
@@ -25,6 +28,12 @@ const KINDS: [CodeKind; 4] = [CodeKind::Runtime, CodeKind::StandardLibrary, Code
 pub struct SummaryReader {
     /// A block without datasets that has the files.
     files: Block,
+}
+
+/// Fetched rows of the load.
+pub struct EncodedLoads {
+    columns: Columns,
+    rows: Vec<Range<u64>>,
 }
 
 /// Fetched rows of functions or libraries.
@@ -76,29 +85,9 @@ impl SummaryReader {
         self.files.open_ahead(vec![code.map_or(Table::Summary(SummaryTable::Load), table_of)]).await;
     }
 
-    /// Returns the loads in some ascending ranges of rows.
-    pub async fn loads(&self, rows: Vec<Range<u64>>) -> Result<Vec<LoadRow>, Fault> {
-        let columns = self.columns(Table::Summary(SummaryTable::Load), 2, &rows).await?;
-        blocking(move || {
-            let columns = columns.check()?;
-            let [from, nanos, total, profiles] =
-                ["time", "duration_nanos", "total_value", "profile_count"].map(|path| columns.i64s(path, &rows));
-            let [amount, alive, profiled] =
-                ["amount", "instance_seconds", "profiled_seconds"].map(|path| columns.f64s(path, &rows));
-            let (from, nanos, total, profiles) = (from?, nanos?, total?, profiles?);
-            let (amount, alive, profiled) = (amount?, alive?, profiled?);
-            let load = |row: usize| LoadRow {
-                from_nanos: from[row],
-                until_nanos: from[row].saturating_add(nanos[row]),
-                amount: amount[row],
-                instance_seconds: alive[row],
-                profiled_seconds: profiled[row],
-                total: total[row],
-                profiles: profiles[row] as u64,
-            };
-            Ok((0..from.len()).map(load).collect())
-        })
-        .await
+    /// Fetches some ascending ranges of rows.
+    pub async fn loads(&self, rows: Vec<Range<u64>>) -> Result<EncodedLoads, Fault> {
+        Ok(EncodedLoads { columns: self.columns(Table::Summary(SummaryTable::Load), 2, &rows).await?, rows })
     }
 
     /// Fetches some ascending ranges of rows.
@@ -115,6 +104,37 @@ impl SummaryReader {
 
 fn table_of(table: CodeTable) -> Table {
     Table::Summary(if table == CodeTable::Functions { SummaryTable::Functions } else { SummaryTable::Libraries })
+}
+
+impl EncodedLoads {
+    /// Calls `found` with the index and the rows of each range. It blocks.
+    pub fn decode(self, mut found: impl FnMut(usize, &[LoadRow]) -> Result<(), Fault>) -> Result<(), Fault> {
+        let (columns, mut loads) = (self.columns.check()?, Vec::new());
+        for (ranges, first) in self.rows.chunks(DECODED_RANGES).zip((0..).step_by(DECODED_RANGES)) {
+            let rows = joined(ranges.iter().cloned());
+            let [from, nanos, total, profiles] =
+                ["time", "duration_nanos", "total_value", "profile_count"].map(|path| columns.i64s(path, &rows));
+            let [amount, alive, profiled] =
+                ["amount", "instance_seconds", "profiled_seconds"].map(|path| columns.f64s(path, &rows));
+            let (from, nanos, total, profiles) = (from?, nanos?, total?, profiles?);
+            let (amount, alive, profiled) = (amount?, alive?, profiled?);
+            let mut decoded = (0..from.len()).map(|row| LoadRow {
+                from_nanos: from[row],
+                until_nanos: from[row].saturating_add(nanos[row]),
+                amount: amount[row],
+                instance_seconds: alive[row],
+                profiled_seconds: profiled[row],
+                total: total[row],
+                profiles: profiles[row] as u64,
+            });
+            for (range, at) in ranges.iter().zip(first..) {
+                loads.clear();
+                loads.extend(decoded.by_ref().take((range.end - range.start) as usize));
+                found(at, &loads)?;
+            }
+        }
+        Ok(())
+    }
 }
 
 impl EncodedCode {

@@ -29,18 +29,8 @@ struct Reads {
     rows: Vec<(Table, Vec<Range<u64>>)>,
 }
 
-/// The stacks of a dataset that match a filter.
-struct WantedStacks {
-    names: Arc<Symbols>,
-    nodes: Vec<bool>,
-}
-
-impl WantedStacks {
-    fn hold(&self, stack: u32) -> Option<bool> {
-        let node = *self.names.stacks.fn_node.get(stack as usize)?;
-        self.nodes.get(node as usize).copied()
-    }
-}
+/// Whether each stack of a dataset matches a filter.
+type WantedStacks = Vec<bool>;
 
 pub(crate) fn row_count(ranges: &[Range<u64>]) -> u64 {
     ranges.iter().map(|rows| rows.end.saturating_sub(rows.start)).sum()
@@ -165,14 +155,16 @@ impl Block {
         let object = self.meta.key(Table::Samples.file());
         let add = move |totals: &mut Vec<Option<i64>>, profile: usize, samples: SampleBatch<'_>| {
             let Some((total, position)) = totals.get_mut(profile).zip(positions.get(profile)) else { return Ok(()) };
-            let wanted = wanted.get(*position);
+            let (wanted, mut sum, mut is_found) = (wanted.get(*position), total.unwrap_or(0), total.is_some());
             samples.each(|stack, value| {
-                let is_wanted = wanted.map_or(Some(true), |wanted| wanted.hold(stack));
-                if is_wanted.ok_or_else(|| corrupt(&object, "a stack id is too large"))? {
-                    *total = Some(total.unwrap_or(0).saturating_add(value));
-                }
+                let is_wanted = wanted.map_or(Some(&true), |wanted| wanted.get(stack as usize));
+                // The processor could not predict a branch.
+                let is_wanted = *is_wanted.ok_or_else(|| corrupt(&object, "a stack id is too large"))?;
+                (sum, is_found) = (sum.saturating_add(value * i64::from(is_wanted)), is_found | is_wanted);
                 Ok(())
-            })
+            })?;
+            *total = is_found.then_some(sum);
+            Ok(())
         };
         self.scan(Table::Samples, &ranges, filter, Ids::AsFiltered, vec![None; ranges.len()], add).await
     }
@@ -185,7 +177,7 @@ impl Block {
         let (names, filter) = (self.own_names_of(datasets).await?, filter.clone());
         let evaluate = move |names: Arc<Symbols>| {
             let nodes = wanted(&names.strings, &names.fn_tree.parent, &names.fn_tree.name, &filter);
-            WantedStacks { names, nodes }
+            names.stacks.fn_node.iter().map(|node| nodes[*node as usize]).collect()
         };
         blocking(move || Ok(names.into_iter().map(evaluate).collect())).await
     }

@@ -1,9 +1,10 @@
 //! Computes roll-ups, the totals of time buckets by stack, while samples are written.
 //!
 //! The totals of an hour are computed from those of five minutes, those of a series from its hours, and those of a
-//! profile type from its series. So each sample is added only once. Memory is needed for the four open buckets and, for
-//! each resolution, the rows of the next row group.
+//! profile type from its series. So each sample is added only once. The tree of a profile type is computed from the hours.
+//! Memory is needed for the open buckets and, for each resolution, the rows of the next row group.
 
+mod by_function;
 mod sink;
 mod sums;
 
@@ -15,6 +16,7 @@ use crate::meta::DatasetRows;
 use crate::write::input::ProfileInput;
 use crate::write::series::changed;
 use crate::write::table::{EncodeOptions, Encoded};
+pub(crate) use by_function::SameFunctions;
 use sink::{Row, Sink};
 use sums::Sums;
 
@@ -23,14 +25,14 @@ use sums::Sums;
 /// separately for each profile type of a service.
 const fn min_fold(resolution: Resolution) -> u64 {
     match resolution {
-        Resolution::Block => 8,
+        Resolution::Tree | Resolution::Block => 8,
         Resolution::Hour => 16,
         Resolution::FiveMinutes => 32,
     }
 }
 
 /// The totals of all series of a profile type are written only if they have at most one row per this number of rows of
-/// the single series.
+/// the single series. The same holds for its tree against these totals.
 const MIN_JOIN: u64 = 2;
 
 /// Indexes of the open buckets, from short to long.
@@ -75,8 +77,8 @@ struct Open {
 }
 
 impl Open {
-    fn new(grid: Option<i64>) -> Self {
-        Open { grid, bucket: None, sums: Sums::default() }
+    fn new(resolution: Resolution) -> Self {
+        Open { grid: resolution.nanos(), bucket: None, sums: Sums::new(resolution) }
     }
 
     fn holds(&self, time: i64) -> bool {
@@ -103,35 +105,38 @@ impl Open {
 /// they are written.
 pub(crate) struct RollUps {
     open: [Open; 4],
+    /// The totals of the current profile type by function.
+    tree: Sums,
+    /// The writer of symbols fills it before the profiles of a dataset.
+    pub(crate) same_functions: SameFunctions,
     /// In the order of [`Resolution::ALL`].
-    sinks: [Sink; 3],
+    sinks: [Sink; 4],
     service: ByteArray,
     profile_type: ByteArray,
     series: u32,
     /// Number of series of the current profile type, and of the rows of their totals.
     series_of_type: u64,
     rows_of_series: u64,
+    /// Number of the totals of all its series together, if it has them.
+    rows_of_type: Option<u64>,
     next_profile: u32,
     next_sample: u64,
 }
 
 impl RollUps {
     pub(crate) fn new(options: &EncodeOptions) -> Result<Self, Fault> {
-        let sink = |resolution| Sink::new(resolution, options);
-        let grid = Resolution::nanos;
+        let [tree, block, hour, five_minutes] = Resolution::ALL.map(|resolution| Sink::new(resolution, options));
         Ok(RollUps {
-            open: [
-                Open::new(grid(Resolution::FiveMinutes)),
-                Open::new(grid(Resolution::Hour)),
-                Open::new(None),
-                Open::new(None),
-            ],
-            sinks: [sink(Resolution::Block)?, sink(Resolution::Hour)?, sink(Resolution::FiveMinutes)?],
+            open: [Resolution::FiveMinutes, Resolution::Hour, Resolution::Block, Resolution::Block].map(Open::new),
+            tree: Sums::new(Resolution::Tree),
+            same_functions: SameFunctions::default(),
+            sinks: [tree?, block?, hour?, five_minutes?],
             service: ByteArray::from(""),
             profile_type: ByteArray::from(""),
             series: 0,
             series_of_type: 0,
             rows_of_series: 0,
+            rows_of_type: None,
             next_profile: 0,
             next_sample: 0,
         })
@@ -140,7 +145,9 @@ impl RollUps {
     /// Heap memory of the data that is not written to disk yet.
     pub(crate) fn held_bytes(&self) -> usize {
         let open: usize = self.open.iter().map(|open| open.sums.held_bytes()).sum();
-        open + self.sinks.iter().map(Sink::held_bytes).sum::<usize>()
+        open + self.tree.held_bytes()
+            + self.same_functions.held_bytes()
+            + self.sinks.iter().map(Sink::held_bytes).sum::<usize>()
     }
 
     /// Starts a series. Must be called only for series with profiles.
@@ -190,7 +197,9 @@ impl RollUps {
         self.end_series()?;
         self.end_type()?;
         let mut rows = DatasetRows::default();
-        let [block, hour, five_minutes] = &mut self.sinks;
+        (self.tree, self.same_functions) = (Sums::new(Resolution::Tree), SameFunctions::default());
+        let [tree, block, hour, five_minutes] = &mut self.sinks;
+        (rows.rollup_tree, rows.rollup_tree_samples) = tree.end_dataset();
         (rows.rollup_block, rows.rollup_block_samples) = block.end_dataset();
         (rows.rollup_1h, rows.rollup_1h_samples) = hour.end_dataset();
         (rows.rollup_5m, rows.rollup_5m_samples) = five_minutes.end_dataset();
@@ -211,9 +220,20 @@ impl RollUps {
     }
 
     fn end_type(&mut self) -> Result<(), Fault> {
+        let bucket = self.open[TYPE].bucket;
         self.close(TYPE, true)?;
-        (self.series_of_type, self.rows_of_series) = (0, 0);
-        self.sinks.iter_mut().try_for_each(Sink::end_run)
+        let [tree, block, hour, five_minutes] = &mut self.sinks;
+        // The rows that a query reads without the tree.
+        let summed = block.end_run()?;
+        let totals = if summed > 0 { self.rows_of_type.unwrap_or(self.rows_of_series) } else { 0 };
+        let by_stack = totals + bucket.map_or(0, |bucket| bucket.samples) - summed;
+        let saves_rows = |sums: &&[(u32, i64)]| sums.len() as u64 * MIN_JOIN <= by_stack;
+        if let Some((bucket, sums)) = bucket.zip(self.tree.take().filter(saves_rows)) {
+            let (service, profile_type, count) = (self.service.clone(), self.profile_type.clone(), sums.len() as u32);
+            tree.push(Row { service, profile_type, series: None, bucket, first: 0, count }, sums)?;
+        }
+        (self.series_of_type, self.rows_of_series, self.rows_of_type) = (0, 0, None);
+        [tree, hour, five_minutes].into_iter().try_for_each(|sink| sink.end_run().map(drop))
     }
 
     /// Writes the open bucket of a level and adds it to the next level. `last` is true if its series ends.
@@ -227,8 +247,15 @@ impl RollUps {
         if let Some(next) = above.first_mut() {
             next.add(bucket, sums);
         }
+        if level == HOUR {
+            let same = &self.same_functions;
+            match sums.filter(|_| !same.is_too_large()) {
+                Some(sums) => sums.iter().for_each(|(stack, value)| self.tree.add_one(same.first_like(*stack), *value)),
+                None => self.tree.add(None),
+            }
+        }
         let Some(sums) = sums.filter(|_| !is_whole_series) else { return Ok(()) };
-        let [block, hour, five_minutes] = &mut self.sinks;
+        let [_, block, hour, five_minutes] = &mut self.sinks;
         let sink = match level {
             FIVE_MINUTES => five_minutes,
             HOUR => hour,
@@ -241,6 +268,7 @@ impl RollUps {
         if level == TYPE && (self.series_of_type < 2 || rows * MIN_JOIN > self.rows_of_series) {
             return Ok(());
         }
+        self.rows_of_type = (level == TYPE).then_some(rows);
         let row = Row {
             service: self.service.clone(),
             profile_type: self.profile_type.clone(),

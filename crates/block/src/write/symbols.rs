@@ -4,6 +4,7 @@ use flamestore_model::Fault;
 use parquet::data_type::ByteArray;
 
 use crate::layout::Table;
+use crate::write::rollup::SameFunctions;
 use crate::write::stream::{DatasetStream, FunctionRow, LocationRow};
 use crate::write::table::{EncodeOptions, Encoded, Group, TableWriter};
 
@@ -45,6 +46,7 @@ impl SymbolTables {
         &mut self,
         service: &ByteArray,
         dataset: &mut dyn DatasetStream,
+        mut same: Option<&mut SameFunctions>,
     ) -> Result<SymbolRows, Fault> {
         let mut rows = SymbolRows::default();
         let table = &mut self.functions;
@@ -55,6 +57,7 @@ impl SymbolTables {
         let (mut id, mut mapping) = (0, Texts::default());
         dataset.locations(&mut |row| {
             let id = next(&mut id)?;
+            same.iter_mut().for_each(|same| same.add_location(&row));
             // A location without lines has one row too.
             for index in 0..row.lines.len().max(1) {
                 location(table.next_row()?, service, id, index, &row, &mut mapping)?;
@@ -75,6 +78,7 @@ impl SymbolTables {
         let table = &mut self.stacktraces;
         table.dataset()?;
         dataset.stacks(&mut |row| {
+            same.iter_mut().for_each(|same| same.add_stack(row));
             let g = table.next_row()?;
             g.text(0, service);
             g.u32(1, next_from_one(&mut rows.stacktraces)?);

@@ -4,16 +4,18 @@ use flamestore_block::{Block, BlockMeta, DatasetInput, Hidden, Written, upload, 
 use flamestore_flamegraph::{ProfileMerge, TreeMerger};
 use flamestore_model::{Kind, ProfileId, ProfileType, Selector, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::Bucket;
+use flamestore_symbols::tables::NO_MAPPING;
+use flamestore_symbols::{Function, Line, Location};
 use proptest::prelude::*;
 
-use crate::held::{Dataset, Profile};
+use crate::held::{Dataset, Profile, fold_by_name};
 use crate::made::{self, Rng, Size, TYPES};
 use crate::round_trip::{runtime, same_answers};
 use crate::{block_meta, everything, naive, open};
 
 const SIZE: Size = Size { functions: 12, stacks: 30, pods: 3, profiles: 0, samples: 1, links: false };
 const MINUTE: i64 = 60_000_000_000;
-pub(crate) const FILES: [&str; 6] = [
+const FILES: [&str; 6] = [
     "rollup_block.parquet",
     "rollup_block_samples.parquet",
     "rollup_1h.parquet",
@@ -240,6 +242,64 @@ fn a_long_range_reads_roll_ups_and_few_samples() {
             assert_eq!((raw.samples, raw.profiles), (cost.samples, cost.profiles));
             assert_eq!(raw.bytes() > cost.bytes(), unread.contains(&"samples.parquet"), "{raw:?} {cost:?}");
         }
+    });
+}
+
+/// Creates three series in which no stack repeats often, but all stacks are lines of a few functions.
+pub(crate) fn with_many_lines() -> Dataset {
+    let mut dataset = made::dataset("a", 7, Size { functions: 0, stacks: 0, ..SIZE });
+    let symbols = &mut dataset.symbols;
+    for number in 0..10 {
+        let name = symbols.strings.push(&format!("f{number}"));
+        symbols.functions.push(Function { name, system_name: name, filename: 0, start_line: 0 });
+    }
+    for id in 0..3000 {
+        symbols.lines.push(Line { function: id % 10, line: id.into() });
+        let (mapping, is_folded) = (NO_MAPPING, false);
+        symbols.locations.push(Location { mapping, address: 0, is_folded, first_line: id, end_line: id + 1 });
+        symbols.stacks.parent.push(if id < 100 { 0 } else { 1 + id % 7 });
+        symbols.stacks.location.push(id);
+    }
+    fold_by_name(symbols);
+    let mut rng = Rng(3);
+    for series in dataset.series.iter_mut().filter(|s| s.profile_type == TYPES[1]) {
+        let profile = |minute| {
+            let (stacks, values) = (0..40).map(|_| (1 + rng.below(3000) as u32, 1 + rng.below(99) as i64)).unzip();
+            Profile { time_nanos: minute * MINUTE, stacks, values, ..Profile::default() }
+        };
+        series.profiles = (0..120).map(profile).collect();
+    }
+    dataset.sort();
+    dataset
+}
+
+#[test]
+fn a_flame_graph_of_a_whole_block_reads_totals_by_function_and_an_export_does_not() {
+    let datasets = [with_many_lines()];
+    runtime().block_on(async {
+        let (bucket, block) = stored(&datasets).await;
+        let (mut query, rows) = (everything(), block.meta().datasets[0].rows);
+        assert_eq!((rows.rollup_block.1, rows.rollup_tree.1, rows.rollup_tree_samples.1), (0, 1, 80));
+        query.select.profile_type = Some(ProfileType::parse(TYPES[1]).unwrap());
+        let (mut of_pod, mut below) = (query.clone(), query.clone());
+        of_pod.select.selector = Selector::parse("{pod=\"a-1\"}").unwrap();
+        below.stacks.call_site = vec!["f3".to_owned()];
+        for query in [&query, &of_pod, &below] {
+            same_answers(&block, &datasets, query).await;
+        }
+        same_answers(&open(&bucket, block.meta().without_trees()), &datasets, &query).await;
+        let deleted = Hidden { selector: of_pod.select.selector.clone(), range: TimeRange::from_millis(0, 600_000) };
+        let mut left = datasets.clone();
+        for series in left[0].series.iter_mut().filter(|series| deleted.selector.matches(&series.labels)) {
+            series.profiles.retain(|profile| !deleted.range.contains(profile.time_nanos));
+        }
+        assert_ne!(naive::tree(&left, &query), naive::tree(&datasets, &query));
+        same_answers(&block.hiding([deleted].into()), &left, &query).await;
+        for file in ["samples.parquet", "profiles.parquet"] {
+            bucket.delete(&block.meta().key(file)).await.unwrap();
+        }
+        let fresh = open(&bucket, (**block.meta()).clone());
+        assert_eq!(tree(&fresh, &query).await, naive::tree(&datasets, &query));
     });
 }
 

@@ -98,8 +98,9 @@ async fn inconsistent_tables_are_detected_despite_correct_checksums() {
 #[tokio::test]
 async fn wrong_roll_ups_are_detected_despite_correct_checksums() {
     let mut noticed = 0;
-    for seed in 0..3 {
-        let truth = [rolled::dataset("a", seed, false), rolled::dataset("b", seed + 50, seed % 2 == 0)];
+    for seed in 0..4 {
+        let first = if seed < 3 { rolled::dataset("a", seed, false) } else { rolled::with_many_lines() };
+        let truth = [first, rolled::dataset("b", seed + 50, seed % 2 == 0)];
         let (bucket, good) = rolled::stored(&truth).await;
         assert_eq!(damages(&bucket, good.meta()).await, [], "seed {seed}");
         // The same profiles, except for one value, which is larger by one.
@@ -110,7 +111,7 @@ async fn wrong_roll_ups_are_detected_despite_correct_checksums() {
         };
         *value = value.wrapping_add(1);
         let (others, other) = rolled::stored(&lies).await;
-        let roll_ups = other.meta().files.iter().filter(|f| rolled::FILES.contains(&f.path.as_str()));
+        let roll_ups = other.meta().files.iter().filter(|f| f.path.starts_with("rollup_"));
         for theirs in roll_ups.filter(|f| !good.meta().files.contains(f)) {
             let mut meta = Meta::clone(good.meta());
             *meta.files.iter_mut().find(|f| f.path == theirs.path).unwrap() = theirs.clone();

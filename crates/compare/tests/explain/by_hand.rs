@@ -276,3 +276,38 @@ fn a_new_closure_that_wraps_a_function_leaves_the_cause_to_it() {
     let first = compare("m;a 5000, m;b 5000", after).rows(None, 1).0.remove(0);
     assert_eq!((&*first.name, first.kind), ("parse", RowKind::Slower));
 }
+
+#[test]
+fn the_program_is_not_slower_if_the_threads_of_its_runtime_leave_it_more_of_a_core() {
+    let stacks = |work: u32, jit: u32| {
+        format!("t;main;a {work}, t;main;b {work}, t;main;c {work}, t;c1;parse {jit}, t;c2;inline {jit}, t;sweep {jit}")
+    };
+    let found = findings(&compare(&stacks(2400, 900), &stacks(3000, 300)));
+    assert!(found.len() == 3 && found.iter().all(|row| row.contains(" Faster ")), "{found:?}");
+}
+
+#[test]
+fn the_noise_of_the_cost_has_the_spread_of_the_new_instances() {
+    let verdict = |new: [u32; 3]| {
+        let mut comparer = Comparer::new(QuantityKind::Rate, usize::MAX);
+        let stacks = |samples: u32| tree(&format!("m;a {samples}, m;b {samples}"));
+        for (side, instances) in [(Side::Left, [5000; 3]), (Side::Right, new)] {
+            comparer.add_slice(side, &stacks(instances.iter().sum()), 30.0);
+            instances.into_iter().for_each(|samples| comparer.add_instance(side, &stacks(samples), 10.0));
+        }
+        comparer.finish(Setting { profiled: [30.0; 2], instances: [3.0; 2], ..SETTING }).verdict()
+    };
+    assert_eq!([[5500; 3], [6000, 7000, 9000], [5000, 5000, 15000]].map(verdict), [Conclusion::GrewAlike; 3]);
+    assert_eq!(verdict([4500, 5000, 7000]), Conclusion::Unchanged);
+}
+
+#[test]
+fn a_few_threads_of_the_runtime_are_no_reference_for_the_whole_program() {
+    let stacks = |work: u32, runtime: u32| {
+        let handlers: String = (0..10).map(|n| format!("t;main;handler{n} {work}, ")).collect();
+        format!("{handlers}t;collect {runtime}, t;watch {runtime}")
+    };
+    let comparison = compare(&stacks(930, 350), &stacks(1130, 260));
+    assert!(findings(&comparison).iter().all(|row| !row.contains(" Slower ")), "{:?}", findings(&comparison));
+    assert!((0.18..0.22).contains(&comparison.common), "{}", comparison.common);
+}

@@ -120,9 +120,9 @@ fn regressions_in_random_histories_are_found_and_harmless_events_are_not() {
     assert!(large.trees / large.histories <= 200);
 }
 
-/// Returns the range of seeds in `DETECT_SEEDS`.
-fn seeds() -> Range<u64> {
-    let seeds = std::env::var("DETECT_SEEDS").unwrap_or_else(|_| "0..200".to_owned());
+/// Returns the range of seeds in `DETECT_SEEDS`, if that is set.
+pub(crate) fn seeds_or(usual: Range<u64>) -> Range<u64> {
+    let Ok(seeds) = std::env::var("DETECT_SEEDS") else { return usual };
     let (first, end) = seeds.split_once("..").expect("DETECT_SEEDS must be a range such as 0..200");
     first.parse().unwrap()..end.parse().unwrap()
 }
@@ -130,8 +130,8 @@ fn seeds() -> Range<u64> {
 #[test]
 #[ignore = "takes minutes"]
 fn large_evaluation_of_cpu() {
-    let all @ [_, small, medium, large] = evaluate(seeds(), false);
-    assert!(100 * all.iter().map(|counts| counts.wrong).sum::<usize>() <= 2 * seeds().count());
+    let all @ [_, small, medium, large] = evaluate(seeds_or(0..200), false);
+    assert!(100 * all.iter().map(|counts| counts.wrong).sum::<usize>() <= 2 * seeds_or(0..200).count());
     assert!(2 * small.right >= small.histories);
     assert!(100 * (medium.right + large.right) >= 95 * (medium.histories + large.histories));
 }
@@ -139,7 +139,7 @@ fn large_evaluation_of_cpu() {
 #[test]
 #[ignore = "takes minutes"]
 fn large_evaluation_of_memory() {
-    let [harmless, _, medium, large] = evaluate(seeds(), true);
+    let [harmless, _, medium, large] = evaluate(seeds_or(0..200), true);
     assert!(100 * harmless.wrong <= 2 * harmless.histories);
     assert!(2 * (medium.right + large.right) >= medium.histories + large.histories);
 }

@@ -14,6 +14,7 @@ use flamestore_model::frame::without_position;
 use regex::{NoExpand, Regex};
 use serde_json::Value;
 
+use crate::evaluation::seeds_or;
 use crate::random::Random;
 use crate::service::{MINUTE_MS, ms, now};
 
@@ -27,9 +28,18 @@ fn samples(path: &Path, has_bare_names: bool, stacks: &mut TreeMerger, random: &
     flate2::read::GzDecoder::new(std::fs::File::open(path).unwrap()).read_to_string(&mut text).unwrap();
     // The server removes the parts of generated names that differ between processes.
     let text = Regex::new(r"\$\$Lambda(\$\d+)?[./]0x[0-9a-f]+").unwrap().replace_all(&text, NoExpand("$$Lambda"));
+    // The frames of the previous stack, with their nodes. Most stacks begin like it.
+    let mut path: Vec<(&str, u32)> = Vec::new();
     for (stack, count) in text.lines().filter_map(|line| line.rsplit_once(' ')) {
-        let names = stack.split(';').map(|name| if has_bare_names { without_position(name) } else { name });
-        let leaf = names.fold(0, |node, name| stacks.add_child(node, name, 0));
+        let mut leaf = 0;
+        for (depth, frame) in stack.split(';').enumerate() {
+            if path.get(depth).is_none_or(|(known, _)| *known != frame) {
+                path.truncate(depth);
+                let name = if has_bare_names { without_position(frame) } else { frame };
+                path.push((frame, stacks.add_child(leaf, name, 0)));
+            }
+            leaf = path[depth].1;
+        }
         samples.extend(std::iter::repeat_n(leaf, count.parse().unwrap()));
     }
     (1..samples.len()).for_each(|at| samples.swap(at, random.below(at + 1)));
@@ -216,7 +226,7 @@ fn real_regressions_are_found_and_harmless_upgrades_are_not() {
     let cases = all[std::env::var("DETECT_LIST").as_deref().unwrap_or("cases")].as_array().unwrap();
     // For each kind, the numbers of results and of wrong ones.
     let mut counts: HashMap<&str, [usize; 2]> = HashMap::new();
-    for (seed, case) in (1..=5).flat_map(|seed| cases.iter().map(move |case| (seed, case))) {
+    for (seed, case) in seeds_or(1..6).flat_map(|seed| cases.iter().map(move |case| (seed, case))) {
         let [results, wrong] = counts.entry(case["kind"].as_str().unwrap()).or_default();
         (*results, *wrong) = (*results + 1, *wrong + usize::from(!is_right(&folder, case, seed)));
     }

@@ -80,6 +80,7 @@ pub(crate) struct Service {
     pub(crate) has_pods: bool,
     /// The samples that a pod takes in a minute at the load 1.
     pub(crate) samples: f64,
+    pub(crate) profile_ms: i64,
     /// The load of a pod in each minute. It is 0 in gaps.
     pub(crate) load: Vec<f64>,
     /// The functions of each stack that vary, without recursion.
@@ -204,7 +205,7 @@ impl History for Service {
                 LoadPoint { time_ms: ms(minutes[0]) / step_ms * step_ms, value: mean(0), instances: mean(1) }
             };
             let points = minutes.chunk_by(|a, b| ms(*a) / step_ms == ms(*b) / step_ms).map(point).collect();
-            VersionSeries { version: version.to_owned(), points, profile_ms: 15_000 }
+            VersionSeries { version: version.to_owned(), points, profile_ms: self.profile_ms }
         };
         Ok(versions.into_iter().map(series).collect())
     }

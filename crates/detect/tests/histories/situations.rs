@@ -93,6 +93,16 @@ fn a_canary_is_found_and_ends_with_its_rollback() {
 }
 
 #[test]
+fn a_recheck_sees_a_rollback_in_profiles_of_ten_minutes() {
+    let (mut plan, _) = with_slow_build(6 * HOUR, 0.05, 1..2);
+    plan.roll_out(1, 3 * HOUR, 0, ALL);
+    plan.roll_out(0, 4 * HOUR, 0, ALL);
+    let service = Service { profile_ms: 10 * MINUTE_MS, ..plan.finish() };
+    let open = only(&service, 0..4 * HOUR);
+    assert_eq!(now(recheck(&service, service.measure(), &open, ms(4 * HOUR + 25))), Recheck::Ended);
+}
+
+#[test]
 fn a_later_version_ends_a_regression_only_if_it_fixes_it() {
     let (mut plan, _) = with_slow_build(8 * HOUR, 0.05, 1..3);
     for build in 1..4 {

@@ -130,7 +130,7 @@ mod tests {
             "labels": {
                 "alertname": "ProfileRegression", "severity": "warning", "tenant": "a(1)",
                 "service_name": "checkout", "profile_type": "cpu", "function": "encode", "version": "2",
-                "finding_group": flamestore_report::wording::group(&tracked.regression),
+                "finding_group": tracked.regression.group,
             },
             "annotations": {"summary": "encode is slower", "link": link, "id": "encode@2"},
             "startsAt": "1970-01-01T01:10:00.000Z", "endsAt": "1970-01-01T01:40:00.000Z", "generatorURL": link,

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use flamestore_model::TenantId;
 use flamestore_report::regressions::Regression;
-use flamestore_report::wording::group;
 use flamestore_telemetry::metrics::regressions::RegressionMetrics;
 use flamestore_telemetry::metrics::{MAX_TENANT_LABELS, gauge};
 
@@ -22,8 +21,8 @@ pub(super) const LABEL_NAMES: [&str; 6] =
 
 /// Returns the values of [`LABEL_NAMES`], for series and alerts.
 pub(super) fn label_values(tenant: &TenantId, finding: &Regression) -> [String; 6] {
-    let Regression { service, profile_type, function, version, .. } = finding;
-    [tenant.as_str(), service, profile_type, function, version.as_deref().unwrap_or_default(), &group(finding)]
+    let Regression { service, profile_type, function, version, group, .. } = finding;
+    [tenant.as_str(), service, profile_type, function, version.as_deref().unwrap_or_default(), group]
         .map(|value| value.chars().take(MAX_VALUE_CHARS).collect())
 }
 

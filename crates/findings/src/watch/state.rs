@@ -6,7 +6,7 @@ use flamestore_detect::{Detected, Recheck};
 use flamestore_model::frame::{RuntimeWork, function_of};
 use flamestore_report::regressions::{Regression, RegressionKind, RegressionState};
 use flamestore_report::wording::group;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 /// Maximum number of findings of a tenant, and of bytes in their function names.
 const MAX_FINDINGS: usize = 200;
@@ -31,6 +31,7 @@ pub(super) struct Findings {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Tracked {
+    #[serde(deserialize_with = "with_group")]
     pub regression: Regression,
     /// The input of rechecks. It has the share of the baseline, so a finding outlasts the profiles of its baseline.
     pub detected: Detected,
@@ -40,6 +41,11 @@ pub(super) struct Tracked {
     /// The time at which it was resolved or accepted.
     pub closed_at_ms: Option<i64>,
     pub accepted_by: Option<String>,
+}
+
+/// Version 0.2 stores no group.
+fn with_group<'de, D: Deserializer<'de>>(stored: D) -> Result<Regression, D::Error> {
+    Regression::deserialize(stored).map(|regression| Regression { group: group(&regression), ..regression })
 }
 
 /// A result of an evaluation. Partial data gives none.
@@ -165,11 +171,7 @@ fn progress(known_ms: i64, now_ms: i64) -> i64 {
 impl Findings {
     /// Applies the results of an evaluation. A repetition changes nothing.
     pub(super) fn apply(&mut self, observations: &[Observation], now_ms: i64) {
-        for known in &mut self.tracked {
-            known.discard_future(now_ms);
-            // Version 0.2 stores no group.
-            known.regression.group = group(&known.regression);
-        }
+        self.tracked.iter_mut().for_each(|known| known.discard_future(now_ms));
         for observation in observations {
             match observation {
                 Observation::Analysis(all) => all.iter().for_each(|sighting| self.note(sighting, all, now_ms)),

@@ -30,6 +30,10 @@ impl Extent {
         self.from <= time && time < self.until
     }
 
+    pub(super) fn covers(self, other: Extent) -> bool {
+        self.from <= other.from && other.until <= self.until
+    }
+
     /// The time that both have. `None` if there is none.
     pub(super) fn cut(self, other: Extent) -> Option<Extent> {
         let common = Extent { from: self.from.max(other.from), until: self.until.min(other.until) };
@@ -78,6 +82,12 @@ impl Steps {
 
     pub(super) fn start_of(self, index: usize) -> i64 {
         self.range.from.saturating_add(self.nanos.saturating_mul(index as i64))
+    }
+
+    /// The step of a time in the range, with its extent.
+    pub(super) fn around(self, time: i64) -> (usize, Extent) {
+        let index = self.index_of(time);
+        (index, Extent { from: self.start_of(index), until: self.start_of(index + 1) })
     }
 
     /// The steps that an extent in the range overlaps, each with the seconds of the overlap.

@@ -120,6 +120,19 @@ impl QuantitySum {
     /// The groups need more memory than allowed.
     pub fn add_loads(&mut self, window: TimeRange, group: LabelList, loads: &[LoadRow]) -> Result<(), Fault> {
         let Some(window) = Extent::of(window).cut(self.steps.range) else { return Ok(()) };
+        // Most loads are much shorter than a step.
+        let (mut joined, mut step) = (Vec::new(), None::<Extent>);
+        for load in loads {
+            let fits = step.is_some_and(|step| step.covers(Extent { from: load.from_nanos, until: load.until_nanos }));
+            load.append_to(&mut joined, fits);
+            if !fits {
+                step = window
+                    .contains(load.from_nanos)
+                    .then(|| self.steps.around(load.from_nanos).1.cut(window))
+                    .flatten();
+            }
+        }
+        let loads = &joined;
         self.total.add_loads(window, loads);
         if self.options.group_by.is_empty() {
             return Ok(());
@@ -190,10 +203,18 @@ impl QuantitySum {
         covered: &[Extent],
     ) {
         let (mut by_group, mut overlaps) = (Vec::new(), Vec::new());
+        // The step in which the last reading has ended, and a covered part of it. Most readings are within that.
+        let mut last = None::<(usize, Extent)>;
         for reading in readings.iter().filter(|reading| reading.held.cut(window).is_some()) {
             let Part { time, point, .. } = reading.parts[0];
             overlaps.clear();
-            reading.held.within(covered).for_each(|extent| overlaps.extend(self.steps.overlaps(extent)));
+            if let Some((step, _)) = last.filter(|(_, extent)| extent.covers(reading.held)) {
+                overlaps.push((step, reading.held.seconds()));
+            } else if let Some(end) = reading.held.within(covered).last().map(|extent| extent.until - 1) {
+                reading.held.within(covered).for_each(|extent| overlaps.extend(self.steps.overlaps(extent)));
+                let (step, extent) = self.steps.around(end);
+                last = Extent { from: end, ..extent }.within(covered).next().map(|extent| (step, extent));
+            }
             let add = |to: &mut Totals, total: i64| {
                 let profile =
                     StepExemplar { profile_id: point.profile_id, time_ms: time.div_euclid(MILLISECOND), total };
@@ -202,6 +223,11 @@ impl QuantitySum {
                     to.count(total);
                 }
             };
+            if let [part] = reading.parts {
+                add(&mut self.total, point.total);
+                group_of[part.series as usize].into_iter().for_each(|group| add(&mut self.groups[group], point.total));
+                continue;
+            }
             add(&mut self.total, reading.parts.iter().map(|part| part.point.total).fold(0, i64::saturating_add));
             by_group.clear();
             by_group.extend(reading.parts.iter().filter_map(|p| Some((group_of[p.series as usize]?, p.point.total))));
@@ -274,14 +300,15 @@ impl QuantitySum {
 }
 
 fn presence(readings: &[Reading<'_>], covered: &[Extent]) -> Presence {
-    let push = |to: &mut Vec<(Extent, f64)>, extent: Extent, instances: f64| match to.last_mut() {
-        Some((last, count)) if last.until == extent.from && *count == instances => last.until = extent.until,
-        _ => to.push((extent, instances)),
+    let joined = |extent_of: fn(&Reading<'_>) -> Extent| {
+        let continues =
+            |a: &Reading<'_>, b: &Reading<'_>| extent_of(a).until == extent_of(b).from && a.instances == b.instances;
+        let parts = |run: &[Reading<'_>]| {
+            let (whole, instances) =
+                (Extent { from: extent_of(&run[0]).from, ..extent_of(&run[run.len() - 1]) }, run[0].instances);
+            whole.within(covered).map(move |extent| (extent, instances))
+        };
+        readings.chunk_by(continues).flat_map(parts).collect()
     };
-    let mut presence = Presence::default();
-    for reading in readings {
-        reading.held.within(covered).for_each(|extent| push(&mut presence.alive, extent, reading.instances));
-        reading.measured.within(covered).for_each(|extent| push(&mut presence.profiled, extent, reading.instances));
-    }
-    presence
+    Presence { alive: joined(|reading| reading.held), profiled: joined(|reading| reading.measured) }
 }

@@ -252,12 +252,9 @@ async fn sums_of_summaries(
             code(CodeTable::Libraries)
         )?;
         let add = move || {
-            let mut loads = &loads[..];
-            for section in &sections {
-                let own;
-                (own, loads) = loads.split_at((section.load.end - section.load.start) as usize);
-                sums.entry(section.service.clone()).or_default().add_section(section, own, bucket_nanos)?;
-            }
+            loads(&mut |at, loads| {
+                sums.entry(sections[at].service.clone()).or_default().add_section(&sections[at], loads, bucket_nanos)
+            })?;
             for (table, decode) in [(CodeTable::Functions, functions), (CodeTable::Libraries, libraries)] {
                 decode(&mut |at, row| {
                     sums.get_mut(&sections[at].service).into_iter().for_each(|sums| sums.code(table).add(row));

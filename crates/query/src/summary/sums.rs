@@ -62,7 +62,7 @@ impl SectionSums {
         rest.times = rest.times.into_iter().chain(section.times).reduce(TimeRange::span);
         rest.total = rest.total.saturating_add(section.total);
         rest.has_annotations |= section.has_annotations;
-        loads.iter().for_each(|load| load.append_to(&mut rest.load, bucket_nanos));
+        loads.iter().for_each(|load| load.append_to(&mut rest.load, load.from_nanos % bucket_nanos != 0));
         Ok(())
     }
 

@@ -248,6 +248,51 @@ fn summaries_give_the_answers_of_samples_after_late_profiles_and_deletions() {
 }
 
 #[test]
+fn costs_of_more_than_a_hundred_services_can_be_rounded_to_the_newest_summaries() {
+    runtime().block_on(async {
+        let world = World::tuned(5, Arc::default(), |_| {}).await;
+        set_limits(&world, "10d");
+        world.clock.advance(Duration::from_secs(3 * 3600));
+        let of_service = |service| [30, 90, 150].map(|minute| (service, START_MS + minute * MINUTE_MS));
+        let profiles = (0..101).flat_map(of_service).map(|(service, ms)| profile(&world, service, 0, ms, TYPE));
+        push(&world, profiles.collect()).await;
+        world.engine().flush().await.unwrap();
+        maintain(&world).await;
+
+        let at = |minute: i64| START_MS + minute * MINUTE_MS;
+        let asked = CostsRequest { rounds: true, ..costs("{}", at(115), at(170)) };
+        // The third hour has just ended, so it has no summary yet.
+        let mut rounded = run(&world, asked.clone(), true).await;
+        let report = rounded.value["Costs"].as_object_mut().unwrap();
+        assert_eq!(report.remove("roundedMs"), Some(json!([at(60), at(120)])));
+        assert_same(&rounded.value, &run(&world, costs("{}", at(60), at(120)), false).await.value, "rounded");
+        assert_eq!(rounded.reads.blocks, 0);
+
+        let rounded_ms = async |request| run(&world, request, true).await.value["Costs"].get("roundedMs").cloned();
+        let moved = CostsRequest { offset_ms: 50 * MINUTE_MS, ..asked.clone() };
+        assert_eq!(rounded_ms(moved).await, Some(json!([at(110), at(170)])));
+        let by_service = RowChoice { by: "service".to_owned(), function: None, library: None };
+        for exact in [
+            CostsRequest { rounds: false, ..asked.clone() },
+            CostsRequest { from_ms: at(145), ..asked.clone() },
+            CostsRequest { rows: by_service, ..asked.clone() },
+            CostsRequest { profile_type: TypeWanted::Short("inuse_space".to_owned()), ..asked.clone() },
+            CostsRequest { selector: Selector::parse("{service_name!=\"svc-0\"}").unwrap(), ..asked.clone() },
+        ] {
+            assert_eq!(rounded_ms(exact.clone()).await, None, "{exact:?}");
+        }
+
+        // The retention begins at minute 25, and the rest of that hour would need samples on both sides.
+        let mut limits = Limits::default();
+        limits.set("retention_period", &json!("155m")).unwrap();
+        world.compactor().admin.parts.overrides.replace([(tenant_of(0), limits)]);
+        let cut = run(&world, CostsRequest { from_ms: at(0), compare_ms: Some(HOUR_MS), ..asked }, true).await;
+        let report = &cut.value["Costs"];
+        assert_eq!((&report["roundedMs"], &report["earlierTotal"]), (&json!([at(60), at(120)]), &json!(0.0)));
+    });
+}
+
+#[test]
 fn a_damaged_or_missing_summary_changes_no_answer() {
     runtime().block_on(async {
         let mut world = filled(3).await;
@@ -338,8 +383,10 @@ fn summaries_outlast_their_profiles_but_not_a_deletion() {
         }
 
         let admin = world.compactor().admin.clone();
-        let refused = admin.delete(&tenant_of(0), "{pod=\"p0\"}", day[0], day[1]).await.unwrap_err();
-        assert!(refused.message.contains("name the services"), "{refused}");
+        for selector in ["{pod=\"p0\"}", "{pod=\"p0\", service_name!=\"svc-1\"}"] {
+            let refused = admin.delete(&tenant_of(0), selector, day[0], day[1]).await.unwrap_err();
+            assert!(refused.message.contains("name the services"), "{refused}");
+        }
         let receipt = admin.delete(&tenant_of(0), "{service_name=\"svc-1\"}", day[0], day[1]).await.unwrap();
         assert_eq!(serde_json::to_value(receipt.state).unwrap(), "rewritten");
         world.clock.advance(Duration::from_secs(3600));

@@ -166,11 +166,12 @@ fn indexed(store: &Store, tenant: &TenantId, report: &mut Report) -> Result<(), 
 }
 
 fn one(store: &Store, found: &Found, report: &mut Report) -> Result<(), Failure> {
-    let (tenant, meta) = (&found.tenant, &found.meta);
+    let (tenant, mut meta) = (&found.tenant, found.meta.clone());
     let (folder, key) = (meta.key(""), meta.key("meta.json"));
     let mut damages = Vec::new();
     match store.try_wait(find::now(store, tenant, meta.ulid)) {
-        Ok(Some(there)) if there != *meta => damages.push(BlockDamage {
+        Ok(Some(there)) if there.without_trees() == meta => meta = there,
+        Ok(Some(there)) if there != meta => damages.push(BlockDamage {
             object: key.clone(),
             bytes: None,
             what: "it is not what the index says of the block".into(),

@@ -25,6 +25,7 @@ pub(crate) fn write(
     limit: usize,
     paint: Paint,
 ) -> io::Result<()> {
+    let report = &report.clone().at_right_load();
     let gauge = Gauge::of(&right.profile_type, report.quantity == QuantityKind::Rate);
     writeln!(out, "{}", plain(&right.profile_type.to_string()))?;
     for (name, selection, side) in [("left ", left, report.left), ("right", right, report.right)] {
@@ -129,5 +130,15 @@ mod tests {
         let (compared, mut out) = (compared(), Vec::new());
         write(&mut out, [&compared.left, &compared.right], &report(), 30, Paint::OFF).unwrap();
         golden::check("diff.table", &String::from_utf8(out).unwrap());
+    }
+
+    #[test]
+    fn the_causes_and_the_common_change_add_up() {
+        // The cause adds 20 % to one and a half times the load.
+        let (compared, mut out) = (compared(), Vec::new());
+        let report = Report { change: Some(0.8), common: 0.5, ..report() };
+        write(&mut out, [&compared.left, &compared.right], &report, 30, Paint::OFF).unwrap();
+        let text = String::from_utf8(out).unwrap();
+        assert!(["+80.0%", "alike by +50.0%", "+30.00% slower"].iter().all(|part| text.contains(part)), "{text}");
     }
 }

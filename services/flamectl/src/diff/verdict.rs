@@ -100,8 +100,10 @@ fn judge_finding(condition: &Condition, finding: Finding, report: &Report) -> Ve
         finding == Finding::Cost || (finding == Finding::Regression && report.concurrent && cost > slower + ROUNDING);
     let change = signed(report.change.unwrap_or(0.0), 1);
     let of_cost = format!("cost per instance {change}{}", if cost == 0.0 { ", within noise" } else { "" });
+    // Unlike the table, a condition must not depend on the load.
+    let load = if report.common == 0.0 { "" } else { " at equal load" };
     let named: Vec<String> =
-        explained::slower(report).map(|(name, change)| format!("{name} (+{change:.2}%)")).collect();
+        explained::slower(report).map(|(name, change)| format!("{name} (+{change:.2}%{load})")).collect();
     let says = match (is_of_cost, named.is_empty()) {
         (true, true) => of_cost,
         (true, false) => format!("{of_cost}; slower: {}", listed(&named)),

@@ -16,7 +16,7 @@ pub(super) async fn costs(FromCaller(caller): FromCaller, RawQuery(query): RawQu
 }
 
 fn request(query: Option<String>, now_ms: i64) -> Result<CostsRequest, Fault> {
-    let known = ["query", "from", "until", "by", "function", "library", "compare", "sort", "limit"];
+    let known = ["query", "from", "until", "by", "function", "library", "compare", "round", "sort", "limit"];
     let parameters = Parameters::read(query, &known)?;
     let query: QueryText = match Question::parse(parameters.get("query").unwrap_or("{}"))? {
         Question::One(query) => query,
@@ -28,6 +28,11 @@ fn request(query: Option<String>, now_ms: i64) -> Result<CostsRequest, Fault> {
     let limit = parameters.get("limit").map_or(Some(usual.limit), |text| text.parse().ok());
     Ok(CostsRequest {
         compare_ms: parameters.get("compare").map(parse_offset_ms).transpose().map_err(|fault| fault.at("compare"))?,
+        rounds: match parameters.word("round").as_deref() {
+            None | Some("false") => false,
+            Some("true") => true,
+            Some(other) => return Err(Fault::invalid(format!("round is {other:?}: use true or false"))),
+        },
         rows: RowChoice { by: by.unwrap_or_else(|| usual.rows.by.clone()), function, library },
         sorts_by_total: match parameters.word("sort").as_deref() {
             None | Some("self") => false,

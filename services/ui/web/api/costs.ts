@@ -21,6 +21,8 @@ export interface Costs {
   unit: Unit;
   total: number;
   earlierTotal: number;
+  /** The start and the end of the range if the server has rounded it, and else empty. */
+  rounded: number[];
   /** Types that could not be added to the others. */
   leftOut: { type: ProfileType; services: string[] }[];
   /** The number of rows before the limit. */
@@ -46,6 +48,7 @@ export async function loadCosts(client: Client, parameters: URLSearchParams, sig
     unit: readUnit(string(answer.unit)),
     total: number(answer.total),
     earlierTotal: number(answer.earlierTotal),
+    rounded: list(answer.roundedMs, number),
     leftOut: list(answer.leftOut, (one) => ({
       type: profileType(string(fields(one).profileType)),
       services: list(fields(one).services, string),

@@ -7,12 +7,13 @@ import { RangePicker } from '../components/range-picker';
 import { Segments } from '../components/segments';
 import { FunctionChip } from '../components/stack-filters';
 import { formatSelector } from '../query/selector';
+import { formatMoment } from '../query/time';
 import { formatChange, formatValue } from '../query/units';
 import { countOf } from '../state/chart';
 import { useLoad } from '../state/load';
 import { changed, href, location, set } from '../state/location';
 import { allMatchers, type Choice, carriedParams, readQuery, withLabel, writeQuery } from '../state/selection';
-import { client, tenant } from '../state/session';
+import { client, tenant, utc } from '../state/session';
 import { resolved } from '../state/time';
 
 const MOST_ROWS = 300;
@@ -40,7 +41,7 @@ function addressOf({ name }: Cost, by: string, choice: Choice): string | undefin
   return costs({ costs: 'function', filter: filter({ ...choice, service: name }) });
 }
 
-function Summary({ costs: { total, earlierTotal, unit, leftOut }, of }: { costs: Costs; of: string }) {
+function Summary({ costs: { total, earlierTotal, unit, rounded, leftOut }, of }: { costs: Costs; of: string }) {
   return (
     <header class="card-head">
       <h2 class="totals">
@@ -49,6 +50,11 @@ function Summary({ costs: { total, earlierTotal, unit, leftOut }, of }: { costs:
       <span class="mean">
         {earlierTotal > 0 ? `${formatChange(earlierTotal, total)} since last week` : 'No profiles a week earlier'}
       </span>
+      {rounded.length > 0 && (
+        <span class="mean" title="The costs of many services are read from summaries of whole hours.">
+          Rounded to {rounded.map((ms) => formatMoment(ms, utc.value, false)).join(' – ')}
+        </span>
+      )}
       {leftOut.map(({ type, services }) => (
         <p class="incomplete" key={type.id} title={type.id}>
           Left out, because it cannot be added: {type.title} of {services.slice(0, MOST_NAMES).join(', ')}
@@ -76,6 +82,7 @@ export function CostsPage() {
     from: String(range?.start),
     until: String(range?.end),
     compare: '7d',
+    round: 'true',
     sort: (params.get('sort') ?? defaultSort).endsWith('self') ? 'self' : 'total',
     limit: String(MOST_ROWS),
   });

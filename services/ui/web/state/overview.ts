@@ -3,7 +3,7 @@
 import { isSparse, type Series, type SeriesSummary } from '../api/quantities';
 import { compareTypes, isHeap, type ProfileType, profileType } from '../query/profile-type';
 import { formatSelector, type Matcher } from '../query/selector';
-import { DAY, type Range } from '../query/time';
+import { DAY, MINUTE, type Range } from '../query/time';
 import { type Trend, trendOf } from '../query/trend';
 import { type Services, typesOf } from './services';
 import { querier } from './session';
@@ -45,7 +45,10 @@ export async function loadOverview(
   now: number,
   signal: AbortSignal,
 ): Promise<Overview> {
-  const range = { start, end, step: step * COARSER };
+  // Summaries have whole minutes. A rest of some seconds would be read from the samples of all services.
+  const grid = end - start >= 30 * MINUTE ? MINUTE : 1;
+  const last = Math.ceil(end / grid) * grid;
+  const range = { start: last - Math.floor((end - start) / grid) * grid, end: last, step: step * COARSER };
   const byService = async (type: string, range: Range, step: number) => {
     const selection = { type, selector: formatSelector(matchers), range };
     const answer = await querier.quantities(selection, { step, group: 'service_name' }, signal);

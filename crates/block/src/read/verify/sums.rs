@@ -12,9 +12,6 @@ use crate::read::rollup::{self, Bucket, joined};
 use crate::read::{Block, blocking};
 use crate::refusal::corrupt;
 
-/// Maximum number of totals of a bucket. The writer never exceeds it.
-const MAX_SUMS: u64 = 1 << 18;
-
 pub(super) const SUM_PATHS: [&str; 3] = ["rollup_row", "stacktrace_id", "value"];
 
 /// The buckets of one resolution of a dataset, either for single series or for all series of a type. They are sorted
@@ -97,7 +94,8 @@ impl Tally {
             }
             next_sum = bucket.sums.end;
             let sums = bucket.sums.end - bucket.sums.start;
-            if bucket.profiles.is_empty() || sums > MAX_SUMS || sums > bucket.samples.end - bucket.samples.start {
+            let max_sums = (bucket.samples.end - bucket.samples.start).min(resolution.max_totals() as u64);
+            if bucket.profiles.is_empty() || sums > max_sums {
                 return wrong(row, "it has no profiles, or too many totals");
             }
             tallies[list].push(CheckedBucket {
@@ -196,6 +194,7 @@ impl Tally {
         if first {
             self.open(of)?;
         }
+        let stack = if self.table.is_tree() { 0 } else { stack };
         let found = self.open.binary_search_by_key(&stack, |(stack, _, _)| *stack).ok();
         let Some((_, _, seen)) = found.and_then(|at| self.open.get_mut(at)) else {
             return Err(self.wrong(of, "a stack of its samples has no total"));
@@ -219,6 +218,10 @@ impl Tally {
                 return Err(self.wrong(row, "its totals are out of order"));
             }
             self.open.push((stack, value, None));
+        }
+        // The totals of a tree stand for other stacks too, so only their sum is checked.
+        if self.table.is_tree() {
+            self.open = vec![(0, self.open.iter().map(|(_, sum, _)| *sum).fold(0, i64::saturating_add), None)];
         }
         Ok(())
     }

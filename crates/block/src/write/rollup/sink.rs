@@ -86,8 +86,9 @@ impl Sink {
         if self.run.keep == Some(false) {
             return Ok(());
         }
-        // The totals of a type are skipped, because its samples are counted with its series.
-        self.run.samples += if row.series.is_some() { row.bucket.samples } else { 0 };
+        // The samples of a type are counted with its series, if there are buckets for them.
+        let is_counted = row.series.is_none() && self.resolution != Resolution::Tree;
+        self.run.samples += if is_counted { 0 } else { row.bucket.samples };
         self.run.cost += BUCKET_COST + sums.len() as u64;
         self.waiting.push(row);
         self.stacks.extend(sums.iter().map(|(stack, _)| *stack));
@@ -100,15 +101,16 @@ impl Sink {
         Ok(())
     }
 
-    /// Ends the profile type.
-    pub(crate) fn end_run(&mut self) -> Result<(), Fault> {
+    /// Ends the profile type. Returns the number of its samples that are in written buckets.
+    pub(crate) fn end_run(&mut self) -> Result<u64, Fault> {
         self.decide();
+        let summed = if self.run.keep == Some(true) { self.run.samples } else { 0 };
         if self.stacks.len() as u64 >= MIN_GROUP_ROWS {
             self.write_sums()?;
         }
         self.write_buckets_from(MAX_WAITING_BUCKETS)?;
         self.run = Run { first_bucket: self.waiting.len(), first_sum: self.stacks.len(), ..Run::default() };
-        Ok(())
+        Ok(summed)
     }
 
     /// Ends the dataset and returns its rows in both files.

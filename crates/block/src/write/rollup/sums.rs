@@ -3,26 +3,29 @@
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 
-/// Maximum number of stacks of a bucket (about 9 MiB). A bucket with more is not written, and neither are the longer
-/// buckets that include it.
-const MAX_STACKS: usize = 1 << 18;
+use crate::layout::Resolution;
 
-/// The totals of a bucket by stack id, limited to `i64::MAX`.
-#[derive(Default)]
+/// The totals of a bucket by stack id, limited to `i64::MAX`. A bucket with too many stacks is not written, and neither are
+/// the longer buckets that include it.
 pub(crate) struct Sums {
     by_stack: HashMap<u32, i64, RandomState>,
+    max_stacks: usize,
     too_many: bool,
     sorted: Vec<(u32, i64)>,
 }
 
 impl Sums {
+    pub(crate) fn new(resolution: Resolution) -> Self {
+        Sums { by_stack: HashMap::default(), max_stacks: resolution.max_totals(), too_many: false, sorted: Vec::new() }
+    }
+
     pub(crate) fn add_one(&mut self, stack: u32, value: i64) {
         if self.too_many {
             return;
         }
         let sum = self.by_stack.entry(stack).or_insert(0);
         *sum = sum.saturating_add(value);
-        if self.by_stack.len() > MAX_STACKS {
+        if self.by_stack.len() > self.max_stacks {
             self.too_many = true;
             self.by_stack = HashMap::default();
         }
@@ -61,7 +64,7 @@ mod tests {
 
     #[test]
     fn sums_saturate_and_are_reset_by_take() {
-        let mut sums = Sums::default();
+        let mut sums = Sums::new(Resolution::Hour);
         sums.add(Some(&[(7, i64::MAX), (3, 1)]));
         sums.add_one(7, 1);
         assert_eq!(sums.take(), Some(&[(3, 1), (7, i64::MAX)][..]));
@@ -70,8 +73,8 @@ mod tests {
 
     #[test]
     fn a_bucket_with_too_many_stacks_is_dropped_with_those_that_include_it() {
-        let (mut part, mut whole) = (Sums::default(), Sums::default());
-        (0..=MAX_STACKS as u32).for_each(|stack| part.add_one(stack, 1));
+        let (mut part, mut whole) = (Sums::new(Resolution::Hour), Sums::new(Resolution::Hour));
+        (0..=Resolution::Hour.max_totals() as u32).for_each(|stack| part.add_one(stack, 1));
         whole.add_one(1, 1);
         whole.add(part.take());
         whole.add(Some(&[(2, 2)]));

@@ -28,6 +28,7 @@ fn sighting(function: &str, version: Option<&str>) -> Sighting {
         link: "https://profiles.example.org/regression?service=checkout".into(),
         ..Regression::default()
     };
+    let regression = Regression { group: group(&regression), ..regression };
     Sighting { regression, detected: serde_json::from_value(detected).unwrap(), recheck: Recheck::Holds }
 }
 
@@ -37,8 +38,7 @@ fn encode(change: impl FnOnce(&mut Sighting)) -> Sighting {
     sighting
 }
 
-fn analyse(findings: &mut Findings, mut sightings: Vec<Sighting>, minute: i64) {
-    sightings.iter_mut().for_each(|one| one.regression.group = group(&one.regression));
+fn analyse(findings: &mut Findings, sightings: Vec<Sighting>, minute: i64) {
     findings.apply(&[Observation::Analysis(sightings)], minute * MINUTE);
 }
 
