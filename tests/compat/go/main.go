@@ -107,6 +107,13 @@ func must(err error) {
 	}
 }
 
+// errorLog prints failed uploads, which the SDK ignores by default.
+type errorLog struct{}
+
+func (errorLog) Infof(string, ...any)              {}
+func (errorLog) Debugf(string, ...any)             {}
+func (errorLog) Errorf(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args...) }
+
 func main() {
 	// Every allocation, contention and wait is counted, so that the test can compare totals.
 	runtime.MemProfileRate = 1
@@ -115,6 +122,7 @@ func main() {
 	profiler, err := pyroscope.Start(pyroscope.Config{
 		ApplicationName: "compat.golang",
 		ServerAddress:   os.Args[1],
+		Logger:          errorLog{},
 		Tags:            map[string]string{"region": "eu"},
 		UploadRate:      2 * time.Second,
 		ProfileTypes: []pyroscope.ProfileType{
@@ -140,6 +148,8 @@ func main() {
 		fmt.Fprintln(os.Stderr, spinForFlamestore(time.Now().Add(4*time.Second)))
 		spun = cpuNanos() - before
 	})
+	// Stop drops the uploads that wait for a connection.
+	profiler.Flush(true)
 	must(profiler.Stop())
 	close(done)
 	must(json.NewEncoder(os.Stdout).Encode(map[string]int64{
