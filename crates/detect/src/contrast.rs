@@ -16,7 +16,7 @@ use crate::grid::Grid;
 use crate::history::{History, ValueMeaning};
 use crate::place::{Ownership, Place, callers_of_new_code, compiling, lost_share};
 use crate::reader::Reader;
-use crate::statistics::{Share, excess_variance, variance_within};
+use crate::statistics::{Share, excess_variance, median, variance_within};
 use crate::window::Window;
 
 /// A regression makes an instance more expensive by at least this part.
@@ -62,6 +62,8 @@ const MAX_JUMP: f64 = 0.025;
 const MAX_FALLBACKS: usize = 3;
 /// A runtime that spends this much more on compiling is warming up.
 const WARMING_UP: f64 = 0.01;
+/// If most shares of an instance are off by this part, it has other work than the rest.
+const MIN_OTHER_WORK: f64 = 0.05;
 /// The shares of the functions that show the scatter.
 const SCATTER_SHARES: std::ops::Range<f64> = 0.005..0.6;
 
@@ -184,10 +186,11 @@ impl Contrast {
     ) -> Result<Contrast, H::Error> {
         let mut sides = reader.sides([&windows[0].scope, &windows[1].scope]).await?;
         for window in warmer {
-            if compiling(&sides[1].0) >= compiling(&sides[0].0) + WARMING_UP {
-                windows[1] = window;
-                sides = reader.sides([&windows[0].scope, &windows[1].scope]).await?;
+            if compiling(&sides[1].0) < compiling(&sides[0].0) + WARMING_UP {
+                break;
             }
+            windows[1] = window;
+            sides = reader.sides([&windows[0].scope, &windows[1].scope]).await?;
         }
         let [(left, left_cell), (right, right_cell)] = sides;
         let mut this = Contrast { windows, cells: [left_cell, right_cell], suspects: Vec::new(), moved: Vec::new() };
@@ -221,6 +224,9 @@ impl Contrast {
         }
         let [before, after] = reader.instances([&this.windows[0].scope, &this.windows[1].scope], MAX_INSTANCES).await?;
         let (jump, instances) = (largest_jump(&before), this.windows[1].load.instances());
+        let [before, after] = [(0, &before), (1, &after)].map(|(side, cells)| {
+            cells.iter().map(|cell| (&**cell, usual_part(&this.cells[side], cell))).collect::<Vec<_>>()
+        });
         for trial in &mut trials {
             this.add_instances(trial, grid, [&before, &after]);
         }
@@ -403,9 +409,11 @@ impl Contrast {
         (values.map(|value| value * value).sum::<f64>() / (all.total - rest.total).max(1.0).powi(2)).min(1.0)
     }
 
-    /// Adds the variation between instances to a trial.
-    fn add_instances(&self, trial: &mut Trial, grid: &Grid, instances: [&[Arc<Cell>]; 2]) {
-        let shares = |keys: &[Key]| instances.map(|cells| cells.iter().map(|c| c.share(keys)).collect::<Vec<_>>());
+    /// Adds the variation between instances to a trial. Each instance comes with its [`usual_part`].
+    fn add_instances(&self, trial: &mut Trial, grid: &Grid, instances: [&[(&Cell, f64)]; 2]) {
+        let shares = |keys: &[Key]| {
+            instances.map(|all| all.iter().map(|(cell, part)| cell.share(keys).of_part(*part)).collect::<Vec<_>>())
+        };
         let groups = shares(&trial.suspect.keys);
         // New processes can differ more than old ones. But a change in some instances would hide itself, so their variation
         // does not count for a change that processes of equal code never show.
@@ -432,19 +440,29 @@ impl Contrast {
     }
 }
 
+/// Returns the shares that the larger functions of one cell have in it and in another one.
+fn common_shares([left, right]: [&Cell; 2], is_wanted: fn(Key) -> bool) -> Vec<[Share; 2]> {
+    let keys = left.shares().filter(|(key, share)| is_wanted(*key) && SCATTER_SHARES.contains(share));
+    let mut pairs: Vec<[Share; 2]> = keys.map(|(key, _)| [left.share(&[key]), right.share(&[key])]).collect();
+    // Renamed functions have no counterpart, and a chain of functions with the same stacks counts once.
+    pairs.retain(|pair| pair[1].value > 0.0);
+    pairs.sort_by(|a, b| a[0].value.total_cmp(&b[0].value));
+    pairs.dedup();
+    pairs
+}
+
 /// Returns the relative variance of the changes of the functions in two cells. The own code of functions varies more
 /// than their totals, and counts by the concentration of the tested stacks.
-fn scatter([left, right]: &[Cell; 2], concentration: f64) -> f64 {
-    let variance = |is_wanted: fn(Key) -> bool| {
-        let keys = left.shares().filter(|(key, share)| is_wanted(*key) && SCATTER_SHARES.contains(share));
-        let mut pairs: Vec<[Share; 2]> = keys.map(|(key, _)| [left.share(&[key]), right.share(&[key])]).collect();
-        // Renamed functions have no counterpart, and a chain of functions with the same stacks counts once.
-        pairs.retain(|pair| pair[1].value > 0.0);
-        pairs.sort_by(|a, b| a[0].value.total_cmp(&b[0].value));
-        pairs.dedup();
-        excess_variance(pairs)
-    };
+fn scatter(cells: &[Cell; 2], concentration: f64) -> f64 {
+    let variance = |is_wanted: fn(Key) -> bool| excess_variance(common_shares(cells.each_ref(), is_wanted));
     variance(Key::is_total).max(variance(Key::is_own) * concentration)
+}
+
+/// Returns how much of an instance is the usual work of its side. Work that only some instances have, such as the job of a
+/// leader, lowers the shares of all other functions there.
+fn usual_part(side: &Cell, instance: &Cell) -> f64 {
+    let ratios = common_shares([side, instance], Key::is_total).into_iter().map(|[usual, own]| own.value / usual.value);
+    median(ratios).filter(|ratio| ratio.ln().abs() >= MIN_OTHER_WORK).unwrap_or(1.0)
 }
 
 /// Returns the largest difference of a share between one instance and the others that is gross, and beyond sampling. Returns `None` if

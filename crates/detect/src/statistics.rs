@@ -39,6 +39,11 @@ impl Share {
         Share { value: if samples > 0.0 { hits / samples } else { 0.0 }, samples }
     }
 
+    /// Returns the share that the same samples have in a part of all samples.
+    pub(crate) fn of_part(self, part: f64) -> Share {
+        Share { value: (self.value / part).min(1.0), samples: self.samples * part }
+    }
+
     /// Returns the change of the share for a small relative change of its stacks.
     pub(crate) fn sensitivity(self) -> f64 {
         (self.value * (1.0 - self.value)).max(0.0)

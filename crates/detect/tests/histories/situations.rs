@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use flamestore_detect::{Detected, DetectedKind, Recheck, Screen, Sufficiency, recheck};
 
 use crate::generator::{ALL, DAY, HOUR, ORIGINALS, Plan};
-use crate::service::{MINUTE_MS, Service, ms, now};
+use crate::service::{Extra, MINUTE_MS, Service, ms, now};
 
 /// Returns ten pods with one core each, and a function in the middle of their stacks.
 fn plan(minutes: usize) -> (Plan, usize) {
@@ -164,6 +164,27 @@ fn a_deploy_that_is_slower_in_one_pod_of_three_says_so() {
     let found = only(&service, 0..4 * HOUR);
     assert_eq!((found.affected_instances, found.instances), (1, 3));
     assert!((found.cost / 0.5e9 - 1.0).abs() < 0.05 && (found.change / 0.5 - 1.0).abs() < 0.05, "{found:?}");
+}
+
+#[test]
+fn the_job_of_a_leader_hides_no_regression_and_is_none() {
+    let program = &ORIGINALS[2].program;
+    let share = |f: &usize| program.stacks.iter().filter(|(stack, _)| stack.contains(f)).map(|it| it.1).sum::<f64>();
+    // The larger a function, the more the job lowers its share.
+    let large = ORIGINALS[2].distinct.iter().copied().find(|function| share(function) > 0.08).unwrap();
+    let found = |cost: f64| {
+        let service = three_pods(|plan, [small, _]| {
+            // The first pod of each version has a job that doubles its cost.
+            let (_, job) = plan.add_work(small, 3, 1.0);
+            job.machines = 0..1;
+            let next = Extra { machines: FIRST_NEW..FIRST_NEW + 1, ..job.clone() };
+            plan.extras.push(next);
+            plan.add_work(large, 0, cost).1.builds = 1..2;
+        });
+        service.detect(0..4 * HOUR).regressions.into_iter().map(|found| found.function).collect::<Vec<_>>()
+    };
+    assert_eq!(found(0.05), [program.names[large].clone()]);
+    assert_eq!(found(0.0), [""; 0]);
 }
 
 #[test]
