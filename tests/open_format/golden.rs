@@ -68,6 +68,21 @@ fn traced(at: i64) -> Vec<u8> {
     writer.finish()
 }
 
+/// Returns a profile whose stacks differ only in their lines, so that the server writes a roll-up by function.
+fn lined(at: i64) -> Vec<u8> {
+    let mut writer = PprofWriter::new();
+    writer.sample_type("cpu", "nanoseconds");
+    writer.period("cpu", "nanoseconds", 1);
+    writer.time_nanos(at * 1_000_000_000);
+    let (main, name) = (writer.frame("main"), writer.string("lined"));
+    let function = writer.function(name, name, name, 1);
+    for line in 1..=100 {
+        let location = writer.location(0, 0, &[(function, line)], false);
+        writer.sample(&[location, main], &[line], &[]);
+    }
+    writer.finish()
+}
+
 fn push_round(client: &Client, start: i64, round: i64) {
     for at in [start, start + 900] {
         for (service, stacks) in [
@@ -79,6 +94,7 @@ fn push_round(client: &Client, start: i64, round: i64) {
         }
         push_pprof(client, "shop", at, &memory(at));
         push_pprof(client, "traced", at, &traced(at));
+        push_pprof(client, "shop", at + round, &lined(at + round));
     }
 }
 
@@ -215,7 +231,7 @@ fn write_a_generation() {
     server.stop();
     copy(&server.bucket(), &to);
     let names: Vec<_> = files(&to).iter().filter_map(|f| Some(f.file_name()?.to_string_lossy().into_owned())).collect();
-    for wanted in ["rollup_block.parquet", "rollup_1h.parquet", "rollup_5m.parquet"] {
+    for wanted in ["rollup_tree.parquet", "rollup_block.parquet", "rollup_1h.parquet", "rollup_5m.parquet"] {
         assert!(names.iter().any(|name| name == wanted), "{wanted} was not written: {names:?}");
     }
     let recorded = json!({ "blocks": listed(&to), "answers": answers });
