@@ -1,9 +1,9 @@
-//! Tests Spark with exported blocks.
+//! Tests Spark with exported blocks and with summaries.
 
 use flamestore_tests::tools;
 
 use super::lived::lived;
-use super::{answer, document, exported, python};
+use super::{answer, document, exported, python, summaries};
 
 #[test]
 #[ignore = "downloads 450 MB: .ci/run spark"]
@@ -17,4 +17,5 @@ fn spark_returns_the_same_results_as_the_server() {
     lived.check(&answer(
         python("by_spark.py").env("SPARK_LOCAL_IP", "127.0.0.1").arg(document()).arg("shop").args(blocks),
     ));
+    summaries::run_recipes("spark");
 }

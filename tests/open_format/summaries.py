@@ -1,16 +1,30 @@
-"""Runs the recipes of summary-format.md with DuckDB.
+"""Runs the recipes of summary-format.md for one engine.
 
-    summaries.py DOCUMENT TENANT
+    summaries.py duckdb|spark DOCUMENT TENANT
 """
 
 import json
 import sys
 
-import duckdb
-
 from document import Document
 
-document, tenant = sys.argv[1:]
-duckdb.sql("SET TimeZone = 'America/New_York'")
+engine, document, tenant = sys.argv[1:]
+if engine == "spark":
+    from pyspark.sql import SparkSession
+
+    spark = SparkSession.builder.master("local[2]").config("spark.ui.enabled", "false").getOrCreate()
+
+    def rows(sql):
+        return spark.sql(sql).collect()
+else:
+    import duckdb
+
+    duckdb.sql("SET TimeZone = 'America/New_York'")
+
+    def rows(sql):
+        return duckdb.sql(sql).fetchall()
+
+
 recipes = [text for language, text in Document(document).blocks if language == "sql"]
-print(json.dumps([duckdb.sql(text.replace("/data/anonymous", tenant)).fetchall() for text in recipes], default=str))
+recipes = [text for text in recipes if ("FROM parquet." in text) == (engine == "spark")]
+print(json.dumps([rows(text.replace("/data/anonymous", tenant)) for text in recipes], default=str))

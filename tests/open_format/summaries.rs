@@ -76,15 +76,21 @@ fn costs_remain_after_the_profiles_have_expired() {
     assert!(flame.total == 0 && missing.is_some_and(|missing| missing.contains("only their summaries remain")));
 }
 
+/// Checks the most expensive function of the first recipe, and returns the rows of all.
+pub(super) fn run_recipes(engine: &str) -> Value {
+    let (root, mut script) = (Path::new(env!("CARGO_MANIFEST_DIR")), python("summaries.py"));
+    script.env("SPARK_LOCAL_IP", "127.0.0.1").arg(engine).arg(root.join("../docs/reference/summary-format.md"));
+    let found = answer(script.arg(root.join("golden/summaries/1/anonymous")));
+    assert_eq!(found[0][0], json!(["users.work", "users", 4 * 7_200_000_000_000_i64, 4 * 7_200_000_000_000_i64]));
+    found
+}
+
 #[test]
 #[ignore = "needs Python"]
 fn duckdb_runs_the_recipes_for_summaries() {
     if !tools::python_has("duckdb") {
         return;
     }
-    let (root, mut script) = (Path::new(env!("CARGO_MANIFEST_DIR")), python("summaries.py"));
-    script.arg(root.join("../docs/reference/summary-format.md")).arg(root.join("golden/summaries/1/anonymous"));
-    let found = answer(&mut script);
-    assert_eq!(found[0][0], json!(["users.work", "users", 4 * 7_200_000_000_000_i64, 4 * 7_200_000_000_000_i64]));
+    let found = run_recipes("duckdb");
     assert_eq!(found[1][0], json!(["2025-11-21", "cart", 3.0]));
 }
