@@ -68,7 +68,7 @@ fn result(client: &Client, tool: &str, arguments: &Value, is_error: bool) -> Str
 }
 
 #[track_caller]
-fn call(client: &Client, tool: &str, arguments: Value) -> String {
+pub(crate) fn call(client: &Client, tool: &str, arguments: Value) -> String {
     result(client, tool, &arguments, false)
 }
 

@@ -8,7 +8,7 @@ use crate::flamectl::{Ran, run};
 pub(crate) struct Fleet {
     pub(crate) server: Server,
     /// Minute 0, in seconds since the epoch.
-    start: i64,
+    pub(crate) start: i64,
 }
 
 impl Fleet {

@@ -1,8 +1,11 @@
 //! Tests the costs of a fleet, through `flamectl top` and through `/api/v1/costs`.
 
+use flamestore_clock::{Clock, SystemClock};
 use flamestore_pprof::encode::PprofWriter;
+use flamestore_tests::{Server, until};
 use serde_json::{Value, json};
 
+use crate::api::mcp::{call, has};
 use crate::flamectl::fleet::{Fleet, words};
 
 /// Pushes minutes 0 to 10 of a pprof with one stack, whose frames have a name and a file.
@@ -122,4 +125,35 @@ fn a_leak_is_the_first_row_of_a_comparison_and_memory_is_a_level() {
     }
     let ran = fleet.run(60..120, &["top", "--type", "inuse_space", "--function", "load", "--by", "service"]);
     assert!(words(&ran).contains("0 B 0.0% 200 MiB - - app300\n"), "{ran:?}");
+}
+
+#[test]
+fn the_range_of_more_than_a_hundred_services_is_rounded_unless_it_must_be_exact() {
+    let flags = [
+        "-validation.reject-older-than=0",
+        "-compactor.summary-retention-period=500d",
+        "-compactor.compaction-interval=1s",
+    ];
+    let start = (SystemClock::default().now_millis() / 3_600_000 - 5) * 3600;
+    let mut fleet = Fleet { server: Server::start(&flags), start };
+    // Each service uses one core in the first half of the hour, and three in the second.
+    for service in 0..101 {
+        for (minute, cores) in [(0, 1), (10, 1), (20, 1), (30, 3), (40, 3), (50, 3)] {
+            let [from, until] = [minute, minute + 10].map(|minute| fleet.time(minute));
+            let path = format!("/ingest?name=s{service}.cpu&format=folded&from={from}&until={until}&sampleRate=100");
+            let stacks = format!("work {}\n", cores * 60_000);
+            assert_eq!(fleet.server.client().post(&path, "", &[], stacks.as_bytes()).expect("a response").0, 200);
+        }
+    }
+    fleet.server.stop();
+    fleet.server.start_again();
+    let expected = json!([["work", 20_200, 20_200]]);
+    until("a rounded range", || Some(rows(&fleet, 20..60, &[])).filter(|it| *it == expected).ok_or(String::new()));
+    assert_eq!(rows(&fleet, 20..60, &["--exact"]), json!([["work", 25_250, 25_250]]));
+
+    let (from, until) = (fleet.time(20), fleet.time(60));
+    for (rounding, total) in [("hours", "Total: 202 cores"), ("none", "Total: 25")] {
+        let arguments = json!({"from": from, "until": until, "rounding": rounding});
+        has(&call(&fleet.server.client(), "costs", arguments), &[total]);
+    }
 }

@@ -170,13 +170,13 @@ fn one(store: &Store, found: &Found, report: &mut Report) -> Result<(), Failure>
     let (folder, key) = (meta.key(""), meta.key("meta.json"));
     let mut damages = Vec::new();
     match store.try_wait(find::now(store, tenant, meta.ulid)) {
-        Ok(Some(there)) if there.without_trees() == meta => meta = there,
-        Ok(Some(there)) if there != meta => damages.push(BlockDamage {
+        Ok(Some(there)) if there == meta || there.without_trees() == meta => meta = there,
+        Ok(Some(_)) => damages.push(BlockDamage {
             object: key.clone(),
             bytes: None,
             what: "it is not what the index says of the block".into(),
         }),
-        Ok(_) => {}
+        Ok(None) => {}
         Err(fault) if fault.kind == Kind::Corrupt => {
             damages.push(BlockDamage { object: key.clone(), bytes: None, what: told(&fault) });
         }
