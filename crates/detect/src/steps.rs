@@ -18,6 +18,8 @@ const MIN_SCORE: f64 = 4.0;
 /// Maximum numbers of rises that are located, and of times that are compared.
 const MAX_LOCATED: usize = 40;
 const MAX_COMPARED: usize = 12;
+/// A renamed package gives each of its functions a rise, so only this many are located within the same cells.
+const MAX_LOCATED_TOGETHER: usize = 8;
 /// More than three cells are a side only if they have at most this many samples, as those of an idle service do.
 const MAX_WIDE_SAMPLES: f64 = 20_000.0;
 /// A rise that still holds is a regression at this age. Before, it may be a spike.
@@ -38,6 +40,10 @@ impl Rise {
     fn size(&self) -> f64 {
         self.levels[1] - self.levels[0]
     }
+
+    fn overlaps(&self, other: &Rise) -> bool {
+        self.scope.from_ms <= other.scope.until_ms && other.scope.from_ms <= self.scope.until_ms
+    }
 }
 
 pub(crate) async fn regressions<H: History>(
@@ -48,17 +54,20 @@ pub(crate) async fn regressions<H: History>(
 ) -> Result<Vec<Detected>, H::Error> {
     let mut rises: Vec<Rise> = grid.keys(MIN_CHANGE).into_iter().flat_map(|k| rises(k, &grid.trace(&[k]))).collect();
     rises.sort_by(|a, b| b.score.total_cmp(&a.score));
-    let (mut compared, mut located, mut found) = (Vec::<Contrast>::new(), 0, Vec::new());
+    let (mut compared, mut located, mut found) = (Vec::<Contrast>::new(), Vec::new(), Vec::new());
     for rise in rises {
         let is_deployed = |deploy: &Deploy| deploy.explains(windows.fleet, rise.key, &rise.scope, rise.size());
         if deploys.iter().any(is_deployed) || compared.iter().any(|contrast| shows(contrast, &rise)) {
             continue;
         }
-        located += 1;
-        if located > MAX_LOCATED || compared.len() >= MAX_COMPARED {
+        if located.len() >= MAX_LOCATED || compared.len() >= MAX_COMPARED {
             break;
         }
+        if located.iter().filter(|other| rise.overlaps(other)).count() >= MAX_LOCATED_TOGETHER {
+            continue;
+        }
         let time_ms = locate(reader, rise.scope.clone(), &[rise.key], rise.levels).await?;
+        located.push(rise);
         let Some(run) = run_around(windows.fleet, time_ms) else { continue };
         let sides = [windows.at(run, time_ms - MARGIN, -1), windows.at(run, time_ms + MARGIN, 1)];
         if compared.iter().any(|contrast| contrast.windows[1].scope == sides[1].scope) {
@@ -114,7 +123,7 @@ fn rises(key: Key, trace: &Trace) -> Vec<Rise> {
     all.sort_by(|a, b| b.score.total_cmp(&a.score));
     let mut kept: Vec<Rise> = Vec::new();
     for rise in all {
-        if !kept.iter().any(|k| k.scope.from_ms <= rise.scope.until_ms && rise.scope.from_ms <= k.scope.until_ms) {
+        if !kept.iter().any(|other| rise.overlaps(other)) {
             kept.push(rise);
         }
     }

@@ -120,6 +120,13 @@ fn regressions_in_random_histories_are_found_and_harmless_events_are_not() {
     assert!(large.trees / large.histories <= 200);
 }
 
+#[test]
+fn a_renamed_package_hides_no_step_at_another_time() {
+    // Four hours after the step of this history, a deploy gives more than 40 functions new names.
+    let [.., large] = evaluate(100_019..100_020, false);
+    assert_eq!((large.right, large.wrong), (1, 0));
+}
+
 /// Returns the range of seeds in `DETECT_SEEDS`, if that is set.
 pub(crate) fn seeds_or(usual: Range<u64>) -> Range<u64> {
     let Ok(seeds) = std::env::var("DETECT_SEEDS") else { return usual };
