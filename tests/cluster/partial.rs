@@ -2,7 +2,7 @@
 
 use flamestore_tests::member::{Member, shared_directory};
 use flamestore_tests::stores::{Emulator, FaultyProxy, S3, StoreFaults};
-use flamestore_tests::until;
+use flamestore_tests::{Server, files, until};
 
 use super::support::{is, metric, now, push, start_with_ingesters, total};
 
@@ -24,6 +24,21 @@ fn an_absent_ingester_is_visible_after_a_restart_of_all_others_and_fails_only_ra
     assert_eq!(front.whole_cpu("{}", now() - 7200, now() - 3600).map(|flame| flame.total), Ok(0));
     until("the ingester in the metric", || is(1, metric(&front, UNHEALTHY)));
     assert!(front.get("/ring?format=json").unwrap().contains("ingester-0"));
+}
+
+#[test]
+fn without_an_index_a_block_with_a_damaged_meta_makes_answers_partial() {
+    let mut single = Server::start(&["-compactor.block-cleanup-enabled=false"]);
+    push(&single.client(), "api", 5);
+    single.stop();
+    let all = files(&single.bucket());
+    assert!(!single.bucket().join("anonymous/index").exists(), "{all:?}");
+    std::fs::write(all.iter().find(|file| file.ends_with("meta.json")).unwrap(), "{").unwrap();
+
+    let front =
+        Member::start("front", "query-frontend,querier,store-gateway", &shared_directory(&single.bucket()), &[]);
+    let (flame, missing) = front.server.client().found_cpu("{}", now() - 3600, now() + 1).unwrap();
+    assert_eq!((flame.total, missing.as_deref()), (0, Some("None")));
 }
 
 #[test]

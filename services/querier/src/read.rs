@@ -63,6 +63,7 @@ struct Shared {
 struct Listing {
     snapshot: Arc<Snapshot>,
     missing: Vec<String>,
+    lacks_block: bool,
 }
 
 impl ClusterReader {
@@ -113,7 +114,7 @@ impl Shared {
                 && member.is_some_and(|member| self.cluster.is_healthy(&member))
         };
         let missing = snapshot.retired.iter().filter(has_returned).map(|it| missing_ingester(&it.ingester)).collect();
-        Ok(Listing { snapshot, missing })
+        Ok(Listing { snapshot, missing, lacks_block: self.snapshots.lacks_block(tenant) })
     }
 
     /// Lists the blocks of the last known snapshot, and everything else that the ingesters still have.
@@ -123,7 +124,7 @@ impl Shared {
         // No ingester refuses this number as too old.
         listed.seq = u64::MAX;
         self.cluster.healthy(Role::Ingester).iter().for_each(|member| listed.enter_writer(&member.id, 0, None));
-        Listing { snapshot: Arc::new(listed), missing: vec![MISSING_BUCKET.to_owned()] }
+        Listing { snapshot: Arc::new(listed), missing: vec![MISSING_BUCKET.to_owned()], lacks_block: false }
     }
 
     async fn newest(&self, tenant: &TenantId) -> Result<Arc<Snapshot>, Fault> {
@@ -149,7 +150,7 @@ impl Reader for ClusterReader {
         let mut tries = 0;
         while !queries.is_empty() {
             tries += 1;
-            let Listing { snapshot, missing } = self.listing(tenant, tries > 1).await?;
+            let Listing { snapshot, missing, lacks_block } = self.listing(tenant, tries > 1).await?;
             let sources = &Sources { shared: &self.shared, listed: &snapshot, cluster: self };
             let mut parts = produce(|out| async move { sources.read(tenant, queries, &out).await });
             // A query can start again only as long as no part of its answer has been sent.
@@ -166,7 +167,7 @@ impl Reader for ClusterReader {
                 {
                     break;
                 }
-                part.answer.partial |= !missing.is_empty();
+                part.answer.partial |= lacks_block || !missing.is_empty();
                 part.answer.missing.extend_from_slice(&missing);
                 can_restart = part.is_last && tries < MAX_TRIES;
                 queries = &queries[usize::from(part.is_last)..];
@@ -183,8 +184,8 @@ impl Reader for ClusterReader {
         select: Option<&Select>,
     ) -> Result<Answer<Vec<FoundSummary>>, Fault> {
         for tries in 0..MAX_TRIES {
-            let Listing { snapshot, missing } = self.listing(tenant, tries > 0).await?;
-            if !missing.is_empty() {
+            let Listing { snapshot, missing, lacks_block } = self.listing(tenant, tries > 0).await?;
+            if lacks_block || !missing.is_empty() {
                 break;
             }
             let unlisted = Ingesters(Sources { shared: &self.shared, listed: &snapshot, cluster: self });

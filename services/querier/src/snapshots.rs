@@ -44,6 +44,8 @@ struct TenantSnapshots {
     needs_recheck: AtomicBool,
     /// The result of the last check.
     cached: Mutex<Option<Arc<Snapshot>>>,
+    /// The last load has found a block that no index lists, and whose `meta.json` is damaged.
+    lacks_block: AtomicBool,
 }
 
 struct Loaded {
@@ -88,6 +90,11 @@ impl Snapshots {
         self.tenants.lock().get(tenant).and_then(|(snapshots, _)| snapshots.cached.lock().clone())
     }
 
+    /// Whether the newest snapshot lacks a damaged block, whose services and times are unknown.
+    pub(crate) fn lacks_block(&self, tenant: &TenantId) -> bool {
+        self.of(tenant).lacks_block.load(Ordering::Relaxed)
+    }
+
     fn of(&self, tenant: &TenantId) -> Arc<TenantSnapshots> {
         let (SingleLogs { bucket, clock, .. }, mut tenants) = (&*self.single_logs, self.tenants.lock());
         if tenants.len() >= MAX_TENANTS && !tenants.contains_key(tenant) {
@@ -97,8 +104,8 @@ impl Snapshots {
         let new = || {
             let (index, single_logs) =
                 (Index::new(bucket.clone(), tenant.clone(), clock.clone()), self.single_logs.clone());
-            let (loaded, next, needs_recheck, cached) = Default::default();
-            (Arc::new(TenantSnapshots { index, single_logs, loaded, next, needs_recheck, cached }), 0)
+            let (loaded, next, needs_recheck, cached, lacks_block) = Default::default();
+            (Arc::new(TenantSnapshots { index, single_logs, loaded, next, needs_recheck, cached, lacks_block }), 0)
         };
         let (snapshots, used_nanos) = tenants.entry(tenant.clone()).or_insert_with(new);
         *used_nanos = clock.monotonic_nanos();
@@ -164,11 +171,15 @@ impl TenantSnapshots {
 
     async fn load(&self, known: Option<&Loaded>) -> Result<Loaded, Fault> {
         let seen_nanos = self.index.clock().monotonic_nanos();
-        let snapshot = match self.index.latest().await? {
-            Latest { snapshot: Ok(snapshot), .. } if !snapshot.writers.is_empty() => snapshot,
+        let (snapshot, unreadable) = match self.index.latest().await? {
+            Latest { snapshot: Ok(snapshot), .. } if !snapshot.writers.is_empty() => (snapshot, Vec::new()),
             // The index is missing or damaged, or a single process may have left blocks that it does not list.
-            _ => self.index.view(PARALLEL_METAS).await?.snapshot,
+            _ => self.index.view(PARALLEL_METAS).await.map(|view| (view.snapshot, view.unreadable))?,
         };
+        for (block, fault) in &unreadable {
+            tracing::error!(tenant = %self.index.tenant(), %block, %fault, "a block cannot be read: answers are partial");
+        }
+        self.lacks_block.store(!unreadable.is_empty(), Ordering::Relaxed);
         let mut lost_writers = known.map(|known| known.lost_writers.clone()).unwrap_or_default();
         if let Some(known) = known.filter(|known| snapshot.seq <= known.snapshot.seq) {
             let (tenant, from, to) = (self.index.tenant(), known.snapshot.seq, snapshot.seq);
