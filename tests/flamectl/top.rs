@@ -151,9 +151,13 @@ fn the_range_of_more_than_a_hundred_services_is_rounded_unless_it_must_be_exact(
     until("a rounded range", || Some(rows(&fleet, 20..60, &[])).filter(|it| *it == expected).ok_or(String::new()));
     assert_eq!(rows(&fleet, 20..60, &["--exact"]), json!([["work", 25_250, 25_250]]));
 
+    assert!(fleet.run(20..60, &["top"]).err.contains("--exact"));
+    // The last hour with a summary is no substitute for one in which all services have stopped.
+    assert_eq!(rows(&fleet, 80..140, &[]), json!([]));
+
     let (from, until) = (fleet.time(20), fleet.time(60));
-    for (rounding, total) in [("hours", "Total: 202 cores"), ("none", "Total: 25")] {
+    for (rounding, texts) in [("hours", ["Total: 202 cores", "is rounded"]), ("none", ["Total: 25", "not partial"])] {
         let arguments = json!({"from": from, "until": until, "rounding": rounding});
-        has(&call(&fleet.server.client(), "costs", arguments), &[total]);
+        has(&call(&fleet.server.client(), "costs", arguments), &texts);
     }
 }

@@ -11,6 +11,8 @@ use crate::scope::{self, HOUR_MS, Period};
 use crate::tools::Tool;
 use crate::{Toolbox, names};
 
+const ROUNDED: &str = "The range is rounded to hours with summaries. Set rounding to none for the requested one.";
+
 impl Toolbox {
     pub(crate) async fn costs(&self, arguments: &Arguments) -> Result<Page, Fault> {
         let (selector, period) = (scope::selector(arguments)?, self.period(arguments, HOUR_MS)?);
@@ -53,6 +55,7 @@ impl Toolbox {
             words: ("rows", "the total as their self value"),
         };
         let mut notes = vec![format!("Total: {} on average {period}.", report.show(report.total))];
+        notes.extend(report.rounded_ms.map(|_| ROUNDED.to_owned()));
         notes.extend(report.left_out.iter().map(UncountedServices::sentence));
         let same = period.fixed_in(arguments.only(&["service", "labels", "profile_type"]));
         let costs =

@@ -87,6 +87,9 @@ pub(crate) fn run(client: &Client, args: &Top) -> Result<Exit, Failure> {
         serde_json::from_str(&client.get(&format!("/api/v1/costs?{query}"))?).map_err(Failure::bad_answer)?;
     let report = CostReport::deserialize(&response).map_err(Failure::bad_answer)?;
     let range = report.rounded_ms.map_or(range, |[from_ms, until_ms]| Range { from_ms, until_ms });
+    if report.rounded_ms.is_some() {
+        eprintln!("flamectl: the range is rounded to hours with summaries; --exact reads the requested one");
+    }
     for left_out in &report.left_out {
         eprintln!("flamectl: warning: {}", plain(&left_out.sentence()));
     }

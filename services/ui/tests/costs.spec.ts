@@ -1,8 +1,9 @@
 /** The page Costs, from all services to one function. */
 
 import { expectReadable } from './appearance';
-import { expect } from './fixtures';
-import { address, DAY, every, MINUTE, send, T0, test } from './scenes';
+import { expect, WIDE_LIMITS } from './fixtures';
+import { address, DAY, every, HOUR, MINUTE, send, T0, test, times } from './scenes';
+import { start } from './server';
 
 test('costs lead from a library and a function to the services that use them', async ({ page, server }) => {
   // A time of its own, because the page adds up all services. 6,000 samples in a minute are one core.
@@ -48,4 +49,34 @@ test('costs lead from a library and a function to the services that use them', a
   await expect(rows).toHaveText(['mail3 KiB100 %']);
   await click('mail');
   await expect(page.locator('.mean')).toHaveText('3 KiB on average');
+});
+
+test('a rounded range is named, is kept in links, and can be made exact', async ({ browser }) => {
+  const flags = ['-compactor.summary-retention-period=500d', '-compactor.compaction-interval=1s'];
+  const server = await start([...flags, '-ingester.max-head-age=2s'], WIDE_LIMITS);
+  // Each service uses one core in the first half of the hour, and three in the second.
+  const half = (name: string, from: number, cores: number) =>
+    every(10 * MINUTE, from, 30 * MINUTE, name, `work ${cores * 60_000}`);
+  await send(
+    server,
+    times(101, (i) => [...half(`s${i}.cpu`, T0, 1), ...half(`s${i}.cpu`, T0 + 30 * MINUTE, 3)]),
+  );
+  const range = (path: string, others: Record<string, string>) =>
+    server.url + address(path, T0 + 30 * MINUTE, 30 * MINUTE, others);
+  const costs = async () => (await fetch(range('api/v1/costs', { round: 'true' }))).text();
+  await expect.poll(costs, { timeout: 120_000 }).toContain('roundedMs');
+
+  const page = await browser.newPage();
+  const header = page.locator('.fleet header');
+  await page.goto(range('', { costs: 'service', function: 'absent' }));
+  await expect(page.locator('.fleet .empty')).toContainText('Rounded to');
+  await page.goto(range('', { costs: 'function' }));
+  await expect(header).toContainText(/202 cores in all services.*Rounded to/);
+  const row = page.getByRole('link', { name: 'work', exact: true });
+  await expect(row).toHaveAttribute('href', new RegExp(`from=${T0 * 1000}&until=${(T0 + HOUR) * 1000}`));
+  await page.getByRole('link', { name: 'Read the exact range' }).click();
+  await expect(header).toContainText('303 cores in all services');
+  await expect(header).not.toContainText('Rounded');
+  await page.close();
+  await server.stop();
 });

@@ -31,7 +31,10 @@ impl Session {
         if rounded == [from_ms, until_ms] || rounded[0] >= end_ms {
             return Ok(None);
         }
-        let (_, types) = self.types_to_add(request, Some(newest), None).await?;
+        // The services of the requested range count, so that those that have stopped get no costs from earlier hours.
+        let asked =
+            self.limits.moved_back(TimeRange::from_millis(request.from_ms, request.until_ms), request.offset_ms);
+        let (_, types) = self.types_to_add(request, asked.map(without_end), None).await?;
         let services: usize = types.values().map(BTreeSet::len).sum();
         Ok((services > MAX_EXACT_SERVICES).then(|| rounded.map(|ms| ms.saturating_add(request.offset_ms))))
     }

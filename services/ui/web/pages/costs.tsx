@@ -25,12 +25,15 @@ const GROUPS = [
 ] as const;
 
 /** The next step from a row: to the services that use it, to the functions of a library in one, and to the flame graph. */
-function addressOf({ name }: Cost, by: string, choice: Choice): string | undefined {
+function addressOf({ name }: Cost, by: string, choice: Choice, [from, until]: number[]): string | undefined {
   const { params } = location.value;
-  const costs = (changes: Record<string, string>) => href('costs', changed(params, { sort: null, ...changes }));
+  // The range of fewer services is not rounded, and would have other profiles.
+  const time = from && until ? { from: String(from), until: String(until) } : {};
+  const costs = (changes: Record<string, string>) =>
+    href('costs', changed(params, { sort: null, ...time, ...changes }));
   const filter = (narrower: Choice) => writeQuery({ ...narrower, type: '' });
   const explore = (service: string, fn: string | null) =>
-    href('explore', { ...carriedParams(), query: writeQuery({ ...choice, service }), fn });
+    href('explore', { ...carriedParams(), ...time, query: writeQuery({ ...choice, service }), fn });
   if (!GROUPS.some(([id]) => id === by))
     return costs({ costs: 'service', filter: filter(withLabel(choice, by, '=', name)) });
   if (!name) return undefined;
@@ -39,6 +42,16 @@ function addressOf({ name }: Cost, by: string, choice: Choice): string | undefin
     return choice.service ? explore(choice.service, name) : costs({ costs: 'service', function: name });
   if (params.has('function') || !params.has('library')) return explore(name, params.get('function'));
   return costs({ costs: 'function', filter: filter({ ...choice, service: name }) });
+}
+
+function Rounding({ range }: { range: number[] }) {
+  if (range.length === 0) return null;
+  return (
+    <p class="mean" title="The costs of many services are read from summaries of whole hours.">
+      Rounded to {range.map((ms) => formatMoment(ms, utc.value, false)).join(' – ')}.{' '}
+      <a href={href('costs', changed(location.value.params, { exact: 'true' }))}>Read the exact range (slow)</a>
+    </p>
+  );
 }
 
 function Summary({ costs: { total, earlierTotal, unit, rounded, leftOut }, of }: { costs: Costs; of: string }) {
@@ -50,11 +63,7 @@ function Summary({ costs: { total, earlierTotal, unit, rounded, leftOut }, of }:
       <span class="mean">
         {earlierTotal > 0 ? `${formatChange(earlierTotal, total)} since last week` : 'No profiles a week earlier'}
       </span>
-      {rounded.length > 0 && (
-        <span class="mean" title="The costs of many services are read from summaries of whole hours.">
-          Rounded to {rounded.map((ms) => formatMoment(ms, utc.value, false)).join(' – ')}
-        </span>
-      )}
+      <Rounding range={rounded} />
       {leftOut.map(({ type, services }) => (
         <p class="incomplete" key={type.id} title={type.id}>
           Left out, because it cannot be added: {type.title} of {services.slice(0, MOST_NAMES).join(', ')}
@@ -82,7 +91,7 @@ export function CostsPage() {
     from: String(range?.start),
     until: String(range?.end),
     compare: '7d',
-    round: 'true',
+    round: String(!params.has('exact')),
     sort: (params.get('sort') ?? defaultSort).endsWith('self') ? 'self' : 'total',
     limit: String(MOST_ROWS),
   });
@@ -129,6 +138,7 @@ export function CostsPage() {
               <div class="empty">
                 <h2>No profiles here</h2>
                 <p>Nothing matches in this time range. Choose a longer range, or remove a filter.</p>
+                <Rounding range={costs.rounded} />
               </div>
             ) : (
               <>
@@ -141,7 +151,7 @@ export function CostsPage() {
                   by={by}
                   ofFrames={ofCode || Boolean(frames.function ?? frames.library)}
                   defaultSort={defaultSort}
-                  address={(row) => addressOf(row, by, choice)}
+                  address={(row) => addressOf(row, by, choice, costs.rounded)}
                 />
               </>
             )
