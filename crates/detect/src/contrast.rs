@@ -16,7 +16,7 @@ use crate::grid::Grid;
 use crate::history::{History, ValueMeaning};
 use crate::place::{Ownership, Place, callers_of_new_code, compiling, lost_share};
 use crate::reader::Reader;
-use crate::statistics::{Share, excess_variance, median, variance_within};
+use crate::statistics::{MIN_DIFFERENCES, Share, excess_variance, variance_within};
 use crate::window::Window;
 
 /// A regression makes an instance more expensive by at least this part.
@@ -210,10 +210,10 @@ impl Contrast {
                 if suspect.place.work.is_none() {
                     suspect.place = Place::of([&left, &right], names, &ownership);
                 }
-                if let Some(caller) = &suspect.place.caller {
-                    let [old, new] = this.cells.each_ref().map(|cell| cell.share(&[Key::total(caller)]));
-                    let growth = (new.value - old.value - old.sampling_variance(new).sqrt()) / (1.0 - new.value);
-                    suspect.caller_change = if old.value > 0.0 && old.value < MAX_CALLER_SHARE { growth } else { 0.0 };
+                if let Some(key) = this.small_caller(suspect) {
+                    let [old, new] = this.cells.each_ref().map(|cell| cell.share(&[key]));
+                    suspect.caller_change =
+                        (new.value - old.value - old.sampling_variance(new).sqrt()) / (1.0 - new.value);
                 }
             }
             trials.retain(|trial| this.is_new_work(&trial.suspect, [&left, &right], &explanation));
@@ -242,13 +242,17 @@ impl Contrast {
         Ok(this)
     }
 
+    /// Returns the caller of a suspect, if the first side has it and it is small enough to tell about its callees.
+    fn small_caller(&self, suspect: &Suspect) -> Option<Key> {
+        let key = Key::total(suspect.place.caller.as_deref()?);
+        let share = self.cells[0].share(&[key]).value;
+        (share > 0.0 && share < MAX_CALLER_SHARE).then_some(key)
+    }
+
     /// Causes below one small caller are one change of that caller.
     fn add_up_by_caller(&self, trials: &mut [Trial]) {
         let mut sums: BTreeMap<Key, f64> = BTreeMap::new();
-        let caller = |trial: &Trial| {
-            let key = Key::total(trial.suspect.place.caller.as_deref()?);
-            (!trial.is_fallback && self.cells[0].share(&[key]).value < MAX_CALLER_SHARE).then_some(key)
-        };
+        let caller = |trial: &Trial| self.small_caller(&trial.suspect).filter(|_| !trial.is_fallback);
         for trial in &*trials {
             if let Some(key) = caller(trial) {
                 *sums.entry(key).or_default() += trial.suspect.change;
@@ -461,8 +465,16 @@ fn scatter(cells: &[Cell; 2], concentration: f64) -> f64 {
 /// Returns how much of an instance is the usual work of its side. Work that only some instances have, such as the job of a
 /// leader, lowers the shares of all other functions there.
 fn usual_part(side: &Cell, instance: &Cell) -> f64 {
-    let ratios = common_shares([side, instance], Key::is_total).into_iter().map(|[usual, own]| own.value / usual.value);
-    median(ratios).filter(|ratio| ratio.ln().abs() >= MIN_OTHER_WORK).unwrap_or(1.0)
+    let mut pairs = common_shares([side, instance], Key::is_own);
+    let ratio = |[usual, own]: &[Share; 2]| own.value / usual.value;
+    pairs.sort_by(|a, b| ratio(a).total_cmp(&ratio(b)));
+    // The median by cost, because a single handler can have most of the functions.
+    let mut left = pairs.iter().map(|[usual, _]| usual.value).sum::<f64>() / 2.0;
+    let median = pairs.iter().find(|[usual, _]| {
+        left -= usual.value;
+        left <= 0.0
+    });
+    median.map(ratio).filter(|it| pairs.len() >= MIN_DIFFERENCES && it.ln().abs() >= MIN_OTHER_WORK).unwrap_or(1.0)
 }
 
 /// Returns the largest difference of a share between one instance and the others that is gross, and beyond sampling. Returns `None` if

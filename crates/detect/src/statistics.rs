@@ -11,7 +11,7 @@ const QUANTILE_ERROR: f64 = 1.9;
 /// With fewer samples in a share, the error of its measured variation can far exceed the variation itself.
 const FEW_SAMPLES: f64 = 100.0;
 /// Fewer differences give no variance.
-const MIN_DIFFERENCES: usize = 4;
+pub(crate) const MIN_DIFFERENCES: usize = 4;
 
 pub(crate) fn quantile(values: impl IntoIterator<Item = f64>, part: f64) -> Option<f64> {
     let mut values: Vec<f64> = values.into_iter().collect();

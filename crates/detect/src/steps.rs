@@ -18,7 +18,7 @@ const MIN_SCORE: f64 = 4.0;
 /// Maximum numbers of rises that are located, and of times that are compared.
 const MAX_LOCATED: usize = 40;
 const MAX_COMPARED: usize = 12;
-/// A renamed package gives each of its functions a rise, so only this many are located within the same cells.
+/// A renamed package gives each of its functions a rise, so further ones within the same cells are located last.
 const MAX_LOCATED_TOGETHER: usize = 8;
 /// More than three cells are a side only if they have at most this many samples, as those of an idle service do.
 const MAX_WIDE_SAMPLES: f64 = 20_000.0;
@@ -54,20 +54,20 @@ pub(crate) async fn regressions<H: History>(
 ) -> Result<Vec<Detected>, H::Error> {
     let mut rises: Vec<Rise> = grid.keys(MIN_CHANGE).into_iter().flat_map(|k| rises(k, &grid.trace(&[k]))).collect();
     rises.sort_by(|a, b| b.score.total_cmp(&a.score));
-    let (mut compared, mut located, mut found) = (Vec::<Contrast>::new(), Vec::new(), Vec::new());
-    for rise in rises {
+    let (mut compared, mut located, mut found) = (Vec::<Contrast>::new(), 0, Vec::new());
+    let is_late =
+        |at: usize| rises[..at].iter().filter(|it| it.overlaps(&rises[at])).nth(MAX_LOCATED_TOGETHER - 1).is_some();
+    let (late, early): (Vec<usize>, Vec<usize>) = (0..rises.len()).partition(|at| is_late(*at));
+    for rise in early.into_iter().chain(late).map(|at| &rises[at]) {
         let is_deployed = |deploy: &Deploy| deploy.explains(windows.fleet, rise.key, &rise.scope, rise.size());
-        if deploys.iter().any(is_deployed) || compared.iter().any(|contrast| shows(contrast, &rise)) {
+        if deploys.iter().any(is_deployed) || compared.iter().any(|contrast| shows(contrast, rise)) {
             continue;
         }
-        if located.len() >= MAX_LOCATED || compared.len() >= MAX_COMPARED {
+        located += 1;
+        if located > MAX_LOCATED || compared.len() >= MAX_COMPARED {
             break;
         }
-        if located.iter().filter(|other| rise.overlaps(other)).count() >= MAX_LOCATED_TOGETHER {
-            continue;
-        }
         let time_ms = locate(reader, rise.scope.clone(), &[rise.key], rise.levels).await?;
-        located.push(rise);
         let Some(run) = run_around(windows.fleet, time_ms) else { continue };
         let sides = [windows.at(run, time_ms - MARGIN, -1), windows.at(run, time_ms + MARGIN, 1)];
         if compared.iter().any(|contrast| contrast.windows[1].scope == sides[1].scope) {
