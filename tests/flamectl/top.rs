@@ -153,7 +153,8 @@ fn the_range_of_more_than_a_hundred_services_is_rounded_unless_it_must_be_exact(
 
     assert!(fleet.run(20..60, &["top"]).err.contains("--exact"));
     // The last hour with a summary is no substitute for one in which all services have stopped.
-    assert_eq!(rows(&fleet, 80..140, &[]), json!([]));
+    let stopped = fleet.run(80..140, &["top"]);
+    assert!(stopped.code == Some(7) && !stopped.err.contains("--exact"), "{stopped:?}");
 
     let (from, until) = (fleet.time(20), fleet.time(60));
     for (rounding, texts) in [("hours", ["Total: 202 cores", "is rounded"]), ("none", ["Total: 25", "not partial"])] {

@@ -70,7 +70,7 @@ impl Resolution {
         }
     }
 
-    /// Maximum number of totals of a bucket. The writer needs up to 32 MiB for a tree, and 13 MiB for another bucket.
+    /// Maximum number of totals of a bucket. Adding them up needs up to 32 MiB for a tree, and 13 MiB for another bucket.
     pub(crate) const fn max_totals(self) -> usize {
         if matches!(self, Resolution::Tree) { 900_000 } else { 1 << 18 }
     }

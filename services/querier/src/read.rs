@@ -185,14 +185,14 @@ impl Reader for ClusterReader {
     ) -> Result<Answer<Vec<FoundSummary>>, Fault> {
         for tries in 0..MAX_TRIES {
             let Listing { snapshot, missing, lacks_block } = self.listing(tenant, tries > 0).await?;
-            if lacks_block || !missing.is_empty() {
+            if !missing.is_empty() {
                 break;
             }
             let unlisted = Ingesters(Sources { shared: &self.shared, listed: &snapshot, cluster: self });
             match self.shared.reads.summaries(tenant, snapshot.summaries_in(range), &unlisted, select).await {
                 Err(fault) if fault.id == FaultId::IndexMoved => {}
                 Ok(found) if found.partial && self.shared.has_former_writer(tenant, &snapshot).await => {}
-                found => return found,
+                found => return found.map(|found| Answer { partial: found.partial || lacks_block, ..found }),
             }
         }
         Ok(Answer::whole(Vec::new()))

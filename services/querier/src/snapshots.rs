@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use flamestore_block::meta::meta_key;
 use flamestore_clock::Clock;
 use flamestore_index::store::{Latest, Stamp};
 use flamestore_index::writers::{CHECK_INTERVAL, MAX_CHECK_INTERVAL, PARALLEL_METAS};
@@ -176,10 +177,6 @@ impl TenantSnapshots {
             // The index is missing or damaged, or a single process may have left blocks that it does not list.
             _ => self.index.view(PARALLEL_METAS).await.map(|view| (view.snapshot, view.unreadable))?,
         };
-        for (block, fault) in &unreadable {
-            tracing::error!(tenant = %self.index.tenant(), %block, %fault, "a block cannot be read: answers are partial");
-        }
-        self.lacks_block.store(!unreadable.is_empty(), Ordering::Relaxed);
         let mut lost_writers = known.map(|known| known.lost_writers.clone()).unwrap_or_default();
         if let Some(known) = known.filter(|known| snapshot.seq <= known.snapshot.seq) {
             let (tenant, from, to) = (self.index.tenant(), known.snapshot.seq, snapshot.seq);
@@ -190,6 +187,10 @@ impl TenantSnapshots {
         lost_writers
             .retain(|(lost, _)| snapshot.writer(&lost.ingester).is_none() && !snapshot.is_retired(&lost.ingester));
         let stamp = self.index.stamp(snapshot.seq).await?;
+        for (block, fault) in &unreadable {
+            self.index.bucket().damaged(&meta_key(self.index.tenant(), *block), fault);
+        }
+        self.lacks_block.store(!unreadable.is_empty(), Ordering::Relaxed);
         Ok(Loaded { snapshot: Arc::new(snapshot), stamp, seen_nanos, lost_writers })
     }
 }

@@ -63,8 +63,12 @@ test('a rounded range is named, is kept in links, and can be made exact', async 
   );
   const range = (path: string, others: Record<string, string>) =>
     server.url + address(path, T0 + 30 * MINUTE, 30 * MINUTE, others);
-  const costs = async () => (await fetch(range('api/v1/costs', { round: 'true' }))).text();
-  await expect.poll(costs, { timeout: 120_000 }).toContain('roundedMs');
+  // Late flushes outdate a summary, so it must be that of all profiles.
+  const costs = async () => (await fetch(range('api/v1/costs', { round: 'true' }))).json();
+  const complete = { roundedMs: [T0 * 1000, (T0 + HOUR) * 1000], total: expect.closeTo(202) };
+  const metrics = async () => (await fetch(`${server.url}metrics`)).text();
+  await expect.poll(metrics, { timeout: 120_000 }).toMatch(/^pyroscope_head_flushed_block_profiles_sum 1212\b/m);
+  await expect.poll(costs, { timeout: 120_000 }).toMatchObject(complete);
 
   const page = await browser.newPage();
   const header = page.locator('.fleet header');
@@ -77,6 +81,8 @@ test('a rounded range is named, is kept in links, and can be made exact', async 
   await page.getByRole('link', { name: 'Read the exact range' }).click();
   await expect(header).toContainText('303 cores in all services');
   await expect(header).not.toContainText('Rounded');
+  await page.getByRole('link', { name: 'Allow rounding' }).click();
+  await expect(header).toContainText('202 cores in all services');
   await page.close();
   await server.stop();
 });

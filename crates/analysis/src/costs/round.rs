@@ -31,12 +31,16 @@ impl Session {
         if rounded == [from_ms, until_ms] || rounded[0] >= end_ms {
             return Ok(None);
         }
-        // The services of the requested range count, so that those that have stopped get no costs from earlier hours.
-        let asked =
-            self.limits.moved_back(TimeRange::from_millis(request.from_ms, request.until_ms), request.offset_ms);
-        let (_, types) = self.types_to_add(request, asked.map(without_end), None).await?;
-        let services: usize = types.values().map(BTreeSet::len).sum();
-        Ok((services > MAX_EXACT_SERVICES).then(|| rounded.map(|ms| ms.saturating_add(request.offset_ms))))
+        let rounded = rounded.map(|ms| ms.saturating_add(request.offset_ms));
+        // If a fleet has just started or stopped, one of the ranges does not stand for the other.
+        for [from_ms, until_ms] in [[request.from_ms, request.until_ms], rounded] {
+            let range = self.limits.moved_back(TimeRange::from_millis(from_ms, until_ms), request.offset_ms);
+            let (_, types) = self.types_to_add(request, range.map(without_end), None).await?;
+            if types.values().map(BTreeSet::len).sum::<usize>() <= MAX_EXACT_SERVICES {
+                return Ok(None);
+            }
+        }
+        Ok(Some(rounded))
     }
 
     /// Returns the part of a range that starts with the first whole hour within the retention.

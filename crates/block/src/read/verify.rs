@@ -159,7 +159,8 @@ impl Block {
             next = rows.end;
         }
         match rows {
-            all if all == next => Ok(()),
+            // Version 0.2 drops the rows of trees when it writes a meta again.
+            all if all == next || (next == 0 && table.is_tree()) => Ok(()),
             all => Err(corrupt(
                 &self.meta.key(table.file()),
                 format_args!("it has {all} rows, but according to meta.json there are {next}"),

@@ -45,11 +45,14 @@ function addressOf({ name }: Cost, by: string, choice: Choice, [from, until]: nu
 }
 
 function Rounding({ range }: { range: number[] }) {
+  const { params } = location.value;
+  const link = (exact: string | null, text: string) => <a href={href('costs', changed(params, { exact }))}>{text}</a>;
+  if (params.has('exact')) return <p class="mean">Exact range. {link(null, 'Allow rounding')}</p>;
   if (range.length === 0) return null;
   return (
     <p class="mean" title="The costs of many services are read from summaries of whole hours.">
       Rounded to {range.map((ms) => formatMoment(ms, utc.value, false)).join(' – ')}.{' '}
-      <a href={href('costs', changed(location.value.params, { exact: 'true' }))}>Read the exact range (slow)</a>
+      {link('true', 'Read the exact range (slow)')}
     </p>
   );
 }

@@ -10,7 +10,7 @@ use crate::write::runs::{Distinct, MIN_GROUP_ROWS};
 use crate::write::series::changed;
 use crate::write::table::{EncodeOptions, Encoded, TableWriter};
 
-/// Maximum number of buffered rows of totals (3 MiB).
+/// Buffered rows of totals are written at this number (3 MiB). The totals of one bucket can exceed it.
 const MAX_WAITING_SUMS: usize = 256 << 10;
 /// Maximum number of buffered buckets.
 const MAX_WAITING_BUCKETS: usize = 64 << 10;
