@@ -123,3 +123,20 @@ fn a_log_larger_than_the_memory_can_be_replayed() {
     server.start_again();
     check(&server, 24, at, "after another restart");
 }
+
+#[test]
+fn a_service_that_needs_more_than_the_memory_of_compaction_gets_its_summary() {
+    let mut server = Server::start(&[
+        "-validation.reject-older-than=0",
+        "-compactor.summary-retention-period=500d",
+        "-compactor.compaction-interval=1s",
+        "-compactor.max-memory-bytes=2000000",
+    ]);
+    let stacks: String = (0..10_000).map(|n| format!("main;function{n} 1\n")).collect();
+    // The end of the hour is so long ago that its summary is due. No other hour has a profile.
+    let at = (SystemClock::default().now_millis() / 3_600_000 - 3) * 3600 + 1800;
+    assert_eq!(server.client().push_folded("large", at, &stacks).expect("a response").0, 200);
+    server.stop();
+    server.start_again();
+    server.wait_for_log("summary written");
+}

@@ -200,12 +200,14 @@ impl Context {
         let cache = BlockCache::within(memory, None, max_bytes as u64 / 4);
         let config = ReadConfig {
             scratch_dir: self.config.compactor.data_dir.clone(),
+            max_query_memory_bytes: max_bytes,
             max_merge_bytes: self.config.querier.max_query_bytes,
             result_cache_bytes: 0,
             ..ReadConfig::in_dir(&self.config.pyroscopedb.data_path)
         };
-        let (bucket, clock) = (self.bucket()?, self.clock.clone());
-        Ok(ReadContext::with_symbolizers(&config, bucket, cache, memory, clock, Arc::new(()), self.debuginfo()?))
+        // A large read waits until its whole budget is free, so the cache and the results must not count for that.
+        let (bucket, clock, whole) = (self.bucket()?, self.clock.clone(), &self.memory.budget);
+        Ok(ReadContext::with_symbolizers(&config, bucket, cache, whole, clock, Arc::new(()), self.debuginfo()?))
     }
 
     async fn open_reads(&self) -> Result<Arc<ReadContext>, Fault> {
