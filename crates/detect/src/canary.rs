@@ -19,13 +19,16 @@ const MIN_DEVIATION: f64 = 0.03;
 /// The time that both versions must share after the first minutes of the new one.
 const MIN_SHARED: i64 = 8 * MINUTE;
 const MAX_INSTANCES: usize = 10;
+/// Old instances with less than this part of an even share of their former work are on standby.
+const MIN_TRAFFIC: f64 = 1.0 / 3.0;
 
-/// Returns the change that the suspects of a deploy leave. It ends when the versions no longer run side by side.
+/// Returns the change that the suspects and other changes of a deploy leave. It ends when the versions no longer run side by side.
 pub(crate) async fn slower_everywhere<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
     [old, new]: [&Run; 2],
     contrast: &Contrast,
+    other_change: f64,
 ) -> Result<Option<Detected>, H::Error> {
     let last_ms = old.until_ms.min(new.until_ms);
     let from_ms = (new.from_ms + MIN_AGE).max(contrast.windows[1].scope.from_ms).max(last_ms - HOUR);
@@ -33,7 +36,7 @@ pub(crate) async fn slower_everywhere<H: History>(
     if shared.length() < MIN_SHARED || new.name().is_none() {
         return Ok(None);
     }
-    let explained: f64 = contrast.suspects.iter().map(|suspect| suspect.change).sum();
+    let explained = other_change + contrast.suspects.iter().map(|suspect| suspect.change).sum::<f64>();
     let loads = |scope: &HistoryScope| [old, new].map(|run| fleet.load(run, scope.from_ms, scope.until_ms));
     let change_in = |scope: &HistoryScope| {
         let [before, after] = loads(scope);
@@ -45,7 +48,9 @@ pub(crate) async fn slower_everywhere<H: History>(
         change_in(part) >= MIN_CHANGE
             && (loads(part)[1].instances() - after.instances()).abs() <= 0.2 * after.instances()
     });
-    if !holds || !change.is_finite() || before.instances() < 1.5 {
+    let former = fleet.load(old, new.from_ms - MIN_SHARED, new.from_ms);
+    let even = former.per_instance() * former.instances() / (before.instances() + after.instances());
+    if !holds || !change.is_finite() || before.instances() < 1.5 || before.per_instance() < MIN_TRAFFIC * even {
         return Ok(None);
     }
     let sides = [old, new].map(|run| run.scope(from_ms, last_ms));

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use flamestore_detect::{Detected, DetectedKind, Recheck, Screen, Sufficiency, recheck};
 
 use crate::generator::{ALL, DAY, HOUR, ORIGINALS, Plan};
-use crate::service::{Extra, MINUTE_MS, Service, ms, now};
+use crate::service::{Extra, MINUTE_MS, Pod, Service, ms, now};
 
 /// Returns ten pods with one core each, and a function in the middle of their stacks.
 fn plan(minutes: usize) -> (Plan, usize) {
@@ -185,6 +185,31 @@ fn the_job_of_a_leader_hides_no_regression_and_is_none() {
     };
     assert_eq!(found(0.05), [program.names[large].clone()]);
     assert_eq!(found(0.0), [""; 0]);
+}
+
+#[test]
+fn a_job_that_moves_to_the_canary_is_no_regression_unless_it_is_new() {
+    let found = |handover: usize| {
+        let service = three_pods(|plan, [function, _]| {
+            plan.roll_out(1, 2 * HOUR, 0, 0..1);
+            let (_, job) = plan.add_work(function, 3, 1.0);
+            job.machines = FIRST_NEW..FIRST_NEW + 1;
+            let mut former = Extra { machines: 1..2, ..job.clone() };
+            former.times[0].end = handover;
+            plan.extras.push(former);
+        });
+        service.detect(0..4 * HOUR).regressions.len()
+    };
+    assert_eq!([2 * HOUR, 0].map(found), [0, 1]);
+}
+
+#[test]
+fn old_pods_on_standby_do_not_make_the_new_ones_slower() {
+    let mut service = three_pods(|_, _| {});
+    let idle = service.machines.len();
+    service.machines.push((0.01, service.machines[0].1.clone()));
+    service.pods.extend((0..3).map(|_| Pod { build: 0, life: 2 * HOUR..4 * HOUR, machine: idle }));
+    assert_eq!(service.detect(0..4 * HOUR).regressions, []);
 }
 
 #[test]
