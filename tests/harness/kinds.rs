@@ -128,6 +128,11 @@ impl Kind {
                 .expect("a regression")
                 .retain(|key, _| !["caller", "group", "summary"].contains(&&**key));
         }
+        // It also leaves the differences between new instances out of the noise of a comparison.
+        if let Some(fields) = answer.as_object_mut().filter(|_| std::env::var_os("FLAMESTORE_OTHER_RELEASE").is_some())
+        {
+            fields.remove("noise");
+        }
         if answer["partial"] == true { Err(format!("{answer}")) } else { Ok(answer) }
     }
 }
