@@ -22,7 +22,8 @@ fn check_excerpt(heading: &str, program: &str, differences: &[(&str, &str)]) {
 
 #[test]
 fn the_go_snippet_is_tested_code() {
-    check_excerpt("Go", "go/main.go", &[("checkout", "compat.golang"), (ADDRESS, "os.Args[1]"), ("15 *", "2 *")]);
+    let address = (ADDRESS, "os.Args[1],\n\tLogger:          errorLog{}");
+    check_excerpt("Go", "go/main.go", &[("checkout", "compat.golang"), address, ("15 *", "2 *")]);
 }
 
 #[test]

@@ -67,7 +67,7 @@ test('a rounded range is named, is kept in links, and can be made exact', async 
   const costs = async () => (await fetch(range('api/v1/costs', { round: 'true' }))).json();
   const complete = { roundedMs: [T0 * 1000, (T0 + HOUR) * 1000], total: expect.closeTo(202) };
   const metrics = async () => (await fetch(`${server.url}metrics`)).text();
-  await expect.poll(metrics, { timeout: 120_000 }).toMatch(/^pyroscope_head_flushed_block_profiles_sum 1212\b/m);
+  await expect.poll(metrics, { timeout: 120_000 }).toMatch(/^pyroscope_head_flushed_block_profiles_sum 606\b/m);
   await expect.poll(costs, { timeout: 120_000 }).toMatchObject(complete);
 
   const page = await browser.newPage();

@@ -266,7 +266,7 @@ fn costs_of_more_than_a_hundred_services_can_be_rounded_to_the_newest_summaries(
         let report = rounded.value["Costs"].as_object_mut().unwrap();
         assert_eq!(report.remove("roundedMs"), Some(json!([at(60), at(120)])));
         assert_same(&rounded.value, &run(&world, costs("{}", at(60), at(120)), false).await.value, "rounded");
-        assert_eq!(rounded.reads.blocks, 0);
+        assert_eq!(rounded.reads.blocks, 1, "only the services of the requested range come from a block");
 
         let rounded_ms = async |request| run(&world, request, true).await.value["Costs"].get("roundedMs").cloned();
         let moved = CostsRequest { offset_ms: 50 * MINUTE_MS, ..asked.clone() };
