@@ -22,13 +22,13 @@ const MAX_INSTANCES: usize = 10;
 /// Old instances with less than this part of an even share of their former work are on standby.
 const MIN_TRAFFIC: f64 = 1.0 / 3.0;
 
-/// Returns the change that the suspects and other changes of a deploy leave. It ends when the versions no longer run side by side.
+/// Returns the change that the suspects of a deploy and the work that it has taken over leave. It ends when the versions no longer run side by side.
 pub(crate) async fn slower_everywhere<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
     [old, new]: [&Run; 2],
     contrast: &Contrast,
-    other_change: f64,
+    taken_over: f64,
 ) -> Result<Option<Detected>, H::Error> {
     let last_ms = old.until_ms.min(new.until_ms);
     let from_ms = (new.from_ms + MIN_AGE).max(contrast.windows[1].scope.from_ms).max(last_ms - HOUR);
@@ -36,7 +36,7 @@ pub(crate) async fn slower_everywhere<H: History>(
     if shared.length() < MIN_SHARED || new.name().is_none() {
         return Ok(None);
     }
-    let explained = other_change + contrast.suspects.iter().map(|suspect| suspect.change).sum::<f64>();
+    let explained = taken_over + contrast.suspects.iter().map(|suspect| suspect.change).sum::<f64>();
     let loads = |scope: &HistoryScope| [old, new].map(|run| fleet.load(run, scope.from_ms, scope.until_ms));
     let change_in = |scope: &HistoryScope| {
         let [before, after] = loads(scope);
@@ -49,7 +49,10 @@ pub(crate) async fn slower_everywhere<H: History>(
             && (loads(part)[1].instances() - after.instances()).abs() <= 0.2 * after.instances()
     });
     let former = fleet.load(old, new.from_ms - MIN_SHARED, new.from_ms);
-    let even = former.per_instance() * former.instances() / (before.instances() + after.instances());
+    // At night all instances have less work.
+    let work =
+        (former.value / former.covered_ms).min(before.value / before.covered_ms + after.value / after.covered_ms);
+    let even = work / (before.instances() + after.instances());
     if !holds || !change.is_finite() || before.instances() < 1.5 || before.per_instance() < MIN_TRAFFIC * even {
         return Ok(None);
     }

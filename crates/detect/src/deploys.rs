@@ -11,7 +11,7 @@ use crate::grid::Grid;
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::Share;
-use crate::window::{Window, Windows};
+use crate::window::Windows;
 
 /// Maximum number of deploys that are compared. The latest ones are.
 const MAX_DEPLOYS: usize = 150;
@@ -22,6 +22,8 @@ const WARM_AGE: i64 = 20 * MINUTE;
 const MIN_EARLY_CHANGE: f64 = 0.04;
 /// The number of slices of a new version that must all show a change.
 const SLICES: i64 = 3;
+/// The time before a deploy in which the old instances must have had work that a new one takes over.
+const FORMER: i64 = 30 * MINUTE;
 
 /// The contrast between two runs of a fleet.
 #[derive(Debug)]
@@ -29,8 +31,10 @@ pub(crate) struct Deploy {
     old: usize,
     new: usize,
     pub(crate) contrast: Contrast,
-    /// The sum of its changes that did not come with the version.
-    other_change: f64,
+    /// Whether it has a change that did not come with the version.
+    has_other_change: bool,
+    /// The part of the cost of a new instance that it has taken over from old ones.
+    taken_over: f64,
 }
 
 impl Deploy {
@@ -42,7 +46,7 @@ impl Deploy {
         };
         let spread = part(scope.until_ms - MIN_AGE) - part(scope.from_ms - MIN_AGE);
         let is_known = !self.contrast.suspects.is_empty() || !self.contrast.moved.is_empty();
-        is_known && self.other_change == 0.0 && spread * self.contrast.rise(&[key]) >= 0.6 * rise
+        is_known && !self.has_other_change && spread * self.contrast.rise(&[key]) >= 0.6 * rise
     }
 }
 
@@ -70,12 +74,14 @@ pub(crate) async fn compare<H: History>(
             let warmer = [longest_ms / 4, longest_ms].map(|ms| windows.at(&runs[new], after.scope.from_ms + ms, 1));
             let warmer = warmer.into_iter().filter(|window| window.load.covered_ms >= MIN_AGE as f64).collect();
             let contrast = Contrast::read(reader, grid, [before, after], warmer).await?;
-            let mut deploy = Deploy { old, new, contrast, other_change: 0.0 };
+            let mut deploy = Deploy { old, new, contrast, has_other_change: false, taken_over: 0.0 };
             for suspect in std::mem::take(&mut deploy.contrast.suspects) {
-                if belongs_to_version(reader, windows.fleet, grid, &deploy, &suspect).await? {
+                if is_taken_over(reader, windows.fleet, &deploy, &suspect).await? {
+                    deploy.taken_over += suspect.change;
+                } else if belongs_to_version(reader, windows.fleet, grid, &deploy, &suspect).await? {
                     deploy.contrast.suspects.push(suspect);
                 } else {
-                    deploy.other_change += suspect.change;
+                    deploy.has_other_change = true;
                 }
             }
             deploys.push(deploy);
@@ -94,7 +100,7 @@ pub(crate) async fn regressions<H: History>(
     let mut found = Vec::new();
     for (index, deploy) in deploys.iter().enumerate() {
         let (old, new) = (&fleet.runs[deploy.old], &fleet.runs[deploy.new]);
-        found.extend(slower_everywhere(reader, fleet, [old, new], &deploy.contrast, deploy.other_change).await?);
+        found.extend(slower_everywhere(reader, fleet, [old, new], &deploy.contrast, deploy.taken_over).await?);
         for suspect in &deploy.contrast.suspects {
             let (carriers, keys) = carriers(fleet, &deploys[index..], suspect);
             let last_ms = carriers.iter().map(|run| run.until_ms).max().unwrap_or(new.until_ms);
@@ -128,6 +134,26 @@ pub(crate) async fn regressions<H: History>(
     Ok(found)
 }
 
+/// Returns whether the old instances did that much work until the deploy and then gave it up, as a leader does with its job.
+async fn is_taken_over<H: History>(
+    reader: &mut Reader<'_, H>,
+    fleet: &Fleet,
+    deploy: &Deploy,
+    suspect: &Suspect,
+) -> Result<bool, H::Error> {
+    let (old, start_ms) = (&fleet.runs[deploy.old], fleet.runs[deploy.new].from_ms);
+    let former = old.scope(start_ms - FORMER, start_ms).parts(SLICES);
+    let [before, after] = &deploy.contrast.windows;
+    let [former_rate, old_rate, new_rate] =
+        [fleet.load(old, start_ms - FORMER, start_ms), before.load, after.load].map(|it| it.value / it.covered_ms);
+    let now = deploy.contrast.cells[0].share(&suspect.keys);
+    let had_it = |then: Share| {
+        let is_given_up = now.value < then.value / 2.0 && now.score(then, 0.0) > 3.0;
+        is_given_up && then.value * former_rate - now.value * old_rate >= 0.8 * suspect.rise() * new_rate
+    };
+    Ok(reader.all_cells(&former).await?.iter().all(|cell| had_it(cell.share(&suspect.keys))))
+}
+
 /// Returns whether a change came with a version, and not just at about its time.
 async fn belongs_to_version<H: History>(
     reader: &mut Reader<'_, H>,
@@ -146,25 +172,18 @@ async fn belongs_to_version<H: History>(
     let has = |share: Share| suspect.progress(share.value) > 0.6 && low.score(share, 0.0) > 3.0;
     let last_ms = before.scope.until_ms;
     let mut scopes = vec![
-        old.scope(new.from_ms - MIN_AGE, new.from_ms),
         old.scope(new.from_ms.min(last_ms - MIN_AGE), last_ms),
         new.scope(after.scope.until_ms, after.scope.until_ms + after.scope.length()),
         new.scope(after.scope.from_ms, after.scope.from_ms + (after.scope.length() / SLICES / 2).max(MIN_AGE)),
     ];
     scopes.extend(after.scope.parts(SLICES));
-    let [former, last, later, slices @ ..] = &reader.all_cells(&scopes).await?[..] else { return Ok(false) };
+    let [last, later, slices @ ..] = &reader.all_cells(&scopes).await?[..] else { return Ok(false) };
     // A spike is only in some slices, and a step without a deploy is not in the first minutes.
     if slices.iter().any(|cell| cell.total > 0.0 && lacks(cell.share(&suspect.keys))) {
         return Ok(false);
     }
     // The old version must not have it in its last minutes.
     if last.total > 0.0 && has(last.share(&suspect.keys)) {
-        return Ok(false);
-    }
-    // Work that the old instances have handed over, such as the job of a leader, is not new.
-    let (former, rate) = (former.share(&suspect.keys), |side: &Window| side.load.value / side.load.covered_ms);
-    let is_given_up = low.value < former.value / 2.0 && low.score(former, 0.0) > 3.0;
-    if is_given_up && (former.value - low.value) * rate(before) >= 0.5 * suspect.rise() * rate(after) {
         return Ok(false);
     }
     // The grid hardly shows a canary, so its later hours are read too.
