@@ -50,9 +50,7 @@ pub(crate) async fn slower_everywhere<H: History>(
     });
     let former = fleet.load(old, new.from_ms - MIN_SHARED, new.from_ms);
     // At night all instances have less work.
-    let work =
-        (former.value / former.covered_ms).min(before.value / before.covered_ms + after.value / after.covered_ms);
-    let even = work / (before.instances() + after.instances());
+    let even = former.mean().min(before.mean() + after.mean()) / (before.instances() + after.instances());
     if !holds || !change.is_finite() || before.instances() < 1.5 || before.per_instance() < MIN_TRAFFIC * even {
         return Ok(None);
     }

@@ -145,7 +145,7 @@ async fn is_taken_over<H: History>(
     let former = old.scope(start_ms - FORMER, start_ms).parts(SLICES);
     let [before, after] = &deploy.contrast.windows;
     let [former_rate, old_rate, new_rate] =
-        [fleet.load(old, start_ms - FORMER, start_ms), before.load, after.load].map(|it| it.value / it.covered_ms);
+        [fleet.load(old, start_ms - FORMER, start_ms), before.load, after.load].map(|load| load.mean());
     let now = deploy.contrast.cells[0].share(&suspect.keys);
     let had_it = |then: Share| {
         let is_given_up = now.value < then.value / 2.0 && now.score(then, 0.0) > 3.0;

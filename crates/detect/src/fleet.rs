@@ -60,6 +60,11 @@ impl Load {
         self.profiled / self.covered_ms.max(1.0)
     }
 
+    /// Returns the mean value of all instances together, or NaN without data.
+    pub(crate) fn mean(&self) -> f64 {
+        self.value / self.covered_ms
+    }
+
     pub(crate) fn per_instance(&self) -> f64 {
         if self.profiled > 0.0 { self.value / self.profiled } else { 0.0 }
     }
