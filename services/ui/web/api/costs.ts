@@ -1,7 +1,7 @@
 /** The costs of functions, libraries, services or label values, over many services. */
 
 import { type ProfileType, profileType } from '../query/profile-type';
-import type { Unit } from '../query/units';
+import type { Price, Unit } from '../query/units';
 import type { Client } from './client';
 import { fields, list, number, string } from './decode';
 import { readUnit } from './regressions';
@@ -19,6 +19,8 @@ export interface Cost {
 
 export interface Costs {
   unit: Unit;
+  /** Absent unless the tenant has a price for the unit. */
+  price: Price | undefined;
   total: number;
   earlierTotal: number;
   /** The start and the end of the range if the server has rounded it, and else empty. */
@@ -44,8 +46,10 @@ function readCost(value: unknown): Cost {
 
 export async function loadCosts(client: Client, parameters: URLSearchParams, signal: AbortSignal): Promise<Costs> {
   const answer = fields(await client.json(`api/v1/costs?${parameters}`, signal));
+  const { perMonth, currency } = fields(answer.price);
   return {
     unit: readUnit(string(answer.unit)),
+    price: answer.price ? { perMonth: number(perMonth), currency: string(currency) } : undefined,
     total: number(answer.total),
     earlierTotal: number(answer.earlierTotal),
     rounded: list(answer.roundedMs, number),

@@ -99,7 +99,7 @@ function stackTraceSelector({ callSite, filter }: Selection): object | undefined
 /** Calls without weights see only the profiles that start in their range, and a shorter one than this may have none. */
 const SHORTEST_LOOKUP = 10 * MINUTE;
 
-function lookup({ start, end }: Period): Period {
+export function lookup({ start, end }: Period): Period {
   return { start: Math.min(start, end - SHORTEST_LOOKUP), end };
 }
 

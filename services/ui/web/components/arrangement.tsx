@@ -36,8 +36,14 @@ function CollapseMenu() {
   );
 }
 
-function DisplayMenu({ difference }: { difference: boolean }) {
+interface Props {
+  difference: boolean;
+  kinds: boolean;
+}
+
+function DisplayMenu({ difference, kinds }: Props) {
   const { arrangement, upwards, colorBy } = look();
+  const usual = kinds ? 'kind' : 'package';
   return (
     <Popover button="Display" align="end">
       {() => (
@@ -67,12 +73,9 @@ function DisplayMenu({ difference }: { difference: boolean }) {
               <span class="quiet">Colours</span>
               <Segments
                 label="Colours"
-                value={colorBy}
-                options={[
-                  ['package', 'By package'],
-                  ['value', 'By value'],
-                ]}
-                onPick={(value) => set({ color: value === 'package' ? null : value })}
+                value={colorBy === 'kind' ? usual : colorBy}
+                options={[...(kinds ? [['kind', 'Kind'] as const] : []), ['package', 'Package'], ['value', 'Value']]}
+                onPick={(value) => set({ color: value === usual ? null : value })}
               />
             </>
           )}
@@ -83,7 +86,7 @@ function DisplayMenu({ difference }: { difference: boolean }) {
 }
 
 /** The controls that arrange and colour the flame graphs of a page. */
-export function ArrangementControls({ difference }: { difference: boolean }) {
+export function ArrangementControls(props: Props) {
   return (
     <>
       <Segments
@@ -96,7 +99,7 @@ export function ArrangementControls({ difference }: { difference: boolean }) {
         onPick={(value) => setInverted(value === 'inverted')}
       />
       <CollapseMenu />
-      <DisplayMenu difference={difference} />
+      <DisplayMenu {...props} />
     </>
   );
 }

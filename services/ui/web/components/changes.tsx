@@ -1,5 +1,6 @@
-import type { Comparison, FunctionChange } from '../api/comparison';
+import { type Comparison, type FunctionChange, isCause } from '../api/comparison';
 import type { Selection } from '../api/querier';
+import type { KindOf } from '../flame/kinds';
 import { functionOf, shortName } from '../flame/names';
 import type { ProfileType } from '../query/profile-type';
 import { formatChange, formatRate } from '../query/units';
@@ -112,10 +113,12 @@ interface Props extends TableProps {
   left: Selection;
   right: Selection;
   search: string;
+  /** With the kinds, only the causes and own code are listed. */
+  own: KindOf | undefined;
 }
 
 /** The functions of both sides in the server's order: the causes of the change first, noise last. */
-export function Changes({ left, right, search: typed, comparison, overTime }: Props) {
+export function Changes({ left, right, search: typed, own, comparison, overTime }: Props) {
   const { params } = location.value;
   const filter = FILTERS.find(({ id }) => id === params.get('only')) ?? FILTERS[0];
   const search = useSettled(functionOf(typed.trim()));
@@ -123,7 +126,8 @@ export function Changes({ left, right, search: typed, comparison, overTime }: Pr
   const options = { limit: more ? MOST_FOR_NEW : MOST_CHANGES, search };
   const question = search || more ? `${tenant.value} changes ${JSON.stringify([left, right, options])}` : undefined;
   const narrowed = useLoad(question, (signal) => querier.compare(left, right, options, signal));
-  const table = (data: Comparison) => <ChangeTable comparison={data} overTime={overTime} fits={filter.fits} />;
+  const fits = (row: FunctionChange) => filter.fits(row) && (isCause(row) || (own?.(row.name) ?? 'own') === 'own');
+  const table = (data: Comparison) => <ChangeTable comparison={data} overTime={overTime} fits={fits} />;
   return (
     <div class="changes">
       <div class="row">

@@ -1,10 +1,11 @@
 import type { Cost, Costs } from '../api/costs';
-import { formatValue } from '../query/units';
+import { isKind, KINDS } from '../flame/kinds';
+import { formatMoney, formatSigned } from '../query/units';
 import { FunctionName } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { costColumns } from './functions';
+import { KindMark } from './kinds';
 
-const KINDS: Record<string, string> = { own: 'own code', 'standard-library': 'standard library' };
 /** A smaller part of a row's cost is shown as no change. */
 const SMALLEST_CHANGE = 0.001;
 
@@ -19,7 +20,7 @@ interface Props {
 }
 
 export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) {
-  const { rows, unit, total, earlierTotal, matched } = costs;
+  const { rows, unit, price, total, earlierTotal, matched } = costs;
   const ofCode = by === 'function' || by === 'library';
   const text = (id: string, title: string, key: (row: Cost) => string): Column<Cost> => ({
     id,
@@ -46,8 +47,17 @@ export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) 
       },
     },
     by === 'function' && text('library', 'Library', (row) => row.library),
-    ofCode && text('kind', 'Kind', (row) => KINDS[row.kind] ?? row.kind),
-    ...costColumns<Cost>(total, unit).map(
+    ofCode && {
+      ...text('kind', 'Kind', (row) => row.kind),
+      cell: ({ kind }) =>
+        isKind(kind) && (
+          <span class="with-kind">
+            <KindMark kind={kind} />
+            {KINDS[kind]}
+          </span>
+        ),
+    },
+    ...costColumns<Cost>(total, unit, price).map(
       (column) => (ofFrames || column.id === 'total') && { ...column, minor: `-${column.id}` !== defaultSort },
     ),
     earlierTotal > 0 && {
@@ -56,9 +66,19 @@ export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) 
       numeric: true,
       key: change,
       cell: (row) =>
-        Math.abs(change(row)) <= SMALLEST_CHANGE * row.total
-          ? '±0'
-          : `${change(row) > 0 ? '+' : ''}${formatValue(change(row), unit)}`,
+        Math.abs(change(row)) <= SMALLEST_CHANGE * row.total ? (
+          '±0'
+        ) : (
+          <span class="amount plain">
+            <span>{formatSigned(change(row), unit)}</span>
+            {price && (
+              <span class="money">
+                {change(row) > 0 && '+'}
+                {formatMoney(change(row), price)}
+              </span>
+            )}
+          </span>
+        ),
     },
   ];
   return (

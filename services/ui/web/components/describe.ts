@@ -8,7 +8,7 @@ function describeInverted(graph: FlameGraph, node: number): string[] {
   if (node === 0) return [];
   let leaf = node;
   while (graph.parent[leaf] !== 0) leaf = graph.parent[leaf] ?? 0;
-  if (leaf === node) return ['in its own code'];
+  if (leaf === node) return ['in the function itself'];
   const name = shortName(nameOf(graph, leaf));
   if (graph.difference) return [`in ${name}, when called this way`];
   return [`${formatShare(graph.value[node] ?? 0, graph.value[leaf] ?? 0)} of ${name} is called this way`];

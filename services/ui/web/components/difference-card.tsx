@@ -5,9 +5,10 @@ import { weighted } from '../flame/graph';
 import { functionOf } from '../flame/names';
 import type { ProfileType } from '../query/profile-type';
 import { rateUnit } from '../query/units';
+import { useKinds } from '../state/kinds';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
-import { defaultNodes, inPercent } from '../state/look';
+import { defaultNodes, inPercent, look } from '../state/look';
 import { querier, tenant } from '../state/session';
 import { Changes, MOST_CHANGES } from './changes';
 import { ExportMenu } from './export-menu';
@@ -72,6 +73,10 @@ interface Props {
 /** The verdict of a comparison, the functions that changed, and the flame graph of the difference. */
 export function DifferenceCard({ answer, service, overTime }: Props) {
   const { params } = location.value;
+  const { data } = answer;
+  // The colours show the change, so the kinds are needed only to hide code.
+  const { own } = look().arrangement;
+  const kinds = useKinds(own && data ? [data.left, data.right] : [], data?.graph);
   return (
     <section class="card" aria-label="Difference">
       <Answer of={answer}>
@@ -98,6 +103,7 @@ export function DifferenceCard({ answer, service, overTime }: Props) {
               <UnnamedFrames graph={sums} selection={right} side="right" />
               <GraphPanel
                 graph={graph}
+                kinds={own ? kinds : null}
                 unit={rateUnit(comparison.type)}
                 label={`Difference of ${comparison.type.title}`}
                 defaultView="both"
@@ -107,9 +113,16 @@ export function DifferenceCard({ answer, service, overTime }: Props) {
                   hide: (name) => set({ hide: [...params.getAll('hide'), name], focus: null }),
                 }}
                 table={(text) => (
-                  <Changes left={left} right={right} comparison={comparison} search={text} overTime={overTime} />
+                  <Changes
+                    left={left}
+                    right={right}
+                    comparison={comparison}
+                    search={text}
+                    own={kinds}
+                    overTime={overTime}
+                  />
                 )}
-                tools={(focus) => (
+                tools={(picture) => (
                   <>
                     <Values type={comparison.type} />
                     <ExportMenu
@@ -119,7 +132,7 @@ export function DifferenceCard({ answer, service, overTime }: Props) {
                       baseline={left}
                       unit={comparison.type.unit}
                       name={`${service || 'all'}-difference`}
-                      focus={focus}
+                      picture={picture}
                     />
                   </>
                 )}

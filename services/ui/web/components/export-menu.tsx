@@ -1,13 +1,13 @@
 import { useState } from 'preact/hooks';
 import type { Selection } from '../api/querier';
 import { credential, curl, flamectl } from '../commands';
-import { arranged } from '../flame/arrange';
 import type { FlameGraph } from '../flame/graph';
 import type { Unit } from '../query/profile-type';
 import { location } from '../state/location';
 import { look } from '../state/look';
 import { preferences, scheme, setPreferences } from '../state/session';
 import { copy } from './frame-actions';
+import type { Picture } from './graph-panel';
 import { Popover } from './popover';
 
 interface Props {
@@ -20,7 +20,7 @@ interface Props {
   baseline?: Selection;
   unit: Unit;
   name: string;
-  focus: number;
+  picture: Picture;
 }
 
 type Form = 'png' | 'svg' | 'pprof' | 'collapsed' | 'speedscope' | 'dot' | 'csv';
@@ -56,16 +56,16 @@ export function ExportMenu(props: Props) {
   const save = (form: Form) =>
     act(async () => {
       const { save } = await import('../export');
-      const { arrangement, upwards, colorBy } = look();
+      const { graph: arranged, focus, colorBy } = props.picture;
       const options = {
         width: Math.max(1200, window.innerWidth),
-        colorBy: graph.difference ? ('difference' as const) : colorBy,
+        colorBy,
         scheme: scheme.value,
-        upwards,
-        focus: props.focus,
+        upwards: look().upwards,
+        focus,
       };
       // Pictures show the graph as it is arranged. Other files hold the real stacks.
-      const shown = form === 'png' || form === 'svg' ? { ...props, graph: arranged(graph, arrangement) } : props;
+      const shown = form === 'png' || form === 'svg' ? { ...props, graph: arranged } : props;
       return `Saved ${await save(form, shown, options)}`;
     });
   const copied = (what: 'curl' | 'flamectl') =>

@@ -1,5 +1,7 @@
+import type { KindOf } from '../flame/kinds';
 import { functionEnd } from '../flame/names';
 import { set } from '../state/location';
+import { KindMark } from './kinds';
 
 /** A whole name on one line. If it lacks room, the arguments are cut first, and then the beginning of the path. */
 export function FunctionName({ name }: { name: string }) {
@@ -14,11 +16,18 @@ export function FunctionName({ name }: { name: string }) {
   );
 }
 
-/** A name that opens the details of its function. */
-export function FunctionLink({ name }: { name: string }) {
-  return (
+/** A name that opens the details of its function, after the colour of its kind. */
+export function FunctionLink({ name, kinds }: { name: string; kinds?: KindOf | undefined }) {
+  const link = (
     <button type="button" class="link" onClick={() => set({ fn: name })}>
       <FunctionName name={name} />
     </button>
+  );
+  if (!kinds) return link;
+  return (
+    <span class="with-kind">
+      <KindMark kind={kinds(name)} />
+      {link}
+    </span>
   );
 }

@@ -1,8 +1,9 @@
 import { ApiError } from '../api/client';
 import type { FunctionRow, Selection, FunctionTable as Table } from '../api/querier';
+import type { KindOf } from '../flame/kinds';
 import { escaped } from '../flame/search';
 import type { ProfileType, Unit } from '../query/profile-type';
-import { formatShare, formatValue } from '../query/units';
+import { formatMoney, formatShare, formatValue, type Price } from '../query/units';
 import { useLoad, useSettled } from '../state/load';
 import { querier } from '../state/session';
 import { FunctionLink } from './function-name';
@@ -18,27 +19,40 @@ interface Props {
   /** Names the selection, so that the same one is not asked for again. */
   question: string;
   search: string;
+  kinds: KindOf | undefined;
 }
 
-/** Without a unit, only the share is shown. */
-export function Amount({ value, total, unit }: { value: number; total: number; unit: Unit | undefined }) {
+interface AmountProps {
+  value: number;
+  total: number;
+  /** Without a unit, only the share is shown. */
+  unit: Unit | undefined;
+  price?: Price | undefined;
+}
+
+export function Amount({ value, total, unit, price }: AmountProps) {
   return (
     <span class="amount">
       <meter min={0} max={1} value={total > 0 ? value / total : 0} aria-hidden="true" />
       {unit && <span>{formatValue(value, unit)}</span>}
       <span class={unit && 'share'}>{formatShare(value, total)}</span>
+      {price && <span class="money">{formatMoney(value, price)}</span>}
     </span>
   );
 }
 
 /** The columns Self and Total, with shares of `total`. */
-export function costColumns<Row extends { self: number; total: number }>(total: number, unit?: Unit): Column<Row>[] {
+export function costColumns<Row extends { self: number; total: number }>(
+  total: number,
+  unit?: Unit,
+  price?: Price,
+): Column<Row>[] {
   const column = (id: 'self' | 'total', title: string): Column<Row> => ({
     id,
     title,
     numeric: true,
     key: (row) => row[id],
-    cell: (row) => <Amount value={row[id]} total={total} unit={unit} />,
+    cell: (row) => <Amount value={row[id]} total={total} unit={unit} price={price} />,
   });
   return [column('self', 'Self'), column('total', 'Total')];
 }
@@ -61,7 +75,7 @@ async function searched(selection: Selection, text: string, signal: AbortSignal)
 }
 
 /** The server's exact table of functions: counted before anything is cut from the flame graph. */
-export function Functions({ selection, type, question, search }: Props) {
+export function Functions({ selection, type, question, search, kinds }: Props) {
   const unit = unitOfValues(selection, type);
   const whole = useLoad(`functions ${question}`, async (signal) => ({
     ...(await querier.functions(selection, MOST, signal)),
@@ -72,14 +86,19 @@ export function Functions({ selection, type, question, search }: Props) {
   const found = useLoad(asks ? text : undefined, (signal) => searched(selection, text, signal), question);
   const table = ({ rows, totalFunctions }: Table, total: number, unit: Unit) => (
     <FunctionTable
-      caption="Functions with the value of their own code, and of everything they call"
+      caption="Functions with their self value, and with everything they call"
       rows={rows}
       name={(row) => row.name}
       param="sort"
       defaultSort="-self"
       search={text}
       columns={[
-        { id: 'name', title: 'Function', key: (row) => row.name, cell: (row) => <FunctionLink name={row.name} /> },
+        {
+          id: 'name',
+          title: 'Function',
+          key: (row) => row.name,
+          cell: (row) => <FunctionLink name={row.name} kinds={kinds} />,
+        },
         ...costColumns<FunctionRow>(total, unit),
       ]}
       footer={

@@ -1,15 +1,18 @@
+import type { ComponentChildren } from 'preact';
 import { isIncomplete } from '../api/quantities';
 import type { MergedGraph, Selection } from '../api/querier';
+import { isEmpty } from '../flame/graph';
 import type { ProfileType } from '../query/profile-type';
-import { formatPeriod } from '../query/time';
 import { formatRate, formatShare, formatValue } from '../query/units';
+import { useKinds } from '../state/kinds';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
-import { defaultNodes } from '../state/look';
+import { defaultNodes, look, type View } from '../state/look';
 import { formatPath } from '../state/path';
-import { querier, utc } from '../state/session';
+import { querier } from '../state/session';
 import { ExportMenu } from './export-menu';
 import { Functions } from './functions';
+import { GraphFunctions } from './graph-functions';
 import { GraphPanel } from './graph-panel';
 import { Answer } from './notices';
 import { details } from './side-summary';
@@ -26,6 +29,13 @@ interface Props {
   type: ProfileType;
   /** The name of the graph, for labels and file names. */
   name: string;
+  defaultView?: View;
+  /** Replaces the mean and the sum. */
+  headline?: ComponentChildren;
+  /** Follows the headline. */
+  children?: ComponentChildren;
+  /** Explains a graph without samples. */
+  empty?: ComponentChildren;
 }
 
 function Detail({ nodes }: { nodes: number }) {
@@ -68,54 +78,76 @@ function Headline({ graph, type, selection }: { graph: MergedGraph; type: Profil
 }
 
 /** The merged profile of a selection. */
-export function GraphCard({ selection, question, type, name }: Props) {
+export function GraphCard({
+  selection,
+  question,
+  type,
+  name,
+  defaultView = 'graph',
+  headline,
+  children,
+  empty,
+}: Props) {
   const { params } = location.value;
   const nodes = defaultNodes();
   const answer = useLoad(`${question} ${nodes}`, async (signal) => ({
     graph: await querier.flameGraph(selection, nodes, signal),
     shown: selection,
   }));
+  const kinds = useKinds([answer.data?.shown ?? selection], answer.stale ? undefined : answer.data?.graph);
   const add = (param: 'keep' | 'hide') => (fn: string) => set({ [param]: [...params.getAll(param), fn], focus: null });
   return (
     <section class="card" aria-label="Flame graph">
       <Answer of={answer}>
-        {({ graph, shown }) => (
-          <>
-            <header class="card-head">
-              <Headline graph={graph} type={type} selection={shown} />
-              <span class="quiet">{formatPeriod(shown.range, utc.value)}</span>
-              {graph.weightError > NOTABLE_ERROR && (
-                <span class="warning">Up to {formatShare(graph.weightError, 1)} may belong to other stacks.</span>
-              )}
-              {graph.partial && <span class="warning">Some blocks could not be read: this is not everything.</span>}
-            </header>
-            <UnnamedFrames graph={graph} selection={shown} />
-            <GraphPanel
-              graph={graph}
-              unit={unitOfValues(shown, type)}
-              label={`Flame graph of ${name}: ${type.title}`}
-              actions={{ sandwich: (fn) => set({ fn }), keep: add('keep'), hide: add('hide') }}
-              table={(text) => <Functions selection={selection} type={type} question={question} search={text} />}
-              onDetail={(path) =>
-                set({ at: formatPath(path), nodes: String(Math.min(NODES.at(-1) ?? nodes, nodes * 8)) })
-              }
-              tools={(focus) => (
-                <>
-                  <Sums selection={selection} type={type} />
-                  <Detail nodes={nodes} />
-                  <ExportMenu
-                    graph={graph}
-                    selection={{ ...shown, values: undefined }}
-                    {...(shown.values && { sums: () => querier.flameGraph({ ...shown, values: undefined }, nodes) })}
-                    unit={type.unit}
-                    name={`${name}-${type.title}`}
-                    focus={focus}
-                  />
-                </>
-              )}
-            />
-          </>
-        )}
+        {({ graph, shown }) =>
+          empty && isEmpty(graph) ? (
+            empty
+          ) : (
+            <>
+              <header class="card-head">
+                {headline ?? <Headline graph={graph} type={type} selection={shown} />}
+                {children}
+                {graph.weightError > NOTABLE_ERROR && (
+                  <span class="warning">Up to {formatShare(graph.weightError, 1)} may belong to other stacks.</span>
+                )}
+                {graph.partial && <span class="warning">Some blocks could not be read: this is not everything.</span>}
+              </header>
+              <UnnamedFrames graph={graph} selection={shown} />
+              <GraphPanel
+                graph={graph}
+                kinds={kinds}
+                defaultView={defaultView}
+                unit={unitOfValues(shown, type)}
+                label={`Flame graph of ${name}: ${type.title}`}
+                actions={{ sandwich: (fn) => set({ fn }), keep: add('keep'), hide: add('hide') }}
+                table={(text) =>
+                  kinds && look().arrangement.own ? (
+                    <GraphFunctions graph={graph} unit={unitOfValues(shown, type)} search={text} kinds={kinds} />
+                  ) : (
+                    <Functions selection={selection} type={type} question={question} search={text} kinds={kinds} />
+                  )
+                }
+                onDetail={(path) =>
+                  set({ at: formatPath(path), nodes: String(Math.min(NODES.at(-1) ?? nodes, nodes * 8)) })
+                }
+                tools={(picture) => (
+                  <>
+                    <Sums selection={selection} type={type} />
+                    <Detail nodes={nodes} />
+                    <ExportMenu
+                      graph={graph}
+                      selection={{ ...shown, values: undefined }}
+                      {...(shown.values && { sums: () => querier.flameGraph({ ...shown, values: undefined }, nodes) })}
+                      unit={type.unit}
+                      name={`${name}-${type.title}`}
+                      picture={picture}
+                    />
+                  </>
+                )}
+              />
+            </>
+          )
+        }
       </Answer>
     </section>
   );

@@ -1,15 +1,29 @@
 import { useMemo } from 'preact/hooks';
 import { type FunctionValue, functionsOf } from '../flame/functions';
-import type { FlameGraph } from '../flame/graph';
+import { type FlameGraph, TRUNCATED } from '../flame/graph';
+import { type KindOf, ownCode } from '../flame/kinds';
+import { layOut, treeOf } from '../flame/layout';
 import type { Unit } from '../query/profile-type';
-import { formatValue } from '../query/units';
-import { FunctionName } from './function-name';
+import { formatSigned, formatValue } from '../query/units';
+import { look } from '../state/look';
+import { FunctionLink, FunctionName } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { Amount } from './functions';
 
-/** The functions of a graph that came from a file. */
-export function GraphFunctions({ graph, unit, search }: { graph: FlameGraph; unit: Unit; search: string }) {
-  const rows = useMemo(() => functionsOf(graph), [graph]);
+interface Props {
+  graph: FlameGraph;
+  unit: Unit;
+  search: string;
+  /** A graph that came from a file has none, and its functions cannot be opened. */
+  kinds?: KindOf | undefined;
+  /** The titles of the sides of a difference. */
+  sides?: readonly [string, string];
+}
+
+/** The functions of a graph for which the server has no table. */
+export function GraphFunctions({ graph, unit, search, kinds, sides = ['Baseline', 'Selection'] }: Props) {
+  const own = look().arrangement.own ? kinds : undefined;
+  const rows = useMemo(() => functionsOf(own ? layOut(ownCode(treeOf(graph), own), 'name') : graph), [graph, own]);
   const numeric = (
     id: string,
     title: string,
@@ -22,11 +36,12 @@ export function GraphFunctions({ graph, unit, search }: { graph: FlameGraph; uni
     key,
     cell: (row) => (share ? <Amount value={key(row)} total={graph.total} unit={unit} /> : formatValue(key(row), unit)),
   });
+  const change = (row: FunctionValue) => row.rightSelf - row.leftSelf;
   const columns = graph.difference
     ? [
-        numeric('change', 'Change, self', (row) => row.rightSelf - row.leftSelf, false),
-        { ...numeric('before', 'Baseline', (row) => row.leftSelf, false), minor: true },
-        { ...numeric('after', 'Selection', (row) => row.rightSelf, false), minor: true },
+        { ...numeric('change', 'Change, self', change), cell: (row: FunctionValue) => formatSigned(change(row), unit) },
+        { ...numeric('before', sides[0], (row) => row.leftSelf, false), minor: true },
+        { ...numeric('after', sides[1], (row) => row.rightSelf, false), minor: true },
       ]
     : [numeric('self', 'Self', (row) => row.self), numeric('total', 'Total', (row) => row.total)];
   return (
@@ -38,7 +53,17 @@ export function GraphFunctions({ graph, unit, search }: { graph: FlameGraph; uni
       defaultSort={graph.difference ? '-change' : '-self'}
       search={search}
       columns={[
-        { id: 'name', title: 'Function', key: (row) => row.name, cell: (row) => <FunctionName name={row.name} /> },
+        {
+          id: 'name',
+          title: 'Function',
+          key: (row) => row.name,
+          cell: ({ name }) =>
+            kinds && name !== TRUNCATED ? (
+              <FunctionLink name={name} kinds={graph.difference ? undefined : kinds} />
+            ) : (
+              <FunctionName name={name} />
+            ),
+        },
         ...columns,
       ]}
     />

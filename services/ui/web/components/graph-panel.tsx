@@ -1,8 +1,9 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { arranged, changesStacks } from '../flame/arrange';
-import { css, ofChange } from '../flame/colors';
+import { type ColorBy, css, ofChange } from '../flame/colors';
 import { type FlameGraph, isEmpty, nameOf, nodeAt, pathOf, TRUNCATED, truncatedBelow } from '../flame/graph';
+import type { KindOf } from '../flame/kinds';
 import { functionOf } from '../flame/names';
 import { escaped, search } from '../flame/search';
 import type { Unit } from '../query/profile-type';
@@ -15,18 +16,28 @@ import { describeNode } from './describe';
 import { Flame } from './flame';
 import { ActionButtons, type FrameActions, FrameMenu } from './frame-actions';
 import { FunctionName } from './function-name';
+import { KindLegend, OwnCodeOnly } from './kinds';
 import { Swatch } from './legend';
 import { Toolbar } from './toolbar';
 
+/** A graph as it is arranged and coloured. */
+export interface Picture {
+  graph: FlameGraph;
+  focus: number;
+  colorBy: ColorBy;
+}
+
 interface Props {
   graph: FlameGraph;
+  /** `null` if the kinds are loaded only on request; `undefined` if there are none. */
+  kinds?: KindOf | null | undefined;
   unit: Unit;
   label: string;
   actions: Omit<FrameActions, 'search'>;
   /** The table of functions; made only when it is shown. */
   table?(text: string): ComponentChildren;
-  /** More controls at the end of the toolbar; the node in focus is that of the arranged graph. */
-  tools?(focus: number): ComponentChildren;
+  /** More controls at the end of the toolbar. */
+  tools?(picture: Picture): ComponentChildren;
   /** False where the page has one toolbar for several graphs. */
   toolbar?: boolean;
   /** Asks for everything below a node that was cut. */
@@ -61,16 +72,17 @@ function Crumbs({ path, label }: { path: readonly string[]; label: string }) {
 
 const CHANGES = { grew: 0.7, unchanged: 0, shrank: -0.7 };
 
-function ChangeLegend() {
+function ChangeLegend({ common }: { common: boolean }) {
   return (
-    <p class="change-legend quiet">
+    <ul class="graph-legend" aria-label="Colours">
       {Object.entries(CHANGES).map(([word, change]) => (
-        <span key={word}>
-          <Swatch color={css(ofChange(change, scheme.value))} /> {word}
-        </span>
+        <li key={word}>
+          <Swatch color={css(ofChange(change, scheme.value))} />
+          {word}
+        </li>
       ))}
-      <span>beyond the change that all functions share</span>
-    </p>
+      {common && <li>beyond the common change</li>}
+    </ul>
   );
 }
 
@@ -99,9 +111,11 @@ function Truncated({ share, path, onDetail }: TruncatedProps) {
 /** A flame graph with its table, search and the actions on frames. Everything chosen is in the address. */
 export function GraphPanel(props: Props) {
   const { graph: source, unit, label, actions, table, tools, toolbar = true, onDetail, defaultView = 'graph' } = props;
-  const { view, arrangement, upwards, colorBy, search: text } = look(defaultView);
-  const graph = arranged(source, arrangement);
+  const { view, arrangement, upwards, colorBy: chosen, search: text } = look(defaultView);
+  const kinds = props.kinds ?? undefined;
+  const graph = arranged(source, arrangement, kinds);
   const difference = graph.difference !== undefined;
+  const colorBy = difference ? 'difference' : chosen === 'kind' ? (kinds ?? 'package') : chosen;
   const focusPath = location.value.params.get('focus');
   const focus = useMemo(() => nodeAt(graph, parsePath(focusPath)), [graph, focusPath]);
   const found = useMemo(() => search(graph, text), [graph, text]);
@@ -135,6 +149,17 @@ export function GraphPanel(props: Props) {
   // The root, and what was cut, are no functions.
   const isFunction = (node: number) => node > 0 && nameOf(graph, node) !== TRUNCATED;
   const shown = selected !== undefined && selected > 0 ? selected : undefined;
+  const legend = (
+    <>
+      {difference && view !== 'table' && <ChangeLegend common={source.usualRatio !== 1} />}
+      {kinds && !difference && (colorBy === kinds || view !== 'graph') && <KindLegend kinds={kinds} graph={source} />}
+      {props.kinds !== undefined ? (
+        <OwnCodeOnly />
+      ) : (
+        arrangement.own && <span class="warning">The kinds of code are not available, so all code is shown.</span>
+      )}
+    </>
+  );
   return (
     <div class="graph-panel">
       {toolbar && (
@@ -143,16 +168,20 @@ export function GraphPanel(props: Props) {
           onStep={step}
           defaultView={defaultView}
           difference={difference}
+          kinds={props.kinds !== undefined}
         >
-          {tools?.(focus)}
+          {tools?.({ graph, focus, colorBy })}
         </Toolbar>
       )}
+      {table && view === 'table' && <div class="graph-head">{legend}</div>}
       <div class={`graph-and-table ${table ? view : 'graph'}`}>
         {table && view !== 'graph' && table(text)}
         {!(table && view === 'table') && (
           <div class="graph-column">
-            <Crumbs path={path} label={label} />
-            {difference && <ChangeLegend />}
+            <div class="graph-head">
+              <Crumbs path={path} label={label} />
+              {legend}
+            </div>
             {cut > 0 && (
               <Truncated
                 share={formatShare(cut, sent.value[sentFocus] ?? 0)}
@@ -164,7 +193,7 @@ export function GraphPanel(props: Props) {
               graph={graph}
               label={label}
               upwards={upwards}
-              colorBy={difference ? 'difference' : colorBy}
+              colorBy={colorBy}
               scheme={scheme.value}
               found={found}
               focus={focus}

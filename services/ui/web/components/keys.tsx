@@ -5,6 +5,7 @@ const KEYS = [
   ['n p', 'Next and previous match'],
   ['i', 'Invert the graph'],
   ['h', 'Heaviest first, or by name'],
+  ['o', 'Only own code'],
   ['r l', 'Collapse recursion, libraries'],
   ['← ↑ ↓ →', 'Move between frames'],
   ['Enter', 'Zoom to the frame'],

@@ -1,12 +1,15 @@
 import { useState } from 'preact/hooks';
 import type { Selection } from '../api/querier';
 import { type FlameGraph, nameOf, TRUNCATED } from '../flame/graph';
+import type { KindOf } from '../flame/kinds';
 import type { ProfileType, Unit } from '../query/profile-type';
 import { formatShare, formatValue } from '../query/units';
+import { useKinds } from '../state/kinds';
 import { useLoad } from '../state/load';
 import { set } from '../state/location';
 import { querier, scheme } from '../state/session';
 import { Flame } from './flame';
+import { KindLegend } from './kinds';
 import { LineCosts } from './line-costs';
 import { Answer } from './notices';
 import { Sums, unitOfValues } from './sums';
@@ -20,7 +23,15 @@ interface Props {
   question: string;
 }
 
-function Half({ graph, unit, upwards, label }: { graph: FlameGraph; unit: Unit; upwards: boolean; label: string }) {
+interface HalfProps {
+  graph: FlameGraph;
+  unit: Unit;
+  kinds: KindOf | undefined;
+  upwards: boolean;
+  label: string;
+}
+
+function Half({ graph, unit, kinds, upwards, label }: HalfProps) {
   const [focus, setFocus] = useState(0);
   const [selected, setSelected] = useState<number>();
   const shown = focus < graph.value.length ? focus : 0;
@@ -30,7 +41,7 @@ function Half({ graph, unit, upwards, label }: { graph: FlameGraph; unit: Unit; 
       graph={graph}
       label={label}
       upwards={upwards}
-      colorBy="package"
+      colorBy={kinds ?? 'package'}
       scheme={scheme.value}
       found={undefined}
       focus={shown}
@@ -55,6 +66,7 @@ export function SandwichView({ selection, name, type, question }: Props) {
     ...(await querier.sandwich(selection, name, NODES, signal)),
     unit: unitOfValues(selection, type),
   }));
+  const kinds = useKinds([selection], answer.stale ? undefined : answer.data?.callers);
   return (
     <div class="sandwich">
       <header class="card-head">
@@ -63,6 +75,7 @@ export function SandwichView({ selection, name, type, question }: Props) {
         </button>
         <h2 class="name">{name}</h2>
         <span class="fill" />
+        {kinds && answer.data && <KindLegend kinds={kinds} />}
         <Sums selection={selection} type={type} />
       </header>
       <div class="sandwich-columns">
@@ -75,12 +88,12 @@ export function SandwichView({ selection, name, type, question }: Props) {
             ) : (
               <>
                 <p class="quiet pad">
-                  {formatValue(total, unit)} with everything it calls, {formatValue(self, unit)} in its own code.
+                  {formatValue(total, unit)} with everything it calls, {formatValue(self, unit)} itself.
                 </p>
                 <h3>Callers</h3>
-                <Half graph={callers} unit={unit} upwards label={`Callers of ${name}`} />
+                <Half graph={callers} kinds={kinds} unit={unit} upwards label={`Callers of ${name}`} />
                 <h3>Callees</h3>
-                <Half graph={callees} unit={unit} upwards={false} label={`Callees of ${name}`} />
+                <Half graph={callees} kinds={kinds} unit={unit} upwards={false} label={`Callees of ${name}`} />
               </>
             )
           }

@@ -3,7 +3,7 @@ import { useEffect, useRef } from 'preact/hooks';
 import type { Found } from '../flame/search';
 import { formatShare } from '../query/units';
 import { set } from '../state/location';
-import { look, setInverted, setOrder, toggleCollapse, type View } from '../state/look';
+import { look, setInverted, setOrder, toggleCollapse, toggleOwn, type View } from '../state/look';
 import { ArrangementControls } from './arrangement';
 import { Fold } from './fold';
 import { isCommand } from './keys';
@@ -16,12 +16,15 @@ interface Props {
   onStep?(by: 1 | -1): void;
   defaultView?: View;
   difference?: boolean;
+  /** Whether the kinds of code can be known. */
+  kinds?: boolean;
   views?: boolean;
   children?: ComponentChildren;
 }
 
 /** Search and look of the flame graphs of a page. Each frequent action has a key. */
-export function Toolbar({ found, onStep, defaultView = 'graph', difference = false, views = true, children }: Props) {
+export function Toolbar(props: Props) {
+  const { found, onStep, defaultView = 'graph', difference = false, kinds = true, views = true, children } = props;
   const { view, arrangement, search } = look(defaultView);
   const input = useRef<HTMLInputElement>(null);
   const hasGraph = !views || view !== 'table';
@@ -34,6 +37,7 @@ export function Toolbar({ found, onStep, defaultView = 'graph', difference = fal
         '/': () => input.current?.focus(),
         n: () => onStep?.(1),
         p: () => onStep?.(-1),
+        ...(kinds && { o: toggleOwn }),
         ...(hasGraph && {
           i: () => setInverted(!look().arrangement.inverted),
           h: () => setOrder(look().arrangement.order === 'name' ? 'heaviest' : 'name'),
@@ -96,7 +100,7 @@ export function Toolbar({ found, onStep, defaultView = 'graph', difference = fal
         />
       )}
       <Fold label={['Options', ...(hasGraph ? inForce : [])].join(' · ')}>
-        {hasGraph && <ArrangementControls difference={difference} />}
+        {hasGraph && <ArrangementControls difference={difference} kinds={kinds} />}
         {children}
       </Fold>
     </div>

@@ -132,3 +132,22 @@ test('100,000 frames keep their total and the self value of each function', () =
       .sort(),
   ).toEqual(selves.sort());
 });
+
+test('own code gets the values of what it calls, and a stack without own code keeps its first frame', () => {
+  const kindOf = (frame: string) => (frame === 'other' ? undefined : frame.startsWith('shop') ? 'own' : 'runtime');
+  const graph = graphOf({
+    'serve;shop.Load;json;malloc': 1,
+    'serve;route;shop.Load': 2,
+    'serve;shop.Load;json;shop.Item;json': 4,
+    'serve;route;read': 8,
+    'gc;scan': 16,
+    'serve;shop.Load;json;other': 32,
+  });
+  expect(stacksOf(arranged(graph, { inverted: false, collapse: [], order: 'name', own: true }, kindOf))).toEqual({
+    'shop.Load': 3,
+    'shop.Load;shop.Item': 4,
+    'shop.Load;other': 32,
+    serve: 8,
+    gc: 16,
+  });
+});

@@ -2,9 +2,11 @@
 
 import { firstEndingAfter } from './blocks';
 import { type FlameGraph, nameOf, TRUNCATED } from './graph';
+import type { Kind, KindOf } from './kinds';
 import { functionOf, packageOf } from './names';
 
-export type ColorBy = 'package' | 'value' | 'difference';
+/** A function colours by the kind of code. */
+export type ColorBy = 'package' | 'value' | 'difference' | KindOf;
 export type Scheme = 'light' | 'dark';
 
 /** Without orange, which means growth. */
@@ -47,6 +49,19 @@ function ofPackage(name: string, scheme: Scheme): Color {
   const hue = HUES[h % HUES.length] ?? 0;
   const step = (h >>> 8) % 3;
   return scheme === 'light' ? hsl(hue, 62, 70 + step * 4) : hsl(hue, 42, 58 + step * 4);
+}
+
+/** Hue, saturation and lightness. Own code is the strongest, and the runtime is grey. */
+const OF_KINDS: Record<Scheme, Record<Kind, readonly [number, number, number]>> = {
+  light: { own: [254, 85, 80], dependency: [174, 48, 68], 'standard-library': [84, 38, 79], runtime: [220, 10, 77] },
+  dark: { own: [254, 80, 76], dependency: [174, 38, 54], 'standard-library': [84, 22, 62], runtime: [220, 8, 56] },
+};
+
+/** `shade` is from -1 to 1. */
+export function ofKind(kind: Kind | undefined, scheme: Scheme, shade = 0): Color {
+  if (!kind) return NEUTRAL[scheme];
+  const [hue, saturation, lightness] = OF_KINDS[scheme][kind];
+  return hsl(hue, saturation, lightness + 4 * shade);
 }
 
 /** From pale to strong, by the share of the total. */
@@ -108,12 +123,15 @@ export interface Palette {
 export function palette(graph: FlameGraph, by: ColorBy, scheme: Scheme): Palette {
   const changeOf = changesOf(graph);
   const cached: (Color | undefined)[] = [];
+  // The packages of a kind differ in their shade.
+  const ofName = (name: string) =>
+    typeof by === 'function' ? ofKind(by(name), scheme, (hash(packageOf(name)) % 3) - 1) : ofPackage(name, scheme);
   const byName = (node: number) => {
     const id = graph.name[node] ?? 0;
     const found = cached[id];
     if (found) return found;
     const name = nameOf(graph, node);
-    const color = node === 0 || name === TRUNCATED ? NEUTRAL[scheme] : ofPackage(name, scheme);
+    const color = node === 0 || name === TRUNCATED ? NEUTRAL[scheme] : ofName(name);
     cached[id] = color;
     return color;
   };
@@ -126,6 +144,6 @@ export function palette(graph: FlameGraph, by: ColorBy, scheme: Scheme): Palette
     package: (first: number, end: number) => byName(middle(first, end)),
     value: (first: number, end: number) => ofShare((graph.value[middle(first, end)] ?? 0) / (graph.total || 1), scheme),
     difference: (first: number, end: number) => ofChange(changeOf(first, end), scheme),
-  }[by];
+  }[typeof by === 'function' ? 'package' : by];
   return { of, dimmed: DIMMED[scheme], match: MATCH };
 }

@@ -169,8 +169,13 @@ export function AdhocPage() {
                   unit={data.unit}
                   label={`Flame graph of ${data.name}`}
                   actions={{}}
-                  tools={(focus) => (
-                    <ExportMenu graph={data.graph} unit={data.unit} name={data.name || 'difference'} focus={focus} />
+                  tools={(picture) => (
+                    <ExportMenu
+                      graph={data.graph}
+                      unit={data.unit}
+                      name={data.name || 'difference'}
+                      picture={picture}
+                    />
                   )}
                   table={(text) => <GraphFunctions graph={data.graph} unit={data.unit} search={text} />}
                 />

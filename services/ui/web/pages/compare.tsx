@@ -7,9 +7,11 @@ import { chosenType } from '../components/selectors';
 import { Toolbar } from '../components/toolbar';
 import { UnnamedFrames } from '../components/unnamed-frames';
 import { arranged } from '../flame/arrange';
+import type { KindOf } from '../flame/kinds';
 import { search } from '../flame/search';
 import { type ProfileType, profileType } from '../query/profile-type';
 import { formatRate, rateUnit } from '../query/units';
+import { useKinds } from '../state/kinds';
 import { type Loaded, useLoad } from '../state/load';
 import { changed, go, href, location, set } from '../state/location';
 import { defaultNodes, look } from '../state/look';
@@ -30,7 +32,8 @@ function useGraph(side: Side, typeId: string) {
     selection?.type,
   );
   const summary = graph.stale ? undefined : graph.data?.summary;
-  return { selection, graph, summary, type: profileType(selection?.type ?? typeId) };
+  const kinds = useKinds(selection ? [selection] : [], graph.stale ? undefined : graph.data);
+  return { selection, graph, kinds, summary, type: profileType(selection?.type ?? typeId) };
 }
 
 interface HalfProps {
@@ -38,10 +41,11 @@ interface HalfProps {
   title: string;
   type: ProfileType;
   graph: Loaded<MergedGraph>;
+  kinds: KindOf | undefined;
   selection: Selection | undefined;
 }
 
-function Half({ which, title, type, graph, selection }: HalfProps) {
+function Half({ which, title, type, graph, kinds, selection }: HalfProps) {
   const { params } = location.value;
   return (
     <section class={`card half-card ${which}`} aria-label={`Flame graph of the ${title}`}>
@@ -55,6 +59,7 @@ function Half({ which, title, type, graph, selection }: HalfProps) {
             {selection && <UnnamedFrames graph={data} selection={selection} />}
             <GraphPanel
               graph={data}
+              kinds={kinds}
               unit={rateUnit(type)}
               toolbar={false}
               label={`${title}: ${type.title}`}
@@ -79,7 +84,7 @@ export function Compare() {
   const typeId = chosenType(right.choice, services.data);
   const [before, after] = [useGraph(left, typeId), useGraph(right, typeId)];
   const { search: text, arrangement } = look();
-  const drawn = [before, after].map(({ graph }) => graph.data && arranged(graph.data, arrangement));
+  const drawn = [before, after].map(({ graph, kinds }) => graph.data && arranged(graph.data, arrangement, kinds));
   const found = useMemo(
     () => drawn.flatMap((graph) => (graph ? [{ found: search(graph, text), total: graph.total }] : [])),
     [drawn[0], drawn[1], text],
@@ -95,8 +100,8 @@ export function Compare() {
       />
       <Toolbar found={found} views={false} />
       <div class="two">
-        <Half which="left" title="baseline" type={before.type} graph={before.graph} selection={before.selection} />
-        <Half which="right" title="selection" type={after.type} graph={after.graph} selection={after.selection} />
+        <Half which="left" title="baseline" {...before} />
+        <Half which="right" title="selection" {...after} />
       </div>
     </>
   );

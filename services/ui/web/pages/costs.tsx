@@ -8,7 +8,7 @@ import { Segments } from '../components/segments';
 import { FunctionChip } from '../components/stack-filters';
 import { formatSelector } from '../query/selector';
 import { formatMoment } from '../query/time';
-import { formatChange, formatValue } from '../query/units';
+import { formatChange, formatMoney, formatValue } from '../query/units';
 import { countOf } from '../state/chart';
 import { useLoad } from '../state/load';
 import { changed, href, location, set } from '../state/location';
@@ -57,11 +57,12 @@ function Rounding({ range }: { range: number[] }) {
   );
 }
 
-function Summary({ costs: { total, earlierTotal, unit, rounded, leftOut }, of }: { costs: Costs; of: string }) {
+function Summary({ costs: { total, earlierTotal, unit, price, rounded, leftOut }, of }: { costs: Costs; of: string }) {
   return (
     <header class="card-head">
       <h2 class="totals">
         {formatValue(total, unit)} in {of}
+        {price && ` · ${formatMoney(total, price)}`}
       </h2>
       <span class="mean">
         {earlierTotal > 0 ? `${formatChange(earlierTotal, total)} since last week` : 'No profiles a week earlier'}

@@ -151,3 +151,22 @@ export function formatChange(before: number, after: number): string {
   const text = trim(Math.abs(change).toFixed(1));
   return text === '0' ? '0 %' : `${change < 0 ? '−' : '+'}${text} %`;
 }
+
+/** A difference of two values. */
+export function formatSigned(value: number, unit: Unit): string {
+  return value === 0 ? '±0' : `${value > 0 ? '+' : ''}${formatValue(value, unit)}`;
+}
+
+/** The money for one unit of a cost, for a month. The currency is free text, and may be empty. */
+export interface Price {
+  perMonth: number;
+  currency: string;
+}
+
+/** `1,250 USD/mo`. Amounts below 10 have cents. */
+export function formatMoney(value: number, { perMonth, currency }: Price): string {
+  const size = Math.abs(value * perMonth);
+  const digits = size > 0 && size < 9.995 ? 2 : 0;
+  const text = size.toLocaleString('en', { minimumFractionDigits: digits, maximumFractionDigits: digits });
+  return `${value < 0 ? '−' : ''}${text}${currency && ` ${currency}`}/mo`;
+}

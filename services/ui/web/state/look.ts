@@ -3,7 +3,6 @@
 import { isRequest, type Selection } from '../api/querier';
 import { type Arrangement, changesStacks } from '../flame/arrange';
 import { COLLAPSES, type Collapse } from '../flame/collapse';
-import type { ColorBy } from '../flame/colors';
 import type { Order } from '../flame/layout';
 import type { ProfileType } from '../query/profile-type';
 import { location, set } from './location';
@@ -14,7 +13,7 @@ export interface Look {
   view: View;
   arrangement: Arrangement;
   upwards: boolean;
-  colorBy: ColorBy;
+  colorBy: 'kind' | 'package' | 'value';
   search: string;
 }
 
@@ -31,9 +30,10 @@ export function look(defaultView: View = 'graph'): Look {
       inverted,
       collapse: COLLAPSES.filter((kind) => params.getAll('collapse').includes(kind)),
       order: one('order', ['name', 'heaviest'], defaultOrder(inverted)),
+      own: params.get('own') === '1',
     },
     upwards: params.get('shape') === 'flame',
-    colorBy: one('color', ['package', 'value'], 'package'),
+    colorBy: one('color', ['package', 'value'], 'kind'),
     search: params.get('search') ?? '',
   };
 }
@@ -63,6 +63,10 @@ export function setInverted(inverted: boolean) {
 export function toggleCollapse(kind: Collapse) {
   const { collapse } = look().arrangement;
   set({ collapse: COLLAPSES.filter((one) => collapse.includes(one) !== (one === kind)), focus: null });
+}
+
+export function toggleOwn() {
+  set({ own: look().arrangement.own ? null : '1', focus: null });
 }
 
 export function setOrder(order: Order) {

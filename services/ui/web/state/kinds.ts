@@ -1,0 +1,52 @@
+import { useRef } from 'preact/hooks';
+import { loadCosts } from '../api/costs';
+import { lookup, type Selection } from '../api/querier';
+import { type FlameGraph, TRUNCATED } from '../flame/graph';
+import { isKind, type Kind, type KindOf } from '../flame/kinds';
+import { functionOf } from '../flame/names';
+import { useLoad } from './load';
+import { client, tenant } from './session';
+
+const MOST_FUNCTIONS = 10_000;
+const NOT_YET: KindOf = () => undefined;
+
+async function loadKinds({ type, selector, range }: Selection, signal: AbortSignal): Promise<[string, Kind][]> {
+  const { start, end } = lookup(range);
+  const question = new URLSearchParams({
+    query: type + selector,
+    from: String(start),
+    until: String(end),
+    by: 'function',
+    sort: 'total',
+    limit: String(MOST_FUNCTIONS),
+    round: 'true',
+  });
+  const { rows } = await loadCosts(client, question, signal);
+  return rows.flatMap(({ name, kind }): [string, Kind][] => (isKind(kind) ? [[name, kind]] : []));
+}
+
+/**
+ * The kinds of the frames of a graph that is already shown. No kind is known until they arrive, and the result is
+ * `undefined` if they fail.
+ */
+export function useKinds(selections: readonly Selection[], graph: FlameGraph | undefined): KindOf | undefined {
+  const subject = `${tenant.value} ${selections.map(({ type, selector }) => type + selector)}`;
+  const latest = useRef<{ subject: string; kindOf: KindOf }>(undefined);
+  const question = JSON.stringify([selections.map(({ range }) => range), graph?.names.length]);
+  const { data, error } = useLoad(
+    graph && selections.length > 0 ? question : undefined,
+    async (signal) => {
+      // The server merges the stacks again, so a refresh asks only if it has brought new functions.
+      const known = latest.current?.subject === subject ? latest.current.kindOf : undefined;
+      if (known && graph?.names.every((name, id) => id === graph.name[0] || name === TRUNCATED || known(name)))
+        return known;
+      const kinds = new Map((await Promise.all(selections.map((one) => loadKinds(one, signal)))).flat());
+      latest.current = { subject, kindOf: (frame) => kinds.get(frame) ?? kinds.get(functionOf(frame)) };
+      return latest.current.kindOf;
+    },
+    subject,
+  );
+  return selections.length === 0 ? undefined : (data ?? (error ? undefined : NOT_YET));
+}
+
+export const isLoading = (kinds: KindOf | undefined) => kinds === NOT_YET;
