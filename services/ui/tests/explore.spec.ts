@@ -138,18 +138,18 @@ test('every control changes what is asked', async ({ page }) => {
   await expect(page.locator('.heatmap rect').first()).toBeVisible();
 });
 
-test('ids of traces and spans narrow what is asked, by address and by hand', async ({ page }) => {
+test('ids of traces and spans narrow what is asked, as parameters and in a query', async ({ page }) => {
   const byAddress = asked(page, 'SelectMergeStacktraces');
   await page.goto(address({ span: '00f067aa0ba902b7' }));
   expect((await byAddress).spanSelector).toEqual(['00f067aa0ba902b7']);
   await expect(page.getByRole('heading', { name: 'No profiles here' })).toBeVisible();
   await page.getByRole('button', { name: 'Remove the span 00f067aa0ba902b7' }).click();
-  await page.getByRole('button', { name: 'Traces' }).click();
-  await page.getByLabel('Trace ids').fill('4bf92f3577b34da6');
-  await expect(page.getByText('Trace ids have 32 hexadecimal digits.')).toBeVisible();
-  await page.getByLabel('Trace ids').fill('4bf92f3577b34da6a3ce929d0e0e4736');
+  await page.getByRole('button', { name: 'Edit as text' }).click();
+  await page
+    .getByRole('textbox', { name: 'Query' })
+    .fill('{service="checkout", trace_id="4bf92f3577b34da6a3ce929d0e0e4736"}');
   const byHand = asked(page, 'SelectMergeStacktraces', (body) => body.traceIdSelector !== undefined);
-  await page.getByRole('button', { name: 'Show only these' }).click();
+  await page.getByRole('button', { name: 'Apply' }).click();
   expect((await byHand).traceIdSelector).toEqual(['4bf92f3577b34da6a3ce929d0e0e4736']);
 });
 

@@ -96,7 +96,7 @@ export async function loaded(page: Page) {
   await expect(page.locator('[aria-busy="true"], .answer.stale')).toHaveCount(0);
 }
 
-/** The serious problems of accessibility on a page. */
+/** The problems of accessibility on a page. */
 export async function barriers(page: Page): Promise<string[]> {
   // Further rows are alike, and checking hundreds of them takes long.
   const rules = { 'label-content-name-mismatch': { enabled: true } };
@@ -104,8 +104,7 @@ export async function barriers(page: Page): Promise<string[]> {
     .options({ rules })
     .exclude('tbody tr:nth-child(n+16)')
     .analyze();
-  const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
-  return serious.map(({ id, nodes }) => `${id}: ${nodes.map((n) => n.html).join('\n')}`);
+  return violations.map(({ id, nodes }) => `${id}: ${nodes.map((n) => n.html).join('\n')}`);
 }
 
 /** The body of the next call of a method. */

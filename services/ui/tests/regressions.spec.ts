@@ -184,6 +184,9 @@ test('open regressions are listed by cost, and one can be accepted and opened ag
   expect(await barriers(page)).toEqual([]);
   expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(390);
 
+  await page.locator('.service-main', { hasText: 'cart' }).click();
+  await expect(page.locator('.glance')).toContainText(`+0.8 cores ${SLOWER}`);
+
   // The server writes the link of the alert.
   await page.goto((await stored())[0].link);
   await page.getByRole('button', { name: 'Accept as the new normal' }).click();

@@ -38,7 +38,7 @@ export function times<T>(count: number, make: (i: number) => T | T[]): T[] {
   return Array.from({ length: count }, (_, i) => i).flatMap(make);
 }
 
-export async function send({ url }: Server, ...profiles: (Profile | Profile[])[]) {
+export async function send({ url }: Pick<Server, 'url'>, ...profiles: (Profile | Profile[])[]) {
   const waiting = profiles.flat().values();
   const worker = async () => {
     for (const { name, from, seconds, stacks } of waiting) {

@@ -138,7 +138,7 @@ test('the query language works in the address and in the field', async ({ page, 
   await open('{service="spoken", offset=10m}{type="memory"}');
   await expect(page.locator('.mean')).toHaveText('2 KiB on average');
   await open('{service="spoken"}{type="mutex"}');
-  await expect(page.locator('.empty')).toContainText('There is no profile type “mutex”');
+  await expect(page.locator('.empty')).toContainText('There is no profile type “Mutex delay”');
   await open('{service="spoken", region="eu"}');
   await expect(page.locator('.mean')).toHaveText('4 cores on average');
   await page.getByRole('button', { name: 'Edit as text' }).click();
@@ -147,4 +147,16 @@ test('the query language works in the address and in the field', async ({ page, 
   await expect(page.locator('.verdict h2')).toHaveText('−75 %');
   await page.goBack();
   await expect(page.locator('.mean')).toHaveText('4 cores on average');
+});
+
+test('a text that the server refuses can be corrected', async ({ browser, server }) => {
+  await send(server, steady('typo.cpu', 2, T0, MINUTE));
+  // A page of its own, because the shared one fails on a 400.
+  const page = await browser.newPage();
+  await page.goto(server.url + address('explore', T0, MINUTE, { query: '{service="typo"' }));
+  await expect(page.getByRole('alert')).toBeVisible();
+  await page.getByRole('textbox', { name: 'Query' }).fill('{service="typo"}');
+  await page.getByRole('button', { name: 'Apply' }).click();
+  await expect(page.locator('.mean')).toHaveText('2 cores on average');
+  await page.close();
 });

@@ -1,6 +1,7 @@
 import { useEffect } from 'preact/hooks';
 import { Header } from './components/header';
 import { Keys } from './components/keys';
+import { ReadAddress } from './components/query-text';
 import { TenantDialog } from './components/tenant-dialog';
 import { AdhocPage } from './pages/adhoc';
 import { Bench } from './pages/bench';
@@ -12,8 +13,11 @@ import { Labels } from './pages/labels';
 import { LoginPage } from './pages/login';
 import { NoReader, NoTenant } from './pages/no-access';
 import { RegressionPage } from './pages/regression';
+import { RequestPage } from './pages/request';
 import { Services } from './pages/services';
+import { SpansPage } from './pages/spans';
 import { StatusPage } from './pages/status';
+import { textsOf } from './query/address';
 import { href, location, type Page } from './state/location';
 import { readQuery } from './state/selection';
 import { askLogin, identity, mayOpen, tenant, tenantAllowed } from './state/session';
@@ -26,16 +30,19 @@ const TITLES: Partial<Record<Page, string>> = {
   compare: 'Compare',
   diff: 'Compare',
   regression: 'Regression',
+  request: 'Requests',
   'label-explorer': 'Labels',
   adhoc: 'Ad hoc',
   status: 'Status',
 };
 
 function Content() {
-  const { page } = location.value;
+  const { page, params } = location.value;
   if (!mayOpen(page)) return <NoReader />;
   // Status has parts that need no tenant.
   if (!tenantAllowed.value && page !== 'status') return <NoTenant />;
+  const texts = textsOf(params);
+  if (texts.length > 0) return <ReadAddress texts={texts} />;
   switch (page) {
     case '':
       return <Services />;
@@ -49,6 +56,8 @@ function Content() {
       return <Difference />;
     case 'regression':
       return <RegressionPage />;
+    case 'request':
+      return params.get('id') ? <RequestPage /> : <SpansPage />;
     case 'label-explorer':
       return <Labels />;
     case 'adhoc':
@@ -76,7 +85,7 @@ export function App() {
   const { authEnabled, method } = identity.value;
   const allowed = mayOpen(page) && (tenantAllowed.value || !tenant.value);
   const login = authEnabled && !method && (askLogin.value || !allowed);
-  const service = page === 'regression' ? params.get('service') : readQuery(params.get('query')).choice.service;
+  const service = page === 'regression' ? params.get('service') : readQuery(params.get('query')).service;
   const title = login ? 'Log in' : [service, TITLES[page]].filter(Boolean).join(' · ');
   // The other pages, and those that refuse, have a visible heading.
   const heading =

@@ -6,7 +6,7 @@ import { changed, go, href, location, type Page, set } from '../state/location';
 import { allMatchers, type Choice, writeQuery } from '../state/selection';
 import type { Services } from '../state/services';
 import { querier, tenant } from '../state/session';
-import { PREVIOUS, SAME, type Side, type Sides, setSide } from '../state/sides';
+import { halvesOf, PREVIOUS, SAME, type Side, type Sides, setSide } from '../state/sides';
 import { Baseline, SeparateFilters } from './baseline';
 import { ComparisonTimeline, type OfSides } from './comparison-timeline';
 import { deployAddress, useDeploys } from './deploys';
@@ -44,9 +44,7 @@ function OtherBaselines({ selection }: { selection: Selection }) {
   const { data } = useLoad(question, (signal) => querier.quantities(selection, {}, signal), question);
   const deploy = useDeploys(selection, selection.range).at(-1);
   if (!data) return null;
-  const { firstTime, lastTime } = data.total.summary;
-  const middle = String(Math.round((firstTime + lastTime) / 2));
-  const halves = { leftFrom: String(firstTime), leftUntil: middle, from: middle, until: String(lastTime) };
+  const halves = halvesOf(data.total.summary);
   return (
     <p class="notice row wrapping">
       The baseline has too few profiles.
@@ -84,7 +82,7 @@ export function ComparisonControls({ sides, services, typeId, selections, summar
     else setSide('right', { choice });
   };
   const offset = (right.resolved.range?.end ?? 0) - (left.resolved.range?.end ?? 0);
-  const problems = new Set([left, right].flatMap((side) => [side.problem, side.resolved.problem]));
+  const problems = new Set([left, right].map((side) => side.resolved.problem));
   const noBaseline = summaries.left && selections.left && isSparse(summaries.left, selections.left.range) && !separate;
   return (
     <>

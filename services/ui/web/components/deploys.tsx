@@ -10,7 +10,7 @@ import { SAME } from '../state/sides';
 /** The deploys of a selection that names one service. They only add to a chart, so a failure leaves them out. */
 export function useDeploys(selection: Selection | undefined, period: Period): Deploy[] {
   const query = selection ? selection.type + selection.selector : '';
-  const { service } = readQuery(query).choice;
+  const { service } = readQuery(query);
   const { data = [] } = useLoad(
     service ? `deploys ${period.start} ${period.end}` : undefined,
     (signal) => regressions.deploys(query, period, signal),
@@ -25,7 +25,7 @@ export function describeDeploy({ version, previousVersion }: Deploy): string {
 
 /** The comparison of the versions before and after a deploy, in a period that has both. */
 export function deployAddress(selection: Selection, deploy: Deploy, { start, end }: Period): string {
-  const { choice } = readQuery(selection.type + selection.selector);
+  const choice = readQuery(selection.type + selection.selector);
   const { versionLabel, version, previousVersion } = deploy;
   const after = withLabel(choice, versionLabel, '=', version);
   const before = withLabel(choice, versionLabel, previousVersion ? '=' : '!=', previousVersion || version);

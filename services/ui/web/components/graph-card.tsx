@@ -30,8 +30,8 @@ interface Props {
   /** The name of the graph, for labels and file names. */
   name: string;
   defaultView?: View;
-  /** Replaces the mean and the sum. */
-  headline?: ComponentChildren;
+  /** False where the page already has the sum. */
+  headline?: boolean;
   /** Follows the headline. */
   children?: ComponentChildren;
   /** Explains a graph without samples. */
@@ -84,7 +84,7 @@ export function GraphCard({
   type,
   name,
   defaultView = 'graph',
-  headline,
+  headline = true,
   children,
   empty,
 }: Props) {
@@ -105,7 +105,7 @@ export function GraphCard({
           ) : (
             <>
               <header class="card-head">
-                {headline ?? <Headline graph={graph} type={type} selection={shown} />}
+                {headline && <Headline graph={graph} type={type} selection={shown} />}
                 {children}
                 {graph.weightError > NOTABLE_ERROR && (
                   <span class="warning">Up to {formatShare(graph.weightError, 1)} may belong to other stacks.</span>

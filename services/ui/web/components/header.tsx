@@ -13,6 +13,7 @@ const PAGES: readonly [Page, string][] = [
   ['explore', 'Explore'],
   ['diff', 'Compare'],
   ['label-explorer', 'Labels'],
+  ['request', 'Requests'],
   ['adhoc', 'Ad hoc'],
   ['status', 'Status'],
 ];

@@ -1,4 +1,5 @@
 import { isIncomplete } from '../api/quantities';
+import type { Outlier } from '../query/glance';
 import { formatChange, formatRate, formatShare, formatValue } from '../query/units';
 import type { Line, SelectionChart } from '../state/chart';
 import { href } from '../state/location';
@@ -44,10 +45,11 @@ interface Props {
   choice: Choice;
   /** So many values have a line in the chart above, and its colour here. */
   drawn: number;
+  outliers: readonly Outlier[];
 }
 
 /** The values of a label by what they cost, with ways to look closer at each. */
-export function LabelTable({ chart, choice, drawn }: Props) {
+export function LabelTable({ chart, choice, drawn, outliers }: Props) {
   const { lines, rest, total, type, group } = chart;
   const colors = colorsOf(lines.slice(0, drawn));
   const numeric = (id: string, title: string, key: (line: Line) => number, cell: (value: number) => string) => ({
@@ -71,6 +73,13 @@ export function LabelTable({ chart, choice, drawn }: Props) {
         <span class="row label-value">
           <Swatch color={colors[lines.indexOf(line)]} />
           {line.name}
+          {outliers
+            .filter(({ name }) => name === line.name)
+            .map(({ factor }) => (
+              <b key={factor} class="grew outlier" title="Against the median of those that ran at the same time">
+                outlier, {formatChange(1, factor)}
+              </b>
+            ))}
         </span>
       ),
     },

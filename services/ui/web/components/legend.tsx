@@ -17,7 +17,7 @@ export function Legend({ chart }: { chart: Chart }) {
   const { lines, rest, type, group } = chart;
   const colors = colorsOf(lines);
   const narrow = (value = '') => {
-    const { choice } = readQuery(location.value.params.get('query'));
+    const choice = readQuery(location.value.params.get('query'));
     set({ query: writeQuery(withLabel(choice, group, '=', value)), group: null, focus: null });
   };
   const entry = ({ name, summary }: Line, color: string | undefined) => (

@@ -2,6 +2,7 @@
 
 import type { BuildCost, FileCost, LineCost, Lines } from '../api/lines';
 import type { Selection } from '../api/querier';
+import { shortName } from '../flame/names';
 import type { Unit } from '../query/profile-type';
 import { formatShare } from '../query/units';
 import { countOf } from '../state/chart';
@@ -85,6 +86,8 @@ function linkAdvice({ repository, files }: BuildCost): string {
     : ' With the labels service_repository and service_git_ref, lines link to their source.';
 }
 
+const hasLines = ({ files }: BuildCost) => files.some((file) => file.lines.length > 0);
+
 function Builds({ lines, unit }: { lines: Lines; unit: Unit | undefined }) {
   if (lines.functionsOnly) {
     return <p class="quiet">The selection is too large to keep its lines. Choose a shorter time range, or a filter.</p>;
@@ -93,7 +96,6 @@ function Builds({ lines, unit }: { lines: Lines; unit: Unit | undefined }) {
   const build = lines.builds.find(({ title }) => title === wanted) ?? lines.builds[0];
   if (!build)
     return <p class="quiet">No profile with the function starts in this time range. Zoom out for its lines.</p>;
-  const hasLines = ({ files }: BuildCost) => files.some((file) => file.lines.length > 0);
   const several = lines.builds.length + lines.omittedBuilds > 1 && lines.builds.some(hasLines);
   return (
     <div class="stack">
@@ -132,12 +134,28 @@ function scaledUnit({ builds, omittedBuilds }: Lines, whole: Props['whole']): Un
   return { ...whole.unit, factor: (whole.unit.factor * whole.total) / (stored || 1) };
 }
 
-export function LineCosts({ selection, name, whole }: Props) {
-  const answer = useLoad(
+function useLines(selection: Selection, name: string) {
+  return useLoad(
     `lines ${JSON.stringify(selection)}`,
     (signal) => querier.lines(selection, name, signal),
     `${tenant.value} ${name}`,
   );
+}
+
+/** The lines of a function with their shares, if its profiles have any. */
+export function LinesCard({ selection, name }: Omit<Props, 'whole'>) {
+  const { data } = useLines(selection, name);
+  if (!data?.builds.some(hasLines)) return null;
+  return (
+    <section class="card line-costs" aria-label="Lines">
+      <h2>Lines of {shortName(name)}</h2>
+      <Builds lines={data} unit={undefined} />
+    </section>
+  );
+}
+
+export function LineCosts({ selection, name, whole }: Props) {
+  const answer = useLines(selection, name);
   return (
     <section class="line-costs" aria-label="Lines">
       <h3>Lines</h3>

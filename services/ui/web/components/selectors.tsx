@@ -1,4 +1,4 @@
-import { compareTypes, findType, profileType } from '../query/profile-type';
+import { compareTypes, profileType } from '../query/profile-type';
 import type { Query } from '../query/selector';
 import type { Range } from '../query/time';
 import { allMatchers, type Choice } from '../state/selection';
@@ -20,8 +20,7 @@ interface Props {
 
 /** The id of the type that a choice means: what it names, or the most useful that the service has. */
 export function chosenType(choice: Choice, services: Services | undefined): string {
-  const found = findType(choice.type, typesOf(services, choice.service));
-  return found ?? (choice.type.includes(':') ? choice.type : '');
+  return choice.type || (typesOf(services, choice.service).map(profileType).sort(compareTypes)[0]?.id ?? '');
 }
 
 /** Service, type of profile and labels. */

@@ -1,16 +1,19 @@
 import { isIncomplete } from '../api/quantities';
 import type { Regression } from '../api/regressions';
 import { shortName } from '../flame/names';
+import type { Version } from '../query/glance';
 import { compareTypes, isHeap, profileType } from '../query/profile-type';
+import { formatSelector } from '../query/selector';
 import { roughly } from '../query/time';
 import { formatBytes, formatChange, formatRate } from '../query/units';
 import { countOf } from '../state/chart';
 import { href, location } from '../state/location';
 import { dayBefore, type Overview, type ServiceRow as Row } from '../state/overview';
 import { regressionAddress } from '../state/regressions';
-import { carriedParams, writeQuery } from '../state/selection';
+import { allMatchers, carriedParams, writeQuery } from '../state/selection';
 import { now } from '../state/time';
 import { type Column, FunctionTable } from './function-table';
+import { VersionLink } from './glance';
 import { formatCost } from './regression-row';
 import { formatInstances } from './side-summary';
 import { Sparkline } from './sparkline';
@@ -90,10 +93,11 @@ interface Props {
   rows: readonly Row[];
   /** The verdicts of the comparisons with yesterday that are known. */
   findings: ReadonlyMap<string, Finding>;
+  versions: ReadonlyMap<string, Version | undefined> | undefined;
   open: readonly Regression[];
 }
 
-export function ServiceTable({ overview, rows, findings, open }: Props) {
+export function ServiceTable({ overview, rows, findings, versions, open }: Props) {
   const openOf = (row: Row) => open.filter(({ service }) => service === row.service);
   const types = [...overview.means.keys()].map(profileType).sort(compareTypes);
   const instances = (row: Row) => row.today?.summary.instances ?? 0;
@@ -146,6 +150,24 @@ export function ServiceTable({ overview, rows, findings, open }: Props) {
       minor: true,
       key: instances,
       cell: (row) => row.today && formatInstances(instances(row)).split(' ')[0],
+    },
+    [...(versions?.values() ?? [])].some(Boolean) && {
+      id: 'version',
+      title: 'Version',
+      descending: true,
+      minor: true,
+      key: (row) => versions?.get(row.service)?.deploy?.time ?? 0,
+      cell: ({ service, type }) => {
+        const [version, { matchers, range }] = [versions?.get(service), overview];
+        const selector = formatSelector(allMatchers({ type: '', service, matchers }));
+        return (
+          version && (
+            <span class="service-version">
+              <VersionLink version={version} selection={{ type: type.id, selector, range }} />
+            </span>
+          )
+        );
+      },
     },
     {
       id: 'change',

@@ -3,7 +3,8 @@ import { narrowsStacks, type Selection } from '../api/querier';
 import type { ProfileType } from '../query/profile-type';
 import { loadChart } from '../state/chart';
 import { useLoad } from '../state/load';
-import { location, set } from '../state/location';
+import { go, location, set } from '../state/location';
+import { requestAddress } from '../state/requests';
 import { querier, tenant } from '../state/session';
 import { setSpan } from '../state/time';
 import { Heatmap } from './heatmap';
@@ -34,7 +35,9 @@ function Distribution({ selection, type, of }: Omit<Props, 'labels'> & { of: 'pr
           <Heatmap
             {...data}
             of={of}
-            onPick={({ profile, span }) => set(of === 'spans' ? { span, focus: null } : { profile, focus: null })}
+            onPick={({ profile, span }) =>
+              of === 'spans' ? go(requestAddress(span, data.range, { type: type.id })) : set({ profile, focus: null })
+            }
           />
           {narrowsStacks(selection) && (
             <p class="quiet pad">The heat map counts whole {of}: functions do not narrow it.</p>

@@ -1,107 +1,70 @@
-import { useState } from 'preact/hooks';
+import type { ComponentChildren } from 'preact';
 import { location, set } from '../state/location';
+import { requestAddress } from '../state/requests';
 import { preferences, setPreferences } from '../state/session';
 import { Popover } from './popover';
 
-const IDS = [
-  { param: 'trace', title: 'Trace ids', pattern: /^[0-9a-f]{32}$/i, hint: '32 hexadecimal digits' },
-  { param: 'span', title: 'Span ids', pattern: /^[0-9a-f]{16}$/i, hint: '16 hexadecimal digits' },
-  { param: 'profile', title: 'Profile ids', pattern: /^[0-9a-f-]{32,36}$/i, hint: 'as exemplars name them' },
-] as const;
+const IDS = ['trace', 'span', 'profile'] as const;
+const PLACEHOLDER = /\{(trace|span|profile)\}/g;
 
-function words(text: string): string[] {
-  return text.split(/[\s,]+/).filter(Boolean);
-}
-
-/** The address of an id in the tracing system, if the template of this browser has a placeholder for ids of its kind. */
-function linkTo(param: string, id: string): string | undefined {
+/** A link to the tracing system of this browser, if its address has placeholders for these ids only. */
+export function TraceLink({ ids, children }: { ids: Record<string, string>; children: ComponentChildren }) {
   const { traceLink } = preferences.value;
-  const placeholder = `{${param}}`;
-  if (!/^https?:\/\//.test(traceLink) || !traceLink.includes(placeholder)) return undefined;
-  return traceLink.replaceAll(placeholder, encodeURIComponent(id));
-}
-
-function Form({ close }: { close(): void }) {
-  const { params } = location.value;
-  const [ids, setIds] = useState(() =>
-    Object.fromEntries(IDS.map(({ param }) => [param, params.getAll(param).join(' ')])),
-  );
-  const wrong = IDS.find(({ param, pattern }) => words(ids[param] ?? '').some((id) => !pattern.test(id)));
-  const both = words(ids.trace ?? '').length > 0 && words(ids.span ?? '').length > 0;
-  const { traceLink } = preferences.value;
+  const needed = [...traceLink.matchAll(PLACEHOLDER)].map(([, kind = '']) => ids[kind]);
+  if (!/^https?:\/\//.test(traceLink) || needed.length === 0 || !needed.every(Boolean)) return null;
+  const address = traceLink.replace(PLACEHOLDER, (_, kind) => encodeURIComponent(ids[kind] ?? ''));
   return (
-    <form
-      onSubmit={(e) => {
-        e.preventDefault();
-        close();
-        set({ ...Object.fromEntries(IDS.map(({ param }) => [param, words(ids[param] ?? '')])), focus: null });
-      }}
-    >
-      {IDS.map(({ param, title, hint }) => (
-        <label key={param}>
-          {title}
+    <a href={address} target="_blank" rel="noreferrer">
+      {children}
+    </a>
+  );
+}
+
+export function TracingSystem() {
+  return (
+    <Popover button="Tracing system" align="end">
+      {() => (
+        <label>
+          Address in your tracing system, with {'{trace}'} or {'{span}'} for the id
           <input
             type="text"
             spellcheck={false}
-            placeholder={hint}
-            value={ids[param]}
-            onInput={(e) => setIds({ ...ids, [param]: e.currentTarget.value })}
+            placeholder="https://tempo.example.com/trace/{trace}"
+            value={preferences.value.traceLink}
+            onInput={(e) => setPreferences({ traceLink: e.currentTarget.value.trim() })}
           />
         </label>
-      ))}
-      {wrong && <p class="field-error">{`${wrong.title} have ${wrong.hint}.`}</p>}
-      {both && <p class="field-error">Choose traces or spans: the server does not combine them.</p>}
-      <button type="submit" class="primary" disabled={wrong !== undefined || both}>
-        Show only these
-      </button>
-      <label>
-        Address in your tracing system, with {'{trace}'} or {'{span}'} for the id
-        <input
-          type="text"
-          spellcheck={false}
-          placeholder="https://tempo.example.com/trace/{trace}"
-          value={traceLink}
-          onInput={(e) => setPreferences({ traceLink: e.currentTarget.value.trim() })}
-        />
-      </label>
-    </form>
+      )}
+    </Popover>
   );
 }
 
-/** Narrows a page to samples of traces, spans or single profiles. */
+/** The traces, spans and profiles to which an address narrows a page. Each leads to its own page. */
 export function TraceFilter() {
-  const { params } = location.value;
-  const chosen = IDS.flatMap(({ param }) =>
-    params
+  const idsOf = (param: string) =>
+    location.value.params
       .getAll(param)
-      .flatMap(words)
-      .map((id) => ({ param, id })),
-  );
-  return (
-    <>
-      {chosen.map(({ param, id }) => (
-        <span class="chip" key={`${param} ${id}`}>
-          <span class="clip chip-text">
-            {param}{' '}
-            {linkTo(param, id) ? (
-              <a href={linkTo(param, id)} target="_blank" rel="noreferrer" title="Open in the tracing system">
-                {id}
-              </a>
-            ) : (
-              id
-            )}
-          </span>
-          <button
-            type="button"
-            class="chip-remove"
-            aria-label={`Remove the ${param} ${id}`}
-            onClick={() => set({ [param]: chosen.filter((c) => c.param === param && c.id !== id).map((c) => c.id) })}
-          >
-            ×
-          </button>
+      .flatMap((text) => text.split(/[\s,]+/))
+      .filter(Boolean);
+  const chips = IDS.flatMap((param) =>
+    idsOf(param).map((id) => (
+      <span class="chip" key={`${param} ${id}`}>
+        <span class="clip chip-text">
+          {param}{' '}
+          <a href={requestAddress(id)} data-page>
+            {id}
+          </a>
         </span>
-      ))}
-      <Popover button="Traces">{(close) => <Form close={close} />}</Popover>
-    </>
+        <button
+          type="button"
+          class="chip-remove"
+          aria-label={`Remove the ${param} ${id}`}
+          onClick={() => set({ [param]: idsOf(param).filter((one) => one !== id) })}
+        >
+          ×
+        </button>
+      </span>
+    )),
   );
+  return <>{chips}</>;
 }

@@ -10,6 +10,8 @@ export const LONGEST = DAY + HOUR + 10 * MINUTE;
 
 /** Profiles of this age or less have the full sampling rate. */
 const RECENT = 70 * MINUTE;
+/** Each upload costs the browser a few milliseconds, so only CPU profiles come each minute. */
+const OTHER_INTERVAL = 4 * MINUTE;
 const OLD_INTERVAL = 5 * MINUTE;
 const REGIONS = ['eu-west', 'us-east'];
 
@@ -75,10 +77,10 @@ function draw(mix: readonly Stack[], samples: number, period: number, random: Ra
 }
 
 /** The profiles of a pod, the newest first, without gaps between them. `age` is that of the end. */
-function* turnsOf(pod: Pod, length: number): Generator<{ age: number; duration: number }> {
+function* turnsOf(pod: Pod, length: number, interval: number): Generator<{ age: number; duration: number }> {
   for (let age = pod.gone; ; ) {
-    const duration = age < RECENT ? MINUTE : OLD_INTERVAL;
-    if (age + duration > Math.min(pod.born, length)) return;
+    const duration = Math.min(pod.born - age, age < RECENT ? interval : OLD_INTERVAL);
+    if (duration <= 0 || age + duration > length) return;
     yield { age, duration };
     age += duration;
   }
@@ -111,7 +113,7 @@ export async function history(
       const series = `${seed} ${pod.labels.pod} ${recording.sampleType.type}`;
       const deployed = service.name === DEPLOY.service && pod.labels.version === DEPLOY.to;
       const mix = mixOf(recording, series, deployed && source === service.sources[0]);
-      return [...turnsOf(pod, length)]
+      return [...turnsOf(pod, length, source === service.sources[0] ? MINUTE : OTHER_INTERVAL)]
         .filter(({ age }) => age < silentUntil * MINUTE || age >= silentFrom * MINUTE)
         .map(({ age, duration }): Upload => {
           const start = end - age - duration;

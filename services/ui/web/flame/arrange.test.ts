@@ -6,6 +6,7 @@ import { inverted } from './invert';
 import { layOut, treeOf } from './layout';
 import { graphOf, type Stacks, stacksOf } from './stacks.fixture';
 import { sequence, synthetic } from './synthetic';
+import { againstOthers } from './usual';
 
 const arrange = (graph: FlameGraph, changes: Partial<Arrangement>) =>
   arranged(graph, { inverted: false, collapse: [], order: 'name', ...changes });
@@ -150,4 +151,10 @@ test('own code gets the values of what it calls, and a stack without own code ke
     serve: 8,
     gc: 16,
   });
+});
+
+test('a span is compared with the mean of the other spans', () => {
+  const graph = againstOthers(graphOf({ 'm;a': 10, 'm;slow': 90 }), graphOf({ 'm;a': 30, 'm;b': 8, 'm;slow': 90 }), 3);
+  expect(stacksOf(graph, graph.difference?.leftSelf)).toEqual({ 'm;a': 10, 'm;b': 4 });
+  expect(stacksOf(graph, graph.difference?.rightSelf)).toEqual({ 'm;a': 10, 'm;slow': 90 });
 });

@@ -83,8 +83,10 @@ export function CostsPage() {
   const { params } = location.value;
   const { range, problem } = resolved.value;
   const by = params.get('costs') || 'function';
-  const filter = readQuery(params.get('filter'));
-  const choice = { ...filter.choice, type: params.get('show') === 'inuse_space' ? 'inuse_space' : 'cpu' };
+  const choice = {
+    ...readQuery(params.get('filter')),
+    type: params.get('show') === 'inuse_space' ? 'inuse_space' : 'cpu',
+  };
   const labels = useLabelNames({ selector: formatSelector(allMatchers(choice)), range });
   const frames = { function: params.get('function'), library: params.get('library') };
   const ofCode = by === 'function' || by === 'library';
@@ -100,7 +102,7 @@ export function CostsPage() {
     limit: String(MOST_ROWS),
   });
   const answer = useLoad(
-    range && !filter.problem ? String(question) : undefined,
+    range ? String(question) : undefined,
     (signal) => loadCosts(client, question, signal),
     `${tenant.value} ${subject}`,
   );
@@ -134,7 +136,7 @@ export function CostsPage() {
         <span class="fill" />
         <RangePicker />
       </div>
-      {(problem ?? filter.problem) && <Problem error={new Error(problem ?? filter.problem)} />}
+      {problem && <Problem error={new Error(problem)} />}
       <section class="card fleet" aria-label="Costs">
         <Answer of={answer}>
           {(costs) =>

@@ -1,5 +1,6 @@
 import { isRequest, withFunction } from '../api/querier';
 import { useLabelNames } from '../components/filters';
+import { Glance } from '../components/glance';
 import { GraphCard } from '../components/graph-card';
 import { NoProfiles } from '../components/no-profiles';
 import { Problem } from '../components/notices';
@@ -16,7 +17,7 @@ import { location, set } from '../state/location';
 import { valuesOf } from '../state/look';
 import { parsePath } from '../state/path';
 import { allMatchers, readQuery, selectionOf, writeQuery } from '../state/selection';
-import { useServices } from '../state/services';
+import { typesOf, useServices } from '../state/services';
 import { tenant } from '../state/session';
 import { resolved } from '../state/time';
 
@@ -25,15 +26,16 @@ export function Explore() {
   const { params } = location.value;
   const { range, problem } = resolved.value;
   const services = useServices(range);
-  const { choice, problem: unreadable } = readQuery(params.get('query'));
+  const choice = readQuery(params.get('query'));
   const typeId = chosenType(choice, services.data);
   const type = profileType(typeId);
-  const chosen = range && typeId && !unreadable ? selectionOf(choice, typeId, range, params) : undefined;
+  const chosen = range && typeId ? selectionOf(choice, typeId, range, params) : undefined;
   const selection = chosen && { ...chosen, callSite: parsePath(params.get('at')), values: valuesOf(chosen, type) };
   const question = `${tenant.value} ${JSON.stringify(selection)}`;
   const labels = useLabelNames({ selector: formatSelector(allMatchers(choice)), range });
   const fn = params.get('fn');
   const callSite = selection?.callSite.at(-1);
+  const single = selection && (isRequest(selection) || Boolean(selection.profiles?.length));
   const name = choice.service || 'all services';
   return (
     <>
@@ -53,7 +55,6 @@ export function Explore() {
         <RangePicker />
       </div>
       {problem && <Problem error={new Error(problem)} />}
-      {unreadable && <Problem error={new Error(`The query of this address cannot be read. ${unreadable}`)} />}
       {services.error && <Problem error={services.error} retry={services.retry} />}
       {selection && (
         <TimelineCard
@@ -70,16 +71,30 @@ export function Explore() {
           </button>
         </p>
       )}
-      {selection && (isRequest(selection) || Boolean(selection.profiles?.length)) && labels.data && (
-        <Origin selection={selection} labels={labels.data} />
-      )}
+      {selection && single && labels.data && <Origin selection={selection} labels={labels.data} />}
       {selection && fn !== null && (
         <section class="card" aria-label="Callers and callees">
           <SandwichView key={typeId} selection={selection} name={fn} type={type} question={question} />
         </section>
       )}
       {selection && fn === null && (
-        <GraphCard key={typeId} selection={selection} question={question} type={type} name={name} />
+        <GraphCard
+          key={typeId}
+          selection={selection}
+          question={question}
+          type={type}
+          name={name}
+          empty={
+            services.data &&
+            !typesOf(services.data, choice.service).includes(typeId) && (
+              <NoProfiles choice={choice} services={services.data} />
+            )
+          }
+        >
+          {choice.service && !single && (
+            <Glance selection={selection} choice={{ ...choice, type: typeId }} type={type} labels={labels.data ?? []} />
+          )}
+        </GraphCard>
       )}
       {services.data && !typeId && !services.loading && <NoProfiles choice={choice} services={services.data} />}
     </>

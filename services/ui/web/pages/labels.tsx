@@ -11,6 +11,7 @@ import { StackFilters } from '../components/stack-filters';
 import { Timeline } from '../components/timeline';
 import { formatSelector } from '../query/selector';
 import { countOf, loadChart, type SelectionChart } from '../state/chart';
+import { useOutliers } from '../state/glance';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
 import { allMatchers, type Choice, readQuery, selectionOf, writeQuery } from '../state/selection';
@@ -23,6 +24,8 @@ const MOST_VALUES = 300;
 
 function Values({ chart, choice }: { chart: SelectionChart; choice: Choice }) {
   const { type, group, values } = chart;
+  const selection = selectionOf(choice, type.id, chart.range, location.value.params);
+  const outliers = useOutliers(selection, choice.service ? [group] : []);
   const largest = useMemo(() => ({ ...chart, lines: chart.lines.slice(0, LINES), rest: undefined }), [chart]);
   return (
     <div class="stack">
@@ -38,13 +41,13 @@ function Values({ chart, choice }: { chart: SelectionChart; choice: Choice }) {
         </header>
         <Timeline
           chart={largest}
-          deploysOf={selectionOf(choice, type.id, chart.range)}
+          deploysOf={selection}
           height={200}
           onBrush={(from, to) => setSpan({ from: String(from), until: String(to) })}
         />
       </section>
       <section class="card" aria-label={`Values of ${group}`}>
-        <LabelTable chart={chart} choice={choice} drawn={LINES} />
+        <LabelTable outliers={outliers} chart={chart} choice={choice} drawn={LINES} />
       </section>
     </div>
   );
@@ -55,13 +58,13 @@ export function Labels() {
   const { params } = location.value;
   const { range, problem } = resolved.value;
   const services = useServices(range);
-  const { choice: read, problem: unreadable } = readQuery(params.get('query'));
+  const read = readQuery(params.get('query'));
   const type = chosenType(read, services.data);
   const choice = { ...read, type };
   const names = useLabelNames({ selector: formatSelector(allMatchers(choice)), range });
   const offered = [...(choice.service ? [] : ['service_name']), ...(names.data ?? [])];
   const group = params.get('group') ?? '';
-  const selection = range && type && !unreadable ? selectionOf(choice, type, range, params) : undefined;
+  const selection = range && type ? selectionOf(choice, type, range, params) : undefined;
   const chart = useLoad(
     selection && group ? `${tenant.value} labels ${group} ${JSON.stringify(selection)}` : undefined,
     (signal) => {
@@ -91,7 +94,7 @@ export function Labels() {
         <span class="fill" />
         <RangePicker />
       </div>
-      {(problem ?? unreadable) && <Problem error={new Error(problem ?? unreadable)} />}
+      {problem && <Problem error={new Error(problem)} />}
       {services.error && <Problem error={services.error} retry={services.retry} />}
       {names.error && <Problem error={names.error} retry={names.retry} />}
       {services.data && !type && !services.loading && <NoProfiles choice={read} services={services.data} />}

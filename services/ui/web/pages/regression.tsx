@@ -2,6 +2,7 @@ import { ALL_FUNCTIONS, type QueryWindow, type Regression } from '../api/regress
 import { DifferenceCard, useDifference } from '../components/difference-card';
 import { FunctionChangeCard } from '../components/function-change';
 import { FunctionTimeline } from '../components/function-timeline';
+import { LinesCard } from '../components/line-costs';
 import { Answer } from '../components/notices';
 import { AcceptButton, RegressionFacts } from '../components/regression-facts';
 import { StackFilters } from '../components/stack-filters';
@@ -37,10 +38,10 @@ function Details({ regression, wanted, onAccepted }: Props) {
   const { params } = location.value;
   const { service, type, versionLabel, baseline, comparison } = regression;
   const side = ({ query, start, end }: QueryWindow) =>
-    selectionOf(readQuery(query).choice, type.id, { ...grid(start, end), start, end }, params);
+    selectionOf(readQuery(query), type.id, { ...grid(start, end), start, end }, params);
   const [left, right] = [side(baseline), side(comparison)];
   const difference = useDifference(left, right, type.id);
-  const matchers = readQuery(comparison.query).choice.matchers.filter(({ name }) => name !== versionLabel);
+  const matchers = readQuery(comparison.query).matchers.filter(({ name }) => name !== versionLabel);
   const allVersions = { type: type.id, service, matchers };
   const range = timelineRange(regression, wanted);
   const cause = functionToOpen(regression.function);
@@ -55,6 +56,7 @@ function Details({ regression, wanted, onAccepted }: Props) {
     sides: '1',
   };
   const fn = params.get('fn');
+  const lined = fn ?? cause;
   return (
     <div class="stack">
       <header class="regression-title">
@@ -87,6 +89,7 @@ function Details({ regression, wanted, onAccepted }: Props) {
             group={versionLabel}
             preferred={regression.kind === 'growth' ? 'amount' : 'share'}
           />
+          {lined && <LinesCard selection={right} name={lined} />}
           <p class="quiet">
             The difference compares {formatPeriod(comparison, utc.value)} with {formatPeriod(baseline, utc.value)}.
           </p>

@@ -12,10 +12,12 @@ import { compareTypes, profileType } from '../query/profile-type';
 import { formatSelector } from '../query/selector';
 import type { Trend } from '../query/trend';
 import { countOf } from '../state/chart';
+import { useVersions } from '../state/glance';
 import { useLoad } from '../state/load';
-import { location, set } from '../state/location';
+import { go, location, set } from '../state/location';
 import { dayBefore, loadOverview, type Overview, type ServiceRow as Row } from '../state/overview';
 import { useCurrent } from '../state/regressions';
+import { isId, requestAddress } from '../state/requests';
 import { useScrollRestoration } from '../state/scroll';
 import { allMatchers, readQuery } from '../state/selection';
 import { typesOf, useServices } from '../state/services';
@@ -98,12 +100,14 @@ function List({
   const text = find.trim().toLowerCase();
   const rows = overview.rows.filter(({ service }) => service.toLowerCase().includes(text)).sort(byChange);
   const { found, open, progress, explain } = useFindings(overview, rows);
+  const selector = formatSelector(overview.matchers);
+  const versions = useVersions([...overview.means.keys()].map((type) => ({ type, selector, range: overview.range })));
   return (
-    <section class="card services" aria-label="Services" aria-busy={progress.loading}>
+    <section class="card services" aria-label="Services" aria-busy={progress.loading || versions.loading}>
       <header class="card-head">
         <Totals rows={rows} overview={overview} />
         <Silent overview={overview} />
-        {isQuery(find) && <p>Press Enter to open this query.</p>}
+        {(isQuery(find) || isId(find)) && <p>Press Enter to open this {isId(find) ? 'request' : 'query'}.</p>}
         <span class="fill" />
         {open > 0 && (
           <button type="button" class="link" disabled={progress.loading} onClick={explain}>
@@ -113,7 +117,7 @@ function List({
         )}
       </header>
       {progress.error && <Problem error={progress.error} retry={progress.retry} />}
-      <ServiceTable overview={overview} rows={rows} findings={found} open={regressions} />
+      <ServiceTable overview={overview} rows={rows} findings={found} versions={versions.data} open={regressions} />
     </section>
   );
 }
@@ -124,8 +128,7 @@ export function Services() {
   const { range, problem } = resolved.value;
   const services = useServices(range);
   const find = params.get('find') ?? '';
-  const filter = readQuery(params.get('filter'));
-  const matchers = allMatchers(filter.choice);
+  const matchers = allMatchers(readQuery(params.get('filter')));
   const chosen = params.get('show') ?? '';
   const known = services.stale ? undefined : services.data;
   const subject = `${tenant.value} ${chosen} ${formatSelector(matchers)}`;
@@ -160,10 +163,14 @@ export function Services() {
         <input
           type="search"
           aria-label="Search services"
-          placeholder="Search services"
+          placeholder="Service, query or trace id"
           value={find}
           onInput={(e) => set({ find: e.currentTarget.value }, 'replace')}
-          onKeyDown={(e) => e.key === 'Enter' && isQuery(find) && openQuery(find)}
+          onKeyDown={(e) => {
+            if (e.key !== 'Enter') return;
+            if (isId(find)) go(requestAddress(find));
+            else if (isQuery(find)) openQuery(find);
+          }}
         />
         <Picker
           label="Profile type"
@@ -180,7 +187,6 @@ export function Services() {
         <RangePicker />
       </div>
       {problem && <Problem error={new Error(problem)} />}
-      {filter.problem && <Problem error={new Error(`The filter of this address cannot be read. ${filter.problem}`)} />}
       {services.error && <Problem error={services.error} retry={services.retry} />}
       {regressions}
       <Answer of={overview}>

@@ -1,26 +1,51 @@
-/** Turns `offset=…` and `vs` in the queries of an address into the parameters that the controls show and change. */
+/** Turns the text queries of an address into the parameters that the controls show and change. */
 
-import { BadQuery, formatQuery, parseQuery, parseQuestion, type Query } from './selector';
-import { BadRange, formatDuration, type Span, shift } from './time';
+import { formatQuery, type Matcher, parseQuery, type Query } from './selector';
+import { formatDuration, type Span, shift } from './time';
 
 type Changes = Record<string, string | null>;
 
-function expand(params: URLSearchParams, span: Span, now: number, utc: boolean): Changes | undefined {
-  const { baseline, selection } = parseQuestion(params.get('rightQuery') || params.get('query') || '');
-  const leftText = params.get('leftQuery');
-  const left = baseline ?? (leftText ? parseQuery(leftText) : undefined);
-  const [leftBy, rightBy] = [left?.offset ?? 0, selection.offset ?? 0];
-  if (!baseline && leftBy + rightBy === 0) return undefined;
-  const plain = (query: Query) => formatQuery({ ...query, offset: 0 });
-  const earlier = (of: Span, by: number) => (by > 0 ? shift(of, by, now, utc) : of);
-  const right = { from: params.get('rightFrom') || span.from, until: params.get('rightUntil') || span.until };
-  const changes = {
-    query: plain(selection),
-    ...earlier(right, rightBy),
-    rightQuery: null,
-    rightFrom: null,
-    rightUntil: null,
+/** Labels of a query that select samples, and their parameters. */
+const IDS = new Map([
+  ['span_id', 'span'],
+  ['trace_id', 'trace'],
+]);
+const isId = ({ name, op }: Matcher) => op === '=' && IDS.has(name);
+
+/** The texts of an address that the controls cannot show as they are. */
+export function textsOf(params: URLSearchParams): string[] {
+  const texts = [params.get('rightQuery') || params.get('query'), params.get('leftQuery'), params.get('filter')];
+  return texts.map((text) => text ?? '').filter((text) => parseQuery(text)?.matchers.some(isId) ?? true);
+}
+
+const plain = ({ type, matchers }: Query) => formatQuery({ type, matchers: matchers.filter((one) => !isId(one)) });
+
+/** `read` gives the sides of a text. */
+export async function expandQueries(
+  params: URLSearchParams,
+  span: Span,
+  clock: { now: number; utc: boolean },
+  read: (text: string) => Promise<Query[]>,
+): Promise<Changes> {
+  const sidesOf = async (text: string | null) => (text ? read(text) : []);
+  const [sides, [givenLeft], [filter]] = await Promise.all([
+    sidesOf(params.get('rightQuery') || params.get('query')),
+    sidesOf(params.get('leftQuery')),
+    sidesOf(params.get('filter')),
+  ]);
+  const [baseline, selection] = [sides.at(-2), sides.at(-1)];
+  const left = baseline ?? givenLeft;
+  const changes: Changes = {
+    ...(filter && { filter: plain({ ...filter, type: '' }) }),
+    ...(selection && { query: plain(selection), rightQuery: null }),
+    ...(left && { leftQuery: plain(left) }),
+    ...Object.fromEntries((selection?.matchers ?? []).filter(isId).map(({ name, value }) => [IDS.get(name), value])),
   };
+  const [leftBy, rightBy] = [left?.offset ?? 0, selection?.offset ?? 0];
+  if (!baseline && leftBy + rightBy === 0) return changes;
+  const earlier = (of: Span, by: number) => (by > 0 ? shift(of, by, clock.now, clock.utc) : of);
+  const right = { from: params.get('rightFrom') || span.from, until: params.get('rightUntil') || span.until };
+  Object.assign(changes, earlier(right, rightBy), { rightFrom: null, rightUntil: null });
   if (!left) return changes;
   const given = !baseline && params.get('leftFrom');
   const { from, until } = earlier(given ? { from: given, until: params.get('leftUntil') || 'now' } : right, leftBy);
@@ -28,15 +53,5 @@ function expand(params: URLSearchParams, span: Span, now: number, utc: boolean):
     given || leftBy < rightBy
       ? { against: null, leftFrom: from, leftUntil: until }
       : { against: leftBy > rightBy ? formatDuration(leftBy - rightBy) : 'same', leftFrom: null, leftUntil: null };
-  return { ...changes, leftQuery: plain(left), ...time };
-}
-
-/** `undefined` if nothing is to change. The page reports what cannot be read. */
-export function expandQueries(params: URLSearchParams, span: Span, now: number, utc: boolean): Changes | undefined {
-  try {
-    return expand(params, span, now, utc);
-  } catch (e) {
-    if (e instanceof BadQuery || e instanceof BadRange) return undefined;
-    throw e;
-  }
+  return { ...changes, ...time };
 }

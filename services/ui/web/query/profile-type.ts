@@ -136,51 +136,5 @@ export function compareTypes(a: ProfileType, b: ProfileType): number {
   return rank(a) - rank(b) || a.id.localeCompare(b.id);
 }
 
-const ALLOCATED = ['memory:alloc_space', 'memory:alloc_in_new_tlab_bytes', 'memory:alloc_sample_bytes'];
-const MEMORY = ['memory:inuse_space', 'memory:space', ...ALLOCATED];
-const CPU = ['process_cpu:cpu', 'process_cpu:samples', 'wall:cpu'];
-const GOROUTINES = ['goroutines:goroutine', 'goroutine:goroutine', 'goroutine:goroutines'];
-
-/** The server's short words, each with the names and sample types that it means, the preferred one first. */
-const SHORT = new Map(
-  Object.entries({
-    cpu: CPU,
-    itimer: CPU,
-    wall: ['wall:wall'],
-    memory: MEMORY,
-    heap: MEMORY,
-    inuse_space: ['memory:inuse_space', 'memory:space'],
-    inuse_objects: ['memory:inuse_objects', 'memory:objects'],
-    alloc_space: ALLOCATED,
-    allocs: ALLOCATED,
-    alloc_objects: ['memory:alloc_objects', 'memory:alloc_in_new_tlab_objects'],
-    goroutine: GOROUTINES,
-    goroutines: GOROUTINES,
-    mutex: ['mutex:delay', 'mutex:contentions'],
-    mutex_count: ['mutex:contentions'],
-    mutex_duration: ['mutex:delay'],
-    block: ['block:delay', 'block:contentions'],
-    block_count: ['block:contentions'],
-    block_duration: ['block:delay'],
-    lock_count: ['mutex:contentions', 'block:contentions'],
-    lock_duration: ['mutex:delay', 'block:delay'],
-    exceptions: ['exceptions:samples', 'exception:exception'],
-  }),
-);
-
 /** Whether a type is the memory in use. Some profilers call it `space`. */
 export const isHeap = (id: string) => /^memory:(inuse_)?space:bytes:/.test(id);
-
-export const isShortType = (word: string) => SHORT.has(word) || word === 'process_cpu' || Object.hasOwn(KNOWN, word);
-
-/** The type that a short word such as `cpu` means, among those that exist. Any name or sample type is such a word. */
-export function findType(word: string, ids: readonly string[]): string | undefined {
-  if (ids.includes(word)) return word;
-  const sorted = ids
-    .map(profileType)
-    .sort(compareTypes)
-    .map(({ id }) => id);
-  if (word === '') return sorted[0];
-  const [meant] = (SHORT.get(word) ?? []).flatMap((start) => sorted.filter((id) => id.startsWith(`${start}:`)));
-  return meant ?? sorted.find((id) => id.split(':', 2).includes(word));
-}

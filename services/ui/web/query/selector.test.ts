@@ -1,52 +1,29 @@
 import { expect, test } from 'vitest';
-import { findType, isHeap } from './profile-type';
-import { BadQuery, formatQuery, parseQuery, parseQuestion } from './selector';
+import { isHeap } from './profile-type';
+import { formatQuery, parseQuery } from './selector';
 
-test('every operator, quoted names and escapes survive a round trip', () => {
-  const text =
-    'process_cpu:cpu:nanoseconds:cpu:nanoseconds{a="b", c!="d", e=~"x|y", f!~"z", "k8s.pod"="p \\"1\\"", g="c:\\\\d"}';
+test.each([
+  'process_cpu:cpu:nanoseconds:cpu:nanoseconds{a="b", c!="d", e=~"x|y", f!~"z", "k8s.pod"="p \\"1\\"", g="c:\\\\d\\n"}',
+  'memory:inuse_space:bytes::{service="x", type="y"}',
+  '{"service"="x", "type"="y", offset="10m", a="} vs {"}',
+  '{}',
+])('%s survives a round trip', (text) => {
   const query = parseQuery(text);
-  expect(query.matchers.map((m) => m.op)).toEqual(['=', '!=', '=~', '!~', '=', '=']);
-  expect(query.matchers[4]).toEqual({ name: 'k8s.pod', op: '=', value: 'p "1"' });
-  expect(formatQuery(query)).toBe(text);
+  expect(query && formatQuery(query)).toBe(text);
+});
+
+test('quoted names and values are read', () => {
+  expect(parseQuery('{"k8s.pod"!~"p \\"1\\"",a=""}')?.matchers).toEqual([
+    { name: 'k8s.pod', op: '!~', value: 'p "1"' },
+    { name: 'a', op: '=', value: '' },
+  ]);
 });
 
 test.each([
-  ['region=eu, pod=~"a.*"', '{region="eu", pod=~"a.*"}'],
-  ['', '{}'],
-  ['checkout', '{service_name="checkout"}'],
-  ['cpu', 'cpu{}'],
-  ['checkout.cpu{a="b"}', 'cpu{service_name="checkout", a="b"}'],
-  ['{service="x", offset=10m}{type="memory"}', 'memory{service_name="x", offset=10m}'],
-  ['{service=~"x.*", offset="10m"}', '{service_name=~"x.*", offset="10m"}'],
-  ['a:b:c:d:e{service="x", type="y"}', 'a:b:c:d:e{service="x", type="y"}'],
-  ['{"service"="x", "type"="y"}', '{"service"="x", "type"="y"}'],
-])('%j means %s', (text, meant) => {
-  expect(formatQuery(parseQuery(text))).toBe(meant);
-});
-
-test.each([
-  ...['{a="b"', '{a}', '{a="b" c="d"}', '{="b"}', '{a="b}', 'cpu{} trailing', '{offset=7}', '{offset=1d, offset=2d}'],
-  ...['cpu{type="wall"}', 'a vs', 'a vs ', 'a vs b vs c', 'cpu{} vs wall{}'],
-])('%s is refused', (text) => {
-  expect(() => parseQuestion(text)).toThrow(BadQuery);
-});
-
-test('a comparison has two sides, and one lends the other its type', () => {
-  const { baseline, selection } = parseQuestion('{service="a vs b", offset=7d}vs cpu{service="b", region="eu"}');
-  expect(baseline).toEqual({
-    type: 'cpu',
-    offset: 7 * 86_400_000,
-    matchers: [{ name: 'service_name', op: '=', value: 'a vs b' }],
-  });
-  expect(formatQuery(selection)).toBe('cpu{service_name="b", region="eu"}');
-  expect(parseQuestion("it's-1 vs it's-2").selection.matchers[0]?.value).toBe("it's-2");
-  expect(parseQuestion('vs-code').baseline).toBeUndefined();
-});
-
-test('memory is the memory in use, or else what is allocated', () => {
-  const [allocated, used] = ['memory:alloc_space:bytes::', 'memory:inuse_space:bytes::'];
-  expect([findType('memory', [allocated, used]), findType('heap', [allocated])]).toEqual([used, allocated]);
+  ...['checkout', 'cpu{}', 'region=eu', '{service="x"}', '{type="cpu"}', '{offset=7d}', '{a="b"}{c="d"}', '{} vs {}'],
+  ...['{a="b"', '{a}', '{a="b" c="d"}', '{a="\\t"}', 'a:b:c:d:e{a="b"} vs a:b:c:d:e{a="c"}', 'x vs a:b:c:d:e{}'],
+])('%s is left to the server', (text) => {
+  expect(parseQuery(text)).toBeUndefined();
 });
 
 test('the sample type space is memory in use', () => {

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
-import { compareTypes, findType, profileType } from './profile-type';
+import { compareTypes, profileType } from './profile-type';
 import {
   formatBytes,
   formatChange,
   formatCount,
+  formatMoney,
   formatNanos,
   formatRate,
   formatShare,
@@ -84,7 +85,7 @@ test('changes say what appeared and what went', () => {
   expect(formatChange(5, 0)).toBe('gone');
 });
 
-test('the most useful type is the one shown first, and short words find theirs', () => {
+test('the most useful type is the one shown first', () => {
   const ids = ['goroutine:goroutine:count::', 'memory:alloc_space:bytes:space:bytes', CPU.id, 'own:thing:widgets::'];
   expect(
     ids
@@ -92,10 +93,6 @@ test('the most useful type is the one shown first, and short words find theirs',
       .sort(compareTypes)
       .map(({ id }) => id)[0],
   ).toBe(CPU.id);
-  expect(findType('', ids)).toBe(CPU.id);
-  expect(findType('alloc_space', ids)).toBe(ids[1]);
-  expect(findType('cpu', ids)).toBe(CPU.id);
-  expect(findType('nothing', ids)).toBeUndefined();
   expect(profileType('own:thing:widgets::')).toMatchObject({
     group: 'Other',
     title: 'own thing',
@@ -105,4 +102,14 @@ test('the most useful type is the one shown first, and short words find theirs',
 
 test('a change of 1,000 % or more is a factor', () => {
   expect([10, 11, 30].map((after) => formatChange(1, after))).toEqual(['+900 %', '×11', '×30']);
+});
+
+test('money has cents below 10, and its currency may be empty', () => {
+  const money = (cores: number, currency = 'EUR') => formatMoney(cores, { perMonth: 30, currency });
+  expect([money(100), money(0.1), money(-0.5, ''), money(0)]).toEqual([
+    '3,000 EUR/mo',
+    '3.00 EUR/mo',
+    '−15/mo',
+    '0 EUR/mo',
+  ]);
 });

@@ -14,7 +14,8 @@ export function fixedLink(): string {
   const fixed = changed(params, {
     refresh: null,
     tenant: tenant.value,
-    ...(['', 'costs', 'explore', 'label-explorer'].includes(page) && times('from', 'until', resolved.value.range)),
+    ...((['', 'costs', 'explore', 'label-explorer'].includes(page) || (page === 'request' && !params.has('id'))) &&
+      times('from', 'until', resolved.value.range)),
     ...(compares && { ...times('from', 'until', right.resolved.range), rightFrom: null, rightUntil: null }),
     ...(compares && params.has('leftFrom') && times('leftFrom', 'leftUntil', left.resolved.range)),
   });

@@ -6,7 +6,17 @@ import { signal } from '@preact/signals';
 export const base = new URL('./', document.baseURI).pathname;
 
 export type Page =
-  '' | 'costs' | 'explore' | 'compare' | 'diff' | 'regression' | 'label-explorer' | 'adhoc' | 'status' | 'bench';
+  | ''
+  | 'costs'
+  | 'explore'
+  | 'compare'
+  | 'diff'
+  | 'regression'
+  | 'request'
+  | 'label-explorer'
+  | 'adhoc'
+  | 'status'
+  | 'bench';
 
 export interface PageLocation {
   page: Page;

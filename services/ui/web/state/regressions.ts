@@ -100,7 +100,7 @@ export function readWanted(): Wanted {
     function: text('function'),
     version: text('version'),
     since,
-    query: writeQuery({ type, service, matchers: readQuery(params.get('query')).choice.matchers }),
+    query: writeQuery({ type, service, matchers: readQuery(params.get('query')).matchers }),
     period: { start: time('from') || Math.min(end - MINUTE, (since || end) - HOUR), end },
     ranged: time('until') > 0,
   };

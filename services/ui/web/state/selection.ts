@@ -1,15 +1,7 @@
 /** The selection that a page shows, as it stands in the address. */
 
 import type { FrameFilter, Selection } from '../api/querier';
-import {
-  BadQuery,
-  formatQuery,
-  formatSelector,
-  type Matcher,
-  type Operator,
-  parseQuestion,
-  type Query,
-} from '../query/selector';
+import { formatQuery, formatSelector, type Matcher, type Operator, parseQuery } from '../query/selector';
 import type { Range } from '../query/time';
 import { location } from './location';
 
@@ -22,19 +14,13 @@ export interface Choice {
   matchers: Matcher[];
 }
 
-export function readQuery(text: string | null): { choice: Choice; problem?: string } {
-  let query: Query = { type: '', matchers: [] };
-  let problem: string | undefined;
-  try {
-    query = parseQuestion(text ?? '').selection;
-  } catch (e) {
-    if (!(e instanceof BadQuery)) throw e;
-    problem = e.message;
-  }
+/** Reads the canonical form. A page is shown only when its address has no other text. */
+export function readQuery(text: string | null): Choice {
+  const query = parseQuery(text ?? '') ?? { type: '', matchers: [] };
   const isService = (m: Matcher) => m.name === SERVICE && m.op === '=';
   const service = query.matchers.find(isService);
   const matchers = query.matchers.filter((m) => m !== service);
-  return { choice: { type: query.type, service: service?.value ?? '', matchers }, ...(problem && { problem }) };
+  return { type: query.type, service: service?.value ?? '', matchers };
 }
 
 export function allMatchers({ service, matchers }: Choice): Matcher[] {

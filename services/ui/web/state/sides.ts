@@ -15,7 +15,6 @@ export interface Side {
   choice: Choice;
   span: Span;
   resolved: Resolved;
-  problem: string | undefined;
 }
 
 export interface Sides {
@@ -31,8 +30,7 @@ export const PREVIOUS = 'previous';
 export const SAME = 'same';
 
 function side(query: string | null, of: Span): Side {
-  const { choice, problem } = readQuery(query);
-  return { choice, span: of, resolved: tryResolve(of), problem };
+  return { choice: readQuery(query), span: of, resolved: tryResolve(of) };
 }
 
 function earlier(of: Span, range: Range | undefined, against: string): Span {
@@ -59,11 +57,9 @@ export function readSides(): Sides {
 }
 
 /** The profiles of a side: of the type that it names, else of `type`. `undefined` if something of it is missing or wrong. */
-export function selectionOfSide({ choice, resolved, problem }: Side, type: string): Selection | undefined {
-  const own = choice.type.includes(':') ? choice.type : type;
-  return resolved.range && own && !problem
-    ? selectionOf(choice, own, resolved.range, location.value.params)
-    : undefined;
+export function selectionOfSide({ choice, resolved }: Side, type: string): Selection | undefined {
+  const own = choice.type || type;
+  return resolved.range && own ? selectionOf(choice, own, resolved.range, location.value.params) : undefined;
 }
 
 /** The names that agents and people give to the label of a release. */
@@ -88,6 +84,12 @@ export function overTimeAddress({ left, right }: Sides, type: string, fn: string
     keep: [...new Set([...(carried.keep ?? []), fn])],
     group: differing?.name ?? labels.find((name) => VERSION.test(name)),
   });
+}
+
+/** The parameters that compare the second half of the data with the first. */
+export function halvesOf({ firstTime, lastTime }: { firstTime: number; lastTime: number }) {
+  const middle = String(Math.round((firstTime + lastTime) / 2));
+  return { leftFrom: String(firstTime), leftUntil: middle, from: middle, until: String(lastTime) };
 }
 
 /** Makes the baseline the same selection at another time. */

@@ -1,9 +1,8 @@
 /** The range of the page, and the moment that `now` means. */
 
 import { computed, effect, signal } from '@preact/signals';
-import { expandQueries } from '../query/address';
 import { BadRange, DAY, parseDuration, type Range, resolve, type Span, withZone } from '../query/time';
-import { changed, go, href, location, set } from './location';
+import { location, set } from './location';
 import { utc } from './session';
 
 export const now = signal(Date.now());
@@ -58,15 +57,6 @@ export function keepZonesInAddress() {
       return zoned === text ? [] : [[name, zoned]];
     });
     if (changes.length > 0) set(Object.fromEntries(changes), 'replace');
-  });
-}
-
-/** Applies `offset=…` and `vs` of the address. A page for one selection gives way to the comparison. */
-export function keepQueriesPlain() {
-  effect(() => {
-    const { page, params } = location.value;
-    const changes = expandQueries(params, span.value, now.peek(), utc.value);
-    if (changes) go(href(changes.leftQuery && page !== 'compare' ? 'diff' : page, changed(params, changes)), 'replace');
   });
 }
 

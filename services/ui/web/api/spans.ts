@@ -1,0 +1,70 @@
+/** The spans of a selection, or the samples of one trace, span or profile. */
+
+import { type ProfileType, profileType } from '../query/profile-type';
+import type { Period } from '../query/time';
+import type { Client } from './client';
+import { fields, type Labels, list, number, string } from './decode';
+
+const KINDS = ['trace', 'span', 'profile'] as const;
+
+/** A span, or a whole profile, in one profile type. Ids that it lacks are empty. */
+export interface SpanRow {
+  type: ProfileType;
+  span: string;
+  trace: string;
+  profile: string;
+  labels: Labels;
+  service: string;
+  name: string;
+  /** The starts of the first and the last profile that have the span. */
+  first: number;
+  last: number;
+  value: number;
+}
+
+export interface Spans {
+  /** What the id is. */
+  kind: (typeof KINDS)[number] | undefined;
+  /** The number of rows before the limit. */
+  matched: number;
+  /** Within a type, the largest is first. */
+  rows: SpanRow[];
+  /** The number of all spans of each name, and their sum. */
+  names: ReadonlyMap<string, { spans: number; total: number }>;
+}
+
+function readRow(value: unknown): SpanRow {
+  const row = fields(value);
+  const labels = Object.fromEntries(Object.entries(fields(row.labels)).map(([name, text]) => [name, string(text)]));
+  return {
+    type: profileType(string(row.profileType)),
+    span: string(row.spanId),
+    trace: string(row.traceId),
+    profile: string(row.profileId),
+    labels,
+    service: labels.service_name ?? '',
+    name: labels.span_name ?? '',
+    first: number(row.startMs),
+    last: number(row.lastMs),
+    value: number(row.value),
+  };
+}
+
+export async function loadSpans(
+  client: Client,
+  question: { query?: string; id?: string; limit: string },
+  { start, end }: Period,
+  signal: AbortSignal,
+): Promise<Spans> {
+  const parameters = new URLSearchParams({ ...question, from: String(start), until: String(end) });
+  const answer = fields(await client.json(`api/v1/spans?${parameters}`, signal));
+  const names = list(answer.names, fields).map(
+    ({ name, spans, total }) => [string(name), { spans: number(spans), total: number(total) }] as const,
+  );
+  return {
+    kind: KINDS.find((kind) => kind === answer.kind),
+    matched: number(answer.matched),
+    rows: list(answer.rows, readRow),
+    names: new Map(names),
+  };
+}

@@ -1,0 +1,123 @@
+import type { Selection } from '../api/querier';
+import { shortName } from '../flame/names';
+import { growthOf, type Version } from '../query/glance';
+import type { ProfileType } from '../query/profile-type';
+import { formatChange, formatRate } from '../query/units';
+import { instanceLabel, useOutliers, useVersions } from '../state/glance';
+import { useLoad } from '../state/load';
+import { href } from '../state/location';
+import { regressionAddress, useCurrent } from '../state/regressions';
+import { type Choice, carriedParams, withLabel, writeQuery } from '../state/selection';
+import { querier, tenant } from '../state/session';
+import { halvesOf, SAME } from '../state/sides';
+import { deployAddress } from './deploys';
+import { formatCost } from './regression-row';
+
+/** The running versions. After a deploy in the range, they lead to the comparison with the version before. */
+export function VersionLink({
+  version,
+  selection,
+  text = '',
+}: {
+  version: Version;
+  selection: Selection;
+  text?: string;
+}) {
+  const { running, deploy } = version;
+  if (!deploy) return <span class="clip">{running.join(', ')}</span>;
+  return (
+    <a
+      class="clip"
+      href={deployAddress(selection, deploy, selection.range)}
+      data-page
+      title="Before and after this deploy"
+    >
+      {deploy.previousVersion} → {deploy.version}
+      {text}
+    </a>
+  );
+}
+
+function Growth({ selection, choice, type }: Omit<Props, 'labels'>) {
+  const question = `${tenant.value} ${JSON.stringify(selection)}`;
+  const { range } = selection;
+  const { data } = useLoad(question, (signal) => querier.quantities(selection, { step: range.step }, signal), question);
+  if (!data || data.total.points.length < 2) return null;
+  const { firstTime, lastTime } = data.total.summary;
+  const halves = halvesOf({ firstTime: Math.max(firstTime, range.start), lastTime: Math.min(lastTime, range.end) });
+  const growth = growthOf(data.total);
+  return (
+    <li>
+      {growth > 0 && <b title="For each instance">+{formatRate(growth, type)}/h</b>}{' '}
+      <a href={href('diff', { ...carriedParams(), ...halves, query: writeQuery(choice) })} data-page>
+        Growth by function
+      </a>
+    </li>
+  );
+}
+
+interface Props {
+  selection: Selection;
+  /** With the full id of its profile type. */
+  choice: Choice;
+  type: ProfileType;
+  labels: readonly string[];
+}
+
+/** The version of one service, its open regressions, an instance that stands out, and the growth of a level. */
+export function Glance({ labels, ...props }: Props) {
+  const { selection, choice, type } = props;
+  const whole = { type: selection.type, selector: selection.selector, range: selection.range };
+  const version = useVersions([whole]).data?.get(choice.service);
+  const [outlier] = useOutliers(whole, labels);
+  const label = instanceLabel(labels) ?? '';
+  const open = useCurrent().data?.regressions.filter((one) => one.state === 'open' && one.service === choice.service);
+  const [first, ...more] = open ?? [];
+  const against = (op: '=' | '!=') => writeQuery(withLabel(choice, label, op, outlier?.name ?? ''));
+  return (
+    <ul class="glance" aria-label="Service at a glance">
+      {first && (
+        <li>
+          <b class="grew">{formatCost(first)}</b>{' '}
+          <a class="clip" href={regressionAddress(first)} data-page title={first.summary}>
+            {shortName(first.function)}
+          </a>
+          {more.length > 0 && (
+            <a href={href('', { ...carriedParams(), find: choice.service })} data-page>
+              and {more.length} more
+            </a>
+          )}
+        </li>
+      )}
+      {outlier && (
+        <li>
+          <b class="grew">{formatChange(1, outlier.factor)}</b>{' '}
+          <a
+            class="clip clip-start"
+            href={href('diff', {
+              ...carriedParams(),
+              query: against('='),
+              leftQuery: against('!='),
+              against: SAME,
+              from: String(outlier.start),
+              until: String(outlier.end),
+            })}
+            data-page
+            title={`This ${label} needs more than the others. Compare them`}
+          >
+            <bdi>
+              {label} {outlier.name}
+            </bdi>
+          </a>
+        </li>
+      )}
+      {!type.cumulative && <Growth {...props} />}
+      {version && (
+        <li>
+          {!version.deploy && <span class="quiet">version </span>}
+          <VersionLink version={version} selection={whole} text=": before and after" />
+        </li>
+      )}
+    </ul>
+  );
+}

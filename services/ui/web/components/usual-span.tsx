@@ -1,0 +1,74 @@
+import type { SpanRow } from '../api/spans';
+import { formatValue } from '../query/units';
+import { countOf } from '../state/chart';
+import { useKinds } from '../state/kinds';
+import { type Loaded, useLoad } from '../state/load';
+import { set } from '../state/location';
+import { defaultNodes } from '../state/look';
+import { loadUsual, type Usual } from '../state/requests';
+import { tenant } from '../state/session';
+import { GraphFunctions } from './graph-functions';
+import { GraphPanel } from './graph-panel';
+import { Answer } from './notices';
+import { formatTimes } from './span-table';
+
+/** From this factor on, a span has the colour of what got worse. */
+const NOTABLE_FACTOR = 2;
+
+export function useUsual(row: SpanRow | undefined): Loaded<Usual | null> {
+  const nodes = defaultNodes();
+  return useLoad(
+    row?.span && row.name && row.type.cumulative ? String(nodes) : undefined,
+    async (signal) => (row ? loadUsual(row, nodes, signal) : null),
+    `${tenant.value} ${row?.type.id} ${row?.span}`,
+  );
+}
+
+export function UsualVerdict({ row, usual: { mean, spans } }: { row: SpanRow; usual: Usual }) {
+  const amount = (value: number) => formatValue(value, row.type.unit);
+  return (
+    <p class="usual">
+      <b class={row.value >= NOTABLE_FACTOR * mean ? 'grew' : ''}>
+        {formatTimes(row.value, mean)} a usual {row.name}
+      </b>{' '}
+      <span class="quiet">
+        {amount(row.value)} against {amount(mean)}, the mean of {countOf(spans, 'other span')} within 30 minutes
+      </span>
+    </p>
+  );
+}
+
+/** The functions in which a span differs from the others of its name. */
+export function UsualCard({ row, answer }: { row: SpanRow; answer: Loaded<Usual | null> }) {
+  const kinds = useKinds(answer.data ? [answer.data.selection] : [], answer.data?.graph);
+  const { unit } = row.type;
+  return (
+    <section class="card" aria-label="Difference from usual spans">
+      <Answer of={answer}>
+        {(usual) =>
+          usual ? (
+            <GraphPanel
+              graph={usual.graph}
+              kinds={kinds}
+              unit={unit}
+              label={`Difference from a usual ${row.name}`}
+              defaultView="both"
+              actions={{ sandwich: (fn) => set({ fn }) }}
+              table={(text) => (
+                <GraphFunctions
+                  graph={usual.graph}
+                  unit={unit}
+                  search={text}
+                  kinds={kinds}
+                  sides={['Usual', 'This span']}
+                />
+              )}
+            />
+          ) : (
+            <p class="empty">No other span has this name within 30 minutes.</p>
+          )
+        }
+      </Answer>
+    </section>
+  );
+}

@@ -1,0 +1,209 @@
+import { useEffect } from 'preact/hooks';
+import type { SpanRow, Spans } from '../api/spans';
+import { GraphCard } from '../components/graph-card';
+import { Answer, Problem } from '../components/notices';
+import { RangePicker } from '../components/range-picker';
+import { RequestField } from '../components/request-field';
+import { SandwichView } from '../components/sandwich-view';
+import { Segments } from '../components/segments';
+import { SpanTable } from '../components/span-table';
+import { StackFilters } from '../components/stack-filters';
+import { TraceLink, TracingSystem } from '../components/trace-filter';
+import { UsualCard, UsualVerdict, useUsual } from '../components/usual-span';
+import { compareTypes } from '../query/profile-type';
+import { formatInstant, formatPeriod, MINUTE } from '../query/time';
+import { formatValue } from '../query/units';
+import { countOf } from '../state/chart';
+import { useLoad } from '../state/load';
+import { href, location, set } from '../state/location';
+import { parsePath } from '../state/path';
+import { findRequest, periodOf, requestAddress, selectionOfRows } from '../state/requests';
+import { carriedParams, frameFilter, writeQuery } from '../state/selection';
+import { tenant, utc } from '../state/session';
+import { now, resolved } from '../state/time';
+
+/** These labels are in the title, or say nothing about one request. */
+const LEFT_OUT = /^(__|service_name$|span_name$|service_repository$|service_git_ref$|pyroscope_spy$)/;
+/** The link to the service shows this time before and after the request. */
+const CONTEXT = 15 * MINUTE;
+
+/** The name, the time and the labels that all rows have. */
+function Title({
+  id,
+  kind = 'span',
+  rows,
+}: {
+  id: string;
+  kind: Spans['kind'];
+  rows: readonly [SpanRow, ...SpanRow[]];
+}) {
+  const [first] = rows;
+  const shared = Object.entries(first.labels).filter(([name, value]) =>
+    rows.every(({ labels }) => labels[name] === value),
+  );
+  const { service_name: service, span_name: name } = Object.fromEntries(shared);
+  const { start, end } = periodOf(rows);
+  const around = { from: String(start - CONTEXT), until: String(end + CONTEXT) };
+  const query = writeQuery({ type: first.type.id, service: service ?? '', matchers: [] });
+  const untitled =
+    kind === 'trace' ? `Trace with ${countOf(rows.length, 'span')}` : kind === 'span' ? 'Span' : 'Profile';
+  return (
+    <header class="request-title">
+      <h2>{(kind !== 'profile' && name) || untitled}</h2>
+      {service && (
+        <a href={href('explore', { ...carriedParams(), ...around, query })} data-page>
+          {service}
+        </a>
+      )}
+      <span title="Samples have no times of their own. This is the start of their profile.">
+        {rows.every(({ last }) => last === start)
+          ? `in the profile of ${formatInstant(start, utc.value)}`
+          : `in profiles of ${formatPeriod({ start, end }, utc.value)}`}
+      </span>
+      {shared
+        .filter(([label]) => !LEFT_OUT.test(label))
+        .map(([label, value]) => (
+          <span key={label}>
+            <span class="quiet">{label}</span> {value}
+          </span>
+        ))}
+      {kind === 'span' && first.trace && (
+        <a href={requestAddress(first.trace, { start: start - CONTEXT, end: end + CONTEXT })} data-page>
+          Whole trace
+        </a>
+      )}
+      <TraceLink ids={{ trace: first.trace, span: first.span, [kind]: id }}>Open in the tracing system</TraceLink>
+    </header>
+  );
+}
+
+function Found({ id, found: { kind, rows: all, matched } }: { id: string; found: Spans }) {
+  const { params } = location.value;
+  const types = [...new Map(all.map(({ type }) => [type.id, type])).values()].sort(compareTypes);
+  const ofType = (type: string | undefined) => all.filter((row) => row.type.id === type);
+  const chosen = types.find((type) => type.id === params.get('type')) ?? types[0];
+  const [first, ...others] = ofType(chosen?.id);
+  const usual = useUsual(kind === 'profile' ? undefined : first);
+  if (!first) return null;
+  const { type } = first;
+  const rows = [first, ...others] as const;
+  const selection = {
+    ...selectionOfRows(rows, kind),
+    filter: frameFilter(params),
+    callSite: parsePath(params.get('at')),
+  };
+  const question = `${tenant.value} ${JSON.stringify(selection)}`;
+  const sum = (of: readonly SpanRow[]) => of.reduce((total, { value }) => total + value, 0);
+  const compares = params.get('against') === 'usual' && usual.data !== undefined;
+  const fn = params.get('fn');
+  return (
+    <div class="stack">
+      <section class="card request" aria-label="Request">
+        <Title id={id} kind={kind} rows={rows} />
+        <div class="row wrapping">
+          <div class="amounts" role="group" aria-label="Profile type">
+            {types.map((one) => (
+              <button
+                type="button"
+                key={one.id}
+                aria-pressed={one === chosen}
+                onClick={() => set({ type: one.id, focus: null, at: null })}
+              >
+                <b>{formatValue(sum(ofType(one.id)), one.unit)}</b> {one.title}
+              </button>
+            ))}
+          </div>
+          {usual.data && (
+            <>
+              <UsualVerdict row={first} usual={usual.data} />
+              <span class="fill" />
+              <Segments
+                label="View of the request"
+                value={compares ? 'usual' : ''}
+                options={[
+                  ['', 'Samples'],
+                  ['usual', 'Against usual'],
+                ]}
+                onPick={(against) => set({ against, sort: null, fn: null })}
+              />
+            </>
+          )}
+          {usual.error && <span class="quiet">Usual spans are not available. {usual.error.message}</span>}
+        </div>
+        {matched > all.length && (
+          <p class="warning">
+            The amounts are those of the {all.length} largest of {countOf(matched, 'span')}.
+          </p>
+        )}
+        {others.length > 0 && <SpanTable rows={rows} />}
+      </section>
+      {fn !== null ? (
+        <section class="card" aria-label="Callers and callees">
+          <SandwichView key={type.id} selection={selection} name={fn} type={type} question={question} />
+        </section>
+      ) : compares ? (
+        <UsualCard row={first} answer={usual} />
+      ) : (
+        <GraphCard
+          key={type.id}
+          selection={selection}
+          question={question}
+          type={type}
+          name={`${kind} ${id}`}
+          defaultView="both"
+          headline={false}
+        />
+      )}
+    </div>
+  );
+}
+
+/** One trace, span or profile: where and when it ran, its samples, and how it differs from usual spans. */
+export function RequestPage() {
+  const { params } = location.value;
+  const id = params.get('id')?.trim() ?? '';
+  const { range, problem } = resolved.value;
+  const answer = useLoad(
+    range && `${range.start} ${range.end}`,
+    (signal) => {
+      if (!range) throw new Error('Nothing is selected.');
+      return findRequest(id, range, now.value, signal);
+    },
+    `${tenant.value} ${id}`,
+  );
+  const rows = answer.data?.rows ?? [];
+  // With its time, the address finds the request on any later day.
+  useEffect(() => {
+    if (rows.length === 0 || !range) return;
+    const { start, end } = periodOf(rows);
+    const fixed = params.has('until') && !params.get('until')?.includes('now');
+    if (!fixed || end < range.start - CONTEXT || start >= range.end)
+      set({ from: String(start), until: String(end + CONTEXT) }, 'replace');
+  }, [answer.data]);
+  return (
+    <>
+      <div class="controls">
+        <RequestField key={id} id={id} />
+        {rows.length > 0 && <StackFilters />}
+        <span class="fill" />
+        {rows.length > 0 ? <TracingSystem /> : <RangePicker />}
+      </div>
+      {problem && <Problem error={new Error(problem)} />}
+      <Answer of={answer}>
+        {(found) =>
+          found.rows.length > 0 ? (
+            <Found id={id} found={found} />
+          ) : (
+            <div class="empty">
+              <h2>No samples have this id</h2>
+              <p>
+                The time range and the last 24 hours were searched. A request that is shorter than the interval between
+                samples, often 10 ms, may have none.
+              </p>
+            </div>
+          )
+        }
+      </Answer>
+    </>
+  );
+}

@@ -1,0 +1,49 @@
+import { expect, test } from 'vitest';
+import { readSummary, type Series } from '../api/quantities';
+import { growthOf, outliersOf, versionOf } from './glance';
+import { MINUTE } from './time';
+
+/** One instance with a value for each minute, from the minute `from` on. */
+function series(labels: Record<string, string>, from: number, values: number[]): Series {
+  return {
+    labels,
+    summary: readSummary({ firstTime: from * MINUTE, lastTime: (from + values.length) * MINUTE }),
+    points: values.map((value, i) => ({
+      time: (from + i) * MINUTE,
+      value,
+      instances: 1,
+      annotations: [],
+      profile: '',
+    })),
+  };
+}
+
+const flat = (value: number, minutes: number): number[] => Array(minutes).fill(value);
+
+test('the version is the first label that changes, and a canary runs beside its predecessor', () => {
+  const old = (minutes: number) => series({ version: '1', commit: 'a' }, 0, flat(1, minutes));
+  const next = series({ version: '1', commit: 'b' }, 10, flat(1, 10));
+  const deploy = { versionLabel: 'commit', version: 'b', previousVersion: 'a', time: 10 * MINUTE };
+  expect(versionOf([old(10), next], ['version', 'commit'])).toEqual({ running: ['b'], deploy });
+  expect(versionOf([old(20), next], ['version', 'commit'])).toEqual({ running: ['b', 'a'], deploy });
+  // After a rollback, the old version runs again.
+  expect(versionOf([old(30), next], ['version', 'commit'])).toEqual({ running: ['a'], deploy: undefined });
+  expect(versionOf([next], ['release'])).toBeUndefined();
+});
+
+test('an outlier is above the pods of its own time, and not only once', () => {
+  const pod = (name: string, from: number, values: number[]) => series({ pod: name }, from, values);
+  const all = [
+    pod('old', 0, flat(0.4, 56)),
+    pod('hot', 56, flat(1.5, 4)),
+    pod('spike', 56, [1, 1, 5, 1]),
+    ...['a', 'b'].map((name) => pod(name, 56, flat(1, 4))),
+  ];
+  expect(outliersOf(all, 'pod', MINUTE)).toEqual([{ name: 'hot', factor: 1.5, start: 56 * MINUTE, end: 60 * MINUTE }]);
+  expect(outliersOf([pod('hot', 0, flat(2, 9)), pod('a', 0, flat(1, 9))], 'pod', MINUTE)).toEqual([]);
+});
+
+test('growth is for each hour, and a steady or single value has none', () => {
+  const growth = (...values: number[]) => growthOf(series({}, 0, values));
+  expect([growth(10, 15, 20, 25), growth(100, 101, 100, 102), growth(7), growth()]).toEqual([300, 0, 0, 0]);
+});

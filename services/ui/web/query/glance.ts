@@ -1,0 +1,95 @@
+/** What the series of a service tell at a glance: its version, instances that stand out, and a level that grows. */
+
+import type { Series } from '../api/quantities';
+import type { Deploy } from '../api/regressions';
+import { HOUR, MINUTE } from './time';
+
+export interface Version {
+  /** The versions at the end of the service's data, the newest first. */
+  running: string[];
+  /** Absent if the range has no older version. */
+  deploy: Deploy | undefined;
+}
+
+/** Profiles of one moment differ by up to this time. */
+const SAME_TIME = 2 * MINUTE;
+
+/** `series` are those of one service, grouped by `labels`. The first label that changes is the version, as in findings. */
+export function versionOf(series: readonly Series[], labels: readonly string[]): Version | undefined {
+  const valuesOf = (label: string) => [...new Set(series.map((one) => one.labels[label] ?? ''))].filter(Boolean);
+  const versionLabel = labels.find((one) => valuesOf(one).length > 1) ?? labels.find((one) => valuesOf(one).length > 0);
+  if (!versionLabel) return undefined;
+  const versions = valuesOf(versionLabel)
+    .map((name) => {
+      const own = series.filter((one) => one.labels[versionLabel] === name).map(({ summary }) => summary);
+      return {
+        name,
+        first: Math.min(...own.map((one) => one.firstTime)),
+        last: Math.max(...own.map((one) => one.lastTime)),
+      };
+    })
+    .sort((a, b) => b.first - a.first);
+  const end = Math.max(...versions.map(({ last }) => last));
+  const running = versions.filter(({ last }) => end - last < SAME_TIME);
+  const [newest] = running;
+  const previous = newest && versions.find(({ first }) => newest.first - first >= SAME_TIME);
+  return {
+    running: running.map(({ name }) => name),
+    deploy: newest &&
+      previous && { versionLabel, version: newest.name, previousVersion: previous.name, time: newest.first },
+  };
+}
+
+export interface Outlier {
+  name: string;
+  /** Its cost, divided by that of the median of the others. */
+  factor: number;
+  /** The time in which it ran beside them. */
+  start: number;
+  end: number;
+}
+
+const LEAST_FACTOR = 1.2;
+const LEAST_STEPS = 3;
+/** An outlier is above the others by so many standard errors of its steps. */
+const ERRORS = 4;
+
+const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
+const mean = (values: readonly number[]) => sum(values) / values.length;
+
+function median(values: number[]): number {
+  values.sort((a, b) => a - b);
+  return mean(values.slice((values.length - 1) >> 1, (values.length >> 1) + 1));
+}
+
+/** The instances that steadily cost more than at least two others of the same steps. The most recent is first. */
+export function outliersOf(series: readonly Series[], label: string, step: number): Outlier[] {
+  const costs = series.map(({ points }) => new Map(points.map((one) => [one.time, one.value / (one.instances || 1)])));
+  const outliers = series.flatMap(({ labels }, i): Outlier[] => {
+    const steps = [...(costs[i] ?? [])].flatMap(([time, own]) => {
+      const others = costs.flatMap((other, k) => (k === i ? [] : (other.get(time) ?? [])));
+      return others.length < 2 ? [] : [{ time, own, usual: median(others) }];
+    });
+    const excess = steps.map(({ own, usual }) => own - usual);
+    const [above, usual] = [mean(excess), mean(steps.map((one) => one.usual))];
+    const error = Math.sqrt(mean(excess.map((one) => (one - above) ** 2)) / (steps.length - 1));
+    const [name, factor] = [labels[label], 1 + above / usual];
+    if (!name || steps.length < LEAST_STEPS || !(usual > 0 && factor >= LEAST_FACTOR && above > ERRORS * error))
+      return [];
+    return [{ name, factor, start: steps[0]?.time ?? 0, end: (steps.at(-1)?.time ?? 0) + step }];
+  });
+  return outliers.sort((a, b) => Math.round((b.end - a.end) / SAME_TIME) || b.factor - a.factor);
+}
+
+const LEAST_GROWTH = 0.05;
+
+/** The growth of a level for each instance and hour, between the halves of its steps. It is 0 if it is small. */
+export function growthOf({ points }: Series): number {
+  const half = points.length >> 1;
+  const [before, after] = [points.slice(0, half), points.slice(half)].map((part) => ({
+    time: mean(part.map(({ time }) => time)),
+    level: mean(part.map(({ value, instances }) => value / (instances || 1))),
+  }));
+  if (!before || !after || !(after.level > (1 + LEAST_GROWTH) * before.level)) return 0;
+  return ((after.level - before.level) / (after.time - before.time)) * HOUR;
+}

@@ -1,0 +1,69 @@
+/** Loads what stands beside the cost of a service. A page does not wait for it, and leaves it out if it fails. */
+
+import { fields, string } from '../api/decode';
+import type { Series } from '../api/quantities';
+import type { Selection } from '../api/querier';
+import { type Outlier, outliersOf, type Version, versionOf } from '../query/glance';
+import { type Loaded, useLoad } from './load';
+import { client, querier, tenant } from './session';
+
+/** The names that agents give to the label of an instance, the most exact one first. */
+const INSTANCE_LABELS = [
+  'pod',
+  'k8s_pod_name',
+  'k8s.pod.name',
+  'service_instance_id',
+  'service.instance.id',
+  'instance',
+  'hostname',
+  'host',
+];
+/** Outliers are looked for among so many instances with the largest shares. */
+const MOST_INSTANCES = 40;
+
+export const instanceLabel = (labels: readonly string[]) => INSTANCE_LABELS.find((name) => labels.includes(name));
+
+async function versionLabels(signal: AbortSignal): Promise<string[]> {
+  // A query over several tenants has no limits of its own.
+  if (tenant.value.includes('|')) return ['version'];
+  return string(fields(await client.json('api/v1/tenant_limits', signal)).version_labels)
+    .split(',')
+    .map((one) => one.trim())
+    .filter(Boolean);
+}
+
+/** The versions of the services of some selections. */
+export function useVersions(selections: readonly Selection[]): Loaded<ReadonlyMap<string, Version | undefined>> {
+  const ask = async (signal: AbortSignal) => {
+    const labels = await versionLabels(signal);
+    const group = ['service_name', ...labels];
+    const answers = await Promise.all(selections.map((one) => querier.quantities(one, { group }, signal)));
+    const byService = new Map<string, Series[]>();
+    for (const one of answers.flatMap(({ groups }) => groups)) {
+      const service = one.labels.service_name ?? '';
+      byService.set(service, [...(byService.get(service) ?? []), one]);
+    }
+    return new Map([...byService].map(([service, series]) => [service, versionOf(series, labels)]));
+  };
+  const subject = `${tenant.value} ${selections.map(({ selector }) => selector)}`;
+  return useLoad(selections.length > 0 ? JSON.stringify(selections) : undefined, ask, subject);
+}
+
+/** The outliers of a selection, if one of `labels` names its instances. */
+export function useOutliers(selection: Selection, labels: readonly string[]): Outlier[] {
+  const group = instanceLabel(labels);
+  const step = 2 * selection.range.step;
+  const { data = [] } = useLoad(
+    group && JSON.stringify(selection),
+    async (signal) => {
+      const { groups } = await querier.quantities(
+        selection,
+        { group: group ?? '', step, limit: MOST_INSTANCES },
+        signal,
+      );
+      return outliersOf(groups, group ?? '', step);
+    },
+    `${tenant.value} ${group} ${selection.type}${selection.selector}`,
+  );
+  return data;
+}

@@ -1,0 +1,89 @@
+/** Finds the samples of a trace, a span or a profile, and the usual span to compare them with. */
+
+import type { Selection } from '../api/querier';
+import { loadSpans, type SpanRow, type Spans } from '../api/spans';
+import { type FlameGraph, weighted } from '../flame/graph';
+import { againstOthers } from '../flame/usual';
+import { formatSelector, type Matcher } from '../query/selector';
+import { DAY, grid, MINUTE, type Period } from '../query/time';
+import { href, location } from './location';
+import { client, querier } from './session';
+
+const MOST_ROWS = 1000;
+/** A profile starts up to this long before a request that it has. */
+const LONGEST_PROFILE = 10 * MINUTE;
+/** Usual spans are those of this time before and after a span. */
+const AROUND = 30 * MINUTE;
+
+/** Whether a text has the form of a trace, span or profile id. */
+export const isId = (text: string) =>
+  /^(?:[\da-f]{16}|[\da-f]{32}|[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12})$/i.test(text.trim());
+
+/** Without a period, the page searches the range that is shown now. */
+export function requestAddress(id: string, period?: Period, others: Record<string, string> = {}): string {
+  const kept = ['from', 'until', 'tenant', 'utc'].map((name) => [name, location.value.params.get(name)]);
+  const times = period && { from: String(period.start), until: String(period.end) };
+  return href('request', { id: id.trim(), ...Object.fromEntries(kept), ...times, ...others });
+}
+
+/** The range in which the profiles of rows start. */
+export function periodOf(rows: readonly SpanRow[]): Period {
+  return { start: Math.min(...rows.map(({ first }) => first)), end: Math.max(...rows.map(({ last }) => last)) + 1000 };
+}
+
+export const rowAddress = (row: SpanRow) =>
+  requestAddress(row.span || row.trace || row.profile, periodOf([row]), { type: row.type.id });
+
+/** Searches a range, and then the last day. */
+export async function findRequest(
+  id: string,
+  { start, end }: Period,
+  now: number,
+  signal: AbortSignal,
+): Promise<Spans> {
+  const search = (period: Period) => loadSpans(client, { id, limit: String(MOST_ROWS) }, period, signal);
+  const found = await search({ start: start - LONGEST_PROFILE, end });
+  return found.rows.length > 0 || (start <= now - DAY && end >= now) ? found : search({ start: now - DAY, end: now });
+}
+
+const equal = (name: string, value: string): Matcher => ({ name, op: '=', value });
+
+/** The samples of the rows of one type. */
+export function selectionOfRows(rows: readonly SpanRow[], kind: Spans['kind']): Selection {
+  const unique = (text: (row: SpanRow) => string) => [...new Set(rows.map(text))];
+  const [service = '', other] = unique((row) => row.service);
+  const { start, end } = periodOf(rows);
+  const ids = unique((row) => row[kind ?? 'span']);
+  return {
+    type: rows[0]?.type.id ?? '',
+    selector: formatSelector(other === undefined ? [equal('service_name', service)] : []),
+    range: { ...grid(start, end), start, end },
+    [kind === 'trace' ? 'traces' : kind === 'profile' ? 'profiles' : 'spans']: ids,
+  };
+}
+
+export interface Usual {
+  /** The number of the other spans, and their mean. */
+  spans: number;
+  mean: number;
+  /** The profiles of all spans of the name. */
+  selection: Selection;
+  /** The mean is the baseline. */
+  graph: FlameGraph;
+}
+
+/** `null` if no other span of the service has the name of the row. */
+export async function loadUsual(row: SpanRow, nodes: number, signal: AbortSignal): Promise<Usual | null> {
+  const selector = formatSelector([equal('service_name', row.service), equal('span_name', row.name)]);
+  const selection = { type: row.type.id, selector, range: grid(row.first - AROUND, row.last + AROUND) };
+  const [{ names }, all, one] = await Promise.all([
+    loadSpans(client, { query: selection.type + selector, limit: '1' }, selection.range, signal),
+    querier.flameGraph(selection, nodes, signal),
+    querier.flameGraph({ ...selection, spans: [row.span] }, nodes, signal),
+  ]);
+  const { spans = 0, total = 0 } = names.get(row.name) ?? {};
+  if (spans < 2) return null;
+  // Samples with the name need not have the id of a span.
+  const graph = againstOthers(one, weighted(all, total / (all.total || 1)), spans);
+  return { spans: spans - 1, mean: (total - one.total) / (spans - 1), selection, graph };
+}
