@@ -23,6 +23,7 @@ mod quantities;
 mod query;
 mod regressions;
 mod rollouts;
+mod spans;
 mod top;
 
 /// The exit code and the output of `flamectl`.

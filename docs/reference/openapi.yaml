@@ -87,6 +87,37 @@ paths:
           description: The flame graph as JSON or as a page, a call graph in DOT, collapsed stacks, a gzipped pprof, or all samples as an Arrow stream.
           content: { application/json: { schema: { $ref: "#/components/schemas/Rendered" } }, text/html: {}, text/plain: {}, application/octet-stream: {}, application/vnd.apache.arrow.stream: {} }
         default: { $ref: "#/components/responses/Error" }
+  /api/v1/query/parse:
+    get:
+      operationId: parseQuery
+      tags: [query]
+      summary: Resolve a query text to profile types, selectors and offsets
+      parameters:
+        - { $ref: "#/components/parameters/query" }
+        - { $ref: "#/components/parameters/from" }
+        - { $ref: "#/components/parameters/until" }
+      responses:
+        "200":
+          description: One side, or two for a text with `vs`.
+          content: { application/json: {} }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/spans:
+    get:
+      operationId: spans
+      tags: [query]
+      summary: List the most expensive spans, or find a trace, span or profile
+      description: "[requests.md](../operations/requests.md) describes the parameters and the fields."
+      parameters:
+        - { name: query, in: query, schema: { type: string }, example: "cpu{}" }
+        - { $ref: "#/components/parameters/from" }
+        - { $ref: "#/components/parameters/until" }
+        - { name: id, in: query, schema: { type: string } }
+        - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 100 } }
+      responses:
+        "200":
+          description: The rows of each profile type, the most expensive first.
+          content: { application/json: {} }
+        default: { $ref: "#/components/responses/Error" }
   /api/v1/compare:
     post:
       operationId: compare
@@ -656,7 +687,7 @@ paths:
         "404": { $ref: "#/components/responses/Error" }
         default: { $ref: "#/components/responses/Error" }
   /:
-    x-aliases: [/explore, /compare, /diff, /regression, /label-explorer, /adhoc, /status, /bench, /comparison, /comparison-diff, /tag-explorer]
+    x-aliases: [/explore, /compare, /diff, /regression, /request, /label-explorer, /adhoc, /status, /bench, /comparison, /comparison-diff, /tag-explorer]
     get:
       operationId: ui
       tags: [ui]

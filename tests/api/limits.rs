@@ -37,7 +37,7 @@ fn goldens() -> Vec<Golden> {
 }
 
 /// Limits that do not change a response, with the reason or the test for them.
-const WITHOUT_ANSWER: [(&str, &str); 14] = [
+const WITHOUT_ANSWER: [(&str, &str); 17] = [
     ("debug_info_retention_period", "crates/debuginfo: unused files expire"),
     ("max_debug_info_files", "debuginfo.rs: needs an ELF file"),
     ("max_debug_info_size_bytes", "debuginfo.rs: needs an ELF file"),
@@ -50,6 +50,9 @@ const WITHOUT_ANSWER: [(&str, &str); 14] = [
     ("max_query_parallelism", "has no effect yet, see the configuration reference"),
     ("max_recording_rule_series", "recording.rs: windows with more series are not written"),
     ("own_code", "crates/model: a prefix makes a library own code"),
+    ("price_core_month", "flamectl/top.rs: costs are money"),
+    ("price_currency", "flamectl/top.rs: costs are money"),
+    ("price_gib_month", "flamectl/top.rs: costs are money"),
     ("source_hosts", "lines.rs: lines link to the repository"),
     ("split_queries_by_interval", "cluster/roles.rs: results do not change"),
 ];

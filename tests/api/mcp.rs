@@ -74,7 +74,7 @@ pub(crate) fn call(client: &Client, tool: &str, arguments: Value) -> String {
 
 /// Sends the call with which an answer ends.
 #[track_caller]
-fn follow(client: &Client, answer: &str) -> String {
+pub(crate) fn follow(client: &Client, answer: &str) -> String {
     let next = answer.lines().find_map(|line| line.strip_prefix("Next: ")?.split_once(' ')).expect("a next call");
     call(client, next.0, serde_json::from_str(next.1).unwrap_or_else(|e| panic!("{e}: {answer}")))
 }
@@ -99,7 +99,7 @@ fn the_tools_are_read_only_and_refuse_what_they_do_not_declare() {
     let names: Vec<_> = tools.iter().map(|tool| tool["name"].as_str().unwrap()).collect();
     assert_eq!(
         names,
-        ["services", "regressions", "top_functions", "compare", "callers_callees", "lines", "series", "costs"]
+        ["services", "regressions", "top_functions", "compare", "callers_callees", "lines", "series", "costs", "spans"]
     );
     let manual = include_str!("../../docs/operations/agents.md");
     for (tool, name) in tools.iter().zip(names) {

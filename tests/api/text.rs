@@ -3,7 +3,7 @@
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::Server;
 use flamestore_tests::client::Client;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 const DAY: i64 = 86_400;
 /// Nanoseconds of a sample in a folded push.
@@ -94,4 +94,20 @@ fn invalid_text_queries_are_reported() {
         assert_eq!(status, 400, "{text}: {body}");
         assert!(body.contains(told), "{text}: {body}");
     }
+}
+
+#[test]
+fn the_server_explains_a_text_for_clients_without_a_parser() {
+    let server = Server::start(&[]);
+    let parse = |text: &str| {
+        let text: String = form_urlencoded::byte_serialize(text.as_bytes()).collect();
+        server.client().try_get(&format!("/api/v1/query/parse?query={text}")).expect("an answer")
+    };
+    let (status, text) = parse(r#"shop vs {service="shop", offset=10m}{type="memory"}"#);
+    let side = |offset_ms| {
+        let (selector, profile_type) = (r#"{service_name="shop"}"#, "memory:inuse_space:bytes:space:bytes");
+        json!({"profileType": profile_type, "namesType": true, "selector": selector, "offsetMs": offset_ms})
+    };
+    assert_eq!((status, serde_json::from_str(&text).unwrap()), (200, json!({"sides": [side(0), side(600_000)]})));
+    assert_eq!(parse("{service=shop}").0, 400);
 }

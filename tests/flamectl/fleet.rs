@@ -13,7 +13,11 @@ pub(crate) struct Fleet {
 
 impl Fleet {
     pub(crate) fn start() -> Fleet {
-        let server = Server::start(&["-validation.reject-older-than=3h"]);
+        Fleet::start_with(&[])
+    }
+
+    pub(crate) fn start_with(flags: &[&str]) -> Fleet {
+        let server = Server::start(&[&["-validation.reject-older-than=3h"], flags].concat());
         Fleet { server, start: SystemClock::default().now_millis() / 60_000 * 60 - 7200 }
     }
 

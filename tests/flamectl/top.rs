@@ -162,3 +162,15 @@ fn the_range_of_more_than_a_hundred_services_is_rounded_unless_it_must_be_exact(
         has(&call(&fleet.server.client(), "costs", arguments), &texts);
     }
 }
+
+#[test]
+fn prices_turn_cores_and_bytes_into_money() {
+    let prices = ["-querier.price-core-month=30", "-querier.price-gib-month=4", "-querier.price-currency=EUR"];
+    let fleet = Fleet::start_with(&prices);
+    fleet.push("shop.cpu", 0..10, "main 12000\n");
+    fleet.push("shop.inuse_space", 0..10, "main 536870912\n");
+    fleet.push("shop.alloc_space", 0..10, "main 62914560\n");
+    let total = |kind| words(&fleet.run(0..10, &["top", "--type", kind])).split(" from ").next().unwrap().to_owned();
+    let totals = ["cpu", "inuse_space", "alloc_space"].map(total);
+    assert_eq!(totals, ["2.00 cores (60.00 EUR/month)", "512 MiB (2.00 EUR/month)", "1.00 MiB/s"]);
+}

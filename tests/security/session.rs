@@ -58,6 +58,20 @@ fn a_session_lasts_until_its_secret_is_removed() {
 }
 
 #[test]
+fn listed_origins_may_frame_the_ui_and_get_a_session_of_their_own() {
+    let files = files();
+    let server = files.start(&["-ui.frame-ancestors=https://portal.example.org,https://*.example.com"]);
+    let page = Wire::plain(server.http()).call(Protocol::Http("GET"), "/", &vec![]);
+    let ancestors = "frame-ancestors 'self' https://portal.example.org https://*.example.com";
+    assert!(header(&page, "content-security-policy").ends_with(ancestors));
+    assert_eq!(header(&page, "x-frame-options"), "");
+    let login = log_in(&server.client().with_header("x-forwarded-proto", "https"), "", &token("alice"));
+    assert_eq!(attributes(&login), "Path=/; Max-Age=43200; HttpOnly; SameSite=None; Secure; Partitioned");
+    // A browser would drop a secure cookie here.
+    assert!(attributes(&log_in(&server.client(), "", &token("alice"))).ends_with("SameSite=Strict"));
+}
+
+#[test]
 fn the_cookie_follows_the_path_and_the_scheme_of_the_browser() {
     let (files, ca) = (files(), TestCa::new("session"));
     let certificate = ca.server();

@@ -23,7 +23,10 @@ fn expected(port: &str, method: &str, path: &str) -> &'static str {
     let is_below = |prefixes: &[&str]| prefixes.iter().any(|prefix| path.starts_with(prefix));
     match (method, path.strip_prefix("/pyroscope").unwrap_or(path)) {
         (_, "/ready" | "/api/v1/session" | "/" | "/ui" | "/icon.svg" | "/assets/{name}") => "none",
-        ("GET", "/explore" | "/compare" | "/diff" | "/label-explorer" | "/adhoc" | "/status" | "/bench") => "none",
+        (
+            "GET",
+            "/explore" | "/compare" | "/diff" | "/label-explorer" | "/request" | "/adhoc" | "/status" | "/bench",
+        ) => "none",
         ("GET", "/regression" | "/comparison" | "/comparison-diff" | "/tag-explorer") => "none",
         _ if is_below(&["/grpc.health."]) => "none",
         ("GET", "/version" | "/api/v1/status/buildinfo") => "any",
@@ -38,6 +41,7 @@ fn expected(port: &str, method: &str, path: &str) -> &'static str {
         _ if is_below(&["/querier.v1.", "/vcs.v1."]) => "reader",
         ("GET", "/render" | "/render-diff" | "/labels" | "/label-values" | "/api/v1/query") => "reader",
         ("GET", "/api/v1/regressions" | "/api/v1/deploys" | "/api/v1/costs") => "reader",
+        ("GET", "/api/v1/spans" | "/api/v1/query/parse") => "reader",
         ("GET", "/api/v1/blocks" | "/api/v1/retention/plan" | "/api/v1/tenant_limits") => "reader",
         ("GET", "/api/v1/delete" | "/api/v1/delete/{id}") | ("POST", "/api/v1/compare") => "reader",
         _ if is_below(&["/settings.v1.", "/adhocprofiles.v1."]) => {

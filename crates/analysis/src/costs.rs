@@ -105,6 +105,7 @@ impl Session {
         }
         let earlier_total = reports.get(1).map(|it| it.total);
         let mut report = CostReport { earlier_total, profiles_from_ms, rounded_ms, ..reports.swap_remove(0) };
+        report.price = self.limits.prices.get(&report.unit).cloned();
         blocking(move || {
             report.rows = table.into_rows(request.compare_ms.is_some());
             let rank = |row: &CostRow| if request.sorts_by_total { row.cost.total } else { row.cost.own };

@@ -21,6 +21,7 @@ pub mod search;
 pub mod select;
 pub mod series;
 mod session;
+pub mod spans;
 pub mod stacktraces;
 mod summaries;
 pub mod totals;

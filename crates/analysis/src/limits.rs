@@ -1,9 +1,13 @@
 //! The limits of a request. The query-frontend resolves them, so a querier needs no overrides of its own.
 
+use std::collections::BTreeMap;
+
 use flamestore_flamegraph::series::Grid;
 use flamestore_limits::source_hosts::SourceHosts;
 use flamestore_limits::{HumanDuration, Limits};
 use flamestore_model::{Fault, FaultId, TenantId, TimeRange};
+use flamestore_report::costs::Price;
+use flamestore_report::regressions::{BYTES, CORES};
 use serde::{Deserialize, Serialize};
 
 /// Default range of profile type queries, in milliseconds.
@@ -28,6 +32,8 @@ pub struct QueryLimits {
     pub version_labels: Vec<String>,
     pub(crate) own_code: Vec<String>,
     pub(crate) source_hosts: SourceHosts,
+    /// By the unit of a cost.
+    pub(crate) prices: BTreeMap<String, Price>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -63,6 +69,10 @@ impl QueryLimits {
                 all.version_labels.clone_from(&limits.version_labels);
                 all.own_code.clone_from(&limits.own_code);
                 all.source_hosts.clone_from(&limits.source_hosts);
+                let prices = [(CORES, limits.price_core_month), (BYTES, limits.price_gib_month / f64::from(1 << 30))];
+                for (unit, per_month) in prices.into_iter().filter(|(_, per_month)| *per_month > 0.0) {
+                    all.prices.insert(unit.to_owned(), Price { per_month, currency: limits.price_currency.clone() });
+                }
             }
             lower(&mut all.max_length_ms, millis(limits.max_query_length));
             lower(&mut all.max_lookback_ms, millis(limits.max_query_lookback));

@@ -10,6 +10,7 @@ use flamestore_model::{Fault, LabelQuery, LabelSet, QueryCost, TimeRange};
 use flamestore_report::Report;
 use flamestore_report::costs::CostReport;
 use flamestore_report::regressions::{DeployMark, RegressionReport};
+use flamestore_report::spans::SpanReport;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
@@ -27,6 +28,7 @@ use crate::regressions::{
 };
 use crate::series::{SeriesRequest, TimelineRequest};
 use crate::session::Session;
+use crate::spans::SpansRequest;
 use crate::stacktraces::{MergeAnswer, MergeForm, MergeRequest, PprofRequest, WeightedRequest};
 use crate::totals::{TotalsRequest, WindowTotals};
 
@@ -93,6 +95,7 @@ requests! {
     Heatmap(HeatmapRequest) -> Heatmap = heatmap;
     Compare(CompareRequest) -> Report = compare;
     Costs(CostsRequest) -> CostReport = costs;
+    Spans(SpansRequest) -> SpanReport = spans;
     Lines(LinesRequest) -> LineReport = lines;
     MissingNames(MissingNamesRequest) -> MissingNames = missing_names;
     Examine(ExamineRequest) -> RegressionReport = examine;

@@ -1,6 +1,6 @@
 //! Validates the selection fields of a request.
 
-use flamestore_model::{Fault, ProfileId, ProfileType, Select, Selector, StackFilter, TimeRange, TreeQuery};
+use flamestore_model::{AnyId, Fault, ProfileId, ProfileType, Select, Selector, StackFilter, TimeRange, TreeQuery};
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of ids in a selector.
@@ -50,6 +50,15 @@ impl CheckedSelect {
     pub fn new(profile_type: ProfileType, selector: Selector) -> Self {
         let (profile_ids, span_ids, trace_ids, stacks) = Default::default();
         CheckedSelect { profile_type, selector, profile_ids, span_ids, trace_ids, stacks }
+    }
+
+    /// Narrows the selection to the samples of an id.
+    pub fn add_id(&mut self, id: AnyId) {
+        match id {
+            AnyId::Span(id) => self.span_ids.push(id),
+            AnyId::Trace(id) => self.trace_ids.push(id),
+            AnyId::Profile(id) => self.profile_ids.push(id),
+        }
     }
 
     /// Like [`Self::over`]. With `None`, the query matches nothing and is not read.

@@ -28,6 +28,8 @@ pub struct Config {
     pub base_url: String,
     /// URL at which people open the UI, without a slash at its end. Empty if it is not known.
     pub external_url: String,
+    /// Sources in the syntax of a content security policy.
+    pub frame_ancestors: Vec<String>,
     pub server: ServerSection,
     pub admin_server: AdminServerSection,
     pub auth: AuthSection,
@@ -408,6 +410,10 @@ impl Config {
         if !external_url.is_empty() && (!is_url || external_url.contains(['?', '#', ' '])) {
             problems.push("api.external-url: must start with http:// or https://, and have no query".to_owned());
         }
+        let frame_ancestors = read.list("ui.frame_ancestors");
+        for text in frame_ancestors.iter().filter(|text| !is_origin_pattern(text)) {
+            problems.push(format!("ui.frame_ancestors: {text:?} is no origin such as https://portal.example.org"));
+        }
         let wal_dir = match read.text("ingester.wal_dir") {
             none if none.is_empty() => data_path.join("wal"),
             dir => PathBuf::from(dir),
@@ -421,6 +427,7 @@ impl Config {
             memory_limit: read.int("memory_limit"),
             base_url: read.text("api.base-url").trim_end_matches('/').to_owned(),
             external_url,
+            frame_ancestors,
             server: ServerSection {
                 http_listen_address: read.text("server.http_listen_address"),
                 http_listen_port: read.port("server.http_listen_port"),
@@ -643,6 +650,15 @@ impl Config {
             .map(|(path, _)| format!("{path}: must be set for this backend"))
             .collect()
     }
+}
+
+/// Browsers ignore a source that has a path, or characters that no host has.
+fn is_origin_pattern(text: &str) -> bool {
+    let host =
+        text.strip_prefix("https://").or_else(|| text.strip_prefix("http://")).map(|it| it.trim_end_matches('/'));
+    let is_host =
+        |host: &str| !host.is_empty() && host.chars().all(|c| c.is_ascii_alphanumeric() || "-.:*".contains(c));
+    text == "*" || host.is_some_and(is_host)
 }
 
 #[cfg(test)]

@@ -81,7 +81,7 @@ impl Observations {
 }
 
 impl Observation {
-    fn of_profile(point: &Point) -> Self {
+    pub fn of_profile(point: &Point) -> Self {
         let Point { time_nanos, total: value, profile_id, .. } = *point;
         Observation { time_nanos, value, profile_id, span_id: 0, trace_id: 0 }
     }

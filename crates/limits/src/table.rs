@@ -158,6 +158,12 @@ limits! {
     /// Prefixes of the libraries that are own code, separated by commas, such as `github.com/acme` or `org.acme`. Needed
     /// only where a profile does not tell them from dependencies.
     own_code: Vec<String> = Vec::new(), Some("querier.own-code"), ENFORCED;
+    /// Price of one core for a month, by which costs are also shown as money. 0 = no price.
+    price_core_month: f64 = 0.0, Some("querier.price-core-month"), ENFORCED;
+    /// Price of one GiB of memory for a month. 0 = no price.
+    price_gib_month: f64 = 0.0, Some("querier.price-gib-month"), ENFORCED;
+    /// The currency of the prices, such as `EUR`.
+    price_currency: String = String::new(), Some("querier.price-currency"), ENFORCED;
     /// Hosts of repositories for links to source lines, each with `github`, `gitlab`, `gitea` or a URL template.
     /// github.com, gitlab.com, gitea.com and codeberg.org need no entry.
     source_hosts: SourceHosts = SourceHosts::default(), Some("query-frontend.source-hosts"), ENFORCED;

@@ -10,6 +10,7 @@ use flamestore_model::Fault;
 use flamestore_model::frame::unnamed_binary;
 
 use crate::arguments::Arguments;
+use crate::links::pair;
 use crate::page::{Page, Table, fraction, header, percentage};
 use crate::scope::HOUR_MS;
 use crate::tools::Tool;
@@ -22,7 +23,9 @@ impl Toolbox {
     pub(crate) async fn top_functions(&self, arguments: &Arguments) -> Result<Page, Fault> {
         let scope = self.scope(arguments, self.period(arguments, HOUR_MS)?).await?;
         let WeightedTree { tree, quantity } = self.stacks(&scope).await?;
-        let (arguments, link) = (arguments.clone(), self.links.to("explore", scope.link_parameters()));
+        let mut parameters = scope.link_parameters();
+        parameters.extend(arguments.get("name_filter").map(|filter| pair("search", filter)));
+        let (arguments, link) = (arguments.clone(), self.links.to("explore", parameters));
         blocking(move || {
             let functions = FunctionTable::of(&tree);
             let filter = arguments.get("name_filter").unwrap_or_default();
@@ -63,8 +66,9 @@ impl Toolbox {
                     percentage(unnamed)
                 ));
             }
-            let next = (Tool::CallersCallees, scope.arguments.clone().with("function", names::argument(&first.name)));
-            Ok(Page { notes, tables: vec![table], next, link })
+            let mut next = scope.arguments.clone().with("function", names::argument(&first.name));
+            scope.id.into_iter().for_each(|id| next.set("id", id.to_string()));
+            Ok(Page { notes, tables: vec![table], next: (Tool::CallersCallees, next), link })
         })
         .await?
     }

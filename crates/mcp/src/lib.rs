@@ -16,6 +16,7 @@ mod regressions;
 mod scope;
 mod series;
 mod services;
+mod spans;
 mod tools;
 
 use std::panic::AssertUnwindSafe;
@@ -105,6 +106,7 @@ impl Toolbox {
             Tool::Regressions => self.regressions(&arguments).await,
             Tool::TopFunctions => self.top_functions(&arguments).await,
             Tool::Costs => self.costs(&arguments).await,
+            Tool::Spans => self.spans(&arguments).await,
             Tool::Compare => self.compare(&arguments).await,
             Tool::CallersCallees => self.callers_callees(&arguments).await,
             Tool::Lines => self.lines(&arguments).await,

@@ -27,7 +27,7 @@ pub(crate) struct Table {
     pub(crate) rows: Vec<(f64, Vec<String>)>,
     /// The number and the share of all rows, listed or not.
     pub(crate) all: (usize, f64),
-    /// The plural for the rows, and the whole that the shares refer to.
+    /// The plural for the rows, and the whole that the shares refer to, if there are any.
     pub(crate) words: (&'static str, &'static str),
 }
 
@@ -99,6 +99,7 @@ impl Table {
         }
         let _ = match left_out {
             0 => writeln!(out, "Left out: no {noun}."),
+            _ if whole.is_empty() => writeln!(out, "Left out: {left_out} of {count} {noun}. Raise {limit} for more."),
             _ => {
                 let share = percentage(share.max(0.0));
                 writeln!(

@@ -9,7 +9,7 @@ use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::measure::{Gauge, gaps, instances};
 use flamestore_model::time_text::{parse_parameter, rfc3339};
 use flamestore_model::{
-    Fault, FrameFilter, FramePatterns, LabelSet, Matcher, ProfileType, Select, Selector, StackFilter, TypeWanted,
+    AnyId, Fault, FrameFilter, FramePatterns, LabelSet, Matcher, ProfileType, Select, Selector, StackFilter, TypeWanted,
 };
 
 use crate::arguments::Arguments;
@@ -62,6 +62,7 @@ impl std::fmt::Display for Period {
 pub(crate) struct Scope {
     pub(crate) wanted: CheckedSelect,
     pub(crate) period: Period,
+    pub(crate) id: Option<AnyId>,
     /// The arguments that select the same profiles in a later call.
     pub(crate) arguments: Arguments,
 }
@@ -71,8 +72,10 @@ impl Scope {
         format!("{}{}", self.wanted.profile_type, self.wanted.selector)
     }
 
+    /// One request has an amount, and no rate.
     pub(crate) fn gauge(&self) -> Gauge {
-        Gauge::of_type(&self.wanted.profile_type)
+        let profile_type = &self.wanted.profile_type;
+        if self.id.is_some() { Gauge::of(profile_type, false) } else { Gauge::of_type(profile_type) }
     }
 
     /// Returns two sentences: the selection, and its cost.
@@ -80,15 +83,17 @@ impl Scope {
         let (mean, each) = (self.gauge().show(summary.mean), self.gauge().show(summary.per_instance));
         let (count, gaps) = (instances(summary.instances), gaps(summary.coverage));
         let stacks = if self.wanted.stacks.wants_all() { "" } else { " of the selected stacks" };
-        vec![
-            format!("Profiles: {} {}", self.query(), self.period),
-            format!("Total{stacks}: {mean} on average ({count} with {each} each){gaps}."),
-        ]
+        let total = match self.id {
+            Some(id) => format!("{} in the {} {id}", self.gauge().show(summary.sum), id.kind()),
+            None => format!("{mean} on average ({count} with {each} each){gaps}"),
+        };
+        vec![format!("Profiles: {} {}", self.query(), self.period), format!("Total{stacks}: {total}.")]
     }
 
     pub(crate) fn link_parameters(&self) -> Vec<(String, String)> {
         let FramePatterns { include_regex, exclude_regex, .. } = self.wanted.stacks.frames.patterns();
         let mut parameters = [vec![pair("query", self.query())], self.period.link_parameters()].concat();
+        parameters.extend(self.id.map(|id| pair(id.kind(), id)));
         parameters.extend(include_regex.iter().map(|pattern| pair("keep", format!("/{pattern}/"))));
         parameters.extend(exclude_regex.iter().map(|pattern| pair("hide", format!("/{pattern}/"))));
         parameters
@@ -151,6 +156,8 @@ impl Toolbox {
                     "no profile has {name}{}{value} {period} (set from for an earlier time); {near}",
                     matcher.op.as_str()
                 ));
+            } else if ["span_id", "trace_id", "profile_id"].contains(&&*matcher.name) {
+                return Ok(format!("{name} is no label: use the parameter id of spans or top_functions"));
             } else if matcher.name != SERVICE_NAME {
                 let labels = self.caller.label_names(select).await?;
                 let near = names::suggestions(&matcher.name, &public_labels(&labels));
@@ -178,23 +185,30 @@ impl Toolbox {
             selector.matchers.push(Matcher::equal(label.as_str(), version));
         }
         let wanted = CheckedSelect::new(profile_type(arguments, &sets)?, selector);
-        let wanted = CheckedSelect { stacks: stack_filter(arguments)?, ..wanted };
+        let mut wanted = CheckedSelect { stacks: stack_filter(arguments)?, ..wanted };
+        let id = arguments.get("id").map(AnyId::readings).transpose()?.map(|readings| readings[0]);
+        id.into_iter().for_each(|id| wanted.add_id(id));
         let kept = arguments.only(&["service", "profile_type", "version", "labels", "stacks_with", "stacks_without"]);
-        Ok(Scope { wanted, period, arguments: period.fixed_in(kept) })
+        Ok(Scope { wanted, period, id, arguments: period.fixed_in(kept) })
     }
 
     /// Merges the stacks of a scope. The tree is not empty.
     pub(crate) async fn stacks(&self, scope: &Scope) -> Result<WeightedTree, Fault> {
         let Period { from_ms, until_ms } = scope.period;
         let range = self.caller.limits.checked(from_ms, until_ms)?;
-        let stacks = self.caller.run(WeightedTreeRequest { wanted: scope.wanted.clone(), range }).await?;
+        let mut stacks = self.caller.run(WeightedTreeRequest { wanted: scope.wanted.clone(), range }).await?;
         if stacks.tree.total() == 0 {
-            let advice = if scope.wanted.stacks.wants_all() {
+            let advice = if scope.id.is_some() {
+                "call spans with this id"
+            } else if scope.wanted.stacks.wants_all() {
                 "set an earlier from"
             } else {
                 "change stacks_with or stacks_without"
             };
             return Err(Fault::invalid(format!("there are no such stacks {}: {advice}", scope.period)));
+        }
+        if scope.id.is_some() {
+            stacks.quantity.scale = stacks.quantity.summary.sum / stacks.tree.total() as f64;
         }
         Ok(stacks)
     }

@@ -35,7 +35,8 @@ impl Toolbox {
         let version_labels = self.version_labels();
         let sets = self.stored(&selector, period, [&version_labels[..], &[SERVICE_NAME.to_owned()]].concat()).await?;
         let wanted = CheckedSelect::new(scope::profile_type(arguments, &sets)?, selector);
-        let scope = Scope { wanted, period, arguments: period.fixed_in(arguments.only(&["labels", "profile_type"])) };
+        let kept = period.fixed_in(arguments.only(&["labels", "profile_type"]));
+        let scope = Scope { wanted, period, id: None, arguments: kept };
         let options = QuantityOptions { group_by: vec![SERVICE_NAME.to_owned()], ..QuantityOptions::default() };
         let quantities = self.quantities(&scope, options).await?;
 

@@ -17,6 +17,7 @@ pub(crate) enum Tool {
     Lines,
     Series,
     Costs,
+    Spans,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -45,6 +46,8 @@ const PROFILE_TYPE: Parameter =
 const VERSION: Parameter = text("version", "Only this version of the service.");
 const NAME_FILTER: Parameter =
     text("name_filter", "Lists only names that contain this text or match this regular expression, in any case.");
+
+const ID: Parameter = text("id", "Only the samples of this trace, span or profile. Values are then sums.");
 
 const SELECTION: &[Parameter] = &[SERVICE, PROFILE_TYPE, VERSION, LABELS];
 const STACKS: &[Parameter] = &[
@@ -98,7 +101,7 @@ const COSTS: &[Parameter] = &[
 ];
 
 impl Tool {
-    pub(crate) const ALL: [Tool; 8] = [
+    pub(crate) const ALL: [Tool; 9] = [
         Tool::Services,
         Tool::Regressions,
         Tool::TopFunctions,
@@ -107,6 +110,7 @@ impl Tool {
         Tool::Lines,
         Tool::Series,
         Tool::Costs,
+        Tool::Spans,
     ];
 
     pub(crate) fn name(self) -> &'static str {
@@ -119,6 +123,7 @@ impl Tool {
             Tool::Lines => "lines",
             Tool::Series => "series",
             Tool::Costs => "costs",
+            Tool::Spans => "spans",
         }
     }
 
@@ -149,6 +154,10 @@ impl Tool {
                 "Lists what costs most in all services together, in cores or bytes: libraries, functions, services or the \
                  values of a label. With function or library, and by=service, it lists who uses that code."
             }
+            Tool::Spans => {
+                "Answers \"why was this request slow?\". With id, finds a trace, span or profile in all services and \
+                 profile types. Without, lists the most expensive spans, beside the usual cost of their names."
+            }
         }
     }
 
@@ -156,9 +165,11 @@ impl Tool {
         match self {
             Tool::Services => [&[NAME_FILTER, PROFILE_TYPE, LABELS], SHARED].concat(),
             Tool::Regressions => [&[SERVICE, LABELS], SHARED].concat(),
-            Tool::TopFunctions => [SELECTION, &[NAME_FILTER, SORT_BY], STACKS, SHARED].concat(),
+            Tool::TopFunctions => [SELECTION, &[ID, NAME_FILTER, SORT_BY], STACKS, SHARED].concat(),
             Tool::Compare => [SELECTION, BASELINE, &[NAME_FILTER], SHARED].concat(),
-            Tool::CallersCallees | Tool::Lines => [&[FUNCTION], SELECTION, STACKS, SHARED].concat(),
+            Tool::CallersCallees => [&[FUNCTION, ID], SELECTION, STACKS, SHARED].concat(),
+            Tool::Spans => [&[ID], SELECTION, SHARED].concat(),
+            Tool::Lines => [&[FUNCTION], SELECTION, STACKS, SHARED].concat(),
             Tool::Costs => [COSTS, &[SERVICE, PROFILE_TYPE, LABELS, SORT_BY], SHARED].concat(),
             Tool::Series => [SELECTION, SERIES, STACKS, SHARED].concat(),
         }

@@ -5,12 +5,58 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::fault::Fault;
+
 /// Minimum time for which the retry of a push is recognised by its id.
 pub const RETRY_WINDOW: Duration = Duration::from_secs(30 * 60);
 
 /// 128 bits that name one stored profile (all sample types of one pprof share it): a UUID.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Default, Serialize, Deserialize)]
 pub struct ProfileId(pub [u8; 16]);
+
+/// An id that a user has pasted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AnyId {
+    Span(u64),
+    Trace(u128),
+    Profile(ProfileId),
+}
+
+impl AnyId {
+    /// Returns what a text can mean, the most likely first. Some tracing systems drop leading zeros, or have trace ids of
+    /// 64 bits.
+    ///
+    /// # Errors
+    /// `Invalid` if it is no id.
+    pub fn readings(text: &str) -> Result<Vec<AnyId>, Fault> {
+        let text = text.trim();
+        let is_hex = (8..=32).contains(&text.len()) && text.bytes().all(|c| c.is_ascii_hexdigit());
+        let number = u128::from_str_radix(text, 16).ok().filter(|number| is_hex && *number != 0);
+        let span = number.filter(|_| text.len() <= 16).map(|number| AnyId::Span(number as u64));
+        let readings = [span, number.map(AnyId::Trace), ProfileId::parse(text).map(AnyId::Profile)];
+        Some(Vec::from_iter(readings.into_iter().flatten())).filter(|all| !all.is_empty()).ok_or_else(|| {
+            Fault::invalid(format!("{text:?} is no id: a span has 16 hex digits, a trace 32, and a profile a UUID"))
+        })
+    }
+
+    pub fn kind(self) -> &'static str {
+        match self {
+            AnyId::Span(_) => "span",
+            AnyId::Trace(_) => "trace",
+            AnyId::Profile(_) => "profile",
+        }
+    }
+}
+
+impl fmt::Display for AnyId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            AnyId::Span(id) => write!(f, "{id:016x}"),
+            AnyId::Trace(id) => write!(f, "{id:032x}"),
+            AnyId::Profile(id) => id.fmt(f),
+        }
+    }
+}
 
 const URN: &str = "urn:uuid:";
 

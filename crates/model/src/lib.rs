@@ -31,7 +31,7 @@ pub use annotation::{Annotation, Note};
 pub use cost::{Cost, QueryCost};
 pub use fault::{Discard, Fault, FaultId, Kind};
 pub use filter::{Filter, Links};
-pub use ids::{ProfileId, RETRY_WINDOW};
+pub use ids::{AnyId, ProfileId, RETRY_WINDOW};
 pub use labels::{Fingerprint, Label, LabelLookup, Labels, LabelsBuilder};
 pub use native::{BuildId, CodeAddress, SourceFrame, Symbolizer, Symbolizers, TableVersion};
 pub use otel_type::AskedType;

@@ -20,6 +20,8 @@ pub struct CostReport {
     /// The start and the end of the range, if it was rounded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rounded_ms: Option<[i64; 2]>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub price: Option<Price>,
     /// The types that were added up.
     pub profile_types: Vec<String>,
     /// Types that measure the same, but cannot be added.
@@ -27,6 +29,14 @@ pub struct CostReport {
     /// The number of rows before the limit.
     pub matched: usize,
     pub rows: Vec<CostRow>,
+}
+
+/// The price of one core or one byte.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Price {
+    pub per_month: f64,
+    pub currency: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -60,9 +70,11 @@ pub struct RowCost {
 }
 
 impl CostReport {
-    /// Formats a cost, such as `3.20 cores` or `1.00 MiB/s`.
+    /// Formats a cost, such as `1.00 MiB/s` or `3.20 cores (96.00 EUR/month)`.
     pub fn show(&self, value: f64) -> String {
-        amount(value, &self.unit)
+        let money = |price: &Price| format!("{:.2} {}", value * price.per_month, price.currency);
+        let money = self.price.as_ref().map(|price| format!(" ({}/month)", money(price).trim_end()));
+        amount(value, &self.unit) + &money.unwrap_or_default()
     }
 
     /// Formats the change of the total of a row since the earlier range.

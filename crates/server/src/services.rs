@@ -46,7 +46,9 @@ pub(crate) fn build(
         public.add_http(for_operators);
     }
     public.add_http(ready.merge(pages.routes()));
-    public.add_http(flamestore_ui::routes(&config.base_url).merge(session::routes(config, gate.clone())));
+    public.add_http(
+        flamestore_ui::routes(&config.base_url, &config.frame_ancestors).merge(session::routes(config, gate.clone())),
+    );
     for component in components {
         component.routes(&mut public, &mut otlp)?;
     }

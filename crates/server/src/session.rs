@@ -27,10 +27,17 @@ struct Sessions {
     multitenancy: bool,
     /// The path of `api.base-url`, if it has one.
     base_path: Option<String>,
+    /// Whether pages of other origins may show the UI in a frame.
+    allows_frames: bool,
 }
 
 pub(crate) fn routes(config: &Config, gate: Option<Gate>) -> HttpRoutes {
-    let sessions = Sessions { gate, multitenancy: config.multitenancy_enabled, base_path: base_path(&config.base_url) };
+    let sessions = Sessions {
+        gate,
+        multitenancy: config.multitenancy_enabled,
+        base_path: base_path(&config.base_url),
+        allows_frames: !config.frame_ancestors.is_empty(),
+    };
     HttpRoutes::new()
         .get(PATH, Access::Public, show)
         .post(PATH, Access::Public, log_in)
@@ -110,9 +117,18 @@ impl Sessions {
     fn cookie(&self, parts: &Parts, session: &str, lifetime: Duration) -> String {
         let prefix = parts.extensions.get::<PathPrefix>().map(|prefix| &*prefix.0);
         let path = self.base_path.as_deref().or(prefix).unwrap_or("/");
-        let secure = if is_https(parts) { "; Secure" } else { "" };
+        // Browsers send this header, and accept a secure cookie, with HTTPS and on loopback addresses.
+        let accepts_secure = is_https(parts) || parts.headers.contains_key("sec-fetch-site");
+        let same_site = if self.allows_frames && accepts_secure {
+            // Each site that has a frame gets a session of its own, so no other site can use it.
+            "None; Secure; Partitioned"
+        } else if is_https(parts) {
+            "Strict; Secure"
+        } else {
+            "Strict"
+        };
         let seconds = lifetime.as_secs();
-        format!("{SESSION_COOKIE}={session}; Path={path}; Max-Age={seconds}; HttpOnly; SameSite=Strict{secure}")
+        format!("{SESSION_COOKIE}={session}; Path={path}; Max-Age={seconds}; HttpOnly; SameSite={same_site}")
     }
 }
 

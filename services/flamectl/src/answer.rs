@@ -2,9 +2,14 @@
 
 use flamestore_flamegraph::tree::OTHER;
 use flamestore_flamegraph::{FunctionTable, Tree};
+use flamestore_model::frame::{function_of, without_position};
 
+use crate::columns::plain;
+use crate::failure::Failure;
 use crate::merged::Selection;
 use crate::quantity::{Quantity, Values};
+
+const MAX_SUGGESTIONS: usize = 5;
 
 /// Merged stacks with their query.
 #[derive(Debug)]
@@ -33,6 +38,26 @@ impl Stacks {
 impl Functions {
     pub(crate) fn values(&self) -> Values<'_> {
         Values { profile_type: &self.selection.profile_type, quantity: self.quantity, whole: self.table.total }
+    }
+
+    /// Returns the function with this name, or the only one whose name contains the text.
+    pub(crate) fn whole_name(&self, text: &str) -> Result<String, Failure> {
+        let (names, lower) = (self.table.rows.iter().map(|row| row.name.as_str()), text.to_lowercase());
+        if names.clone().any(|name| name == text || function_of(name) == text) {
+            return Ok(text.to_owned());
+        }
+        let found: Vec<&str> = names.filter(|name| name.to_lowercase().contains(&lower)).collect();
+        match found[..] {
+            // If names have lines, a function has several.
+            [first, ..] if found.iter().all(|name| without_position(name) == without_position(first)) => {
+                Ok(first.to_owned())
+            }
+            [] => Err(Failure::nothing(format!("no function contains {text:?}: `flamectl query` lists the functions"))),
+            _ => {
+                let (count, first) = (found.len(), plain(&found[..found.len().min(MAX_SUGGESTIONS)].join(", ")));
+                Err(Failure::usage(format!("{count} functions contain {text:?}: use one of them, such as {first}")))
+            }
+        }
     }
 }
 
@@ -123,7 +148,12 @@ pub(crate) mod tests {
         let profile_type = ProfileType::parse("process_cpu:cpu:nanoseconds:cpu:nanoseconds").unwrap();
         let range = Range { from_ms: 1_795_000_000_000, until_ms: 1_795_003_600_000 };
         Stacks {
-            selection: Selection { profile_type, labels: r#"{service_name="checkout"}"#.into(), range },
+            selection: Selection {
+                profile_type,
+                labels: r#"{service_name="checkout"}"#.into(),
+                range,
+                samples: Default::default(),
+            },
             tree,
             quantity: None,
         }

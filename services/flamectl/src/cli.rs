@@ -6,8 +6,8 @@ use std::time::Duration;
 use clap::{Args, ColorChoice, Parser, Subcommand};
 
 use crate::{
-    blocks, completions, debuginfo, delete, diff, labels, lines, man, pgo, push, query, regressions, series, times,
-    token, top, types, watch,
+    blocks, calls, completions, debuginfo, delete, diff, labels, lines, man, pgo, push, query, regressions, series,
+    spans, times, token, top, types, watch,
 };
 
 /// Push, query and compare profiles.
@@ -82,6 +82,8 @@ pub(crate) enum Command {
     Push(push::Push),
     Query(query::Query),
     Top(top::Top),
+    Calls(calls::Calls),
+    Spans(spans::Spans),
     Lines(lines::Lines),
     Diff(diff::Diff),
     Regressions(regressions::Regressions),

@@ -8,7 +8,6 @@ mod source_text;
 use std::path::PathBuf;
 
 use clap::{Args, ColorChoice, ValueEnum};
-use flamestore_model::frame::without_position;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -25,7 +24,6 @@ use checkout::Checkout;
 use listing::Listing;
 
 const PATH: &str = "/api/v1/lines";
-const MAX_SUGGESTIONS: usize = 5;
 
 /// Show the cost of each line of a function, with its source text.
 ///
@@ -120,7 +118,8 @@ pub(crate) fn run(client: &Client, args: &Lines, color: ColorChoice) -> Result<E
     let selection = Selection::of(client, wanted, range)?;
     let (mut response, mut report) = fetch(client, &selection, &args.function)?;
     if report.builds.is_empty() {
-        (response, report) = fetch(client, &selection, &whole_name(client, &selection, &args.function)?)?;
+        let name = query::functions(client, &selection, Weights::Equal)?.whole_name(&args.function)?;
+        (response, report) = fetch(client, &selection, &name)?;
     }
     let mut out = Output::open_painted(None)?;
     match args.output {
@@ -150,23 +149,4 @@ fn fetch(client: &Client, selection: &Selection, function: &str) -> Result<(Valu
     let response: Value = client.post_json(PATH, &json!({"selection": selection.json(), "function": function}))?;
     let report = Report::deserialize(&response).map_err(Failure::bad_answer)?;
     Ok((response, report))
-}
-
-/// Returns the only function whose name contains a text.
-fn whole_name(client: &Client, selection: &Selection, part: &str) -> Result<String, Failure> {
-    let (functions, lower) = (query::functions(client, selection, Weights::Equal)?, part.to_lowercase());
-    let names = functions.table.rows.iter().map(|row| row.name.as_str());
-    let found: Vec<&str> = names.filter(|name| name.to_lowercase().contains(&lower)).collect();
-    match found[..] {
-        [name] => Ok(name.to_owned()),
-        // If names have lines, a function has several.
-        [first, ..] if found.iter().all(|name| without_position(name) == without_position(first)) => {
-            Ok(first.to_owned())
-        }
-        [] => Err(Failure::nothing(format!("no function contains {part:?}: `flamectl query` lists the functions"))),
-        _ => {
-            let (count, first) = (found.len(), plain(&found[..found.len().min(MAX_SUGGESTIONS)].join(", ")));
-            Err(Failure::usage(format!("{count} functions contain {part:?}: use one of them, such as {first}")))
-        }
-    }
 }

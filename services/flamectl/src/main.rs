@@ -5,6 +5,7 @@
 
 mod answer;
 mod blocks;
+mod calls;
 mod cli;
 mod client;
 mod columns;
@@ -28,9 +29,11 @@ mod quantity;
 mod query;
 mod reference;
 mod regressions;
+mod sample_filter;
 mod selector;
 mod series;
 mod shown;
+mod spans;
 mod status;
 mod times;
 mod token;
@@ -70,6 +73,8 @@ fn run(cli: Cli) -> Result<Exit, Failure> {
         Command::Push(args) => push::run(&client()?, args),
         Command::Query(args) => read(&client()?, |client| query::run(client, args, color)),
         Command::Top(args) => read(&client()?, |client| top::run(client, args)),
+        Command::Calls(args) => read(&client()?, |client| calls::run(client, args)),
+        Command::Spans(args) => read(&client()?, |client| spans::run(client, args)),
         Command::Lines(args) => read(&client()?, |client| lines::run(client, args, color)),
         Command::Pgo(args) => read(&client()?, |client| pgo::run(client, args)),
         Command::Diff(args) => read(&client()?, |client| diff::run(client, args, color)),

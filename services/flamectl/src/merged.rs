@@ -1,6 +1,6 @@
 //! Queries merged profiles, either complete or truncated by the server to a number of nodes.
 
-use std::io::Read;
+use std::io::{Cursor, Read};
 
 use flamestore_flamegraph::{FunctionTable, FunctionTableRow, Tree, TreeMerger};
 use flamestore_model::ProfileType;
@@ -11,6 +11,7 @@ use flamestore_proto::querier::v1::{
     ProfileFormat, SelectMergeProfileRequest, SelectMergeStacktracesRequest, SelectMergeStacktracesResponse,
 };
 use flamestore_proto::types::v1::{GoPgo, StackTraceSelector};
+use prost::Message;
 
 use crate::answer::{Functions, Stacks};
 use crate::client::Client;
@@ -18,6 +19,7 @@ use crate::failure::{Exit, Failure};
 use crate::profile_type;
 use crate::progress;
 use crate::quantity::Quantity;
+use crate::sample_filter::SampleFilter;
 use crate::selector::Wanted;
 use crate::shown;
 use crate::times::Range;
@@ -41,6 +43,7 @@ pub(crate) struct Selection {
     /// A selector in braces.
     pub(crate) labels: String,
     pub(crate) range: Range,
+    pub(crate) samples: SampleFilter,
 }
 
 impl Selection {
@@ -48,7 +51,7 @@ impl Selection {
     pub(crate) fn of(client: &Client, wanted: Wanted, range: Range) -> Result<Selection, Failure> {
         let word = wanted.type_word.as_deref();
         let profile_type = profile_type::resolve(client, word, &wanted.labels, range)?;
-        Ok(Selection { profile_type, labels: wanted.labels, range })
+        Ok(Selection { profile_type, labels: wanted.labels, range, samples: SampleFilter::default() })
     }
 
     pub(crate) fn measure(&self) -> Measure {
@@ -102,8 +105,33 @@ impl Selection {
     }
 
     /// Streams an uncompressed pprof.
-    pub(crate) fn pprof(&self, client: &Client, max_nodes: Option<i64>) -> Result<impl Read, Failure> {
-        client.call_for_stream(PROFILE, &SelectMergeProfileRequest { max_nodes, ..self.profile_request() })
+    pub(crate) fn pprof(&self, client: &Client, max_nodes: Option<i64>) -> Result<Box<dyn Read>, Failure> {
+        // The call that streams cannot select spans.
+        if !self.samples.ids("span").is_empty() {
+            let profile = self.stacktraces(client, max_nodes, ProfileFormat::Pprof, false)?.pprof;
+            let bytes = profile.and_then(|pprof| pprof.profile).unwrap_or_default().encode_to_vec();
+            return Ok(Box::new(Cursor::new(bytes)));
+        }
+        let request = SelectMergeProfileRequest { max_nodes, ..self.profile_request() };
+        Ok(Box::new(client.call_for_stream(PROFILE, &request)?))
+    }
+
+    /// Returns the callers and the callees of a function.
+    pub(crate) fn sandwich(
+        &self,
+        client: &Client,
+        function: &str,
+        weights: Weights,
+    ) -> Result<wire::Sandwich, Failure> {
+        let request = SelectMergeStacktracesRequest {
+            sandwich_function: Some(function.to_owned()),
+            weighted: weights == Weights::Time,
+            ..self.request(ProfileFormat::Sandwich)
+        };
+        let response: SelectMergeStacktracesResponse = client.call(STACKTRACES, &request)?;
+        response
+            .sandwich
+            .ok_or_else(|| Failure::bad_answer("it has no callers and callees: they need a Flamestore server"))
     }
 
     /// Returns an uncompressed pprof whose stacks are shortened for the Go compiler.
@@ -128,6 +156,9 @@ impl Selection {
             label_selector: self.labels.clone(),
             start: self.range.from_ms,
             end: self.range.until_ms,
+            stack_trace_selector: self.samples.stacks(),
+            profile_id_selector: self.samples.ids("profile"),
+            trace_id_selector: self.samples.ids("trace"),
             ..SelectMergeProfileRequest::default()
         }
     }
@@ -142,7 +173,7 @@ impl Selection {
 
     /// Returns the failure for a selection without profiles.
     pub(crate) fn nothing(&self, client: &Client) -> Failure {
-        shown::nothing(client, &format!("{}{}", self.profile_type, self.labels), self.range)
+        shown::nothing(client, &format!("{}{}{}", self.profile_type, self.labels, self.samples), self.range)
     }
 
     /// Asks for the wanted values, and for plain sums if the server cannot weight the profiles.
@@ -171,17 +202,22 @@ impl Selection {
         format: ProfileFormat,
         weighted: bool,
     ) -> Result<SelectMergeStacktracesResponse, Failure> {
-        let request = SelectMergeStacktracesRequest {
+        client.call(STACKTRACES, &SelectMergeStacktracesRequest { max_nodes, weighted, ..self.request(format) })
+    }
+
+    fn request(&self, format: ProfileFormat) -> SelectMergeStacktracesRequest {
+        SelectMergeStacktracesRequest {
             profile_type_id: self.profile_type.to_string(),
             label_selector: self.labels.clone(),
             start: self.range.from_ms,
             end: self.range.until_ms,
-            max_nodes,
             format: format.into(),
-            weighted,
+            stack_trace_selector: self.samples.stacks(),
+            profile_id_selector: self.samples.ids("profile"),
+            trace_id_selector: self.samples.ids("trace"),
+            span_selector: self.samples.ids("span"),
             ..SelectMergeStacktracesRequest::default()
-        };
-        client.call(STACKTRACES, &request)
+        }
     }
 }
 

@@ -13,6 +13,7 @@ use crate::client::Client;
 use crate::failure::{Exit, Failure};
 use crate::merged::Selection;
 use crate::output::Output;
+use crate::sample_filter::SampleFilter;
 use crate::selector;
 use crate::times::{self, RangeArgs};
 
@@ -46,7 +47,7 @@ pub(crate) fn run(client: &Client, args: &Pgo) -> Result<Exit, Failure> {
     }
     let range = args.range.read(times::now_nanos())?.back_by(wanted.back);
     let profile_type = ProfileType::parse(CPU).map_err(Failure::usage)?;
-    let selection = Selection { profile_type, labels: wanted.labels, range };
+    let selection = Selection { profile_type, labels: wanted.labels, range, samples: SampleFilter::default() };
     let mut out = Output::open(Some(&args.file))?;
 
     let pprof = selection.for_go_pgo(client, GoPgo { keep_locations: KEEP_LOCATIONS, aggregate_callees: true })?;

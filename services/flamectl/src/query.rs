@@ -15,6 +15,7 @@ use crate::output::Output;
 use crate::paint::Paint;
 use crate::progress;
 use crate::quantity::Quantity;
+use crate::sample_filter::SampleFilter;
 use crate::times::{self, RangeArgs};
 use crate::{profile_type, selector};
 
@@ -45,6 +46,9 @@ pub(crate) struct Query {
 
     #[command(flatten)]
     range: RangeArgs,
+
+    #[command(flatten)]
+    samples: SampleFilter,
 
     /// Output format.
     #[arg(long, short, value_enum, value_name = "FORM", default_value = "table")]
@@ -100,6 +104,9 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
     if args.max_nodes.is_some() && args.output == Form::Arrow {
         return Err(Failure::usage("arrow has all samples: omit --max-nodes"));
     }
+    if args.samples != SampleFilter::default() && args.output == Form::Arrow {
+        return Err(Failure::usage("arrow has all samples: omit --keep, --hide and --id"));
+    }
     let file = args.file.as_deref();
     let paint = if file.is_some() { Paint::OFF } else { Paint::for_stdout(color) };
     // Opens the output before the query, so that errors are reported early.
@@ -109,8 +116,8 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
         Form::Table | Form::Tree => Output::open_painted(file)?,
         _ => Output::open(file)?,
     };
-    let selection = Selection::of(client, wanted, range)?;
-    let weights = if args.sums { Weights::Equal } else { Weights::Time };
+    let selection = Selection { samples: args.samples.clone(), ..Selection::of(client, wanted, range)? };
+    let weights = args.samples.weights(args.sums);
     let cut = |max_nodes: Option<i64>| {
         let stacks = stacks(client, selection.cut(client, max_nodes, weights)?)?;
         note_sums(weights, stacks.quantity);
@@ -135,7 +142,7 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
         }
         Form::Json => {
             let sums = functions(client, &selection, Weights::Equal)?;
-            let means = (!args.sums).then(|| selection.functions(client, weights)).transpose()?;
+            let means = (weights == Weights::Time).then(|| selection.functions(client, weights)).transpose()?;
             note_sums(weights, means.as_ref().and_then(|means| means.quantity));
             json::write(&mut out, &sums, means.as_ref())?;
         }

@@ -65,7 +65,7 @@ pub(crate) struct Top {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum Form {
+pub(crate) enum Form {
     /// The most expensive row first.
     Table,
     /// The response of the server.

@@ -1,10 +1,11 @@
 //! Plain HTTP endpoints for queries: `/pyroscope/render`, `/pyroscope/render-diff` and `/pyroscope/label-values`, also
-//! without the prefix, `/api/v1/query`, and those of [`code`] and [`costs`].
+//! without the prefix, `/api/v1/query`, and those of [`code`], [`costs`] and [`spans`].
 
 mod code;
 pub(crate) mod compare;
 mod costs;
 pub(crate) mod regressions;
+mod spans;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -21,7 +22,7 @@ use http::header::CONTENT_TYPE;
 
 use crate::frontend::Frontend;
 use crate::render::{self, FileFormat, RenderRequest, Selection};
-use crate::text_query::run_text_query;
+use crate::text_query::{explain, run_text_query};
 
 /// Returns the routes. They need the tenant that the RPC layer attaches to the request.
 pub fn routes(frontend: Arc<Frontend>) -> HttpRoutes {
@@ -35,6 +36,8 @@ pub fn routes(frontend: Arc<Frontend>) -> HttpRoutes {
     }
     router
         .get("/api/v1/query", Access::Read, query)
+        .get("/api/v1/query/parse", Access::Read, parse_query)
+        .get("/api/v1/spans", Access::Read, spans::spans)
         .get("/api/v1/costs", Access::Read, costs::costs)
         .get("/api/v1/lines", Access::Read, code::lines)
         .post("/api/v1/lines", Access::Read, code::lines)
@@ -42,6 +45,9 @@ pub fn routes(frontend: Arc<Frontend>) -> HttpRoutes {
         .post("/api/v1/debuginfo/missing", Access::Read, code::missing_names)
         .with_state(frontend)
 }
+
+const DEFAULT_ROWS: usize = 100;
+const MAX_ROWS: usize = 10_000;
 
 /// Parameters that older user interfaces and browsers add against caching.
 const WITHOUT_EFFECT: [&str; 2] = ["refreshToken", "_"];
@@ -87,6 +93,13 @@ impl Parameters {
         let number =
             |text: &str| text.parse().map_err(|_| Fault::invalid(format!("max-nodes: {text:?} is not a whole number")));
         self.get("max-nodes").map(number).transpose()
+    }
+
+    /// Returns the number of rows to list.
+    fn limit(&self) -> Result<usize, Fault> {
+        let limit = self.get("limit").map_or(Some(DEFAULT_ROWS), |text| text.parse().ok());
+        (limit.filter(|limit| (1..=MAX_ROWS).contains(limit)))
+            .ok_or_else(|| Fault::invalid(format!("limit must be a whole number from 1 to {MAX_ROWS}")))
     }
 
     /// Returns the time range. The default is the last hour.
@@ -166,6 +179,14 @@ async fn query(
             None => json(&run_text_query(&caller, &selection).await?),
             Some(format) => frontend.render_file(&caller, &selection, format).await,
         }
+    };
+    answer.await.unwrap_or_else(refused)
+}
+
+async fn parse_query(FromCaller(caller): FromCaller, RawQuery(query): RawQuery) -> Response {
+    let answer = async {
+        let selection = Parameters::read(query, &["query", "from", "until"])?.selection(caller.limits.now_ms)?;
+        json(&explain(&caller, &selection).await?)
     };
     answer.await.unwrap_or_else(refused)
 }

@@ -1,9 +1,10 @@
-//! Handles `/api/v1/query`: text queries for a flame graph or a comparison.
+//! Handles `/api/v1/query` and `/api/v1/query/parse`: text queries for a flame graph or a comparison.
 
 use flamestore_analysis::Caller;
 use flamestore_analysis::stacktraces::{MergeForm, MergeRequest};
 use flamestore_flamegraph::series::Aggregation;
-use flamestore_model::{Fault, ProfileType, QueryText, Question};
+use flamestore_model::{Fault, ProfileType, QueryText, Question, TypeWanted};
+use serde_json::{Value, json};
 
 use crate::render::{
     Rendered, Selection, flamegraph_with_timeline, range_of, render_comparison, resolved, stored_types,
@@ -12,16 +13,41 @@ use crate::render::{
 /// Runs a text query. The response has the format of `/pyroscope/render`, or of `/pyroscope/render-diff` for a
 /// comparison.
 pub(crate) async fn run_text_query(caller: &Caller, selection: &Selection) -> Result<Rendered, Fault> {
-    match Question::parse(&selection.query)? {
-        Question::One(query) => {
-            let merge = resolved(caller, query, selection, MergeForm::Flamegraph).await?;
-            flamegraph_with_timeline(caller, merge, None, Aggregation::Sum).await
-        }
+    match sides(caller, Question::parse(&selection.query)?, selection).await? {
+        (merge, None) => flamegraph_with_timeline(caller, merge, None, Aggregation::Sum).await,
+        (left, Some(right)) => render_comparison(caller, left, right).await,
+    }
+}
+
+/// Describes what a text query selects, so that clients need no parser of their own.
+pub(crate) async fn explain(caller: &Caller, selection: &Selection) -> Result<Value, Fault> {
+    let question = Question::parse(&selection.query)?;
+    let (Question::One(first) | Question::Versus(first, _)) = &question;
+    let names_type = first.profile_type != TypeWanted::Unsaid;
+    let (left, right) = sides(caller, question, selection).await?;
+    let side = |MergeRequest { wanted, offset_ms, .. }: MergeRequest| {
+        json!({
+            "profileType": wanted.profile_type.to_string(),
+            "namesType": names_type,
+            "selector": wanted.selector.to_string(),
+            "offsetMs": offset_ms,
+        })
+    };
+    let sides: Vec<Value> = [left].into_iter().chain(right).map(side).collect();
+    Ok(json!({ "sides": sides }))
+}
+
+async fn sides(
+    caller: &Caller,
+    question: Question,
+    selection: &Selection,
+) -> Result<(MergeRequest, Option<MergeRequest>), Fault> {
+    match question {
+        Question::One(query) => Ok((resolved(caller, query, selection, MergeForm::Flamegraph).await?, None)),
         Question::Versus(left, right) => {
             let profile_type = type_of_both(caller, &left, &right, selection).await?;
             let side = |query| selection.merge_of(query, profile_type.clone(), MergeForm::Flamegraph);
-            let (left, right) = (side(left), side(right));
-            render_comparison(caller, left, right).await
+            Ok((side(left), Some(side(right))))
         }
     }
 }

@@ -20,6 +20,7 @@ const PAGES: &[&str] = &[
     "/compare",
     "/diff",
     "/regression",
+    "/request",
     "/label-explorer",
     "/adhoc",
     "/status",
@@ -30,10 +31,11 @@ const PAGES: &[&str] = &[
 ];
 
 /// The routes of the UI. `base_url` is the path under which a reverse proxy shows the server; empty if there is none.
+/// Pages of the origins in `frame_ancestors` may show the UI in a frame.
 ///
 /// They are public, because the login is part of the UI. They contain no data.
-pub fn routes(base_url: &str) -> HttpRoutes {
-    let page = Arc::new(Page::new(Asset::find("index.html"), base_url));
+pub fn routes(base_url: &str, frame_ancestors: &[String]) -> HttpRoutes {
+    let page = Arc::new(Page::new(Asset::find("index.html"), base_url, frame_ancestors));
     let pages = PAGES.iter().fold(HttpRoutes::new(), |routes, path| routes.get(path, Access::Public, show));
     pages
         .with_state(page)

@@ -29,34 +29,37 @@ const UNBUILT: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\">
 pub(crate) struct Page {
     html: String,
     etag: String,
+    policy: String,
 }
 
 impl Page {
     /// Without a base path the page takes the one it was asked for at, which is right behind most proxies, too.
-    pub(crate) fn new(index: Option<Asset>, base_url: &str) -> Self {
+    pub(crate) fn new(index: Option<Asset>, base_url: &str, frame_ancestors: &[String]) -> Self {
         let html = index.map_or(UNBUILT.into(), |asset| String::from_utf8_lossy(&asset.bytes).into_owned());
         let html = match base_url.trim_end_matches('/') {
             "" => html,
             base => html.replace(BASE, &format!("<base href=\"{}/\" />", html_text(base))),
         };
+        let policy = frame_ancestors.iter().fold(POLICY.to_owned(), |policy, origin| policy + " " + origin);
         let mut hasher = DefaultHasher::new();
-        html.hash(&mut hasher);
-        Page { etag: etag(&hasher.finish().to_be_bytes()), html }
+        (&html, &policy).hash(&mut hasher);
+        Page { etag: etag(&hasher.finish().to_be_bytes()), html, policy }
     }
 
     pub(crate) fn answer(&self, headers: &HeaderMap) -> Response {
         let common = [
             (CACHE_CONTROL, "no-cache"),
             (ETAG, &self.etag),
-            (CONTENT_SECURITY_POLICY, POLICY),
+            (CONTENT_SECURITY_POLICY, &self.policy),
             (X_CONTENT_TYPE_OPTIONS, "nosniff"),
-            (X_FRAME_OPTIONS, "SAMEORIGIN"),
             (REFERRER_POLICY, "same-origin"),
         ];
+        // The older header cannot name other origins.
+        let older = (self.policy == POLICY).then_some([(X_FRAME_OPTIONS, "SAMEORIGIN")]);
         if is_known(headers, &self.etag) {
-            return (StatusCode::NOT_MODIFIED, common).into_response();
+            return (StatusCode::NOT_MODIFIED, common, older, ()).into_response();
         }
-        (common, Html(self.html.clone())).into_response()
+        (common, older, Html(self.html.clone())).into_response()
     }
 }
 
@@ -66,10 +69,10 @@ mod tests {
 
     #[test]
     fn a_base_path_is_text_in_the_page() {
-        let page = Page::new(None, "/profiles/");
+        let page = Page::new(None, "/profiles/", &[]);
         assert!(page.html.contains("<base href=\"/profiles/\" />"));
-        let page = Page::new(None, "/a\"><script>");
+        let page = Page::new(None, "/a\"><script>", &[]);
         assert!(page.html.contains("<base href=\"/a&quot;&gt;&lt;script&gt;/\" />"));
-        assert!(Page::new(None, "").html.contains(BASE));
+        assert!(Page::new(None, "", &[]).html.contains(BASE));
     }
 }

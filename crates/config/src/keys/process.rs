@@ -47,6 +47,14 @@ pub(super) const KEYS: &[Key] = &[
         "",
         "URL at which people open the UI, such as `https://profiles.example.org`. Links in alerts start with it.",
     ),
+    Key::ours(
+        "ui.frame_ancestors",
+        "ui.frame-ancestors",
+        List,
+        "",
+        "Origins of pages that may show the UI in a frame, such as `https://portal.example.org` or \
+         `https://*.example.org`.",
+    ),
     Key::active(
         "runtime_config.file",
         "runtime-config.file",

@@ -8,8 +8,6 @@ use flamestore_model::{Fault, QueryText, Question};
 
 use super::{FromCaller, Parameters, json, refused};
 
-const MAX_ROWS: usize = 10_000;
-
 pub(super) async fn costs(FromCaller(caller): FromCaller, RawQuery(query): RawQuery) -> Response {
     let answer = async { json(&caller.run(request(query, caller.limits.now_ms)?).await?) };
     answer.await.unwrap_or_else(refused)
@@ -25,7 +23,6 @@ fn request(query: Option<String>, now_ms: i64) -> Result<CostsRequest, Fault> {
     let (from_ms, until_ms) = parameters.range_ms("from", "until", now_ms)?;
     let usual = CostsRequest::new(query, from_ms, until_ms);
     let [by, function, library] = ["by", "function", "library"].map(|name| parameters.get(name).map(str::to_owned));
-    let limit = parameters.get("limit").map_or(Some(usual.limit), |text| text.parse().ok());
     Ok(CostsRequest {
         compare_ms: parameters.get("compare").map(parse_offset_ms).transpose().map_err(|fault| fault.at("compare"))?,
         rounds: match parameters.word("round").as_deref() {
@@ -39,8 +36,7 @@ fn request(query: Option<String>, now_ms: i64) -> Result<CostsRequest, Fault> {
             Some("total") => true,
             Some(other) => return Err(Fault::invalid(format!("unknown sort {other:?}: use self or total"))),
         },
-        limit: (limit.filter(|limit| (1..=MAX_ROWS).contains(limit)))
-            .ok_or_else(|| Fault::invalid(format!("limit must be a whole number from 1 to {MAX_ROWS}")))?,
+        limit: parameters.limit()?,
         ..usual
     })
 }

@@ -1,0 +1,52 @@
+//! The tool `spans`.
+
+use flamestore_analysis::spans::SpansRequest;
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::{AnyId, Fault, Select};
+use flamestore_report::spans::{SpanReport, SpanRow};
+
+use crate::Toolbox;
+use crate::arguments::Arguments;
+use crate::links::pair;
+use crate::page::{Page, Table, header};
+use crate::scope::HOUR_MS;
+use crate::tools::Tool;
+
+impl Toolbox {
+    pub(crate) async fn spans(&self, arguments: &Arguments) -> Result<Page, Fault> {
+        let (scope, id) = (self.scope(arguments, self.period(arguments, HOUR_MS)?).await?, arguments.get("id"));
+        let has_all_types = id.is_some() && arguments.get("profile_type").is_none();
+        let profile_type = (!has_all_types).then(|| scope.wanted.profile_type.clone());
+        let select = Select { profile_type, ..self.select(&scope.wanted.selector, scope.period)? };
+        let readings = id.map(AnyId::readings).transpose()?.unwrap_or_default();
+        let report = self.caller.run(SpansRequest { select, readings, limit: arguments.max_rows() }).await?;
+        let Some(first) = report.rows.first() else {
+            let what = if id.is_some() { "this id" } else { "a span id" };
+            return Err(Fault::invalid(format!(
+                "no sample has {what} {}: set an earlier from. A span has samples only if the SDK is linked to the \
+                 tracer, and if it ran at a moment of sampling",
+                scope.period
+            )));
+        };
+        let row = |row: &SpanRow| (0.0, report.cells(row).map(|cell| arguments.shown(&cell)).into());
+        let table = Table {
+            header: header(&SpanReport::COLUMNS),
+            rows: report.rows.iter().map(row).collect(),
+            all: (report.matched, 0.0),
+            words: ("spans", ""),
+        };
+        let mut period = scope.period;
+        period.from_ms = period.from_ms.min(first.start_ms);
+        let mut next = period.fixed_in(Arguments::default().with("id", first.id()));
+        next.set("profile_type", &*first.profile_type);
+        next.set("service", first.labels.get(SERVICE_NAME).cloned().unwrap_or_default());
+        Ok(Page {
+            notes: vec![format!("Sums of the samples {period}. The time is the start of the profile.")],
+            tables: vec![table],
+            next: (Tool::TopFunctions, next),
+            link: self
+                .links
+                .to("request", [vec![pair("id", id.unwrap_or(first.id()))], period.link_parameters()].concat()),
+        })
+    }
+}

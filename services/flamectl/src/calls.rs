@@ -1,0 +1,71 @@
+//! `flamectl calls`: lists the callers and the callees of a function.
+
+use std::cmp::Reverse;
+use std::io::Write;
+
+use clap::Args;
+use flamestore_model::frame::function_of;
+use flamestore_model::measure::percent;
+use flamestore_proto::querier::v1::SandwichNode;
+
+use crate::client::Client;
+use crate::columns::{self, plain};
+use crate::failure::{Exit, Failure};
+use crate::merged::{Selection, Weights};
+use crate::output::Output;
+use crate::sample_filter::SampleFilter;
+use crate::times::{self, RangeArgs};
+use crate::{profile_type, query, selector};
+
+/// List the direct callers and callees of a function.
+///
+/// Shares are those of the function. A recursive stack counts once for each call. Needs a Flamestore server.
+#[derive(Debug, Args)]
+pub(crate) struct Calls {
+    #[arg(help = "Service name, or labels such as {service_name=\"checkout\",version=\"1.5\"}")]
+    selector: String,
+
+    /// Name of the function, or a part of it that only one function has.
+    function: String,
+
+    #[arg(long = "type", value_name = "TYPE", help = profile_type::HELP)]
+    profile_type: Option<String>,
+
+    #[command(flatten)]
+    range: RangeArgs,
+
+    #[command(flatten)]
+    samples: SampleFilter,
+
+    /// Show the sums of the profiles instead of rates and levels.
+    #[arg(long)]
+    sums: bool,
+}
+
+pub(crate) fn run(client: &Client, args: &Calls) -> Result<Exit, Failure> {
+    let wanted = selector::read(Some(&args.selector), args.profile_type.as_deref())?;
+    let range = args.range.read(times::now_nanos())?.back_by(wanted.back);
+    let selection = Selection { samples: args.samples.clone(), ..Selection::of(client, wanted, range)? };
+    let functions = query::functions(client, &selection, args.samples.weights(args.sums))?;
+    let (function, values) = (function_of(&functions.whole_name(&args.function)?).into_owned(), functions.values());
+    let weights = if functions.quantity.is_some() { Weights::Time } else { Weights::Equal };
+    let sandwich = selection.sandwich(client, &function, weights)?;
+
+    let mut out = Output::open(None)?;
+    writeln!(out, "{}", plain(&format!("{} {}{}", selection.profile_type, selection.labels, selection.samples)))?;
+    writeln!(out, "{range}, {}", values.summary())?;
+    let [total, own] = [sandwich.total, sandwich.self_].map(|value| values.show(value));
+    writeln!(out, "{}: {total} with callees, {own} self", plain(&function))?;
+    for (title, half) in [("CALLER", sandwich.callers), ("CALLEE", sandwich.callees)] {
+        let SandwichNode { total, mut children, .. } = half.unwrap_or_default();
+        children.sort_by_key(|node| (node.truncated, Reverse(node.total)));
+        let row = |node: &SandwichNode| {
+            let name = sandwich.names.get(node.name_index as usize).cloned().unwrap_or_default();
+            [values.show(node.total), format!("{:.1}%", percent(node.total, total)), name]
+        };
+        writeln!(out)?;
+        columns::write(&mut out, ["TOTAL", "SHARE", title], &children.iter().map(row).collect::<Vec<_>>())?;
+    }
+    out.finish()?;
+    Ok(Exit::Done)
+}

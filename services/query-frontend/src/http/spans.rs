@@ -1,0 +1,31 @@
+//! The route `/api/v1/spans`.
+
+use axum::extract::RawQuery;
+use axum::response::Response;
+use flamestore_analysis::Caller;
+use flamestore_analysis::spans::SpansRequest;
+use flamestore_model::{AnyId, Fault, QueryText, Question, Select, TimeRange, TypeWanted};
+
+use super::{FromCaller, Parameters, json, refused};
+use crate::render::type_of;
+
+pub(super) async fn spans(FromCaller(caller): FromCaller, RawQuery(query): RawQuery) -> Response {
+    let answer = async { json(&caller.run(request(&caller, query).await?).await?) };
+    answer.await.unwrap_or_else(refused)
+}
+
+async fn request(caller: &Caller, query: Option<String>) -> Result<SpansRequest, Fault> {
+    let parameters = Parameters::read(query, &["query", "from", "until", "id", "limit"])?;
+    let query: QueryText = match Question::parse(parameters.get("query").unwrap_or("{}"))? {
+        Question::One(query) => query,
+        Question::Versus(..) => return Err(Fault::invalid("query: spans cannot be compared with \"vs\"")),
+    };
+    let readings = parameters.get("id").map(AnyId::readings).transpose()?.unwrap_or_default();
+    let (from_ms, until_ms) = parameters.range_ms("from", "until", caller.limits.now_ms)?;
+    let range = caller.limits.checked(from_ms, until_ms)?.and_then(|it| caller.limits.moved_back(it, query.offset_ms));
+    let has_all_types = !readings.is_empty() && query.profile_type == TypeWanted::Unsaid;
+    let profile_type = if has_all_types { None } else { Some(type_of(caller, &query, range).await?) };
+    let select =
+        Select { profile_type, selector: query.selector, ..Select::everything(range.unwrap_or(TimeRange::EMPTY)) };
+    Ok(SpansRequest { select, readings, limit: parameters.limit()? })
+}
