@@ -166,7 +166,7 @@ test('deploys are marked in the timelines of a service', async ({ page, server }
   const plot = await page.locator('.timeline .u-over').boundingBox();
   expect(mark && plot && (mark.x - plot.x) / plot.width).toBeCloseTo(0.5, 2);
   await expect(await pointAt(page, 0.504)).toContainText(`Deploy of ${VERSION}, after 1`);
-  await page.getByRole('link', { name: VERSION }).click();
+  await page.getByRole('list', { name: 'Deploys' }).getByRole('link', { name: VERSION }).click();
   await expect(page.locator('.verdict')).toContainText('1 core → 1 core per instance');
   expect(new URL(page.url()).searchParams.get('leftQuery')).toBe(query('marked', 'version="1"'));
 });

@@ -29,7 +29,7 @@ export function Members({ status }: { status: Status }) {
           table && (
             <Table
               caption="Processes of the cluster"
-              head={['Member', 'State', 'Roles and ring shares', 'Zone', 'Version', 'Up for', 'Heartbeat', '']}
+              head={['Member', 'State', 'Roles and ring shares', 'Zone', 'Version', 'Up for', 'Heartbeat', 'Action']}
               rows={table.members.map((member) => [
                 <span key="id" class="wrap">
                   <strong>{member.id}</strong> <span class="quiet">{member.address}</span>

@@ -23,7 +23,7 @@ import { tenant, utc } from '../state/session';
 import { now, resolved } from '../state/time';
 
 /** These labels are in the title, or say nothing about one request. */
-const LEFT_OUT = /^(__|service_name$|span_name$|service_repository$|service_git_ref$|pyroscope_spy$)/;
+const LEFT_OUT = /^(__|otel\.scope\.|process\.runtime\.|(service_(name|repository|git_ref)|span_name|pyroscope_spy)$)/;
 /** The link to the service shows this time before and after the request. */
 const CONTEXT = 15 * MINUTE;
 

@@ -163,7 +163,7 @@ export function Services() {
         <input
           type="search"
           aria-label="Search services"
-          placeholder="Service, query or trace id"
+          placeholder="Service, query or id"
           value={find}
           onInput={(e) => set({ find: e.currentTarget.value }, 'replace')}
           onKeyDown={(e) => {
