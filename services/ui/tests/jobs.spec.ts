@@ -289,3 +289,19 @@ test('the field takes a profile id, and says when an id has no samples', async (
     await loaded(page);
   }
 });
+
+test('every page warns of a partial answer, and an id is then not said to have no samples', async ({ page }) => {
+  await page.route(/\/(spans|costs)\?|SelectQuantities/, async (route) => {
+    const headers = { 'X-Flamestore-Partial': 'true', 'X-Flamestore-Missing': 'ingester-1' };
+    await route.fulfill({ response: await route.fetch(), headers });
+  });
+  const warning = page.getByRole('alert');
+  for (const path of ['', '?costs=service', `request?id=${'f'.repeat(16)}`]) {
+    await page.goto(path);
+    await expect(warning).toHaveText(/incomplete\. Missing: ingester-1\.$/);
+  }
+  await expect(page.locator('.empty h2')).toHaveText('The id is not in the profiles that could be read');
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+  await press(page, 'Try again');
+  await expect(warning).toHaveCount(0);
+});

@@ -1,6 +1,7 @@
 import { useEffect } from 'preact/hooks';
 import { Header } from './components/header';
 import { Keys } from './components/keys';
+import { PartialAnswers } from './components/notices';
 import { ReadAddress } from './components/query-text';
 import { TenantDialog } from './components/tenant-dialog';
 import { AdhocPage } from './pages/adhoc';
@@ -108,6 +109,7 @@ export function App() {
       {(login || !kiosk.value) && <Header login={login} />}
       <main id="content" class={kiosk.value && !login ? 'kiosk' : ''} tabIndex={-1}>
         {heading && <h1 class={kiosk.value ? '' : 'visually-hidden'}>{title}</h1>}
+        <PartialAnswers />
         {login ? <LoginPage optional={allowed} /> : <Content />}
       </main>
       <Keys />

@@ -53,7 +53,7 @@ export class Adhoc {
   constructor(private readonly client: Client) {}
 
   private async ask(method: string, message: unknown, signal?: AbortSignal): Promise<unknown> {
-    return (await this.client.call(SERVICE + method, message, signal)).body;
+    return this.client.call(SERVICE + method, message, signal);
   }
 
   async list(signal?: AbortSignal): Promise<Upload[]> {

@@ -16,11 +16,8 @@ export interface Credentials {
   authorization?: string | undefined;
 }
 
-export interface Answer {
-  body: unknown;
-  /** Something of what was asked for is missing: the server says so in a header. */
-  partial: boolean;
-}
+/** For the calls of a signal that got a partial answer: what the server names as missing, which may be nothing. */
+export const missing = new WeakMap<AbortSignal, string>();
 
 export class Client {
   constructor(
@@ -31,14 +28,14 @@ export class Client {
     private readonly onRefused: (status: number) => void = () => {},
   ) {}
 
-  async call(method: string, message: unknown, signal?: AbortSignal): Promise<Answer> {
+  async call(method: string, message: unknown, signal?: AbortSignal): Promise<unknown> {
     const response = await this.fetch(method, {
       method: 'POST',
       headers: { 'Content-Type': 'application/json', Accept: 'application/json; allow-utf8-labelnames=true' },
       body: JSON.stringify(message),
       signal: signal ?? null,
     });
-    return { body: await response.json(), partial: response.headers.get('X-Flamestore-Partial') === 'true' };
+    return response.json();
   }
 
   async json(path: string, signal?: AbortSignal): Promise<unknown> {
@@ -66,6 +63,8 @@ export class Client {
         'unreachable',
       );
     }
+    if (init.signal && response.headers.get('X-Flamestore-Partial') === 'true')
+      missing.set(init.signal, response.headers.get('X-Flamestore-Missing') ?? '');
     if (response.ok) return response;
     if (response.status === 401 || response.status === 403) this.onRefused(response.status);
     throw await failure(response);

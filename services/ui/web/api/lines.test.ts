@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { readLines } from './lines';
 
-const read = (...builds: object[]) => readLines({ body: { builds }, partial: false }).builds;
+const read = (...builds: object[]) => readLines({ builds }).builds;
 
 test('only web addresses become links', () => {
   const urls = ['https://git.example/a#L1', 'http://git.example/a', 'javascript:alert(1)//https://', '//git.example'];

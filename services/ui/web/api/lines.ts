@@ -1,6 +1,5 @@
 /** `api/v1/lines`: the cost of one function by source line. All values are sums of the stored values. */
 
-import type { Answer } from './client';
 import { fields, list, number, string } from './decode';
 
 /** The file names that profilers write for an unknown file. */
@@ -42,7 +41,6 @@ export interface Lines {
   omittedBuilds: number;
   /** The selection was too large to keep its lines. */
   functionsOnly: boolean;
-  partial: boolean;
 }
 
 /** Addresses are made from labels, which any client can set. */
@@ -70,7 +68,7 @@ function readFile(value: unknown): FileCost {
 
 const shortened = (text: string) => (/^[0-9a-f]+$/i.test(text) ? text.slice(0, SHORT_HASH) : text);
 
-export function readLines({ body, partial }: Answer): Lines {
+export function readLines(body: unknown): Lines {
   const answer = fields(body);
   const all = list(answer.builds, fields);
   const severalServices = new Set(all.map(({ service }) => service)).size > 1;
@@ -92,5 +90,5 @@ export function readLines({ body, partial }: Answer): Lines {
       omittedLines: number(b.omittedLines),
     };
   });
-  return { builds, omittedBuilds: number(answer.omittedBuilds), functionsOnly: answer.functionsOnly === true, partial };
+  return { builds, omittedBuilds: number(answer.omittedBuilds), functionsOnly: answer.functionsOnly === true };
 }

@@ -2,7 +2,7 @@
 
 import { type FlameGraph, fromLevels, type Levels, weighted } from '../flame/graph';
 import { MINUTE, type Period, type Range } from '../query/time';
-import type { Answer, Client } from './client';
+import type { Client } from './client';
 import { type Comparison, readComparison } from './comparison';
 import { fields, type Labels, labels, list, number, string } from './decode';
 import { type Lines, readLines } from './lines';
@@ -59,8 +59,6 @@ export interface QuantityOptions {
 }
 
 export interface MergedGraph extends FlameGraph {
-  /** Some blocks could not be read. */
-  partial: boolean;
   /** The summary of the selection, if the graph is weighted. */
   summary: SeriesSummary | undefined;
   /** At most this part of the total is attributed to wrong stacks. Sums are exact. */
@@ -161,7 +159,7 @@ function exemplar(value: unknown): Exemplar {
 export class Querier {
   constructor(private readonly client: Client) {}
 
-  private ask(method: string, message: unknown, signal?: AbortSignal): Promise<Answer> {
+  private ask(method: string, message: unknown, signal?: AbortSignal): Promise<unknown> {
     return this.client.call(QUERIER + method, message, signal);
   }
 
@@ -169,22 +167,21 @@ export class Querier {
   private async merge(selection: Selection, options: object, signal?: AbortSignal) {
     const { values } = selection;
     const message = values ? { ...select(selection), weighted: true } : selectMerge(selection);
-    const { body, partial } = await this.ask('SelectMergeStacktraces', { ...message, ...options }, signal);
+    const body = await this.ask('SelectMergeStacktraces', { ...message, ...options }, signal);
     const answer = fields(body);
     if (values && !answer.quantity) throw new Error('The server is too old to compute means. Upgrade it.');
     const quantity = fields(answer.quantity);
     const summary = readSummary(quantity.summary);
     const mean = number(quantity.scale);
     const scales = { mean, perInstance: number(quantity.scalePerInstance), sum: mean * summary.coveredSeconds };
-    return { answer, partial, quantity, summary, scale: values ? scales[values] : 1 };
+    return { answer, quantity, summary, scale: values ? scales[values] : 1 };
   }
 
   async flameGraph(selection: Selection, maxNodes: number, signal?: AbortSignal): Promise<MergedGraph> {
-    const { answer, partial, quantity, summary, scale } = await this.merge(selection, { maxNodes }, signal);
+    const { answer, quantity, summary, scale } = await this.merge(selection, { maxNodes }, signal);
     const graph = fromLevels(levels(answer.flamegraph), 'single');
     return {
       ...(selection.values ? weighted(graph, scale) : graph),
-      partial,
       summary: selection.values && summary,
       weightError: number(quantity.weightError),
     };
@@ -213,7 +210,7 @@ export class Querier {
   /** The call graph for Graphviz. */
   async dot(selection: Selection, signal?: AbortSignal): Promise<string> {
     const message = { ...selectMerge(selection), format: 'PROFILE_FORMAT_DOT' };
-    return string(fields((await this.ask('SelectMergeStacktraces', message, signal)).body).dot);
+    return string(fields(await this.ask('SelectMergeStacktraces', message, signal)).dot);
   }
 
   async lines(selection: Selection, name: string, signal?: AbortSignal): Promise<Lines> {
@@ -221,13 +218,13 @@ export class Querier {
   }
 
   async missingNames(selection: Selection, signal?: AbortSignal): Promise<MissingNames> {
-    const { body } = await this.client.call('api/v1/debuginfo/missing', { selection: select(selection) }, signal);
+    const body = await this.client.call('api/v1/debuginfo/missing', { selection: select(selection) }, signal);
     return readMissingNames(body);
   }
 
   async diff(left: Selection, right: Selection, maxNodes: number, signal?: AbortSignal): Promise<FlameGraph> {
     const message = { left: { ...selectMerge(left), maxNodes }, right: { ...selectMerge(right), maxNodes } };
-    const { body } = await this.ask('Diff', message, signal);
+    const body = await this.ask('Diff', message, signal);
     return fromLevels(levels(fields(body).flamegraph), 'difference');
   }
 
@@ -239,7 +236,7 @@ export class Querier {
     signal?: AbortSignal,
   ): Promise<Comparison> {
     const message = { left: select(left), right: select(right), ...options };
-    return readComparison((await this.client.call('api/v1/compare', message, signal)).body);
+    return readComparison(await this.client.call('api/v1/compare', message, signal));
   }
 
   async quantities(selection: Selection, options: QuantityOptions, signal?: AbortSignal): Promise<Quantities> {
@@ -250,7 +247,7 @@ export class Querier {
       ...(step && { step: step / 1000 }),
       ...(group && { groupBy: [group].flat() }),
     };
-    return readQuantities(selection.type, (await this.ask('SelectQuantities', message, signal)).body);
+    return readQuantities(selection.type, await this.ask('SelectQuantities', message, signal));
   }
 
   async heatmap(selection: Selection, spans: boolean, signal?: AbortSignal): Promise<HeatmapSlot[]> {
@@ -261,7 +258,7 @@ export class Querier {
       queryType: `HEATMAP_QUERY_TYPE_${kind}`,
       exemplarType: `EXEMPLAR_TYPE_${kind}`,
     };
-    const { body } = await this.ask('SelectHeatmap', message, signal);
+    const body = await this.ask('SelectHeatmap', message, signal);
     return list(fields(body).series, fields).flatMap((series) =>
       list(series.slots, (one) => {
         const slot = fields(one);
@@ -283,25 +280,25 @@ export class Querier {
     signal?: AbortSignal,
   ): Promise<Labels[]> {
     const message = { labelNames: names, matchers, ...lookup(range) };
-    const { body } = await this.ask('Series', message, signal);
+    const body = await this.ask('Series', message, signal);
     return list(fields(body).labelsSet, (set) => labels(fields(set).labels));
   }
 
   async labelNames(selector: string, range: Range, signal?: AbortSignal): Promise<string[]> {
     const message = { matchers: [selector], ...lookup(range) };
-    const { body } = await this.ask('LabelNames', message, signal);
+    const body = await this.ask('LabelNames', message, signal);
     return list(fields(body).names, string);
   }
 
   async labelValues(name: string, selector: string, range: Range, signal?: AbortSignal): Promise<string[]> {
     const message = { name, matchers: [selector], ...lookup(range) };
-    const { body } = await this.ask('LabelValues', message, signal);
+    const body = await this.ask('LabelValues', message, signal);
     return list(fields(body).names, string);
   }
 
   /** Whether the tenant has any data, and from when to when. */
   async stored(signal?: AbortSignal): Promise<{ any: boolean; oldest: number; newest: number }> {
-    const body = fields((await this.ask('GetProfileStats', {}, signal)).body);
+    const body = fields(await this.ask('GetProfileStats', {}, signal));
     return {
       any: body.dataIngested === true,
       oldest: number(body.oldestProfileTime),

@@ -110,7 +110,6 @@ export function GraphCard({
                 {graph.weightError > NOTABLE_ERROR && (
                   <span class="warning">Up to {formatShare(graph.weightError, 1)} may belong to other stacks.</span>
                 )}
-                {graph.partial && <span class="warning">Some blocks could not be read: this is not everything.</span>}
               </header>
               <UnnamedFrames graph={graph} selection={shown} />
               <GraphPanel

@@ -99,7 +99,6 @@ function Builds({ lines, unit }: { lines: Lines; unit: Unit | undefined }) {
   const several = lines.builds.length + lines.omittedBuilds > 1 && lines.builds.some(hasLines);
   return (
     <div class="stack">
-      {lines.partial && <p class="warning">Some blocks could not be read: this is not everything.</p>}
       {several && <BuildChoice lines={lines} chosen={build} />}
       {build.files.map((file, i) => (
         <FileLines key={`${i} ${file.file}`} file={file} total={build.total} unit={unit} />

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { ApiError } from '../api/client';
-import type { Loaded } from '../state/load';
+import { type Loaded, partialAnswers } from '../state/load';
 import { identity } from '../state/session';
 
 /** Advice for the user about an error. */
@@ -26,6 +26,18 @@ export function Problem({ error, retry }: { error: Error; retry?: () => void }) 
         </button>
       )}
     </div>
+  );
+}
+
+/** One warning for all partial answers of a page. */
+export function PartialAnswers() {
+  const all = partialAnswers.value;
+  if (all.length === 0) return null;
+  const names = [...new Set(all.map(({ lacks }) => lacks))].filter(Boolean).join('; ');
+  return (
+    <p class="notice error" role="alert">
+      Some profiles could not be read, so this page is incomplete.{names && ` Missing: ${names}.`}
+    </p>
   );
 }
 

@@ -193,6 +193,13 @@ export function RequestPage() {
         {(found) =>
           found.rows.length > 0 ? (
             <Found id={id} found={found} />
+          ) : answer.partial ? (
+            <div class="empty">
+              <h2>The id is not in the profiles that could be read</h2>
+              <button type="button" onClick={answer.retry}>
+                Try again
+              </button>
+            </div>
           ) : (
             <div class="empty">
               <h2>No samples have this id</h2>

@@ -1,6 +1,8 @@
 /** Asks the server for what a component shows, and keeps the old answer while the next one is under way. */
 
+import { signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { missing } from '../api/client';
 import { now } from './time';
 
 export interface Loaded<T> {
@@ -9,6 +11,8 @@ export interface Loaded<T> {
   loading: boolean;
   /** The data answers an earlier question. */
   stale: boolean;
+  /** The server could not read everything. */
+  partial: boolean;
   cancel(): void;
   retry(): void;
 }
@@ -19,7 +23,11 @@ interface State<T> {
   data: T | undefined;
   error: Error | undefined;
   loading: boolean;
+  lacks?: string | undefined;
 }
+
+/** What is missing in each partial answer of the page. */
+export const partialAnswers = signal<readonly { lacks: string }[]>([]);
 
 /**
  * `key` names the question: a new one asks again, and `undefined` asks nothing. A refresh asks the same again.
@@ -46,7 +54,8 @@ export function useLoad<T>(key: string | undefined, ask: (signal: AbortSignal) =
     setState((s) => ({ ...s, loading: true, error: undefined }));
     latest.current(controller.signal).then(
       (data) => {
-        if (!controller.signal.aborted) setState({ key, subject, data, error: undefined, loading: false });
+        if (controller.signal.aborted) return;
+        setState({ key, subject, data, error: undefined, loading: false, lacks: missing.get(controller.signal) });
       },
       (error: unknown) => {
         if (controller.signal.aborted) return;
@@ -58,8 +67,18 @@ export function useLoad<T>(key: string | undefined, ask: (signal: AbortSignal) =
 
   const outdated = state.key !== key;
   const data = state.subject !== subject || (outdated && state.error) ? undefined : state.data;
+  const lacks = data === undefined || key === undefined ? undefined : state.lacks;
+  useEffect(() => {
+    if (lacks === undefined) return;
+    const own = { lacks };
+    partialAnswers.value = [...partialAnswers.value, own];
+    return () => {
+      partialAnswers.value = partialAnswers.value.filter((one) => one !== own);
+    };
+  }, [lacks]);
   return {
     data,
+    partial: lacks !== undefined,
     error: state.error,
     loading: state.loading,
     stale: data !== undefined && outdated,
