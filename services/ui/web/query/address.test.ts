@@ -45,3 +45,16 @@ test('ids become parameters, and the result needs no second reading', async () =
   expect(changes).toEqual({ query: A, filter: A, span: '01' });
   expect(textsOf(new URLSearchParams(changes as Record<string, string>))).toEqual([]);
 });
+
+test.each<Record<string, string>>([
+  { query: '{span_id="01"} vs {span_id="02"}' },
+  { query: '{} vs {trace_id="02"}' },
+  { query: A, leftQuery: '{span_id="01"}' },
+  { filter: '{span_id="01"}' },
+])('an id that the page would lose is refused: %o', async (params) => {
+  await expect(expanded(params)).rejects.toThrow('span_id');
+});
+
+test('an id of both sides becomes a parameter', async () => {
+  expect(await expanded({ query: '{a="1", trace_id="01"} vs {trace_id="01"}' })).toMatchObject({ trace: '01' });
+});

@@ -1,6 +1,6 @@
 /** Turns the text queries of an address into the parameters that the controls show and change. */
 
-import { formatQuery, type Matcher, parseQuery, type Query } from './selector';
+import { formatMatcher, formatQuery, type Matcher, parseQuery, type Query } from './selector';
 import { formatDuration, type Span, shift } from './time';
 
 type Changes = Record<string, string | null>;
@@ -20,6 +20,8 @@ export function textsOf(params: URLSearchParams): string[] {
 
 const plain = ({ type, matchers }: Query) => formatQuery({ type, matchers: matchers.filter((one) => !isId(one)) });
 
+const idsOf = (side: Query | undefined) => String((side?.matchers ?? []).filter(isId).map(formatMatcher).sort());
+
 /** `read` gives the sides of a text. */
 export async function expandQueries(
   params: URLSearchParams,
@@ -35,6 +37,11 @@ export async function expandQueries(
   ]);
   const [baseline, selection] = [sides.at(-2), sides.at(-1)];
   const left = baseline ?? givenLeft;
+  if (idsOf(filter)) throw new Error('A label filter cannot have span_id or trace_id.');
+  if (left && idsOf(left) !== idsOf(selection))
+    throw new Error(
+      'Both sides of a comparison must have the same span_id and trace_id. Requests compares one span with usual ones.',
+    );
   const changes: Changes = {
     ...(filter && { filter: plain({ ...filter, type: '' }) }),
     ...(selection && { query: plain(selection), rightQuery: null }),
