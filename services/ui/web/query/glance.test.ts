@@ -3,11 +3,11 @@ import { readSummary, type Series } from '../api/quantities';
 import { growthOf, outliersOf, versionOf } from './glance';
 import { MINUTE } from './time';
 
-/** One instance with a value for each minute, from the minute `from` on. */
-function series(labels: Record<string, string>, from: number, values: number[]): Series {
+/** A series with a value for each minute, from the minute `from` on. */
+function series(labels: Record<string, string>, from: number, values: number[], instances = 1): Series {
   return {
     labels,
-    summary: readSummary({ firstTime: from * MINUTE, lastTime: (from + values.length) * MINUTE }),
+    summary: readSummary({ instances, firstTime: from * MINUTE, lastTime: (from + values.length) * MINUTE }),
     points: values.map((value, i) => ({
       time: (from + i) * MINUTE,
       value,
@@ -29,6 +29,16 @@ test('the version is the first label that changes, and a canary runs beside its 
   // After a rollback, the old version runs again.
   expect(versionOf([old(30), next], ['version', 'commit'])).toEqual({ running: ['a'], deploy: undefined });
   expect(versionOf([next], ['release'])).toBeUndefined();
+});
+
+test('a canary is not the predecessor of a deploy', () => {
+  const previous = (oldMinutes: number, canaryMinutes: number) => {
+    const old = series({ v: 'old' }, 0, flat(1, oldMinutes), 9);
+    const canary = series({ v: 'canary' }, 10, flat(1, canaryMinutes));
+    return versionOf([old, canary, series({ v: 'new' }, 40, flat(1, 20))], ['v'])?.deploy?.previousVersion;
+  };
+  expect([previous(42, 5), previous(30, 5), previous(41, 35)]).toEqual(['old', 'old', 'old']);
+  expect(previous(10, 30)).toBe('canary');
 });
 
 test('an outlier is above the pods of its own time, and not only once', () => {

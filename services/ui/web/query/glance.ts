@@ -26,13 +26,18 @@ export function versionOf(series: readonly Series[], labels: readonly string[]):
         name,
         first: Math.min(...own.map((one) => one.firstTime)),
         last: Math.max(...own.map((one) => one.lastTime)),
+        instances: sum(own.map((one) => one.instances)),
       };
     })
     .sort((a, b) => b.first - a.first);
   const end = Math.max(...versions.map(({ last }) => last));
   const running = versions.filter(({ last }) => end - last < SAME_TIME);
   const [newest] = running;
-  const previous = newest && versions.find(({ first }) => newest.first - first >= SAME_TIME);
+  // As in findings, the predecessor is the largest version just before the deploy, or else the one that ended last.
+  const before = (newest?.first ?? 0) - SAME_TIME;
+  const [previous] = versions
+    .filter(({ first }) => first <= before)
+    .sort((a, b) => Math.min(b.last, before) - Math.min(a.last, before) || b.instances - a.instances);
   return {
     running: running.map(({ name }) => name),
     deploy: newest &&
