@@ -58,3 +58,9 @@ test.each<Record<string, string>>([
 test('an id of both sides becomes a parameter', async () => {
   expect(await expanded({ query: '{a="1", trace_id="01"} vs {trace_id="01"}' })).toMatchObject({ trace: '01' });
 });
+
+test('a result that would need a second reading is an error', async () => {
+  const short = async () => [{ type: 'cpu', matchers: [] }];
+  const changes = expandQueries(new URLSearchParams({ query: 'x' }), { from: 'now-1h', until: 'now' }, CLOCK, short);
+  await expect(changes).rejects.toThrow('cannot show the query cpu{}');
+});

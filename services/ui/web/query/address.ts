@@ -18,7 +18,12 @@ export function textsOf(params: URLSearchParams): string[] {
   return texts.map((text) => text ?? '').filter((text) => parseQuery(text)?.matchers.some(isId) ?? true);
 }
 
-const plain = ({ type, matchers }: Query) => formatQuery({ type, matchers: matchers.filter((one) => !isId(one)) });
+function plain({ type, matchers }: Query): string {
+  const text = formatQuery({ type, matchers: matchers.filter((one) => !isId(one)) });
+  // The page would wait for ever for this text to be read.
+  if (!parseQuery(text)) throw new Error(`The UI cannot show the query ${text}.`);
+  return text;
+}
 
 const idsOf = (side: Query | undefined) => String((side?.matchers ?? []).filter(isId).map(formatMatcher).sort());
 

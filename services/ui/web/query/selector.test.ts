@@ -6,6 +6,7 @@ test.each([
   'process_cpu:cpu:nanoseconds:cpu:nanoseconds{a="b", c!="d", e=~"x|y", f!~"z", "k8s.pod"="p \\"1\\"", g="c:\\\\d\\n"}',
   'memory:inuse_space:bytes::{service="x", type="y"}',
   '{"service"="x", "type"="y", offset="10m", a="} vs {"}',
+  '{"__name__"="process_cpu", "__profile_type__"=~"memory.*"}',
   '{}',
 ])('%s survives a round trip', (text) => {
   const query = parseQuery(text);

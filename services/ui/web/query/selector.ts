@@ -35,19 +35,19 @@ export function formatSelector(matchers: readonly Matcher[]): string {
 
 const isFullType = (type: string) => type.includes(':');
 
-/** Without a full type id, `service` and `type` are words of the language, so labels with these names are quoted. */
+/** Without a full type id, these are words of the language, so labels with these names are quoted. */
+const WORDS = ['service', 'type', '__profile_type__', '__name__'];
+
 export function formatQuery({ type, matchers, offset }: Query): string {
   const parts = matchers.map((one) => {
     const text = formatMatcher(one);
-    return isFullType(type) ? text : text.replace(/^(service|type)\b/, '"$1"');
+    return isFullType(type) || !WORDS.includes(one.name) ? text : text.replace(one.name, quote);
   });
   return `${type}{${[...parts, ...(offset ? [`offset=${formatDuration(offset)}`] : [])].join(', ')}}`;
 }
 
 const QUOTED = String.raw`"(?:[^"\\]|\\["\\n])*"`;
 const MATCHER = new RegExp(String.raw`\s*(\w+|${QUOTED})(=~|!~|!=|=)(${QUOTED})(?:,|$)`, 'gy');
-/** Without a full type id, these are words of the language. */
-const WORDS = ['service', 'type', '__profile_type__', '__name__'];
 
 const unquote = (text: string) =>
   text.startsWith('"') ? text.slice(1, -1).replace(/\\(.)/g, (_, c) => (c === 'n' ? '\n' : c)) : text;
