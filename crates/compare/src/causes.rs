@@ -328,7 +328,7 @@ impl Search<'_> {
             Key::Call(from, to) if from == function && change(key) / change(best.key) >= MIN_WRAPPED => Some(to),
             _ => None,
         };
-        let is_wrapper = best.set[0] == 0.0 && is_closure(&self.names[function as usize]);
+        let is_wrapper = self.totals[function as usize][0] == 0.0 && is_closure(&self.names[function as usize]);
         let function = is_wrapper.then(|| (0..keys.all.len()).find_map(wrapped)).flatten().unwrap_or(function);
         self.findings.push(Finding { best, function, caller, rivals, leaves, within, place, replaced: 0.0 });
     }

@@ -46,7 +46,7 @@ const SAME_LOAD: f64 = 1.05;
 pub(crate) const MIN_SAMPLES: f64 = 200.0;
 /// Maximum numbers of tested causes, and of the instances of a side that are read.
 const MAX_CAUSES: usize = 8;
-const MAX_INSTANCES: usize = 5;
+pub(crate) const MAX_INSTANCES: usize = 5;
 /// A cause with a larger relative change is never noise, so it does not count for the scatter.
 const GROSS_CHANGE: f64 = 0.3;
 /// No function differs by this factor between processes of equal code.

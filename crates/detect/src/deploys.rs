@@ -44,9 +44,9 @@ impl Deploy {
             let profiled = |run: &Run| fleet.load(run, from_ms, from_ms + MIN_AGE).profiled;
             profiled(&fleet.runs[self.new]) / profiled(&fleet.whole).max(1.0)
         };
-        let spread = part(scope.until_ms - MIN_AGE) - part(scope.from_ms - MIN_AGE);
+        let spread = || part(scope.until_ms - MIN_AGE) - part(scope.from_ms - MIN_AGE);
         let is_known = !self.contrast.suspects.is_empty() || !self.contrast.moved.is_empty();
-        is_known && !self.has_other_change && spread * self.contrast.rise(&[key]) >= 0.6 * rise
+        is_known && !self.has_other_change && spread() * self.contrast.rise(&[key]) >= 0.6 * rise
     }
 }
 
@@ -142,6 +142,9 @@ async fn is_taken_over<H: History>(
     suspect: &Suspect,
 ) -> Result<bool, H::Error> {
     let (old, start_ms) = (&fleet.runs[deploy.old], fleet.runs[deploy.new].from_ms);
+    if old.until_ms < start_ms + MIN_AGE {
+        return Ok(false);
+    }
     let former = old.scope(start_ms - FORMER, start_ms).parts(SLICES);
     let [before, after] = &deploy.contrast.windows;
     let [former_rate, old_rate, new_rate] =
@@ -151,7 +154,8 @@ async fn is_taken_over<H: History>(
         let is_given_up = now.value < then.value / 2.0 && now.score(then, 0.0) > 3.0;
         is_given_up && then.value * former_rate - now.value * old_rate >= 0.8 * suspect.rise() * new_rate
     };
-    Ok(reader.all_cells(&former).await?.iter().all(|cell| had_it(cell.share(&suspect.keys))))
+    let cells = reader.cells(former).await?;
+    Ok(!cells.is_empty() && cells.iter().all(|(_, cell)| had_it(cell.share(&suspect.keys))))
 }
 
 /// Returns whether a change came with a version, and not just at about its time.

@@ -5,7 +5,7 @@
 use flamestore_compare::CauseStacks;
 
 use crate::cell::Key;
-use crate::contrast::{explain, function_of, keys_of};
+use crate::contrast::{MAX_INSTANCES, explain, function_of, keys_of};
 use crate::deploys::start_of;
 use crate::detection::{Detected, DetectedKind, Sufficiency};
 use crate::fleet::{Fleet, Run};
@@ -27,6 +27,8 @@ const MIN_OUTGROWTH: f64 = 1.25;
 const MIN_FLAT_CELLS: usize = 3;
 /// Maximum number of earlier processes through which a leak is followed.
 const MAX_TRACED: usize = 8;
+/// An instance with a leak has on average this part of its growth, also if it was restarted.
+const MIN_AFFECTED: f64 = 0.1;
 /// A fast leak has added this part of the level of its process, and this many bytes.
 const MIN_FAST_GROWTH: f64 = 0.4;
 const MIN_FAST_BYTES: f64 = (64 << 20) as f64;
@@ -79,7 +81,7 @@ pub(crate) async fn regressions<H: History>(
                 (index..lives.len()).filter(has_it).max_by_key(|other| lives[*other].scope.until_ms).unwrap_or(index);
             let latest = leaks[last].iter().find(|other| other.cause.names[1] == leak.cause.names[1]).unwrap_or(leak);
             let (run, last_run) = (&fleet.runs[life.run], &fleet.runs[lives[last].run]);
-            let mut detected = describe(fleet, last_run, latest);
+            let mut detected = describe(fleet, last_run, latest, affected_part(reader, last_run, latest).await?);
             trace_back(reader, fleet, life, leak, &mut detected).await?;
             // It has ended if a later process lacks it, or if only versions from before it still run.
             let fixed_ms = time_of_fix(reader, &lives, lives[last].scope.until_ms, latest).await?;
@@ -257,8 +259,18 @@ fn ramp_of(levels: &Levels, keys: &[Key], measure: ValueMeaning) -> Option<Ramp>
     (ramp.growth() >= MIN_GROWTH * (early + ramp.base) && (outgrows || is_alone)).then_some(ramp)
 }
 
-fn describe(fleet: &Fleet, run: &Run, Leak { cause, ramp, sides, place }: &Leak) -> Detected {
+/// Returns the part of the instances of a run that have a leak.
+async fn affected_part<H: History>(reader: &mut Reader<'_, H>, run: &Run, leak: &Leak) -> Result<f64, H::Error> {
+    let (keys, [first, last]) = (keys_of(&leak.cause), &leak.sides);
+    let [cells] = reader.instances([&run.scope(first.scope.from_ms, last.scope.until_ms)], MAX_INSTANCES).await?;
+    let [low, high] = [first, last].map(|side| side.cell.share(&keys).value);
+    let affected = cells.iter().filter(|cell| cell.share(&keys).value - low >= MIN_AFFECTED * (high - low)).count();
+    Ok(if cells.is_empty() { 1.0 } else { affected as f64 / cells.len() as f64 })
+}
+
+fn describe(fleet: &Fleet, run: &Run, Leak { cause, ramp, sides, place }: &Leak, affected_part: f64) -> Detected {
     let instances = |run: &Run| fleet.load(run, sides[1].scope.from_ms, sides[1].scope.until_ms).instances().max(1.0);
+    let affected = (affected_part * instances(run)).max(1.0);
     let [before, after] = sides.each_ref().map(|Level { cell, value, .. }| {
         let share = cell.share(&function_of(cause));
         let estimate = share.estimate(0.0);
@@ -272,9 +284,9 @@ fn describe(fleet: &Fleet, run: &Run, Leak { cause, ramp, sides, place }: &Leak)
         before,
         after,
         change: ramp.growth() / sides[0].value,
-        cost: ramp.growth() * instances(run),
+        cost: ramp.growth() * affected,
         growth_per_hour: Some(ramp.slope * HOUR as f64),
-        affected_instances: instances(run).round() as u32,
+        affected_instances: affected.round() as u32,
         instances: instances(&fleet.whole).round() as u32,
         baseline: sides[0].scope.clone(),
         regressed: sides[1].scope.clone(),

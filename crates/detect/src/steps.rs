@@ -53,14 +53,14 @@ pub(crate) async fn regressions<H: History>(
     deploys: &[Deploy],
 ) -> Result<Vec<Detected>, H::Error> {
     let mut rises: Vec<Rise> = grid.keys(MIN_CHANGE).into_iter().flat_map(|k| rises(k, &grid.trace(&[k]))).collect();
+    rises.retain(|rise| !deploys.iter().any(|it| it.explains(windows.fleet, rise.key, &rise.scope, rise.size())));
     rises.sort_by(|a, b| b.score.total_cmp(&a.score));
     let (mut compared, mut located, mut found) = (Vec::<Contrast>::new(), 0, Vec::new());
     let is_late =
         |at: usize| rises[..at].iter().filter(|it| it.overlaps(&rises[at])).nth(MAX_LOCATED_TOGETHER - 1).is_some();
     let (late, early): (Vec<usize>, Vec<usize>) = (0..rises.len()).partition(|at| is_late(*at));
     for rise in early.into_iter().chain(late).map(|at| &rises[at]) {
-        let is_deployed = |deploy: &Deploy| deploy.explains(windows.fleet, rise.key, &rise.scope, rise.size());
-        if deploys.iter().any(is_deployed) || compared.iter().any(|contrast| shows(contrast, rise)) {
+        if compared.iter().any(|contrast| shows(contrast, rise)) {
             continue;
         }
         located += 1;

@@ -21,7 +21,8 @@ pub fn names_of(frame: &str) -> [Cow<'_, str>; 4] {
 
 /// Returns whether a function is defined within another one. Its name then says little, as that of a decorator's wrapper.
 pub fn is_closure(frame: &str) -> bool {
-    ["<locals>", "<lambda>", "(anonymous", "{{closure}}", "lambda$", "$$Lambda"].iter().any(|mark| frame.contains(mark))
+    let marks = ["<locals>", "<lambda>", "(anonymous)", "(anonymous:", "{{closure}}", "lambda$", "$$Lambda"];
+    marks.iter().any(|mark| frame.contains(mark))
 }
 
 /// Removes `[…]` and `<…>` after a name. Those at its start, as in `<T as Trait>::f` and `f.<locals>.g`, are no arguments.

@@ -379,6 +379,16 @@ fn a_leak_without_a_deploy_has_its_start_and_is_screened() {
 }
 
 #[test]
+fn a_leak_counts_the_pods_that_have_it() {
+    let found = [1, 3].map(|pods| {
+        let edit = |plan: &mut Plan| (plan.pods, plan.extras[0].machines) = (3, 0..pods);
+        only(&heap(|hours| 0.05 * hours, edit).0, 0..DAY)
+    });
+    assert_eq!(found.each_ref().map(|found| (found.affected_instances, found.instances)), [(1, 3), (3, 3)]);
+    assert!((found[1].cost / found[0].cost - 3.0).abs() < 0.15);
+}
+
+#[test]
 fn a_recent_leak_is_found_in_an_old_process() {
     let (service, name) = heap(|hours| 0.05 * hours, |plan| plan.extras[0].times[0].start = 21 * HOUR);
     let found = only(&service, 0..DAY);
