@@ -66,9 +66,19 @@ fn an_id_is_found_in_all_services_and_types_and_a_span_adds_up_over_profiles() {
         fleet.server.stop();
         fleet.server.start_again();
     }
-    has(&words(&fleet.run(0..10, &["spans", "shop"])), &["\n130 ms 50.0 ms cpu ", SLOW, " shop pay pod=a "]);
+    has(&words(&fleet.run(0..10, &["spans", "shop"])), &["\n130 ms 10.0 ms cpu ", SLOW, " shop pay pod=a "]);
     assert!(fleet.run(0..10, &["spans", "--id", "00000000000000ff"]).err.contains("no sample has this id"));
-    assert!(fleet.run(0..10, &["spans", "--id", "GET /pay"]).err.contains("is no id"));
+    assert!(fleet.run(0..10, &["spans", "--id", "GET /pay"]).err.contains("is not an id"));
+}
+
+#[test]
+fn a_trace_also_has_its_samples_outside_of_spans() {
+    let fleet = Fleet::start();
+    let samples = [("retry", SLOW, TRACE, 70 * MS), ("log", "", TRACE, 30 * MS), ("other", "", "", 500 * MS)];
+    push(&fleet, "shop", 0, ["cpu", "nanoseconds"], &samples);
+    let report = fleet.run(0..10, &["spans", "--id", TRACE, "-o", "json"]).json();
+    let rows = report["rows"].as_array().unwrap().iter().map(|row| json!([row["spanId"], row["value"]]));
+    assert_eq!(rows.collect::<Vec<_>>(), [json!([SLOW, 70 * MS]), json!([null, 30 * MS])]);
 }
 
 #[test]

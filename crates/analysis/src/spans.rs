@@ -32,38 +32,37 @@ impl Session {
         let SpansRequest { select, readings, limit } = request;
         let read = async |query, id: Option<AnyId>| {
             let max_spans = (self.max_bytes / SPAN_BYTES).max(2 * limit);
-            let table = self.fold(query, Table { id, max_spans, ..Table::default() }, Table::add_part).await?;
-            blocking(move || table.finish(limit)).await
+            self.fold(query, Table { id, max_spans, ..Table::default() }, Table::add_part).await
         };
         if readings.is_empty() {
-            return read(Query::Spans(select), None).await;
+            let table = read(Query::Spans(select), None).await?;
+            return blocking(move || table.finish(limit)).await;
         }
+        let totals = |select| Query::Points(TreeQuery::whole(select));
         for id in readings {
-            for query in queries(select.clone(), id) {
-                let report = read(query, Some(id)).await?;
-                if report.matched > 0 {
-                    return Ok(SpanReport { kind: Some(id.kind().to_owned()), ..report });
+            let select = select.clone();
+            let table = match id {
+                AnyId::Span(span) => read(Query::Spans(Select { span_ids: vec![span], ..select }), Some(id)).await?,
+                AnyId::Profile(one) => read(totals(Select { profile_ids: vec![one], ..select }), Some(id)).await?,
+                AnyId::Trace(trace) => {
+                    let select = Select { trace_ids: vec![trace], ..select };
+                    let totals = read(totals(select.clone()), Some(id)).await?;
+                    if totals.matched == 0 {
+                        continue;
+                    }
+                    read(Query::Spans(select), Some(id)).await?.with_rest_of(totals)
                 }
+            };
+            if table.matched > 0 {
+                let report = blocking(move || table.finish(limit)).await?;
+                return Ok(SpanReport { kind: Some(id.kind().to_owned()), ..report });
             }
         }
         Ok(SpanReport::default())
     }
 }
 
-/// Returns the queries to try for an id. Samples can have a trace without a span.
-fn queries(select: Select, id: AnyId) -> Vec<Query> {
-    let totals = |select| Query::Points(TreeQuery::whole(select));
-    match id {
-        AnyId::Span(id) => vec![Query::Spans(Select { span_ids: vec![id], ..select })],
-        AnyId::Trace(id) => {
-            let select = Select { trace_ids: vec![id], ..select };
-            vec![Query::Spans(select.clone()), totals(select)]
-        }
-        AnyId::Profile(id) => vec![totals(Select { profile_ids: vec![id], ..select })],
-    }
-}
-
-#[derive(PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct Key {
     profile_type: Arc<str>,
     service: Arc<str>,
@@ -122,6 +121,19 @@ impl Table {
             (usual.spans, usual.total) =
                 (usual.spans + self.matched - matched_before, usual.total.saturating_add(total));
         }
+    }
+
+    /// Adds the samples that are in no span. `totals` has all samples, without their spans.
+    fn with_rest_of(mut self, mut totals: Table) -> Table {
+        for (key, span) in &self.spans {
+            if let Some(rest) = totals.spans.get_mut(&Key { span_id: 0, ..key.clone() }) {
+                rest.first.value = rest.first.value.saturating_sub(span.first.value);
+            }
+        }
+        totals.spans.retain(|_, rest| rest.first.value > 0);
+        self.matched += totals.spans.len();
+        self.spans.extend(totals.spans);
+        self
     }
 
     /// Empties the table, and returns its most expensive spans. Times come before other profile types.

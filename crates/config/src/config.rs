@@ -412,7 +412,7 @@ impl Config {
         }
         let frame_ancestors = read.list("ui.frame_ancestors");
         for text in frame_ancestors.iter().filter(|text| !is_origin_pattern(text)) {
-            problems.push(format!("ui.frame_ancestors: {text:?} is no origin such as https://portal.example.org"));
+            problems.push(format!("ui.frame_ancestors: {text:?} is not an origin such as https://portal.example.org"));
         }
         let wal_dir = match read.text("ingester.wal_dir") {
             none if none.is_empty() => data_path.join("wal"),

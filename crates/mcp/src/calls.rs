@@ -39,7 +39,7 @@ impl Toolbox {
                     (share(node), vec![percentage(share(node)), show(node.total), arguments.shown(name)])
                 };
                 Table {
-                    header: header(&["share", "mean", column]),
+                    header: header(&["share", if scope.id.is_some() { "sum" } else { "mean" }, column]),
                     rows: calls.iter().take(arguments.max_rows()).map(row).collect(),
                     all: (calls.len(), calls.iter().map(share).sum()),
                     words: (noun, "the function"),

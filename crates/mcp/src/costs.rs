@@ -6,6 +6,7 @@ use flamestore_model::{Fault, ProfileType, QueryText, TypeWanted};
 use flamestore_report::costs::{CostRow, UncountedServices};
 
 use crate::arguments::Arguments;
+use crate::links::pair;
 use crate::page::{Page, Table, header, percentage};
 use crate::scope::{self, HOUR_MS, Period};
 use crate::tools::Tool;
@@ -66,6 +67,7 @@ impl Toolbox {
             ("service", Some(row)) => (Tool::TopFunctions, same.with("service", &*row.name)),
             _ => (Tool::Services, period.fixed_in(arguments.only(&["labels"]))),
         };
-        Ok(Page { notes, tables: vec![table], next, link: self.links.to("", period.link_parameters()) })
+        let link = self.links.to("", [vec![pair("costs", by)], period.link_parameters()].concat());
+        Ok(Page { notes, tables: vec![table], next, link })
     }
 }

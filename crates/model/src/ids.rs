@@ -27,7 +27,7 @@ impl AnyId {
     /// 64 bits.
     ///
     /// # Errors
-    /// `Invalid` if it is no id.
+    /// `Invalid` if it is not an id.
     pub fn readings(text: &str) -> Result<Vec<AnyId>, Fault> {
         let text = text.trim();
         let is_hex = (8..=32).contains(&text.len()) && text.bytes().all(|c| c.is_ascii_hexdigit());
@@ -35,7 +35,7 @@ impl AnyId {
         let span = number.filter(|_| text.len() <= 16).map(|number| AnyId::Span(number as u64));
         let readings = [span, number.map(AnyId::Trace), ProfileId::parse(text).map(AnyId::Profile)];
         Some(Vec::from_iter(readings.into_iter().flatten())).filter(|all| !all.is_empty()).ok_or_else(|| {
-            Fault::invalid(format!("{text:?} is no id: a span has 16 hex digits, a trace 32, and a profile a UUID"))
+            Fault::invalid(format!("{text:?} is not an id: a span has 16 hex digits, a trace 32, and a profile a UUID"))
         })
     }
 

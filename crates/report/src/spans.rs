@@ -52,16 +52,17 @@ pub struct SpanName {
 impl SpanReport {
     pub const COLUMNS: [&str; 8] = ["value", "usual", "type", "time", "id", "service", "name", "labels"];
 
-    /// Formats a row. `usual` is the mean of the spans with its name.
+    /// Formats a row. `usual` is the mean of the other spans with its name.
     pub fn cells(&self, row: &SpanRow) -> [String; 8] {
         let profile_type = ProfileType::parse(&row.profile_type).ok();
         let measure = Measure::of(profile_type.as_ref().map_or("", |it| &it.sample_unit));
         let label = |name: &str| row.labels.get(name).map_or("-", String::as_str).to_owned();
-        let usual = self.names.iter().find(|usual| Some(&usual.name) == row.labels.get(SPAN_NAME));
+        let named = self.names.iter().find(|all| Some(&all.name) == row.labels.get(SPAN_NAME) && all.spans > 1);
+        let usual = named.map(|all| all.total.saturating_sub(row.value) as f64 / (all.spans - 1) as f64);
         let others = row.labels.iter().filter(|(name, _)| ![SERVICE_NAME, SPAN_NAME].contains(&name.as_str()));
         [
             measure.show(row.value),
-            usual.map_or("-".to_owned(), |usual| measure.show_mean(usual.total as f64 / usual.spans as f64)),
+            usual.map_or("-".to_owned(), |usual| measure.show_mean(usual)),
             profile_type.map_or(row.profile_type.clone(), |it| it.sample_type),
             rfc3339(row.start_ms),
             row.id().to_owned(),

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::{Request, State};
-use axum::response::{IntoResponse, Response};
+use axum::response::{AppendHeaders, IntoResponse, Response};
 use flamestore_auth::{AccessRole, AuthMethod, Principal, SESSION_LIFETIME, TenantScope};
 use flamestore_config::Config;
 use flamestore_model::{Fault, Kind};
@@ -66,7 +66,7 @@ async fn log_in(State(sessions): State<Arc<Sessions>>, request: Request) -> Resp
     };
     match checked.await {
         Ok((principal, session)) => {
-            let cookie = sessions.cookie(&parts, &session, SESSION_LIFETIME);
+            let cookie = sessions.cookie(&parts, &session, SESSION_LIFETIME, sessions.allows_frames);
             ([(SET_COOKIE, cookie)], sessions.describe(Some(&principal))).into_response()
         }
         Err(fault) => {
@@ -78,7 +78,9 @@ async fn log_in(State(sessions): State<Arc<Sessions>>, request: Request) -> Resp
 }
 
 async fn log_out(State(sessions): State<Arc<Sessions>>, parts: Parts) -> Response {
-    (StatusCode::NO_CONTENT, [(SET_COOKIE, sessions.cookie(&parts, "", Duration::ZERO))]).into_response()
+    // Browsers keep a partitioned cookie beside a plain one, and the setting may have changed since the login.
+    let ended = [false, true].map(|for_frames| (SET_COOKIE, sessions.cookie(&parts, "", Duration::ZERO, for_frames)));
+    (StatusCode::NO_CONTENT, AppendHeaders(ended)).into_response()
 }
 
 impl Sessions {
@@ -114,12 +116,12 @@ impl Sessions {
     }
 
     /// Returns the value of `Set-Cookie`. The path keeps the cookie from other applications on the same host.
-    fn cookie(&self, parts: &Parts, session: &str, lifetime: Duration) -> String {
+    fn cookie(&self, parts: &Parts, session: &str, lifetime: Duration, for_frames: bool) -> String {
         let prefix = parts.extensions.get::<PathPrefix>().map(|prefix| &*prefix.0);
         let path = self.base_path.as_deref().or(prefix).unwrap_or("/");
         // Browsers send this header, and accept a secure cookie, with HTTPS and on loopback addresses.
         let accepts_secure = is_https(parts) || parts.headers.contains_key("sec-fetch-site");
-        let same_site = if self.allows_frames && accepts_secure {
+        let same_site = if for_frames && accepts_secure {
             // Each site that has a frame gets a session of its own, so no other site can use it.
             "None; Secure; Partitioned"
         } else if is_https(parts) {

@@ -112,5 +112,5 @@ fn read(client: &Client, run: impl FnOnce(&Client) -> Result<Exit, Failure>) -> 
     }
 }
 
-const PARTIAL: &str = "the answer is partial: the server cannot read all blocks of this time, see `flamectl blocks list`, or only \
-     summaries of it remain";
+const PARTIAL: &str = "the answer is partial: an ingester is down, a block cannot be read (see `flamectl blocks list`), or only \
+     summaries of this time remain";

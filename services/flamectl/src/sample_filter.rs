@@ -18,7 +18,7 @@ pub(crate) struct SampleFilter {
     #[arg(long, value_name = "FUNCTION")]
     hide: Vec<String>,
 
-    /// Count only the samples of this trace, span or profile. Values are then sums.
+    /// Count only the samples of this trace (32 hex digits), span (16) or profile. Values are then sums.
     #[arg(long, value_parser = first_reading)]
     id: Option<AnyId>,
 }

@@ -13,7 +13,7 @@ const NANOS_PER_MILLI: i64 = 1_000_000;
 pub(crate) fn nothing(client: &Client, what: &str, range: Range) -> Failure {
     let found = format!("there are no profiles of {what} from {range}");
     if ["span_id=", "trace_id=", "profile_id="].iter().any(|id| what.contains(id)) {
-        return Failure::nothing(format!("{found}; ids are no labels: use --id"));
+        return Failure::nothing(format!("{found}; ids are not labels: use --id"));
     }
     // The limits are unknown if the server does not have this endpoint or if the query has several tenants.
     let limits = client.get(LIMITS).ok().and_then(|text| serde_json::from_str(&text).ok());
