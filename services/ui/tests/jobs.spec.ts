@@ -245,6 +245,9 @@ test('the hottest function of a trace takes one click, and its difference from u
   await expect(functions(page).first()).toContainText('main.checkFraud');
   expect(await cells(functions(page).first())).toMatchObject({ 'Change, self': '+100 ms', Usual: '0 ns' });
   await expect(functions(page).filter({ hasText: 'loadCart' })).toContainText('±030 ms30 ms');
+  await page.goto(`${page.url()}&hide=main.checkFraud`);
+  await expect(request).toContainText('1× a usual POST /pay 30 ms against 30 ms');
+  await expect(functions(page).filter({ hasText: 'checkFraud' })).toHaveCount(0);
 
   // The address has the time of the request now, so it works on any later day.
   await page.clock.setFixedTime((END + 72 * HOUR) * 1000);
@@ -274,6 +277,11 @@ test('a service lists its most expensive spans, and each has its pod and time', 
     'href',
     `https://tempo.test/${TRACE}?span=${SPAN}`,
   );
+  // The only span of its name has no usual one.
+  await page.goto(`request?id=${'3'.repeat(16)}&against=usual`);
+  await expect(page.locator('.request-title')).toContainText('bank');
+  await loaded(page);
+  await expect(functions(page).first()).toContainText('main.book20 ms');
 });
 
 test('the field takes a profile id, and says when an id has no samples', async ({ page, request }) => {

@@ -3,9 +3,10 @@ import { formatValue } from '../query/units';
 import { countOf } from '../state/chart';
 import { useKinds } from '../state/kinds';
 import { type Loaded, useLoad } from '../state/load';
-import { set } from '../state/location';
+import { location, set } from '../state/location';
 import { defaultNodes } from '../state/look';
 import { loadUsual, type Usual } from '../state/requests';
+import { frameFilter } from '../state/selection';
 import { tenant } from '../state/session';
 import { GraphFunctions } from './graph-functions';
 import { GraphPanel } from './graph-panel';
@@ -17,22 +18,25 @@ const NOTABLE_FACTOR = 2;
 
 export function useUsual(row: SpanRow | undefined): Loaded<Usual | null> {
   const nodes = defaultNodes();
+  const filter = frameFilter(location.value.params);
   return useLoad(
-    row?.span && row.name && row.type.cumulative ? String(nodes) : undefined,
-    async (signal) => (row ? loadUsual(row, nodes, signal) : null),
+    row?.span && row.name && row.type.cumulative ? JSON.stringify([nodes, filter]) : undefined,
+    async (signal) => (row ? loadUsual(row, filter, nodes, signal) : null),
     `${tenant.value} ${row?.type.id} ${row?.span}`,
   );
 }
 
-export function UsualVerdict({ row, usual: { mean, spans } }: { row: SpanRow; usual: Usual }) {
+export function UsualVerdict({ row, usual: { value, mean, spans } }: { row: SpanRow; usual: Usual }) {
   const amount = (value: number) => formatValue(value, row.type.unit);
   return (
     <p class="usual">
-      <b class={row.value >= NOTABLE_FACTOR * mean ? 'grew' : ''}>
-        {formatTimes(row.value, mean)} a usual {row.name}
-      </b>{' '}
+      {mean > 0 && (
+        <b class={value >= NOTABLE_FACTOR * mean ? 'grew' : ''}>
+          {formatTimes(value, mean)} a usual {row.name}
+        </b>
+      )}{' '}
       <span class="quiet">
-        {amount(row.value)} against {amount(mean)}, the mean of {countOf(spans, 'other span')} within 30 minutes
+        {amount(value)} against {amount(mean)}, the mean of {countOf(spans, 'other span')} within 30 minutes
       </span>
     </p>
   );
@@ -46,7 +50,7 @@ export function UsualCard({ row, answer }: { row: SpanRow; answer: Loaded<Usual 
     <section class="card" aria-label="Difference from usual spans">
       <Answer of={answer}>
         {(usual) =>
-          usual ? (
+          usual && (
             <GraphPanel
               graph={usual.graph}
               kinds={kinds}
@@ -64,8 +68,6 @@ export function UsualCard({ row, answer }: { row: SpanRow; answer: Loaded<Usual 
                 />
               )}
             />
-          ) : (
-            <p class="empty">No other span has this name within 30 minutes.</p>
           )
         }
       </Answer>

@@ -94,7 +94,7 @@ function Found({ id, found: { kind, rows: all, matched } }: { id: string; found:
   };
   const question = `${tenant.value} ${JSON.stringify(selection)}`;
   const sum = (of: readonly SpanRow[]) => of.reduce((total, { value }) => total + value, 0);
-  const compares = params.get('against') === 'usual' && usual.data !== undefined;
+  const compares = params.get('against') === 'usual' && Boolean(usual.data);
   const fn = params.get('fn');
   return (
     <div class="stack">

@@ -1,6 +1,6 @@
 /** Finds the samples of a trace, a span or a profile, and the usual span to compare them with. */
 
-import type { Selection } from '../api/querier';
+import { type FrameFilter, narrowsStacks, type Selection } from '../api/querier';
 import { loadSpans, type SpanRow, type Spans } from '../api/spans';
 import { type FlameGraph, weighted } from '../flame/graph';
 import { againstOthers } from '../flame/usual';
@@ -63,6 +63,8 @@ export function selectionOfRows(rows: readonly SpanRow[], kind: Spans['kind']): 
 }
 
 export interface Usual {
+  /** The value of the span itself. */
+  value: number;
   /** The number of the other spans, and their mean. */
   spans: number;
   mean: number;
@@ -72,18 +74,26 @@ export interface Usual {
   graph: FlameGraph;
 }
 
-/** `null` if no other span of the service has the name of the row. */
-export async function loadUsual(row: SpanRow, nodes: number, signal: AbortSignal): Promise<Usual | null> {
+/** `null` if no other span of the service has the name of the row. Only the stacks of `filter` count. */
+export async function loadUsual(
+  row: SpanRow,
+  filter: FrameFilter,
+  nodes: number,
+  signal: AbortSignal,
+): Promise<Usual | null> {
   const selector = formatSelector([equal('service_name', row.service), equal('span_name', row.name)]);
   const selection = { type: row.type.id, selector, range: grid(row.first - AROUND, row.last + AROUND) };
-  const [{ names }, all, one] = await Promise.all([
+  const filtered = { ...selection, filter };
+  const [{ names }, all, one, unfiltered] = await Promise.all([
     loadSpans(client, { query: selection.type + selector, limit: '1' }, selection.range, signal),
-    querier.flameGraph(selection, nodes, signal),
-    querier.flameGraph({ ...selection, spans: [row.span] }, nodes, signal),
+    querier.flameGraph(filtered, nodes, signal),
+    querier.flameGraph({ ...filtered, spans: [row.span] }, nodes, signal),
+    narrowsStacks(filtered) ? querier.functions(selection, 1, signal) : undefined,
   ]);
   const { spans = 0, total = 0 } = names.get(row.name) ?? {};
   if (spans < 2) return null;
   // Samples with the name need not have the id of a span.
-  const graph = againstOthers(one, weighted(all, total / (all.total || 1)), spans);
-  return { spans: spans - 1, mean: (total - one.total) / (spans - 1), selection, graph };
+  const ofSpans = weighted(all, total / ((unfiltered ?? all).total || 1));
+  const mean = Math.max(0, Math.round(ofSpans.total - one.total)) / (spans - 1);
+  return { value: one.total, spans: spans - 1, mean, selection, graph: againstOthers(one, ofSpans, spans) };
 }
