@@ -286,7 +286,7 @@ test('a service lists its most expensive spans, and each has its pod and time', 
 
 test('the field takes a profile id, and says when an id has no samples', async ({ page, request }) => {
   const spans = await request.get(address('api/v1/spans', TRACED, MINUTE, { id: SPAN }));
-  await page.goto('request');
+  await page.goto('request?from=now-7d');
   for (const [id, text] of [
     [(await spans.json()).rows[0].profileId, '5.13 s CPU time'],
     ['f'.repeat(16), 'No samples have this id'],
@@ -296,6 +296,8 @@ test('the field takes a profile id, and says when an id has no samples', async (
     await expect(page.locator('main')).toContainText(text);
     await loaded(page);
   }
+  // The time of the first request has not replaced the range.
+  await expect(link(page, 'Services')).toHaveAttribute('href', '/?from=now-7d');
 });
 
 test('every page warns of a partial answer, and an id is then not said to have no samples', async ({ page }) => {

@@ -17,7 +17,7 @@ import { countOf } from '../state/chart';
 import { useLoad } from '../state/load';
 import { href, location, set } from '../state/location';
 import { parsePath } from '../state/path';
-import { findRequest, periodOf, requestAddress, selectionOfRows } from '../state/requests';
+import { findRequest, periodOf, requestAddress, selectionOfRows, timeParams } from '../state/requests';
 import { carriedParams, frameFilter, writeQuery } from '../state/selection';
 import { tenant, utc } from '../state/session';
 import { now, resolved } from '../state/time';
@@ -174,11 +174,7 @@ export function RequestPage() {
   const rows = answer.data?.rows ?? [];
   // With its time, the address finds the request on any later day.
   useEffect(() => {
-    if (rows.length === 0 || !range) return;
-    const { start, end } = periodOf(rows);
-    const fixed = params.has('until') && !params.get('until')?.includes('now');
-    if (!fixed || end < range.start - CONTEXT || start >= range.end)
-      set({ from: String(start), until: String(end + CONTEXT) }, 'replace');
+    if (rows.length > 0) set(timeParams(periodOf(rows)), 'replace');
   }, [answer.data]);
   return (
     <>

@@ -19,11 +19,13 @@ const AROUND = 30 * MINUTE;
 export const isId = (text: string) =>
   /^(?:[\da-f]{16}|[\da-f]{32}|[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12})$/i.test(text.trim());
 
+/** The time of a request has parameters of its own, so that the user's range stays. */
+export const timeParams = ({ start, end }: Period) => ({ idFrom: String(start), idUntil: String(end) });
+
 /** Without a period, the page searches the range that is shown now. */
 export function requestAddress(id: string, period?: Period, others: Record<string, string> = {}): string {
   const kept = ['from', 'until', 'tenant', 'utc'].map((name) => [name, location.value.params.get(name)]);
-  const times = period && { from: String(period.start), until: String(period.end) };
-  return href('request', { id: id.trim(), ...Object.fromEntries(kept), ...times, ...others });
+  return href('request', { id: id.trim(), ...Object.fromEntries(kept), ...(period && timeParams(period)), ...others });
 }
 
 /** The range in which the profiles of rows start. */
@@ -34,7 +36,7 @@ export function periodOf(rows: readonly SpanRow[]): Period {
 export const rowAddress = (row: SpanRow) =>
   requestAddress(row.span || row.trace || row.profile, periodOf([row]), { type: row.type.id });
 
-/** Searches a range, and then the last day. */
+/** Searches the time that the address has for the request, then a range, and then the last day. */
 export async function findRequest(
   id: string,
   { start, end }: Period,
@@ -42,6 +44,10 @@ export async function findRequest(
   signal: AbortSignal,
 ): Promise<Spans> {
   const search = (period: Period) => loadSpans(client, { id, limit: String(MOST_ROWS) }, period, signal);
+  const [from, until] = ['idFrom', 'idUntil'].map((name) => Number(location.value.params.get(name)));
+  // The request may have gone on since.
+  const known = from && until && (await search({ start: from - LONGEST_PROFILE, end: until + LONGEST_PROFILE }));
+  if (known && known.rows.length > 0) return known;
   const found = await search({ start: start - LONGEST_PROFILE, end });
   return found.rows.length > 0 || (start <= now - DAY && end >= now) ? found : search({ start: now - DAY, end: now });
 }
