@@ -243,7 +243,8 @@ test('the hottest function of a trace takes one click, and its difference from u
   await expect(request).toContainText('4.33× a usual POST /pay 130 ms against 30 ms, the mean of 10 other spans');
   await press(page, 'Against usual');
   await expect(functions(page).first()).toContainText('main.checkFraud');
-  expect(await cells(functions(page).first())).toMatchObject({ 'Change, self': '+100 ms', Usual: '0 ns' });
+  expect(await cells(functions(page).first())).toMatchObject({ 'Change, total': '+100 ms', Usual: '0 ns' });
+  await expect(functions(page).filter({ hasText: 'main.handle' })).toContainText('+100 ms30 ms130 ms');
   await expect(functions(page).filter({ hasText: 'loadCart' })).toContainText('±030 ms30 ms');
   await page.goto(`${page.url()}&hide=main.checkFraud`);
   await expect(request).toContainText('1× a usual POST /pay 30 ms against 30 ms');

@@ -20,10 +20,18 @@ interface Props {
   sides?: readonly [string, string];
 }
 
+const ofTotal = (row: FunctionValue) => row.right - row.left;
+const ofSelf = (row: FunctionValue) => row.rightSelf - row.leftSelf;
+/** In a difference, a function that grew by itself is before its callers. */
+const rank = (row: FunctionValue) => ofTotal(row) + ofSelf(row);
+
 /** The functions of a graph for which the server has no table. */
 export function GraphFunctions({ graph, unit, search, kinds, sides = ['Baseline', 'Selection'] }: Props) {
   const own = look().arrangement.own ? kinds : undefined;
-  const rows = useMemo(() => functionsOf(own ? layOut(ownCode(treeOf(graph), own), 'name') : graph), [graph, own]);
+  const rows = useMemo(
+    () => functionsOf(own ? layOut(ownCode(treeOf(graph), own), 'name') : graph).sort((a, b) => rank(b) - rank(a)),
+    [graph, own],
+  );
   const numeric = (
     id: string,
     title: string,
@@ -36,12 +44,16 @@ export function GraphFunctions({ graph, unit, search, kinds, sides = ['Baseline'
     key,
     cell: (row) => (share ? <Amount value={key(row)} total={graph.total} unit={unit} /> : formatValue(key(row), unit)),
   });
-  const change = (row: FunctionValue) => row.rightSelf - row.leftSelf;
+  const change = (id: string, title: string, key: typeof ofSelf): Column<FunctionValue> => ({
+    ...numeric(id, title, key),
+    cell: (row) => formatSigned(key(row), unit),
+  });
   const columns = graph.difference
     ? [
-        { ...numeric('change', 'Change, self', change), cell: (row: FunctionValue) => formatSigned(change(row), unit) },
-        { ...numeric('before', sides[0], (row) => row.leftSelf, false), minor: true },
-        { ...numeric('after', sides[1], (row) => row.rightSelf, false), minor: true },
+        change('change', 'Change, total', ofTotal),
+        { ...numeric('before', sides[0], (row) => row.left, false), minor: true },
+        { ...numeric('after', sides[1], (row) => row.right, false), minor: true },
+        ...(look().view === 'table' ? [{ ...change('self', 'Change, self', ofSelf), minor: true }] : []),
       ]
     : [numeric('self', 'Self', (row) => row.self), numeric('total', 'Total', (row) => row.total)];
   return (
@@ -50,7 +62,7 @@ export function GraphFunctions({ graph, unit, search, kinds, sides = ['Baseline'
       rows={rows}
       name={(row) => row.name}
       param="sort"
-      defaultSort={graph.difference ? '-change' : '-self'}
+      defaultSort={graph.difference ? 'rank' : '-self'}
       search={search}
       columns={[
         {

@@ -9,10 +9,14 @@ export interface FunctionValue {
   /** Only of differences. */
   leftSelf: number;
   rightSelf: number;
+  left: number;
+  right: number;
 }
 
 export function functionsOf(graph: FlameGraph): FunctionValue[] {
-  const rows = graph.names.map((name): FunctionValue => ({ name, self: 0, total: 0, leftSelf: 0, rightSelf: 0 }));
+  const rows = graph.names.map(
+    (name): FunctionValue => ({ name, self: 0, total: 0, leftSelf: 0, rightSelf: 0, left: 0, right: 0 }),
+  );
   const open = new Uint32Array(graph.names.length);
   const visit = (root: number) => {
     // A stack of nodes instead of recursion: stacks may be a thousand frames deep.
@@ -31,7 +35,11 @@ export function functionsOf(graph: FlameGraph): FunctionValue[] {
         row.leftSelf += graph.difference?.leftSelf[node] ?? 0;
         row.rightSelf += graph.difference?.rightSelf[node] ?? 0;
         // A recursive function counts once in each stack.
-        if (open[id] === 0) row.total += graph.value[node] ?? 0;
+        if (open[id] === 0) {
+          row.total += graph.value[node] ?? 0;
+          row.left += graph.difference?.left[node] ?? 0;
+          row.right += graph.difference?.right[node] ?? 0;
+        }
       }
       open[id] = (open[id] ?? 0) + 1;
       todo.push(-node);
