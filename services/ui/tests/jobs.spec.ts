@@ -219,6 +219,21 @@ test('own code has its colour, and takes the cost of what it calls', async ({ pa
   ]);
   await expect.poll(() => pixel(1)).toBe('violet');
 
+  // A refresh does not ask again for functions whose kind is unknown.
+  let questions = 0;
+  await page.route('**/api/v1/costs?*', (route) => {
+    questions += 1;
+    return route.fulfill({ json: {} });
+  });
+  await Promise.all([page.waitForResponse('**/api/v1/costs?*'), page.reload()]);
+  await loaded(page);
+  await page.clock.setFixedTime((END + 1) * 1000);
+  const refreshed = page.waitForResponse('**/SelectMergeStacktraces');
+  await page.getByRole('button', { name: /^Refresh/ }).click();
+  await refreshed;
+  await loaded(page);
+  expect(questions).toBe(1);
+
   // The graph does not depend on the kinds.
   await page.route('**/api/v1/costs?*', (route) => route.fulfill({ body: 'no JSON' }));
   await page.reload();
@@ -235,7 +250,9 @@ test('the hottest function of a trace takes one click, and its difference from u
   await page.goto('');
   await page.getByLabel('Search services').click();
   await page.keyboard.insertText(TRACE);
+  const kinds = page.waitForRequest('**/api/v1/costs?*');
   await page.keyboard.press('Enter');
+  expect(new URL((await kinds).url()).searchParams.get('query')).toContain('{service_name=~"api|bank"}');
   await expect(functions(page).first()).toHaveText(/^main\.checkFraud100 ms66\.7 %/);
   expect(await clicks()).toBe(1);
   await expect(request.locator('.amounts button')).toHaveText(['150 ms CPU time', '15 CPU samples']);

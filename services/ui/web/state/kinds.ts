@@ -1,4 +1,5 @@
 import { useRef } from 'preact/hooks';
+import { missing } from '../api/client';
 import { loadCosts } from '../api/costs';
 import { lookup, type Selection } from '../api/querier';
 import { type FlameGraph, TRUNCATED } from '../flame/graph';
@@ -31,18 +32,19 @@ async function loadKinds({ type, selector, range }: Selection, signal: AbortSign
  */
 export function useKinds(selections: readonly Selection[], graph: FlameGraph | undefined): KindOf | undefined {
   const subject = `${tenant.value} ${selections.map(({ type, selector }) => type + selector)}`;
-  const latest = useRef<{ subject: string; kindOf: KindOf }>(undefined);
+  const latest = useRef<{ subject: string; kindOf: KindOf; asked: ReadonlySet<string> }>(undefined);
   const question = JSON.stringify([selections.map(({ range }) => range), graph?.names.length]);
   const { data, error } = useLoad(
     graph && selections.length > 0 ? question : undefined,
     async (signal) => {
       // The server merges the stacks again, so a refresh asks only if it has brought new functions.
-      const known = latest.current?.subject === subject ? latest.current.kindOf : undefined;
-      if (known && graph?.names.every((name, id) => id === graph.name[0] || name === TRUNCATED || known(name)))
-        return known;
+      const known = latest.current?.subject === subject ? latest.current : undefined;
+      if (known && graph?.names.every((name) => name === TRUNCATED || known.asked.has(name) || known.kindOf(name)))
+        return known.kindOf;
       const kinds = new Map((await Promise.all(selections.map((one) => loadKinds(one, signal)))).flat());
-      latest.current = { subject, kindOf: (frame) => kinds.get(frame) ?? kinds.get(functionOf(frame)) };
-      return latest.current.kindOf;
+      const kindOf: KindOf = (frame) => kinds.get(frame) ?? kinds.get(functionOf(frame));
+      if (!missing.has(signal)) latest.current = { subject, kindOf, asked: new Set(graph?.names) };
+      return kindOf;
     },
     subject,
   );

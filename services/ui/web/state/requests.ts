@@ -3,6 +3,7 @@
 import { type FrameFilter, narrowsStacks, type Selection } from '../api/querier';
 import { loadSpans, type SpanRow, type Spans } from '../api/spans';
 import { type FlameGraph, weighted } from '../flame/graph';
+import { escaped } from '../flame/search';
 import { againstOthers } from '../flame/usual';
 import { formatSelector, type Matcher } from '../query/selector';
 import { DAY, grid, MINUTE, type Period } from '../query/time';
@@ -54,15 +55,18 @@ export async function findRequest(
 
 const equal = (name: string, value: string): Matcher => ({ name, op: '=', value });
 
+const oneOf = (name: string, values: readonly string[]): Matcher =>
+  values.length > 1 ? { name, op: '=~', value: values.map(escaped).join('|') } : equal(name, values[0] ?? '');
+
 /** The samples of the rows of one type. */
 export function selectionOfRows(rows: readonly SpanRow[], kind: Spans['kind']): Selection {
   const unique = (text: (row: SpanRow) => string) => [...new Set(rows.map(text))];
-  const [service = '', other] = unique((row) => row.service);
+  const services = unique((row) => row.service);
   const { start, end } = periodOf(rows);
   const ids = unique((row) => row[kind ?? 'span']);
   return {
     type: rows[0]?.type.id ?? '',
-    selector: formatSelector(other === undefined ? [equal('service_name', service)] : []),
+    selector: formatSelector([oneOf('service_name', services)]),
     range: { ...grid(start, end), start, end },
     [kind === 'trace' ? 'traces' : kind === 'profile' ? 'profiles' : 'spans']: ids,
   };
