@@ -97,7 +97,7 @@ async function fleet(url: string) {
     15,
     times(10, (i): Sample[] => [[load, 0.03, span(`${'1'.repeat(15)}${i}`, `${'2'.repeat(31)}${i}`)]]),
   );
-  await sendGo(url, 'api{pod=b}', TRACED + 15, 15, [
+  await sendGo(url, 'api{pod=b,otel.scope.name=go,process.runtime.name=go}', TRACED + 15, 15, [
     [load, 0.03, span(SPAN, TRACE)],
     [`${SERVE};main.checkFraud:90`, 0.1, span(SPAN, TRACE)],
     ['runtime.gcBgMarkWorker', 5],
@@ -267,10 +267,18 @@ test('the hottest function of a trace takes one click, and its difference from u
   await expect(request).toContainText('1× a usual POST /pay 30 ms against 30 ms');
   await expect(functions(page).filter({ hasText: 'checkFraud' })).toHaveCount(0);
 
+  // Samples outside of spans are not a span, even if they cost most.
+  await page.route('**/api/v1/spans?id=*', async (route) => {
+    const json = await (await route.fetch()).json();
+    json.rows.unshift({ ...json.rows[0], spanId: undefined, value: 1e9 });
+    await route.fulfill({ json });
+  });
   // The address has the time of the request now, so it works on any later day.
   await page.clock.setFixedTime((END + 72 * HOUR) * 1000);
   await page.reload();
   await expect(request.getByRole('heading')).toHaveText('Trace with 2 spans');
+  await expect(request.locator('tbody tr').first()).toContainText('outside of spans');
+  await expect(request).toContainText('a usual POST /pay');
 });
 
 test('a service lists its most expensive spans, and each has its pod and time', async ({ page }) => {
@@ -281,6 +289,7 @@ test('a service lists its most expensive spans, and each has its pod and time', 
   });
   const rows = page.locator('.spans tbody tr');
   expect(await cells(rows.first())).toMatchObject({ 'CPU time': '130 ms', 'Against usual': '4.33×', Instance: 'b' });
+  expect(await cells(rows.first())).toHaveProperty('Profile start');
   await rows.first().getByRole('link').click();
   const span = page.url();
   const time = new Date((TRACED + 15) * 1000).toISOString().slice(0, 19).replace('T', ' ');

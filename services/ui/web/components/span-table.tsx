@@ -24,11 +24,14 @@ export function SpanTable({ rows, names }: { rows: readonly SpanRow[]; names?: S
       id: 'name',
       title: 'Span',
       key: (row) => row.name,
-      cell: (row) => (
-        <a class="service-main clip" href={rowAddress(row)} data-page title={row.span}>
-          {row.name || row.span || 'outside of spans'}
-        </a>
-      ),
+      cell: (row) =>
+        row.span ? (
+          <a class="service-main clip" href={rowAddress(row)} data-page title={row.span}>
+            {row.name || row.span}
+          </a>
+        ) : (
+          'outside of spans'
+        ),
     },
     {
       id: 'value',
@@ -46,7 +49,7 @@ export function SpanTable({ rows, names }: { rows: readonly SpanRow[]; names?: S
     },
     new Set(rows.map(({ service }) => service)).size > 1 && text('service', 'Service', (row) => row.service),
     text('instance', 'Instance', instanceOf),
-    text('time', 'In the profile of', (row) => formatMoment(row.first, utc.value)),
+    text('time', 'Profile start', (row) => formatMoment(row.first, utc.value)),
     text('id', 'Span id', (row) => row.span),
   ];
   return (

@@ -45,8 +45,8 @@ function Title({
   const { start, end } = periodOf(rows);
   const around = { from: String(start - CONTEXT), until: String(end + CONTEXT) };
   const query = writeQuery({ type: first.type.id, service: service ?? '', matchers: [] });
-  const untitled =
-    kind === 'trace' ? `Trace with ${countOf(rows.length, 'span')}` : kind === 'span' ? 'Span' : 'Profile';
+  const spans = rows.filter(({ span }) => span).length;
+  const untitled = kind === 'trace' ? `Trace with ${countOf(spans, 'span')}` : kind === 'span' ? 'Span' : 'Profile';
   return (
     <header class="request-title">
       <h2>{(kind !== 'profile' && name) || untitled}</h2>
@@ -83,7 +83,9 @@ function Found({ id, found: { kind, rows: all, matched } }: { id: string; found:
   const ofType = (type: string | undefined) => all.filter((row) => row.type.id === type);
   const chosen = types.find((type) => type.id === params.get('type')) ?? types[0];
   const [first, ...others] = ofType(chosen?.id);
-  const usual = useUsual(kind === 'profile' ? undefined : first);
+  // A trace also has rows for its samples outside of spans.
+  const largest = kind === 'profile' ? undefined : ofType(chosen?.id).find(({ span }) => span);
+  const usual = useUsual(largest);
   if (!first) return null;
   const { type } = first;
   const rows = [first, ...others] as const;
@@ -113,9 +115,9 @@ function Found({ id, found: { kind, rows: all, matched } }: { id: string; found:
               </button>
             ))}
           </div>
-          {usual.data && (
+          {largest && usual.data && (
             <>
-              <UsualVerdict row={first} usual={usual.data} />
+              <UsualVerdict row={largest} usual={usual.data} />
               <span class="fill" />
               <Segments
                 label="View of the request"
@@ -141,8 +143,8 @@ function Found({ id, found: { kind, rows: all, matched } }: { id: string; found:
         <section class="card" aria-label="Callers and callees">
           <SandwichView key={type.id} selection={selection} name={fn} type={type} question={question} />
         </section>
-      ) : compares ? (
-        <UsualCard row={first} answer={usual} />
+      ) : largest && compares ? (
+        <UsualCard row={largest} answer={usual} />
       ) : (
         <GraphCard
           key={type.id}

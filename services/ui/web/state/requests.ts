@@ -34,8 +34,7 @@ export function periodOf(rows: readonly SpanRow[]): Period {
   return { start: Math.min(...rows.map(({ first }) => first)), end: Math.max(...rows.map(({ last }) => last)) + 1000 };
 }
 
-export const rowAddress = (row: SpanRow) =>
-  requestAddress(row.span || row.trace || row.profile, periodOf([row]), { type: row.type.id });
+export const rowAddress = (row: SpanRow) => requestAddress(row.span, periodOf([row]), { type: row.type.id });
 
 /** Searches the time that the address has for the request, then a range, and then the last day. */
 export async function findRequest(
