@@ -153,6 +153,9 @@ test('the most expensive library and its main caller take three clicks, and have
   await page.goto('?costs=service&show=inuse_space');
   // 200 MiB, and a mean of 147.5 MiB of the leak.
   await expect(rows).toHaveText([/^search34[78] MiB100 %1\.36 EUR\/mo$/]);
+  await expect(page.locator('.fleet')).toContainText('means over the time in which any selected service ran');
+  await page.goto('?from=now-6h');
+  await expect(page.locator('.services header')).toContainText('Rows add up to more');
 });
 
 test('what a deploy made slower takes one click', async ({ page, clicks }) => {

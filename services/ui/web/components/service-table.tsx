@@ -73,6 +73,9 @@ function Change({ row, overview, finding }: { row: Row; overview: Overview; find
   );
 }
 
+/** Rows that exceed their total by more than this part get a note. */
+const NOTABLE_EXCESS = 0.03;
+
 /** The sums of the rows. Shares add up where the means of services that ran at different times do not. */
 export function Totals({ rows, overview }: { rows: readonly Row[]; overview: Overview }) {
   const sum = (of: readonly Row[], value: (row: Row) => number | undefined) =>
@@ -84,7 +87,17 @@ export function Totals({ rows, overview }: { rows: readonly Row[]; overview: Ove
   const memory = sum(rows, ({ memory, trend }) => (trend === 'silent' ? 0 : memory));
   const heap = memory > 0 && !rows.some(({ type }) => isHeap(type.id));
   const parts = [countOf(rows.length, 'service'), ...costs, ...(heap ? [`${formatBytes(memory)} in use`] : [])];
-  return <h2 class="totals">{parts.join(' · ')}</h2>;
+  const addsUp = [...overview.means].every(([id, mean]) => {
+    const ofType = rows.filter(({ type }) => type.id === id);
+    const total = mean * sum(ofType, ({ today }) => today?.summary.share);
+    return sum(ofType, ({ today }) => today?.summary.mean) <= (1 + NOTABLE_EXCESS) * total;
+  });
+  return (
+    <>
+      <h2 class="totals">{parts.join(' · ')}</h2>
+      {!addsUp && <span class="quiet">Rows add up to more: each is a mean over the time that it ran.</span>}
+    </>
+  );
 }
 
 interface Props {

@@ -159,6 +159,7 @@ export function CostsPage() {
                   defaultSort={defaultSort}
                   address={(row) => addressOf(row, by, choice, costs.rounded)}
                 />
+                <p class="quiet pad">Costs are means over the time in which any selected service ran.</p>
               </>
             )
           }
