@@ -4,7 +4,7 @@
 
 use flamestore_compare::CauseStacks;
 
-use crate::cell::Key;
+use crate::cell::{Cell, Key};
 use crate::contrast::{MAX_INSTANCES, explain, function_of, keys_of};
 use crate::deploys::start_of;
 use crate::detection::{Detected, DetectedKind, Sufficiency};
@@ -15,7 +15,7 @@ use crate::lives::{Life, MIN_FAST_LIFE, MIN_LIFE, lives, previous};
 use crate::onset::{Onset, onset};
 use crate::place::{Ownership, Place};
 use crate::ramp::{Ramp, gives_back};
-use crate::reader::Reader;
+use crate::reader::{Reader, some_instances};
 use crate::statistics::median;
 use crate::{HOUR, MINUTE, ShareEstimate};
 
@@ -27,7 +27,7 @@ const MIN_OUTGROWTH: f64 = 1.25;
 const MIN_FLAT_CELLS: usize = 3;
 /// Maximum number of earlier processes through which a leak is followed.
 const MAX_TRACED: usize = 8;
-/// An instance with a leak has on average this part of its growth, also if it was restarted.
+/// An instance has a leak if it gains this part of the growth from one third of the time to the next.
 const MIN_AFFECTED: f64 = 0.1;
 /// A fast leak has added this part of the level of its process, and this many bytes.
 const MIN_FAST_GROWTH: f64 = 0.4;
@@ -262,10 +262,16 @@ fn ramp_of(levels: &Levels, keys: &[Key], measure: ValueMeaning) -> Option<Ramp>
 /// Returns the part of the instances of a run that have a leak.
 async fn affected_part<H: History>(reader: &mut Reader<'_, H>, run: &Run, leak: &Leak) -> Result<f64, H::Error> {
     let (keys, [first, last]) = (keys_of(&leak.cause), &leak.sides);
-    let [cells] = reader.instances([&run.scope(first.scope.from_ms, last.scope.until_ms)], MAX_INSTANCES).await?;
-    let [low, high] = [first, last].map(|side| side.cell.share(&keys).value);
-    let affected = cells.iter().filter(|cell| cell.share(&keys).value - low >= MIN_AFFECTED * (high - low)).count();
-    Ok(if cells.is_empty() { 1.0 } else { affected as f64 / cells.len() as f64 })
+    let scope = run.scope(first.scope.from_ms, last.scope.until_ms);
+    let spans = reader.history.instances(std::slice::from_ref(&scope)).await?.concat();
+    let (instances, mut affected) = (some_instances(&scope, spans, MAX_INSTANCES), 0.0);
+    let share = |cell: &Cell| cell.share(&keys).value;
+    let min_gain = MIN_AFFECTED * (share(&last.cell) - share(&first.cell));
+    for instance in &instances {
+        let thirds = reader.cells(instance.parts(3)).await?;
+        affected += f64::from(thirds.windows(2).any(|pair| share(&pair[1].1) - share(&pair[0].1) >= min_gain));
+    }
+    Ok(if instances.is_empty() { 1.0 } else { affected / instances.len() as f64 })
 }
 
 fn describe(fleet: &Fleet, run: &Run, Leak { cause, ramp, sides, place }: &Leak, affected_part: f64) -> Detected {

@@ -69,11 +69,11 @@ impl<'a, H: History> Reader<'a, H> {
     }
 
     /// Returns the cells of up to `limit` instances of each side. Those that ran only briefly are left out.
-    pub(crate) async fn instances<const N: usize>(
+    pub(crate) async fn instances(
         &mut self,
-        sides: [&HistoryScope; N],
+        sides: [&HistoryScope; 2],
         limit: usize,
-    ) -> Result<[Vec<Arc<Cell>>; N], H::Error> {
+    ) -> Result<[Vec<Arc<Cell>>; 2], H::Error> {
         let mut spans = self.history.instances(&sides.map(Clone::clone)).await?.into_iter();
         let scopes = sides.map(|scope| some_instances(scope, spans.next().unwrap_or_default(), limit));
         let mut cells = self.all_cells(&scopes.concat()).await?.into_iter();
@@ -105,7 +105,7 @@ pub(crate) async fn cell_of<H: History>(
     Ok(cells_of(history, measure, &[scope]).await?.pop().unwrap_or_default())
 }
 
-fn some_instances(scope: &HistoryScope, mut all: Vec<InstanceSpan>, limit: usize) -> Vec<HistoryScope> {
+pub(crate) fn some_instances(scope: &HistoryScope, mut all: Vec<InstanceSpan>, limit: usize) -> Vec<HistoryScope> {
     let longest = all.iter().map(|span| span.last_ms - span.first_ms).max().unwrap_or(0);
     all.retain(|span| 2 * (span.last_ms - span.first_ms) >= longest);
     all.sort_by(|a, b| a.name.cmp(&b.name));
