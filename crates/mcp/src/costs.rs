@@ -19,12 +19,15 @@ impl Toolbox {
         let (selector, period) = (scope::selector(arguments)?, self.period(arguments, HOUR_MS)?);
         // A mistyped service must not look like one without costs.
         self.stored(&selector, period, Vec::new()).await?;
+        let by = arguments.get("by").unwrap_or("library");
+        let mut link = [vec![pair("costs", by), pair("filter", &selector)], period.link_parameters()].concat();
+        let shown = [("function", "function"), ("library", "library"), ("profile_type", "show")];
+        link.extend(shown.iter().filter_map(|(name, in_link)| Some(pair(in_link, arguments.get(name)?))));
         let profile_type = match arguments.get("profile_type") {
             Some(id) if id.contains(':') => TypeWanted::Exact(ProfileType::parse(id)?),
             word => word.map_or(TypeWanted::Unsaid, |word| TypeWanted::Short(word.to_owned())),
         };
         let [function, library] = ["function", "library"].map(|name| arguments.get(name).map(str::to_owned));
-        let by = arguments.get("by").unwrap_or("library");
         let request = CostsRequest {
             compare_ms: arguments
                 .get("compare")
@@ -67,7 +70,6 @@ impl Toolbox {
             ("service", Some(row)) => (Tool::TopFunctions, same.with("service", &*row.name)),
             _ => (Tool::Services, period.fixed_in(arguments.only(&["labels"]))),
         };
-        let link = self.links.to("", [vec![pair("costs", by)], period.link_parameters()].concat());
-        Ok(Page { notes, tables: vec![table], next, link })
+        Ok(Page { notes, tables: vec![table], next, link: self.links.to("", link) })
     }
 }

@@ -177,7 +177,7 @@ export function RequestPage() {
   // With its time, the address finds the request on any later day.
   useEffect(() => {
     if (rows.length > 0) set(timeParams(periodOf(rows)), 'replace');
-  }, [answer.data]);
+  }, [answer.data, location.value.params.has('idFrom')]);
   return (
     <>
       <div class="controls">

@@ -39,6 +39,9 @@ test('a canary is not the predecessor of a deploy', () => {
   };
   expect([previous(42, 5), previous(30, 5), previous(41, 35)]).toEqual(['old', 'old', 'old']);
   expect(previous(10, 30)).toBe('canary');
+  // One pod of the first version was never replaced.
+  const three = [series({ v: '1' }, 0, flat(1, 60), 10), series({ v: '2' }, 30, flat(1, 12), 9)];
+  expect(versionOf([...three, series({ v: '3' }, 40, flat(1, 20))], ['v'])?.deploy?.previousVersion).toBe('2');
 });
 
 test('an outlier is above the pods of its own time, and not only once', () => {

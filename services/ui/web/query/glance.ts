@@ -33,11 +33,12 @@ export function versionOf(series: readonly Series[], labels: readonly string[]):
   const end = Math.max(...versions.map(({ last }) => last));
   const running = versions.filter(({ last }) => end - last < SAME_TIME);
   const [newest] = running;
-  // As in findings, the predecessor is the largest version just before the deploy, or else the one that ended last.
+  // Of the versions that ran last before the deploy, the predecessor is the newest one that is not a canary.
   const before = (newest?.first ?? 0) - SAME_TIME;
-  const [previous] = versions
-    .filter(({ first }) => first <= before)
-    .sort((a, b) => Math.min(b.last, before) - Math.min(a.last, before) || b.instances - a.instances);
+  const older = versions.filter(({ first }) => first <= before);
+  const latest = Math.min(before, Math.max(...older.map(({ last }) => last)));
+  const candidates = older.filter(({ last }) => last >= latest);
+  const previous = candidates.find((one) => candidates.every(({ instances }) => 2 * one.instances >= instances));
   return {
     running: running.map(({ name }) => name),
     deploy: newest &&
