@@ -7,7 +7,8 @@ use std::time::Duration;
 use axum::body::Body;
 use bytes::{Bytes, BytesMut};
 use flamestore_model::{Fault, Kind};
-use http::{HeaderMap, Request, Response, StatusCode, Version};
+use http::header::TRAILER;
+use http::{HeaderMap, HeaderValue, Request, Response, Version};
 use http_body_util::BodyExt;
 use tonic::Status;
 use tonic_web::GrpcWebLayer;
@@ -26,12 +27,14 @@ const ENCODING: &str = "grpc-encoding";
 
 /// Handles a gRPC call.
 pub(crate) async fn answer(inner: &Inner, request: Request<Body>) -> Response<Body> {
-    if request.version() < Version::HTTP_2 {
-        let mut response = Response::new(Body::empty());
-        *response.status_mut() = StatusCode::HTTP_VERSION_NOT_SUPPORTED;
-        return response;
+    // Go's clients use HTTP/1.1 without TLS. That sends only the trailers that a header has announced.
+    let is_http_1 = request.version() < Version::HTTP_2;
+    let mut response = call(inner, request.map(tonic::body::Body::new), None).await.map(Body::new);
+    if is_http_1 {
+        let names = HeaderValue::from_static("grpc-status, grpc-message, grpc-status-details-bin");
+        response.headers_mut().insert(TRAILER, names);
     }
-    call(inner, request.map(tonic::body::Body::new), None).await.map(Body::new)
+    response
 }
 
 /// Handles a gRPC-web call, with any HTTP version.
@@ -62,16 +65,20 @@ async fn call(
     let limit = inner.max_timeout.into_iter().chain(timeout(request.headers())).min();
     let method = inner.methods.get(path);
     let cap = method.map_or(inner.caps.other, |m| m.cap);
-    let packed = method.is_some_and(|m| m.unary) && request.headers().get(ENCODING).is_some_and(|v| v == "gzip");
+    let encoding = match request.headers().get(ENCODING).filter(|_| method.is_some_and(|m| m.unary)) {
+        Some(name) if name == "gzip" => Encoding::Gzip,
+        Some(name) if name == "zstd" => Encoding::Zstd,
+        _ => Encoding::Identity,
+    };
     let request = request.map(|body| Body::new(LimitedMessage { body, seen: [0; PREFIX_BYTES], filled: 0, cap, web }));
     let mut rpc = inner.rpc.clone();
     let work = async {
-        let request = match packed {
-            true => match unpacked(request, cap).await {
+        let request = match encoding {
+            Encoding::Identity => request,
+            _ => match unpacked(request, encoding, cap).await {
                 Ok(request) => request,
                 Err(status) => return Ok(status.into_http()),
             },
-            false => request,
         };
         let request = match method {
             Some(method) if method.filters => match checked(inner, method, request).await {
@@ -102,8 +109,12 @@ async fn call(
 
 /// Inflates the single message of a call within the memory budget of the request. tonic would inflate it on a thread
 /// that serves other requests too. Leaves malformed calls unchanged, because tonic reports the error.
-async fn unpacked(request: Request<Body>, cap: usize) -> Result<Request<Body>, Status> {
-    let (parts, body) = request.into_parts();
+async fn unpacked(request: Request<Body>, encoding: Encoding, cap: usize) -> Result<Request<Body>, Status> {
+    let (mut parts, body) = request.into_parts();
+    if encoding == Encoding::Zstd {
+        // tonic knows only gzip.
+        parts.headers.remove(ENCODING);
+    }
     let whole = whole(body).await?;
     let Some(([1, a, b, c, d], message)) = whole.split_first_chunk::<PREFIX_BYTES>() else {
         return Ok(Request::from_parts(parts, Body::from(whole)));
@@ -113,9 +124,9 @@ async fn unpacked(request: Request<Body>, cap: usize) -> Result<Request<Body>, S
     }
     let target = Target { prefix_len: PREFIX_BYTES, cap, memory_per_byte: MESSAGE };
     let request_budget = RequestBudget::of(&parts.extensions);
-    let body = match Encoding::Gzip.inflate_in(&request_budget, whole.slice(PREFIX_BYTES..), target, Ok).await {
+    let body = match encoding.inflate_in(&request_budget, whole.slice(PREFIX_BYTES..), target, Ok).await {
         Ok(message) => framed(message, cap).map_err(to_status)?,
-        Err(fault) if fault.kind == Kind::Invalid => Body::from(whole),
+        Err(fault) if fault.kind == Kind::Invalid && encoding == Encoding::Gzip => Body::from(whole),
         Err(fault) => return Err(to_status(fault)),
     };
     Ok(Request::from_parts(parts, body))

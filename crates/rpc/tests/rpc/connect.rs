@@ -103,8 +103,22 @@ async fn requests_that_are_not_calls_get_http_errors() {
         assert_eq!((answer.status.as_u16(), answer.text().as_str()), (404, "404 page not found\n"), "{path}");
         assert!(!answer.headers.contains_key("accept-encoding"));
     }
-    let http1 = http::Request::post(PUSH).header("content-type", "application/grpc").body(Body::empty()).unwrap();
-    assert_eq!(front.answer(http1).await.status(), 505);
+}
+
+#[tokio::test]
+async fn grpc_takes_zstd_and_announces_its_trailers_over_http_1() {
+    let message = pushed(&[("service_name", "x")], vec![1; 20_000]).encode_to_vec();
+    let call = async |flag: u8, message: &[u8]| {
+        let body = Body::from([&[flag], &framed(message)[1..]].concat());
+        let request = http::Request::post(PUSH).header("content-type", "application/grpc");
+        one().answer(request.header("grpc-encoding", "zstd").body(body).unwrap()).await.into_parts().0.headers
+    };
+    for headers in [call(1, &zstd(&message)).await, call(0, &message).await] {
+        assert_eq!(headers["x-bytes"], "20000");
+        assert!(headers["trailer"].to_str().unwrap().contains("grpc-status"));
+    }
+    assert_eq!(call(1, &message).await["grpc-status"], "3");
+    assert_eq!(call(1, &zstd(&vec![0; 20 * CAP])).await["grpc-status"], "8");
 }
 
 #[tokio::test]
