@@ -111,6 +111,9 @@ fn the_tools_are_read_only_and_refuse_what_they_do_not_declare() {
     }
     has(&result(&client, "services", &json!({}), true), &["there are no such profiles", "set an earlier from"]);
     assert_eq!(send(&client, &request("delete", &json!({})))["error"]["code"], -32602);
+    has(&result(&client, "services", &json!({"max_rows": 10.0}), true), &["there are no such profiles"]);
+    let message = request("services", &json!({}));
+    assert_eq!(client.post("/mcp/", "application/json", &[], message.as_bytes()).unwrap().0, 200);
     // Clients take this for a server without a stream of events.
     assert_eq!(client.try_get("/mcp").unwrap().0, 405);
     assert_eq!(client.post("/mcp", "application/json", &[], &vec![b' '; 300_000]).unwrap().0, 413);

@@ -29,6 +29,10 @@ impl Arguments {
                 Value::Null => continue,
                 Value::String(text) if text.is_empty() => continue,
                 Value::String(text) => text,
+                // Some clients send every number as a float.
+                Value::Number(number) if matches!(parameter.form, Form::Count { .. }) => {
+                    number.to_string().trim_end_matches(".0").to_owned()
+                }
                 Value::Number(number) => number.to_string(),
                 _ => return Err(Fault::invalid(format!("{name} must be a string or a number"))),
             };

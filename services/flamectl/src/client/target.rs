@@ -5,6 +5,7 @@ use std::fmt;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use http::{HeaderValue, Uri};
+use percent_encoding::percent_decode_str;
 
 use crate::cli::Connection;
 use crate::failure::Failure;
@@ -79,7 +80,10 @@ fn split_url(text: &str) -> Result<(String, Option<String>), Failure> {
     match url.authority().and_then(|authority| authority.as_str().rsplit_once('@')) {
         Some((userinfo, _)) => {
             let pair = if userinfo.contains(':') { userinfo.to_owned() } else { format!("{userinfo}:") };
-            Ok((text.replacen(&format!("{userinfo}@"), "", 1), Some(pair)))
+            Ok((
+                text.replacen(&format!("{userinfo}@"), "", 1),
+                Some(percent_decode_str(&pair).decode_utf8_lossy().into()),
+            ))
         }
         // A slash or a hash in a password ends the host too early.
         None if text.contains('@') && url.port().is_none() && url.authority().is_some_and(has_port_text) => {
@@ -109,6 +113,7 @@ mod tests {
     #[test]
     fn a_password_is_taken_out_of_the_address() {
         assert_eq!(split_url("https://u:p@ss@a/x@y").unwrap(), ("https://a/x@y".into(), Some("u:p@ss".into())));
+        assert_eq!(split_url("http://u%40x:a%2Fb+c%3D%@a").unwrap().1.unwrap(), "u@x:a/b+c=%");
         assert_eq!(split_url("http://u@a").unwrap(), ("http://a".into(), Some("u:".into())));
         for text in ["u:hunter2@a", "http://u:hunter2@a b", "http://u:hunter2/x@a", "http://a?token=hunter2"] {
             assert!(!split_url(text).unwrap_err().message.contains("hunter2"), "{text}");
