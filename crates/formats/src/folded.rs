@@ -4,6 +4,7 @@
 //! This code is performance-critical. `benches/formats.rs` measures it.
 
 mod columns;
+mod commands;
 mod thousands;
 
 use std::borrow::Cow;
@@ -26,6 +27,7 @@ const MAX_EXACT: f64 = 9_007_199_254_740_992.0;
 /// negative, or if no line has a count.
 pub(crate) fn groups(body: &[u8], stacks: &mut Stacks, notes: &mut Notes) -> Result<(), Fault> {
     check_text(body)?;
+    let body = &*commands::on_one_line(body);
     let body = &*thousands::without_separators(body)?;
     let converted = columns::converted(body)?;
     let is_differential = converted.as_ref().map_or_else(|| is_differential(body), |text| text.is_differential);
@@ -165,6 +167,7 @@ pub(crate) fn shape(head: &[u8], is_cut: bool) -> Option<Shape> {
     if head.iter().any(|b| b.is_ascii_control() && !matches!(b, b'\n' | b'\r' | b'\t')) {
         return None;
     }
+    let head = &*commands::on_one_line(head);
     let lines = || lines_of(head).map(<[u8]>::trim_ascii).filter(|line| !line.is_empty() && !is_comment(line));
     let has_frames = |line: &[u8]| memchr::memchr(b';', line).is_some_and(|at| at + 1 < line.len());
     let (mut all, mut stacks, mut counted) = (0usize, 0usize, 0usize);

@@ -6,9 +6,14 @@
 //! | a stack | `2: 2048 [3: 4096] @ 0x401136 0x401200` | `@ 0x401136 0x401200`, then `t*: 2: 2048 [3: 4096]` |
 //! | mappings | `MAPPED_LIBRARIES:` and lines of `/proc/self/maps` | the same |
 //!
+//! Older versions of tcmalloc write `--- Memory map: ---` and shorter lines. `jeprof --raw` puts `--- symbol` and the
+//! names of the addresses before the profile.
+//!
 //! The numbers are objects and bytes in use, followed by all allocated objects and bytes in brackets. If the first line
 //! contains the mean number of bytes between two samples (`heap_v2/`), the values are scaled to estimate the real
 //! memory, like in `pprof`.
+
+use std::collections::BTreeMap;
 
 use flamestore_model::Fault;
 use flamestore_pprof::Mapping;
@@ -19,13 +24,16 @@ use crate::ingested::Notes;
 
 const TYPES: [(&str, &str); 4] =
     [("alloc_objects", "count"), ("alloc_space", "bytes"), ("inuse_objects", "count"), ("inuse_space", "bytes")];
-const MAPPED: &str = "MAPPED_LIBRARIES:";
+const MAPPED: [&str; 2] = ["MAPPED_LIBRARIES:", "--- Memory map: ---"];
+const SYMBOLS: &str = "--- symbol";
 /// Maximum number of mappings.
 const MAX_MAPPINGS: usize = 1 << 14;
+/// Further addresses get no name.
+const MAX_NAMES: usize = 1 << 18;
 
 /// Returns whether text starts like such a profile.
 pub(crate) fn is_start(text: &[u8]) -> bool {
-    text.starts_with(b"heap profile:") || text.starts_with(b"heap_v2/")
+    text.starts_with(b"heap profile:") || text.starts_with(b"heap_v2/") || text.starts_with(SYMBOLS.as_bytes())
 }
 
 /// Converts a profile to a pprof. Returns `None` if it has no samples.
@@ -38,10 +46,12 @@ pub(crate) fn read(
     notes: &mut Notes,
 ) -> Result<Option<Vec<u8>>, Fault> {
     let text = String::from_utf8_lossy(text);
-    let (heap, maps) = text.split_once(MAPPED).unwrap_or((&text, ""));
+    let (symbols, text) = split_symbols(&text)?;
+    let with_maps = MAPPED.iter().find_map(|title| text.split_once(title));
+    let (heap, maps) = with_maps.unwrap_or((text, ""));
     let mut maps: Vec<Map<'_>> = maps.lines().filter_map(map_of).take(MAX_MAPPINGS).collect();
     maps.sort_by_key(|map| map.start);
-    let mut lines = heap.lines().enumerate();
+    let mut lines = (symbols.lines().count()..).zip(heap.lines());
     let first = lines.next().map_or("", |(_, line)| line);
     if text.trim().is_empty() {
         return Ok(None);
@@ -54,7 +64,8 @@ pub(crate) fn read(
     // The sampler of tcmalloc knows only objects in use, and repeats their numbers in the brackets.
     let has_allocated =
         between == 0 || totals.is_none_or(|[objects, bytes, all, all_bytes]| (objects, bytes) != (all, all_bytes));
-    let mut heap = Heap { writer: PprofWriter::new(), maps, between, samples: 0, bytes: 0 };
+    let names = symbols.lines().filter_map(name_of).take(MAX_NAMES).collect();
+    let mut heap = Heap { writer: PprofWriter::new(), maps, names, between, samples: 0, bytes: 0 };
     let mut bytes_in_use = 0i64;
     TYPES.iter().for_each(|(kind, unit)| heap.writer.sample_type(kind, unit));
     heap.writer.period("space", "bytes", heap.between);
@@ -93,10 +104,42 @@ pub(crate) fn read(
         heap.add(if has_allocated { counts } else { [objects, bytes, 0, 0] }, addresses, caps)?;
     }
     // The mappings are the end of a whole file.
-    if let Some([_, total, ..]) = totals.filter(|_| !text.contains(MAPPED)) {
+    if let Some([_, total, ..]) = totals.filter(|_| with_maps.is_none()) {
         notes.heap_bytes_missing += u64::try_from(total - bytes_in_use).unwrap_or(0);
     }
     Ok((heap.samples > 0).then(|| heap.writer.finish()))
+}
+
+/// Splits the output of `jeprof --raw` into its names and its profile. Other text has no names.
+fn split_symbols(text: &str) -> Result<(&str, &str), Fault> {
+    if !text.starts_with(SYMBOLS) {
+        return Ok(("", text));
+    }
+    let profile = text.split_once("\n--- heap").map(|(_, rest)| rest.trim_start()).filter(|rest| !rest.is_empty());
+    let why = "this is the output of `jeprof --raw` or `pprof --raw`, but it has no heap profile after its names";
+    Ok(text.split_at(text.len() - profile.ok_or_else(|| Fault::unprocessable(why))?.len()))
+}
+
+/// Parses `0x401136 caller<401100>--inlined<401120>`.
+fn name_of(line: &str) -> Option<(u64, &str)> {
+    let (address, names) = line.strip_prefix("0x")?.split_once(' ')?;
+    Some((hex(address)?, names.trim())).filter(|(_, names)| !names.starts_with("0x"))
+}
+
+/// Returns the functions at an address, the innermost first.
+fn functions_in(names: &str) -> Vec<&str> {
+    let is_separator = |at: &usize| !names[..*at].ends_with("operator");
+    let (mut start, mut functions) = (0, Vec::new());
+    for end in names.match_indices("--").map(|(at, _)| at).filter(is_separator).chain([names.len()]) {
+        let name = &names[start..end];
+        let tagged = name.strip_suffix('>').and_then(|name| name.rsplit_once('<'));
+        // jeprof tells equal names apart by their addresses, which differ between builds.
+        let plain = tagged.filter(|(_, tag)| tag.len() == 16 && hex(tag).is_some()).map_or(name, |(plain, _)| plain);
+        functions.push(plain.trim_end_matches("[inline]"));
+        start = end + 2;
+    }
+    functions.reverse();
+    functions
 }
 
 struct Map<'a> {
@@ -110,6 +153,7 @@ struct Heap<'a> {
     writer: PprofWriter,
     /// Sorted by start address.
     maps: Vec<Map<'a>>,
+    names: BTreeMap<u64, &'a str>,
     /// Mean number of bytes between two samples. 0: all allocations were recorded.
     between: i64,
     samples: usize,
@@ -133,7 +177,18 @@ impl Heap<'_> {
         for (depth, address) in stack.split_whitespace().enumerate() {
             let Some(address) = hex(address) else { continue };
             // Except for the leaf, addresses are return addresses. The call is directly before them.
-            locations.push(self.location(if depth == 0 { address } else { address.saturating_sub(1) }));
+            let address = if depth == 0 { address } else { address.saturating_sub(1) };
+            match self.names.get(&address) {
+                Some(names) => {
+                    // A short line can repeat a long name.
+                    self.bytes += names.len() / 8;
+                    locations.extend(functions_in(names).into_iter().map(|name| self.writer.frame(name)));
+                }
+                None => locations.push(self.location(address)),
+            }
+            if self.bytes + locations.len() > or_unlimited(caps.max_profile_bytes) {
+                return Err(profile_too_large(caps));
+            }
         }
         self.samples += 1;
         self.bytes += 8 + locations.len();
@@ -207,7 +262,7 @@ fn counts_of(text: &str) -> Option<[i64; 4]> {
     (numbers.next().is_none() && counts.iter().all(|n| *n >= 0)).then_some(counts)
 }
 
-/// Parses a line of `/proc/self/maps`: `start-end access offset device inode file`.
+/// Parses a line of `/proc/self/maps`, `start-end access offset device inode file`, or the older `start-end: file`.
 fn map_of(line: &str) -> Option<Map<'_>> {
     // Files may have spaces in their names.
     let mut rest = line.trim();
@@ -217,6 +272,10 @@ fn map_of(line: &str) -> Option<Map<'_>> {
         Some(word)
     };
     let (start, end) = word()?.split_once('-')?;
+    if let Some(end) = end.strip_suffix(':') {
+        let (file, offset) = rest.split_once(" (@").map_or((rest, "0"), |(file, more)| (file, more));
+        return Some(Map { start: hex(start)?, end: hex(end)?, offset: hex(offset.split(')').next()?)?, file });
+    }
     let (_access, offset, _device, _inode) = (word()?, word()?, word()?, word()?);
     let file = rest.strip_suffix(" (deleted)").unwrap_or(rest);
     (!file.is_empty()).then_some(Map { start: hex(start)?, end: hex(end)?, offset: hex(offset)?, file })
@@ -252,6 +311,26 @@ mod tests {
         assert_eq!(samples(&format!("{gperftools}{MAPS}")), expected);
         let jemalloc = "heap_v2/1\n  t*: 2: 2048 [3: 4096]\n  t0: 2: 2048 [3: 4096]\n@ 0x401136 0x401200\n  t*: 2: 2048 [3: 4096]\n  t0: 2: 2048 [3: 4096]\n";
         assert_eq!(samples(&format!("{jemalloc}{MAPS}")), expected);
+    }
+
+    #[test]
+    fn the_older_memory_map_is_read() {
+        let text =
+            "heap profile: 1: 8 [2: 9] @ heapprofile\n1: 8 [2: 9] @ 0x401136\n--- Memory map: ---\n\tbuild=/srv\n";
+        for line in ["00400000-00500000: /usr/bin/server", "  00400000-00500000: /usr/bin/server (@1000) abcd"] {
+            assert_eq!(samples(&format!("{text}{line}\n")), [(vec![0x40_1136], vec![2, 9, 1, 8])]);
+        }
+    }
+
+    #[test]
+    fn the_raw_output_of_jeprof_has_names() {
+        let names = "--- symbol\nbinary=./shop\n0x0000000000000010 malloc<0000000000023910>\n\
+            0x000000000000001f main<000000000000119b>--It::operator--()[inline]--fill<int>\n---\n--- heap\n";
+        let read = |heap: &str| crate::testing::ingest_text("svc", "", &format!("{names}{heap}"));
+        let whole = read("heap_v2/1\n@ 0x10 0x20\n  t*: 2: 600 [0: 0]\n").unwrap();
+        assert!(crate::testing::folded(&whole.profiles[0]).ends_with("main;It::operator--();fill<int>;malloc 600"));
+        assert!(read("").unwrap_err().message.contains("no heap profile after its names"));
+        assert!(read("heap_v2/1\nwhat\n").unwrap_err().message.contains("line 8"));
     }
 
     #[test]

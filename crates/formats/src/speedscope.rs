@@ -40,12 +40,17 @@ pub(crate) fn read(upload: &Upload<'_>, body: &[u8], out: &mut Ingested) -> Resu
     // dotnet-trace samples all threads, also those that wait in native code.
     let is_wall =
         exporter.starts_with("pyinstrument") || file.shared.frames.iter().any(|f| f.name == "UNMANAGED_CODE_TIME");
+    // Beside bytes, as in the files of memray, counts are allocations.
+    let has_bytes = file.profiles.iter().any(|profile| matches!(Unit::parse(&profile.unit), Ok(Unit::Bytes(_))));
     let (mut unfolded, mut longest_nanos) = (0usize, 0);
     for (index, profile) in file.profiles.iter().enumerate() {
         let of_profile = |fault: Fault| fault.at(format_args!("speedscope: profile {index}"));
         let mut unit = Unit::parse(&profile.unit).map_err(of_profile)?;
         if exporter.starts_with("rbspy") {
             unit = unit_of_rbspy(profile, unit)?;
+        }
+        if unit == Unit::None && has_bytes {
+            unit = Unit::Objects;
         }
         let (service, mut tree_type) = service_and_type(upload, unit, is_wall)?;
         // The converter of Austin writes both clocks into one file.
@@ -121,6 +126,8 @@ enum Unit {
     Time(f64),
     /// A size, with the unit in bytes.
     Bytes(f64),
+    /// Numbers of allocations.
+    Objects,
     /// Sample counts.
     None,
 }
@@ -143,6 +150,7 @@ impl Unit {
     fn factor(self, tree_type: TreeType) -> f64 {
         match self {
             Unit::Time(factor) | Unit::Bytes(factor) => factor,
+            Unit::Objects => 1.0,
             Unit::None => tree_type.factor() as f64,
         }
     }
@@ -155,6 +163,7 @@ fn service_and_type<'u>(upload: &'u Upload<'_>, unit: Unit, is_wall: bool) -> Re
         Unit::Time(_) if is_wall => suffix::wall(upload.period_nanos),
         Unit::Time(_) => suffix::cpu(upload.period_nanos),
         Unit::Bytes(_) => suffix::plain("memory", "samples", "bytes"),
+        Unit::Objects => suffix::plain("memory", "samples", "count"),
         Unit::None => return upload.service_and_type().map_err(|fault| fault.as_kind(Kind::Unprocessable)),
     };
     Ok((upload.service(), upload.named_type().filter(|named| named.sample_unit == own.sample_unit).unwrap_or(own)))
@@ -283,6 +292,13 @@ mod tests {
             r#"{{"type": "sampled", "name": "t", "unit": "{unit}", "startValue": 0, "endValue": 1,
                 "samples": [[0], [0, 1]], "weights": {weights}}}"#
         )
+    }
+
+    #[test]
+    fn counts_beside_bytes_are_allocations() {
+        let both = [sampled("bytes", "[42, 7]"), sampled("none", "[2, 1]")].join(",");
+        let expected = ["svc memory:samples:bytes:: a 42, a;b 7", "svc memory:samples:count:: a 2, a;b 1"];
+        assert_eq!(read("svc", &both).unwrap(), expected);
     }
 
     #[test]

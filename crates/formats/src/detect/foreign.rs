@@ -9,6 +9,8 @@ const PROGRAM: &str = "a program, not a profile of one";
 const GO_TEXT: &str = "the text form of one of Go's profiles; fetch it without `?debug=1`";
 const CALLGRIND: &str = "a callgrind file; convert it with `gprof2dot` or another tool to folded text";
 const PERF_REPORT: &str = "the output of `perf report`; send that of `perf script`";
+const FIREFOX: &str =
+    "a profile of the Firefox Profiler (Gecko); let the profiler write folded text, speedscope or pprof";
 const TRACE: &str = "a Chrome trace; record a .cpuprofile, or open it in speedscope and save it from there";
 
 /// Descriptions of files by their first bytes. The case of letters is ignored.
@@ -77,7 +79,9 @@ const NAMES: &[(&[u8], &str)] = &[
     (b"\"traceEvents\"", TRACE),
     (b"\"ph\"", TRACE),
     (b"\"flamebearer\"", "a rendered flame graph; send the profile that it was made from"),
-    (b"\"preprocessedProfileVersion\"", "a profile of the Firefox Profiler, which is not read"),
+    (b"\"preprocessedProfileVersion\"", FIREFOX),
+    (b"\"stackwalk\"", FIREFOX),
+    (b"\"stackTable\"", FIREFOX),
     (b"\"node_fields\"", "a heap snapshot of V8; record a .heapprofile instead"),
     (b"\"root_frame\"", "a session of pyinstrument; save it with `-r speedscope`"),
     (b"\"resourceSpans\"", "a request with traces of OpenTelemetry"),
@@ -153,6 +157,7 @@ mod tests {
             (&br#"{"traceEvents":[]}"#[..], "Chrome trace"),
             (br#"[{"name":"a","ph":"X"}]"#, "Chrome trace"),
             (br#"{"snapshot":{"meta":{"node_fields":[]}}}"#, "heap snapshot"),
+            (br#"{"meta":{"version":24},"threads":[{"stackTable":{}}]}"#, "Firefox"),
             (br#"{"resourceSpans":[]}"#, "traces"),
         ] {
             assert!(json(text).is_some_and(|found| found.contains(what)), "{what}");
