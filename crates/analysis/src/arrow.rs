@@ -21,6 +21,8 @@ const BATCH_BYTES: usize = 1 << 20;
 const ROW_BYTES: usize = 24;
 /// Size of an offset or a dictionary key.
 const INDEX_BYTES: usize = 4;
+/// The marker and the length of a message, and the first bytes of its header.
+const SENT_OF_HEADER: usize = 12;
 const COLUMNS: [&str; 4] = ["time", "labels", "stack", "value"];
 /// The label that tells the tenants of a query apart.
 const TENANT_LABEL: &str = "__tenant_id__";
@@ -76,14 +78,15 @@ impl ArrowEncoder {
         None
     }
 
-    /// Ends the batch, and returns the stream so far without its last byte.
+    /// Ends the batch, and returns the stream up to the header of its first message.
     ///
-    /// Readers take a stream that ends between two messages as complete. With a byte held back, a stream that is broken
-    /// off ends within a message, which is an error for them.
+    /// Readers take a stream that ends between two messages as complete, and Polars also one that ends in the body of a
+    /// message. A stream that is broken off within a header is an error for all of them.
     pub fn take(&mut self) -> Result<Bytes, Fault> {
+        let start = self.writer.get_ref().len();
         self.write_batch()?;
         let written = self.writer.get_mut();
-        let held = written.split_off(written.len().saturating_sub(1));
+        let held = written.split_off(written.len().min(start + SENT_OF_HEADER));
         Ok(std::mem::replace(written, held).into())
     }
 

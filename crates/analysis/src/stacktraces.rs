@@ -4,8 +4,7 @@ use bytes::Bytes;
 use flamestore_api::Query;
 use flamestore_api::blocking;
 use flamestore_flamegraph::{Flamegraph, FunctionTable, GoPgo, PprofMeta, ProfileMerge, Sandwich, Tree};
-use flamestore_model::labels::names;
-use flamestore_model::{Fault, FaultId, LabelQuery, LabelsWanted, MatchOp, Matcher, Select, TimeRange};
+use flamestore_model::{Fault, FaultId, TimeRange};
 use serde::{Deserialize, Serialize};
 
 use crate::limits::QueryLimits;
@@ -130,10 +129,6 @@ impl Session {
     /// Handles `SelectMergeProfile`.
     pub(crate) async fn pprof(&self, PprofRequest(request): PprofRequest) -> Result<Bytes, Fault> {
         let (profile, meta) = self.whole_profile(&request).await?;
-        if profile.is_empty() {
-            let has_other_types = self.has_other_types(&request.wanted, request.range(&self.limits)?).await?;
-            return Ok(if has_other_types { Bytes::from_static(&UNNAMED_TYPE_PPROF) } else { Bytes::new() });
-        }
         blocking(move || encode_for_message(profile, meta)).await?
     }
 
@@ -178,16 +173,6 @@ impl Session {
     ) -> Result<ProfileMerge, Fault> {
         Ok(self.read(Query::Profile(wanted.within(range))).await?.profile()?.value)
     }
-
-    /// Whether a selected service has profiles of other types. Clients then get a pprof with a sample type. For an
-    /// unknown service, they get an empty one.
-    async fn has_other_types(&self, wanted: &CheckedSelect, range: Option<TimeRange>) -> Result<bool, Fault> {
-        let by_name = |m: &Matcher| m.name == names::SERVICE_NAME && m.op == MatchOp::Equal;
-        let (Some(range), true) = (range, wanted.selector.matchers.iter().any(by_name)) else { return Ok(false) };
-        let select = Select { selector: wanted.selector.clone(), ..Select::everything(range) };
-        let wanted = LabelsWanted::Of(vec![names::PROFILE_TYPE.to_owned()]);
-        Ok(!self.labels(LabelQuery { select, wanted }).await?.is_empty())
-    }
 }
 
 /// Truncates a tree and converts it. The formats that need locations instead of a tree get a flame graph.
@@ -222,9 +207,6 @@ fn encode_for_message(profile: ProfileMerge, meta: PprofMeta) -> Result<Bytes, F
     }
     Ok(out.into())
 }
-
-/// A pprof without samples and with one unnamed sample type.
-const UNNAMED_TYPE_PPROF: [u8; 4] = [0x0a, 0, 0x32, 0];
 
 fn pprof_meta(request: &MergeRequest, range: Option<TimeRange>) -> PprofMeta {
     PprofMeta {

@@ -131,7 +131,7 @@ impl<M: Borrow<ProfileMerge>> PprofChunks<M> {
         let mut numbers = vec![NONE; tables.strings.len()];
         numbers[0] = 0;
         PprofChunks {
-            stage: if merge.borrow().is_empty() { Stage::Done } else { Stage::Head },
+            stage: Stage::Head,
             out: Vec::new(),
             message: Vec::new(),
             inner: Vec::new(),
