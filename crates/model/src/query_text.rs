@@ -305,6 +305,7 @@ impl QueryText {
 
 impl TypeWanted {
     /// The type meant, given the types that are stored for what is selected: the first spelling of the word among them.
+    /// Of several, the usual type wins, and then one with a period.
     pub fn among(&self, stored: &[ProfileType]) -> Result<ProfileType, Fault> {
         let word = match self {
             TypeWanted::Exact(t) => return Ok(t.clone()),
@@ -313,7 +314,8 @@ impl TypeWanted {
         };
         let (_, default, spellings) = short(word)?;
         for (name, sample_type) in *spellings {
-            if let Some(t) = stored.iter().find(|t| t.name == *name && t.sample_type == *sample_type) {
+            let meant = stored.iter().filter(|t| t.name == *name && t.sample_type == *sample_type);
+            if let Some(t) = meant.min_by_key(|t| (t.to_string() != *default, t.period_type.is_empty())) {
                 return Ok(t.clone());
             }
         }
@@ -495,6 +497,14 @@ mod tests {
         for bad in ["a vs", "vs a", "a vs b vs c", "a vs {", r#"{type="nope"} vs a"#] {
             assert!(Question::parse(bad).is_err(), "{bad}");
         }
+    }
+
+    #[test]
+    fn a_word_prefers_the_usual_type_to_an_odd_one() {
+        let ids =
+            ["::", ":cpu:microseconds", ":cpu:nanoseconds"].map(|end| format!("process_cpu:cpu:nanoseconds{end}"));
+        let stored = ids.each_ref().map(|id| ProfileType::parse(id).unwrap());
+        assert_eq!([3, 2].map(|n| TypeWanted::Unsaid.among(&stored[..n]).unwrap()), [2, 1].map(|n| stored[n].clone()));
     }
 
     #[test]

@@ -41,7 +41,7 @@ impl Origin<'_> {
         let has_version = |segment: &str| segment.split("@v").skip(1).any(|rest| rest.starts_with(char::is_numeric));
         let first_package = self.go_package(&file).and_then(|package| package.split('/').next());
         starts(FOREIGN_STARTS, &file)
-            || (file.ends_with(".java") && starts(JVM_PACKAGES, &file))
+            || (jvm_language(&file).is_some() && starts(JVM_PACKAGES, &file))
             || file.split('/').any(|segment| is_in(FOREIGN_FOLDERS, segment) || has_version(segment))
             || ["/lib/python", "/lib/ruby/", "/include/c++/", "/target/release/build/"].iter().any(|p| file.contains(p))
             || first_package.is_some_and(|package| is_in(GO_PACKAGES, package))
@@ -146,15 +146,22 @@ impl Layout<'_> {
             names.any(|name| name.replace('-', "_").eq_ignore_ascii_case(segment))
         };
         let module = path.first()?.split('.').next()?;
+        if let Some(language) = jvm_language(file) {
+            let has_src = path.starts_with(&["src"]);
+            let sources = if has_src || self.service.contains(&"src") { &[][..] } else { &["src", "main", language] };
+            return joined(&[self.service, sources, path]).filter(|_| has_src || path.iter().any(|part| is_own(part)));
+        }
         match file.rsplit('.').next()? {
-            "java" if path.starts_with(&["src"]) => joined(&[self.service, path]),
-            "java" if !path.iter().any(|package| is_own(package)) => None,
-            "java" if self.service.contains(&"src") => joined(&[self.service, path]),
-            "java" => joined(&[self.service, &["src", "main", "java"], path]),
             "py" | "rb" if !(file.starts_with("./") || is_in(OWN_MODULES, module) || is_own(module)) => None,
             _ => joined(&[self.service, path]).filter(|_| self.may_guess),
         }
     }
+}
+
+/// Returns the folder that build tools have for the language of a file.
+fn jvm_language(file: &str) -> Option<&'static str> {
+    let languages = [(".java", "java"), (".kt", "kotlin"), (".scala", "scala")];
+    languages.into_iter().find(|(extension, _)| file.ends_with(extension)).map(|(_, folder)| folder)
 }
 
 fn is_in(list: &str, word: &str) -> bool {
@@ -225,6 +232,7 @@ mod tests {
             ("spin", "web", "./server.js", "web/server.js"),
             ("spin", "", "file:///usr/src/app/lib/a.mjs", "lib/a.mjs"),
             ("com/acme/Cart.add", "cart", "com/acme/Cart.java", "cart/src/main/java/com/acme/Cart.java"),
+            ("com/acme/CartKt.total", "", "com/acme/Cart.kt", "src/main/kotlin/com/acme/Cart.kt"),
             ("com/acme/Cart.add", "src", "com/acme/Cart.java", "src/com/acme/Cart.java"),
         ] {
             assert_eq!(path(function, "/app/server", root, file).as_deref(), Some(expected), "{file}");

@@ -116,9 +116,15 @@ fn java_class(method: &str) -> Option<(&str, &str)> {
     (class.starts_with(char::is_uppercase) && is_name(package) && is_name(class)).then_some((package, class))
 }
 
-/// Returns the file that the rules of Java give a method.
+/// Returns the likely file of a method. Kotlin's top-level functions and Scala's objects and closures tell their language.
 pub fn java_file(method: &str) -> Option<String> {
-    java_class(method).map(|(package, class)| format!("{}{class}.java", package.replace('.', "/")))
+    let (package, class) = java_class(method)?;
+    let (stem, extension) = match class.strip_suffix("Kt").filter(|stem| !stem.is_empty()) {
+        Some(stem) => (stem, "kt"),
+        None if method.contains("$.") || method.contains("$anonfun$") => (class, "scala"),
+        None => (class, "java"),
+    };
+    Some(format!("{}{stem}.{extension}", package.replace('.', "/")))
 }
 
 /// Splits the name of native code in a flight recording, such as `libc.so.6.read`. Stubs of the JVM have only the dot.
@@ -191,6 +197,11 @@ mod tests {
         for name in ["com/shop/Cart.add", "com/shop/Cart$1.lambda$run$0", "com.shop.Cart.<init>(java.lang.String)"] {
             assert_eq!(java_file(name).as_deref(), Some("com/shop/Cart.java"), "{name}");
         }
+        let others = ["a/CartKt.total", "a/CartKt$total$1.invoke", "a/Cart$.apply", "a/Cart.$anonfun$sum$1"];
+        assert_eq!(
+            others.map(|name| java_file(name).unwrap()),
+            ["a/Cart.kt", "a/Cart.kt", "a/Cart.scala", "a/Cart.scala"]
+        );
         assert_eq!(["main.work", "Parser::next", "net/http.(*conn).serve"].map(java_file), [None, None, None]);
     }
 }
