@@ -733,7 +733,7 @@ paths:
       tags: [debuginfo]
       summary: Upload an ELF file after ShouldInitiateUpload has asked for it
       parameters:
-        - { name: gnu_build_id, in: path, required: true, schema: { type: string }, example: ab12, description: "2 to 40 hexadecimal digits." }
+        - { name: gnu_build_id, in: path, required: true, schema: { type: string }, example: ab12, description: "2 to 128 hexadecimal digits." }
       requestBody:
         required: true
         content:

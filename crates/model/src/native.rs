@@ -8,7 +8,7 @@ use std::sync::Arc;
 use crate::{Fault, TenantId};
 
 /// Allowed number of hexadecimal digits of a build id.
-const BUILD_ID_DIGITS: RangeInclusive<usize> = 2..=40;
+const BUILD_ID_DIGITS: RangeInclusive<usize> = 2..=128;
 
 /// The GNU build id of an executable or a shared library, in lower-case hexadecimal digits.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -19,13 +19,15 @@ impl BuildId {
         if BUILD_ID_DIGITS.contains(&text.len()) && text.bytes().all(|c| c.is_ascii_hexdigit()) {
             return Ok(BuildId(text.to_ascii_lowercase().into()));
         }
-        Err(Fault::invalid("gnu_build_id must be 2 to 40 hexadecimal digits"))
+        Err(Fault::invalid("gnu_build_id must be 2 to 128 hexadecimal digits"))
     }
 
     /// Reads the build id of a stored mapping. If its series has a source version, the text is JSON with a field
-    /// `build_id`.
+    /// `build_id`. simpleperf and older versions of perf pad ids of 8 or 16 bytes with zeros to 20.
     pub fn of_mapping(text: &str) -> Option<Self> {
-        Self::parse(Self::text_of_mapping(text)).ok()
+        let text = Self::text_of_mapping(text);
+        let is_padded = |digits: &usize| text.len() == 40 && text.trim_end_matches('0').len() <= *digits;
+        Self::parse([16, 32].into_iter().find(is_padded).map_or(text, |digits| &text[..digits])).ok()
     }
 
     /// Like [`BuildId::of_mapping`], but also returns ids of other kinds. The text is empty if there is none.
@@ -103,7 +105,7 @@ mod tests {
 
     #[test]
     fn build_ids_are_hexadecimal_and_ignore_case() {
-        for bad in ["", "a", "xyz", &"a".repeat(41), "ab/../cd"] {
+        for bad in ["", "a", "xyz", &"a".repeat(129), "ab/../cd"] {
             assert!(BuildId::parse(bad).is_err(), "{bad}");
         }
         assert_eq!(BuildId::parse("DEADbeef").unwrap().as_str(), "deadbeef");
@@ -118,5 +120,8 @@ mod tests {
             Some("ab")
         );
         assert_eq!(found(r#"{"git_ref":"abcd"}"#), None);
+        for id in [8, 16, 20, 32].map(|bytes| "a0".repeat(bytes)) {
+            assert_eq!(BuildId::of_mapping(&format!("{id:0<40}")).unwrap().as_str(), id);
+        }
     }
 }

@@ -13,7 +13,7 @@ use crate::sort::Layer;
 pub(crate) fn has_function(elf: &Elf<'_>, table: elf::SectionType) -> Result<bool, Fault> {
     let code = Code::of(elf);
     let found = elf.visit_symbols(table, |symbol| {
-        Ok(function(elf, &code, &symbol)?.map_or(ControlFlow::Continue(()), |_| ControlFlow::Break(())))
+        Ok(function(elf, &code, table, &symbol)?.map_or(ControlFlow::Continue(()), |_| ControlFlow::Break(())))
     })?;
     Ok(found.is_some())
 }
@@ -22,7 +22,7 @@ pub(crate) fn read(elf: &Elf<'_>, table: elf::SectionType, collector: &mut Colle
     let code = Code::of(elf);
     let layer = if table == elf::SHT_SYMTAB { Layer::Symbol } else { Layer::DynamicSymbol };
     elf.visit_symbols::<()>(table, |symbol| {
-        if let Some((addresses, name)) = function(elf, &code, &symbol)? {
+        if let Some((addresses, name)) = function(elf, &code, table, &symbol)? {
             let name = collector.store.symbol(&name)?;
             collector.add_symbol(if symbol.size == 0 { Layer::Label } else { layer }, addresses, name)?;
         }
@@ -31,14 +31,21 @@ pub(crate) fn read(elf: &Elf<'_>, table: elf::SectionType, collector: &mut Colle
     Ok(())
 }
 
-/// Returns the addresses and the name of a symbol that names code. One without a size reaches to the end of its section.
-fn function(elf: &Elf<'_>, code: &Code, symbol: &Symbol<'_>) -> Result<Option<(Range<u64>, String)>, Fault> {
+/// Returns the addresses and the name of a symbol that names code. One without a size reaches to the next symbol, unless
+/// the table has only exported ones: other functions can follow it then, so only its first byte is certain.
+fn function(
+    elf: &Elf<'_>,
+    code: &Code,
+    table: elf::SectionType,
+    symbol: &Symbol<'_>,
+) -> Result<Option<(Range<u64>, String)>, Fault> {
     if ![elf::STT_FUNC, elf::STT_GNU_IFUNC, elf::STT_NOTYPE].contains(&symbol.kind) {
         return Ok(None);
     }
     // On 32-bit ARM, the lowest bit selects the instruction set.
     let start = if elf.machine == elf::EM_ARM.0 { symbol.address & !1 } else { symbol.address };
-    let end = if symbol.size == 0 { u64::MAX } else { start.saturating_add(symbol.size) };
+    let is_open = symbol.size == 0 && table == elf::SHT_SYMTAB;
+    let end = if is_open { u64::MAX } else { start.saturating_add(symbol.size.max(1)) };
     let Some(addresses) = code.clip(start..end) else { return Ok(None) };
     let name = symbol.name()?;
     // Assemblers and annobin mark kinds of instructions and local jump targets with such names.

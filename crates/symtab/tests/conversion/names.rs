@@ -110,6 +110,18 @@ fn a_shared_library_falls_back_to_its_symbols() {
 }
 
 #[test]
+fn an_exported_symbol_without_a_size_does_not_name_the_code_after_it() {
+    let folder = Folder::with_sources();
+    let address = folder.run(
+        r"printf '.text\n.globl swap\nswap: nop\nhidden: nop\n' > swap.s; cc -shared -nostdlib swap.s -o full.so
+          objcopy --strip-all full.so dynamic.so; nm full.so | sed -n 's/ T swap//p'",
+    );
+    let start = u64::from_str_radix(address.trim(), 16).unwrap();
+    let table = Table::of(&folder.read("dynamic.so")).unwrap();
+    assert_eq!([0, 1].map(|n| show(&table.frames(Virtual(start + n)))), ["swap@0 :0", ""]);
+}
+
+#[test]
 #[cfg(target_arch = "x86_64")]
 fn a_32_bit_library_has_the_same_frames() {
     let folder = Folder::with_sources();

@@ -108,7 +108,7 @@ fn write(out: &mut impl Write, report: &Report) -> io::Result<()> {
         (any(|binary| !binary.stored.is_empty()), "A stored file lacks these addresses; --force replaces it."),
         (
             any(|binary| binary.build_id.is_empty()),
-            "A binary without a build id needs one: link it with -Wl,--build-id.",
+            "Names need a build id: link with -Wl,--build-id. Heap profiles in text never have one: send `jeprof --raw`.",
         ),
     ] {
         if applies {

@@ -114,5 +114,5 @@ pub(super) fn delete(client: &Client, args: &Delete) -> Result<Exit, Failure> {
 }
 
 fn parse_build_id(text: &str) -> Result<BuildId, String> {
-    BuildId::parse(text).map_err(|_| "a build id has 2 to 40 hexadecimal digits".to_owned())
+    BuildId::parse(text).map_err(|_| "a build id has 2 to 128 hexadecimal digits".to_owned())
 }
