@@ -54,10 +54,17 @@ impl fmt::Display for BuildId {
 /// The position of an instruction in an executable or a shared library.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum CodeAddress {
-    /// An offset in the file.
-    Offset(u64),
+    /// An offset in the file, and the part of the file that the process has mapped around it.
+    Offset(u64, MappedBytes),
     /// An address as in the headers of the file. Profiles have it if their mapping says nothing about the file.
     Virtual(u64),
+}
+
+/// The bytes of a mapping before an address, and from it on.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct MappedBytes {
+    pub before: u32,
+    pub after: u32,
 }
 
 /// One function at an address. An address has several if calls were inlined.

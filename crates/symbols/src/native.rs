@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use flamestore_model::{BuildId, CodeAddress, Symbolizer, TableVersion};
+use flamestore_model::{BuildId, CodeAddress, MappedBytes, Symbolizer, TableVersion};
 
 use crate::tables::{Mapping, Strings, Symbols};
 
@@ -58,7 +58,8 @@ fn code_address(mapping: Mapping, address: u64) -> CodeAddress {
         // The mapping started at 0, and rebasing has added its offset.
         CodeAddress::Virtual(address - memory_start)
     } else {
-        CodeAddress::Offset(address)
+        let (before, after) = ((address - memory_start) as u32, (memory_limit - address) as u32);
+        CodeAddress::Offset(address, MappedBytes { before, after })
     }
 }
 
@@ -209,8 +210,16 @@ mod tests {
     fn an_address_is_an_offset_only_if_its_mapping_says_where_it_is_in_the_file() {
         use CodeAddress::{Offset, Virtual};
         let cases = [
-            (mapping(0x5500_0000, 0x5500_8000, 0x2000), 0x5500_014c, Offset(0x214c)),
-            (mapping(0x40_0000, 0x40_8000, 0), 0x40_114c, Offset(0x114c)),
+            (
+                mapping(0x5500_0000, 0x5500_8000, 0x2000),
+                0x5500_014c,
+                Offset(0x214c, MappedBytes { before: 0x14c, after: 0x7eb4 }),
+            ),
+            (
+                mapping(0x40_0000, 0x40_8000, 0),
+                0x40_114c,
+                Offset(0x114c, MappedBytes { before: 0x114c, after: 0x6eb4 }),
+            ),
             (mapping(0x5500_0000, 0x5500_8000, 0x2000), 0x40_114c, Virtual(0x40_114c)),
             (mapping(0, 0, 0), 0x40_114c, Virtual(0x40_114c)),
             (mapping(0, 0, 0x2000), 0x40_114c, Virtual(0x40_114c)),
@@ -244,7 +253,10 @@ mod tests {
             s.locations.push(Location { mapping, address: 7, is_folded: false, first_line: 0, end_line });
         }
         let expected = |ids: &[u32]| {
-            let locations = ids.iter().map(|&id| UnnamedLocation { address: CodeAddress::Offset(7), id });
+            let locations = ids.iter().map(|&id| UnnamedLocation {
+                address: CodeAddress::Offset(7, MappedBytes { before: 7, after: 0xff9 }),
+                id,
+            });
             BTreeMap::from([(BuildId::parse("ab").unwrap(), locations.collect::<Vec<_>>())])
         };
         assert_eq!(unnamed_locations(&s, 0), expected(&[0, 2]));

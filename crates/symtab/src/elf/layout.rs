@@ -10,6 +10,7 @@ use super::{Elf, Segment};
 const BASE_ALIGN: u64 = 64 << 10;
 /// The size of a section or a segment whose end is unknown.
 const UNKNOWN_BYTES: u64 = 1 << 31;
+const PAGE_BYTES: u64 = 4 << 10;
 const MAX_COMMENT_BYTES: u64 = 4096;
 
 /// Maps the file offsets of a segment with code to virtual addresses.
@@ -18,6 +19,30 @@ pub(crate) struct Mapping {
     pub(crate) offset: u64,
     pub(crate) size: u64,
     pub(crate) address: u64,
+}
+
+impl Mapping {
+    pub(crate) fn is_guess(&self) -> bool {
+        (self.offset, self.size) == (0, UNKNOWN_BYTES)
+    }
+
+    /// Returns by how much addresses exceed offsets in a file without segments. `mapped` is the part of the file that a
+    /// process runs, so it must fit the addresses that have names.
+    pub(crate) fn distance(&self, mapped: Range<u64>, named: Range<u64>) -> Option<u64> {
+        // A segment that begins with the header of the file can have any amount of data before its code.
+        if mapped.start == 0 {
+            return Some(self.address);
+        }
+        let most = named.start.checked_sub(mapped.start)? / PAGE_BYTES * PAGE_BYTES;
+        let end = mapped.end.checked_add(most)?;
+        // A last symbol without a size reaches to the next section, which can be beyond the mapping.
+        let fills_mapping =
+            end.saturating_sub(named.end) < PAGE_BYTES && named.end.saturating_sub(end) < 2 * PAGE_BYTES;
+        if fills_mapping || most == self.address {
+            return Some(most);
+        }
+        (self.address < most && named.end <= mapped.end + self.address).then_some(self.address)
+    }
 }
 
 /// The address ranges of the sections with code, in ascending order.
@@ -83,22 +108,23 @@ fn reconstruct(loads: &[Segment], mut free_offset: u64) -> Vec<Mapping> {
     mappings
 }
 
-/// Alloy's files without code have no loadable segments. This assumes the default layout of their linker.
+/// Alloy's files without code have no loadable segments. This assumes the default layout of their linker, which
+/// [`Mapping::distance`] checks.
 fn guess(elf: &Elf<'_>) -> Option<Mapping> {
     let lowest = elf.sections.iter().filter(|section| section.is_loaded()).map(|section| section.address).min()?;
-    // lld does not pad the file between segments, so the addresses of its code are one page ahead of the offsets.
-    let lead = match is_from_lld(elf) {
+    // lld and mold do not pad the file between segments, so the addresses of their code are one page ahead of the offsets.
+    let lead = match is_from_lld_or_mold(elf) {
         false => 0,
         true if elf.machine == elf::EM_AARCH64.0 => 64 << 10,
-        true => 4 << 10,
+        true => PAGE_BYTES,
     };
     Some(Mapping { offset: 0, size: UNKNOWN_BYTES, address: (lowest - lowest % BASE_ALIGN).checked_add(lead)? })
 }
 
-fn is_from_lld(elf: &Elf<'_>) -> bool {
+fn is_from_lld_or_mold(elf: &Elf<'_>) -> bool {
     let Some(comment) = elf.section(".comment").map(|section| elf.data(section)) else { return false };
     let mut bytes = vec![0; comment.size().min(MAX_COMMENT_BYTES) as usize];
-    comment.read_at(0, &mut bytes).is_ok() && bytes.windows(4).any(|word| word == b"LLD ")
+    comment.read_at(0, &mut bytes).is_ok() && bytes.windows(4).any(|word| word == b"LLD " || word == b"mold")
 }
 
 #[cfg(test)]
@@ -117,6 +143,16 @@ mod tests {
             align,
         };
         reconstruct(&segments.iter().map(load).collect::<Vec<_>>(), first_offset).last().unwrap().offset
+    }
+
+    #[test]
+    fn a_guess_must_fit_the_mapping_of_the_process() {
+        let distance =
+            |address, named| Mapping { offset: 0, size: UNKNOWN_BYTES, address }.distance(0x2000..0x9000, named);
+        assert_eq!(distance(0, 0x3100..0x9f00), Some(0x1000), "the names fill the mapping");
+        assert_eq!(distance(0, 0x5000..0x6000), Some(0), "few names, within the guessed place");
+        assert_eq!(distance(0, 0x8000..0xa000), None, "few names, beyond it");
+        assert_eq!(distance(0, 0x3000..0x20000), None, "only a part of the code is mapped");
     }
 
     #[test]

@@ -71,7 +71,12 @@ impl TableIndex {
     pub fn address(&self, address: CodeAddress) -> Option<u64> {
         match address {
             CodeAddress::Virtual(address) => Some(address),
-            CodeAddress::Offset(offset) => self.mappings.iter().find_map(|mapping| {
+            CodeAddress::Offset(offset, mapped) => self.mappings.iter().find_map(|mapping| {
+                if mapping.is_guess() {
+                    let named = self.chunks.first()?.addresses.start..self.chunks.last()?.addresses.end;
+                    let mapped = offset.checked_sub(mapped.before.into())?..offset.checked_add(mapped.after.into())?;
+                    return mapping.distance(mapped, named)?.checked_add(offset);
+                }
                 let within = offset.checked_sub(mapping.offset).filter(|&within| within < mapping.size)?;
                 mapping.address.checked_add(within)
             }),

@@ -124,7 +124,9 @@ fn mutated_files_give_a_readable_table_or_an_error() {
             match Table::of(&file) {
                 Ok(table) => {
                     converted += 1;
-                    (0..0x800).step_by(0x40).for_each(|offset| drop(table.frames(CodeAddress::Offset(offset))));
+                    (0..0x800)
+                        .step_by(0x40)
+                        .for_each(|offset| drop(table.frames(CodeAddress::Offset(offset, Default::default()))));
                 }
                 Err(fault) => assert!(matches!(fault.kind, Kind::Invalid | Kind::TooLarge), "{fault}"),
             }

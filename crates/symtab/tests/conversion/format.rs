@@ -23,7 +23,10 @@ fn tables_of_all_versions_stay_readable() {
         let (index, answers) = answers.split_once('\n').unwrap();
         let index = TableIndex::decode(&table[index.parse().unwrap()..]).unwrap();
         for (offset, expected) in answers.lines().map(|line| line.split_once(' ').unwrap()) {
-            assert_eq!(show(&frames(&table, &index, CodeAddress::Offset(offset.parse().unwrap()))), expected);
+            assert_eq!(
+                show(&frames(&table, &index, CodeAddress::Offset(offset.parse().unwrap(), Default::default()))),
+                expected
+            );
         }
     }
 }
@@ -37,7 +40,8 @@ fn write_a_generation() {
     let table = Table::of(&folder.read("shop")).unwrap();
     let mut answers = format!("{}\n", table.converted.index.start);
     for mark in folder.marks() {
-        answers += &format!("{} {}\n", mark.offset, show(&table.frames(CodeAddress::Offset(mark.offset))));
+        answers +=
+            &format!("{} {}\n", mark.offset, show(&table.frames(CodeAddress::Offset(mark.offset, Default::default()))));
     }
     fs::write(generation.join("table"), table.bytes).unwrap();
     fs::write(generation.join("answers.txt"), answers).unwrap();

@@ -1,6 +1,7 @@
 //! The frames at addresses that a running program reports.
 
 use flamestore_model::CodeAddress::{Offset, Virtual};
+use flamestore_model::MappedBytes;
 use flamestore_symtab::{Quality, inspect};
 
 use crate::program::{Folder, LLD, Table, show};
@@ -17,7 +18,12 @@ fn marked(folder: &Folder, file: &str) -> Vec<String> {
     let table = Table::of(&folder.read(file)).unwrap();
     let mut shown = Vec::new();
     for mark in folder.marks() {
-        assert_eq!(table.index.address(Offset(mark.offset)), Some(mark.address), "{}", mark.name);
+        assert_eq!(
+            table.index.address(Offset(mark.offset, MappedBytes::default())),
+            Some(mark.address),
+            "{}",
+            mark.name
+        );
         let frames = table.frames(Virtual(mark.address));
         let line = frames.first().map_or(0, |frame| frame.line);
         assert!(line == 0 || mark.line == 0 || line == mark.line, "{}", mark.name);
@@ -135,8 +141,13 @@ fn a_32_bit_library_has_the_same_frames() {
 
 #[test]
 #[cfg(target_arch = "x86_64")]
-fn files_of_alloy_without_segments_and_sizes_get_the_default_layout() {
-    for flags in ["", "-no-pie", LLD] {
+fn files_of_alloy_without_segments_and_sizes_are_placed_by_the_mapping_of_the_process() {
+    let [padded, large_pages] =
+        ["separate-code", "max-page-size=65536,-z,separate-code"].map(|z| format!("{LLD} -Wl,-z,{z}"));
+    // The third has the layout of mold.
+    for flags in
+        ["", "-no-pie", "-Wl,--section-start=.init=0x2000", "-Wl,-z,noseparate-code", LLD, &padded, &large_pages]
+    {
         let folder = Folder::with_program(flags);
         folder.run("objcopy --only-keep-debug shop shop.debug");
         let mut file = folder.read("shop.debug");
@@ -145,6 +156,11 @@ fn files_of_alloy_without_segments_and_sizes_get_the_default_layout() {
         let sections = u64::from_le_bytes(file[40..48].try_into().unwrap()) as usize;
         file[sections..].chunks_mut(64).filter(|header| header[4] == 8).for_each(|header| header[32..40].fill(0));
         let table = Table::of(&file).unwrap();
-        assert_eq!(show(&table.frames(Offset(folder.marks()[0].offset))), INLINED, "{flags}");
+        let segment = folder.run("readelf -lW shop | awk '/LOAD.*R E/ { print $2, $5 }' | xargs printf '%d %d'");
+        let [start, size] = [0, 1].map(|at| segment.split(' ').nth(at).unwrap().parse::<u32>().unwrap());
+        let offset = folder.marks()[0].offset as u32;
+        let mapped =
+            MappedBytes { before: offset - start / 4096 * 4096, after: (start + size).next_multiple_of(4096) - offset };
+        assert_eq!(show(&table.frames(Offset(offset.into(), mapped))), INLINED, "{flags}");
     }
 }
