@@ -222,6 +222,7 @@ paths:
           content: { application/json: {} }
         default: { $ref: "#/components/responses/Error" }
   /mcp:
+    x-aliases: [/mcp/]
     post:
       operationId: mcp
       tags: [query]

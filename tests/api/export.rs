@@ -118,10 +118,11 @@ fn an_export_equals_the_response_of_the_rpc() {
 }
 
 #[test]
-fn an_export_without_data_is_an_empty_gzip_file() {
+fn an_export_without_data_is_a_pprof_without_samples() {
     let server = Server::start(&[]);
     let (_, body) = chunks(&server, "/api/v1/query?query=nobody&format=pprof");
-    assert!(gunzip(&body).is_empty());
+    let profile = flamestore_pprof::decode(&gunzip(&body), 0).map(|it| (it.sample_types.len(), it.samples.len()));
+    assert_eq!(profile.unwrap(), (1, 0));
     let (status, text) = server.client().try_get("/api/v1/query?query=a%20vs%20b&format=pprof").unwrap();
     assert_eq!(status, 400, "{text}");
 }

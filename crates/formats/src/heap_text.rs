@@ -116,7 +116,7 @@ fn split_symbols(text: &str) -> Result<(&str, &str), Fault> {
         return Ok(("", text));
     }
     let profile = text.split_once("\n--- heap").map(|(_, rest)| rest.trim_start()).filter(|rest| !rest.is_empty());
-    let why = "this is the output of `jeprof --raw` or `pprof --raw`, but it has no heap profile after its names";
+    let why = "this output of `jeprof --raw` has no heap profile after its names: append the heap file to it";
     Ok(text.split_at(text.len() - profile.ok_or_else(|| Fault::unprocessable(why))?.len()))
 }
 

@@ -47,8 +47,7 @@ mod profile {
 pub const PPROF_CHUNK_BYTES: usize = 64 << 10;
 
 impl ProfileMerge {
-    /// Writes an uncompressed pprof with one sample type. If there are no samples, it has no bytes, which is an empty
-    /// message.
+    /// Writes an uncompressed pprof with one sample type. Without samples, the type has no name.
     pub fn to_pprof(&self, meta: &PprofMeta) -> Vec<u8> {
         let concat = |chunks: &mut dyn Iterator<Item = Vec<u8>>| {
             let mut out = Vec::new();
@@ -69,6 +68,9 @@ impl ProfileMerge {
         }
     }
 }
+
+/// The smallest pprof that tools accept: one unnamed sample type. flamectl tells it by its size.
+const EMPTY_PPROF: [u8; 4] = [0x0a, 0, 0x32, 0];
 
 /// The next row to write. Messages are written before the messages to which they refer, so that unused rows can be
 /// skipped.
@@ -130,9 +132,10 @@ impl<M: Borrow<ProfileMerge>> PprofChunks<M> {
         let tables = &merge.borrow().tables;
         let mut numbers = vec![NONE; tables.strings.len()];
         numbers[0] = 0;
+        let is_empty = merge.borrow().is_empty();
         PprofChunks {
-            stage: Stage::Head,
-            out: Vec::new(),
+            stage: if is_empty { Stage::Done } else { Stage::Head },
+            out: if is_empty { EMPTY_PPROF.into() } else { Vec::new() },
             message: Vec::new(),
             inner: Vec::new(),
             locations: vec![false; tables.locations.len()],

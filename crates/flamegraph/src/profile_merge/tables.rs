@@ -54,7 +54,7 @@ impl Tables {
     /// Returns the build id of each mapping, without the source version that ingesters store with it.
     pub(crate) fn build_ids(&self) -> Vec<String> {
         let texts = self.mappings.iter().map(|row| BuildId::text_of_mapping(self.strings.get(row.build_id)));
-        texts.map(|text| BuildId::parse(text).map_or_else(|_| text.to_owned(), |id| id.to_string())).collect()
+        texts.map(|text| BuildId::of_mapping(text).map_or_else(|| text.to_owned(), |id| id.to_string())).collect()
     }
 
     /// Returns the path of the binary of a mapping. It is empty for [`NO_MAPPING`].

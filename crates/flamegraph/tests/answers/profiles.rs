@@ -152,8 +152,8 @@ fn a_pprof_has_its_type_and_period() {
 }
 
 #[test]
-fn a_pprof_without_samples_has_no_bytes() {
-    assert!(ProfileMerge::default().to_pprof(&PprofMeta::default()).is_empty());
+fn a_pprof_without_samples_has_only_an_unnamed_type() {
+    assert_eq!(ProfileMerge::default().to_pprof(&PprofMeta::default()), [0x0a, 0, 0x32, 0]);
     assert!(merge(&[&Dataset::default()]).is_empty());
     assert!(ProfileMerge::default().dot(&PprofMeta::default(), 0).is_empty());
 }
@@ -252,7 +252,7 @@ fn the_chunks_of_a_large_pprof_equal_the_whole() {
     let largest = chunks.iter().map(Vec::len).max().unwrap_or(0);
     assert!(largest < PPROF_CHUNK_BYTES + 1000, "a chunk must be longer by one message at most: {largest}");
     assert_eq!(chunks.concat(), whole);
-    assert_eq!(ProfileMerge::default().into_chunks(PprofMeta::default()).count(), 0);
+    assert_eq!(ProfileMerge::default().into_chunks(PprofMeta::default()).count(), 1);
 }
 
 #[test]

@@ -30,7 +30,9 @@ fn is_start(text: &[u8]) -> bool {
 /// Whether a line has the end of a command, and ends with a frame such as `price (shop.py:3)` and a count.
 fn is_end(line: &[u8]) -> bool {
     let Some((stack, count)) = split_count(line.trim_ascii_end()) else { return false };
-    stack.ends_with(b")") && stack.windows(2).any(|pair| pair == b"\";") && Count::parse(count).is_some()
+    let leaf = stack.rsplit(|b| *b == b';').next().unwrap_or_default();
+    let is_frame = !leaf.starts_with(b" ") && leaf.ends_with(b")") && leaf.windows(2).any(|pair| pair == b" (");
+    is_frame && stack.windows(2).any(|pair| pair == b"\";") && Count::parse(count).is_some()
 }
 
 #[cfg(test)]
@@ -39,7 +41,7 @@ mod tests {
 
     #[test]
     fn the_lines_of_a_script_are_not_stacks() {
-        let stack = "process 7:\"sh -c umask 77\n\nulimit -n 1024\nexec app\";process 8:\"app\";main (a.py:5)";
+        let stack = "process 7:\"sh -c cd \".\"; seq $(nproc) 8\numask 77\n\nulimit -n 1024\nexec app\";process 8:\"app\";main (a.py:5)";
         let text = format!("{stack} 43\nother (b.py:1) 2\nprocess 7:\"sh\" 5\n{stack} 50\n");
         for (format, text) in [("folded", text.clone()), ("", text.replace('\n', "\r\n"))] {
             let ingested = ingest_text("svc", format, &text).unwrap();

@@ -108,7 +108,7 @@ fn write(out: &mut impl Write, report: &Report) -> io::Result<()> {
         (any(|binary| !binary.stored.is_empty()), "A stored file lacks these addresses; --force replaces it."),
         (
             any(|binary| binary.build_id.is_empty()),
-            "Names need a build id: link with -Wl,--build-id. Heap profiles in text never have one: send `jeprof --raw`.",
+            "Names need a build id: link with -Wl,--build-id. The text format of heap profiles has none: add names with jeprof.",
         ),
     ] {
         if applies {
