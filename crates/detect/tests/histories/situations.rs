@@ -388,7 +388,7 @@ fn a_leak_counts_the_pods_that_have_it() {
     assert!((found[1].cost / found[0].cost - 3.0).abs() < 0.15);
     // The oldest pod had most of its leak before the two others started.
     let edit = |plan: &mut Plan| {
-        (plan.minutes, plan.pods, plan.extras[0].times) = (3 * DAY, 3, vec![0..3 * DAY]);
+        (plan.minutes, plan.pods, plan.extras[0].times[0].end) = (3 * DAY, 3, 3 * DAY);
         plan.roll_out(0, 2 * DAY, 0, 1..3);
     };
     let found = only(&heap(|hours| 0.05 * hours, edit).0, 3 * DAY - HOUR..3 * DAY);

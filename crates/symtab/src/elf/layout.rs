@@ -38,7 +38,9 @@ impl Mapping {
         // A last symbol without a size reaches to the next section, which can be beyond the mapping.
         let fills_mapping =
             end.saturating_sub(named.end) < PAGE_BYTES && named.end.saturating_sub(end) < 2 * PAGE_BYTES;
-        if fills_mapping || most == self.address {
+        // Code is less far ahead than by default only after padding. Otherwise the mapping lacks the start of its segment.
+        let is_possible = most > self.address || named.start.is_multiple_of(PAGE_BYTES);
+        if (fills_mapping && is_possible) || most == self.address {
             return Some(most);
         }
         (self.address < most && named.end <= mapped.end + self.address).then_some(self.address)
@@ -108,12 +110,12 @@ fn reconstruct(loads: &[Segment], mut free_offset: u64) -> Vec<Mapping> {
     mappings
 }
 
-/// Alloy's files without code have no loadable segments. This assumes the default layout of their linker, which
-/// [`Mapping::distance`] checks.
+/// Alloy's files without code have no loadable segments. This assumes the default layout of their linker.
+/// [`Mapping::distance`] corrects that where a profile allows it.
 fn guess(elf: &Elf<'_>) -> Option<Mapping> {
     let lowest = elf.sections.iter().filter(|section| section.is_loaded()).map(|section| section.address).min()?;
     // lld and mold do not pad the file between segments, so the addresses of their code are one page ahead of the offsets.
-    let lead = match is_from_lld_or_mold(elf) {
+    let lead = match is_from(elf, b"LLD ") || (is_from(elf, b"mold") && skips_page_before_code(elf)) {
         false => 0,
         true if elf.machine == elf::EM_AARCH64.0 => 64 << 10,
         true => PAGE_BYTES,
@@ -121,10 +123,18 @@ fn guess(elf: &Elf<'_>) -> Option<Mapping> {
     Some(Mapping { offset: 0, size: UNKNOWN_BYTES, address: (lowest - lowest % BASE_ALIGN).checked_add(lead)? })
 }
 
-fn is_from_lld_or_mold(elf: &Elf<'_>) -> bool {
+/// Code that directly follows other sections shares their segment, and code at the start of a page follows padding.
+fn skips_page_before_code(elf: &Elf<'_>) -> bool {
+    let loaded = || elf.sections.iter().filter(|section| section.is_loaded());
+    let code = loaded().filter(|section| section.is_code()).map(|section| section.address).min().unwrap_or(0);
+    let before = loaded().map(|section| section.address).filter(|address| *address < code).max().unwrap_or(0);
+    !code.is_multiple_of(PAGE_BYTES) && code - before >= PAGE_BYTES
+}
+
+fn is_from(elf: &Elf<'_>, linker: &[u8; 4]) -> bool {
     let Some(comment) = elf.section(".comment").map(|section| elf.data(section)) else { return false };
     let mut bytes = vec![0; comment.size().min(MAX_COMMENT_BYTES) as usize];
-    comment.read_at(0, &mut bytes).is_ok() && bytes.windows(4).any(|word| word == b"LLD " || word == b"mold")
+    comment.read_at(0, &mut bytes).is_ok() && bytes.windows(4).any(|word| word == linker)
 }
 
 #[cfg(test)]
@@ -153,6 +163,7 @@ mod tests {
         assert_eq!(distance(0, 0x5000..0x6000), Some(0), "few names, within the guessed place");
         assert_eq!(distance(0, 0x8000..0xa000), None, "few names, beyond it");
         assert_eq!(distance(0, 0x3000..0x20000), None, "only a part of the code is mapped");
+        assert_eq!(distance(0x1000, 0x2100..0x9f00), None, "the first page is not mapped");
     }
 
     #[test]
