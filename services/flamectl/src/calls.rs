@@ -11,28 +11,19 @@ use flamestore_proto::querier::v1::SandwichNode;
 use crate::client::Client;
 use crate::columns::{self, plain};
 use crate::failure::{Exit, Failure};
+use crate::function_args::FunctionArgs;
 use crate::merged::{Selection, Weights};
 use crate::output::Output;
+use crate::query;
 use crate::sample_filter::SampleFilter;
-use crate::times::{self, RangeArgs};
-use crate::{profile_type, query, selector};
 
 /// List the direct callers and callees of a function.
 ///
 /// Shares are those of the function. A recursive stack counts once for each call. Needs a Flamestore server.
 #[derive(Debug, Args)]
 pub(crate) struct Calls {
-    #[arg(help = "Service name, or labels such as {service_name=\"checkout\",version=\"1.5\"}")]
-    selector: String,
-
-    /// Name of the function, or a part of it that only one function has.
-    function: String,
-
-    #[arg(long = "type", value_name = "TYPE", help = profile_type::HELP)]
-    profile_type: Option<String>,
-
     #[command(flatten)]
-    range: RangeArgs,
+    subject: FunctionArgs,
 
     #[command(flatten)]
     samples: SampleFilter,
@@ -43,11 +34,11 @@ pub(crate) struct Calls {
 }
 
 pub(crate) fn run(client: &Client, args: &Calls) -> Result<Exit, Failure> {
-    let wanted = selector::read(Some(&args.selector), args.profile_type.as_deref())?;
-    let range = args.range.read(times::now_nanos())?.back_by(wanted.back);
+    let (wanted, range) = args.subject.read()?;
     let selection = Selection { samples: args.samples.clone(), ..Selection::of(client, wanted, range)? };
     let functions = query::functions(client, &selection, args.samples.weights(args.sums))?;
-    let (function, values) = (function_of(&functions.whole_name(&args.function)?).into_owned(), functions.values());
+    let (function, values) =
+        (function_of(&functions.whole_name(&args.subject.function)?).into_owned(), functions.values());
     let weights = if functions.quantity.is_some() { Weights::Time } else { Weights::Equal };
     let sandwich = selection.sandwich(client, &function, weights)?;
 

@@ -14,12 +14,12 @@ use serde_json::{Value, json};
 use crate::client::Client;
 use crate::columns::plain;
 use crate::failure::{Exit, Failure};
+use crate::function_args::FunctionArgs;
 use crate::merged::{Selection, Weights};
 use crate::output::Output;
 use crate::paint::Paint;
+use crate::query;
 use crate::series::write_json;
-use crate::times::{self, RangeArgs};
-use crate::{profile_type, query, selector};
 use checkout::Checkout;
 use listing::Listing;
 
@@ -31,17 +31,8 @@ const PATH: &str = "/api/v1/lines";
 /// warning says if that has another revision than the label service_git_ref. Needs a Flamestore server.
 #[derive(Debug, Args)]
 pub(crate) struct Lines {
-    #[arg(help = "Service name, or labels such as {service_name=\"checkout\",version=\"1.5\"}")]
-    selector: String,
-
-    /// Name of the function, or a part of it that only one function has.
-    function: String,
-
-    #[arg(long = "type", value_name = "TYPE", help = profile_type::HELP)]
-    profile_type: Option<String>,
-
     #[command(flatten)]
-    range: RangeArgs,
+    subject: FunctionArgs,
 
     /// Folder with the source code. Files are found by the end of their paths, and only inside this folder.
     #[arg(long, value_name = "DIR", default_value = ".")]
@@ -112,13 +103,12 @@ struct SourceLine {
 }
 
 pub(crate) fn run(client: &Client, args: &Lines, color: ColorChoice) -> Result<Exit, Failure> {
-    let wanted = selector::read(Some(&args.selector), args.profile_type.as_deref())?;
-    let range = args.range.read(times::now_nanos())?.back_by(wanted.back);
+    let (wanted, range) = args.subject.read()?;
     std::fs::read_dir(&args.source).map_err(|e| Failure::file(&args.source.display().to_string(), &e))?;
     let selection = Selection::of(client, wanted, range)?;
-    let (mut response, mut report) = fetch(client, &selection, &args.function)?;
+    let (mut response, mut report) = fetch(client, &selection, &args.subject.function)?;
     if report.builds.is_empty() {
-        let name = query::functions(client, &selection, Weights::Equal)?.whole_name(&args.function)?;
+        let name = query::functions(client, &selection, Weights::Equal)?.whole_name(&args.subject.function)?;
         (response, report) = fetch(client, &selection, &name)?;
     }
     let mut out = Output::open_painted(None)?;

@@ -14,6 +14,7 @@ mod debuginfo;
 mod delete;
 mod diff;
 mod failure;
+mod function_args;
 mod labels;
 mod lines;
 mod man;

@@ -2,16 +2,13 @@
 
 use clap::Args;
 use flamestore_report::spans::SpanReport;
-use form_urlencoded::Serializer;
-use serde::Deserialize;
-use serde_json::Value;
 
 use crate::client::Client;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::series::write_json;
 use crate::times::{self, RangeArgs};
-use crate::top::Form;
+use crate::top::{Form, fetch, text_query};
 use crate::{columns, selector};
 
 /// List the most expensive spans, or find a trace, span or profile in all services and profile types.
@@ -45,15 +42,11 @@ pub(crate) struct Spans {
 pub(crate) fn run(client: &Client, args: &Spans) -> Result<Exit, Failure> {
     let wanted = selector::read(args.selector.as_deref(), args.profile_type.as_deref())?;
     let range = args.range.read(times::now_nanos())?.back_by(wanted.back);
-    let query = Serializer::new(String::new())
-        .append_pair("query", &(wanted.type_word.unwrap_or_default() + &wanted.labels))
-        .extend_pairs([("from", range.from_ms), ("until", range.until_ms)].map(|(name, ms)| (name, ms.to_string())))
+    let query = text_query(wanted, range)
         .append_pair("limit", &args.limit.to_string())
         .extend_pairs(args.id.as_ref().map(|id| ("id", id)))
         .finish();
-    let response: Value =
-        serde_json::from_str(&client.get(&format!("/api/v1/spans?{query}"))?).map_err(Failure::bad_answer)?;
-    let report = SpanReport::deserialize(&response).map_err(Failure::bad_answer)?;
+    let (response, report): (_, SpanReport) = fetch(client, &format!("/api/v1/spans?{query}"))?;
     let mut out = Output::open(None)?;
     match args.output {
         Form::Json => write_json(&mut out, &response)?,

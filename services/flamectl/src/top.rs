@@ -5,7 +5,7 @@ use std::io::Write;
 use clap::{Args, ValueEnum};
 use flamestore_report::costs::{CostReport, CostRow};
 use form_urlencoded::Serializer;
-use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::client::Client;
@@ -13,6 +13,7 @@ use crate::columns::{self, plain};
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::selector;
+use crate::selector::Wanted;
 use crate::series::write_json;
 use crate::times::{self, Range, RangeArgs};
 
@@ -76,16 +77,12 @@ pub(crate) fn run(client: &Client, args: &Top) -> Result<Exit, Failure> {
     let wanted = selector::read(args.selector.as_deref(), args.profile_type.as_deref())?;
     let range = args.range.read(times::now_nanos())?.back_by(wanted.back);
     let optional = [("function", &args.function), ("library", &args.library), ("compare", &args.compare)];
-    let query = Serializer::new(String::new())
-        .append_pair("query", &(wanted.type_word.unwrap_or_default() + &wanted.labels))
-        .extend_pairs([("from", range.from_ms), ("until", range.until_ms)].map(|(name, ms)| (name, ms.to_string())))
+    let query = text_query(wanted, range)
         .extend_pairs([("by", &args.by), ("sort", &args.sort), ("limit", &args.limit.to_string())])
         .extend_pairs((!args.exact).then_some(("round", "true")))
         .extend_pairs(optional.into_iter().filter_map(|(name, value)| Some((name, value.as_ref()?))))
         .finish();
-    let response: Value =
-        serde_json::from_str(&client.get(&format!("/api/v1/costs?{query}"))?).map_err(Failure::bad_answer)?;
-    let report = CostReport::deserialize(&response).map_err(Failure::bad_answer)?;
+    let (response, report): (_, CostReport) = fetch(client, &format!("/api/v1/costs?{query}"))?;
     let range = report.rounded_ms.map_or(range, |[from_ms, until_ms]| Range { from_ms, until_ms });
     if report.rounded_ms.is_some() {
         eprintln!("flamectl: the range is rounded to hours with summaries; --exact reads the requested one");
@@ -105,6 +102,22 @@ pub(crate) fn run(client: &Client, args: &Top) -> Result<Exit, Failure> {
     }
     out.finish()?;
     if report.rows.is_empty() { Err(Failure::nothing(format!("nothing matches from {range}"))) } else { Ok(Exit::Done) }
+}
+
+/// Returns the parameters that select the profiles of a report.
+pub(crate) fn text_query(wanted: Wanted, range: Range) -> Serializer<'static, String> {
+    let mut query = Serializer::new(String::new());
+    query
+        .append_pair("query", &(wanted.type_word.unwrap_or_default() + &wanted.labels))
+        .extend_pairs([("from", range.from_ms), ("until", range.until_ms)].map(|(name, ms)| (name, ms.to_string())));
+    query
+}
+
+/// Returns a report as the server sent it, and decoded.
+pub(crate) fn fetch<T: DeserializeOwned>(client: &Client, path: &str) -> Result<(Value, T), Failure> {
+    let response: Value = serde_json::from_str(&client.get(path)?).map_err(Failure::bad_answer)?;
+    let report = T::deserialize(&response).map_err(Failure::bad_answer)?;
+    Ok((response, report))
 }
 
 fn cells(report: &CostReport, row: &CostRow) -> [String; 6] {
