@@ -1,5 +1,8 @@
 //! The parsers of untrusted bytes, each with what must hold for any input. `seeds` has examples for each.
 
+#[path = "credentials.rs"]
+mod credentials;
+
 use std::sync::Arc;
 use std::sync::OnceLock;
 
@@ -25,14 +28,18 @@ pub(crate) type Check = fn(&[u8]);
 
 pub(crate) const TARGETS: &[(&str, Check)] = &[
     ("binary_tree", |bytes| upload("tree", "", bytes)),
+    ("cookie", credentials::cookie),
     ("ingest", ingest_request),
     ("jfr", |bytes| upload("jfr", "", bytes)),
     ("jfr_form", |bytes| upload("jfr", "multipart/form-data; boundary=B", bytes)),
     ("json", json),
+    ("jwt", credentials::jwt),
+    ("key_set", credentials::key_set),
     ("otlp", otlp_export),
     ("pprof", pprof),
     ("query_text", query_text),
     ("selector", selector),
+    ("signed_jwt", credentials::signed_jwt),
     ("speedscope", |bytes| upload("speedscope", "", bytes)),
     ("tree", tree),
     ("trie", |bytes| upload("trie", "", bytes)),
