@@ -37,9 +37,10 @@ pub(crate) fn read(upload: &Upload<'_>, body: &[u8], out: &mut Ingested) -> Resu
     }
     let mut merged: BTreeMap<Key<'_>, (&str, TreeType, Stacks)> = BTreeMap::new();
     let exporter = file.exporter.as_deref().unwrap_or_default();
-    // dotnet-trace samples all threads, also those that wait in native code.
-    let is_wall =
-        exporter.starts_with("pyinstrument") || file.shared.frames.iter().any(|f| f.name == "UNMANAGED_CODE_TIME");
+    // dotnet-trace samples all threads, also those that wait in native code. A weight of rbspy is the time since the sample
+    // before, so it includes waiting even with `--on-cpu`.
+    let is_wall = ["pyinstrument", "rbspy"].iter().any(|name| exporter.starts_with(name))
+        || file.shared.frames.iter().any(|f| f.name == "UNMANAGED_CODE_TIME");
     // Beside bytes, as in the files of memray, counts are allocations.
     let has_bytes = file.profiles.iter().any(|profile| matches!(Unit::parse(&profile.unit), Ok(Unit::Bytes(_))));
     let (mut unfolded, mut longest_nanos) = (0usize, 0);
@@ -344,6 +345,8 @@ mod tests {
         assert_eq!(read("svc", "", native, &times).unwrap(), format!("{wall} a 3, a;{native} 4"));
         assert_eq!(read("svc.cpu", "", native, &times).unwrap(), format!("{cpu} a 3, a;{native} 4"));
         assert_eq!(read("svc", "pyinstrument", "b", &times).unwrap(), format!("{wall} a 3, a;b 4"));
+        assert_eq!(read("svc", "rbspy@0.45.0", "b", &times).unwrap(), format!("{wall} a 3, a;b 4"));
+        assert_eq!(read("svc", "py-spy@0.4.3", "b", &times).unwrap(), format!("{cpu} a 3, a;b 4"));
         let of_austin = times.replace(r#""t""#, r#""Wall time profile for 42:123""#);
         assert_eq!(read("svc.cpu", "", "b", &of_austin).unwrap(), format!("{wall} a 3, a;b 4"));
         let counted = read("svc", "rbspy@0.4.0", "b", &sampled("seconds", "[1, 1]"));
