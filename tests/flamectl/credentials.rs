@@ -104,6 +104,17 @@ fn a_client_certificate_is_a_credential() {
 }
 
 #[test]
+fn a_self_signed_certificate_is_its_own_ca() {
+    let dir = tempfile::tempdir().unwrap();
+    let own = TestCa::self_signed(dir.path());
+    let server = Server::start(&own.flags("http").iter().map(String::as_str).collect::<Vec<_>>());
+    let (url, args) = (format!("https://{}", server.http()), ["ready", "--tls-ca", own.cert_path.to_str().unwrap()]);
+    assert_eq!(run_at(&url, &args, b"").text(), "ready\n");
+    run_at(&url, &["ready"], b"").failed(4, "with --tls-ca");
+    run_at(&url.replace("127.0.0.1", "localhost"), &args, b"").failed(4, "not valid for name");
+}
+
+#[test]
 fn errors_and_help_show_no_secret() {
     let port = ReservedPort::reserve();
     let url = format!("http://me:hunter2@{}", port.addr());

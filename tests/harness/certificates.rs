@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, SanType};
 use tempfile::TempDir;
@@ -39,6 +39,14 @@ impl TestCa {
         TestCa { issuer, pem, path, dir }
     }
 
+    /// Returns a certificate for the loopback address as `openssl req -x509` makes it: it is its own CA.
+    pub fn self_signed(dir: &Path) -> TestCertificate {
+        let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).expect("a name");
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        let key = KeyPair::generate().expect("a key");
+        TestCertificate::save(dir, params.self_signed(&key).expect("a certificate").pem(), &key)
+    }
+
     /// Issues a certificate for the loopback addresses.
     pub fn server(&self) -> TestCertificate {
         self.issue(&["localhost", "127.0.0.1", "::1"])
@@ -50,12 +58,8 @@ impl TestCa {
         params.use_authority_key_identifier_extension = true;
         params.subject_alt_names = names.iter().map(|name| alternative_name(name)).collect();
         let key = KeyPair::generate().expect("a key");
-        let (cert_pem, key_pem) =
-            (params.signed_by(&key, &self.issuer).expect("a certificate").pem(), key.serialize_pem());
         let dir = tempfile::tempdir_in(&self.dir).expect("a directory").keep();
-        let (cert_path, key_path) = (dir.join("cert.pem"), dir.join("key.pem"));
-        fs::write(&cert_path, &cert_pem).and_then(|()| fs::write(&key_path, &key_pem)).expect("files");
-        TestCertificate { cert_pem, key_pem, cert_path, key_path }
+        TestCertificate::save(&dir, params.signed_by(&key, &self.issuer).expect("a certificate").pem(), &key)
     }
 
     /// Returns the flags with which the port `http` or `grpc` verifies clients with this CA.
@@ -77,6 +81,12 @@ impl TestCa {
 }
 
 impl TestCertificate {
+    fn save(dir: &Path, cert_pem: String, key: &KeyPair) -> TestCertificate {
+        let (key_pem, cert_path, key_path) = (key.serialize_pem(), dir.join("cert.pem"), dir.join("key.pem"));
+        fs::write(&cert_path, &cert_pem).and_then(|()| fs::write(&key_path, &key_pem)).expect("files");
+        TestCertificate { cert_pem, key_pem, cert_path, key_path }
+    }
+
     /// Returns the flags with which the port `http` or `grpc` uses this certificate.
     pub fn flags(&self, port: &str) -> Vec<String> {
         vec![

@@ -5,14 +5,13 @@ use std::sync::Arc;
 
 use flamestore_config::security::ClientTlsSection;
 use flamestore_model::Fault;
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::{ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+use rustls::ClientConfig;
+use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
+use crate::cas::{SYSTEM, ServerTrust};
 use crate::pem;
 use crate::protocols::{provider, unusable, versions};
 use crate::reloaded::{Inputs, Reloaded};
@@ -68,17 +67,19 @@ impl State {
     fn build(section: &ClientTlsSection, inputs: &mut Inputs) -> Result<Self, Fault> {
         let provider = provider(&section.protocols)?;
         let key_pair = section.key_pair.as_ref().map(|source| pem::key_pair(inputs, source, &provider)).transpose()?;
-        let algorithms = provider.signature_verification_algorithms;
+        let trust = match &section.ca {
+            _ if section.skips_verification => ServerTrust::Any,
+            Some(ca) => ServerTrust::Only(pem::cas(inputs, ca)?),
+            None if SYSTEM.roots.is_empty() => {
+                return Err(Fault::invalid(format!("{KEYS}.tls_ca_path: must be set, because the system has no CAs")));
+            }
+            None => ServerTrust::System,
+        };
         let builder = ClientConfig::builder_with_provider(provider)
             .with_protocol_versions(versions(&section.protocols))
-            .map_err(unusable)?;
-        let builder = match &section.ca {
-            _ if section.skips_verification => {
-                builder.dangerous().with_custom_certificate_verifier(Arc::new(AnyCertificate(algorithms)))
-            }
-            Some(ca) => builder.with_root_certificates(pem::roots(inputs, ca)?),
-            None => builder.with_root_certificates(system_roots()?),
-        };
+            .map_err(unusable)?
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(trust));
         let expires = key_pair.as_ref().and_then(|pair| pair.expires);
         let mut config = match key_pair {
             Some(pair) => builder.with_client_cert_resolver(pair.resolver),
@@ -86,52 +87,5 @@ impl State {
         };
         config.alpn_protocols = vec![b"h2".into()];
         Ok(State { connector: Arc::new(config).into(), expires })
-    }
-}
-
-fn system_roots() -> Result<RootCertStore, Fault> {
-    let mut roots = RootCertStore::empty();
-    match roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs) {
-        (0, _) => Err(Fault::invalid(format!("{KEYS}.tls_ca_path: must be set, because the system has no CAs"))),
-        _ => Ok(roots),
-    }
-}
-
-/// The verifier of `tls_insecure_skip_verify`.
-#[derive(Debug)]
-struct AnyCertificate(WebPkiSupportedAlgorithms);
-
-impl ServerCertVerifier for AnyCertificate {
-    fn verify_server_cert(
-        &self,
-        _: &CertificateDer<'_>,
-        _: &[CertificateDer<'_>],
-        _: &ServerName<'_>,
-        _: &[u8],
-        _: UnixTime,
-    ) -> Result<ServerCertVerified, Error> {
-        Ok(ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls12_signature(message, certificate, signature, &self.0)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls13_signature(message, certificate, signature, &self.0)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.0.supported_schemes()
     }
 }

@@ -2,7 +2,9 @@
 //!
 //! [`PortTls`] accepts connections, [`MemberTls`] opens them to other members, and [`ClusterSecret`] authenticates
 //! internal calls and gossip. The `reload` of each reads its files again, and keeps the last good state after an error.
+//! [`ServerTrust`] verifies servers for all clients of TLS.
 
+mod cas;
 mod client;
 mod expiry;
 mod log_limit;
@@ -12,6 +14,7 @@ mod protocols;
 mod reloaded;
 mod secret;
 
+pub use cas::{Cas, ServerTrust};
 pub use client::MemberTls;
 pub use log_limit::LogLimit;
 pub use port::{ClientCertificate, PortTls};

@@ -8,8 +8,9 @@ use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
-use rustls::{Error, InconsistentKeys, RootCertStore};
+use rustls::{Error, InconsistentKeys};
 
+use crate::cas::Cas;
 use crate::expiry;
 use crate::reloaded::{Inputs, invalid};
 
@@ -41,12 +42,8 @@ pub(crate) fn key_pair(
     Ok(KeyPair { resolver: Arc::new(pair.into()), expires })
 }
 
-pub(crate) fn roots(inputs: &mut Inputs, source: &TextSource) -> Result<RootCertStore, Fault> {
-    let mut roots = RootCertStore::empty();
-    for certificate in certificates(inputs, source)? {
-        roots.add(certificate).map_err(|error| invalid(source, format_args!("cannot be used: {error}")))?;
-    }
-    Ok(roots)
+pub(crate) fn cas(inputs: &mut Inputs, source: &TextSource) -> Result<Cas, Fault> {
+    Cas::new(certificates(inputs, source)?).map_err(|error| invalid(source, format_args!("cannot be used: {error}")))
 }
 
 fn certificates(inputs: &mut Inputs, source: &TextSource) -> Result<Vec<CertificateDer<'static>>, Fault> {

@@ -14,6 +14,7 @@ use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
+use crate::cas::ClientTrust;
 use crate::pem;
 use crate::protocols::{provider, unusable, versions};
 use crate::reloaded::{Inputs, Reloaded};
@@ -77,11 +78,11 @@ impl State {
         let verifier = match &section.client_ca {
             None => WebPkiClientVerifier::no_client_auth(),
             Some(ca) => {
-                let roots = Arc::new(pem::roots(inputs, ca)?);
-                let builder = WebPkiClientVerifier::builder_with_provider(roots, provider.clone());
+                let cas = pem::cas(inputs, ca)?;
+                let builder = WebPkiClientVerifier::builder_with_provider(cas.roots.clone(), provider.clone());
                 let builder =
                     if section.requires_client_certificate { builder } else { builder.allow_unauthenticated() };
-                builder.build().map_err(unusable)?
+                Arc::new(ClientTrust { verifier: builder.build().map_err(unusable)?, cas })
             }
         };
         let mut config = ServerConfig::builder_with_provider(provider)

@@ -104,6 +104,50 @@ async fn a_member_is_verified_by_its_ca_and_its_name() {
     handshake(&port, &other, &["-ingester.client.tls-insecure-skip-verify"]).await.unwrap();
 }
 
+/// Returns a certificate for `localhost` as `openssl req -x509` makes it, and its key.
+fn own_ca(years: std::ops::Range<i32>) -> (String, String) {
+    let mut params = rcgen::CertificateParams::new(["localhost".to_owned()]).unwrap();
+    params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
+    [params.not_before, params.not_after] = [years.start, years.end].map(|year| rcgen::date_time_ymd(year, 1, 1));
+    let key = rcgen::KeyPair::generate().unwrap();
+    (params.self_signed(&key).unwrap().pem(), key.serialize_pem())
+}
+
+#[tokio::test]
+async fn a_server_may_be_its_own_ca_with_its_name_and_within_its_validity() {
+    let dir = tempfile::tempdir().unwrap();
+    let (certificate, key) = own_ca(2000..3000);
+    let valid = port(dir.path(), &certificate, key, &[]).unwrap();
+    handshake(&valid, &certificate, &[]).await.unwrap();
+    let renamed = handshake(&valid, &certificate, &["-ingester.client.tls-server-name=flamestore"]).await;
+    assert!(renamed.unwrap_err().contains("not valid for name"));
+    assert!(handshake(&valid, &own_ca(2000..3000).0, &[]).await.unwrap_err().contains("UnknownIssuer"));
+    for (years, says) in [(2000..2001, "expired"), (2999..3000, "not valid yet")] {
+        let (certificate, key) = own_ca(years);
+        let refused = handshake(&port(dir.path(), &certificate, key, &[]).unwrap(), &certificate, &[]).await;
+        assert!(refused.as_ref().unwrap_err().contains(says), "{refused:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_client_may_be_its_own_ca_within_its_validity() {
+    let (dir, (certificate, key)) = (tempfile::tempdir().unwrap(), key_pair());
+    let (valid, expired, unknown) = (own_ca(2000..3000), own_ca(2000..2001), own_ca(2000..3000));
+    let ca = file(dir.path(), "server.http-tls-ca-path", format!("{}{}", valid.0, expired.0));
+    let port = port(dir.path(), &certificate, key, &[&ca, "-server.http-tls-client-auth=RequireAndVerifyClientCert"]);
+    let port = port.unwrap();
+    for ((shown, key), says) in [(valid, "Ok(true)"), (expired, "Expired"), (unknown, "UnknownIssuer")] {
+        let files = [("ca", &certificate), ("cert", &shown), ("key", &key)];
+        let files = files.map(|(name, pem)| file(dir.path(), &format!("ingester.client.tls-{name}-path"), pem));
+        let flags = [&files[..], &["-ingester.client.tls-enabled".into()]].concat();
+        let client = MemberTls::load(&config(&flags).tls.client.unwrap()).unwrap();
+        let (near, far) = tokio::io::duplex(1 << 16);
+        let (_connected, accepted) = tokio::join!(client.connect("localhost", near), port.accept(far));
+        let accepted = format!("{:?}", accepted.map(|(_, certificate)| certificate.is_some()));
+        assert!(accepted.contains(says), "{accepted}");
+    }
+}
+
 #[test]
 fn secrets_are_read_as_people_save_them() {
     let dir = tempfile::tempdir().unwrap();

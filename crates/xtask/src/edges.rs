@@ -68,6 +68,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("service", &["clock", "config", "limits", "model", "rpc", "telemetry", "trust"]),
     // These crates connect storage and protocols.
     ("debuginfo", &["clock", "limits", "memory", "model", "objstore", "storage", "symtab"]),
+    ("record", &["clock", "formats", "model", "pprof", "symtab"]),
     ("ingest", &["api", "clock", "formats", "limits", "model", "pprof", "rpc"]),
     (
         "remote",
@@ -170,9 +171,11 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "objstore",
             "pprof",
             "proto",
+            "record",
             "report",
             "storage",
             "symtab",
+            "trust",
         ],
     ),
 ];

@@ -5,6 +5,7 @@ mod mcp;
 mod refusal;
 mod target;
 mod tls;
+mod transport;
 
 use std::cell::Cell;
 use std::io::Read;
@@ -13,14 +14,15 @@ use std::thread;
 use std::time::Duration;
 
 use flamestore_clock::{Rng, SeededRng};
+use flamestore_trust::ServerTrust;
 use flate2::read::MultiGzDecoder;
 use http::header::{
     ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, EXPECT, LOCATION,
 };
 use http::{HeaderMap, Response, StatusCode, Uri};
 use prost::Message;
+use rustls::ClientConfig;
 use serde::de::DeserializeOwned;
-use ureq::tls::TlsConfig;
 use ureq::{Agent, Body, RequestBuilder, SendBody};
 
 use crate::cli::Connection;
@@ -96,7 +98,7 @@ impl Client {
     /// Creates a client from the arguments. It connects with the first request.
     pub(crate) fn new(connection: &Connection) -> Result<Client, Failure> {
         let (url, login) = target::read(connection)?;
-        Ok(Client::with(connection, url, login, tls::config(connection)?.build()))
+        Ok(Client::with(connection, url, login, tls::config(connection, tls::trust(connection)?)?))
     }
 
     /// Returns a client that reaches a loopback `http://` address over TLS, or `None` for other addresses. The server's
@@ -106,11 +108,11 @@ impl Client {
         let host = url.parse::<Uri>().ok().and_then(|url| Some(url.host()?.trim_matches(['[', ']']).to_owned()));
         let is_loopback = |host: String| host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
         let Some(rest) = url.strip_prefix("http://").filter(|_| host.is_some_and(is_loopback)) else { return Ok(None) };
-        let tls = tls::config(connection)?.disable_verification(true).build();
+        let tls = tls::config(connection, ServerTrust::Any)?;
         Ok(Some(Client::with(connection, format!("https://{rest}"), None, tls)))
     }
 
-    fn with(connection: &Connection, url: String, login: Option<Login>, tls: TlsConfig) -> Client {
+    fn with(connection: &Connection, url: String, login: Option<Login>, tls: ClientConfig) -> Client {
         let mut headers = vec![(ACCEPT.as_str(), ACCEPTED.to_owned())];
         if let Some(tenant) = &connection.tenant {
             headers.push((TENANT, tenant.clone()));
@@ -122,9 +124,8 @@ impl Client {
             // credentials automatically.
             .max_redirects(0)
             .max_redirects_will_error(false)
-            .user_agent(concat!("flamectl/", env!("CARGO_PKG_VERSION")))
-            .tls_config(tls);
-        let (agent, rng) = (config.build().into(), SeededRng::from_system());
+            .user_agent(concat!("flamectl/", env!("CARGO_PKG_VERSION")));
+        let (agent, rng) = (transport::agent(config.build(), tls), SeededRng::from_system());
         Client { agent, url, headers, login, rng, partial: Cell::new(false) }
     }
 
@@ -153,16 +154,28 @@ impl Client {
     /// Like [`Client::call_for_bytes`], but streams the response. Convert errors of the stream with
     /// [`Client::broken_off`].
     pub(crate) fn call_for_stream<Q: Message>(&self, method: &str, request: &Q) -> Result<Box<dyn Read>, Failure> {
-        let post = self
-            .with_headers(self.agent.post(format!("{}/{method}", self.url)))
-            .header(CONTENT_TYPE, PROTOBUF)
-            .header(ACCEPT_ENCODING, "gzip")
-            .header("Connect-Protocol-Version", "1");
-        let response = self.succeeded(post.send(&request.encode_to_vec()))?;
+        let response = self.succeeded(self.post_message(method, request))?;
         let gzip = response.headers().get(CONTENT_ENCODING).is_some_and(|v| v == "gzip");
         let body = response.into_body().into_with_config().limit(MAX_ANSWER_BYTES).reader();
         let body: Box<dyn Read> = if gzip { Box::new(MultiGzDecoder::new(body)) } else { Box::new(body) };
         Ok(Box::new(body.take(MAX_ANSWER_BYTES)))
+    }
+
+    /// Calls an RPC method without a result. The error tells whether the same call may succeed later.
+    pub(crate) fn call_once<Q: Message>(&self, method: &str, request: &Q) -> Result<(), (Failure, bool)> {
+        let answer = self.answered(self.post_message(method, request));
+        answer.map(drop).map_err(|Refused { failure, later }| {
+            let is_temporary = later.is_some() || failure.exit != Exit::Refused;
+            (failure, is_temporary)
+        })
+    }
+
+    fn post_message<Q: Message>(&self, method: &str, request: &Q) -> Result<Response<Body>, ureq::Error> {
+        self.with_headers(self.agent.post(format!("{}/{method}", self.url)))
+            .header(CONTENT_TYPE, PROTOBUF)
+            .header(ACCEPT_ENCODING, "gzip")
+            .header("Connect-Protocol-Version", "1")
+            .send(&request.encode_to_vec())
     }
 
     /// Uploads a body. Retries temporary errors for at most `max_wait` in total, and calls `waits` before each retry.

@@ -2,27 +2,36 @@
 
 use std::fmt;
 use std::path::Path;
+use std::sync::Arc;
 
 use flamestore_auth::decode_text;
+use flamestore_trust::{Cas, ServerTrust};
+use rustls::ClientConfig;
+use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::sign::CertifiedKey;
-use ureq::tls::{Certificate, ClientCert, PemItem, PrivateKey, RootCerts, TlsConfig, TlsConfigBuilder, parse_pem};
 
 use crate::cli::Connection;
 use crate::failure::{Exit, Failure};
 
-pub(super) fn config(connection: &Connection) -> Result<TlsConfigBuilder, Failure> {
-    let roots = match &connection.tls_ca {
-        None => RootCerts::PlatformVerifier,
-        Some(path) => RootCerts::new_with_certs(&certificates(path)?),
-    };
-    let identity = match (&connection.tls_cert, &connection.tls_key) {
-        (Some(certificate), Some(key)) => Some(identity(certificate, key)?),
-        (None, None) => None,
-        (Some(_), None) => return Err(Failure::usage("--tls-cert needs --tls-key")),
-        (None, Some(_)) => return Err(Failure::usage("--tls-key needs --tls-cert")),
-    };
-    Ok(TlsConfig::builder().root_certs(roots).client_cert(identity))
+pub(super) fn trust(connection: &Connection) -> Result<ServerTrust, Failure> {
+    let Some(path) = &connection.tls_ca else { return Ok(ServerTrust::System) };
+    Cas::new(certificates(path)?).map(ServerTrust::Only).map_err(|error| invalid(path, error))
+}
+
+pub(super) fn config(connection: &Connection, trust: ServerTrust) -> Result<ClientConfig, Failure> {
+    let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        .with_safe_default_protocol_versions()
+        .map_err(|error| Failure::usage(format!("cannot set up TLS: {error}")))?
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(trust));
+    match (&connection.tls_cert, &connection.tls_key) {
+        (Some(certificate), Some(key)) => builder
+            .with_client_auth_cert(certificates(certificate)?, private_key(key)?)
+            .map_err(|error| invalid(key, format!("the key does not fit {}: {error}", certificate.display()))),
+        (None, None) => Ok(builder.with_no_client_auth()),
+        (Some(_), None) => Err(Failure::usage("--tls-cert needs --tls-key")),
+        (None, Some(_)) => Err(Failure::usage("--tls-key needs --tls-cert")),
+    }
 }
 
 /// Returns advice for the message of a failed handshake.
@@ -41,33 +50,18 @@ pub(super) fn advice(error: &str) -> &'static str {
     }
 }
 
-fn identity(certificate_path: &Path, key_path: &Path) -> Result<ClientCert, Failure> {
-    let chain = certificates(certificate_path)?;
-    let key = PrivateKey::from_pem(pem(key_path)?.as_bytes())
-        .map_err(|_| invalid(key_path, "the file has no private key: use a PEM file without a passphrase"))?;
-    // The HTTP client panics if the key does not fit.
-    let der = chain.iter().map(|certificate| CertificateDer::from(certificate.der().to_vec())).collect();
-    let pair = PrivateKeyDer::try_from(key.der().to_vec())
-        .map_err(|why| rustls::Error::General(why.to_owned()))
-        .and_then(|key| CertifiedKey::from_der(der, key, &rustls::crypto::ring::default_provider()));
-    match pair {
-        Ok(_) => Ok(ClientCert::new_with_certs(&chain, key)),
-        Err(error) => Err(invalid(key_path, format!("the key does not fit {}: {error}", certificate_path.display()))),
-    }
+fn private_key(path: &Path) -> Result<PrivateKeyDer<'static>, Failure> {
+    PrivateKeyDer::from_pem_slice(pem(path)?.as_bytes())
+        .map_err(|_| invalid(path, "the file has no private key: use a PEM file without a passphrase"))
 }
 
-fn certificates(path: &Path) -> Result<Vec<Certificate<'static>>, Failure> {
-    let mut found = Vec::new();
-    for item in parse_pem(pem(path)?.as_bytes()) {
+fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Failure> {
+    match CertificateDer::pem_slice_iter(pem(path)?.as_bytes()).collect::<Result<Vec<_>, _>>() {
+        Ok(found) if found.is_empty() => Err(invalid(path, "the file has no certificate: use a PEM file")),
+        Ok(found) => Ok(found),
         // The parser's error is not shown, because it can quote a line of a private key.
-        if let PemItem::Certificate(certificate) = item.map_err(|_| invalid(path, "the file is not valid PEM"))? {
-            found.push(certificate);
-        }
+        Err(_) => Err(invalid(path, "the file is not valid PEM")),
     }
-    if found.is_empty() {
-        return Err(invalid(path, "the file has no certificate: use a PEM file"));
-    }
-    Ok(found)
 }
 
 fn pem(path: &Path) -> Result<String, Failure> {
