@@ -6,7 +6,7 @@ use std::process::Command;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use axum::response::IntoResponse;
+use axum::response::{IntoResponse, Redirect};
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_pprof::encode::PprofWriter;
 use flamestore_pprof::profile::{Mapping, StrRef};
@@ -243,6 +243,8 @@ impl FakeDebuginfod {
             seen.lock().unwrap().push(format!("{uri} {login}"));
             match uri.path().split('/').nth(1) {
                 Some("has") => ([("x-debuginfod-file", "/usr/lib/debug/shop.debug")], file).into_response(),
+                Some("moved") if uri.path().ends_with("/executable") => Redirect::temporary("/has/it").into_response(),
+                Some("moved") => StatusCode::FORBIDDEN.into_response(),
                 Some("fails") => StatusCode::BAD_GATEWAY.into_response(),
                 _ => StatusCode::NOT_FOUND.into_response(),
             }
@@ -250,6 +252,17 @@ impl FakeDebuginfod {
         runtime.spawn(async move { axum::serve(listener, axum::Router::new().fallback(answer)).await });
         FakeDebuginfod { address, requests, _runtime: runtime }
     }
+}
+
+#[test]
+fn after_a_403_the_executable_is_fetched_through_a_redirect() {
+    let debuginfod = FakeDebuginfod::start(program(ID, "checkout", &[]));
+    let server = Server::start(&[&format!("-symbolizer.debuginfod-url=http://{}/moved", debuginfod.address)]);
+    let client = server.client();
+    push(&client);
+    until("the name", || Some(frame(&client)).filter(|name| name == "checkout").ok_or_else(|| server.log()));
+    let expected = format!("/moved/buildid/{ID}/debuginfo /moved/buildid/{ID}/executable /has/it ");
+    assert_eq!(debuginfod.requests.lock().unwrap().concat(), expected);
 }
 
 #[test]

@@ -194,6 +194,21 @@ fn stored_findings_of_version_1_can_be_read() {
 }
 
 #[test]
+fn alerts_have_the_tenant_header_that_the_alertmanager_of_mimir_needs() {
+    let (runtime, (sender, received)) = (tokio::runtime::Runtime::new().unwrap(), std::sync::mpsc::channel());
+    let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
+    let url = format!("http://{}/alertmanager", listener.local_addr().unwrap());
+    let take = async move |headers: http::HeaderMap, alerts: String| drop(sender.send((headers, alerts)));
+    let routes = axum::Router::new().route("/alertmanager/api/v2/alerts", axum::routing::post(take));
+    runtime.spawn(axum::serve(listener, routes).into_future());
+    let flags = [format!("-regressions.alertmanager-urls={url}"), format!("-outbound.headers={url} X-Scope-OrgID=ops")];
+    let server = Server::start(&[EVERY_SECOND, &flags[0], &flags[1]]);
+    push_deploy(&server.client(), now());
+    let (headers, alerts) = until("an alert", || received.try_recv().map_err(|e| e.to_string()));
+    assert!(headers["x-scope-orgid"] == "ops" && alerts.contains("ProfileRegression"), "{headers:?} {alerts}");
+}
+
+#[test]
 #[ignore = "needs Alertmanager"]
 fn an_alert_lasts_while_its_tenant_moves_to_another_frontend() {
     let Some(alertmanager) = Alertmanager::start() else { return };

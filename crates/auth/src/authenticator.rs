@@ -306,7 +306,7 @@ mod tests {
             session_key_file: None,
             multitenancy: false,
             clock: ManualClock::at_nanos(0),
-            fetch: Arc::new(|_| Err(String::new())),
+            fetch: Arc::new(|_| Box::pin(async { Err(String::new()) })),
         })
         .unwrap();
         let credentials = authenticator.credentials.load_full();

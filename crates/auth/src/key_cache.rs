@@ -1,5 +1,6 @@
 //! The keys of an issuer that publishes them at a URL.
 
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,9 +12,10 @@ use crate::files::decode_text;
 use crate::jwk::{KeySet, Signed};
 use crate::jwt::Jwt;
 
-/// Returns the body of a GET request for a URL, or the reason for its failure. The function may block. It must limit the
-/// time and the size of the response.
-pub type FetchKeys = Arc<dyn Fn(&str) -> Result<Vec<u8>, String> + Send + Sync>;
+/// Returns the body of a GET request for a URL, or the reason for its failure. The function must limit the time and the
+/// size of the response.
+pub type FetchKeys = Arc<dyn Fn(&str) -> FetchedKeys + Send + Sync>;
+type FetchedKeys = Pin<Box<dyn Future<Output = Result<Vec<u8>, String>> + Send>>;
 
 /// Keys of this age are fetched again in the background.
 const REFRESH_AGE: Duration = Duration::from_secs(15 * 60);
@@ -100,17 +102,17 @@ impl KeyCache {
         }
         let (sender, running) = watch::channel(());
         let this = Arc::clone(self);
-        tokio::task::spawn_blocking(move || {
-            this.fetch_now();
+        tokio::spawn(async move {
+            this.fetch_now().await;
             drop(sender);
         });
         state.running = Some(running.clone());
         Some(running)
     }
 
-    fn fetch_now(&self) {
+    async fn fetch_now(&self) {
         let parse = |body: Vec<u8>| decode_text(&body).and_then(|text| KeySet::parse(&text)).map_err(|e| e.to_string());
-        let fetched = (self.fetch)(&self.url).and_then(parse);
+        let fetched = (self.fetch)(&self.url).await.and_then(parse);
         let (mut state, now) = (self.state.lock(), self.clock.monotonic_nanos());
         match fetched {
             Ok(keys) => (state.keys, state.failure) = (Some((now, Arc::new(keys))), None),

@@ -21,6 +21,8 @@ pub struct Config {
     /// Whether users may store recording rules.
     pub recording_rules_enabled: bool,
     pub recording: RecordingSection,
+    /// Unchecked, because a mistake in a target must not stop the process. An empty text if it is not set.
+    pub scrape_profiles: serde_json::Value,
     pub shutdown_delay: Duration,
     /// 0 = the memory of the container or the machine.
     pub memory_limit: u64,
@@ -46,6 +48,7 @@ pub struct Config {
     pub querier: QuerierSection,
     pub regressions: RegressionsSection,
     pub debug_info: DebugInfoSection,
+    pub outbound: OutboundSection,
     pub limits: Limits,
     pub runtime_config: RuntimeConfigSection,
     pub self_profiling: SelfProfilingSection,
@@ -75,6 +78,16 @@ pub struct DebugInfoSection {
     pub max_concurrent_uploads: usize,
     /// The URLs may have passwords.
     pub debuginfod_urls: Vec<Secret>,
+}
+
+/// Requests to other servers.
+#[derive(Debug, Clone, Default)]
+pub struct OutboundSection {
+    pub ca_files: Vec<PathBuf>,
+    /// Each is `URL PATH`.
+    pub credentials_files: Vec<String>,
+    /// Each is `URL NAME=VALUE`.
+    pub headers: Vec<Secret>,
 }
 
 /// Listeners and log.
@@ -422,6 +435,7 @@ impl Config {
             target,
             recording_rules_enabled: read.bool("tenant_settings.recording_rules.enabled"),
             recording: recording::section(&read, &mut problems),
+            scrape_profiles: read.value("pyroscope.scrape_profiles").clone(),
             multitenancy_enabled: read.bool("multitenancy_enabled"),
             shutdown_delay: read.duration("shutdown_delay"),
             memory_limit: read.int("memory_limit"),
@@ -606,6 +620,11 @@ impl Config {
                 upload_stale_period: read.duration("debug_info.upload_stale_period"),
                 max_concurrent_uploads: read.size("debug_info.max_concurrent_uploads").max(1),
                 debuginfod_urls: read.list("symbolizer.debuginfod_url").into_iter().map(Secret).collect(),
+            },
+            outbound: OutboundSection {
+                ca_files: read.list("outbound.ca_files").iter().map(PathBuf::from).collect(),
+                credentials_files: read.list("outbound.credentials_files"),
+                headers: read.list("outbound.headers").into_iter().map(Secret).collect(),
             },
             runtime_config: RuntimeConfigSection {
                 files: read.list("runtime_config.file").iter().map(PathBuf::from).collect(),

@@ -37,7 +37,9 @@ fn tree(
     let mut root = Map::new();
     for (path, value) in values.iter().filter(|(path, value)| shown(path, value)) {
         let secret = registry().by_path(path).is_some_and(|k| k.kind == KeyKind::Secret);
-        let hidden = secret && value.as_str() != Some("");
+        // A header may be an API key.
+        let has_headers = path == "outbound.headers" && value.get(0).is_some();
+        let hidden = has_headers || secret && value.as_str() != Some("");
         insert(&mut root, path, if hidden { Value::from(MASK) } else { without_users(value) });
     }
     for spec in SPECS {
@@ -53,6 +55,7 @@ fn without_users(value: &Value) -> Value {
     match value {
         Value::String(text) => masked(text).into(),
         Value::Array(list) => list.iter().map(without_users).collect(),
+        Value::Object(map) => map.iter().map(|(key, value)| (key.clone(), without_users(value))).collect(),
         other => other.clone(),
     }
 }

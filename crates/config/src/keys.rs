@@ -5,6 +5,7 @@ mod debug_info;
 mod dropped;
 mod ingest;
 pub(crate) mod not_yet;
+mod outbound;
 mod process;
 mod query;
 mod recording;
@@ -48,6 +49,7 @@ impl Registry {
             recording::KEYS,
             regressions::KEYS,
             debug_info::KEYS,
+            outbound::KEYS,
             dropped::KEYS,
         ];
         let mut keys: Vec<Key> = tables.concat();

@@ -31,4 +31,5 @@ pub use load::{Env, LoadContext, Loaded, ReadFile, load};
 pub use reference::reference_markdown;
 pub use runtime::RuntimeFiles;
 pub use target::{Role, Targets};
+pub use userinfo::masked;
 pub use values::ConfigValues;

@@ -1,11 +1,7 @@
 //! Runtime files: `overrides:` by tenant, read at the start and again while running. An invalid file changes nothing.
 
-mod source;
-
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Duration;
 
 use flamestore_limits::{Limits, Overrides};
 use flamestore_model::{Fault, TenantId};
@@ -13,7 +9,6 @@ use serde_json::{Map, Value};
 use xxhash_rust::xxh64::Xxh64;
 
 use crate::dump::to_yaml;
-use crate::runtime::source::RuntimeFile;
 use crate::yaml::{self, Content, Node};
 
 /// Result of checking the files.
@@ -26,49 +21,32 @@ pub enum Reload {
     },
 }
 
-/// The runtime files of a process and the overrides they feed.
+/// The version of the runtime files that is in force, and the overrides they feed.
 #[derive(Debug)]
 pub struct RuntimeFiles {
-    places: Vec<RuntimeFile>,
     overrides: Arc<Overrides>,
     hash: Option<u64>,
 }
 
 impl RuntimeFiles {
-    /// Paths that begin with `http://` or `https://` are fetched, within `max_wait`.
-    pub fn new(paths: Vec<PathBuf>, max_wait: Duration, overrides: Arc<Overrides>) -> Self {
-        let places = paths.into_iter().map(|path| RuntimeFile::of(path, max_wait)).collect();
-        RuntimeFiles { places, overrides, hash: None }
+    pub fn new(overrides: Arc<Overrides>) -> Self {
+        RuntimeFiles { overrides, hash: None }
     }
 
-    /// Whether there is anything to read.
-    pub fn is_empty(&self) -> bool {
-        self.places.is_empty()
-    }
-
-    /// The addresses that are fetched from another machine without TLS, with their passwords masked.
-    pub fn unprotected(&self) -> Vec<String> {
-        self.places.iter().filter(|place| place.is_unprotected()).map(ToString::to_string).collect()
-    }
-
-    /// Reads the files and applies their overrides if they have changed and all are valid. Blocks on the disk and on
-    /// servers.
+    /// Applies the overrides of the texts, each `(file name, text)`, if they have changed and all are valid.
     ///
     /// After a fault the previous overrides stay in effect. The next call tries again, so that the fault stays visible.
-    pub fn reload(&mut self) -> Result<Reload, Fault> {
+    pub fn apply(&mut self, texts: &[(String, String)]) -> Result<Reload, Fault> {
         let mut hasher = Xxh64::new(0);
-        let mut texts = Vec::new();
-        for source in &self.places {
-            let text = source.read()?;
+        for (_, text) in texts {
             hasher.update(text.as_bytes());
             hasher.update(&[0]);
-            texts.push((source.to_string(), text));
         }
         let hash = hasher.digest();
         if self.hash == Some(hash) {
             return Ok(Reload::Unchanged);
         }
-        let tenants = parse(&texts, self.overrides.defaults())?;
+        let tenants = parse(texts, self.overrides.defaults())?;
         self.overrides.replace(tenants);
         self.hash = Some(hash);
         Ok(Reload::Replaced { hash })

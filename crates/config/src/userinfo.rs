@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 /// Masks the user, the password and the values of parameters of each `scheme://user:password@host/path?key=value` in a
 /// text.
-pub(crate) fn masked(text: &str) -> Cow<'_, str> {
+pub fn masked(text: &str) -> Cow<'_, str> {
     let Some((before, rest)) = text.split_once("://") else { return Cow::Borrowed(text) };
     let end = rest.find(|c: char| matches!(c, '/' | '?' | '#') || c.is_whitespace()).unwrap_or(rest.len());
     let (authority, rest) = rest.split_at(end);

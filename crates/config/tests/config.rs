@@ -1,10 +1,8 @@
 //! Configurations that must load as they stand, and mistakes that must be told well.
 
 use std::collections::HashMap;
-use std::io::{self, BufRead, BufReader, Write};
-use std::net::TcpListener;
+use std::io;
 use std::sync::Arc;
-use std::thread;
 use std::time::Duration;
 
 use flamestore_config::{Config, Endpoint, LoadContext, Loaded, RuntimeFiles, dump, load, reference_markdown, runtime};
@@ -107,10 +105,11 @@ fn the_platform_overviews_file_loads_and_says_what_has_no_effect() {
     let endpoint = |host: &str, port| Some(Endpoint { host: host.into(), port });
     assert_eq!((&c.distributor.otlp_grpc, &c.distributor.otlp_http), (&endpoint("0.0.0.0", 4317), &None));
     let sample_rate = "distributor.receivers.otlp.protocols.grpc.sample_rate";
-    for path in [sample_rate, "storage.trace", "query", "pyroscope"] {
+    for path in [sample_rate, "storage.trace", "query"] {
         assert_eq!(c.notes.iter().filter(|n| n.starts_with(&format!("{path} ("))).count(), 1, "{path}: {:?}", c.notes);
     }
-    assert_eq!(c.notes.iter().filter(|n| !n.contains(NOT_USED_YET)).count(), 4, "{:?}", c.notes);
+    assert_eq!(c.notes.iter().filter(|n| !n.contains(NOT_USED_YET)).count(), 3, "{:?}", c.notes);
+    assert_eq!(c.scrape_profiles[0]["targets"][0]["process_name"], "my-process");
 }
 
 #[test]
@@ -326,15 +325,16 @@ fn the_reference_names_every_key() {
 
 #[test]
 fn a_bad_runtime_file_leaves_the_last_good_overrides_in_force() {
-    let dir = tempfile::tempdir().unwrap();
-    let (first, second) = (dir.path().join("a.yaml"), dir.path().join("b.yaml"));
     let overrides = Arc::new(Overrides::new(Limits { max_label_name_length: 7, ..Limits::default() }));
     let tenant = TenantId::parse("team-a").unwrap();
-    let mut files = RuntimeFiles::new(vec![first.clone(), second.clone()], MAX_WAIT, Arc::clone(&overrides));
-    std::fs::write(&first, "overrides:\n  team-a: {ingestion_rate_mb: 9, reject_older_than: 2h}\n").unwrap();
-    std::fs::write(&second, "overrides:\n  team-a: {ingestion_rate_mb: 11}\n  team-b:\n").unwrap();
-    assert!(matches!(files.reload(), Ok(runtime::Reload::Replaced { .. })));
-    assert_eq!(files.reload().unwrap(), runtime::Reload::Unchanged);
+    let mut files = RuntimeFiles::new(Arc::clone(&overrides));
+    let mut apply = |second: &str| {
+        let first = "overrides:\n  team-a: {ingestion_rate_mb: 9, reject_older_than: 2h}\n";
+        files.apply(&[("a.yaml".into(), first.into()), ("b.yaml".into(), second.into())])
+    };
+    let good = "overrides:\n  team-a: {ingestion_rate_mb: 11}\n  team-b:\n";
+    assert!(matches!(apply(good), Ok(runtime::Reload::Replaced { .. })));
+    assert_eq!(apply(good).unwrap(), runtime::Reload::Unchanged);
     let limits = overrides.of(&tenant);
     assert_eq!((limits.ingestion_rate_mb, limits.reject_older_than.as_secs()), (11.0, 7200));
     assert_eq!(limits.max_label_name_length, 7, "starts from this process's defaults");
@@ -349,69 +349,24 @@ fn a_bad_runtime_file_leaves_the_last_good_overrides_in_force() {
         ("overrides: [1]\n", "map of limits"),
         ("overrides: {", "not valid YAML"),
     ] {
-        std::fs::write(&second, bad).unwrap();
         for _ in 0..2 {
-            let said = files.reload().unwrap_err().to_string();
+            let said = apply(bad).unwrap_err().to_string();
             assert!(said.contains(says), "{bad}: {said}");
         }
         assert_eq!(overrides.of(&tenant).ingestion_rate_mb, 11.0);
     }
-    std::fs::write(&second, "overrides:\n").unwrap();
-    files.reload().unwrap();
+    apply("overrides:\n").unwrap();
     assert_eq!(overrides.of(&tenant).ingestion_rate_mb, 9.0);
     let page = runtime::to_page(&overrides, true);
     assert!(page.contains("ingestion_rate_mb: 9") && !page.contains("max_query_length"), "{page}");
     assert!(runtime::to_page(&overrides, false).contains("max_query_length"));
 }
 
-const MAX_WAIT: Duration = Duration::from_secs(10);
-
-/// A server that gives these answers one after another, each on a connection of its own; an empty one is silence. Returns
-/// its address.
-fn answering(answers: Vec<Vec<u8>>) -> String {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let url = format!("http://{}/runtime.yaml", listener.local_addr().unwrap());
-    thread::spawn(move || {
-        let mut silent = Vec::new();
-        for answer in answers {
-            let (mut stream, _) = listener.accept().unwrap();
-            let lines = BufReader::new(stream.try_clone().unwrap()).lines();
-            lines.map(Result::unwrap).take_while(|line| !line.is_empty()).for_each(drop);
-            // The client may have heard enough.
-            let _ = stream.write_all(&answer);
-            silent.extend(answer.is_empty().then_some(stream));
-        }
-    });
-    url
-}
-
 #[test]
-fn a_runtime_file_comes_from_a_server_and_a_bad_answer_changes_nothing() {
-    let answer = |status: &str, body: &str| {
-        format!("HTTP/1.1 {status}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}", body.len()).into_bytes()
-    };
-    let of = |rate: u32| answer("200 OK", &format!("overrides:\n  team-a: {{ingestion_rate_mb: {rate}}}\n"));
-    let url = answering(vec![
-        of(9),
-        of(9),
-        answer("503 Service Unavailable", "overrides: {}"),
-        answer("200 OK", "overrides: ["),
-        Vec::new(),
-        answer("200 OK", &" ".repeat((8 << 20) + 1)),
-        of(11),
-    ]);
-    let overrides = Arc::new(Overrides::new(Limits::default()));
-    let tenant = TenantId::parse("team-a").unwrap();
-    let mut files = RuntimeFiles::new(vec![url.clone().into()], MAX_WAIT, Arc::clone(&overrides));
-    assert!(matches!(files.reload(), Ok(runtime::Reload::Replaced { .. })));
-    assert_eq!(files.reload().unwrap(), runtime::Reload::Unchanged);
-    for says in ["503", "not valid YAML", "timeout", "longer than 8388608 bytes"] {
-        let said = files.reload().unwrap_err().to_string();
-        assert!(said.contains(&url) && said.contains(says), "{says}: {said}");
-        assert_eq!(overrides.of(&tenant).ingestion_rate_mb, 9.0);
-    }
-    assert!(matches!(files.reload(), Ok(runtime::Reload::Replaced { .. })));
-    assert_eq!(overrides.of(&tenant).ingestion_rate_mb, 11.0);
+fn outbound_headers_are_not_shown() {
+    let args = ["-outbound.headers=https://metrics.example X-Api-Key=hush".to_owned()];
+    let Ok(Loaded::Run(config)) = load(&args, &LoadContext::of_process("test")) else { panic!("no configuration") };
+    assert!(!dump::effective(&config.values).contains("hush") && !format!("{:?}", config.outbound).contains("hush"));
 }
 
 #[test]

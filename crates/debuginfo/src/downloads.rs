@@ -34,8 +34,23 @@ const MAX_BUILD_PAUSE: Duration = Duration::from_secs(3600);
 
 /// A debuginfod server. `Display` gives its address, without credentials.
 pub trait DebugFileServer: Display + Send + Sync {
-    /// Returns `None` if the server does not have the build id.
-    fn fetch<'a>(&'a self, build_id: &'a BuildId) -> BoxFuture<'a, Result<Option<Download>, Fault>>;
+    fn fetch<'a>(&'a self, build_id: &'a BuildId, artifact: Artifact) -> BoxFuture<'a, Answer>;
+}
+
+/// The files that a server may have for a build id. The number is the fingerprint in catalogs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Artifact {
+    Debuginfo = 0,
+    Executable = 1,
+}
+
+pub enum Answer {
+    Found(Download),
+    Missing,
+    /// This request has failed. Others may succeed.
+    Failed(Fault),
+    /// The server is unreachable or overloaded.
+    Down(Fault),
 }
 
 pub struct Download {
@@ -84,7 +99,7 @@ impl Downloads {
             build_pauses: Cache::new(MAX_REMEMBERED),
             queued: Mutex::default(),
             running: Semaphore::new(MAX_CONCURRENT),
-            offer: Offer::of_debuginfod(String::new()),
+            offer: Offer::of_debuginfod(Artifact::Debuginfo, String::new()),
             parts,
             uploads,
         }
@@ -126,54 +141,67 @@ impl Downloads {
 
     /// Returns false if a server that may have the file has not answered.
     async fn download(&self, tenant: &TenantId, build_id: &BuildId) -> Result<bool, Fault> {
-        if !self.uploads.decide(tenant, build_id, &self.offer).await?.should_upload() {
-            return Ok(true);
-        }
+        let mut asked: Vec<_> = self.parts.servers.iter().zip(&self.server_pauses).collect();
         let mut is_settled = Ok(true);
-        for (server, pause) in self.parts.servers.iter().zip(&self.server_pauses) {
-            match self.ask(&**server, pause, build_id).await {
-                None => is_settled = is_settled.and(Ok(false)),
-                Some(None) => {}
-                Some(Some(Download { name, file })) => {
-                    // The offer comes after the answer, so that a miss writes nothing. Only one process reads the body.
-                    if !self.uploads.offer(tenant, build_id, Offer::of_debuginfod(name)).await?.should_upload() {
-                        return is_settled;
-                    }
-                    match self.uploads.upload(tenant, build_id, file).await {
-                        Ok(_) => return Ok(true),
-                        // The next server may have an intact copy.
-                        Err(fault) => is_settled = Err(fault),
+        // All servers are asked for the better file first.
+        for artifact in [Artifact::Debuginfo, Artifact::Executable] {
+            let offer = |name| Offer::of_debuginfod(artifact, name);
+            if !self.uploads.decide(tenant, build_id, &offer(String::new())).await?.should_upload() {
+                break;
+            }
+            for (server, pause) in std::mem::take(&mut asked) {
+                match self.ask(&**server, pause, build_id, artifact).await {
+                    Answer::Failed(_) | Answer::Down(_) => is_settled = is_settled.and(Ok(false)),
+                    Answer::Missing => asked.push((server, pause)),
+                    Answer::Found(Download { name, file }) => {
+                        // The offer comes after the answer, so that a miss writes nothing. Only one process reads the body.
+                        if !self.uploads.offer(tenant, build_id, offer(name)).await?.should_upload() {
+                            return is_settled;
+                        }
+                        match self.uploads.upload(tenant, build_id, file).await {
+                            Ok(_) => return Ok(true),
+                            // The next server may have an intact copy.
+                            Err(fault) => is_settled = Err(fault),
+                        }
                     }
                 }
+            }
+            // A catalog remembers one refusal for a build id. That of an executable must not replace this one.
+            if is_settled.is_err() {
+                break;
             }
         }
         is_settled
     }
 
-    /// Returns `None` if the server fails, or has failed recently.
+    /// A server that was down recently is not asked.
     async fn ask(
         &self,
         server: &dyn DebugFileServer,
         pause: &Mutex<Pause>,
         build_id: &BuildId,
-    ) -> Option<Option<Download>> {
+        artifact: Artifact,
+    ) -> Answer {
         let (clock, last) = (&*self.parts.clock, *pause.lock());
         if !last.is_over(clock) {
-            return None;
+            return Answer::Down(Fault::unavailable("the server was down recently"));
         }
-        let answer = tokio::time::timeout(self.uploads.converter.config.receive_timeout, server.fetch(build_id)).await;
-        let answer =
-            answer.unwrap_or_else(|_| Err(Fault::new(Kind::TimedOut, "no answer (debug_info.upload_timeout)")));
-        let (result, next) = match &answer {
-            Ok(Some(_)) => (DownloadResult::Found, Pause::default()),
-            Ok(None) => (DownloadResult::Missing, Pause::default()),
-            Err(fault) => {
-                tracing::warn!(%server, %build_id, %fault, "a request to debuginfod failed; it will be retried");
-                (DownloadResult::Failure, last.after_failure(MAX_SERVER_PAUSE, clock))
-            }
+        let timeout = self.uploads.converter.config.receive_timeout;
+        let answer = tokio::time::timeout(timeout, server.fetch(build_id, artifact)).await;
+        let answer = answer
+            .unwrap_or_else(|_| Answer::Down(Fault::new(Kind::TimedOut, "no answer (debug_info.upload_timeout)")));
+        *pause.lock() = match answer {
+            Answer::Down(_) => last.after_failure(MAX_SERVER_PAUSE, clock),
+            _ => Pause::default(),
         };
-        *pause.lock() = next;
-        self.parts.observer.asked_server(result);
-        answer.ok()
+        self.parts.observer.asked_server(match &answer {
+            Answer::Found(_) => DownloadResult::Found,
+            Answer::Missing => DownloadResult::Missing,
+            Answer::Failed(fault) | Answer::Down(fault) => {
+                tracing::warn!(%server, %build_id, %fault, "a request to debuginfod failed; it will be retried");
+                DownloadResult::Failure
+            }
+        });
+        answer
     }
 }

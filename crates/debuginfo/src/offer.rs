@@ -4,7 +4,8 @@ use flamestore_limits::Limits;
 use flamestore_model::{BuildId, Fault};
 use flamestore_symtab::Quality;
 
-use crate::catalog::{Catalog, FileLabels, Pending, PendingState, Stored};
+use crate::catalog::{Catalog, FileLabels, Pending, PendingState, Stored, for_old_readers};
+use crate::downloads::Artifact;
 use crate::retention::{apart_ms, displaced, is_forgotten};
 
 /// Longer labels are cut.
@@ -17,7 +18,6 @@ pub(crate) const MAX_OFFERS: usize = 16;
 /// are accepted this many times, with this pause.
 const MAX_EQUAL_OFFERS: usize = 3;
 const EQUAL_OFFER_PAUSE_MS: i64 = 60_000;
-const DEBUGINFOD_FINGERPRINT: u32 = 0;
 
 /// A file that can be uploaded.
 #[derive(Debug, Clone)]
@@ -76,9 +76,9 @@ impl Offer {
         Offer { file, quality, force, fingerprint, is_exact }
     }
 
-    pub(crate) fn of_debuginfod(name: String) -> Self {
+    pub(crate) fn of_debuginfod(artifact: Artifact, name: String) -> Self {
         let offer = Offer::new(FileLabels { name, ..FileLabels::default() }, None, false);
-        Offer { fingerprint: DEBUGINFOD_FINGERPRINT, is_exact: true, ..offer }
+        Offer { fingerprint: artifact as u32, is_exact: true, ..offer }
     }
 
     pub(crate) fn may_improve(&self, stored: &Stored, now_ms: i64) -> bool {
@@ -99,7 +99,7 @@ impl Offer {
         let decision = match pending {
             _ if self.force => Decision::Forced,
             _ if stored.is_some_and(|stored| !self.may_improve(stored, rules.now_ms)) => Decision::AlreadyStored,
-            Some(other) if rules.is_in_progress(other) && self.quality <= other.quality => Decision::InProgress,
+            Some(other) if rules.is_in_progress(other) && self.quality.map(for_old_readers) <= other.quality => Decision::InProgress,
             Some(other) if rules.is_in_progress(other) => Decision::MayBeBetter,
             Some(other) if other.state == PendingState::Running => Decision::Stale,
             Some(other) if other.state == PendingState::Refused && is_same_file(other) => Decision::RefusedBefore,
@@ -131,7 +131,7 @@ impl Offer {
             catalog.uploads.remove(&oldest.ok_or_else(|| Fault::unavailable(busy()))?);
         }
         let Offer { file, quality, force, fingerprint, .. } = self.clone();
-        let (started_ms, state) = (rules.now_ms, PendingState::Running);
+        let (quality, started_ms, state) = (quality.map(for_old_readers), rules.now_ms, PendingState::Running);
         catalog.uploads.insert(build_id.to_string(), Pending { file, fingerprint, quality, force, started_ms, state });
         Ok(decision)
     }

@@ -54,7 +54,7 @@ impl Watch {
         Ok(Watch {
             bucket: context.bucket()?,
             locks: EditLocks::default(),
-            alertmanagers: Alertmanagers::new(&context.config)?,
+            alertmanagers: Alertmanagers::new(&context.config, &context.outbound)?,
             screens: Mutex::default(),
             known: Mutex::default(),
             changed: Notify::new(),

@@ -17,7 +17,7 @@ use flamestore_objstore::{Bucket, DiskCache};
 use flamestore_query::{QueryQueue, QueueObserver, ReadConfig, ReadContext};
 use flamestore_remote::{HandlerSlot, LocalRoles, Network, Peers, Timeouts};
 use flamestore_ring::{Cluster, Gossip, Member, Role};
-use flamestore_rpc::{DecodeBudget, ResponseBudget};
+use flamestore_rpc::{DecodeBudget, RequestBudget, ResponseBudget};
 use flamestore_telemetry::{Metrics, Traces};
 use flamestore_wal::LogDisk;
 use tokio::sync::OnceCell;
@@ -26,6 +26,7 @@ use crate::debuginfod::Debuginfod;
 use crate::membership::Membership;
 use crate::memory::{self, Memory};
 use crate::metrics::Recorder;
+use crate::outbound::Outbound;
 use crate::role::RoleSpec;
 use crate::{credentials, version};
 
@@ -61,6 +62,7 @@ pub struct Context {
     pub memory: Memory,
     pub cluster: Arc<Cluster>,
     pub peers: Arc<Peers>,
+    pub outbound: Outbound,
     /// The requests whose results this process computes, so their number is limited by its memory.
     pub queue: Arc<QueryQueue>,
     pub responses: ResponseBudget,
@@ -100,6 +102,7 @@ impl Context {
         let observer: Arc<dyn QueueObserver> =
             if config.target.runs(Role::QueryFrontend) { Arc::new(()) } else { recorder.clone() };
         let decoding = memory.budget.part("decoding", memory.parts.decoding);
+        let outbound = Outbound::new(&config.outbound)?;
         Ok(Arc::new(Context {
             peers: Peers::new(LocalRoles::new(&membership.me().id, answers), timeouts, network, clock.clone()),
             queue: QueryQueue::new(querier.max_concurrent, querier.max_queued, clock.clone(), observer),
@@ -111,7 +114,7 @@ impl Context {
                 distributor.push_timeout,
             ),
             overrides: Arc::new(Overrides::new(config.limits.clone())),
-            authenticator: credentials::load(&config, &clock)?,
+            authenticator: credentials::load(&config, &clock, outbound.clone())?,
             cluster: membership.cluster.clone(),
             is_standalone: gossip.is_none(),
             local_store: HandlerSlot::default(),
@@ -119,7 +122,8 @@ impl Context {
             opened_reads: OnceCell::new(),
             disk_cache: OnceLock::new(),
             opened_debuginfo: OnceLock::new(),
-            debuginfod: Debuginfod::all(&config.debug_info)?,
+            debuginfod: Debuginfod::all(&config.debug_info, &outbound)?,
+            outbound,
             config,
             clock,
             rng,
@@ -136,6 +140,11 @@ impl Context {
     /// This process as a member of the cluster.
     pub fn me(&self) -> Member {
         self.membership.me()
+    }
+
+    /// The memory for decoding an upload that the process makes itself.
+    pub fn request_budget(&self) -> RequestBudget {
+        self.decode_budget.request_budget()
     }
 
     /// Creates the queue in which a query-frontend holds requests until a querier has room.

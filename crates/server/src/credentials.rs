@@ -7,27 +7,33 @@ use flamestore_auth::{AuthSettings, Authenticator};
 use flamestore_clock::Clock;
 use flamestore_config::Config;
 use flamestore_model::Fault;
-use ureq::tls::{RootCerts, TlsConfig};
 
+use crate::outbound::Outbound;
 use crate::reload::Reloadable;
-use crate::version;
 
 /// Time limit for fetching the keys of an issuer.
 const KEYS_TIMEOUT: Duration = Duration::from_secs(5);
-const MAX_KEYS_BYTES: u64 = 1 << 20;
+const MAX_KEYS_BYTES: usize = 1 << 20;
 
 /// Returns `None` without `auth.file`.
 ///
 /// # Errors
 /// `Invalid` if the file or one of its secrets is missing or invalid.
-pub(crate) fn load(config: &Config, clock: &Arc<dyn Clock>) -> Result<Option<Arc<Authenticator>>, Fault> {
+pub(crate) fn load(
+    config: &Config,
+    clock: &Arc<dyn Clock>,
+    outbound: Outbound,
+) -> Result<Option<Arc<Authenticator>>, Fault> {
     let Some(file) = config.auth.file.clone() else { return Ok(None) };
     let settings = AuthSettings {
         file,
         session_key_file: config.auth.session_key_file.clone(),
         multitenancy: config.multitenancy_enabled,
         clock: clock.clone(),
-        fetch: Arc::new(|url: &str| fetch_keys(url).map_err(|e| e.to_string())),
+        fetch: Arc::new(move |url: &str| {
+            let (outbound, url) = (outbound.clone(), url.to_owned());
+            Box::pin(async move { outbound.fetch(&url, KEYS_TIMEOUT, MAX_KEYS_BYTES).await.map_err(|e| e.to_string()) })
+        }),
     };
     let authenticator = Authenticator::load(settings).map_err(invalid)?;
     log_warnings(&authenticator);
@@ -56,20 +62,4 @@ fn log_warnings(authenticator: &Authenticator) {
     for warning in authenticator.warnings() {
         tracing::warn!("auth.file: {warning}");
     }
-}
-
-/// Trusts the CAs of the system, because issuers often have a private one. A redirect cannot leave HTTPS.
-fn fetch_keys(url: &str) -> Result<Vec<u8>, ureq::Error> {
-    let config = ureq::Agent::config_builder()
-        .timeout_global(Some(KEYS_TIMEOUT))
-        .https_only(url.starts_with("https://"))
-        .tls_config(TlsConfig::builder().root_certs(RootCerts::PlatformVerifier).build())
-        .user_agent(format!("flamestore/{}", version::NUMBER));
-    ureq::Agent::from(config.build())
-        .get(url)
-        .call()?
-        .into_body()
-        .into_with_config()
-        .limit(MAX_KEYS_BYTES)
-        .read_to_vec()
 }

@@ -4,13 +4,13 @@ use std::fmt;
 use std::sync::Arc;
 
 use flamestore_config::config::{DebugInfoSection, Secret};
-use flamestore_debuginfo::{DebugFileServer, Download, IncomingFile};
-use flamestore_model::{BuildId, Fault};
+use flamestore_debuginfo::{Answer, Artifact, DebugFileServer, Download, IncomingFile};
+use flamestore_model::{BuildId, Fault, Kind};
 use futures::StreamExt;
 use futures::future::BoxFuture;
-use reqwest::{Response, StatusCode};
+use reqwest::Response;
 
-use crate::outbound::{Destination, reason};
+use crate::outbound::{Destination, Outbound, failed};
 
 /// The header with the path of the file on the server.
 const FILE_HEADER: &str = "x-debuginfod-file";
@@ -20,8 +20,8 @@ pub(crate) struct Debuginfod(Destination);
 impl Debuginfod {
     /// Returns the configured servers. The variable `DEBUGINFOD_URLS` is not read: distributions set it to public servers,
     /// which would then learn the build ids of private programs.
-    pub(crate) fn all(config: &DebugInfoSection) -> Result<Vec<Arc<dyn DebugFileServer>>, Fault> {
-        let server = |url: &Secret| match Destination::new(url.expose(), None, config.upload_timeout) {
+    pub(crate) fn all(config: &DebugInfoSection, outbound: &Outbound) -> Result<Vec<Arc<dyn DebugFileServer>>, Fault> {
+        let server = |url: &Secret| match outbound.destination(url.expose(), None, config.upload_timeout) {
             Ok(destination) => Ok(Arc::new(Debuginfod(destination)) as Arc<dyn DebugFileServer>),
             Err(fault) => Err(Fault::invalid(format!("symbolizer.debuginfod_url: {fault}"))),
         };
@@ -36,13 +36,25 @@ impl fmt::Display for Debuginfod {
 }
 
 impl DebugFileServer for Debuginfod {
-    fn fetch<'a>(&'a self, build_id: &'a BuildId) -> BoxFuture<'a, Result<Option<Download>, Fault>> {
+    fn fetch<'a>(&'a self, build_id: &'a BuildId, artifact: Artifact) -> BoxFuture<'a, Answer> {
+        let name = match artifact {
+            Artifact::Debuginfo => "debuginfo",
+            Artifact::Executable => "executable",
+        };
         Box::pin(async move {
-            let response = self.0.get(&format!("/buildid/{build_id}/debuginfo")).send().await.map_err(failed)?;
-            match response.status() {
-                StatusCode::OK => Ok(Some(download(response))),
-                StatusCode::NOT_FOUND => Ok(None),
-                status => Err(Fault::unavailable(format!("the server answers {status}"))),
+            let response = match self.0.get(&format!("/buildid/{build_id}/{name}")).await {
+                Ok(response) => response,
+                Err(fault) if fault.kind == Kind::Unavailable => return Answer::Down(fault),
+                Err(fault) => return Answer::Failed(fault),
+            };
+            let status = response.status();
+            let fault = || Fault::unavailable(format!("the server answers {status}"));
+            match status.as_u16() {
+                200 => Answer::Found(download(response)),
+                // A bucket answers 403 for an absent key unless the client may list it.
+                403 | 404 | 410 => Answer::Missing,
+                429 | 502..=504 => Answer::Down(fault()),
+                _ => Answer::Failed(fault()),
             }
         })
     }
@@ -57,8 +69,4 @@ fn download(response: Response) -> Download {
         Ok::<_, Fault>(chunk.map(|chunk| (chunk, response)))
     });
     Download { name, file: IncomingFile { declared_bytes, chunks: chunks.boxed() } }
-}
-
-fn failed(error: reqwest::Error) -> Fault {
-    Fault::unavailable(reason(error))
 }

@@ -1,56 +1,109 @@
-//! Sends requests to a server that the operator has configured.
+//! The HTTP client for servers that the operator has configured: Alertmanagers, remote write, keys of JWT issuers,
+//! debuginfod and runtime files. No error repeats a URL, which may have a password.
+
+mod rules;
+#[cfg(test)]
+mod tests;
 
 use std::error::Error;
 use std::fmt;
-use std::fs::File;
-use std::io::Read;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
+use flamestore_config::config::OutboundSection;
 use flamestore_model::Fault;
 use flamestore_query::blocking;
+use flamestore_trust::{Cas, ServerTrust};
+use http::header::LOCATION;
 use reqwest::redirect::Policy;
-use reqwest::{Client, RequestBuilder, Url};
+use reqwest::{Body, Client, RequestBuilder, Response, Url};
+use rustls::ClientConfig;
+use tokio::time::Instant;
 
-const MAX_CREDENTIALS_BYTES: u64 = 64 << 10;
+use rules::{Rules, read_credentials};
 
-/// A URL with its credentials. `Display` omits them.
-pub struct Destination {
+/// Time limit for the name lookup, the connection and the handshake. Callers limit the whole request.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+const MAX_REDIRECTS: usize = 10;
+
+/// Clones share their connections. Proxies come from the environment.
+#[derive(Clone)]
+pub struct Outbound {
     client: Client,
-    url: Url,
-    credentials_file: Option<PathBuf>,
+    rules: Arc<Rules>,
 }
 
-impl Destination {
-    /// Errors: `Invalid` for a URL or a file that cannot be used. The message does not repeat the URL, which may have a
-    /// password.
-    pub fn new(url: &str, credentials_file: Option<&Path>, timeout: Duration) -> Result<Self, Fault> {
-        let is_usable = |url: &Url| {
-            // An unescaped `/`, `?` or `#` in a password moves its end out of the authority.
-            let rest = [url.path(), url.query().unwrap_or_default(), url.fragment().unwrap_or_default()];
-            matches!(url.scheme(), "http" | "https") && !rest.iter().any(|part| part.contains('@'))
-        };
-        let url = Url::parse(url).ok().filter(is_usable).ok_or_else(|| {
-            Fault::invalid("a URL is invalid: write http[s]://[user:password@]host[:port][/path], with the password percent-encoded")
-        })?;
+impl Outbound {
+    /// Errors: `Invalid`, with the configuration key whose value cannot be used.
+    pub(crate) fn new(section: &OutboundSection) -> Result<Self, Fault> {
+        let trust = ServerTrust::SystemAnd(Cas::load("outbound.ca_files", &section.ca_files)?);
+        let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+            .with_safe_default_protocol_versions()
+            .map_err(|e| Fault::internal("cannot set up TLS").caused_by(e))?
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(trust))
+            .with_no_client_auth();
+        let client = Client::builder()
+            .tls_backend_preconfigured(tls)
+            .connect_timeout(CONNECT_TIMEOUT)
+            .redirect(Policy::none())
+            .user_agent(concat!("flamestore/", env!("CARGO_PKG_VERSION")))
+            .build()
+            .map_err(|e| Fault::invalid(format!("cannot create an HTTP client: {}", failed(e))))?;
+        Ok(Outbound { client, rules: Arc::new(Rules::new(section)?) })
+    }
+
+    /// Errors: `Invalid` for a URL or a file that cannot be used.
+    pub fn destination(
+        &self,
+        url: &str,
+        credentials_file: Option<&Path>,
+        timeout: Duration,
+    ) -> Result<Destination, Fault> {
+        let url = parse(url)?;
+        // An unescaped `/`, `?` or `#` in a password moves its end out of the authority, where logs would show it.
+        if [Some(url.path()), url.query(), url.fragment()].iter().flatten().any(|part| part.contains('@')) {
+            return Err(invalid_url());
+        }
         if let Some(path) = credentials_file {
-            if !url.username().is_empty() || url.password().is_some() {
+            if has_credentials(&url) {
                 return Err(Fault::invalid("there are credentials in a URL and in a file: remove one of them"));
             }
             read_credentials(path)?;
         }
-        // If another part of the process has chosen a TLS implementation, that holds.
-        drop(rustls::crypto::ring::default_provider().install_default());
-        let mut builder = Client::builder().timeout(timeout).redirect(Policy::none());
-        if url.scheme() == "http" {
-            // The system may have no CA certificates.
-            builder = builder.tls_certs_only([]);
-        }
-        let client = builder.user_agent(concat!("flamestore/", env!("CARGO_PKG_VERSION"))).build();
-        let client = client.map_err(|e| Fault::invalid(format!("cannot create an HTTP client: {}", reason(e))))?;
-        Ok(Destination { client, url, credentials_file: credentials_file.map(Path::to_owned) })
+        Ok(Destination { outbound: self.clone(), url, credentials_file: credentials_file.map(Path::to_owned), timeout })
     }
 
+    /// Returns a small file. Its URL may have `@` in the path, as those of Google's key sets do.
+    pub(crate) async fn fetch(&self, url: &str, timeout: Duration, max_bytes: usize) -> Result<Vec<u8>, Fault> {
+        let destination = Destination { outbound: self.clone(), url: parse(url)?, credentials_file: None, timeout };
+        let (mut response, mut body) = (destination.follow(destination.url.clone()).await?, Vec::new());
+        if !response.status().is_success() {
+            return Err(Fault::unavailable(format!("the server answers {}", response.status())));
+        }
+        while let Some(chunk) = response.chunk().await.map_err(failed)? {
+            if body.len() + chunk.len() > max_bytes {
+                return Err(Fault::invalid(format!("it is longer than {max_bytes} bytes")));
+            }
+            body.extend_from_slice(&chunk);
+        }
+        Ok(body)
+    }
+}
+
+/// A URL with its credentials. `Display` omits them.
+///
+/// A request fails with `Unavailable` if this server does not answer, and with `Invalid` for any other reason.
+pub struct Destination {
+    outbound: Outbound,
+    url: Url,
+    credentials_file: Option<PathBuf>,
+    /// Covers redirects and the body of the response.
+    timeout: Duration,
+}
+
+impl Destination {
     /// Appends a path, unless the URL already ends with it.
     pub fn ending_with(mut self, path: &str) -> Self {
         let base = self.url.path().trim_end_matches('/');
@@ -59,23 +112,58 @@ impl Destination {
         self
     }
 
-    /// Starts a request for a path below the URL, with the credentials of the URL.
-    pub(crate) fn get(&self, path: &str) -> RequestBuilder {
-        let mut url = self.url.clone();
-        url.set_path(&format!("{}{path}", self.url.path().trim_end_matches('/')));
-        self.client.get(url)
+    /// Follows no redirect. Configured headers replace those of the caller.
+    pub async fn post(&self, headers: &[(&str, &str)], body: impl Into<Body>) -> Result<Response, Fault> {
+        let request = self.outbound.client.post(self.url.clone()).timeout(self.timeout).body(body);
+        let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
+        self.send(request, &self.url).await
     }
 
-    /// Starts a request. Reads the file each time, so that its content can be rotated.
-    pub async fn post(&self) -> Result<RequestBuilder, Fault> {
+    /// Requests a path below the URL, and follows redirects.
+    pub(crate) async fn get(&self, path: &str) -> Result<Response, Fault> {
+        let mut url = self.url.clone();
+        url.set_path(&format!("{}{path}", self.url.path().trim_end_matches('/')));
+        self.follow(url).await
+    }
+
+    /// Once a redirect has left the origin, another server chooses the URLs. So they get no credentials and no headers.
+    async fn follow(&self, mut url: Url) -> Result<Response, Fault> {
+        let (started, mut has_left) = (Instant::now(), false);
+        for _ in 0..=MAX_REDIRECTS {
+            has_left |= url.origin() != self.url.origin();
+            if !has_left {
+                // Both succeed for every URL with a host.
+                let _ = (url.set_username(self.url.username()), url.set_password(self.url.password()));
+            }
+            let request = self.outbound.client.get(url.clone()).timeout(self.timeout.saturating_sub(started.elapsed()));
+            let response = match has_left {
+                false => self.send(request, &url).await?,
+                true => request.send().await.map_err(|e| bad_redirect(format_args!("fails: {}", failed(e))))?,
+            };
+            let location = response.headers().get(LOCATION).filter(|_| response.status().is_redirection());
+            let Some(location) = location else { return Ok(response) };
+            let next = location.to_str().ok().and_then(|location| response.url().join(location).ok());
+            url = match next {
+                Some(next) if next.scheme() == "https" || next.scheme() == url.scheme() => next,
+                _ => return Err(bad_redirect("is invalid, or leaves HTTPS")),
+            };
+        }
+        Err(bad_redirect(format_args!("follows {MAX_REDIRECTS} others")))
+    }
+
+    /// Reads the file of credentials each time, so that its content can be rotated.
+    async fn send(&self, mut request: RequestBuilder, url: &Url) -> Result<Response, Fault> {
+        let rules = &self.outbound.rules;
         // The client moves a user and a password from the URL to the header.
-        let request = self.client.post(self.url.clone());
-        let Some(path) = self.credentials_file.clone() else { return Ok(request) };
-        let credentials = blocking(move || read_credentials(&path)).await??;
-        Ok(match credentials.split_once(':') {
-            Some((user, password)) => request.basic_auth(user, Some(password)),
-            None => request.bearer_auth(credentials),
-        })
+        let file = self.credentials_file.as_deref().or(rules.credentials_file(url)).filter(|_| !has_credentials(url));
+        if let Some(path) = file.map(Path::to_owned) {
+            let credentials = blocking(move || read_credentials(&path)).await??;
+            request = match credentials.split_once(':') {
+                Some((user, password)) => request.basic_auth(user, Some(password)),
+                None => request.bearer_auth(credentials),
+            };
+        }
+        request.headers(rules.headers(url)).send().await.map_err(failed)
     }
 }
 
@@ -86,62 +174,26 @@ impl fmt::Display for Destination {
 }
 
 /// Returns the innermost cause of an error. It has no URL.
-pub fn reason(error: reqwest::Error) -> String {
+pub(crate) fn failed(error: reqwest::Error) -> Fault {
     let error = error.without_url();
     let causes = std::iter::successors(Some(&error as &dyn Error), |&error| error.source());
-    causes.last().map(ToString::to_string).unwrap_or_default()
+    Fault::unavailable(causes.last().map(ToString::to_string).unwrap_or_default())
 }
 
-fn read_credentials(path: &Path) -> Result<String, Fault> {
-    let refuse = |why: &dyn fmt::Display| Fault::invalid(format!("cannot use {}: {why}", path.display()));
-    let mut bytes = Vec::new();
-    let read = File::open(path).and_then(|file| file.take(MAX_CREDENTIALS_BYTES + 1).read_to_end(&mut bytes));
-    let length = read.map_err(|e| refuse(&e))? as u64;
-    let text = flamestore_auth::decode_text(&bytes).map_err(|e| refuse(&e))?;
-    match text.trim() {
-        line if line.is_empty() || line.contains(char::is_control) || length > MAX_CREDENTIALS_BYTES => {
-            Err(refuse(&"the file must have one line, with user:password or a bearer token"))
-        }
-        line => Ok(line.to_owned()),
-    }
+fn parse(url: &str) -> Result<Url, Fault> {
+    Url::parse(url).ok().filter(|url| matches!(url.scheme(), "http" | "https")).ok_or_else(invalid_url)
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+fn has_credentials(url: &Url) -> bool {
+    !url.username().is_empty() || url.password().is_some()
+}
 
-    const TIMEOUT: Duration = Duration::from_secs(1);
+fn invalid_url() -> Fault {
+    Fault::invalid(
+        "a URL is invalid: write http[s]://[user:password@]host[:port][/path], with the password percent-encoded",
+    )
+}
 
-    async fn authorization(destination: &Destination) -> String {
-        let request = destination.post().await.unwrap().build().unwrap();
-        request.headers()["authorization"].to_str().unwrap().to_owned()
-    }
-
-    #[tokio::test]
-    async fn credentials_of_a_url_are_sent_and_not_shown() {
-        for url in ["http://u:p%2F@localhost:9/am/", "http://u:p%2F@localhost:9/am/alerts"] {
-            let destination = Destination::new(url, None, TIMEOUT).unwrap().ending_with("/alerts");
-            assert_eq!(destination.to_string(), "http://localhost:9/am/alerts");
-            assert_eq!(authorization(&destination).await, "Basic dTpwLw==");
-        }
-        for url in ["localhost:9093", "ftp://localhost", "", "http://u:12/hush@localhost", "http://u:hush#@localhost"] {
-            let refused = Destination::new(url, None, TIMEOUT).err().unwrap().to_string();
-            assert!(refused.contains("a URL is invalid") && !refused.contains("hush"), "{refused}");
-        }
-    }
-
-    #[tokio::test]
-    async fn the_credentials_file_is_read_for_each_request_in_any_encoding() {
-        let file = tempfile::NamedTempFile::new().unwrap();
-        let open = |url| Destination::new(url, Some(file.path()), TIMEOUT);
-        assert!(open("http://localhost:9").err().unwrap().to_string().contains("one line"));
-        std::fs::write(&file, "token\n").unwrap();
-        assert!(open("http://u:p@localhost:9").err().unwrap().to_string().contains("remove one"));
-        let destination = open("http://localhost:9").unwrap();
-        assert_eq!(authorization(&destination).await, "Bearer token");
-        for saved in [&b"\xef\xbb\xbfu:p\r\n"[..], b"\xff\xfeu\0:\0p\0\r\0\n\0"] {
-            std::fs::write(&file, saved).unwrap();
-            assert_eq!(authorization(&destination).await, "Basic dTpw");
-        }
-    }
+fn bad_redirect(why: impl fmt::Display) -> Fault {
+    Fault::invalid(format!("a redirect {why}"))
 }

@@ -56,10 +56,7 @@ async fn serve(
     };
     let Some(node) = stop.run_until_cancelled(building).await.transpose()? else { return Ok(()) };
     let context = &node.context;
-    tokio::spawn(
-        Runtime::start(context.config.runtime_config.clone(), context.overrides.clone(), context.metrics.clone())?
-            .run(),
-    );
+    tokio::spawn(Runtime::start(context).await?.run());
     tokio::spawn(context.recorder.clone().count_connections(listeners.open()));
     let sources = node.reloadable().into_iter().chain(trust.reloadable(&context.metrics)).collect();
     tokio::spawn(reload::run(sources, context.config.auth.reload_period, context.metrics.clone(), hangup));

@@ -6,7 +6,7 @@ use std::time::Duration;
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use flamestore_auth::RefusalReason::{self, Expired, InvalidJwt, KeysUnavailable, NoGrant, UnknownToken};
-use flamestore_auth::{AccessRole, AuthSettings, Authenticator, TenantScope};
+use flamestore_auth::{AccessRole, AuthSettings, Authenticator, FetchKeys, TenantScope};
 use futures::future::join_all;
 use parking_lot::Mutex;
 use ring::hmac;
@@ -215,11 +215,12 @@ fn fetching(key: Option<&Signer>) -> (Site, Authenticator, Arc<Mutex<Published>>
     let site = Site::new(&file("https://login.example.org/keys"));
     let published = Arc::new(Mutex::new(Published { key: key.map(|signer| signer.jwk.clone()), fetches: 0 }));
     let shared = Arc::clone(&published);
-    let fetch = Arc::new(move |url: &str| {
+    let fetch: FetchKeys = Arc::new(move |url: &str| {
         assert_eq!(url, "https://login.example.org/keys");
         let mut published = shared.lock();
         published.fetches += 1;
-        published.key.as_ref().map(|key| json!({"keys": [key]}).to_string().into_bytes()).ok_or("down".to_owned())
+        let keys = published.key.as_ref().map(|key| json!({"keys": [key]}).to_string().into_bytes());
+        Box::pin(async { keys.ok_or("down".to_owned()) })
     });
     let authenticator = Authenticator::load(AuthSettings { fetch, ..site.settings() }).unwrap();
     (site, authenticator, published)

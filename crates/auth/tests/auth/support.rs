@@ -35,7 +35,8 @@ impl Site {
     }
 
     pub(crate) fn settings(&self) -> AuthSettings {
-        let (file, fetch): (_, FetchKeys) = (self.dir.path().join(FILE), Arc::new(|_| Err("no network".into())));
+        let (file, fetch): (_, FetchKeys) =
+            (self.dir.path().join(FILE), Arc::new(|_| Box::pin(async { Err("no network".into()) })));
         AuthSettings { file, session_key_file: None, multitenancy: true, clock: self.clock.clone(), fetch }
     }
 

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
 use std::time::Duration;
 
 use bytes::Bytes;
-use flamestore_debuginfo::{DebugFileServer, Download};
+use flamestore_debuginfo::{Answer, Artifact, DebugFileServer, Download};
 use flamestore_model::{BuildId, Fault, Symbolizers};
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -18,7 +18,10 @@ use crate::support::{MINUTE, World, id, incoming, name, settle, store, tenant, w
 struct Server {
     files: Mutex<BTreeMap<BuildId, Bytes>>,
     requests: AtomicUsize,
+    executables: Mutex<BTreeMap<BuildId, Bytes>>,
+    executable_requests: AtomicUsize,
     is_down: AtomicBool,
+    fails_for_absent_files: AtomicBool,
 }
 
 impl Server {
@@ -40,11 +43,19 @@ impl fmt::Display for Server {
 }
 
 impl DebugFileServer for Server {
-    fn fetch<'a>(&'a self, build_id: &'a BuildId) -> BoxFuture<'a, Result<Option<Download>, Fault>> {
-        self.requests.fetch_add(1, SeqCst);
-        let found =
-            self.files.lock().get(build_id).map(|file| Download { name: "a".into(), file: incoming(file.clone()) });
-        Box::pin(async { if self.is_down.load(SeqCst) { Err(Fault::unavailable("down")) } else { Ok(found) } })
+    fn fetch<'a>(&'a self, build_id: &'a BuildId, artifact: Artifact) -> BoxFuture<'a, Answer> {
+        let (files, requests) = match artifact {
+            Artifact::Debuginfo => (&self.files, &self.requests),
+            Artifact::Executable => (&self.executables, &self.executable_requests),
+        };
+        requests.fetch_add(1, SeqCst);
+        let answer = match files.lock().get(build_id) {
+            _ if self.is_down.load(SeqCst) => Answer::Down(Fault::unavailable("down")),
+            Some(file) => Answer::Found(Download { name: "a".into(), file: incoming(file.clone()) }),
+            None if self.fails_for_absent_files.load(SeqCst) => Answer::Failed(Fault::unavailable("500")),
+            None => Answer::Missing,
+        };
+        Box::pin(async { answer })
     }
 }
 
@@ -129,4 +140,39 @@ async fn a_file_with_another_build_id_is_not_stored_and_the_queue_is_bounded() {
     assert!((1..1000).all(|n| symbolizer.version(&id(n)).is_none()));
     settle().await;
     assert_eq!((server.take_requests(), world.keys("tables").await.len()), (256, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_failure_for_one_build_id_does_not_pause_the_server() {
+    let mut world = World::new();
+    let (server, process) = (Server::add_to(&mut world), world.process());
+    server.files.lock().insert(id(1), with_lines(1, "checkout"));
+    server.fails_for_absent_files.store(true, SeqCst);
+    for n in [2, 3, 2, 1] {
+        name(&process, n).await;
+        settle().await;
+    }
+    assert_eq!(name(&process, 1).await.as_deref(), Some("checkout:2"));
+    assert_eq!((server.take_requests(), server.executable_requests.load(SeqCst)), (3, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_executable_is_fetched_once_if_no_server_has_a_debug_file_and_a_later_one_replaces_it() {
+    let mut world = World::new();
+    let ([first, second], process) = ([(); 2].map(|()| Server::add_to(&mut world)), world.process());
+    first.executables.lock().extend([1, 2].map(|n| (id(n), with_symbols(n, "executable"))));
+    second.files.lock().insert(id(2), with_lines(2, "debug"));
+    let names = async || {
+        let mut names = Vec::new();
+        for _ in 0..3 {
+            names = vec![name(&process, 1).await, name(&process, 2).await];
+            settle().await;
+            world.clock.advance(60 * MINUTE);
+        }
+        names.into_iter().flatten().collect::<Vec<_>>()
+    };
+    assert_eq!(names().await, ["executable:0", "debug:2"]);
+    assert_eq!([&first, &second].map(|server| server.executable_requests.load(SeqCst)), [1, 0]);
+    second.files.lock().insert(id(1), with_lines(1, "later"));
+    assert_eq!(names().await, ["later:2", "debug:2"]);
 }

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use flamestore_model::{Fault, TenantId};
+use flamestore_model::{Fault, Kind, TenantId};
 use flamestore_server::Context;
-use flamestore_server::outbound::{Destination, reason};
+use flamestore_server::outbound::Destination;
 use http::StatusCode;
-use http::header::{CONTENT_ENCODING, CONTENT_TYPE, RETRY_AFTER};
+use http::header::RETRY_AFTER;
 use prost::Message;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -73,7 +73,9 @@ impl RemoteWriter {
     pub(super) fn new(context: &Arc<Context>) -> Result<Option<Self>, Fault> {
         let config = &context.config.recording;
         let Some(url) = &config.remote_write_url else { return Ok(None) };
-        let destination = Destination::new(url.expose(), config.credentials_file.as_deref(), TIMEOUT)
+        let destination = context
+            .outbound
+            .destination(url.expose(), config.credentials_file.as_deref(), TIMEOUT)
             .map_err(|fault| fault.at("remote write of recording rules"))?;
         Ok(Some(RemoteWriter { context: context.clone(), destination }))
     }
@@ -104,7 +106,7 @@ impl RemoteWriter {
     async fn send(&self, tenant: &TenantId, body: Bytes) -> Result<Delivery, Fault> {
         let mut backoff = BACKOFF.into_iter();
         loop {
-            let (problem, asked_pause) = match self.post(tenant, body.clone()).await? {
+            let (problem, asked_pause) = match self.post(tenant, body.clone()).await {
                 Ok(response) if response.status().is_success() => return Ok(Delivery::Accepted),
                 Ok(response) => {
                     let (status, pause) = (response.status(), retry_after(&response));
@@ -116,7 +118,10 @@ impl RemoteWriter {
                         _ => return Err(Fault::unavailable(problem)),
                     }
                 }
-                Err(error) => (format!("cannot reach {}: {}", self.destination, reason(error)), Duration::ZERO),
+                Err(fault) if fault.kind == Kind::Unavailable => {
+                    (format!("cannot reach {}: {fault}", self.destination), Duration::ZERO)
+                }
+                Err(fault) => return Err(fault),
             };
             match backoff.next().map(|pause| pause.max(asked_pause)) {
                 Some(pause) if pause <= MAX_PAUSE => tokio::time::sleep(pause).await,
@@ -125,19 +130,20 @@ impl RemoteWriter {
         }
     }
 
-    async fn post(&self, tenant: &TenantId, body: Bytes) -> Result<reqwest::Result<reqwest::Response>, Fault> {
-        let request = (self.destination.post().await?)
-            .header(CONTENT_TYPE, "application/x-protobuf")
-            .header(CONTENT_ENCODING, "snappy")
-            .header("X-Prometheus-Remote-Write-Version", "0.1.0")
-            .header("X-Scope-OrgID", tenant.as_str());
+    async fn post(&self, tenant: &TenantId, body: Bytes) -> Result<reqwest::Response, Fault> {
+        let headers = [
+            ("Content-Type", "application/x-protobuf"),
+            ("Content-Encoding", "snappy"),
+            ("X-Prometheus-Remote-Write-Version", "0.1.0"),
+            ("X-Scope-OrgID", tenant.as_str()),
+        ];
         let Context { clock, metrics, .. } = &*self.context;
         let started = clock.monotonic_nanos();
-        let response = request.body(body).send().await;
+        let response = self.destination.post(&headers, body).await;
         let status = response.as_ref().ok().map(reqwest::Response::status);
         let status = status.as_ref().map_or("0", StatusCode::as_str);
         metrics.recording.request_duration_seconds.with([status]).observe(clock.since(started).as_secs_f64());
-        Ok(response)
+        response
     }
 }
 

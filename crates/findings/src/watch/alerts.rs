@@ -6,9 +6,8 @@ use std::time::Duration;
 
 use flamestore_config::Config;
 use flamestore_model::{Fault, TenantId};
-use flamestore_server::outbound::{Destination, reason};
+use flamestore_server::outbound::{Destination, Outbound};
 use flamestore_telemetry::metrics::regressions::RegressionMetrics;
-use http::header::CONTENT_TYPE;
 use serde_json::{Value, json};
 
 use super::gauges::{LABEL_NAMES, label_values};
@@ -28,10 +27,11 @@ pub(super) struct Alertmanagers {
 }
 
 impl Alertmanagers {
-    pub(super) fn new(config: &Config) -> Result<Self, Fault> {
+    pub(super) fn new(config: &Config, outbound: &Outbound) -> Result<Self, Fault> {
         let section = &config.regressions;
         let destinations = section.alertmanager_urls.iter().map(|url| {
-            let destination = Destination::new(url.expose(), section.alertmanager_credentials_file.as_deref(), TIMEOUT);
+            let destination =
+                outbound.destination(url.expose(), section.alertmanager_credentials_file.as_deref(), TIMEOUT);
             Ok(destination.map_err(|fault| fault.at("regressions.alertmanager_urls"))?.ending_with("/api/v2/alerts"))
         });
         Ok(Alertmanagers {
@@ -104,8 +104,7 @@ impl Alertmanagers {
 }
 
 async fn post(to: &Destination, body: String) -> Result<(), Fault> {
-    let request = to.post().await?.header(CONTENT_TYPE, "application/json").body(body);
-    match request.send().await.map_err(|e| Fault::unavailable(reason(e)))?.status() {
+    match to.post(&[("Content-Type", "application/json")], body).await?.status() {
         status if status.is_success() => Ok(()),
         status => Err(Fault::unavailable(format!("the response has status {status}"))),
     }
