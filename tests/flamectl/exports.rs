@@ -18,14 +18,14 @@ fn text(path: &Path) -> &str {
     path.to_str().expect("UTF-8")
 }
 
-/// Pushes a profile in which `main.main` (from line 10) calls `main.work` (from line 20) at line 12.
+/// Pushes a profile in which `main.main` (from line 10) calls the generic `main.work` (from line 20) at line 12.
 fn push_go(server: &Server, time_nanos: i64, leaf_line: i64, value: i64) {
     let mut writer = PprofWriter::new();
     writer.sample_type("cpu", "nanoseconds");
     writer.period("cpu", "nanoseconds", 10_000_000);
     writer.time_nanos(time_nanos);
     let file = writer.string("shop/main.go");
-    let stack = [("main.work", 20, leaf_line), ("main.main", 10, 12)].map(|(name, start_line, line)| {
+    let stack = [("main.work[go.shape.int]", 20, leaf_line), ("main.main", 10, 12)].map(|(name, start_line, line)| {
         let name = writer.string(name);
         let function = writer.function(name, name, file, start_line);
         writer.location(0, 0, &[(function, line)], false)
@@ -44,6 +44,7 @@ fn pgo_keeps_call_sites_and_replaces_the_file_only_on_success() {
     push(&server, "script", "main;work 3\n");
     let pgo = |selector: &str| run(&server, &["pgo", selector, "--file", text(&file)]);
 
+    assert!(!run(&server, &["top", "shop"]).text().contains("go.shape"));
     let ran = pgo("shop");
     assert!(ran.text().is_empty() && ran.err.contains("3.00 s of CPU time in 1 stack"), "{ran:?}");
     let written = fs::read(&file).unwrap();
@@ -55,7 +56,7 @@ fn pgo_keeps_call_sites_and_replaces_the_file_only_on_success() {
     };
     let samples: Vec<(Vec<_>, i64)> =
         profile.sample.iter().map(|sample| (sample.location_id.iter().map(frame).collect(), sample.value[0])).collect();
-    assert_eq!(samples, [(vec![("main.work", 20, 0), ("main.main", 10, 12)], 3_000_000_000)]);
+    assert_eq!(samples, [(vec![("main.work[go.shape.int]", 20, 0), ("main.main", 10, 12)], 3_000_000_000)]);
 
     pgo("script").failed(7, "no Go functions with start lines");
     pgo("nobody").failed(7, "there are no profiles");

@@ -10,7 +10,7 @@
 //! | repair | `spy` | repairs function names and sample types of certain clients |
 //! | truncate | `cut` | truncates stacks to their root side and strings to their end |
 //! | validate | `dangling` | finds stacks with references to missing objects |
-//! | Go names | `go_names` | removes shape type arguments, then merges functions and locations that are now equal |
+//! | Go names | `go_names` | removes shape type arguments from names |
 //! | Go stacks | `go_stacks` | restores the roots of stacks that the Go runtime truncated |
 //! | group | `groups` | converts string labels to groups, and span and trace ids to columns |
 //! | merge | `merge` | drops samples without information, sums equal ones and compacts the columns |

@@ -21,6 +21,12 @@ impl ProfileMerge {
         let mut tables = self.tables.clone();
         let parent = std::mem::replace(&mut tables.parent, vec![ROOT]);
         let location = std::mem::replace(&mut tables.location, vec![NONE]);
+        // The compiler looks for a generic function by its name with the shapes of its type arguments.
+        for function in &mut tables.functions {
+            if tables.strings.get(function.system_name).contains("[go.shape.") {
+                function.name = function.system_name;
+            }
+        }
         let mut index = Index::of(&tables);
         let mut lineless = vec![NONE; tables.locations.len()];
         let mut values = vec![0i64];

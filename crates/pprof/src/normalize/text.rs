@@ -35,16 +35,6 @@ pub(super) struct Texts {
 }
 
 impl Texts {
-    pub(super) fn is_empty(&self) -> bool {
-        self.set.is_empty()
-    }
-
-    /// Returns the string in this set with the same text as `s`.
-    pub(super) fn find(&self, text: &[u8], s: StrRef) -> Option<StrRef> {
-        let content = bytes(text, s);
-        self.set.find(self.hasher.hash_one(content), |member| bytes(text, *member) == content).copied()
-    }
-
     /// Returns the string in this set with the same text as `s`. Adds and returns `s` if there is none.
     pub(super) fn intern(&mut self, text: &[u8], s: StrRef) -> StrRef {
         let (hasher, content) = (&self.hasher, bytes(text, s));

@@ -175,31 +175,14 @@ fn addresses_are_removed_if_the_mapping_has_functions() {
 }
 
 #[test]
-fn shape_arguments_are_removed_and_equal_functions_merged() {
-    let go = NormalizeOptions { go: true, ..options() };
-    let stacks = ["main;f[go.shape.int] 1", "main;f[go.shape.string] 2", "main;f 4", "main;f[...] 8", "main;f[int] 16"];
-    let n = normalize(folded("samples", &stacks), &go);
+fn shape_arguments_stay_only_in_system_names() {
+    let stacks = ["main;f[go.shape.int] 1", "main;f[...] 8", "main;f[int] 16"];
+    let n = normalize(folded("samples", &stacks), &NormalizeOptions { go: true, ..options() });
     assert_sound(&n);
-    assert_eq!(show(&n), "{}\nmain;f [7]\nmain;f[...] [8]\nmain;f[int] [16]\n");
-    assert_eq!((n.profile.functions.len(), n.profile.locations.len()), (4, 4));
+    assert_eq!(show(&n), "{}\nmain;f [1]\nmain;f[...] [8]\nmain;f[int] [16]\n");
+    let generic = n.profile.functions.iter().find(|f| n.profile.str(f.name) == "f").unwrap();
+    assert_eq!(n.profile.str(generic.system_name), "f[go.shape.int]");
     assert_eq!(lines("samples", &stacks[..1]), "{}\nmain;f[go.shape.int] [1]\n", "only for Go");
-}
-
-#[test]
-fn functions_with_different_file_or_line_are_not_merged() {
-    let mut w = PprofWriter::new();
-    w.sample_type("cpu", "");
-    let names = ["f[go.shape.int]", "f[go.shape.uint]"].map(|n| w.string(n));
-    let files = ["a.go", "b.go"].map(|n| w.string(n));
-    for (at, (name, file, line)) in [(0, 0, 1), (1, 1, 1), (1, 0, 1), (0, 0, 2)].into_iter().enumerate() {
-        let f = w.function(names[name], names[name], files[file], 0);
-        let l = w.location(0, 0x10, &[(f, line)], false);
-        w.sample(&[l], &[1 << at], &[]);
-    }
-    let n = normalize(decode(&w.finish(), 0).unwrap(), &NormalizeOptions { go: true, ..options() });
-    assert_sound(&n);
-    assert_eq!(show(&n), "{}\nf [5]\nf [2]\nf [8]\n");
-    assert_eq!(n.profile.functions.len(), 2);
 }
 
 /// Returns the stack `from;…;to` of a chain of calls, the root first.
