@@ -622,6 +622,37 @@ paths:
           content: { text/plain: {} }
         "404": { $ref: "#/components/responses/Error" }
         default: { $ref: "#/components/responses/Error" }
+  /api/v1/status/targets:
+    get:
+      operationId: recordedTargets
+      tags: [process]
+      summary: Get the state of the targets of `pyroscope.scrape_profiles`
+      description: Each distributor lists its own targets, for the tenants of the credential.
+      responses:
+        "200":
+          description: The targets, and the parts of the setting that are ignored.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [targets, ignored]
+                properties:
+                  targets:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        service: { type: string }
+                        tenant: { type: string }
+                        target: { type: string, description: "The name of the processes, or the URL without credentials." }
+                        instances: { type: integer, description: "Processes that are being profiled, or 1 if the URL answers." }
+                        pushed: { type: integer }
+                        dropped: { type: integer }
+                        problems:
+                          type: array
+                          items: { type: object, properties: { reason: { type: string }, message: { type: string } } }
+                  ignored: { type: array, items: { type: string } }
+        default: { $ref: "#/components/responses/Error" }
   /api/v1/tenant_limits:
     get:
       operationId: tenantLimits
@@ -1452,7 +1483,7 @@ components:
               name: { type: string }
               self: { type: integer }
               total: { type: integer }
-              stored: { enum: [dynamic-symbols, symbols, go-table, dwarf], description: The quality of the stored file. }
+              stored: { enum: [dynamic-symbols, symbols, partial-dwarf, go-table, dwarf], description: The quality of the stored file. }
         omittedBinaries: { type: integer }
     Rendered:
       type: object

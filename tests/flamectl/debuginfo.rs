@@ -69,3 +69,25 @@ fn unusable_files_and_refusals_fail_a_pipeline() {
     fs::OpenOptions::new().write(true).open(&full).unwrap().set_len(64 << 20).unwrap();
     upload(&Server::start(&["-debug-info.max-upload-size=1000000"]), &[&full]).failed(3, "(413)");
 }
+
+#[test]
+fn split_dwarf_says_that_it_is_incomplete_until_its_package_comes_with_it() {
+    let (server, dir) = (Server::start(&[]), tempfile::tempdir().unwrap());
+    fs::write(dir.path().join("work.rs"), "#[unsafe(no_mangle)] pub fn work(x: u32) -> u32 { x * 3 }").unwrap();
+    let mut rustc = Command::new("rustc");
+    rustc.args(["-g", "-Csplit-debuginfo=packed", "-Clink-arg=-Wl,--build-id", "--crate-type=cdylib", "--out-dir"]);
+    flamestore_tests::run::run(rustc.arg(dir.path()).arg(dir.path().join("work.rs")), Duration::from_secs(60));
+    fs::create_dir(dir.path().join("packages")).unwrap();
+    let [file, beside, package] = ["libwork.so", "libwork.so.dwp", "packages/libwork.so.dwp"]
+        .map(|name| dir.path().join(name).display().to_string());
+    fs::rename(&beside, &package).unwrap();
+    let debuginfo = |arguments: &[&str]| run(&server, &[&["debuginfo"], arguments].concat());
+    let stored = || debuginfo(&["list", "-o", "json"]).json()["files"][0]["quality"].take();
+
+    has(debuginfo(&["upload", &file]).text(), &["uploaded", "its inlined calls need the .dwp package"]);
+    assert_eq!(stored(), "partial-dwarf");
+    has(debuginfo(&["upload", &file]).text(), &["already stored"]);
+    debuginfo(&["upload", &package]).failed(6, "upload both together");
+    has(debuginfo(&["upload", &package, &file]).text(), &["libwork.so: uploaded"]);
+    assert_eq!(stored(), "dwarf");
+}

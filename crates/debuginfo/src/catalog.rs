@@ -45,6 +45,7 @@ pub struct FileLabels {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Stored {
     pub file: FileLabels,
+    #[serde(flatten, with = "stored_quality")]
     pub quality: Quality,
     pub file_bytes: u64,
     pub table_bytes: u64,
@@ -68,7 +69,7 @@ pub struct Stored {
 pub(crate) struct Pending {
     pub(crate) file: FileLabels,
     pub(crate) fingerprint: u32,
-    /// As the client has announced it.
+    /// As the client has announced it, [`for_old_readers`].
     pub(crate) quality: Option<Quality>,
     pub(crate) force: bool,
     pub(crate) started_ms: i64,
@@ -83,6 +84,34 @@ pub(crate) enum PendingState {
     Failed,
     /// The same file would be refused again.
     Refused,
+}
+
+/// Version 0.2 refuses a catalog with a quality that it does not know.
+pub(crate) fn for_old_readers(quality: Quality) -> Quality {
+    if quality == Quality::PartialDwarf { Quality::Symbols } else { quality }
+}
+
+mod stored_quality {
+    use serde::{Deserializer, Serializer};
+
+    use super::{Deserialize, Quality, Serialize, for_old_readers};
+
+    #[derive(Serialize, Deserialize)]
+    struct Fields {
+        quality: Quality,
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        partial_dwarf: bool,
+    }
+
+    pub(super) fn serialize<S: Serializer>(quality: &Quality, serializer: S) -> Result<S::Ok, S::Error> {
+        Fields { quality: for_old_readers(*quality), partial_dwarf: *quality == Quality::PartialDwarf }
+            .serialize(serializer)
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Quality, D::Error> {
+        let Fields { quality, partial_dwarf } = Fields::deserialize(deserializer)?;
+        Ok(if partial_dwarf { Quality::PartialDwarf } else { quality })
+    }
 }
 
 impl Catalog {

@@ -24,16 +24,17 @@ const BUFFER_BYTES: usize = 256 << 10;
 /// The memory for conversions is that of the process divided by this number.
 const MEMORY_SHARE: usize = 4;
 
+type Chunks = BoxStream<'static, Result<Bytes, Fault>>;
+
 /// The bytes of a file as they arrive.
 pub struct IncomingFile {
     pub declared_bytes: Option<u64>,
-    pub chunks: BoxStream<'static, Result<Bytes, Fault>>,
+    pub chunks: Chunks,
 }
 
 /// An ELF file on the disk.
 pub(crate) struct Received {
     file: File,
-    pub(crate) bytes: u64,
     pub(crate) info: FileInfo,
     slot: TenantSlot,
 }
@@ -85,29 +86,36 @@ impl Converter {
                 "too many uploads of debug information (debug_info.max_concurrent_uploads): try again later",
             )
         })?;
-        let (file, bytes) = timeout_at(deadline, self.spool(file, max_bytes)).await.map_err(|_| {
+        let scratch = self.scratch.clone();
+        let empty = blocking(move || scratch.plain_file().map_err(|e| scratch.unusable(e))).await?;
+        let file = timeout_at(deadline, self.spool(empty, 0, file.chunks, max_bytes)).await.map_err(|_| {
             let message = format!("the file was not received within {max_time:?} (debug_info.upload_timeout)");
             Fault::new(Kind::TimedOut, message)
         })??;
-        blocking(move || {
-            let info = flamestore_symtab::inspect(&file).map_err(of_file)?;
-            Ok(Received { file, bytes, info, slot })
-        })
-        .await
+        inspect(file, slot).await
     }
 
-    async fn spool(&self, mut incoming: IncomingFile, max_bytes: u64) -> Result<(File, u64), Fault> {
-        let scratch = self.scratch.clone();
-        let file = blocking(move || scratch.plain_file().map_err(|e| scratch.unusable(e))).await?;
+    pub(crate) async fn add_companion(
+        &self,
+        received: Received,
+        companion: IncomingFile,
+        max_bytes: u64,
+    ) -> Result<Received, Fault> {
+        let Received { file, info: FileInfo { size_bytes, .. }, slot } = received;
+        let trailer = futures::stream::iter([Ok(flamestore_symtab::trailer(size_bytes).into())]);
+        inspect(self.spool(file, size_bytes, companion.chunks.chain(trailer).boxed(), max_bytes).await?, slot).await
+    }
+
+    /// Appends to a file that has `bytes`.
+    async fn spool(&self, file: File, mut bytes: u64, mut chunks: Chunks, max_bytes: u64) -> Result<File, Fault> {
         let mut writer = tokio::io::BufWriter::with_capacity(BUFFER_BYTES, tokio::fs::File::from_std(file));
-        let mut bytes = 0;
-        while let Some(chunk) = incoming.chunks.try_next().await? {
+        while let Some(chunk) = chunks.try_next().await? {
             bytes += chunk.len() as u64;
             check_size(bytes, max_bytes)?;
             writer.write_all(&chunk).await.map_err(|e| self.scratch.unusable(e))?;
         }
         writer.flush().await.map_err(|e| self.scratch.unusable(e))?;
-        Ok((writer.into_inner().into_std().await, bytes))
+        Ok(writer.into_inner().into_std().await)
     }
 
     /// Fails with `Unavailable` if the cause is not in the file.
@@ -164,6 +172,10 @@ impl Converter {
         let parts = futures::stream::iter((0..bytes).step_by(PART_BYTES)).then(read_part).boxed();
         self.parts.bucket.put_parts(key, bytes, parts).await
     }
+}
+
+async fn inspect(file: File, slot: TenantSlot) -> Result<Received, Fault> {
+    blocking(move || Ok(Received { info: flamestore_symtab::inspect(&file).map_err(of_file)?, file, slot })).await
 }
 
 fn write_table(

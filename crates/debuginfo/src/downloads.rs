@@ -158,7 +158,7 @@ impl Downloads {
                         if !self.uploads.offer(tenant, build_id, offer(name)).await?.should_upload() {
                             return is_settled;
                         }
-                        match self.uploads.upload(tenant, build_id, file).await {
+                        match self.uploads.upload(tenant, build_id, file, Some(&**server)).await {
                             Ok(_) => return Ok(true),
                             // The next server may have an intact copy.
                             Err(fault) => is_settled = Err(fault),

@@ -116,7 +116,7 @@ impl Debuginfo {
     /// Receives, converts and stores an offered file. The work continues if the caller stops waiting.
     pub async fn upload(&self, tenant: &TenantId, build_id: &BuildId, file: IncomingFile) -> Result<Uploaded, Fault> {
         let (uploads, tenant, build_id) = (self.uploads.clone(), tenant.clone(), build_id.clone());
-        tokio::spawn(async move { uploads.upload(&tenant, &build_id, file).await }).await.map_err(panicked)?
+        tokio::spawn(async move { uploads.upload(&tenant, &build_id, file, None).await }).await.map_err(panicked)?
     }
 
     /// Returns the stored file of a build id as queries see it: the catalog may be a few seconds old.

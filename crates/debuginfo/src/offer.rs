@@ -99,7 +99,9 @@ impl Offer {
         let decision = match pending {
             _ if self.force => Decision::Forced,
             _ if stored.is_some_and(|stored| !self.may_improve(stored, rules.now_ms)) => Decision::AlreadyStored,
-            Some(other) if rules.is_in_progress(other) && self.quality.map(for_old_readers) <= other.quality => Decision::InProgress,
+            Some(other) if rules.is_in_progress(other) && self.quality.map(for_old_readers) <= other.quality => {
+                Decision::InProgress
+            }
             Some(other) if rules.is_in_progress(other) => Decision::MayBeBetter,
             Some(other) if other.state == PendingState::Running => Decision::Stale,
             Some(other) if other.state == PendingState::Refused && is_same_file(other) => Decision::RefusedBefore,

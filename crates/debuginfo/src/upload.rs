@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use flamestore_limits::Limits;
 use flamestore_model::{BuildId, Fault, FaultId, Kind, TenantId};
-use flamestore_symtab::Quality;
+use flamestore_symtab::{Companion, Link, Quality};
 use tokio::runtime::Handle;
 
 use crate::catalog::{Catalog, Pending, PendingState, Stored, table_key};
 use crate::catalogs::{Catalogs, TenantCatalog};
-use crate::convert::{Converter, IncomingFile};
+use crate::convert::{Converter, IncomingFile, Received};
+use crate::downloads::{Answer, Artifact, DebugFileServer};
 use crate::offer::{Decision, MAX_OFFERS, Offer, Rules};
 use crate::retention::displaced;
 use crate::{DebuginfoConfig, DebuginfoParts, millis};
@@ -79,11 +80,13 @@ impl Uploads {
         self.catalogs.of(tenant).edit(claim).await
     }
 
+    /// `source` is the server from which the file comes, if any.
     pub(crate) async fn upload(
         &self,
         tenant: &TenantId,
         build_id: &BuildId,
         file: IncomingFile,
+        source: Option<&dyn DebugFileServer>,
     ) -> Result<Uploaded, Fault> {
         let catalog = self.catalogs.of(tenant);
         let snapshot = catalog.current().await?;
@@ -92,7 +95,7 @@ impl Uploads {
         };
         let to_beat = snapshot.catalog.files.get(build_id.as_str()).filter(|_| !pending.force).map(|old| old.quality);
         drop(snapshot);
-        let result = match self.store(&catalog, build_id, &pending, to_beat, file).await {
+        let result = match self.store(&catalog, build_id, &pending, to_beat, file, source).await {
             Ok(uploaded) => Ok(uploaded),
             Err(Failure(fault, state)) => {
                 release(&catalog, build_id.clone(), pending, state).await;
@@ -110,17 +113,21 @@ impl Uploads {
         pending: &Pending,
         to_beat: Option<Quality>,
         file: IncomingFile,
+        source: Option<&dyn DebugFileServer>,
     ) -> Result<Uploaded, Failure> {
         let (tenant, limits) = (&catalog.tenant, self.parts.overrides.of(&catalog.tenant));
-        let received = self.converter.receive(tenant, file, limits.max_debug_info_size_bytes).await?;
+        let mut received = self.converter.receive(tenant, file, limits.max_debug_info_size_bytes).await?;
         check_build_id(received.info.build_id.as_ref(), build_id)?;
+        if let Some(source) = source {
+            received = self.with_shared_file(received, source, limits.max_debug_info_size_bytes).await?;
+        }
         let Some(quality) = received.info.quality else {
             let message = "the file has neither DWARF, nor a Go table, nor symbols: upload it before it is stripped";
             return Err(Failure(Fault::of(FaultId::DebugFileUnusable, message), PendingState::Refused));
         };
         let mut new = None;
         if Some(quality) > to_beat {
-            let file_bytes = received.bytes;
+            let file_bytes = received.info.size_bytes;
             let table = self.converter.convert(received).await.map_err(|fault| match fault.kind {
                 Kind::Unavailable => Failure(fault, PendingState::Failed),
                 _ => Failure(fault, PendingState::Refused),
@@ -149,6 +156,29 @@ impl Uploads {
             tracing::info!(%tenant, %build_id, quality = quality.as_str(), "debug information stored");
         }
         Ok(uploaded)
+    }
+
+    /// Distributions serve the shared file of dwz under a build id of its own.
+    async fn with_shared_file(
+        &self,
+        received: Received,
+        source: &dyn DebugFileServer,
+        max_bytes: u64,
+    ) -> Result<Received, Fault> {
+        let Some(Link { companion: Companion::Shared(id), .. }) = received.info.missing.clone() else {
+            return Ok(received);
+        };
+        let complete = async {
+            match source.fetch(&id, Artifact::Debuginfo).await {
+                Answer::Found(shared) => self.converter.add_companion(received, shared.file, max_bytes).await,
+                Answer::Missing => Ok(received),
+                Answer::Failed(fault) | Answer::Down(fault) => Err(fault),
+            }
+        };
+        let too_slow = || {
+            Fault::new(Kind::TimedOut, "the shared file of dwz was not received in time (debug_info.upload_timeout)")
+        };
+        tokio::time::timeout(self.converter.config.receive_timeout, complete).await.unwrap_or_else(|_| Err(too_slow()))
     }
 }
 

@@ -33,7 +33,7 @@ pub use fault::{Discard, Fault, FaultId, Kind};
 pub use filter::{Filter, Links};
 pub use ids::{AnyId, ProfileId, RETRY_WINDOW};
 pub use labels::{Fingerprint, Label, LabelLookup, Labels, LabelsBuilder};
-pub use native::{BuildId, CodeAddress, MappedBytes, SourceFrame, Symbolizer, Symbolizers, TableVersion};
+pub use native::{BuildId, CodeAddress, KernelStart, MappedBytes, SourceFrame, Symbolizer, Symbolizers, TableVersion};
 pub use otel_type::AskedType;
 pub use packed_labels::{LabelsRef, PackedLabels};
 pub use profile_type::{ProfileType, QuantityKind};

@@ -58,6 +58,32 @@ pub enum CodeAddress {
     Offset(u64, MappedBytes),
     /// An address as in the headers of the file. Profiles have it if their mapping says nothing about the file.
     Virtual(u64),
+    /// The distance from a symbol of the kernel, which is loaded at a random address.
+    Kernel(KernelStart, u64),
+}
+
+/// The symbol at which `perf` starts the mapping of the kernel.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum KernelStart {
+    Text,
+    Stext,
+}
+
+impl KernelStart {
+    pub const ALL: [KernelStart; 2] = [KernelStart::Text, KernelStart::Stext];
+
+    pub const fn symbol(self) -> &'static str {
+        match self {
+            KernelStart::Text => "_text",
+            KernelStart::Stext => "_stext",
+        }
+    }
+
+    /// Reads the name of a mapping, such as `[kernel.kallsyms]_text`.
+    pub fn of_mapping(name: &str) -> Option<Self> {
+        let symbol = name.strip_prefix("[kernel.kallsyms]")?;
+        Self::ALL.into_iter().find(|start| start.symbol() == symbol)
+    }
 }
 
 /// The bytes of a mapping before an address, and from it on.

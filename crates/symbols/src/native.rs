@@ -3,15 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use flamestore_model::{BuildId, CodeAddress, MappedBytes, Symbolizer, TableVersion};
+use flamestore_model::{BuildId, CodeAddress, KernelStart, MappedBytes, Symbolizer, TableVersion};
 
 use crate::tables::{Mapping, Strings, Symbols};
 
 /// No segment of a file is this large. Profilers send such a mapping to cover all addresses.
 const HUGE_MAPPING_BYTES: u64 = u32::MAX as u64;
-/// The start of the kernel's name in `perf`. Its stored addresses count from the first instruction, which is neither
-/// an offset nor an address in the file.
-const KERNEL: &str = "[kernel";
 
 /// A location without lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -32,17 +29,14 @@ pub fn unnamed_locations(symbols: &Symbols, first: usize) -> BTreeMap<BuildId, V
         if location.first_line == location.end_line
             && let Some(mapping) = symbols.mappings.get(location.mapping as usize)
             && mapping.build_id != 0
+            && let Some(address) = code_address(*mapping, symbols.strings.get(mapping.filename), location.address)
         {
-            let address = code_address(*mapping, location.address);
             by_mapping.entry(location.mapping).or_default().push(UnnamedLocation { address, id: id as u32 });
         }
     }
     let mut by_build: BTreeMap<BuildId, Vec<UnnamedLocation>> = BTreeMap::new();
     for (mapping, mut locations) in by_mapping {
-        let Mapping { filename, build_id, .. } = symbols.mappings[mapping as usize];
-        if let Some(build_id) = BuildId::of_mapping(symbols.strings.get(build_id))
-            && !symbols.strings.get(filename).starts_with(KERNEL)
-        {
+        if let Some(build_id) = BuildId::of_mapping(symbols.strings.get(symbols.mappings[mapping as usize].build_id)) {
             by_build.entry(build_id).or_default().append(&mut locations);
         }
     }
@@ -50,9 +44,12 @@ pub fn unnamed_locations(symbols: &Symbols, first: usize) -> BTreeMap<BuildId, V
 }
 
 /// Interprets a stored address. Blocks of version 0.1 have load addresses, so it is rebased first.
-fn code_address(mapping: Mapping, address: u64) -> CodeAddress {
+fn code_address(mapping: Mapping, filename: &str, address: u64) -> Option<CodeAddress> {
     let (Mapping { memory_start, memory_limit, file_offset, .. }, address) = mapping.rebased(address);
-    if memory_start != file_offset || !(memory_start..memory_limit).contains(&address) {
+    let is_rebased = memory_start == file_offset && (memory_start..memory_limit).contains(&address);
+    Some(if filename.starts_with("[kernel") {
+        CodeAddress::Kernel(KernelStart::of_mapping(filename).filter(|_| is_rebased)?, address - memory_start)
+    } else if !is_rebased {
         CodeAddress::Virtual(address)
     } else if memory_limit - memory_start >= HUGE_MAPPING_BYTES {
         // The mapping started at 0, and rebasing has added its offset.
@@ -60,7 +57,7 @@ fn code_address(mapping: Mapping, address: u64) -> CodeAddress {
     } else {
         let (before, after) = ((address - memory_start) as u32, (memory_limit - address) as u32);
         CodeAddress::Offset(address, MappedBytes { before, after })
-    }
+    })
 }
 
 /// The lookup tables on which some symbols, or a result of them, depend. The default depends on none.
@@ -228,9 +225,20 @@ mod tests {
             (mapping(0, u64::MAX >> 1, 0x2000), 0x40_114c, Virtual(0x40_114c)),
         ];
         for (sent, address, expected) in cases {
-            assert_eq!(code_address(sent, address), expected, "as version 0.1 has stored {sent:x?}");
+            assert_eq!(code_address(sent, "/app", address), Some(expected), "as version 0.1 has stored {sent:x?}");
             let (stored, address) = sent.rebased(address);
-            assert_eq!(code_address(stored, address), expected, "{sent:x?}");
+            assert_eq!(code_address(stored, "/app", address), Some(expected), "{sent:x?}");
+        }
+    }
+
+    #[test]
+    fn an_address_of_the_kernel_counts_from_the_symbol_in_the_name_of_its_mapping() {
+        let stext = 0xffff_ffff_9b00_0198;
+        // `perf` gives the address of the symbol as the offset, and its converter to pprof gives 0.
+        for sent in [mapping(stext, u64::MAX, stext), mapping(stext, u64::MAX, 0), mapping(0, u64::MAX, stext)] {
+            let (stored, address) = sent.rebased(stext + 0x40);
+            let expected = CodeAddress::Kernel(KernelStart::Stext, 0x40);
+            assert_eq!(code_address(stored, "[kernel.kallsyms]_stext", address), Some(expected), "{sent:x?}");
         }
     }
 
@@ -242,7 +250,7 @@ mod tests {
             ("/app", r#"{"git_ref":"main","build_id":"ab"}"#),
             ("/app", r#"{"git_ref":"main"}"#),
             ("/app", "not/hex"),
-            ("[kernel.kallsyms]_text", "cd"),
+            ("[kernel.kallsyms]", "cd"),
         ];
         for (filename, build_id) in binaries {
             let (filename, build_id) = (s.strings.push(filename), s.strings.push(build_id));

@@ -128,12 +128,13 @@ impl Mapping {
     /// mapping still translates the address to the same place in the file.
     #[must_use]
     pub fn rebased(self, address: u64) -> (Mapping, u64) {
-        // `perf` gives the kernel its load address in place of an offset.
-        let file_offset = if self.file_offset >> 63 == 1 { 0 } else { self.file_offset };
-        let size = self.memory_limit.checked_sub(self.memory_start).filter(|size| *size > 0);
+        // `perf` gives the kernel the address of its first symbol in place of an offset.
+        let (start, file_offset) =
+            if self.file_offset >> 63 == 1 { (self.file_offset, 0) } else { (self.memory_start, self.file_offset) };
+        let size = self.memory_limit.checked_sub(start).filter(|size| *size > 0);
         let Some(memory_limit) = size.and_then(|size| size.checked_add(file_offset)) else { return (self, address) };
-        let is_inside = (self.memory_start..self.memory_limit).contains(&address);
-        let address = if is_inside { address - self.memory_start + file_offset } else { address };
+        let address =
+            if (start..self.memory_limit).contains(&address) { address - start + file_offset } else { address };
         (Mapping { memory_start: file_offset, memory_limit, file_offset, ..self }, address)
     }
 }

@@ -7,16 +7,17 @@ use std::rc::Rc;
 
 use flamestore_model::Fault;
 use gimli::RunTimeEndian;
-use object::elf::{SHT_DYNSYM, SHT_SYMTAB};
+use object::elf::SHT_DYNSYM;
 
 use crate::budget::Budget;
 use crate::collector::{Collector, SpanCollector};
-use crate::elf::{Elf, layout};
+use crate::companion::{Files, Upload};
+use crate::elf::layout;
 use crate::inspect::{FileInfo, Quality};
 use crate::pages::{Pages, ReadAt};
 use crate::store::Store;
 use crate::table::TableWriter;
-use crate::{dwarf, go, sweep, symbols};
+use crate::{dwarf, go, stubs, sweep, symbols};
 
 /// A conversion uses this much memory even if its options allow less.
 pub const MIN_MEMORY_BYTES: usize = 24 << 20;
@@ -53,11 +54,12 @@ pub fn convert(file: &dyn ReadAt, options: &ConvertOptions<'_>, table: &mut dyn 
     let share = options.max_memory_bytes.clamp(MIN_MEMORY_BYTES, MAX_MEMORY_BYTES) / 16;
     let budget = Rc::new(Budget::new(file.len(), options.is_cancelled));
 
-    let elf = Elf::with_budget(file, 2 * share, budget.clone())?;
+    let upload = Upload::split(file)?;
+    let files = upload.open(2 * share, &budget)?;
     let mut collector = Collector::new(options.scratch, 4 * share, share, &budget)?;
-    let quality = read_sources(&elf, options, share, &mut collector)?;
-    let mappings = layout::mappings(&elf);
-    drop(elf);
+    let quality = read_sources(&files, options, share, &mut collector)?;
+    let mappings = layout::mappings(&files.elf);
+    drop(files);
 
     let (records, store) = collector.finish()?;
     let pages = Pages::new(&store, RunTimeEndian::Little, 4 * share, budget.clone());
@@ -72,27 +74,32 @@ pub fn convert(file: &dyn ReadAt, options: &ConvertOptions<'_>, table: &mut dyn 
 
 /// Returns the best source that has names. A damaged source is a fault only if there is none.
 fn read_sources(
-    elf: &Elf<'_>,
+    files: &Files<'_>,
     options: &ConvertOptions<'_>,
     share: usize,
     collector: &mut Collector<'_>,
 ) -> Result<Quality, Fault> {
-    let (mut best, mut damage) = (None, None);
+    let (elf, mut best, mut damage) = (&files.elf, None, None);
     // DWARF is first, so that its sections are inflated while the sorter is empty.
-    for source in Quality::ALL.into_iter().rev() {
-        let before = collector.records();
+    for source in [Quality::Dwarf, Quality::GoTable, Quality::Symbols, Quality::DynamicSymbols] {
+        let (before, mut quality) = (collector.records(), source);
         let outcome = match source {
-            Quality::Dwarf if dwarf::is_present(elf) => dwarf::read(elf, options.scratch, share, collector),
+            Quality::Dwarf if dwarf::is_present(elf) => {
+                dwarf::read(files, options.scratch, share, collector, &mut quality)
+            }
             Quality::GoTable if go::is_present(elf) => go::read(elf, &mut SpanCollector::new(collector)),
-            Quality::Symbols => symbols::read(elf, SHT_SYMTAB, collector),
+            Quality::Symbols => symbols::read_all(elf, options.scratch, share, collector),
             Quality::DynamicSymbols => symbols::read(elf, SHT_DYNSYM, collector),
-            Quality::Dwarf | Quality::GoTable => Ok(()),
+            _ => Ok(()),
         };
         elf.budget().check()?;
-        best = best.or((collector.records() > before).then_some(source));
+        best = best.max((collector.records() > before).then_some(quality));
         damage = damage.or(outcome.err());
     }
-    best.ok_or_else(|| damage.unwrap_or_else(nameless))
+    let best = best.ok_or_else(|| damage.unwrap_or_else(nameless))?;
+    // Stubs alone do not make a file useful, nor do damaged ones make it useless.
+    stubs::read(elf, collector).or_else(|_| elf.budget().check())?;
+    Ok(best)
 }
 
 fn nameless() -> Fault {

@@ -3,13 +3,14 @@
 mod foreign;
 pub(crate) mod inflate;
 pub(crate) mod layout;
+pub(crate) mod symbols;
 
-use std::ops::{ControlFlow, Range};
+use std::ops::Range;
 use std::rc::Rc;
 
 use flamestore_model::{BuildId, Fault};
 use gimli::RunTimeEndian;
-use object::read::elf::{FileHeader, NoteIterator, ProgramHeader, SectionHeader, Sym};
+use object::read::elf::{FileHeader, NoteIterator, ProgramHeader, SectionHeader};
 use object::{Endianness, Pod, elf};
 
 use crate::budget::Budget;
@@ -30,6 +31,7 @@ pub(crate) struct Elf<'a> {
     pub(crate) is_64: bool,
     pub(crate) is_big_endian: bool,
     pub(crate) machine: u16,
+    kind: elf::FileType,
     pub(crate) sections: Vec<Section>,
     segments: Vec<Segment>,
     pages: Pages<'a>,
@@ -57,15 +59,6 @@ struct Segment {
     align: u64,
 }
 
-/// An entry of `.symtab` or `.dynsym`.
-pub(crate) struct Symbol<'a> {
-    pub(crate) address: u64,
-    pub(crate) size: u64,
-    pub(crate) kind: elf::SymbolType,
-    names: Data<'a>,
-    name_offset: u32,
-}
-
 impl Section {
     /// A separate debug file keeps the headers of the loaded sections, but not their data.
     pub(crate) fn has_data(&self) -> bool {
@@ -85,18 +78,8 @@ impl Section {
     }
 }
 
-impl Symbol<'_> {
-    pub(crate) fn name(&self) -> Result<String, Fault> {
-        self.names.text_at(self.name_offset.into())
-    }
-}
-
 impl<'a> Elf<'a> {
-    pub(crate) fn open(file: &'a dyn ReadAt, cache_bytes: usize) -> Result<Self, Fault> {
-        Self::with_budget(file, cache_bytes, Rc::new(Budget::new(file.len(), &|| false)))
-    }
-
-    pub(crate) fn with_budget(file: &'a dyn ReadAt, cache_bytes: usize, budget: Rc<Budget<'a>>) -> Result<Self, Fault> {
+    pub(crate) fn open(file: &'a dyn ReadAt, cache_bytes: usize, budget: Rc<Budget<'a>>) -> Result<Self, Fault> {
         let mut buffer = [0; HEADER_BYTES];
         let start = &mut buffer[..file.len().min(HEADER_BYTES as u64) as usize];
         file.read_exact_at(start, 0).map_err(|error| unreadable(&error))?;
@@ -112,7 +95,15 @@ impl<'a> Elf<'a> {
         let (is_64, is_big_endian) = (class == elf::ELFCLASS64.0, encoding == elf::ELFDATA2MSB.0);
         let endian = if is_big_endian { RunTimeEndian::Big } else { RunTimeEndian::Little };
         let pages = Pages::new(file, endian, cache_bytes, budget);
-        let mut elf = Elf { is_64, is_big_endian, machine: 0, sections: Vec::new(), segments: Vec::new(), pages };
+        let mut elf = Elf {
+            is_64,
+            is_big_endian,
+            machine: 0,
+            kind: elf::ET_NONE,
+            sections: Vec::new(),
+            segments: Vec::new(),
+            pages,
+        };
         if is_64 { elf.read_headers::<Header64>() } else { elf.read_headers::<Header32>() }?;
         Ok(elf)
     }
@@ -120,16 +111,20 @@ impl<'a> Elf<'a> {
     fn read_headers<H: FileHeader<Endian = Endianness>>(&mut self) -> Result<(), Fault> {
         let endian = self.endian();
         let header: H = read_pod(self.pages.all(), 0)?;
-        match header.e_type(endian) {
-            elf::ET_EXEC | elf::ET_DYN => {}
-            elf::ET_REL => return Err(unsupported("an object file or a kernel module")),
-            elf::ET_CORE => return Err(unsupported("a core dump")),
-            other => return Err(unsupported(&format!("of the unknown type {}", other.0))),
-        }
+        self.kind = header.e_type(endian);
         self.machine = header.e_machine(endian).0;
         self.sections = self.read_sections(&header)?;
         self.segments = self.read_segments(&header)?;
         Ok(())
+    }
+
+    pub(crate) fn require_linked(&self) -> Result<(), Fault> {
+        match self.kind {
+            elf::ET_EXEC | elf::ET_DYN => Ok(()),
+            elf::ET_REL => Err(unsupported("an object file, a .dwo file or a kernel module")),
+            elf::ET_CORE => Err(unsupported("a core dump")),
+            other => Err(unsupported(&format!("of the unknown type {}", other.0))),
+        }
     }
 
     fn read_sections<H: FileHeader<Endian = Endianness>>(&self, header: &H) -> Result<Vec<Section>, Fault> {
@@ -246,53 +241,6 @@ impl<'a> Elf<'a> {
         self.data(section).tail(address - section.address).ok()
     }
 
-    pub(crate) fn symbol_table(&self, kind: elf::SectionType) -> Option<&Section> {
-        self.sections.iter().find(|section| section.kind == kind && section.has_data())
-    }
-
-    /// Returns the address of a symbol in `.symtab`.
-    pub(crate) fn symbol(&self, name: &str) -> Result<Option<u64>, Fault> {
-        self.visit_symbols(elf::SHT_SYMTAB, |symbol| {
-            Ok(if symbol.name()? == name { ControlFlow::Break(symbol.address) } else { ControlFlow::Continue(()) })
-        })
-    }
-
-    /// Visits the defined symbols of `.symtab` or `.dynsym`.
-    pub(crate) fn visit_symbols<T>(
-        &self,
-        kind: elf::SectionType,
-        visit: impl FnMut(Symbol<'_>) -> Result<ControlFlow<T>, Fault>,
-    ) -> Result<Option<T>, Fault> {
-        match self.symbol_table(kind) {
-            None => Ok(None),
-            Some(table) if self.is_64 => self.visit_table::<elf::Sym64<Endianness>, T>(table, visit),
-            Some(table) => self.visit_table::<elf::Sym32<Endianness>, T>(table, visit),
-        }
-    }
-
-    fn visit_table<S: Sym<Endian = Endianness>, T>(
-        &self,
-        table: &Section,
-        mut visit: impl FnMut(Symbol<'_>) -> Result<ControlFlow<T>, Fault>,
-    ) -> Result<Option<T>, Fault> {
-        let Some(names) = self.sections.get(table.link as usize).filter(|names| names.has_data()) else {
-            return Err(damaged(&format!("its section {:?} has no names", table.name)));
-        };
-        let (endian, names, entries, entry_bytes) = (self.endian(), self.data(names), self.data(table), size_of::<S>());
-        for index in 0..entries.size() / entry_bytes as u64 {
-            let entry: S = read_pod(entries, index * entry_bytes as u64)?;
-            if entry.st_shndx(endian) == elf::SHN_UNDEF {
-                continue;
-            }
-            let (address, size) = (entry.st_value(endian).into(), entry.st_size(endian).into());
-            let symbol = Symbol { address, size, kind: entry.st_type(), names, name_offset: entry.st_name(endian) };
-            if let ControlFlow::Break(found) = visit(symbol)? {
-                return Ok(Some(found));
-            }
-        }
-        Ok(None)
-    }
-
     pub(crate) fn build_id(&self) -> Option<BuildId> {
         let sections = self.sections.iter().filter(|section| section.kind == elf::SHT_NOTE);
         // Tools that rewrite a file can leave stale offsets in its segments.
@@ -307,13 +255,16 @@ impl<'a> Elf<'a> {
             let mut notes = NoteIterator::<Header64>::new(self.endian(), align, &bytes).ok()?;
             while let Some(note) = notes.next().ok()? {
                 if note.name() == elf::ELF_NOTE_GNU && note.n_type(self.endian()) == elf::NT_GNU_BUILD_ID {
-                    let digits: String = note.desc().iter().map(|byte| format!("{byte:02x}")).collect();
-                    return BuildId::parse(&digits).ok();
+                    return build_id(note.desc());
                 }
             }
             None
         })
     }
+}
+
+pub(crate) fn build_id(bytes: &[u8]) -> Option<BuildId> {
+    BuildId::parse(&bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>()).ok()
 }
 
 fn read_pod<T: Pod>(data: Data<'_>, offset: u64) -> Result<T, Fault> {

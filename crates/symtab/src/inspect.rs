@@ -1,12 +1,15 @@
 //! The build id of a file and its best source of names.
 
 use std::fmt;
+use std::rc::Rc;
 
 use flamestore_model::{BuildId, Fault};
 use object::elf::{SHT_DYNSYM, SHT_SYMTAB};
 use serde::{Deserialize, Serialize};
 
-use crate::elf::Elf;
+use crate::budget::Budget;
+use crate::companion::{Files, Link, Upload};
+use crate::elf::inflate::MINI_DEBUG_INFO;
 use crate::pages::ReadAt;
 use crate::{dwarf, go, symbols};
 
@@ -20,6 +23,8 @@ pub enum Quality {
     DynamicSymbols,
     /// All functions, without lines.
     Symbols,
+    /// Functions and lines of DWARF whose companion is missing, without most inlined calls.
+    PartialDwarf,
     /// Go's functions with lines and inlined calls.
     GoTable,
     /// Functions, lines and inlined calls.
@@ -27,12 +32,14 @@ pub enum Quality {
 }
 
 impl Quality {
-    pub const ALL: [Quality; 4] = [Quality::DynamicSymbols, Quality::Symbols, Quality::GoTable, Quality::Dwarf];
+    pub const ALL: [Quality; 5] =
+        [Quality::DynamicSymbols, Quality::Symbols, Quality::PartialDwarf, Quality::GoTable, Quality::Dwarf];
 
     pub const fn as_str(self) -> &'static str {
         match self {
             Quality::DynamicSymbols => "dynamic-symbols",
             Quality::Symbols => "symbols",
+            Quality::PartialDwarf => "partial-dwarf",
             Quality::GoTable => "go-table",
             Quality::Dwarf => "dwarf",
         }
@@ -54,22 +61,28 @@ pub struct FileInfo {
     pub build_id: Option<BuildId>,
     /// `None` if the file has no names of functions.
     pub quality: Option<Quality>,
+    /// The companion that would complete the DWARF.
+    pub missing: Option<Link>,
     pub size_bytes: u64,
 }
 
 /// Reads the headers of an ELF file, and its symbols up to the first function.
 pub fn inspect(file: &dyn ReadAt) -> Result<FileInfo, Fault> {
-    let elf = Elf::open(file, CACHE_BYTES)?;
-    let quality = if dwarf::is_present(&elf) {
+    let upload = Upload::split(file)?;
+    let Files { elf, link, companion } = upload.open(CACHE_BYTES, &Rc::new(Budget::new(file.len(), &|| false)))?;
+    let missing = link.filter(|_| companion.is_none() && dwarf::is_present(&elf));
+    let quality = if dwarf::is_present(&elf) && missing.is_none() {
         Some(Quality::Dwarf)
     } else if go::is_present(&elf) {
         Some(Quality::GoTable)
-    } else if symbols::has_function(&elf, SHT_SYMTAB)? {
+    } else if missing.is_some() {
+        Some(Quality::PartialDwarf)
+    } else if elf.debug_section(MINI_DEBUG_INFO).is_some() || symbols::has_function(&elf, SHT_SYMTAB)? {
         Some(Quality::Symbols)
     } else {
         symbols::has_function(&elf, SHT_DYNSYM)?.then_some(Quality::DynamicSymbols)
     };
     let build_id = elf.build_id();
     elf.budget().check()?;
-    Ok(FileInfo { build_id, quality, size_bytes: file.len() })
+    Ok(FileInfo { build_id, quality, missing, size_bytes: file.len() })
 }

@@ -1,4 +1,4 @@
-//! Names from `.symtab` and `.dynsym`.
+//! Names from `.symtab`, MiniDebugInfo and `.dynsym`.
 
 use std::ops::{ControlFlow, Range};
 
@@ -6,8 +6,11 @@ use flamestore_model::Fault;
 use object::elf;
 
 use crate::collector::Collector;
+use crate::elf::Elf;
+use crate::elf::inflate::{MINI_DEBUG_INFO, inflate};
 use crate::elf::layout::Code;
-use crate::elf::{Elf, Symbol};
+use crate::elf::symbols::Symbol;
+use crate::scratch::{NewFile, Scratch};
 use crate::sort::Layer;
 
 pub(crate) fn has_function(elf: &Elf<'_>, table: elf::SectionType) -> Result<bool, Fault> {
@@ -29,6 +32,20 @@ pub(crate) fn read(elf: &Elf<'_>, table: elf::SectionType, collector: &mut Colle
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(())
+}
+
+/// Reads `.symtab`, or that of the embedded file which replaces it.
+pub(crate) fn read_all(
+    elf: &Elf<'_>,
+    new_file: NewFile<'_>,
+    cache_bytes: usize,
+    collector: &mut Collector<'_>,
+) -> Result<(), Fault> {
+    let embedded = elf.debug_section(MINI_DEBUG_INFO).filter(|_| elf.symbol_table(elf::SHT_SYMTAB).is_none());
+    let Some(embedded) = embedded else { return read(elf, elf::SHT_SYMTAB, collector) };
+    let mut scratch = Scratch::new(new_file, elf.budget())?;
+    inflate(elf, embedded, &mut scratch)?;
+    read(&Elf::open(&scratch.finish()?, cache_bytes, elf.budget().clone())?, elf::SHT_SYMTAB, collector)
 }
 
 /// Returns the addresses and the name of a symbol that names code. One without a size reaches to the next symbol, unless

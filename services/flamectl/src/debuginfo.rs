@@ -1,5 +1,6 @@
 //! `flamectl debuginfo`: manages the files from which the server names native code.
 
+mod companions;
 mod missing;
 mod stored;
 mod upload;

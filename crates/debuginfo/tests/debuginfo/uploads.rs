@@ -196,3 +196,21 @@ async fn the_golden_catalog_is_read_and_written_back_unchanged() {
     process.delete(&tenant, &id(1)).await.unwrap();
     assert_eq!(world.bucket.get(&key(3)).await.unwrap(), golden);
 }
+
+#[tokio::test(start_paused = true)]
+async fn partial_dwarf_is_stored_as_version_0_2_can_read_it_and_a_complete_file_replaces_it() {
+    let (world, tenant) = (World::new(), tenant());
+    let process = world.process();
+    let split = crate::support::link(1, "c", "void checkout(void) {}", &["-g", "-gsplit-dwarf"]);
+    process.offer(&tenant, &id(1), of_quality(Quality::PartialDwarf, false)).await.unwrap();
+    process.upload(&tenant, &id(1), incoming(split)).await.unwrap();
+    for (number, fields) in [(1, r#""quality":"symbols""#), (2, r#""quality":"symbols","partial_dwarf":true"#)] {
+        let catalog = world.bucket.get(&format!("debug-info@flamestore/shop/catalog/catalog.{number:020}.json")).await;
+        assert!(str::from_utf8(&catalog.unwrap()).unwrap().contains(fields), "{number}");
+    }
+    let other = world.process();
+    let again = other.offer(&tenant, &id(1), of_quality(Quality::PartialDwarf, false)).await;
+    assert_eq!(again.unwrap(), Decision::AlreadyStored);
+    assert_eq!(other.offer(&tenant, &id(1), of_agent("complete")).await.unwrap(), Decision::MayBeBetter);
+    assert_eq!(other.upload(&tenant, &id(1), incoming(with_lines(1, "checkout"))).await.unwrap(), Uploaded::Stored);
+}

@@ -1,16 +1,16 @@
 //! The name and the first line of a function, which can be spread over entries in several units.
 
 use foldhash::HashMap;
-use gimli::{DebugInfoOffset, UnitOffset};
+use gimli::UnitOffset;
 
-use super::unit::Units;
+use super::unit::{EntryId, Units};
 use super::{Error, line_number};
 use crate::store::{StoreWriter, TextId};
 
 /// A real chain has three entries: the code, its abstract origin, and the declaration.
 const MAX_REFERENCES: usize = 16;
 /// The memory of an entry in a hash table that has just grown.
-const ENTRY_BYTES: usize = 64;
+const ENTRY_BYTES: usize = 96;
 
 #[derive(Clone, Copy, Default)]
 pub(super) struct Function {
@@ -25,21 +25,22 @@ struct Found {
     line: Option<u64>,
 }
 
-pub(super) struct Functions<'a> {
-    units: &'a Units<'a>,
-    /// By the offset of their entries. A function is often inlined many times.
-    recent: HashMap<u64, Function>,
+pub(super) struct Functions<'u, 'a> {
+    units: &'u Units<'a>,
+    shared: Option<&'u Units<'a>>,
+    /// A function is often inlined many times.
+    recent: HashMap<EntryId, Function>,
     max_recent: usize,
 }
 
-impl<'a> Functions<'a> {
-    pub(super) fn new(units: &'a Units<'a>, cache_bytes: usize) -> Self {
-        Functions { units, recent: HashMap::default(), max_recent: cache_bytes / ENTRY_BYTES }
+impl<'u, 'a> Functions<'u, 'a> {
+    pub(super) fn new(units: &'u Units<'a>, shared: Option<&'u Units<'a>>, cache_bytes: usize) -> Self {
+        Functions { units, shared, recent: HashMap::default(), max_recent: cache_bytes / ENTRY_BYTES }
     }
 
-    /// The name is empty if it is in a supplementary file, or if a reference is broken.
-    pub(super) fn get(&mut self, entry: DebugInfoOffset<u64>, store: &mut StoreWriter<'_>) -> Result<Function, Error> {
-        if let Some(&function) = self.recent.get(&entry.0) {
+    /// The name is empty if it is in a missing companion, or if a reference is broken.
+    pub(super) fn get(&mut self, entry: EntryId, store: &mut StoreWriter<'_>) -> Result<Function, Error> {
+        if let Some(&function) = self.recent.get(&entry) {
             return Ok(function);
         }
         let (mut found, mut next) = (Found::default(), entry);
@@ -54,14 +55,15 @@ impl<'a> Functions<'a> {
         if self.recent.len() >= self.max_recent {
             self.recent.clear();
         }
-        self.recent.insert(entry.0, function);
+        self.recent.insert(entry, function);
         Ok(function)
     }
 
     /// Adds the attributes of an entry that are still missing, and returns the entry that it refers to.
-    fn visit(&self, entry: DebugInfoOffset<u64>, found: &mut Found) -> Result<Option<DebugInfoOffset<u64>>, Error> {
-        let unit = self.units.get(entry)?;
-        let mut entries = unit.parsed.entries_raw(Some(UnitOffset(entry.0 - unit.parsed.header.offset().0)))?;
+    fn visit(&self, entry: EntryId, found: &mut Found) -> Result<Option<EntryId>, Error> {
+        let Some(units) = (if entry.is_shared { self.shared } else { Some(self.units) }) else { return Ok(None) };
+        let unit = units.get(entry.offset)?;
+        let mut entries = unit.parsed.entries_raw(Some(UnitOffset(entry.offset - unit.parsed.header.offset().0)))?;
         let Some(abbreviation) = entries.read_abbreviation()? else { return Ok(None) };
         unit.budget.spend(abbreviation.attributes().len() as u64)?;
         let mut referred = None;

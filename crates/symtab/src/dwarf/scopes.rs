@@ -2,11 +2,11 @@
 
 use std::ops::Range;
 
-use gimli::{Abbreviation, AttributeValue, DebugInfoOffset, EntriesRaw};
+use gimli::{Abbreviation, AttributeValue, EntriesRaw};
 
 use super::lines::Lines;
 use super::names::Functions;
-use super::unit::Unit;
+use super::unit::{EntryId, Unit};
 use super::{Error, Value, line_number};
 use crate::collector::Collector;
 use crate::elf::layout::Code;
@@ -27,7 +27,7 @@ struct Attributes<'a> {
     low_pc: Option<Value<'a>>,
     high_pc: Option<Value<'a>>,
     ranges: Option<Value<'a>>,
-    origin: Option<DebugInfoOffset<u64>>,
+    origin: Option<EntryId>,
     call_file: Option<u64>,
     call_line: u32,
 }
@@ -37,7 +37,7 @@ pub(super) fn read<'a>(
     number: u32,
     code: &Code,
     lines: &mut Lines<'_, 'a>,
-    functions: &mut Functions<'a>,
+    functions: &mut Functions<'_, 'a>,
     collector: &mut Collector<'_>,
 ) -> Result<(), Error> {
     let mut entries = unit.parsed.entries_raw(None)?;
@@ -113,7 +113,7 @@ impl<'a> Attributes<'a> {
         code: &Code,
         mut visit: impl FnMut(Range<u64>) -> Result<(), Error>,
     ) -> Result<(), Error> {
-        let (dwarf, unit) = (unit.dwarf, &unit.parsed);
+        let (dwarf, unit) = (&unit.dwarf, &unit.parsed);
         let mut visit = |range| code.clip(range).map_or(Ok(()), &mut visit);
         if let Some(ranges) = self.ranges {
             let Some(mut ranges) = dwarf.attr_ranges(unit, ranges)? else { return Ok(()) };

@@ -19,38 +19,48 @@ const MAX_ABBREVIATION_READS: u64 = 1 << 17;
 const BYTES_PER_READ: usize = 16;
 const UNIT_BYTES: usize = 512;
 
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct EntryId {
+    /// Whether it is in the shared file of dwz.
+    pub(super) is_shared: bool,
+    /// In `.debug_info`.
+    pub(super) offset: u64,
+}
+
 pub(super) struct Unit<'a> {
-    pub(super) dwarf: &'a Dwarf<'a>,
+    pub(super) dwarf: Rc<Dwarf<'a>>,
     pub(super) budget: &'a Budget<'a>,
     /// Without its line table, which is large and not needed for references from other units.
     pub(super) parsed: gimli::Unit<Data<'a>>,
     pub(super) line_table: Option<DebugLineOffset<u64>>,
     pub(super) has_code: bool,
+    is_shared: bool,
 }
 
 impl<'a> Unit<'a> {
-    /// Returns `None` for a string in a supplementary file.
+    /// Returns `None` for a string in a missing companion.
     pub(super) fn text(&self, value: Value<'a>) -> Option<String> {
         self.dwarf.attr_string(&self.parsed, value).and_then(|text| text.text()).ok()
     }
 
-    pub(super) fn global(&self, offset: UnitOffset<u64>) -> DebugInfoOffset<u64> {
-        DebugInfoOffset(self.parsed.header.offset().0.saturating_add(offset.0))
+    pub(super) fn global(&self, offset: UnitOffset<u64>) -> EntryId {
+        EntryId { is_shared: self.is_shared, offset: self.parsed.header.offset().0.saturating_add(offset.0) }
     }
 
-    /// Returns the target of a reference, unless it is in a supplementary file.
-    pub(super) fn reference(&self, value: Value<'a>) -> Option<DebugInfoOffset<u64>> {
+    pub(super) fn reference(&self, value: Value<'a>) -> Option<EntryId> {
         match value {
             AttributeValue::UnitRef(offset) => Some(self.global(offset)),
-            AttributeValue::DebugInfoRef(offset) => Some(offset),
+            AttributeValue::DebugInfoRef(offset) => Some(EntryId { is_shared: self.is_shared, offset: offset.0 }),
+            AttributeValue::DebugInfoRefSup(offset) => Some(EntryId { is_shared: true, offset: offset.0 }),
             _ => None,
         }
     }
 }
 
 pub(super) struct Units<'a> {
-    dwarf: &'a Dwarf<'a>,
+    dwarf: Rc<Dwarf<'a>>,
     budget: &'a Budget<'a>,
+    is_shared: bool,
     offsets: Vec<u64>,
     cache: RefCell<HashMap<u64, Rc<Unit<'a>>>>,
     cached_bytes: Cell<usize>,
@@ -60,7 +70,7 @@ pub(super) struct Units<'a> {
 impl<'a> Units<'a> {
     /// Finds the units before the first damaged header, and also returns that damage.
     pub(super) fn find(
-        dwarf: &'a Dwarf<'a>,
+        dwarf: Dwarf<'a>,
         budget: &'a Budget<'a>,
         cache_bytes: usize,
     ) -> Result<(Self, Option<Error>), Fault> {
@@ -76,8 +86,25 @@ impl<'a> Units<'a> {
                 Err(error) => break Some(error.into()),
             }
         };
+        Ok((Self::new(dwarf, budget, offsets, cache_bytes), damage))
+    }
+
+    fn new(dwarf: Dwarf<'a>, budget: &'a Budget<'a>, offsets: Vec<u64>, max_cached_bytes: usize) -> Self {
         let (cache, cached_bytes) = Default::default();
-        Ok((Units { dwarf, budget, offsets, cache, cached_bytes, max_cached_bytes: cache_bytes }, damage))
+        Units { dwarf: Rc::new(dwarf), budget, is_shared: false, offsets, cache, cached_bytes, max_cached_bytes }
+    }
+
+    pub(super) fn into_shared(self) -> Self {
+        Units { is_shared: true, ..self }
+    }
+
+    /// The one unit that a package has for a skeleton. It takes its addresses from there.
+    pub(super) fn of_skeleton(dwarf: Dwarf<'a>, skeleton: &Unit<'a>) -> gimli::Result<Self> {
+        let units = Self::new(dwarf, skeleton.budget, vec![0], 0);
+        let mut unit = units.budget.with_max_reads(MAX_ABBREVIATION_READS, || units.parse(0)).0?;
+        unit.parsed.copy_relocated_attributes(&skeleton.parsed);
+        units.cache.borrow_mut().insert(0, Rc::new(unit));
+        Ok(units)
     }
 
     pub(super) fn offsets(&self) -> &[u64] {
@@ -85,14 +112,14 @@ impl<'a> Units<'a> {
     }
 
     /// Returns the unit that contains an offset.
-    pub(super) fn get(&self, offset: DebugInfoOffset<u64>) -> gimli::Result<Rc<Unit<'a>>> {
-        let before = &self.offsets[..self.offsets.partition_point(|&start| start <= offset.0)];
-        let &start = before.last().ok_or(gimli::Error::NoEntryAtGivenOffset(offset.0))?;
+    pub(super) fn get(&self, offset: u64) -> gimli::Result<Rc<Unit<'a>>> {
+        let before = &self.offsets[..self.offsets.partition_point(|&start| start <= offset)];
+        let &start = before.last().ok_or(gimli::Error::NoEntryAtGivenOffset(offset))?;
         let mut cache = self.cache.borrow_mut();
         if let Some(unit) = cache.get(&start) {
             return Ok(unit.clone());
         }
-        let (unit, reads) = self.budget.with_max_reads(MAX_ABBREVIATION_READS, || self.parse(DebugInfoOffset(start)));
+        let (unit, reads) = self.budget.with_max_reads(MAX_ABBREVIATION_READS, || self.parse(start));
         let unit = Rc::new(unit?);
         if self.cached_bytes.get() > self.max_cached_bytes {
             cache.clear();
@@ -104,23 +131,25 @@ impl<'a> Units<'a> {
     }
 
     /// Like `gimli::Unit::new`, which always parses the header of the line table.
-    fn parse(&self, offset: DebugInfoOffset<u64>) -> gimli::Result<Unit<'a>> {
-        let dwarf = self.dwarf;
-        let header = dwarf.unit_header(offset)?;
+    fn parse(&self, offset: u64) -> gimli::Result<Unit<'a>> {
+        let dwarf = &self.dwarf;
+        let header = dwarf.unit_header(DebugInfoOffset(offset))?;
         let abbreviations = Arc::new(header.abbreviations(&dwarf.debug_abbrev)?);
         let root = header.entry(&abbreviations, header.root_offset())?;
+        let (encoding, file_type) = (header.encoding(), dwarf.file_type);
+        let dwo_id = if let gimli::UnitType::Skeleton(id) = header.type_() { Some(id) } else { None };
         let mut unit = gimli::Unit {
             header,
             abbreviations,
             name: None,
             comp_dir: None,
             low_pc: 0,
-            str_offsets_base: gimli::DebugStrOffsetsBase(0),
+            str_offsets_base: gimli::DebugStrOffsetsBase::default_for_encoding_and_file(encoding, file_type),
             addr_base: gimli::DebugAddrBase(0),
             loclists_base: gimli::DebugLocListsBase(0),
-            rnglists_base: gimli::DebugRngListsBase(0),
+            rnglists_base: gimli::DebugRngListsBase::default_for_encoding_and_file(encoding, file_type),
             line_program: None,
-            dwo_id: None,
+            dwo_id,
         };
         let mut line_table = None;
         for attribute in root.attrs() {
@@ -129,6 +158,7 @@ impl<'a> Units<'a> {
                 AttributeValue::DebugStrOffsetsBase(base) => unit.str_offsets_base = base,
                 AttributeValue::DebugAddrBase(base) => unit.addr_base = base,
                 AttributeValue::DebugRngListsBase(base) => unit.rnglists_base = base,
+                AttributeValue::DwoId(id) => unit.dwo_id = Some(id),
                 _ => {}
             }
         }
@@ -138,6 +168,13 @@ impl<'a> Units<'a> {
             unit.low_pc = dwarf.attr_address(&unit, low_pc)?.unwrap_or(0);
         }
         let has_code = root.has_attr(gimli::DW_AT_high_pc) || root.has_attr(gimli::DW_AT_ranges);
-        Ok(Unit { dwarf, budget: self.budget, parsed: unit, line_table, has_code })
+        Ok(Unit {
+            dwarf: dwarf.clone(),
+            budget: self.budget,
+            parsed: unit,
+            line_table,
+            has_code,
+            is_shared: self.is_shared,
+        })
     }
 }

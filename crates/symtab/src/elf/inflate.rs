@@ -1,6 +1,6 @@
 //! Inflates compressed sections into a scratch file.
 
-use std::io::{self, Read};
+use std::io::{self, BufReader, Read};
 use std::ops::Range;
 
 use flamestore_model::Fault;
@@ -13,6 +13,10 @@ use crate::scratch::Scratch;
 
 /// Limits the window of zstd to 8 MiB, which is enough up to level 19.
 const MAX_WINDOW_LOG: u32 = 23;
+/// Enough for the dictionary of xz's default level.
+const MAX_XZ_KIB: u32 = 9 << 10;
+/// An ELF file with the symbols that are not exported, compressed with xz.
+pub(crate) const MINI_DEBUG_INFO: &str = ".gnu_debugdata";
 const BUFFER_BYTES: usize = 64 << 10;
 
 pub(crate) fn is_compressed(section: &Section) -> bool {
@@ -21,32 +25,45 @@ pub(crate) fn is_compressed(section: &Section) -> bool {
 
 /// Appends the content of a compressed section to `scratch`, and returns its position there.
 pub(crate) fn inflate(elf: &Elf<'_>, section: &Section, scratch: &mut Scratch<'_>) -> Result<Range<u64>, Fault> {
-    let failed = |cause: &dyn std::fmt::Display| {
-        let damaged = || damaged(&format!("its section {:?} cannot be inflated: {cause}", section.name));
-        elf.budget().check().err().unwrap_or_else(damaged)
-    };
-    let (method, size, compressed) = header(elf, section)?;
-    let mut decoder: Box<dyn Read + '_> = match method {
-        elf::ELFCOMPRESS_ZLIB => Box::new(flate2::read::ZlibDecoder::new(Stream(compressed))),
-        elf::ELFCOMPRESS_ZSTD => {
-            let mut decoder = zstd::Decoder::new(Stream(compressed)).map_err(|error| failed(&error))?;
-            decoder.window_log_max(MAX_WINDOW_LOG).map_err(|error| failed(&error))?;
-            Box::new(decoder)
-        }
-        other => return Err(failed(&format_args!("compression method {} is unknown", other.0))),
-    };
-    let (start, mut buffer) = (scratch.size(), vec![0; BUFFER_BYTES]);
-    while scratch.size() - start <= size {
-        match decoder.read(&mut buffer).map_err(|error| failed(&error))? {
+    let declared = is_compressed(section).then(|| header(elf, section)).transpose()?.map(|(_, size, _)| size);
+    let (mut content, start, mut buffer) = (content(elf, section)?, scratch.size(), vec![0; BUFFER_BYTES]);
+    while declared.is_none_or(|size| scratch.size() - start <= size) {
+        match content.read(&mut buffer).map_err(|error| failed(elf, section, &error))? {
             0 => break,
             length => scratch.append(&buffer[..length])?,
         }
     }
-    if scratch.size() - start != size {
-        return Err(failed(&format_args!("it does not have the declared {size} bytes")));
+    if let Some(size) = declared.filter(|size| scratch.size() - start != *size) {
+        return Err(failed(elf, section, &format_args!("it does not have the declared {size} bytes")));
     }
-    elf.budget().add_input(size);
+    elf.budget().add_input(scratch.size() - start);
     Ok(start..scratch.size())
+}
+
+/// Reads any section as a stream of its inflated bytes.
+pub(crate) fn content<'a>(elf: &'a Elf<'_>, section: &Section) -> Result<Box<dyn Read + 'a>, Fault> {
+    if section.name == MINI_DEBUG_INFO {
+        let stored = BufReader::new(Stream(elf.data(section)));
+        return Ok(Box::new(lzma_rust2::XzReader::new_mem_limit(stored, false, MAX_XZ_KIB)));
+    }
+    if !is_compressed(section) {
+        return Ok(Box::new(Stream(elf.data(section))));
+    }
+    let (method, _, compressed) = header(elf, section)?;
+    match method {
+        elf::ELFCOMPRESS_ZLIB => Ok(Box::new(flate2::read::ZlibDecoder::new(Stream(compressed)))),
+        elf::ELFCOMPRESS_ZSTD => {
+            let mut decoder = zstd::Decoder::new(Stream(compressed)).map_err(|error| failed(elf, section, &error))?;
+            decoder.window_log_max(MAX_WINDOW_LOG).map_err(|error| failed(elf, section, &error))?;
+            Ok(Box::new(decoder))
+        }
+        other => Err(failed(elf, section, &format_args!("compression method {} is unknown", other.0))),
+    }
+}
+
+fn failed(elf: &Elf<'_>, section: &Section, cause: &dyn std::fmt::Display) -> Fault {
+    let damaged = || damaged(&format!("its section {:?} cannot be inflated: {cause}", section.name));
+    elf.budget().check().err().unwrap_or_else(damaged)
 }
 
 /// Returns the method, the inflated size and the compressed bytes.

@@ -2,9 +2,10 @@
 
 use std::ops::Range;
 
+use flamestore_model::KernelStart;
 use object::elf;
 
-use super::{Elf, Segment};
+use super::{Elf, MAX_SEGMENTS, Segment};
 
 /// Linkers start a program at a multiple of this.
 const BASE_ALIGN: u64 = 64 << 10;
@@ -22,13 +23,27 @@ pub(crate) struct Mapping {
 }
 
 impl Mapping {
-    pub(crate) fn is_guess(&self) -> bool {
+    /// Keeps the address of a symbol of the kernel. It has no size, so it contains no offset.
+    pub(crate) fn of_kernel(start: KernelStart, address: u64) -> Self {
+        Mapping { offset: start as u64, size: 0, address }
+    }
+
+    fn pages(&self) -> Range<u64> {
+        let end = self.offset.saturating_add(self.size).saturating_add(PAGE_BYTES - 1);
+        page_of(self.offset)..page_of(end)
+    }
+
+    fn address_of(&self, offset: u64) -> Option<u64> {
+        self.address.checked_add(offset.checked_sub(self.offset).filter(|&within| within < self.size)?)
+    }
+
+    fn is_guess(&self) -> bool {
         (self.offset, self.size) == (0, UNKNOWN_BYTES)
     }
 
     /// Returns by how much addresses exceed offsets in a file without segments. `mapped` is the part of the file that a
     /// process runs, so it must fit the addresses that have names.
-    pub(crate) fn distance(&self, mapped: Range<u64>, named: Range<u64>) -> Option<u64> {
+    fn distance(&self, mapped: Range<u64>, named: Range<u64>) -> Option<u64> {
         // A segment that begins with the header of the file can have any amount of data before its code.
         if mapped.start == 0 {
             return Some(self.address);
@@ -45,6 +60,29 @@ impl Mapping {
         }
         (self.address < most && named.end <= mapped.end + self.address).then_some(self.address)
     }
+}
+
+fn page_of(offset: u64) -> u64 {
+    offset - offset % PAGE_BYTES
+}
+
+/// Returns the virtual address of an offset, if `mapped`, the part of the file around it that a process runs, fits a segment.
+/// `named` are the addresses from the first name to the last.
+pub(crate) fn address(mappings: &[Mapping], offset: u64, mapped: Range<u64>, named: Range<u64>) -> Option<u64> {
+    if let Some(guess) = mappings.iter().find(|mapping| mapping.is_guess()) {
+        return guess.distance(mapped, named)?.checked_add(offset);
+    }
+    let (mapped, segments) = (page_of(mapped.start)..page_of(mapped.end), || mappings.iter().filter(|m| m.size > 0));
+    let contains = |outer: &Range<u64>, inner: &Range<u64>| outer.start <= inner.start && inner.end <= outer.end;
+    // A process can split the mapping of a segment, and a profiler can join it with its neighbours.
+    if segments().any(|segment| contains(&segment.pages(), &mapped) || contains(&mapped, &segment.pages())) {
+        return segments().find_map(|segment| segment.address_of(offset));
+    }
+    // patchelf moves the code in the file by whole pages, and keeps the build id.
+    let mut moved =
+        segments().filter(|segment| segment.pages().end - segment.pages().start == mapped.end - mapped.start);
+    let segment = moved.next().filter(|_| moved.next().is_none())?;
+    segment.address_of(segment.pages().start.checked_add(offset - mapped.start)?)
 }
 
 /// The address ranges of the sections with code, in ascending order.
@@ -83,6 +121,13 @@ impl Code {
 }
 
 pub(crate) fn mappings(elf: &Elf<'_>) -> Vec<Mapping> {
+    let is_kernel = elf.sections.iter().any(|section| section.is_code() && section.address >> 63 == 1);
+    let of_kernel = |start: KernelStart| Some(Mapping::of_kernel(start, elf.symbol(start.symbol()).ok()??));
+    let starts = KernelStart::ALL.into_iter().filter(|_| is_kernel).filter_map(of_kernel);
+    starts.chain(segments(elf).into_iter().filter(|segment| segment.size > 0)).take(MAX_SEGMENTS.into()).collect()
+}
+
+fn segments(elf: &Elf<'_>) -> Vec<Mapping> {
     let loads: Vec<Segment> = elf.segments.iter().filter(|segment| segment.kind == elf::PT_LOAD).copied().collect();
     let Some(first) = loads.first() else { return guess(elf).into_iter().collect() };
     if loads.iter().all(|load| !load.is_code || load.file_bytes == load.memory_bytes)
@@ -164,6 +209,18 @@ mod tests {
         assert_eq!(distance(0, 0x8000..0xa000), None, "few names, beyond it");
         assert_eq!(distance(0, 0x3000..0x20000), None, "only a part of the code is mapped");
         assert_eq!(distance(0x1000, 0x2100..0x9f00), None, "the first page is not mapped");
+    }
+
+    #[test]
+    fn a_mapping_must_fit_a_segment_or_have_its_size() {
+        let code = [Mapping { offset: 0x2100, size: 0x3000, address: 0x40_2100 }];
+        let at = |mapped| address(&code, 0x4200, mapped, 0..0);
+        for (mapped, why) in [(0x2000..0x6000, "exact"), (0x4000..0x5000, "split"), (0..0x1_0000, "joined")] {
+            assert_eq!(at(mapped), Some(0x40_4200), "{why}");
+        }
+        assert_eq!(at(0x3000..0x7000), Some(0x40_3200), "moved to the end");
+        assert_eq!(at(0x1000..0x5000), None, "moved to the start, and beyond the code");
+        assert_eq!(at(0x4000..0x7000), None, "moved and split");
     }
 
     #[test]

@@ -80,7 +80,7 @@ fn program(magic: u32, header_text: u64) -> Sections {
 
 fn spans(sections: &Sections) -> Result<Vec<String>, Fault> {
     let (file, mut spans) = (file(sections), Spans::default());
-    let elf = Elf::open(&file, 1 << 16)?;
+    let elf = Elf::open(&file, 1 << 16, crate::budget::Budget::new(0, &|| false).into())?;
     assert!(is_present(&elf));
     read(&elf, &mut spans)?;
     let frame = |f: &SourceFrame| format!("{} {}:{}/{}", f.function, f.file, f.line, f.start_line);

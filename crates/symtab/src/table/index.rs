@@ -7,7 +7,7 @@ use flamestore_model::{CodeAddress, Fault};
 
 use super::part::{self, INDEX, Input};
 use crate::elf::MAX_SEGMENTS;
-use crate::elf::layout::Mapping;
+use crate::elf::layout::{self, Mapping};
 
 /// Enough for 4 GiB of code with lines.
 pub(super) const MAX_CHUNKS: usize = 1 << 17;
@@ -71,15 +71,15 @@ impl TableIndex {
     pub fn address(&self, address: CodeAddress) -> Option<u64> {
         match address {
             CodeAddress::Virtual(address) => Some(address),
-            CodeAddress::Offset(offset, mapped) => self.mappings.iter().find_map(|mapping| {
-                if mapping.is_guess() {
-                    let named = self.chunks.first()?.addresses.start..self.chunks.last()?.addresses.end;
-                    let mapped = offset.checked_sub(mapped.before.into())?..offset.checked_add(mapped.after.into())?;
-                    return mapping.distance(mapped, named)?.checked_add(offset);
-                }
-                let within = offset.checked_sub(mapping.offset).filter(|&within| within < mapping.size)?;
-                mapping.address.checked_add(within)
-            }),
+            CodeAddress::Kernel(start, distance) => {
+                let symbol = self.mappings.iter().find(|m| **m == Mapping::of_kernel(start, m.address))?;
+                symbol.address.checked_add(distance)
+            }
+            CodeAddress::Offset(offset, mapped) => {
+                let named = self.chunks.first()?.addresses.start..self.chunks.last()?.addresses.end;
+                let mapped = offset.checked_sub(mapped.before.into())?..offset.checked_add(mapped.after.into())?;
+                layout::address(&self.mappings, offset, mapped, named)
+            }
         }
     }
 

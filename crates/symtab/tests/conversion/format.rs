@@ -62,6 +62,6 @@ fn every_changed_or_missing_byte_is_detected() {
 
 #[test]
 fn qualities_keep_their_names_and_order() {
-    let qualities = ["dynamic-symbols", "symbols", "go-table", "dwarf"].map(Quality::parse);
+    let qualities = ["dynamic-symbols", "symbols", "partial-dwarf", "go-table", "dwarf"].map(Quality::parse);
     assert!(qualities == Quality::ALL.map(Some) && qualities.is_sorted());
 }

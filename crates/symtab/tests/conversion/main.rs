@@ -1,6 +1,7 @@
 //! Converts programs that `cc` builds.
 
 mod bad_files;
+mod distributions;
 mod format;
 mod names;
 mod program;

@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::io::{self, Read, Seek, Write};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
@@ -11,10 +11,11 @@ use flamestore_proto::debuginfo::v1alpha1::{
     FileMetadata, ShouldInitiateUploadRequest, ShouldInitiateUploadResponse, UploadFinishedRequest,
     UploadFinishedResponse, file_metadata,
 };
-use flamestore_symtab::Quality;
+use flamestore_symtab::{FileInfo, Quality};
 use serde::Serialize;
 use serde_json::json;
 
+use super::companions::Companions;
 use super::{Form, SERVICE};
 use crate::client::{Client, Upload};
 use crate::failure::{Exit, Failure};
@@ -33,7 +34,8 @@ const IN_PROGRESS: &str = "still in-progress";
 /// upload may take 10 minutes, or --timeout if that is longer.
 #[derive(Debug, Args)]
 pub(crate) struct UploadFiles {
-    /// The unstripped files, or those of `objcopy --only-keep-debug`.
+    /// The unstripped files, or those of `objcopy --only-keep-debug`. A .dwp package or a shared file of dwz is sent with
+    /// the file that needs it; it is also found beside that file, or where that file names it.
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
 
@@ -59,15 +61,18 @@ struct Outcome {
     size_bytes: u64,
     /// False if the server already has such a file.
     uploaded: bool,
+    /// The file that the DWARF needs, and that was not found.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    missing: Option<String>,
 }
 
 pub(super) fn run(client: &Client, args: &UploadFiles) -> Result<Exit, Failure> {
     let mut out = Output::open(None)?;
     let (mut outcomes, mut first_failure) = (Vec::new(), None);
-    for path in &args.files {
+    let (mut companions, files) = Companions::among(&args.files);
+    for path in files {
         let name = path.display().to_string();
-        let opened = File::open(path).map_err(|e| Failure::new(Exit::File, e.to_string()));
-        match opened.and_then(|file| upload(client, args, &name, &file)).map_err(|failure| failure.at(&name)) {
+        match upload(client, args, path, &mut companions).map_err(|failure| failure.at(&name)) {
             Ok(outcome) if args.output == Form::Json => outcomes.push(json!(outcome)),
             // A closed pipe must not end the uploads with success.
             Ok(outcome) => _ = writeln!(out, "{}", outcome.line()).and_then(|()| out.flush()),
@@ -81,13 +86,33 @@ pub(super) fn run(client: &Client, args: &UploadFiles) -> Result<Exit, Failure> 
             }
         }
     }
+    for unused in companions.unused().filter(|_| first_failure.is_none()).collect::<Vec<_>>() {
+        let message =
+            "this file completes the DWARF of another: upload both together, a package under the name PROGRAM.dwp";
+        eprintln!("flamectl: {}: {message}", unused.display());
+        outcomes.push(json!({"file": unused, "error": message}));
+        first_failure = Some(Exit::File);
+    }
     let written = if args.output == Form::Json { write_json(&mut out, &json!({"files": outcomes})) } else { Ok(()) };
     let written = written.and_then(|()| out.finish());
     first_failure.map_or_else(|| written.map(|()| Exit::Done), Ok)
 }
 
-fn upload(client: &Client, args: &UploadFiles, name: &str, file: &File) -> Result<Outcome, Failure> {
-    let mut outcome = inspect(name, file)?;
+fn upload(
+    client: &Client,
+    args: &UploadFiles,
+    path: &Path,
+    companions: &mut Companions<'_>,
+) -> Result<Outcome, Failure> {
+    let (name, (file, mut info)) = (&path.display().to_string(), inspect(path)?);
+    let mut body = Body { files: vec![file], trailer: Vec::new() };
+    if let Some((companion, bytes)) = info.missing.as_ref().and_then(|link| companions.find(path, link)) {
+        body.files.push(companion);
+        body.trailer = flamestore_symtab::trailer(info.size_bytes);
+        let size_bytes = info.size_bytes + bytes + body.trailer.len() as u64;
+        info = FileInfo { quality: Some(Quality::Dwarf), missing: None, size_bytes, ..info };
+    }
+    let mut outcome = Outcome::of(name, info)?;
     let metadata = FileMetadata {
         gnu_build_id: outcome.build_id.clone(),
         name: name.rsplit(['/', '\\']).next().unwrap_or(name).to_owned(),
@@ -111,48 +136,67 @@ fn upload(client: &Client, args: &UploadFiles, name: &str, file: &File) -> Resul
     let upload = Upload { path: &path, content_type: "application/octet-stream", gzip: false, length, is_large: true };
     let bar = progress::bytes(length);
     bar.set_message(name.to_owned());
-    let body = || {
+    let read = || {
         bar.set_position(0);
-        bar.wrap_read(FromStart { file, is_rewound: false }.take(length))
+        bar.wrap_read(body.read().take(length))
     };
     let waits = |why: &Failure, wait: Duration| {
         bar.suspend(|| eprintln!("flamectl: {name}: {why}; trying again in {:.1} s", wait.as_secs_f64()));
     };
-    client.push(&upload, args.retry_for, body, waits)?;
+    client.push(&upload, args.retry_for, read, waits)?;
     let finished = UploadFinishedRequest { gnu_build_id: outcome.build_id.clone() };
     let _: UploadFinishedResponse = client.call(&format!("{SERVICE}/UploadFinished"), &finished)?;
     outcome.uploaded = true;
     Ok(outcome)
 }
 
-fn inspect(name: &str, file: &File) -> Result<Outcome, Failure> {
-    let unusable = |why: &str| Failure::new(Exit::File, why);
-    let metadata = file.metadata().map_err(|e| unusable(&e.to_string()))?;
-    if !metadata.is_file() {
-        return Err(unusable("this is not a regular file"));
+fn inspect(path: &Path) -> Result<(File, FileInfo), Failure> {
+    let unusable = |why: &dyn std::fmt::Display| Failure::new(Exit::File, why.to_string());
+    if !path.metadata().map_err(|e| unusable(&e))?.is_file() {
+        return Err(unusable(&"this is not a regular file"));
     }
-    let info = flamestore_symtab::inspect(file).map_err(|fault| unusable(&fault.to_string()))?;
-    let build_id = info.build_id.ok_or_else(|| {
-        unusable("the file has no GNU build id: link it with -Wl,--build-id, or in Go with -ldflags=-B=gobuildid")
-    })?;
-    let quality =
-        info.quality.ok_or_else(|| Failure::nothing("the file has no names: upload it before it is stripped"))?;
-    Ok(Outcome {
-        file: name.to_owned(),
-        build_id: build_id.to_string(),
-        quality,
-        size_bytes: metadata.len(),
-        uploaded: false,
-    })
+    let file = File::open(path).map_err(|e| unusable(&e))?;
+    let info = flamestore_symtab::inspect(&file).map_err(|fault| unusable(&fault))?;
+    Ok((file, info))
 }
 
 impl Outcome {
+    fn of(name: &str, info: FileInfo) -> Result<Self, Failure> {
+        let no_id = "the file has no GNU build id: link it with -Wl,--build-id, or in Go with -ldflags=-B=gobuildid";
+        let no_names = "the file has no names: upload it before it is stripped";
+        Ok(Outcome {
+            file: name.to_owned(),
+            build_id: info.build_id.ok_or_else(|| Failure::new(Exit::File, no_id))?.to_string(),
+            quality: info.quality.ok_or_else(|| Failure::nothing(no_names))?,
+            size_bytes: info.size_bytes,
+            uploaded: false,
+            missing: info.missing.map(|link| link.companion.to_string()),
+        })
+    }
+
     fn line(&self) -> String {
-        let Outcome { file, build_id, quality, size_bytes, uploaded } = self;
+        let Outcome { file, build_id, quality, size_bytes, uploaded, missing } = self;
         let size = Measure::BYTES.show(i64::try_from(*size_bytes).unwrap_or(i64::MAX));
         let verb = if *uploaded { "uploaded" } else { "already stored" };
-        let lack = if *quality < Quality::GoTable { "; it has no lines, which need DWARF (-g)" } else { "" };
+        let lack = match missing {
+            Some(missing) => format!("; its inlined calls need {missing}: upload both files together"),
+            None if *quality < Quality::GoTable => "; it has no lines, which need DWARF (-g)".to_owned(),
+            None => String::new(),
+        };
         format!("{file}: {verb} (build id {build_id}, {quality}, {size}){lack}")
+    }
+}
+
+/// A file, or a file with its companion and their trailer.
+struct Body {
+    files: Vec<File>,
+    trailer: Vec<u8>,
+}
+
+impl Body {
+    fn read(&self) -> Box<dyn Read + '_> {
+        let before = |rest, file| Box::new(FromStart { file, is_rewound: false }.chain(rest)) as Box<dyn Read>;
+        self.files.iter().rfold(Box::new(&self.trailer[..]), before)
     }
 }
 

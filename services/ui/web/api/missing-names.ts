@@ -8,7 +8,7 @@ export interface UnnamedBinary {
   buildId: string;
   self: number;
   total: number;
-  /** The quality of the stored file: `dynamic-symbols`, `symbols`, `go-table` or `dwarf`. Empty without a file. */
+  /** The quality of the stored file: `dynamic-symbols`, `symbols`, `partial-dwarf`, `go-table` or `dwarf`. Empty without a file. */
   stored: string;
 }
 

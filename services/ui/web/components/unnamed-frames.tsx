@@ -27,6 +27,8 @@ function advice(binary: UnnamedBinary): string {
       return 'No file is stored.';
     case 'dynamic-symbols':
       return 'The stored file is stripped and names only exported functions. It needs the unstripped file.';
+    case 'partial-dwarf':
+      return 'The stored file has incomplete DWARF. Upload it together with its .dwp package or its shared file of dwz.';
     case 'dwarf':
       return 'The stored file has DWARF, but no names for these addresses. To replace it, upload with --force.';
     default:

@@ -108,7 +108,7 @@ impl Symbolizer for Catalog {
             self.addresses.fetch_add(addresses.len(), Ordering::SeqCst);
             let frames = |address: &CodeAddress| {
                 let offset = match *address {
-                    CodeAddress::Offset(offset, _) => offset,
+                    CodeAddress::Offset(offset, _) | CodeAddress::Kernel(_, offset) => offset,
                     CodeAddress::Virtual(address) => address.wrapping_sub(VIRTUAL_BASE),
                 };
                 frames_at(build_id.as_str(), self.versions[build_id.as_str()], offset)
