@@ -2,6 +2,7 @@
 //! function, file and line of each frame must agree with `llvm-symbolizer`.
 
 mod agents;
+mod linkers;
 mod programs;
 mod recording;
 mod reference;
@@ -115,28 +116,32 @@ fn a_cluster_names_the_frames_of_heads_and_of_blocks() {
 }
 
 #[test]
-#[ignore = "needs LLVM, a C++ compiler and debuginfod"]
+#[ignore = "needs LLVM, a C++ compiler, dwz and debuginfod"]
 fn names_come_from_debuginfod_without_an_upload() {
-    if !have(&[("debuginfod", "--version")]) {
+    if !have(&[("debuginfod", "--version"), ("dwz", "--version")]) {
         return;
     }
     let binaries = programs::cpp("shop-pie");
     let trial = Trial::of_program(&binaries);
-    let debuginfod = Process::start(|address, dir| {
-        let files = dir.path().join("files");
-        fs::create_dir(&files).unwrap();
-        for binary in &binaries {
-            fs::copy(&binary.uploaded, files.join(binary.uploaded.file_name().unwrap())).unwrap();
-        }
+    // As in a distribution, the files have their common parts in a shared one.
+    let files = tempfile::tempdir().unwrap();
+    for (name, binary) in ["program", "library"].into_iter().zip(&binaries) {
+        fs::copy(&binary.full, files.path().join(name)).unwrap();
+    }
+    let shared = programs::tool(Command::new("sh").current_dir(&files).args([
+        "-ec",
+        "cp program twin; dwz --multifile shared program twin library; rm twin; readelf -n shared | sed -n 's/.*Build ID: //p'",
+    ]));
+    let debuginfod = Process::start(|address, _| {
         let mut command = Command::new("debuginfod");
         command.env("LD_PRELOAD", programs::make("loopback.so").join("loopback.so"));
         command.arg(format!("--port={}", address.port()));
-        command.args(["--database=:memory:", "--scan-file-dir"]).arg(files).env("DEBUGINFOD_URLS", "");
+        command.args(["--database=:memory:", "--scan-file-dir"]).arg(files.path()).env("DEBUGINFOD_URLS", "");
         command
     });
     let url = format!("http://{}", debuginfod.addr());
     // The server would remember a miss during the first scan.
-    for build_id in trial.build_ids() {
+    for build_id in trial.build_ids().chain([shared.trim()]) {
         let file = format!("{url}/buildid/{build_id}/debuginfo");
         until("the scan of debuginfod", || ureq::get(&file).call().map_err(|error| error.to_string()));
     }

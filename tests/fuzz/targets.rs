@@ -2,6 +2,8 @@
 
 #[path = "credentials.rs"]
 mod credentials;
+#[path = "native.rs"]
+mod native;
 
 use std::sync::Arc;
 use std::sync::OnceLock;
@@ -29,6 +31,10 @@ pub(crate) type Check = fn(&[u8]);
 pub(crate) const TARGETS: &[(&str, Check)] = &[
     ("binary_tree", |bytes| upload("tree", "", bytes)),
     ("cookie", credentials::cookie),
+    ("demangle", native::demangle),
+    ("dwarf", native::dwarf),
+    ("elf", native::elf),
+    ("go_table", native::go_table),
     ("ingest", ingest_request),
     ("jfr", |bytes| upload("jfr", "", bytes)),
     ("jfr_form", |bytes| upload("jfr", "multipart/form-data; boundary=B", bytes)),

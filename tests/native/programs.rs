@@ -35,7 +35,7 @@ pub(super) fn tool(command: &mut Command) -> String {
     run(command.env("DEBUGINFOD_URLS", ""), LIMIT)
 }
 
-fn sources() -> PathBuf {
+pub(super) fn sources() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("native/programs")
 }
 

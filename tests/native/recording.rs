@@ -56,9 +56,22 @@ impl Recording {
         Recording::of_process(program.0.id(), binaries)
     }
 
+    /// Takes addresses all over the functions that match a pattern, at the place where a process has loaded them.
+    pub(super) fn of_functions(binary: &Binary, pattern: &str) -> Recording {
+        let (program, mut output) = Running::start(&mut Command::new(&binary.stripped));
+        assert_eq!(output.next().unwrap().unwrap(), "ready");
+        let mappings = Mapping::of_process(program.0.id(), binary.stripped.to_str().unwrap());
+        let symbol = regex::Regex::new(&format!(r"(?m)^(\w+) (\w+) [tT] (?:{pattern})")).unwrap();
+        let mut addresses = BTreeMap::new();
+        for found in symbol.captures_iter(&tool(Command::new("nm").arg("--print-size").arg(&binary.full))) {
+            let start = hex(&found[1]) - mappings[0].virtual_start + mappings[0].start;
+            addresses.extend((start..start + hex(&found[2])).step_by(29).map(|address| (address, 0)));
+        }
+        Recording { mappings, stacks: addresses.keys().map(|address| vec![*address]).collect(), addresses }
+    }
+
     pub(super) fn of_process(pid: u32, binaries: &[Binary]) -> Recording {
-        let maps = fs::read_to_string(format!("/proc/{pid}/maps")).unwrap();
-        let mappings: Vec<Mapping> = maps.lines().filter_map(Mapping::parse).collect();
+        let mappings = Mapping::of_process(pid, "");
         let is_counted: Vec<bool> = mappings.iter().map(|m| binaries.iter().any(|binary| m.is_of(binary))).collect();
         let (_sampler, mut lines) = Running::start(Command::new(make("sampler").join("sampler")).arg(pid.to_string()));
         let (mut addresses, mut stacks, mut counted) = (BTreeMap::new(), Vec::new(), BTreeSet::new());
@@ -80,6 +93,11 @@ impl Recording {
 }
 
 impl Mapping {
+    fn of_process(pid: u32, path_suffix: &str) -> Vec<Mapping> {
+        let maps = fs::read_to_string(format!("/proc/{pid}/maps")).unwrap();
+        maps.lines().filter(|line| line.ends_with(path_suffix)).filter_map(Mapping::parse).collect()
+    }
+
     /// Parses a line of `/proc/PID/maps`, unless it is not the code of a file.
     fn parse(line: &str) -> Option<Mapping> {
         let words: Vec<&str> = line.split_whitespace().collect();

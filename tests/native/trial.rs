@@ -21,6 +21,15 @@ const SHOWN_DIFFERENCES: usize = 10;
 /// The frames for each build id and offset in the file.
 type Frames = HashMap<(String, u64), Vec<Frame>>;
 
+/// What a form of debug information knows of an address.
+#[derive(Clone, Copy)]
+pub(super) enum Detail {
+    /// The function that was compiled there.
+    Function,
+    /// Also the inlined calls and the lines.
+    Frames,
+}
+
 pub(super) struct Trial<'a> {
     binaries: &'a [Binary],
     recording: Recording,
@@ -83,6 +92,28 @@ impl<'a> Trial<'a> {
         }
     }
 
+    /// The number of addresses from all agents.
+    pub(super) fn addresses(&self) -> usize {
+        Agent::ALL.len() * self.expected.len()
+    }
+
+    /// Returns the function of each address without a name. The names must be there at once, as in a single process.
+    pub(super) fn check_no_wrong_names(&self, client: &Client, detail: Detail) -> Vec<&str> {
+        let mut absent = Vec::new();
+        for agent in Agent::ALL {
+            let (found, service) = (self.export(client, agent).unwrap(), self.service(agent));
+            for (key, expected) in &self.expected {
+                let function = expected.last().unwrap().function.as_str();
+                match (&found[key][..], detail) {
+                    ([], _) => absent.push(function),
+                    (frames, Detail::Frames) => assert_eq!(frames, expected, "{service}"),
+                    ([.., outermost], Detail::Function) => assert_eq!(outermost.function, function, "{service}"),
+                }
+            }
+        }
+        absent
+    }
+
     fn compare(&self, agent: Agent, found: &Frames) {
         let different: Vec<_> = self.expected.iter().filter(|(key, frames)| found.get(*key) != Some(*frames)).collect();
         for (key, frames) in different.iter().take(SHOWN_DIFFERENCES) {
@@ -135,13 +166,14 @@ fn frames_of(profile: &Profile, language: Language) -> Frames {
             Language::Go => name.replace("[...]", ""),
             Language::Rust => name.to_owned(),
         };
-        Frame::new(function, file, line.line)
+        // LLVM has no names for stubs.
+        (!name.ends_with("@plt")).then(|| Frame::new(function, file, line.line))
     };
     let entries = profile.locations.iter().filter_map(|location| {
         let mapping = profile.mappings.get(location.mapping as usize)?;
         let offset = location.address.checked_sub(mapping.memory_start)? + mapping.file_offset;
         let lines = &profile.lines[location.first_line as usize..location.end_line as usize];
-        Some(((profile.str(mapping.build_id).to_owned(), offset), lines.iter().map(frame).collect()))
+        Some(((profile.str(mapping.build_id).to_owned(), offset), lines.iter().filter_map(frame).collect()))
     });
     entries.collect()
 }
