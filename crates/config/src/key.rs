@@ -19,7 +19,7 @@ pub enum KeyKind {
     OneOf(&'static [&'static str]),
     /// A limit: its kind is in the table of `flamestore-limits`.
     Limit(flamestore_limits::LimitKind),
-    /// Any value, ignored.
+    /// Any value, unchecked.
     Any,
 }
 

@@ -15,7 +15,7 @@ pub(crate) struct Read<'a> {
 }
 
 impl<'a> Read<'a> {
-    fn value(&self, path: &str) -> &'a Value {
+    pub(crate) fn value(&self, path: &str) -> &'a Value {
         debug_assert!(self.values.get(path).is_some(), "{path} is not a key with an effect");
         self.values.get(path).unwrap_or(&Value::Null)
     }

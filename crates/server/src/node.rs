@@ -107,6 +107,9 @@ impl Node {
         }
         tracing::info!("stopping");
         self.not_stopping.fails("stopping");
+        for component in &self.components {
+            component.before_stop().await;
+        }
         if *is_standalone {
             // All requests finish before the last flush, so that it includes their profiles.
             tokio::time::sleep(config.shutdown_delay).await;

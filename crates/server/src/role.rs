@@ -53,6 +53,9 @@ pub trait Component: Send + Sync {
         Ok(())
     }
 
+    /// Runs when the process begins to stop, while all roles still work.
+    async fn before_stop(&self) {}
+
     fn ready(&self) -> Result<(), Fault> {
         Ok(())
     }

@@ -21,6 +21,7 @@ mod reference;
 mod registrar;
 pub mod regressions;
 pub mod ring;
+pub mod scrape;
 pub mod tenant_blocks;
 mod tenants;
 pub mod wal;
@@ -61,6 +62,7 @@ pub struct Metrics {
     pub query: query::QueryMetrics,
     pub regressions: regressions::RegressionMetrics,
     pub recording: recording::RecordingMetrics,
+    pub scrape: scrape::ScrapeMetrics,
     pub debuginfo: debuginfo::DebuginfoMetrics,
     pub compactor: compactor::CompactorMetrics,
     pub objstore: objstore::ObjstoreMetrics,
@@ -81,6 +83,7 @@ impl Metrics {
         let query = query::QueryMetrics::register(&mut r);
         let regressions = regressions::RegressionMetrics::register(&mut r);
         let recording = recording::RecordingMetrics::register(&mut r);
+        let scrape = scrape::ScrapeMetrics::register(&mut r);
         let debuginfo = debuginfo::DebuginfoMetrics::register(&mut r);
         let compactor = compactor::CompactorMetrics::register(&mut r);
         let objstore = objstore::ObjstoreMetrics::register(&mut r);
@@ -102,6 +105,7 @@ impl Metrics {
             query,
             regressions,
             recording,
+            scrape,
             debuginfo,
             compactor,
             objstore,

@@ -17,6 +17,7 @@ mod reading;
 mod receipt;
 mod ring;
 mod role;
+mod scrape;
 mod sick;
 
 pub use push::{Distributor, DistributorParts};

@@ -14,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 use crate::grpc::PusherRpc;
 use crate::metrics::Recorder;
 use crate::otlp_grpc::OtlpProfilesRpc;
+use crate::scrape::Scrapers;
 use crate::{Distributor, DistributorParts, http, otlp, otlp_http};
 
 pub const ROLE: RoleSpec = RoleSpec {
@@ -27,6 +28,7 @@ pub const ROLE: RoleSpec = RoleSpec {
 struct DistributorRole {
     context: Arc<Context>,
     distributor: Arc<Distributor>,
+    scrapers: Arc<Scrapers>,
 }
 
 impl DistributorRole {
@@ -40,7 +42,7 @@ impl DistributorRole {
             rng: context.rng.clone(),
             observer: Arc::new(Recorder { metrics: context.metrics.clone() }),
         }));
-        DistributorRole { context, distributor }
+        DistributorRole { scrapers: Scrapers::new(context.clone()), context, distributor }
     }
 }
 
@@ -50,6 +52,7 @@ impl Component for DistributorRole {
         let (distributor, max_bytes) = (&self.distributor, BodyCaps::default().push);
         public.grpc.add(PusherRpc::new(distributor.clone(), max_bytes), Access::Write);
         public.add_http(http::routes(distributor.clone()));
+        public.add_http(self.scrapers.clone().routes());
         debuginfo::add_to(public, &self.context);
         for endpoints in [public, otlp_ports] {
             endpoints.grpc.add(OtlpProfilesRpc::new(distributor.clone(), max_bytes), Access::Write);
@@ -60,11 +63,17 @@ impl Component for DistributorRole {
     }
 
     async fn run(&self, stop: CancellationToken) -> Result<(), Fault> {
+        self.scrapers.start(&self.distributor);
         stop.run_until_cancelled(self.distributor.ring.run()).await;
         Ok(())
     }
 
+    async fn before_stop(&self) {
+        self.scrapers.finish().await;
+    }
+
     fn update_metrics(&self) {
+        self.scrapers.update_metrics();
         let ingesters = self.context.cluster.ring(Role::Ingester).len();
         self.context.metrics.distributor.ingester_clients.set(gauge(ingesters));
     }

@@ -6,8 +6,8 @@ use std::time::Duration;
 use clap::{Args, ColorChoice, Parser, Subcommand};
 
 use crate::{
-    blocks, calls, completions, debuginfo, delete, diff, labels, lines, man, pgo, push, query, regressions, series,
-    spans, times, token, top, types, watch,
+    blocks, calls, completions, debuginfo, delete, diff, labels, lines, man, pgo, push, query, record, regressions,
+    series, spans, times, token, top, types, watch,
 };
 
 /// Push, query and compare profiles.
@@ -79,6 +79,9 @@ pub(crate) struct Connection {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
+    Record(record::Record),
+    #[command(hide = true)]
+    RecordExec(record::Exec),
     Push(push::Push),
     Query(query::Query),
     Top(top::Top),

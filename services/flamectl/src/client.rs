@@ -82,6 +82,8 @@ pub(crate) struct Kept {
     pub(crate) profiles: Option<u64>,
     /// Description of the omitted parts. Empty if everything was stored.
     pub(crate) left_out: String,
+    /// Of the stored debug information.
+    pub(crate) quality: Option<String>,
 }
 
 impl Kept {
@@ -90,6 +92,7 @@ impl Kept {
         Kept {
             profiles: text("x-flamestore-profiles").and_then(|count| count.parse().ok()),
             left_out: text("x-flamestore-left-out").unwrap_or_default(),
+            quality: text("x-flamestore-quality"),
         }
     }
 }

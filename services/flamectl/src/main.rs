@@ -1,7 +1,7 @@
 //! `flamectl`, the command line of Flamestore. It pushes, queries and compares profiles.
 //!
 //! Each command has a file. [`query`] and [`diff`] also have a file for each output format. Only [`client`] sends
-//! requests to the server, and only [`blocks`] and [`token`] work without a server.
+//! requests to the server, and only [`blocks`], [`token`] and [`record`] work without a server.
 
 mod answer;
 mod blocks;
@@ -28,6 +28,7 @@ mod progress;
 mod push;
 mod quantity;
 mod query;
+mod record;
 mod reference;
 mod regressions;
 mod sample_filter;
@@ -71,6 +72,8 @@ fn run(cli: Cli) -> Result<Exit, Failure> {
     let client = || Client::new(&cli.connection);
     let color = cli.color;
     match &cli.command {
+        Command::Record(args) => record::run(&cli.connection, args),
+        Command::RecordExec(args) => record::exec(args),
         Command::Push(args) => push::run(&client()?, args),
         Command::Query(args) => read(&client()?, |client| query::run(client, args, color)),
         Command::Top(args) => read(&client()?, |client| top::run(client, args)),

@@ -21,6 +21,7 @@ mod detect;
 mod request;
 
 use detect::Choice;
+pub(crate) use request::parse_label;
 
 /// Maximum size of a file, in bytes. It is larger than the limit of any server.
 const MAX_FILE_BYTES: u64 = 1 << 30;

@@ -307,7 +307,7 @@ pub(super) const SUBTREES: &[Subtree] = &[
     Subtree::new("distributor.receivers", "", "OTLP is the only receiver, and only its endpoints are configurable"),
     Subtree::new("storage.trace", "", "set storage.backend and storage.filesystem.dir instead"),
     Subtree::new("query", "", "set limits.max_query_length and limits.max_flamegraph_nodes_default instead"),
-    Subtree::new("pyroscope", "", "profiles are pushed, not scraped: let Alloy or an SDK send them"),
+    Subtree::new("pyroscope", "", "only pyroscope.scrape_profiles has an effect"),
 ];
 
 #[cfg(test)]

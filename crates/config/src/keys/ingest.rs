@@ -9,6 +9,13 @@ pub(super) const MEANT: &[(&str, &str, &str)] = &[
 ];
 
 pub(super) const KEYS: &[Key] = &[
+    Key::ours(
+        "pyroscope.scrape_profiles",
+        "",
+        Any,
+        "",
+        "Processes and /debug/pprof URLs that each distributor profiles, as [a list](../operations/record.md#in-the-server).",
+    ),
     Key::active(
         "distributor.pushtimeout",
         "distributor.push.timeout",

@@ -1,0 +1,176 @@
+//! The profiles of a target that the server has not acknowledged yet.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+use flamestore_clock::Rng;
+use parking_lot::{Condvar, Mutex};
+
+use crate::problem::{Problem, Reason};
+use crate::status::{Board, Reporter};
+
+const MAX_BYTES: usize = 8 << 20;
+/// The memory of a profile besides its file.
+const PROFILE_BYTES: usize = 1024;
+const FIRST_WAIT: Duration = Duration::from_millis(250);
+const MAX_WAIT: Duration = Duration::from_secs(15);
+/// After the recording has ended, this many attempts may fail.
+const LAST_ATTEMPTS: u32 = 4;
+
+#[derive(Debug)]
+pub struct Recorded {
+    /// The same in each attempt, so that the server counts the profile once.
+    pub id: String,
+    pub labels: Vec<(String, String)>,
+    /// Compressed with gzip.
+    pub pprof: Vec<u8>,
+}
+
+impl Recorded {
+    fn bytes(&self) -> usize {
+        self.pprof.len() + PROFILE_BYTES
+    }
+}
+
+#[derive(Debug)]
+pub struct Refusal {
+    pub message: String,
+    /// Whether the same push may succeed later.
+    pub is_temporary: bool,
+}
+
+/// Stores one profile. It may block.
+pub type Sink = Box<dyn FnMut(&Recorded) -> Result<(), Refusal> + Send>;
+
+#[derive(Default)]
+pub(crate) struct Backlog {
+    queue: Mutex<Queue>,
+    changed: Condvar,
+}
+
+#[derive(Default)]
+struct Queue {
+    /// The first one is being pushed.
+    profiles: VecDeque<Arc<Recorded>>,
+    bytes: usize,
+    is_closed: bool,
+}
+
+impl Queue {
+    fn remove(&mut self, at: usize) -> u64 {
+        self.profiles.remove(at).map_or(0, |profile| {
+            self.bytes -= profile.bytes();
+            1
+        })
+    }
+
+    fn clear(&mut self) -> u64 {
+        self.bytes = 0;
+        self.profiles.drain(..).count() as u64
+    }
+}
+
+impl Backlog {
+    /// Drops the oldest waiting profiles if there is no room.
+    pub(crate) fn add(&self, profile: Recorded, board: &Board) {
+        let mut queue = self.queue.lock();
+        while queue.bytes + profile.bytes() > MAX_BYTES && queue.profiles.len() > 1 {
+            board.count(0, queue.remove(1));
+        }
+        queue.bytes += profile.bytes();
+        queue.profiles.push_back(Arc::new(profile));
+        self.changed.notify_all();
+    }
+
+    /// Pushes the profiles in order, until the backlog is closed and empty.
+    pub(crate) fn send(&self, mut sink: Sink, board: &Board, rng: &dyn Rng) {
+        let (mut wait, mut attempts_left) = (FIRST_WAIT, LAST_ATTEMPTS);
+        while let Some(profile) = self.first() {
+            let outcome = sink(&profile);
+            let problem = outcome.as_ref().err().map(|refusal| {
+                let fate = if refusal.is_temporary { "profiles wait for the server" } else { "a profile was refused" };
+                Problem::new(Reason::Push, format!("{fate}: {}", refusal.message))
+            });
+            board.report(Reporter::Backlog, false, problem.into_iter().collect());
+            let mut queue = self.queue.lock();
+            match outcome {
+                Ok(()) => {
+                    board.count(queue.remove(0), 0);
+                    wait = FIRST_WAIT;
+                }
+                Err(refusal) if !refusal.is_temporary => board.count(0, queue.remove(0)),
+                Err(_) if queue.is_closed && attempts_left == 1 => board.count(0, queue.clear()),
+                Err(_) if queue.is_closed => {
+                    attempts_left -= 1;
+                    self.changed.wait_for(&mut queue, FIRST_WAIT * (1 << (LAST_ATTEMPTS - attempts_left - 1)));
+                }
+                Err(_) => {
+                    // Recorders that have lost the same server must not return together.
+                    let spread = wait / 2 + wait * (rng.next_u64() % 500) as u32 / 1000;
+                    self.changed.wait_while_for(&mut queue, |queue| !queue.is_closed, spread);
+                    wait = (wait * 2).min(MAX_WAIT);
+                }
+            }
+            self.changed.notify_all();
+        }
+    }
+
+    fn first(&self) -> Option<Arc<Recorded>> {
+        let mut queue = self.queue.lock();
+        self.changed.wait_while(&mut queue, |queue| queue.profiles.is_empty() && !queue.is_closed);
+        queue.profiles.front().cloned()
+    }
+
+    /// Waits until everything is pushed, and drops what remains after `patience`.
+    pub(crate) fn close(&self, patience: Duration, board: &Board) {
+        let mut queue = self.queue.lock();
+        queue.is_closed = true;
+        self.changed.notify_all();
+        self.changed.wait_while_for(&mut queue, |queue| !queue.profiles.is_empty(), patience);
+        board.count(0, queue.clear());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc;
+
+    use flamestore_clock::SeededRng;
+
+    use super::*;
+
+    /// Adds profiles of 1 MiB while the server is away, and returns the ids of all attempts.
+    fn attempts(count: usize, answer: fn(usize) -> Result<(), bool>) -> (Vec<usize>, u64, u64) {
+        let (backlog, board) = (Backlog::default(), Board::new(|_| {}));
+        for id in 0..count {
+            let pprof = vec![0; (1 << 20) - PROFILE_BYTES];
+            backlog.add(Recorded { id: id.to_string(), labels: Vec::new(), pprof }, &board);
+        }
+        backlog.queue.lock().is_closed = true;
+        let ((ids, seen), mut attempt) = (mpsc::channel(), 0);
+        let sink = move |profile: &Recorded| {
+            ids.send(profile.id.parse().unwrap()).unwrap();
+            attempt += 1;
+            answer(attempt).map_err(|is_temporary| Refusal { message: "no".into(), is_temporary })
+        };
+        backlog.send(Box::new(sink), &board, &SeededRng::new(1));
+        (seen.iter().collect(), board.status().pushed, board.status().dropped)
+    }
+
+    #[test]
+    fn a_full_backlog_drops_the_oldest_waiting_profiles_and_counts_them() {
+        assert_eq!(attempts(11, |_| Ok(())), (vec![0, 4, 5, 6, 7, 8, 9, 10], 8, 3));
+    }
+
+    #[test]
+    fn only_a_temporary_refusal_is_repeated_and_with_the_same_id() {
+        let answer = |attempt| if attempt < 3 { Err(attempt == 1) } else { Ok(()) };
+        assert_eq!(attempts(2, answer), (vec![0, 0, 1], 1, 1));
+    }
+
+    #[test]
+    fn a_closed_backlog_gives_up() {
+        assert_eq!(attempts(3, |_| Err(true)), (vec![0; 4], 0, 3));
+    }
+}

@@ -1,0 +1,128 @@
+//! Sends diagnostic commands to HotSpot through its attach socket. `jcmd` does the same, but is a JVM that must start each time.
+
+use std::fs::{self, File, Permissions};
+use std::io::{self, Read, Write};
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::{FileTypeExt, MetadataExt, PermissionsExt};
+use std::os::unix::net::UnixStream;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
+use crate::problem::{Problem, Reason};
+use crate::process::{self, Process};
+use crate::tool::{summary, wait_for};
+
+const SOCKET_TIMEOUT: Duration = Duration::from_secs(5);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(20);
+const MAX_ANSWER_BYTES: u64 = 64 << 10;
+
+pub(super) struct Jvm {
+    process: Process,
+    /// Its `/tmp`. The handle outlasts the process, so the last recording can be read in a container, too.
+    tmp: File,
+    socket: String,
+    user: u32,
+}
+
+/// Removes its file when it is dropped.
+pub(super) struct Created(PathBuf);
+
+impl Drop for Created {
+    fn drop(&mut self) {
+        let _ = fs::remove_file(&self.0);
+    }
+}
+
+impl Jvm {
+    pub(super) fn attach(process: Process) -> Result<Jvm, Problem> {
+        let failed = |error| Problem::io("open /tmp of the JVM", &error);
+        let inner_pid = process::inner_pid(process.pid);
+        let jvm = Jvm {
+            process,
+            tmp: File::open(process.path("root/tmp/.")).map_err(failed)?,
+            socket: format!(".java_pid{inner_pid}"),
+            user: fs::metadata(process.path("")).map_err(failed)?.uid(),
+        };
+        if jvm.connect().is_ok() {
+            return Ok(jvm);
+        }
+        let options = [process.list("cmdline"), process.list("environ")].concat();
+        if options.iter().any(|option| option.contains("-XX:+DisableAttachMechanism")) {
+            return Err(Problem::new(
+                Reason::Permission,
+                "the JVM allows no profiler: remove -XX:+DisableAttachMechanism",
+            ));
+        }
+        // With this file, SIGQUIT makes HotSpot open its socket. It would end any other process, and a JVM that is still starting.
+        let _request = jvm.create(&format!(".attach_pid{inner_pid}"), "")?;
+        if !jvm.handles_sigquit() {
+            return Err(Problem::new(Reason::Profiler, "the process is no HotSpot JVM, or has not started it yet"));
+        }
+        let asked = kill(Pid::from_raw(process.pid.cast_signed()), Signal::SIGQUIT);
+        asked.map_err(|errno| Problem::io("signal the JVM", &errno.into()))?;
+        wait_for(SOCKET_TIMEOUT, || jvm.connect().is_ok() || !process.is_alive());
+        Ok(jvm)
+    }
+
+    fn handles_sigquit(&self) -> bool {
+        let process = self.process;
+        let caught = process::status(process.pid, "SigCgt").and_then(|mask| u64::from_str_radix(&mask, 16).ok());
+        let has_thread =
+            |name| process.threads().into_iter().filter_map(|id| process.thread(id)).any(|stat| stat.name == name);
+        // With -Xrs the handler is that of the program, and the JVM opens its socket unasked.
+        caught.is_some_and(|mask| mask >> (Signal::SIGQUIT as u32 - 1) & 1 == 1)
+            && !process.list("cmdline").iter().any(|option| option == "-Xrs")
+            && has_thread("Signal Dispatch")
+            && has_thread("VM Periodic Tas")
+            && process.is_alive()
+    }
+
+    /// Returns our path of a file in `/tmp` of the JVM.
+    pub(super) fn tmp(&self, name: &str) -> PathBuf {
+        PathBuf::from(format!("/proc/self/fd/{}/{name}", self.tmp.as_raw_fd()))
+    }
+
+    pub(super) fn create(&self, name: &str, text: &str) -> Result<Created, Problem> {
+        let created = Created(self.tmp(name));
+        let _ = fs::remove_file(&created.0);
+        let write = |mut file: File| {
+            file.set_permissions(Permissions::from_mode(0o644))?;
+            file.write_all(text.as_bytes())
+        };
+        File::create_new(&created.0)
+            .and_then(write)
+            .map_err(|error| Problem::io("write to /tmp of the JVM", &error))?;
+        Ok(created)
+    }
+
+    fn connect(&self) -> io::Result<UnixStream> {
+        let path = self.tmp(&self.socket);
+        let socket = fs::symlink_metadata(&path)?;
+        if !socket.file_type().is_socket() || socket.uid() != self.user {
+            return Err(io::Error::other("its socket belongs to another user"));
+        }
+        UnixStream::connect(path)
+    }
+
+    /// Returns what the command prints.
+    pub(super) fn command(&self, line: &str) -> Result<String, Problem> {
+        let exchange = |mut socket: UnixStream| {
+            socket.set_read_timeout(Some(COMMAND_TIMEOUT))?;
+            // The version of the protocol, the operation, and its three arguments.
+            socket.write_all(["1", "jcmd", line, "", "", ""].join("\0").as_bytes())?;
+            let mut answer = Vec::new();
+            socket.take(MAX_ANSWER_BYTES).read_to_end(&mut answer)?;
+            Ok(String::from_utf8_lossy(&answer).into_owned())
+        };
+        let answer = self.connect().and_then(exchange).map_err(|error| Problem::io("attach to the JVM", &error))?;
+        // The first line is a status.
+        Ok(answer.split_once('\n').map_or("", |(_, text)| text).to_owned())
+    }
+
+    pub(super) fn summary(&self, answer: &str) -> String {
+        summary(answer, self.process.pid)
+    }
+}

@@ -1,0 +1,34 @@
+//! Profiles running programs with the profilers of their runtimes, for `flamectl record` and `pyroscope.scrape_profiles`.
+//!
+//! A [`Recorder`] has one [`Target`]. `watch` finds its processes, and a `session` drives the profiler of each: `perf`, `python` or
+//! `jvm`. `scrape` reads a URL instead. Each interval becomes `stacks`, which wait in the `backlog` for the [`Sink`]. All of them have
+//! threads of their own, and tell their problems to `status`. `docs/adr/0027-recording.md` has the reasons.
+
+mod account;
+mod backlog;
+mod config;
+mod jvm;
+mod perf;
+mod problem;
+mod process;
+mod python;
+mod recorder;
+mod scrape;
+mod session;
+mod stacks;
+mod status;
+mod stop;
+mod target;
+mod tool;
+mod watch;
+
+pub use backlog::{Recorded, Refusal, Sink};
+pub use config::read_targets;
+pub use perf::{NODE_OPTIONS, remove_node_files};
+pub use problem::{Problem, Reason};
+pub use process::Stat;
+pub use recorder::{Recorder, RecorderParts};
+pub use scrape::http_agent;
+pub use stacks::Stacks;
+pub use status::Status;
+pub use target::{DEFAULT_INTERVAL, ProfileKind, Source, Target};

@@ -1,0 +1,148 @@
+//! Names and lines of native code, from the local files. A file is converted to a lookup table when it has its first sample.
+
+use std::collections::HashMap;
+use std::fs::{self, File};
+use std::io::BufWriter;
+use std::ops::Range;
+use std::os::unix::fs::{FileExt, MetadataExt};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
+
+use flamestore_model::{CodeAddress, MappedBytes, SourceFrame};
+use flamestore_symtab::{Chunk, ConvertOptions, FileInfo, MIN_MEMORY_BYTES, TableIndex, convert, inspect};
+use parking_lot::Mutex;
+
+use crate::perf::stream::Mapping;
+use crate::process::open_regular;
+use crate::stacks::{Frame, Location};
+
+/// Each has up to two open files.
+const MAX_BINARIES: usize = 300;
+
+/// Device, inode, and the time of the last change in seconds and nanoseconds.
+type FileId = (u64, u64, i64, i64);
+
+pub(crate) struct Binaries {
+    scratch_dir: PathBuf,
+    open: Mutex<HashMap<FileId, Arc<Binary>>>,
+    /// One conversion at a time bounds the memory.
+    converting: Mutex<()>,
+}
+
+/// It stays open, so it has names also after it was replaced or deleted.
+pub(super) struct Binary {
+    file: File,
+    /// The root folder of its first process.
+    root: PathBuf,
+    names: OnceLock<Names>,
+}
+
+#[derive(Default)]
+struct Names {
+    build_id: String,
+    table: Option<(TableIndex, File)>,
+}
+
+/// The chunk of the last lookup, with its binary and its position in the table.
+pub(super) type LastChunk = Option<(*const Binary, u64, Chunk)>;
+
+impl Binaries {
+    pub(crate) fn new(scratch_dir: PathBuf) -> Self {
+        Binaries { scratch_dir, open: Mutex::default(), converting: Mutex::default() }
+    }
+
+    /// Opens the file that a process has mapped at these addresses.
+    pub(super) fn open(&self, pid: u32, addresses: Range<u64>, path: &str) -> Option<Arc<Binary>> {
+        let of_process = |name: &str| PathBuf::from(format!("/proc/{pid}/{name}"));
+        let root = Some(of_process("root")).filter(|root| root.exists()).unwrap_or_else(|| "/".into());
+        let relative = path.strip_prefix('/')?;
+        let file = match fs::read_link(of_process("exe")) {
+            Ok(program) if program == Path::new(path) => File::open(of_process("exe")).ok(),
+            _ if path.ends_with(" (deleted)") => {
+                let link = of_process(&format!("map_files/{:x}-{:x}", addresses.start, addresses.end));
+                File::open(link.metadata().ok().filter(fs::Metadata::is_file).map(|_| link)?).ok()
+            }
+            _ => None,
+        };
+        let file = file.or_else(|| open_regular(root.join(relative)).or_else(|_| open_regular(path)).ok())?;
+        let metadata = file.metadata().ok()?;
+        let key = (metadata.dev(), metadata.ino(), metadata.mtime(), metadata.mtime_nsec());
+        let mut open = self.open.lock();
+        if !open.contains_key(&key) {
+            // A deleted file takes space on its disk as long as it is open.
+            let is_full = open.len() >= MAX_BINARIES;
+            let is_linked = |binary: &Binary| binary.file.metadata().is_ok_and(|metadata| metadata.nlink() > 0);
+            open.retain(|_, binary| Arc::strong_count(binary) > 1 || (!is_full && is_linked(binary)));
+            if open.len() < MAX_BINARIES {
+                open.insert(key, Arc::new(Binary { file, root, names: OnceLock::new() }));
+            }
+        }
+        open.get(&key).cloned()
+    }
+
+    /// Lookups are fastest in the order of their addresses.
+    pub(super) fn locate(&self, mapping: &Mapping, address: u64, last: &mut LastChunk) -> Arc<Location> {
+        if mapping.path.starts_with('[') {
+            return Location::named(&mapping.path);
+        }
+        let names = mapping.binary.as_ref().map(|binary| (binary, binary.names.get_or_init(|| self.names(binary))));
+        let frames = names.and_then(|(binary, names)| {
+            let (index, table) = names.table.as_ref()?;
+            let bytes = |bytes: u64| u32::try_from(bytes).unwrap_or(u32::MAX);
+            let around = MappedBytes { before: bytes(address - mapping.start), after: bytes(mapping.limit - address) };
+            let address =
+                index.address(CodeAddress::Offset((address - mapping.start).checked_add(mapping.offset)?, around))?;
+            let range = index.chunk_of(address)?;
+            if last.as_ref().is_none_or(|(of, start, _)| (*of, *start) != (Arc::as_ptr(binary), range.start)) {
+                *last = Some((Arc::as_ptr(binary), range.start, Chunk::decode(&read(table, range)?).ok()?));
+            }
+            Some(last.as_ref()?.2.frames(address)).filter(|frames| !frames.is_empty())
+        });
+        let frame = |SourceFrame { function, file, line, start_line }| Frame {
+            function,
+            file,
+            line: line.into(),
+            start_line: start_line.into(),
+        };
+        Arc::new(match frames {
+            Some(frames) => Location::Named(frames.into_iter().map(frame).collect()),
+            None => Location::Address {
+                address,
+                start: mapping.start,
+                limit: mapping.limit,
+                offset: mapping.offset,
+                file: mapping.path.clone(),
+                build_id: names.map(|(_, names)| names.build_id.clone()).unwrap_or_default(),
+            },
+        })
+    }
+
+    fn names(&self, binary: &Binary) -> Names {
+        let Ok(info) = inspect(&binary.file) else { return Names::default() };
+        let _one_at_a_time = self.converting.lock();
+        let table = debug_file(binary, &info).and_then(|file| self.table(&file)).or_else(|| self.table(&binary.file));
+        Names { build_id: info.build_id.map(|id| id.to_string()).unwrap_or_default(), table }
+    }
+
+    fn table(&self, file: &File) -> Option<(TableIndex, File)> {
+        let scratch = || fs::create_dir_all(&self.scratch_dir).and_then(|()| tempfile::tempfile_in(&self.scratch_dir));
+        let options = ConvertOptions { max_memory_bytes: MIN_MEMORY_BYTES, scratch: &scratch, is_cancelled: &|| false };
+        let table = scratch().ok()?;
+        let converted = convert(file, &options, &mut BufWriter::new(&table)).ok()?;
+        Some((TableIndex::decode(&read(&table, converted.index)?).ok()?, table))
+    }
+}
+
+/// Returns the file of a debug package, if it has better names.
+fn debug_file(binary: &Binary, info: &FileInfo) -> Option<File> {
+    let (first, rest) = info.build_id.as_ref()?.as_str().split_at_checked(2)?;
+    let path = format!("usr/lib/debug/.build-id/{first}/{rest}.debug");
+    let open = |root: &Path| File::open(Some(root.join(&path)).filter(|path| path.is_file())?).ok();
+    let file = open(&binary.root).or_else(|| open(Path::new("/")))?;
+    inspect(&file).is_ok_and(|debug| debug.build_id == info.build_id && debug.quality > info.quality).then_some(file)
+}
+
+fn read(table: &File, range: Range<u64>) -> Option<Vec<u8>> {
+    let mut bytes = vec![0; usize::try_from(range.end - range.start).ok()?];
+    table.read_exact_at(&mut bytes, range.start).ok().map(|()| bytes)
+}

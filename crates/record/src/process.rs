@@ -1,0 +1,268 @@
+//! What `/proc` tells about a process.
+
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, Read};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+
+use nix::libc::{O_NOFOLLOW, O_NONBLOCK};
+
+/// The unit of times in `/proc`, on every architecture that has the profilers.
+const TICK_NANOS: i64 = 10_000_000;
+const MAX_TEXT_BYTES: u64 = 256 << 10;
+/// The kernel cuts the name of a process to this length.
+const MAX_COMM_BYTES: usize = 15;
+const VERSION_VARIABLES: [&str; 3] = ["SERVICE_VERSION", "APP_VERSION", "DD_VERSION"];
+/// Options of interpreters whose value is the next argument.
+const OPTIONS_WITH_VALUES: [&str; 8] = ["-cp", "-classpath", "--class-path", "-p", "-X", "-W", "-r", "--require"];
+
+/// A process or a thread at one moment.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Stat {
+    pub name: String,
+    pub state: char,
+    pub(crate) parent: u32,
+    pub(crate) user_nanos: i64,
+    pub(crate) system_nanos: i64,
+    threads: u64,
+    start_ticks: u64,
+}
+
+impl Stat {
+    pub fn of(pid: u32) -> Option<Stat> {
+        Stat::parse(&text(format!("/proc/{pid}/stat")).ok()?)
+    }
+
+    fn parse(text: &str) -> Option<Stat> {
+        let (name, rest) = text.split_once('(')?.1.rsplit_once(") ")?;
+        let fields: Vec<&str> = rest.split(' ').collect();
+        // The numbers of proc(5).
+        let field = |number: usize| fields.get(number - 3)?.parse::<u64>().ok();
+        let nanos = |number| Some(i64::try_from(field(number)?).ok()?.saturating_mul(TICK_NANOS));
+        Some(Stat {
+            name: name.to_owned(),
+            state: rest.chars().next()?,
+            parent: u32::try_from(field(4)?).ok()?,
+            user_nanos: nanos(14)?,
+            system_nanos: nanos(15)?,
+            threads: field(20)?,
+            start_ticks: field(22)?,
+        })
+    }
+
+    pub fn has_exited(&self) -> bool {
+        matches!(self.state, 'Z' | 'X') && self.threads <= 1
+    }
+
+    pub(crate) fn cpu_nanos(&self) -> i64 {
+        self.user_nanos.saturating_add(self.system_nanos)
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Runtime {
+    Native,
+    Node,
+    Python,
+    Jvm,
+}
+
+impl Runtime {
+    fn of_program(name: &str) -> Runtime {
+        let is_version = |rest: &str| rest.is_empty() || rest.starts_with(|c: char| c.is_ascii_digit());
+        match name {
+            "java" => Runtime::Jvm,
+            "node" | "nodejs" => Runtime::Node,
+            _ if name.strip_prefix("python").is_some_and(is_version) => Runtime::Python,
+            _ => Runtime::Native,
+        }
+    }
+}
+
+/// A process. Another one that gets its id later is a different one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) struct Process {
+    pub(crate) pid: u32,
+    start_ticks: u64,
+}
+
+impl Process {
+    pub(crate) fn find(pid: u32) -> Option<(Process, Stat)> {
+        Stat::of(pid)
+            .filter(|stat| !stat.has_exited())
+            .map(|stat| (Process { pid, start_ticks: stat.start_ticks }, stat))
+    }
+
+    pub(crate) fn all() -> Vec<(Process, Stat)> {
+        numbers_in("/proc").into_iter().filter_map(Process::find).collect()
+    }
+
+    pub(crate) fn path(self, name: &str) -> PathBuf {
+        PathBuf::from(format!("/proc/{}/{name}", self.pid))
+    }
+
+    pub(crate) fn stat(self) -> Option<Stat> {
+        Stat::of(self.pid).filter(|stat| stat.start_ticks == self.start_ticks)
+    }
+
+    pub(crate) fn is_alive(self) -> bool {
+        self.stat().is_some_and(|stat| !stat.has_exited())
+    }
+
+    pub(crate) fn threads(self) -> Vec<u32> {
+        numbers_in(self.path("task"))
+    }
+
+    pub(crate) fn thread(self, id: u32) -> Option<Stat> {
+        Stat::parse(&text(self.path(&format!("task/{id}/stat"))).ok()?)
+    }
+
+    pub(crate) fn program(self) -> Option<PathBuf> {
+        fs::read_link(self.path("exe")).ok()
+    }
+
+    /// Returns the texts of `cmdline` or `environ`.
+    pub(crate) fn list(self, file: &str) -> Vec<String> {
+        text(self.path(file)).unwrap_or_default().split_terminator('\0').map(str::to_owned).collect()
+    }
+
+    /// Whether the process, its program, or the script, module or archive of an interpreter has this name.
+    pub(crate) fn is_named(self, stat: &Stat, name: &str) -> bool {
+        has_name(&stat.name, &self.list("cmdline"), name)
+    }
+
+    pub(crate) fn runtime(self) -> io::Result<Runtime> {
+        let program = fs::read_link(self.path("exe"))?;
+        let name = program.to_string_lossy();
+        match Runtime::of_program(file_name(name.trim_end_matches(" (deleted)"))) {
+            Runtime::Native => {
+                let libraries =
+                    [("/libjvm.so", Runtime::Jvm), ("/libpython", Runtime::Python), ("/libnode.so", Runtime::Node)];
+                Ok(self.first_mapped(&libraries)?.unwrap_or(Runtime::Native))
+            }
+            runtime => Ok(runtime),
+        }
+    }
+
+    /// Returns the value for the first mapped file whose path has one of the texts.
+    pub(crate) fn first_mapped<T: Copy>(self, texts: &[(&str, T)]) -> io::Result<Option<T>> {
+        let lines = BufReader::new(File::open(self.path("maps"))?).split(b'\n').map_while(Result::ok);
+        let find = |line: &str| texts.iter().find(|(text, _)| line.contains(text)).map(|(_, value)| *value);
+        Ok(lines.into_iter().find_map(|line| find(&String::from_utf8_lossy(&line))))
+    }
+
+    /// Returns the version in the environment, or else the start of the build id of a native program.
+    pub(crate) fn version(self) -> Option<String> {
+        version_in(&self.list("environ")).or_else(|| {
+            self.runtime().ok().filter(|runtime| *runtime == Runtime::Native)?;
+            let id = flamestore_symtab::inspect(&File::open(self.path("exe")).ok()?).ok()?.build_id?;
+            Some(id.as_str().chars().take(12).collect())
+        })
+    }
+}
+
+/// Returns the last word of a line of `/proc/PID/status`.
+pub(crate) fn status(pid: u32, key: &str) -> Option<String> {
+    let status = text(format!("/proc/{pid}/status")).ok()?;
+    let line = status.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(':'))?;
+    line.split_whitespace().next_back().map(str::to_owned)
+}
+
+/// Returns the id that a process has in its own container.
+pub(crate) fn inner_pid(pid: u32) -> u32 {
+    status(pid, "NSpid").and_then(|text| text.parse().ok()).unwrap_or(pid)
+}
+
+pub(crate) fn host_name() -> String {
+    text("/proc/sys/kernel/hostname").unwrap_or_default().trim().to_owned()
+}
+
+/// Opens a file whose name the profiled process controls, so it may be a link or a pipe instead.
+pub(crate) fn open_regular(path: impl AsRef<Path>) -> io::Result<File> {
+    let file = File::options().read(true).custom_flags(O_NOFOLLOW | O_NONBLOCK).open(path)?;
+    if file.metadata()?.is_file() { Ok(file) } else { Err(io::Error::other("it is not a regular file")) }
+}
+
+pub(crate) fn file_name(path: &str) -> &str {
+    path.rsplit('/').next().unwrap_or(path)
+}
+
+fn has_name(comm: &str, arguments: &[String], name: &str) -> bool {
+    // Threads of the kernel have no arguments.
+    let Some((program, rest)) = arguments.split_first() else { return false };
+    let mut rest = rest.iter();
+    let mut script = None;
+    if Runtime::of_program(file_name(program)) != Runtime::Native {
+        while let Some(word) = rest.next().filter(|word| !matches!(word.as_str(), "-c" | "-e")) {
+            if OPTIONS_WITH_VALUES.contains(&word.as_str()) {
+                rest.next();
+            } else if !word.starts_with('-') {
+                script = Some(word);
+                break;
+            }
+        }
+    }
+    let mut names = [Some(program), script].into_iter().flatten().map(|path| file_name(path));
+    let is_cut = comm.len() == MAX_COMM_BYTES && names.clone().any(|full| full.starts_with(comm));
+    (comm == name && !is_cut) || names.any(|full| full == name)
+}
+
+fn version_in(environment: &[String]) -> Option<String> {
+    let variable = |name: &str| environment.iter().find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='));
+    let attributes = variable("OTEL_RESOURCE_ATTRIBUTES").unwrap_or_default().split(',');
+    let of_otel = attributes.filter_map(|pair| pair.trim().strip_prefix("service.version="));
+    let mut versions = of_otel.chain(VERSION_VARIABLES.into_iter().filter_map(variable));
+    versions.find(|version| !version.is_empty()).map(|version| version.chars().take(128).collect())
+}
+
+fn text(path: impl AsRef<Path>) -> io::Result<String> {
+    let mut bytes = Vec::with_capacity(1024);
+    File::open(path)?.take(MAX_TEXT_BYTES).read_to_end(&mut bytes)?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+fn numbers_in(dir: impl AsRef<Path>) -> Vec<u32> {
+    let entries = fs::read_dir(dir).into_iter().flatten().flatten();
+    entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn words(line: &str) -> Vec<String> {
+        line.split_whitespace().map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn a_name_may_look_like_the_fields_after_it() {
+        let stat = Stat::parse("7 (a) Z (b) S 3 7 7 0 -1 0 0 0 0 0 25 5 0 0 20 0 4 0 900 0 0\n").unwrap();
+        assert_eq!((stat.name.as_str(), stat.state, stat.parent), ("a) Z (b", 'S', 3));
+        assert_eq!((stat.cpu_nanos(), stat.start_ticks), (300_000_000, 900));
+    }
+
+    #[test]
+    fn a_name_is_that_of_the_program_or_its_script_and_never_of_another_argument() {
+        for (comm, line, name, matches) in [
+            ("shop", "/bin/shop --port 1", "shop", true),
+            ("shop", "/bin/shop", "sho", false),
+            ("vim", "vim shop", "shop", false),
+            ("shop", "", "shop", false),
+            ("python3", "python3 -X dev -u /app/shop.py", "shop.py", true),
+            ("python3", "python3 lint.py shop.py", "shop.py", false),
+            ("java", "java -cp lib.jar com.Shop", "com.Shop", true),
+            ("java", "java -Xmx1g -jar /app/shop.jar", "shop.jar", true),
+            ("a-very-long-nam", "./a-very-long-name", "a-very-long-name", true),
+            ("a-very-long-nam", "./a-very-long-name", "a-very-long-nam", false),
+        ] {
+            assert_eq!(has_name(comm, &words(line), name), matches, "{name} in {line}");
+        }
+    }
+
+    #[test]
+    fn the_version_of_opentelemetry_is_preferred() {
+        let environment = words("APP_VERSION=2 OTEL_RESOURCE_ATTRIBUTES=a=b,service.version=1.4 SERVICE_VERSION=");
+        assert_eq!(version_in(&environment).as_deref(), Some("1.4"));
+        assert_eq!(version_in(&words("SERVICE_VERSION= APP_VERSION=2")).as_deref(), Some("2"));
+    }
+}

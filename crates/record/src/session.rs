@@ -1,0 +1,186 @@
+//! Drives the profiler of one process: takes a profile in each interval, and starts it again if it fails.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::mpsc::Sender;
+use std::time::Duration;
+
+use flamestore_model::labels::names;
+
+use crate::jvm::{self, FlightRecorder};
+use crate::perf::Perf;
+use crate::problem::{Problem, Reason};
+use crate::process::{self, Process, Runtime};
+use crate::python::PySpy;
+use crate::recorder::Recording;
+use crate::stacks::Stacks;
+use crate::status::Reporter;
+use crate::stop::Stop;
+use crate::target::ProfileKind;
+use crate::watch::Claimed;
+
+const TICK: Duration = Duration::from_millis(100);
+const MAX_WAIT: Duration = Duration::from_secs(60);
+/// A runtime that is starting refuses profilers, and a command may still turn out to need another one.
+const SETTLING: Duration = Duration::from_millis(1500);
+
+pub(crate) trait Profiler {
+    /// Called in every tick.
+    fn is_running(&mut self) -> bool;
+
+    /// Returns the profiles since the last call, without their times. Unless it `is_last`, the profiler goes on.
+    fn take(&mut self, is_last: bool) -> Result<Taken, Problem>;
+}
+
+#[derive(Default)]
+pub(crate) struct Taken {
+    pub(crate) profiles: Vec<(ProfileKind, Stacks)>,
+    pub(crate) problems: Vec<Problem>,
+}
+
+pub(crate) struct Session {
+    pub(crate) recording: Arc<Recording>,
+    pub(crate) process: Process,
+    pub(crate) runtime: Runtime,
+    /// Whether the process has started during the recording.
+    pub(crate) is_new: bool,
+    /// Set for the session of a command, which also has its native descendants.
+    pub(crate) claimed: Option<Claimed>,
+    pub(crate) stop: Stop,
+}
+
+impl Session {
+    /// Runs until the process ends or `stop` is set. Drops `attaching` after the first attempt to start the profiler.
+    pub(crate) fn run(&self, attaching: Option<Sender<()>>) {
+        if self.kinds().any(|kind| self.recording.target.wants(kind)) {
+            self.keep_recording(attaching);
+        } else {
+            drop(attaching);
+            self.stop.wait(SETTLING);
+            self.report(false, Vec::new());
+            self.stop.wait(Duration::MAX);
+        }
+        self.recording.board.report(self.reporter(), false, Vec::new());
+    }
+
+    fn keep_recording(&self, mut attaching: Option<Sender<()>>) {
+        let clock = &self.recording.parts.clock;
+        let (started, mut wait) = (clock.monotonic_nanos(), TICK);
+        loop {
+            let (attempt, start_nanos) = (clock.monotonic_nanos(), clock.now_nanos());
+            let profiler = self.start(self.is_new && clock.since(started) < SETTLING);
+            drop(attaching.take());
+            let failure = profiler.and_then(|mut profiler| self.record(&mut *profiler, start_nanos, attempt)).err();
+            if clock.since(attempt) > MAX_WAIT {
+                wait = TICK;
+            }
+            if clock.since(started) >= SETTLING && self.process.is_alive() {
+                self.report(false, failure.iter().cloned().collect());
+            }
+            if self.stop.wait(wait) || !self.process.is_alive() {
+                // A short command must tell what it lacked, too. Other failures may be due to its end.
+                return self.report(false, failure.into_iter().filter(|why| why.reason != Reason::Profiler).collect());
+            }
+            wait = (wait * 2).min(MAX_WAIT);
+        }
+    }
+
+    fn start(&self, is_new: bool) -> Result<Box<dyn Profiler>, Problem> {
+        let Session { recording, process, .. } = self;
+        Ok(match self.runtime {
+            Runtime::Native | Runtime::Node => Box::new(Perf::start(recording, *process, self.claimed.as_ref())?),
+            Runtime::Python => Box::new(PySpy::start(*process, is_new, recording.target.interval)?),
+            Runtime::Jvm => Box::new(FlightRecorder::start(recording.clone(), *process, is_new)?),
+        })
+    }
+
+    /// Submits profiles until the profiler, the process or the session ends. The first one starts at the given times.
+    fn record(&self, profiler: &mut dyn Profiler, mut start_nanos: i64, mut started: u64) -> Result<(), Problem> {
+        let (clock, target) = (&self.recording.parts.clock, &self.recording.target);
+        let (host, mut version) = (process::host_name(), Version::default());
+        let instance = format!("{host}:{}", self.process.pid);
+        let mut has_reported = false;
+        loop {
+            let is_last = loop {
+                version.update(self.process);
+                let is_last = self.stop.wait(TICK) || !self.process.is_alive();
+                if !profiler.is_running() || is_last || clock.since(started) >= target.interval {
+                    break is_last;
+                }
+                // A profiler that fails at once must not clear its problem for a moment.
+                if !has_reported && clock.since(started) >= SETTLING {
+                    self.report(true, Vec::new());
+                    has_reported = true;
+                }
+            };
+            let (end_nanos, ended) = (clock.now_nanos(), clock.monotonic_nanos());
+            let Taken { profiles, problems } = profiler.take(is_last)?;
+            let labels = [
+                ("host", host.as_str()),
+                ("instance", &instance),
+                ("version", &version.text),
+                (names::SPY, self.spy()),
+            ];
+            for (kind, mut stacks) in profiles.into_iter().filter(|(kind, _)| target.wants(*kind)) {
+                (stacks.start_nanos, stacks.duration_nanos) =
+                    (start_nanos, ended.saturating_sub(started).cast_signed());
+                self.recording.submit(kind, &stacks, &labels);
+            }
+            self.report(true, problems);
+            if is_last || !profiler.is_running() {
+                return Ok(());
+            }
+            (start_nanos, started, has_reported) = (end_nanos, ended, true);
+        }
+    }
+
+    fn kinds(&self) -> impl Iterator<Item = ProfileKind> {
+        let all = jvm::EVENTS.into_iter().map(|(kind, ..)| kind);
+        all.filter(|kind| self.runtime == Runtime::Jvm || *kind == ProfileKind::Cpu)
+    }
+
+    fn spy(&self) -> &'static str {
+        match self.runtime {
+            Runtime::Native | Runtime::Node => "perf",
+            Runtime::Python => "pyspy",
+            Runtime::Jvm => "javaspy",
+        }
+    }
+
+    fn reporter(&self) -> Reporter {
+        if self.claimed.is_some() { Reporter::Tree } else { Reporter::Process(self.process.pid) }
+    }
+
+    /// Adds the profile types that the runtime lacks.
+    fn report(&self, is_recording: bool, mut problems: Vec<Problem>) {
+        let wanted = self.recording.target.kinds.iter();
+        for kind in wanted.filter(|wanted| self.kinds().all(|kind| kind != **wanted)) {
+            let advice = "use its SDK, or for Go the URL of /debug/pprof";
+            let message = format!("the profiler of this runtime gives no {} profiles: {advice}", kind.as_str());
+            problems.push(Problem::new(Reason::ProfileType, message));
+        }
+        // A command that runs Python or a JVM does not need perf.
+        if self.claimed.as_ref().is_some_and(|claimed| !claimed.is_empty()) {
+            problems.clear();
+        }
+        self.recording.board.report(self.reporter(), is_recording, problems);
+    }
+}
+
+/// The version of a process, which changes if it executes another program.
+#[derive(Default)]
+struct Version {
+    program: Option<PathBuf>,
+    text: String,
+}
+
+impl Version {
+    fn update(&mut self, process: Process) {
+        let program = process.program();
+        // A command starts as a copy of the recorder.
+        if program.is_some() && program != self.program && program != std::env::current_exe().ok() {
+            self.text = process.version().unwrap_or_default();
+        }
+        self.program = program;
+    }
+}

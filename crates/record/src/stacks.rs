@@ -1,0 +1,270 @@
+//! A profile whose rows can be added and subtracted.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use flamestore_model::Fault;
+use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
+use flamestore_pprof::{Mapping, Profile, StrRef, ValueType};
+
+/// The time between two samples. 99 Hz does not keep step with timers of the program.
+pub(crate) const PERIOD_NANOS: i64 = 1_000_000_000 / 99;
+pub(crate) const MAX_PPROF_BYTES: usize = 32 << 20;
+/// A merged profile keeps only the leaves of further stacks.
+const MAX_MERGED_ROWS: usize = 50_000;
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(crate) struct Frame {
+    pub(crate) function: Arc<str>,
+    pub(crate) file: Arc<str>,
+    pub(crate) line: i64,
+    pub(crate) start_line: i64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(crate) enum Location {
+    /// The innermost inlined call is first.
+    Named(Vec<Frame>),
+    /// The server can name it later, by the build id.
+    Address { address: u64, start: u64, limit: u64, offset: u64, file: String, build_id: String },
+}
+
+impl Location {
+    pub(crate) fn new(function: &str, file: &str, line: i64) -> Arc<Location> {
+        Arc::new(Location::Named(vec![Frame { function: function.into(), file: file.into(), line, start_line: 0 }]))
+    }
+
+    pub(crate) fn named(function: &str) -> Arc<Location> {
+        Location::new(function, "", 0)
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+struct Row {
+    /// The leaf is first.
+    stack: Vec<Arc<Location>>,
+    labels: Vec<(String, String)>,
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct Stacks {
+    /// Types and units.
+    columns: Vec<(String, String)>,
+    period_type: (String, String),
+    period: i64,
+    pub(crate) start_nanos: i64,
+    pub(crate) duration_nanos: i64,
+    rows: HashMap<Row, Vec<i64>>,
+}
+
+/// Whether Go counts this sample type from the start of the process.
+fn is_cumulative(kind: &str) -> bool {
+    matches!(kind, "alloc_objects" | "alloc_space" | "contentions" | "delay")
+}
+
+/// Whether this sample type describes a moment.
+fn is_level(kind: &str) -> bool {
+    matches!(kind, "inuse_objects" | "inuse_space" | "goroutine")
+}
+
+impl Stacks {
+    pub(crate) fn cpu() -> Self {
+        let cpu = ("cpu".to_owned(), "nanoseconds".to_owned());
+        Stacks { columns: vec![cpu.clone()], period_type: cpu, period: PERIOD_NANOS, ..Stacks::default() }
+    }
+
+    /// Reads a pprof, which may be compressed with gzip.
+    pub fn decode(pprof: &[u8]) -> Result<Self, Fault> {
+        let profile = flamestore_pprof::decode(pprof, MAX_PPROF_BYTES)?;
+        let text = |text: StrRef| profile.str(text).to_owned();
+        let pair = |of: &ValueType| (text(of.kind), text(of.unit));
+        let mut stacks = Stacks {
+            columns: profile.sample_types.iter().map(pair).collect(),
+            period_type: pair(&profile.period_type),
+            period: profile.period,
+            start_nanos: profile.time_nanos,
+            duration_nanos: profile.duration_nanos,
+            rows: HashMap::new(),
+        };
+        let locations = locations(&profile);
+        for (at, sample) in profile.samples.iter().enumerate() {
+            let stack = profile.locations_of(sample).iter().filter_map(|at| locations.get(*at as usize).cloned());
+            let texts = profile.labels_of(sample).iter().filter(|label| label.text.len > 0);
+            let labels = texts.map(|label| (text(label.key), text(label.text))).collect();
+            stacks.add_row(Row { stack: stack.collect(), labels }, profile.values_of(at));
+        }
+        Ok(stacks)
+    }
+
+    /// Adds to a profile with one column. The leaf is first.
+    pub(crate) fn add(&mut self, stack: Vec<Arc<Location>>, value: i64) {
+        self.add_row(Row { stack, labels: Vec::new() }, &[value]);
+    }
+
+    fn add_row(&mut self, row: Row, values: &[i64]) {
+        let sums = self.rows.entry(row).or_insert_with(|| vec![0; self.columns.len()]);
+        sums.iter_mut().zip(values).for_each(|(sum, value)| *sum = sum.saturating_add(*value));
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.rows.values().flatten().all(|value| *value == 0)
+    }
+
+    /// Multiplies a profile with one column, so that it has this total.
+    pub(crate) fn scale_to(&mut self, total: i64) {
+        let own: i128 = self.rows.values().flatten().map(|value| i128::from(*value)).sum();
+        for value in self.rows.values_mut().flatten() {
+            *value = (i128::from(*value) * i128::from(total)).checked_div(own).unwrap_or(0) as i64;
+        }
+    }
+
+    /// Returns what the cumulative columns have gained since `before`, with the other columns as they are. Without `before`
+    /// nothing is known to be new. Go never forgets a stack, so a lower value means a new process, in which everything is new.
+    pub(crate) fn since(&self, before: Option<&Stacks>) -> Stacks {
+        let columns: Vec<usize> = (0..self.columns.len()).filter(|at| is_cumulative(&self.columns[*at].0)).collect();
+        let mut gain = self.clone();
+        let before = before.filter(|before| before.columns == self.columns).unwrap_or(self);
+        let has_fallen = |(row, old): (&Row, &Vec<i64>)| {
+            let new = self.rows.get(row);
+            columns.iter().any(|at| new.map_or(0, |new| new[*at]) < old[*at])
+        };
+        if !before.rows.iter().any(has_fallen) {
+            for (row, old) in &before.rows {
+                let Some(new) = gain.rows.get_mut(row) else { continue };
+                columns.iter().for_each(|at| new[*at] = new[*at].saturating_sub(old[*at]));
+            }
+        }
+        gain
+    }
+
+    /// Adds a later profile with the same columns. Levels are those of the later one.
+    pub fn merge(&mut self, later: Stacks) {
+        if self.columns.is_empty() {
+            *self = later;
+            return;
+        }
+        for at in (0..self.columns.len()).filter(|at| is_level(&self.columns[*at].0)) {
+            self.rows.values_mut().for_each(|values| values[at] = 0);
+        }
+        let end = |stacks: &Stacks| stacks.start_nanos.saturating_add(stacks.duration_nanos);
+        let end_nanos = end(self).max(end(&later));
+        self.start_nanos = self.start_nanos.min(later.start_nanos);
+        self.duration_nanos = end_nanos.saturating_sub(self.start_nanos);
+        for (mut row, values) in later.rows {
+            if self.rows.len() >= MAX_MERGED_ROWS && !self.rows.contains_key(&row) {
+                row = Row { stack: row.stack.first().cloned().into_iter().collect(), labels: Vec::new() };
+            }
+            self.add_row(row, &values);
+        }
+    }
+
+    /// Returns an uncompressed pprof.
+    pub fn encode(&self) -> Vec<u8> {
+        let mut out = PprofWriter::new();
+        self.columns.iter().for_each(|(kind, unit)| out.sample_type(kind, unit));
+        out.period(&self.period_type.0, &self.period_type.1, self.period);
+        out.time_nanos(self.start_nanos);
+        out.duration_nanos(self.duration_nanos);
+        let mut ids = HashMap::new();
+        for (row, values) in self.rows.iter().filter(|(_, values)| values.iter().any(|value| *value != 0)) {
+            let id = |location| *ids.entry(Arc::as_ptr(location)).or_insert_with(|| write(location, &mut out));
+            let stack: Vec<u64> = row.stack.iter().map(id).collect();
+            let labels: Vec<_> = row.labels.iter().map(|(key, text)| EncodedLabel::Text { key, text }).collect();
+            out.sample(&stack, values, &labels);
+        }
+        out.finish()
+    }
+}
+
+fn locations(profile: &Profile) -> Vec<Arc<Location>> {
+    let text = |text| Arc::<str>::from(profile.str(text));
+    let functions: Vec<_> = profile.functions.iter().map(|f| (text(f.name), text(f.filename), f.start_line)).collect();
+    let frame = |line: &flamestore_pprof::Line| {
+        let (function, file, start_line) = functions.get(line.function as usize)?.clone();
+        Some(Frame { function, file, line: line.line, start_line })
+    };
+    let location = |location: &flamestore_pprof::Location| {
+        let lines = profile.lines.get(location.first_line as usize..location.end_line as usize).unwrap_or_default();
+        let frames: Vec<Frame> = lines.iter().filter_map(frame).collect();
+        match profile.mappings.get(location.mapping as usize) {
+            _ if !frames.is_empty() => Arc::new(Location::Named(frames)),
+            Some(mapping) => Arc::new(Location::Address {
+                address: location.address,
+                start: mapping.memory_start,
+                limit: mapping.memory_limit,
+                offset: mapping.file_offset,
+                file: profile.str(mapping.filename).to_owned(),
+                build_id: profile.str(mapping.build_id).to_owned(),
+            }),
+            None => Location::named("[unknown]"),
+        }
+    };
+    profile.locations.iter().map(location).collect()
+}
+
+fn write(location: &Location, out: &mut PprofWriter) -> u64 {
+    match location {
+        Location::Named(frames) => {
+            let line = |frame: &Frame| {
+                let (name, file) = (out.string(&frame.function), out.string(&frame.file));
+                (out.function(name, name, file, frame.start_line), frame.line)
+            };
+            let lines: Vec<_> = frames.iter().map(line).collect();
+            out.location(0, 0, &lines, false)
+        }
+        Location::Address { address, start, limit, offset, file, build_id } => {
+            let none = StrRef::default();
+            let (memory_start, memory_limit, file_offset) = (*start, *limit, *offset);
+            let mapping = Mapping { memory_start, memory_limit, file_offset, filename: none, build_id: none, flags: 0 };
+            let (file, build_id) = (out.string(file), out.string(build_id));
+            let mapping = out.mapping(&mapping, file, build_id);
+            out.location(mapping, *address, &[], false)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Functions with their allocated bytes and those in use.
+    fn heap(rows: &[(&str, i64, i64)]) -> Stacks {
+        let mut out = PprofWriter::new();
+        out.sample_type("alloc_space", "bytes");
+        out.sample_type("inuse_space", "bytes");
+        for (function, allocated, in_use) in rows {
+            let frame = out.frame(function);
+            out.sample(&[frame], &[*allocated, *in_use], &[]);
+        }
+        Stacks::decode(&out.finish()).unwrap()
+    }
+
+    fn stored(stacks: &Stacks) -> HashMap<Row, Vec<i64>> {
+        Stacks::decode(&stacks.encode()).unwrap().rows
+    }
+
+    #[test]
+    fn only_cumulative_columns_become_differences() {
+        let first = heap(&[("a", 100, 7), ("b", 50, 0)]);
+        assert_eq!(stored(&first.since(None)), heap(&[("a", 0, 7)]).rows);
+        let second = heap(&[("a", 90, 1), ("a", 40, 2), ("b", 50, 0), ("c", 5, 5)]);
+        assert_eq!(stored(&second.since(Some(&first))), heap(&[("a", 30, 3), ("c", 5, 5)]).rows);
+    }
+
+    #[test]
+    fn after_a_restart_everything_is_new() {
+        let before = heap(&[("a", 100, 7), ("b", 50, 0)]);
+        for after in [heap(&[("a", 300, 1), ("b", 49, 0)]), heap(&[("a", 300, 1)])] {
+            assert_eq!(after.since(Some(&before)).rows, after.rows);
+        }
+    }
+
+    #[test]
+    fn a_merge_adds_amounts_and_keeps_the_last_levels() {
+        let mut all = Stacks::default();
+        all.merge(Stacks { start_nanos: 10, duration_nanos: 5, ..heap(&[("a", 1, 7), ("b", 2, 9)]) });
+        all.merge(Stacks { start_nanos: 15, duration_nanos: 5, ..heap(&[("a", 3, 4)]) });
+        assert_eq!(all.rows, heap(&[("a", 4, 4), ("b", 2, 0)]).rows);
+        assert_eq!((all.start_nanos, all.duration_nanos), (10, 10));
+    }
+}

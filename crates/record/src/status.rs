@@ -1,0 +1,79 @@
+//! The state of a target, which its threads report.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use parking_lot::Mutex;
+
+use crate::problem::{Problem, Reason};
+
+/// A target logs this many different messages for each reason.
+const MAX_LOGGED: usize = 8;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Status {
+    /// The processes that are being profiled, or 1 for a URL that answers.
+    pub instances: usize,
+    pub pushed: u64,
+    /// Profiles that did not fit into the backlog, or that the server refused.
+    pub dropped: u64,
+    pub problems: BTreeSet<Problem>,
+}
+
+/// The thread that reports.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Reporter {
+    Target,
+    Backlog,
+    Tree,
+    Process(u32),
+}
+
+pub(crate) struct Board {
+    state: Mutex<State>,
+    log: Box<dyn Fn(&Problem) + Send + Sync>,
+}
+
+#[derive(Default)]
+struct State {
+    reports: BTreeMap<Reporter, (bool, Vec<Problem>)>,
+    logged: BTreeMap<Reason, BTreeSet<String>>,
+    pushed: u64,
+    dropped: u64,
+}
+
+impl Board {
+    pub(crate) fn new(log: impl Fn(&Problem) + Send + Sync + 'static) -> Self {
+        Board { state: Mutex::default(), log: Box::new(log) }
+    }
+
+    /// Replaces the earlier report, and logs the problems that have never been logged.
+    pub(crate) fn report(&self, reporter: Reporter, is_recording: bool, problems: Vec<Problem>) {
+        let mut state = self.state.lock();
+        for problem in &problems {
+            let logged = state.logged.entry(problem.reason).or_default();
+            if logged.len() < MAX_LOGGED && logged.insert(problem.message.clone()) {
+                (self.log)(problem);
+            }
+        }
+        match is_recording || !problems.is_empty() {
+            true => state.reports.insert(reporter, (is_recording, problems)),
+            false => state.reports.remove(&reporter),
+        };
+    }
+
+    pub(crate) fn count(&self, pushed: u64, dropped: u64) {
+        let mut state = self.state.lock();
+        state.pushed += pushed;
+        state.dropped += dropped;
+    }
+
+    pub(crate) fn status(&self) -> Status {
+        let state = self.state.lock();
+        Status {
+            instances: state.reports.values().filter(|(is_recording, _)| *is_recording).count(),
+            pushed: state.pushed,
+            dropped: state.dropped,
+            problems: state.reports.values().flat_map(|(_, problems)| problems).cloned().collect(),
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! What to profile.
+
+use std::fmt;
+use std::ops::RangeInclusive;
+use std::str::FromStr;
+use std::time::Duration;
+
+use flamestore_model::TenantId;
+use http::Uri;
+
+pub const DEFAULT_INTERVAL: Duration = Duration::from_secs(15);
+const INTERVALS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(60);
+const PPROF_PATH: &str = "/debug/pprof";
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Target {
+    pub service: String,
+    pub tenant: TenantId,
+    pub source: Source,
+    /// Empty for all that the source has.
+    pub kinds: Vec<ProfileKind>,
+    /// They replace the labels that the recorder finds.
+    pub labels: Vec<(String, String)>,
+    pub interval: Duration,
+}
+
+impl Target {
+    /// Returns the reason if the target cannot be recorded.
+    pub fn check(&self) -> Result<(), String> {
+        if self.service.trim().is_empty() {
+            return Err("the name of the service is empty".into());
+        }
+        if self.source == Source::Name(String::new()) {
+            return Err("the name of the process is empty".into());
+        }
+        if !INTERVALS.contains(&self.interval) {
+            return Err("the interval must be from 1s to 1m".into());
+        }
+        Ok(())
+    }
+
+    pub(crate) fn wants(&self, kind: ProfileKind) -> bool {
+        self.kinds.is_empty() || self.kinds.contains(&kind)
+    }
+}
+
+/// `Display` omits the credentials of a URL.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Source {
+    Pid(u32),
+    /// All processes of this name, now and later.
+    Name(String),
+    /// A process and its descendants.
+    Tree(u32),
+    /// The folder of `net/http/pprof`, without a last slash.
+    Url(Uri),
+}
+
+impl Source {
+    /// Reads the URL of a service or of its `/debug/pprof`. The error does not repeat it, because it may have a password.
+    pub fn url(text: &str) -> Result<Source, String> {
+        let invalid = || format!("the URL must be like http://[user:password@]host:6060{PPROF_PATH}, without a query");
+        let url: Uri = text.parse().map_err(|_| invalid())?;
+        let (Some(scheme @ ("http" | "https")), Some(authority), None) =
+            (url.scheme_str(), url.authority(), url.query())
+        else {
+            return Err(invalid());
+        };
+        let path = match url.path().trim_end_matches('/') {
+            path if path.contains('@') => return Err(invalid()),
+            "" => PPROF_PATH,
+            path => path.find(PPROF_PATH).map_or(path, |at| &path[..at + PPROF_PATH.len()]),
+        };
+        format!("{scheme}://{authority}{path}").parse().map(Source::Url).map_err(|_| invalid())
+    }
+}
+
+/// Returns `host:port`.
+pub(crate) fn address(url: &Uri) -> &str {
+    url.authority().and_then(|authority| authority.as_str().rsplit('@').next()).unwrap_or_default()
+}
+
+impl fmt::Display for Source {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Source::Pid(pid) | Source::Tree(pid) => write!(f, "pid {pid}"),
+            Source::Name(name) => f.write_str(name),
+            Source::Url(url) => write!(f, "{}://{}{}", url.scheme_str().unwrap_or_default(), address(url), url.path()),
+        }
+    }
+}
+
+/// The profile types that one measurement gives.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum ProfileKind {
+    Cpu,
+    Memory,
+    Goroutines,
+    Mutex,
+    Block,
+}
+
+impl ProfileKind {
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            ProfileKind::Cpu => "cpu",
+            ProfileKind::Memory => "memory",
+            ProfileKind::Goroutines => "goroutines",
+            ProfileKind::Mutex => "mutex",
+            ProfileKind::Block => "block",
+        }
+    }
+
+    /// The label `__name__`.
+    pub(crate) const fn profile_name(self) -> &'static str {
+        match self {
+            ProfileKind::Cpu => "process_cpu",
+            other => other.as_str(),
+        }
+    }
+}
+
+impl FromStr for ProfileKind {
+    type Err = String;
+
+    fn from_str(word: &str) -> Result<Self, String> {
+        Ok(match word {
+            "cpu" | "process_cpu" => ProfileKind::Cpu,
+            "memory" | "heap" | "alloc_space" | "alloc_objects" | "inuse_space" | "inuse_objects" => {
+                ProfileKind::Memory
+            }
+            "goroutines" | "goroutine" => ProfileKind::Goroutines,
+            "mutex" => ProfileKind::Mutex,
+            "block" => ProfileKind::Block,
+            _ => return Err(format!("{word:?} is no profile type: use cpu, memory, goroutines, mutex or block")),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_url_leads_to_the_folder_of_pprof_and_is_shown_without_its_password() {
+        for text in ["http://a:hush@h:1", "http://h:1/debug/pprof/", "http://h:1/debug/pprof/heap"] {
+            assert_eq!(Source::url(text).unwrap().to_string(), "http://h:1/debug/pprof");
+        }
+        assert_eq!(Source::url("https://h/admin/pprof/").unwrap().to_string(), "https://h/admin/pprof");
+        for text in ["h:1", "ftp://h", "http://h/?hush", "http://a:1/hush@h"] {
+            assert!(!Source::url(text).unwrap_err().contains("hush"), "{text}");
+        }
+    }
+}

@@ -1,0 +1,191 @@
+//! Finds the processes of a target, and keeps a session for each.
+
+use std::collections::{HashMap, HashSet};
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::mpsc::Sender;
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+
+use crate::problem::{Problem, Reason};
+use crate::process::{Process, Runtime};
+use crate::recorder::{Recording, spawn};
+use crate::session::Session;
+use crate::status::Reporter;
+use crate::stop::Stop;
+use crate::target::Source;
+
+/// The most profilers of one target.
+const MAX_SESSIONS: usize = 32;
+/// Searches start often, to catch the start of a command, and become rarer.
+const FIRST_PAUSE: Duration = Duration::from_millis(20);
+const MAX_PAUSE: Duration = Duration::from_secs(1);
+/// Longer than an interval, so that the last samples of a process that has ended are still left out.
+const CLAIM: Duration = Duration::from_secs(120);
+
+/// The processes of a command that have a profiler of their own, so that perf leaves them out. Each has the time when it was last seen.
+#[derive(Clone, Default)]
+pub(crate) struct Claimed(Arc<Mutex<HashMap<u32, u64>>>);
+
+impl Claimed {
+    pub(crate) fn has(&self, pid: u32) -> bool {
+        self.0.lock().contains_key(&pid)
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.lock().is_empty()
+    }
+}
+
+struct Running {
+    stop: Stop,
+    thread: JoinHandle<()>,
+}
+
+impl Running {
+    fn start(session: Session, attaching: Option<Sender<()>>) -> io::Result<Running> {
+        Ok(Running { stop: session.stop.clone(), thread: spawn("record-session", move || session.run(attaching))? })
+    }
+}
+
+struct Known {
+    program: Option<PathBuf>,
+    runtime: Runtime,
+    /// `None` if the session of the command has the process.
+    session: Option<Running>,
+}
+
+struct Watch<'a> {
+    recording: &'a Arc<Recording>,
+    /// The process of a source with an id.
+    root: Option<Process>,
+    claimed: Option<Claimed>,
+    known: HashMap<Process, Known>,
+    /// Sessions that were told to stop, or that need not be told before the end.
+    others: Vec<Running>,
+    is_first_search: bool,
+}
+
+/// Runs until the recording stops. Drops `attaching` when the profiler of a command is attached.
+pub(crate) fn run(recording: &Arc<Recording>, attaching: Sender<()>) {
+    let (root, claimed) = match recording.target.source {
+        Source::Pid(pid) => (Process::find(pid), None),
+        Source::Tree(pid) => (Process::find(pid), Some(Claimed::default())),
+        _ => (None, None),
+    };
+    let root = root.map(|(process, _)| process);
+    let mut watch =
+        Watch { recording, root, claimed, known: HashMap::new(), others: Vec::new(), is_first_search: true };
+    if let Some((process, claimed)) = root.zip(watch.claimed.clone()) {
+        let session = Session { claimed: Some(claimed), ..watch.session(process, Runtime::Native) };
+        watch.others.extend(Running::start(session, Some(attaching)));
+    } else {
+        drop(attaching);
+    }
+    let mut pause = FIRST_PAUSE;
+    loop {
+        let problems = watch.search();
+        recording.board.report(Reporter::Target, false, problems);
+        if recording.stop.wait(pause) {
+            break;
+        }
+        pause = (pause * 6 / 5).min(MAX_PAUSE);
+    }
+    let all: Vec<Running> = watch.known.into_values().filter_map(|known| known.session).chain(watch.others).collect();
+    all.iter().for_each(|session| session.stop.set());
+    all.into_iter().for_each(|session| drop(session.thread.join()));
+}
+
+impl Watch<'_> {
+    fn session(&self, process: Process, runtime: Runtime) -> Session {
+        let is_new = !self.is_first_search || self.claimed.is_some();
+        Session { recording: self.recording.clone(), process, runtime, is_new, claimed: None, stop: Stop::default() }
+    }
+
+    fn search(&mut self) -> Vec<Problem> {
+        let (found, mut problems) = (self.find(), Vec::new());
+        // A process keeps its session if it changes its name or loses its parent.
+        let ended: Vec<Process> = self.known.keys().copied().filter(|process| !process.is_alive()).collect();
+        ended.into_iter().for_each(|process| self.forget(process));
+        self.others.retain(|session| !session.thread.is_finished());
+        for process in found {
+            problems.extend(self.follow(process).err().filter(|_| process.is_alive()));
+        }
+        if let Some(Claimed(claimed)) = &self.claimed {
+            let (clock, mut claimed) = (&self.recording.parts.clock, claimed.lock());
+            let own = self.known.iter().filter(|(_, known)| known.session.is_some());
+            claimed.extend(own.map(|(process, _)| (process.pid, clock.monotonic_nanos())));
+            claimed.retain(|_, seen| clock.since(*seen) < CLAIM);
+        }
+        if let (Source::Name(name), true) =
+            (&self.recording.target.source, self.known.is_empty() && problems.is_empty())
+        {
+            problems.push(Problem::new(Reason::NotFound, format!("no process is named {name:?}: waiting for one")));
+        }
+        self.is_first_search = false;
+        problems
+    }
+
+    fn find(&self) -> Vec<Process> {
+        let root = self.root.filter(|root| root.is_alive());
+        match &self.recording.target.source {
+            Source::Name(name) => {
+                // The children of the recorder are its profilers.
+                let all = Process::all().into_iter().filter(|(_, stat)| stat.parent != std::process::id());
+                all.filter(|(process, stat)| process.is_named(stat, name)).map(|(process, _)| process).collect()
+            }
+            Source::Tree(_) => {
+                let (all, mut found, mut at) = (Process::all(), Vec::from_iter(root), 0);
+                let mut seen: HashSet<Process> = root.into_iter().collect();
+                while let Some(parent) = found.get(at).map(|parent| parent.pid) {
+                    let children = all.iter().filter(|(_, stat)| stat.parent == parent).map(|(child, _)| *child);
+                    found.extend(children.filter(|child| seen.insert(*child)));
+                    at += 1;
+                }
+                found
+            }
+            Source::Pid(_) | Source::Url(_) => root.into_iter().collect(),
+        }
+    }
+
+    /// Starts the session of a process, or replaces it if the process has executed a program of another runtime.
+    fn follow(&mut self, process: Process) -> Result<(), Problem> {
+        let program = process.program();
+        let has_crashed = |known: &Known| known.session.as_ref().is_some_and(|session| session.thread.is_finished());
+        if self.known.get(&process).is_some_and(|known| known.program == program && !has_crashed(known)) {
+            return Ok(());
+        }
+        let runtime = match process.runtime() {
+            // A process that is ending has no program any more.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+            runtime => runtime.map_err(|error| Problem::io("read the process", &error))?,
+        };
+        if let Some(known) =
+            self.known.get_mut(&process).filter(|known| known.runtime == runtime && !has_crashed(known))
+        {
+            known.program = program;
+            return Ok(());
+        }
+        self.forget(process);
+        let mut session = None;
+        if self.claimed.is_none() || matches!(runtime, Runtime::Python | Runtime::Jvm) {
+            if self.known.values().filter(|known| known.session.is_some()).count() >= MAX_SESSIONS {
+                return Err(Problem::new(Reason::Limit, format!("only {MAX_SESSIONS} of the processes are profiled")));
+            }
+            let started = Running::start(self.session(process, runtime), None);
+            session = Some(started.map_err(|error| Problem::io("start a thread", &error))?);
+        }
+        self.known.insert(process, Known { program, runtime, session });
+        Ok(())
+    }
+
+    fn forget(&mut self, process: Process) {
+        if let Some(session) = self.known.remove(&process).and_then(|known| known.session) {
+            session.stop.set();
+            self.others.push(session);
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! Records the targets of `pyroscope.scrape_profiles`, and shows their state.
+
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::State;
+use flamestore_formats::{Arrival, Identity, RawProfile};
+use flamestore_model::{Kind, TenantId};
+use flamestore_pprof::Spy;
+use flamestore_record::{
+    Problem, Reason, Recorded, Recorder, RecorderParts, Refusal, Sink, Target, http_agent, read_targets,
+};
+use flamestore_rpc::{Access, HttpRoutes, Requester};
+use flamestore_server::Context;
+use flamestore_telemetry::metrics::gauge;
+use serde_json::{Value, json};
+use tokio::runtime::Handle;
+
+use crate::Distributor;
+
+/// The time for the last profiles when the process stops.
+const PATIENCE: Duration = Duration::from_secs(2);
+
+pub(crate) struct Scrapers {
+    context: Arc<Context>,
+    targets: Vec<Target>,
+    /// The parts of the configuration without effect.
+    ignored: Vec<String>,
+    recorders: OnceLock<Vec<Arc<Recorder>>>,
+}
+
+impl Scrapers {
+    pub(crate) fn new(context: Arc<Context>) -> Arc<Self> {
+        let (mut targets, mut ignored) = read_targets(&context.config.scrape_profiles);
+        if !context.config.multitenancy_enabled {
+            for target in targets.iter_mut().filter(|target| target.tenant != TenantId::anonymous()) {
+                ignored.push(format!("the tenant of {:?}: ignored: multitenancy_enabled is false", target.service));
+                target.tenant = TenantId::anonymous();
+            }
+        }
+        ignored.iter().for_each(|warning| tracing::warn!("{warning}"));
+        Arc::new(Scrapers { context, targets, ignored, recorders: OnceLock::new() })
+    }
+
+    pub(crate) fn start(&self, distributor: &Arc<Distributor>) {
+        if self.targets.is_empty() {
+            return;
+        }
+        let Context { clock, rng, config, .. } = &*self.context;
+        let scratch_dir = config.pyroscopedb.data_path.join("scratch");
+        let parts = RecorderParts::new(clock.clone(), rng.clone(), http_agent(), scratch_dir);
+        let start = |target: &Target| {
+            let (service, source) = (target.service.clone(), target.source.to_string());
+            tracing::info!(service, source, "recording a target of pyroscope.scrape_profiles");
+            let log = move |problem: &Problem| {
+                tracing::warn!(service, source, reason = problem.reason.as_str(), "{}", problem.message);
+            };
+            let sink = self.sink(distributor.clone(), target.tenant.clone());
+            let started = Recorder::start(target.clone(), parts.clone(), sink, log);
+            started.inspect_err(|error| tracing::warn!(service = target.service, %error, "cannot record a target")).ok()
+        };
+        self.recorders.get_or_init(|| self.targets.iter().filter_map(start).map(Arc::new).collect());
+    }
+
+    /// The limits of the tenant apply as to any push.
+    fn sink(&self, distributor: Arc<Distributor>, tenant: TenantId) -> Sink {
+        let (runtime, context) = (Handle::current(), self.context.clone());
+        Box::new(move |Recorded { id, labels, pprof }| {
+            let profile = RawProfile {
+                labels: labels.as_slice().into(),
+                pprof: pprof.clone().into(),
+                spy: Spy::Other,
+                arrival: Arrival::Push,
+                decoded: None,
+                identity: Identity::of_client_id(id.as_bytes()),
+            };
+            let (distributor, tenant, budget) = (distributor.clone(), tenant.clone(), context.request_budget());
+            // Unlike `block_on`, a task is cancelled without a panic if the process stops.
+            let push = runtime.spawn(async move { distributor.push(&tenant, [profile], &budget).await });
+            match futures::executor::block_on(push) {
+                Ok(pushed) => pushed.map(drop).map_err(|fault| Refusal {
+                    is_temporary: fault.kind.invites_retry() || fault.kind == Kind::TimedOut,
+                    message: fault.to_string(),
+                }),
+                Err(error) => Err(Refusal { message: error.to_string(), is_temporary: false }),
+            }
+        })
+    }
+
+    fn recorders(&self) -> impl Iterator<Item = &Arc<Recorder>> {
+        self.recorders.get().into_iter().flatten()
+    }
+
+    pub(crate) async fn finish(&self) {
+        let finish = |recorder: Arc<Recorder>| tokio::task::spawn_blocking(move || recorder.finish(PATIENCE));
+        futures::future::join_all(self.recorders().cloned().map(finish)).await;
+    }
+
+    pub(crate) fn update_metrics(&self) {
+        let metrics = &self.context.metrics.scrape;
+        for recorder in self.recorders() {
+            let (Target { service, source, .. }, status) = (recorder.target(), recorder.status());
+            let source = source.to_string();
+            metrics.instances.with([service, &source]).set(gauge(status.instances));
+            for (counter, total) in [(&metrics.pushed_total, status.pushed), (&metrics.dropped_total, status.dropped)] {
+                let counter = counter.with([service, &source]);
+                counter.inc_by(total.saturating_sub(counter.get()));
+            }
+            for reason in Reason::ALL {
+                let has_it = status.problems.iter().any(|problem| problem.reason == reason);
+                metrics.problem.with([service, &source, reason.as_str()]).set(has_it.into());
+            }
+        }
+    }
+
+    pub(crate) fn routes(self: Arc<Self>) -> HttpRoutes {
+        HttpRoutes::new().get("/api/v1/status/targets", Access::Admin, targets).with_state(self)
+    }
+}
+
+/// Lists the targets of the caller's tenants.
+async fn targets(State(scrapers): State<Arc<Scrapers>>, requester: Requester) -> Json<Value> {
+    let row = |recorder: &Arc<Recorder>| {
+        let (target, status) = (recorder.target(), recorder.status());
+        let problem = |problem: &Problem| json!({"reason": problem.reason.as_str(), "message": problem.message});
+        json!({
+            "service": target.service,
+            "tenant": target.tenant.as_str(),
+            "target": target.source.to_string(),
+            "instances": status.instances,
+            "pushed": status.pushed,
+            "dropped": status.dropped,
+            "problems": status.problems.iter().map(problem).collect::<Value>(),
+        })
+    };
+    let own = scrapers.recorders().filter(|recorder| requester.has_tenant(&recorder.target().tenant));
+    Json(json!({"targets": own.map(row).collect::<Value>(), "ignored": scrapers.ignored}))
+}

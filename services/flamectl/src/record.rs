@@ -1,0 +1,244 @@
+//! `flamectl record`: profiles a command, running processes or a URL.
+
+mod command;
+mod sink;
+
+use std::ffi::OsString;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
+
+use clap::{ArgGroup, Args};
+use flamestore_clock::{Clock, SeededRng, SystemClock};
+use flamestore_model::TenantId;
+use flamestore_record::{
+    Problem, ProfileKind, Reason, Recorder, RecorderParts, Source, Stat, Status, Target, http_agent,
+};
+
+use crate::cli::Connection;
+use crate::client::Client;
+use crate::columns::escaped;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::record::command::{Launched, Signals};
+use crate::{push, times};
+
+pub(crate) use command::{Exec, exec};
+
+const POLL: Duration = Duration::from_millis(50);
+
+/// Profile a program without changing it.
+///
+/// Uses perf for native code and Node.js, py-spy for Python, and the flight recorder for a JVM. Pushes a profile in each
+/// interval, and prints the link to the flame graph. A command keeps its input, output, signals and exit code, and its
+/// descendants are profiled with it. Other targets are recorded until Ctrl-C.
+#[derive(Debug, Args)]
+#[command(group(ArgGroup::new("target").required(true).args(["command", "pid", "process_name", "pprof_url"])))]
+pub(crate) struct Record {
+    /// URL of a Go service with net/http/pprof, such as http://localhost:6060/debug/pprof.
+    #[arg(value_name = "PPROF_URL")]
+    pprof_url: Option<String>,
+
+    /// Command to run, after `--`.
+    #[arg(last = true, value_name = "COMMAND")]
+    command: Vec<OsString>,
+
+    /// Running process.
+    #[arg(long)]
+    pid: Option<u32>,
+
+    /// All processes with this name, also later ones: that of the program, or of the script, module or JAR that it runs.
+    #[arg(long, value_name = "NAME")]
+    process_name: Option<String>,
+
+    /// Name of the service. Default: that of the program, or the host of the URL.
+    #[arg(long)]
+    service: Option<String>,
+
+    /// Label of the profiles. Can be repeated, and replaces host, instance or version.
+    #[arg(long = "label", value_name = "NAME=VALUE", value_parser = push::parse_label)]
+    labels: Vec<(String, String)>,
+
+    /// Profile types: cpu, memory, goroutines, mutex, block. Default: all that the program gives, or cpu with --output.
+    #[arg(long = "type", value_name = "TYPE", value_delimiter = ',')]
+    kinds: Vec<ProfileKind>,
+
+    /// Time that one profile covers, from 1s to 1m.
+    #[arg(long, value_name = "DURATION", default_value = "15s", value_parser = times::parse_duration)]
+    interval: Duration,
+
+    /// End the recording of a process or a URL after this time.
+    #[arg(long, value_name = "DURATION", conflicts_with = "command", value_parser = times::parse_duration)]
+    duration: Option<Duration>,
+
+    /// Write one pprof file of the whole recording, and use no server.
+    #[arg(long, short, value_name = "FILE")]
+    output: Option<PathBuf>,
+}
+
+pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failure> {
+    let mut target = target(args)?;
+    let (destination, sink) = match &args.output {
+        Some(path) => {
+            let (merged, sink) = sink::to_memory();
+            (Destination::File(Output::open(Some(path))?, path, merged), sink)
+        }
+        None => {
+            let client = Client::new(connection)?;
+            (Destination::Server(link(client.url(), connection, &target)), sink::to_server(client))
+        }
+    };
+    let clock = Arc::new(SystemClock::default());
+    let (from_ms, started) = (clock.now_millis(), clock.monotonic_nanos());
+    let mut signals = Signals::listen(!args.command.is_empty())?;
+    let mut launched = Launched::prepare(&args.command, clock.now_nanos())?;
+    if let Some(launched) = &launched {
+        target.source = Source::Tree(launched.pid());
+    }
+    let parts =
+        RecorderParts::new(clock.clone(), Arc::new(SeededRng::from_system()), http_agent(), std::env::temp_dir());
+    let recorder = Recorder::start(target, parts, sink, |problem: &Problem| say(&problem.message))?;
+
+    let mut has_link = false;
+    let mut show_link = || match &destination {
+        Destination::Server(link) if !has_link && recorder.status().pushed > 0 => {
+            say(&format!("recording; see {link}&from={from_ms}&until=now"));
+            has_link = true;
+        }
+        _ => {}
+    };
+    let ended = launched.as_mut().map(|launched| launched.run(&mut signals, &mut show_link)).transpose()?;
+    while ended.is_none() && !signals.has_any() && !is_over(&recorder) {
+        if args.duration.is_some_and(|duration| clock.since(started) >= duration) {
+            break;
+        }
+        show_link();
+        thread::sleep(POLL);
+    }
+
+    let status = finish(Arc::new(recorder), connection.timeout + args.interval, &mut signals);
+    let outcome = destination.finish(&status, from_ms, clock.now_millis());
+    match launched.zip(ended) {
+        Some((launched, ended)) => {
+            outcome.err().iter().for_each(|failure| say(&failure.message));
+            launched.exit_like(ended)
+        }
+        None => outcome,
+    }
+}
+
+/// For a command, the source is set when it has started.
+fn target(args: &Record) -> Result<Target, Failure> {
+    let (source, name) = match (args.pid, &args.process_name, &args.pprof_url) {
+        (Some(pid), ..) => {
+            let stat = Stat::of(pid).ok_or_else(|| Failure::nothing(format!("there is no process {pid}")))?;
+            (Source::Pid(pid), stat.name)
+        }
+        (_, Some(name), _) => (Source::Name(name.clone()), name.clone()),
+        (.., Some(url)) => {
+            let source =
+                Source::url(url).map_err(|why| Failure::usage(format!("{why}; a command needs `--` before it")))?;
+            let host = if let Source::Url(url) = &source { url.host().unwrap_or_default() } else { "" }.to_owned();
+            (source, host)
+        }
+        _ => {
+            let name = args.command.first().and_then(|program| Path::new(program).file_name()).unwrap_or_default();
+            (Source::Tree(0), name.to_string_lossy().into_owned())
+        }
+    };
+    let kinds = match (&args.output, &args.kinds[..]) {
+        (Some(_), []) => vec![ProfileKind::Cpu],
+        (Some(_), [_, _, ..]) => return Err(Failure::usage("--output holds one profile type: choose it with --type")),
+        (_, kinds) => kinds.to_vec(),
+    };
+    let mut target = Target {
+        service: args.service.clone().unwrap_or(name),
+        // The client sends the tenant.
+        tenant: TenantId::anonymous(),
+        source,
+        kinds,
+        labels: args.labels.clone(),
+        interval: args.interval,
+    };
+    target.check().map_err(Failure::usage)?;
+    if let (Source::Url(_), Some(duration)) = (&target.source, args.duration) {
+        // A request cannot be cut short, so the intervals must fit.
+        let seconds = duration.as_secs().max(1);
+        target.interval = Duration::from_secs(seconds.div_ceil(seconds.div_ceil(args.interval.as_secs())));
+    }
+    Ok(target)
+}
+
+/// Whether a single process has ended, or a single target lacks what the user must provide first.
+fn is_over(recorder: &Recorder) -> bool {
+    let is_hopeless = || {
+        let Status { instances, pushed, problems, .. } = recorder.status();
+        let is_lasting = |why: &Problem| matches!(why.reason, Reason::Tool | Reason::Permission | Reason::ProfileType);
+        instances == 0 && pushed == 0 && problems.iter().any(is_lasting)
+    };
+    match recorder.target().source {
+        Source::Pid(pid) => Stat::of(pid).is_none_or(|stat| stat.has_exited()) || is_hopeless(),
+        Source::Url(_) => is_hopeless(),
+        Source::Name(_) | Source::Tree(_) => false,
+    }
+}
+
+/// Waits for the last profiles, unless another signal arrives.
+fn finish(recorder: Arc<Recorder>, patience: Duration, signals: &mut Signals) -> Status {
+    let own = recorder.clone();
+    let finishing = thread::spawn(move || own.finish(patience));
+    // A terminal and a wrapper such as `timeout` may both have sent the first signal.
+    for poll in 0.. {
+        if finishing.is_finished() || (signals.has_any() && poll > 10) {
+            break;
+        }
+        if poll == 60 {
+            say("waiting for the last profile; Ctrl-C drops it");
+        }
+        thread::sleep(POLL);
+    }
+    recorder.finish(Duration::ZERO)
+}
+
+enum Destination<'a> {
+    /// With the link to the flame graph.
+    Server(String),
+    File(Output, &'a Path, sink::Merged),
+}
+
+impl Destination<'_> {
+    fn finish(self, &Status { pushed, dropped, .. }: &Status, from_ms: i64, until_ms: i64) -> Result<Exit, Failure> {
+        match self {
+            _ if pushed == 0 && dropped == 0 => return Err(Failure::nothing("no samples were recorded")),
+            Destination::File(mut file, path, merged) => {
+                file.write_all(&sink::pprof(&merged)?)?;
+                file.finish()?;
+                say(&format!("wrote {}", path.display()));
+            }
+            Destination::Server(link) if pushed > 0 => {
+                say(&format!("flame graph: {link}&from={}&until={}", from_ms - 1000, until_ms + 1000));
+            }
+            Destination::Server(_) => {}
+        }
+        if dropped > 0 {
+            let message = format!("{dropped} of {} profiles were not stored", pushed + dropped);
+            return Err(Failure::new(Exit::Unreachable, message));
+        }
+        Ok(Exit::Done)
+    }
+}
+
+fn link(url: &str, connection: &Connection, target: &Target) -> String {
+    let kind = target.kinds.first().unwrap_or(&ProfileKind::Cpu).as_str();
+    let mut query = form_urlencoded::Serializer::new(String::new());
+    query.append_pair("query", &format!("{{service_name={:?}}}{{type={kind:?}}}", target.service));
+    query.extend_pairs(connection.tenant.iter().map(|tenant| ("tenant", tenant)));
+    format!("{url}/explore?{}", query.finish())
+}
+
+/// The standard output belongs to the command. A closed standard error must not end the recording.
+fn say(message: &str) {
+    let _ = std::io::stderr().write_all(format!("flamectl: {}\n", escaped(message, &[])).as_bytes());
+}

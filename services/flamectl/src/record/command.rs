@@ -1,0 +1,126 @@
+//! Runs the command of `flamectl record`, with its signals and its exit code.
+//!
+//! The command starts as a copy of flamectl that stops itself, and executes the program when perf is attached. So even a short
+//! program is profiled from its first instruction.
+
+use std::ffi::OsString;
+use std::io;
+use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::path::Path;
+use std::process::{Child, Command, ExitStatus, exit};
+use std::time::Duration;
+use std::{env, fs, thread};
+
+use clap::Args;
+use flamestore_record::{NODE_OPTIONS, Stat, remove_node_files};
+use nix::libc::SI_KERNEL;
+use nix::sys::signal::{Signal, kill, raise};
+use nix::unistd::Pid;
+use signal_hook::consts::{SIGHUP, SIGINT, SIGKILL, SIGPIPE, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGWINCH};
+use signal_hook::iterator::SignalsInfo;
+use signal_hook::iterator::exfiltrator::WithRawSiginfo;
+use signal_hook::low_level::emulate_default_handler;
+
+use super::{POLL, say};
+use crate::failure::Failure;
+
+/// Execute a command after SIGCONT.
+#[derive(Debug, Args)]
+pub(crate) struct Exec {
+    #[arg(last = true, required = true)]
+    command: Vec<OsString>,
+}
+
+/// If the program cannot be executed, the exit codes are those of a shell.
+pub(crate) fn exec(Exec { command }: &Exec) -> ! {
+    let _ = raise(Signal::SIGSTOP);
+    let error = Command::new(&command[0]).args(&command[1..]).exec();
+    say(&format!("cannot run {}: {error}", command[0].display()));
+    exit(if error.kind() == io::ErrorKind::NotFound { 127 } else { 126 })
+}
+
+pub(super) struct Signals(SignalsInfo<WithRawSiginfo>);
+
+impl Signals {
+    /// Signals that are ignored, as after `nohup`, stay so: a command inherits that. Without a command, SIGINT and SIGTERM
+    /// always end the recording.
+    pub(super) fn listen(for_command: bool) -> io::Result<Signals> {
+        let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
+        let mask = status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
+        let is_heeded = |signal: &i32| mask.unwrap_or(0) >> (signal - 1) & 1 == 0;
+        let signals: Vec<i32> = match for_command {
+            true => {
+                [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGWINCH].into_iter().filter(is_heeded).collect()
+            }
+            false => [SIGHUP].into_iter().filter(is_heeded).chain([SIGINT, SIGTERM]).collect(),
+        };
+        SignalsInfo::new(signals).map(Signals)
+    }
+
+    /// Whether a request to end has arrived since the last call.
+    pub(super) fn has_any(&mut self) -> bool {
+        self.0.pending().filter(|info| [SIGHUP, SIGINT, SIGQUIT, SIGTERM].contains(&info.si_signo)).count() > 0
+    }
+}
+
+pub(super) struct Launched {
+    child: Child,
+    start_nanos: i64,
+}
+
+impl Launched {
+    /// Returns a process that waits for [`Launched::run`], or `None` if the command is empty.
+    pub(super) fn prepare(command: &[OsString], start_nanos: i64) -> Result<Option<Launched>, Failure> {
+        if command.is_empty() {
+            return Ok(None);
+        }
+        // Any command may lead to Node.js.
+        let mut node_options = OsString::from(NODE_OPTIONS);
+        env::var_os("NODE_OPTIONS").iter().for_each(|own| node_options.extend([" ".as_ref(), own.as_os_str()]));
+        let mut copy = Command::new("/proc/self/exe");
+        copy.arg0("flamectl").args(["record-exec", "--"]).args(command).env("NODE_OPTIONS", node_options);
+        let child = copy.spawn().map_err(|error| Failure::file("/proc/self/exe", &error))?;
+        while Stat::of(child.id()).is_some_and(|stat| stat.state != 'T' && !stat.has_exited()) {
+            thread::sleep(Duration::from_millis(1));
+        }
+        Ok(Some(Launched { child, start_nanos }))
+    }
+
+    pub(super) fn pid(&self) -> u32 {
+        self.child.id()
+    }
+
+    /// Lets the command run to its end, and calls `meanwhile` often.
+    pub(super) fn run(&mut self, signals: &mut Signals, mut meanwhile: impl FnMut()) -> io::Result<ExitStatus> {
+        let pid = Pid::from_raw(self.pid().cast_signed());
+        kill(pid, Signal::SIGCONT)?;
+        loop {
+            // The terminal has sent its keys and its size to the command, too. Its hangup reaches only the leader of a session.
+            for info in signals.0.pending().filter(|info| info.si_code != SI_KERNEL || info.si_signo == SIGHUP) {
+                let _ = kill(pid, Signal::try_from(info.si_signo).ok());
+            }
+            if let Some(status) = self.child.try_wait()? {
+                return Ok(status);
+            }
+            meanwhile();
+            thread::sleep(POLL);
+        }
+    }
+
+    /// Ends flamectl as the command has ended, but without a core file of its own.
+    pub(super) fn exit_like(self, status: ExitStatus) -> ! {
+        remove_node_files(Path::new("."), self.start_nanos);
+        let signal = status.signal().unwrap_or_default();
+        if [SIGHUP, SIGINT, SIGKILL, SIGPIPE, SIGTERM, SIGUSR1, SIGUSR2].contains(&signal) {
+            let _ = emulate_default_handler(signal);
+        }
+        exit(status.code().unwrap_or(128 + signal))
+    }
+}
+
+impl Drop for Launched {
+    /// After a failure of flamectl, no stopped copy must remain.
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+    }
+}

@@ -1,0 +1,44 @@
+//! Where recorded profiles go.
+
+use std::io::{self, Write};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use flamestore_proto::push::v1::{PushRequest, RawProfileSeries, RawSample};
+use flamestore_proto::types::v1::LabelPair;
+use flamestore_record::{Recorded, Refusal, Sink, Stacks};
+use flate2::Compression;
+use flate2::write::GzEncoder;
+
+use crate::client::Client;
+
+pub(super) type Merged = Arc<Mutex<Stacks>>;
+
+pub(super) fn to_server(client: Client) -> Sink {
+    Box::new(move |Recorded { id, labels, pprof }| {
+        let series = RawProfileSeries {
+            labels: labels.iter().cloned().map(|(name, value)| LabelPair { name, value }).collect(),
+            samples: vec![RawSample { raw_profile: pprof.clone().into(), id: id.clone() }],
+            annotations: Vec::new(),
+        };
+        let pushed = client.call_once("push.v1.PusherService/Push", &PushRequest { series: vec![series] });
+        pushed.map_err(|(failure, is_temporary)| Refusal { message: failure.message, is_temporary })
+    })
+}
+
+pub(super) fn to_memory() -> (Merged, Sink) {
+    let merged = Merged::default();
+    let own = merged.clone();
+    let sink = move |profile: &Recorded| {
+        let stacks = Stacks::decode(&profile.pprof);
+        let stacks = stacks.map_err(|fault| Refusal { message: fault.to_string(), is_temporary: false })?;
+        own.lock().unwrap_or_else(PoisonError::into_inner).merge(stacks);
+        Ok(())
+    };
+    (merged, Box::new(sink))
+}
+
+pub(super) fn pprof(merged: &Merged) -> io::Result<Vec<u8>> {
+    let mut gzip = GzEncoder::new(Vec::new(), Compression::default());
+    gzip.write_all(&merged.lock().unwrap_or_else(PoisonError::into_inner).encode())?;
+    gzip.finish()
+}
