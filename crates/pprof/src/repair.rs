@@ -24,7 +24,7 @@ pub struct Repairs {
     /// Samples whose stacks exceeded the depth limit.
     pub cut_stacks: u64,
     /// Repaired locations and functions: locations without their mapping, locations without symbols in a mapping with
-    /// symbols, and functions with only a system name. These repairs lose no information.
+    /// symbols, functions with only a system name, and lines without a name. These repairs lose no information.
     pub objects: u64,
 }
 
@@ -56,7 +56,10 @@ pub fn repair(profile: &mut Profile, max_depth: u32) -> (Repairs, Option<Vec<u8>
     let repairs = Repairs {
         negative_values: clear_negative(profile),
         cut_stacks: cut_stacks(profile, max_depth as usize),
-        objects: drop_missing_mappings(profile) + name_functions(profile) + keep_addresses(profile),
+        objects: drop_missing_mappings(profile)
+            + name_functions(profile)
+            + drop_empty_lines(profile)
+            + keep_addresses(profile),
     };
     let file = (repairs != Repairs::default()).then(|| encode_profile(profile));
     (repairs, file)
@@ -140,6 +143,22 @@ fn name_functions(profile: &mut Profile) -> u64 {
     let nameless =
         profile.functions.iter_mut().filter(|function| function.name.len == 0 && function.system_name.len > 0);
     nameless.map(|function| function.name = function.system_name).count() as u64
+}
+
+/// Go gives a frame of C one line whose function has no name. Without that line, debug information can name the address.
+fn drop_empty_lines(profile: &mut Profile) -> u64 {
+    if profile.functions.iter().all(|function| function.name.len > 0) {
+        return 0;
+    }
+    let is_empty = |line: &Line| {
+        profile.functions.get(line.function as usize).is_some_and(|f| (f.name.len, f.filename.len) == (0, 0))
+    };
+    let is_native = |location: &&mut Location| {
+        let lines = profile.lines.get(location.first_line as usize..location.end_line as usize);
+        location.address != 0 && location.mapping != NO_MAPPING && matches!(lines, Some([line]) if is_empty(line))
+    };
+    profile.locations.iter_mut().filter(is_native).map(|location| location.end_line = location.first_line).count()
+        as u64
 }
 
 /// Keeps the addresses of locations without symbols. Normalising removes addresses if the mapping declares that it has

@@ -57,6 +57,24 @@ fn a_deep_stack_keeps_its_leaf_and_its_root_side() {
 }
 
 #[test]
+fn a_frame_of_c_in_a_go_profile_loses_its_empty_line() {
+    let mut w = PprofWriter::new();
+    w.sample_type("cpu", "nanoseconds");
+    let (memory_start, memory_limit, filename, build_id) = (0x1000, 0x2000, Default::default(), Default::default());
+    let mapping =
+        w.mapping(&Mapping { memory_start, memory_limit, file_offset: 0, filename, build_id, flags: 0 }, 0, 0);
+    let name = w.string("runtime.cgocall");
+    let stack = [(0x1100, 0), (0x1200, name)].map(|(address, name)| {
+        let function = w.function(name, name, 0, 0);
+        w.location(mapping, address, &[(function, 0)], false)
+    });
+    w.sample(&stack, &[1], &[]);
+    let (_, profile) = repaired(decode(&w.finish(), 0).unwrap(), 0);
+    let lines: Vec<_> = profile.locations.iter().map(|l| (l.address, l.end_line - l.first_line)).collect();
+    assert_eq!(lines, [(0x1100, 0), (0x1200, 1)]);
+}
+
+#[test]
 fn locations_without_symbols_keep_their_addresses() {
     let mut w = PprofWriter::new();
     w.sample_type("cpu", "nanoseconds");
