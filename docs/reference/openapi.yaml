@@ -771,7 +771,7 @@ paths:
         content:
           application/octet-stream: {}
       responses:
-        "200": { description: "The file is stored, or the stored one is as good." }
+        "200": { description: "The file is stored, or the stored one is as good. The header X-Flamestore-Quality has the stored quality." }
         "412":
           description: ShouldInitiateUpload has not asked for this build id.
           content: { text/plain: {} }

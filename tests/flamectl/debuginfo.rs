@@ -87,6 +87,11 @@ fn split_dwarf_says_that_it_is_incomplete_until_its_package_comes_with_it() {
     has(debuginfo(&["upload", &file]).text(), &["uploaded", "its inlined calls need the .dwp package"]);
     assert_eq!(stored(), "partial-dwarf");
     has(debuginfo(&["upload", &file]).text(), &["already stored"]);
+    let whole = fs::read(&package).unwrap();
+    let info = whole.windows(15).rposition(|bytes| bytes == b".debug_info.dwo").unwrap();
+    fs::write(&beside, [&whole[..info], b".debug_none", &whole[info + 11..]].concat()).unwrap();
+    let ran = debuginfo(&["upload", &file]);
+    assert!(ran.text().contains("already stored") && ran.err.contains("trying without the .dwp package"), "{ran:?}");
     debuginfo(&["upload", &package]).failed(6, "upload both together");
     has(debuginfo(&["upload", &package, &file]).text(), &["libwork.so: uploaded"]);
     assert_eq!(stored(), "dwarf");

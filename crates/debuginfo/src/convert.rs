@@ -79,8 +79,7 @@ impl Converter {
         max_bytes: u64,
     ) -> Result<Received, Fault> {
         check_size(file.declared_bytes.unwrap_or(0), max_bytes)?;
-        let max_time = self.config.receive_timeout;
-        let deadline = Instant::now() + max_time;
+        let deadline = Instant::now() + self.config.receive_timeout;
         let slot = timeout_at(deadline, self.slots.take(std::slice::from_ref(tenant))).await.map_err(|_| {
             Fault::unavailable(
                 "too many uploads of debug information (debug_info.max_concurrent_uploads): try again later",
@@ -88,22 +87,35 @@ impl Converter {
         })?;
         let scratch = self.scratch.clone();
         let empty = blocking(move || scratch.plain_file().map_err(|e| scratch.unusable(e))).await?;
-        let file = timeout_at(deadline, self.spool(empty, 0, file.chunks, max_bytes)).await.map_err(|_| {
-            let message = format!("the file was not received within {max_time:?} (debug_info.upload_timeout)");
-            Fault::new(Kind::TimedOut, message)
-        })??;
-        inspect(file, slot).await
+        let file = timeout_at(deadline, self.spool(empty, 0, file.chunks, max_bytes)).await;
+        let (file, info) = inspect(file.map_err(|_| self.too_slow())??).await?;
+        Ok(Received { file, info, slot })
     }
 
+    /// Adds the companion that `fetch` gives in time. After a fault, `received` is as before.
     pub(crate) async fn add_companion(
         &self,
-        received: Received,
-        companion: IncomingFile,
+        received: &mut Received,
+        fetch: impl Future<Output = Result<IncomingFile, Fault>>,
         max_bytes: u64,
-    ) -> Result<Received, Fault> {
-        let Received { file, info: FileInfo { size_bytes, .. }, slot } = received;
-        let trailer = futures::stream::iter([Ok(flamestore_symtab::trailer(size_bytes).into())]);
-        inspect(self.spool(file, size_bytes, companion.chunks.chain(trailer).boxed(), max_bytes).await?, slot).await
+    ) -> Result<(), Fault> {
+        let (file, bytes) = (&received.file, received.info.size_bytes);
+        let both = async {
+            let chunks =
+                fetch.await?.chunks.chain(futures::stream::iter([Ok(flamestore_symtab::trailer(bytes).into())]));
+            let file = file.try_clone().map_err(|e| self.scratch.unusable(e))?;
+            Ok(inspect(self.spool(file, bytes, chunks.boxed(), max_bytes).await?).await?.1)
+        };
+        let both = timeout(self.config.receive_timeout, both).await.unwrap_or_else(|_| Err(self.too_slow()));
+        if both.is_err() {
+            file.set_len(bytes).map_err(|e| self.scratch.unusable(e))?;
+        }
+        both.map(|info| received.info = info)
+    }
+
+    fn too_slow(&self) -> Fault {
+        let max_time = self.config.receive_timeout;
+        Fault::new(Kind::TimedOut, format!("the file was not received within {max_time:?} (debug_info.upload_timeout)"))
     }
 
     /// Appends to a file that has `bytes`.
@@ -174,8 +186,8 @@ impl Converter {
     }
 }
 
-async fn inspect(file: File, slot: TenantSlot) -> Result<Received, Fault> {
-    blocking(move || Ok(Received { info: flamestore_symtab::inspect(&file).map_err(of_file)?, file, slot })).await
+async fn inspect(file: File) -> Result<(File, FileInfo), Fault> {
+    blocking(move || flamestore_symtab::inspect(&file).map_err(of_file).map(|info| (file, info))).await
 }
 
 fn write_table(

@@ -87,7 +87,10 @@ impl Offer {
         }
         let tries = stored.offers.iter().filter(|known| **known == self.fingerprint).count();
         let is_paused = apart_ms(now_ms, stored.offered_ms) < EQUAL_OFFER_PAUSE_MS;
-        let may_differ = tries == 0 || (!self.is_exact && tries < MAX_EQUAL_OFFERS && !is_paused);
+        // A server may have got the shared file of dwz in the meantime.
+        let may_be_completed =
+            stored.quality == Quality::PartialDwarf && self.fingerprint == Artifact::Debuginfo as u32;
+        let may_differ = tries == 0 || ((!self.is_exact || may_be_completed) && tries < MAX_EQUAL_OFFERS && !is_paused);
         stored.quality < Quality::Dwarf && stored.offers.len() < MAX_OFFERS && may_differ
     }
 

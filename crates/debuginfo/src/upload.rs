@@ -9,7 +9,7 @@ use tokio::runtime::Handle;
 
 use crate::catalog::{Catalog, Pending, PendingState, Stored, table_key};
 use crate::catalogs::{Catalogs, TenantCatalog};
-use crate::convert::{Converter, IncomingFile, Received};
+use crate::convert::{Converter, IncomingFile};
 use crate::downloads::{Answer, Artifact, DebugFileServer};
 use crate::offer::{Decision, MAX_OFFERS, Offer, Rules};
 use crate::retention::displaced;
@@ -118,8 +118,22 @@ impl Uploads {
         let (tenant, limits) = (&catalog.tenant, self.parts.overrides.of(&catalog.tenant));
         let mut received = self.converter.receive(tenant, file, limits.max_debug_info_size_bytes).await?;
         check_build_id(received.info.build_id.as_ref(), build_id)?;
-        if let Some(source) = source {
-            received = self.with_shared_file(received, source, limits.max_debug_info_size_bytes).await?;
+        // Distributions serve the shared file of dwz under a build id of its own.
+        if let (Some(source), Some(Link { companion: Companion::Shared(id), .. })) =
+            (source, received.info.missing.clone())
+        {
+            let fetch = async {
+                match source.fetch(&id, Artifact::Debuginfo).await {
+                    Answer::Found(shared) => Ok(shared.file),
+                    Answer::Missing => Err(Fault::unavailable("the server does not have it")),
+                    Answer::Failed(fault) | Answer::Down(fault) => Err(fault),
+                }
+            };
+            if let Err(fault) =
+                self.converter.add_companion(&mut received, fetch, limits.max_debug_info_size_bytes).await
+            {
+                tracing::warn!(server = %source, %build_id, shared = %id, %fault, "cannot get the shared file of dwz; the DWARF is partial");
+            }
         }
         let Some(quality) = received.info.quality else {
             let message = "the file has neither DWARF, nor a Go table, nor symbols: upload it before it is stripped";
@@ -156,29 +170,6 @@ impl Uploads {
             tracing::info!(%tenant, %build_id, quality = quality.as_str(), "debug information stored");
         }
         Ok(uploaded)
-    }
-
-    /// Distributions serve the shared file of dwz under a build id of its own.
-    async fn with_shared_file(
-        &self,
-        received: Received,
-        source: &dyn DebugFileServer,
-        max_bytes: u64,
-    ) -> Result<Received, Fault> {
-        let Some(Link { companion: Companion::Shared(id), .. }) = received.info.missing.clone() else {
-            return Ok(received);
-        };
-        let complete = async {
-            match source.fetch(&id, Artifact::Debuginfo).await {
-                Answer::Found(shared) => self.converter.add_companion(received, shared.file, max_bytes).await,
-                Answer::Missing => Ok(received),
-                Answer::Failed(fault) | Answer::Down(fault) => Err(fault),
-            }
-        };
-        let too_slow = || {
-            Fault::new(Kind::TimedOut, "the shared file of dwz was not received in time (debug_info.upload_timeout)")
-        };
-        tokio::time::timeout(self.converter.config.receive_timeout, complete).await.unwrap_or_else(|_| Err(too_slow()))
     }
 }
 

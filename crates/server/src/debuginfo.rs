@@ -28,6 +28,8 @@ const DISABLED: &str = "DebugInfo upload disabled";
 const IN_PROGRESS: &str =
     "A previous upload is still in-progress and not stale yet (only stale uploads can be retried).";
 
+const QUALITY_HEADER: &str = "x-flamestore-quality";
+
 #[derive(Clone)]
 struct DebuginfoRpc {
     context: Arc<Context>,
@@ -55,8 +57,8 @@ fn tenant(extensions: &http::Extensions) -> Result<TenantId, Fault> {
 
 async fn upload(State(rpc): State<DebuginfoRpc>, Path(build_id): Path<String>, parts: Parts, body: Body) -> Page {
     match rpc.upload(&build_id, parts, body).await {
-        Ok(Uploaded::Stored | Uploaded::NotBetter) => StatusCode::OK.into_response(),
-        Ok(Uploaded::NotOffered) => {
+        Ok((Uploaded::Stored | Uploaded::NotBetter, quality)) => [(QUALITY_HEADER, quality)].into_response(),
+        Ok((Uploaded::NotOffered, _)) => {
             let text = format!("no upload of {build_id} was started: call ShouldInitiateUpload first\n");
             (StatusCode::PRECONDITION_FAILED, text).into_response()
         }
@@ -95,13 +97,17 @@ impl DebuginfoRpc {
         Ok((decision.should_upload(), reason(decision)))
     }
 
-    async fn upload(&self, build_id: &str, parts: Parts, body: Body) -> Result<Uploaded, Fault> {
+    /// Also returns the quality of the stored file, if there is one.
+    async fn upload(&self, build_id: &str, parts: Parts, body: Body) -> Result<(Uploaded, &'static str), Fault> {
         let (tenant, build_id) = (tenant(&parts.extensions)?, BuildId::parse(build_id)?);
         if !self.context.config.debug_info.enabled {
-            return Ok(Uploaded::NotOffered);
+            return Ok((Uploaded::NotOffered, ""));
         }
         let (declared_bytes, chunks) = stream_body(&parts.headers, body);
-        self.store().await?.upload(&tenant, &build_id, IncomingFile { declared_bytes, chunks }).await
+        let store = self.store().await?;
+        let uploaded = store.upload(&tenant, &build_id, IncomingFile { declared_bytes, chunks }).await?;
+        let stored = store.state(&tenant, &build_id).await.ok().flatten();
+        Ok((uploaded, stored.map_or("", |stored| stored.quality.as_str())))
     }
 
     async fn find(&self, tenant: &TenantId, build_id: &str) -> Result<FileState, Fault> {

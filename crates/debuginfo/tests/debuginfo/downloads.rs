@@ -176,3 +176,27 @@ async fn an_executable_is_fetched_once_if_no_server_has_a_debug_file_and_a_later
     second.files.lock().insert(id(1), with_lines(1, "later"));
     assert_eq!(names().await, ["later:2", "debug:2"]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_file_is_used_without_its_shared_file_and_completed_when_the_server_has_that() {
+    let mut world = World::new();
+    let server = Server::add_to(&mut world);
+    let source = r#"void checkout(void) {}
+        asm(".section .gnu_debugaltlink; .asciz \"shared\"; .byte 0, 0, 0, 0, 0, 0, 0, 2; .text");"#;
+    server.files.lock().insert(id(1), crate::support::link(1, "c", source, &["-g"]));
+    server.fails_for_absent_files.store(true, SeqCst);
+    let process = world.process();
+    let quality_after_a_query = async || {
+        name(&process, 1).await;
+        settle().await;
+        process.state(&tenant(), &id(1)).await.unwrap().unwrap().quality
+    };
+    assert_eq!(quality_after_a_query().await, flamestore_debuginfo::Quality::PartialDwarf);
+
+    // Like a shared file, this has a build id and no code, and is not linked.
+    let mut shared = crate::support::link(2, "assembler", ".data\n.long 1\n", &[]).to_vec();
+    shared[16] = 1;
+    server.files.lock().insert(id(2), shared.into());
+    world.clock.advance(11 * MINUTE);
+    assert_eq!(quality_after_a_query().await, flamestore_debuginfo::Quality::Dwarf);
+}

@@ -13,6 +13,13 @@ struct Given<'a> {
     is_used: bool,
 }
 
+pub(super) struct Found {
+    pub(super) file: File,
+    pub(super) bytes: u64,
+    /// Whether it is on the command line.
+    pub(super) is_given: bool,
+}
+
 impl<'a> Companions<'a> {
     /// Also returns the other files.
     pub(super) fn among(paths: &'a [PathBuf]) -> (Self, Vec<&'a Path>) {
@@ -21,8 +28,8 @@ impl<'a> Companions<'a> {
         (Companions(companions.into_iter().map(|path| Given { path, is_used: false }).collect()), others)
     }
 
-    /// Returns the companion of the file at `path`, and its size.
-    pub(super) fn find(&mut self, path: &Path, link: &Link) -> Option<(File, u64)> {
+    /// Returns the companion of the file at `path`.
+    pub(super) fn find(&mut self, path: &Path, link: &Link) -> Option<Found> {
         let usual = match &link.path {
             // A link is relative to the file itself, not to a symbolic link such as those in `.build-id`.
             Some(link) => vec![path.canonicalize().ok()?.with_file_name(link)],
@@ -34,10 +41,13 @@ impl<'a> Companions<'a> {
         let mut given: Vec<&Path> = self.0.iter().map(|given| given.path).filter(|given| is_named(given)).collect();
         given.sort_by_key(|given| given.parent() != path.parent());
         let matching = |path| Some((path, open(path).filter(|(_, found)| *found == link.companion)?.0));
-        let (found, file) = given.into_iter().chain(usual.iter().map(PathBuf::as_path)).find_map(matching)?;
+        // GCC's ids of units stay the same for many changes of code, so a package of an earlier build can seem to match.
+        let modified = |path: &Path| path.metadata().and_then(|metadata| metadata.modified()).ok();
+        let recent =
+            usual.iter().map(PathBuf::as_path).filter(|usual| link.path.is_some() || modified(usual) >= modified(path));
+        let (found, file) = given.iter().copied().chain(recent).find_map(matching)?;
         self.0.iter_mut().for_each(|given| given.is_used |= given.path == found);
-        let bytes = file.metadata().ok()?.len();
-        Some((file, bytes))
+        Some(Found { bytes: file.metadata().ok()?.len(), file, is_given: given.contains(&found) })
     }
 
     pub(super) fn unused(&self) -> impl Iterator<Item = &'a Path> {

@@ -86,12 +86,12 @@ pub(super) fn run(client: &Client, args: &UploadFiles) -> Result<Exit, Failure> 
             }
         }
     }
-    for unused in companions.unused().filter(|_| first_failure.is_none()).collect::<Vec<_>>() {
+    for unused in companions.unused().filter(|_| first_failure != Some(Exit::Unreachable)).collect::<Vec<_>>() {
         let message =
             "this file completes the DWARF of another: upload both together, a package under the name PROGRAM.dwp";
         eprintln!("flamectl: {}: {message}", unused.display());
         outcomes.push(json!({"file": unused, "error": message}));
-        first_failure = Some(Exit::File);
+        first_failure.get_or_insert(Exit::File);
     }
     let written = if args.output == Form::Json { write_json(&mut out, &json!({"files": outcomes})) } else { Ok(()) };
     let written = written.and_then(|()| out.finish());
@@ -104,15 +104,29 @@ fn upload(
     path: &Path,
     companions: &mut Companions<'_>,
 ) -> Result<Outcome, Failure> {
-    let (name, (file, mut info)) = (&path.display().to_string(), inspect(path)?);
-    let mut body = Body { files: vec![file], trailer: Vec::new() };
-    if let Some((companion, bytes)) = info.missing.as_ref().and_then(|link| companions.find(path, link)) {
-        body.files.push(companion);
-        body.trailer = flamestore_symtab::trailer(info.size_bytes);
-        let size_bytes = info.size_bytes + bytes + body.trailer.len() as u64;
-        info = FileInfo { quality: Some(Quality::Dwarf), missing: None, size_bytes, ..info };
+    let (name, (file, info)) = (&path.display().to_string(), inspect(path)?);
+    if let Some((link, companion)) = info.missing.as_ref().and_then(|link| Some((link, companions.find(path, link)?))) {
+        let body = Body { files: vec![&file, &companion.file], trailer: flamestore_symtab::trailer(info.size_bytes) };
+        let size_bytes = info.size_bytes + companion.bytes + body.trailer.len() as u64;
+        let both = FileInfo { quality: Some(Quality::Dwarf), missing: None, size_bytes, ..info.clone() };
+        match send(client, args, Outcome::of(name, both)?, &body) {
+            Err(failure) if failure.exit == Exit::Refused && !companion.is_given => {
+                eprintln!("flamectl: {name}: {failure}; trying without {}", link.companion);
+            }
+            Ok(sent) if sent.quality < Quality::Dwarf => {
+                return Ok(Outcome {
+                    missing: Some(format!("{} with all units of this build", link.companion)),
+                    ..sent
+                });
+            }
+            sent => return sent,
+        }
     }
-    let mut outcome = Outcome::of(name, info)?;
+    send(client, args, Outcome::of(name, info)?, &Body { files: vec![&file], trailer: Vec::new() })
+}
+
+fn send(client: &Client, args: &UploadFiles, mut outcome: Outcome, body: &Body<'_>) -> Result<Outcome, Failure> {
+    let name = &outcome.file;
     let metadata = FileMetadata {
         gnu_build_id: outcome.build_id.clone(),
         name: name.rsplit(['/', '\\']).next().unwrap_or(name).to_owned(),
@@ -143,7 +157,8 @@ fn upload(
     let waits = |why: &Failure, wait: Duration| {
         bar.suspend(|| eprintln!("flamectl: {name}: {why}; trying again in {:.1} s", wait.as_secs_f64()));
     };
-    client.push(&upload, args.retry_for, read, waits)?;
+    let kept = client.push(&upload, args.retry_for, read, waits)?;
+    outcome.quality = kept.quality.as_deref().and_then(Quality::parse).unwrap_or(outcome.quality);
     let finished = UploadFinishedRequest { gnu_build_id: outcome.build_id.clone() };
     let _: UploadFinishedResponse = client.call(&format!("{SERVICE}/UploadFinished"), &finished)?;
     outcome.uploaded = true;
@@ -179,6 +194,8 @@ impl Outcome {
         let size = Measure::BYTES.show(i64::try_from(*size_bytes).unwrap_or(i64::MAX));
         let verb = if *uploaded { "uploaded" } else { "already stored" };
         let lack = match missing {
+            // The stored file may be better.
+            _ if !uploaded => String::new(),
             Some(missing) => format!("; its inlined calls need {missing}: upload both files together"),
             None if *quality < Quality::GoTable => "; it has no lines, which need DWARF (-g)".to_owned(),
             None => String::new(),
@@ -188,15 +205,15 @@ impl Outcome {
 }
 
 /// A file, or a file with its companion and their trailer.
-struct Body {
-    files: Vec<File>,
+struct Body<'a> {
+    files: Vec<&'a File>,
     trailer: Vec<u8>,
 }
 
-impl Body {
+impl Body<'_> {
     fn read(&self) -> Box<dyn Read + '_> {
         let before = |rest, file| Box::new(FromStart { file, is_rewound: false }.chain(rest)) as Box<dyn Read>;
-        self.files.iter().rfold(Box::new(&self.trailer[..]), before)
+        self.files.iter().copied().rfold(Box::new(&self.trailer[..]), before)
     }
 }
 
