@@ -36,6 +36,8 @@ impl KeyKind {
     pub(crate) fn read(self, value: &Value) -> Result<Value, String> {
         let shown = || match value {
             _ if matches!(self, KeyKind::Secret) => "the value".to_owned(),
+            // A mistyped header or URL can become a map with a secret.
+            Value::Object(_) => "a map (quote a text that has \": \")".to_owned(),
             Value::String(s) => format!("{s:?}"),
             other => other.to_string(),
         };

@@ -64,7 +64,8 @@ impl Cas {
     }
 
     /// `openssl req -x509` marks a self-signed certificate as a CA, and `webpki` refuses a peer that shows one. OpenSSL
-    /// and Go accept it if it is itself trusted. `webpki` has checked the validity before it reports this error.
+    /// and Go accept it if it is itself trusted. `webpki` has checked the validity before it reports this error, but
+    /// not the extended key usage.
     fn accept_own_ca(&self, leaf: &CertificateDer<'_>, error: Error) -> Result<(), Error> {
         let Error::InvalidCertificate(CertificateError::Other(other)) = &error else { return Err(error) };
         match other.0.downcast_ref() {
@@ -99,7 +100,10 @@ impl ServerCertVerifier for ServerTrust {
             ServerTrust::Any => return Ok(ServerCertVerified::assertion()),
             ServerTrust::System => verify(&SYSTEM)?,
             ServerTrust::Only(cas) => verify(cas)?,
-            ServerTrust::SystemAnd(cas) => verify(cas).or_else(|_| verify(&SYSTEM))?,
+            ServerTrust::SystemAnd(cas) => verify(cas).or_else(|error| match error {
+                Error::InvalidCertificate(CertificateError::UnknownIssuer) => verify(&SYSTEM),
+                error => verify(&SYSTEM).or(Err(error)),
+            })?,
         }
         verify_server_name(&ParsedCertificate::try_from(leaf)?, name).map(|()| ServerCertVerified::assertion())
     }
