@@ -13,6 +13,7 @@ mod memory;
 mod mutations;
 mod native;
 mod open_format;
+mod record;
 mod security;
 mod ui_build;
 mod uploads;

@@ -11,6 +11,7 @@ mod node;
 mod otlp;
 mod python;
 mod rust;
+mod scraped;
 mod secured;
 
 use std::fs::{self, File};

@@ -43,6 +43,12 @@ impl Ran {
     }
 
     #[track_caller]
+    pub(crate) fn bytes(&self) -> &[u8] {
+        assert_eq!(self.code, Some(0), "{}", self.err);
+        &self.out
+    }
+
+    #[track_caller]
     pub(crate) fn json(&self) -> Value {
         serde_json::from_str(self.text()).expect("JSON")
     }

@@ -11,14 +11,12 @@ pub(crate) struct Account {
     used_nanos: i64,
     /// The part of `used_nanos` that is in profiles, or older than the recording.
     settled_nanos: i64,
-    start_up_nanos: i64,
 }
 
 impl Account {
-    /// The earlier time of a process is recorded only if it `is_new`: it has started during the recording.
-    pub(crate) fn open(process: Process, is_new: bool) -> Account {
+    pub(crate) fn open(process: Process) -> Account {
         let used_nanos = process.stat().map_or(0, |stat| stat.cpu_nanos());
-        Account { process, used_nanos, settled_nanos: used_nanos, start_up_nanos: if is_new { used_nanos } else { 0 } }
+        Account { process, used_nanos, settled_nanos: used_nanos }
     }
 
     /// Must be called often, because the account disappears with the process.
@@ -34,6 +32,5 @@ impl Account {
             true => samples.add(vec![Location::named("[not sampled]")], nanos),
             false => samples.scale_to(nanos),
         }
-        samples.add(vec![Location::named("[start-up]")], std::mem::take(&mut self.start_up_nanos));
     }
 }

@@ -13,14 +13,15 @@ use flamestore_formats::ingest::{self, IngestParams, IngestRequest};
 use flamestore_model::Fault;
 
 use crate::account::Account;
-use crate::jvm::attach::Jvm;
 use crate::jvm::own_threads::OwnThreads;
 use crate::problem::{Problem, Reason};
-use crate::process::{Process, open_regular};
+use crate::process::open_regular;
 use crate::recorder::Recording;
 use crate::session::{Profiler, Taken};
 use crate::stacks::{MAX_PPROF_BYTES, Stacks};
 use crate::target::ProfileKind;
+
+pub(crate) use attach::Jvm;
 
 const MAX_FILE_BYTES: u64 = 32 << 20;
 /// If the recorder is killed, the recording ends this long after the interval.
@@ -45,10 +46,9 @@ pub(crate) struct FlightRecorder {
 }
 
 impl FlightRecorder {
-    pub(crate) fn start(recording: Arc<Recording>, process: Process, is_new: bool) -> Result<Self, Problem> {
-        let jvm = Jvm::attach(process)?;
+    pub(crate) fn start(recording: Arc<Recording>, jvm: Jvm, is_new: bool) -> Result<Self, Problem> {
         let name = Some(begin(&jvm, &recording)?);
-        let (account, own_threads) = (Account::open(process, is_new), OwnThreads::open(process));
+        let (account, own_threads) = (Account::open(jvm.process), OwnThreads::open(jvm.process));
         Ok(FlightRecorder { recording, jvm, account, own_threads, name, has_old_allocations: !is_new })
     }
 

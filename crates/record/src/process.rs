@@ -4,6 +4,7 @@ use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use nix::libc::{O_NOFOLLOW, O_NONBLOCK};
 
@@ -107,6 +108,11 @@ impl Process {
 
     pub(crate) fn is_alive(self) -> bool {
         self.stat().is_some_and(|stat| !stat.has_exited())
+    }
+
+    pub(crate) fn age(self) -> Option<Duration> {
+        let uptime = Duration::try_from_secs_f64(text("/proc/uptime").ok()?.split(' ').next()?.parse().ok()?).ok()?;
+        Some(uptime.saturating_sub(Duration::from_nanos(self.start_ticks.saturating_mul(TICK_NANOS.cast_unsigned()))))
     }
 
     pub(crate) fn threads(self) -> Vec<u32> {

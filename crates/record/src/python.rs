@@ -27,9 +27,9 @@ pub(crate) struct PySpy {
 }
 
 impl PySpy {
-    pub(crate) fn start(process: Process, is_new: bool, interval: Duration) -> Result<PySpy, Problem> {
+    pub(crate) fn start(process: Process, interval: Duration) -> Result<PySpy, Problem> {
         let run = Some(run(process, interval)?);
-        Ok(PySpy { process, interval, account: Account::open(process, is_new), run })
+        Ok(PySpy { process, interval, account: Account::open(process), run })
     }
 }
 

@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use flamestore_model::labels::names;
 
-use crate::jvm::{self, FlightRecorder};
+use crate::jvm::{self, FlightRecorder, Jvm};
 use crate::perf::Perf;
 use crate::problem::{Problem, Reason};
 use crate::process::{self, Process, Runtime};
 use crate::python::PySpy;
 use crate::recorder::Recording;
-use crate::stacks::Stacks;
+use crate::stacks::{Location, Stacks};
 use crate::status::Reporter;
 use crate::stop::Stop;
 use crate::target::ProfileKind;
@@ -23,6 +23,8 @@ const TICK: Duration = Duration::from_millis(100);
 const MAX_WAIT: Duration = Duration::from_secs(60);
 /// A runtime that is starting refuses profilers, and a command may still turn out to need another one.
 const SETTLING: Duration = Duration::from_millis(1500);
+/// The earlier time of an older process is not recorded.
+const MAX_START_UP: Duration = Duration::from_secs(30);
 
 pub(crate) trait Profiler {
     /// Called in every tick.
@@ -42,7 +44,7 @@ pub(crate) struct Session {
     pub(crate) recording: Arc<Recording>,
     pub(crate) process: Process,
     pub(crate) runtime: Runtime,
-    /// Whether the process has started during the recording.
+    /// Whether the process has started during the recording, and has no profile yet.
     pub(crate) is_new: bool,
     /// Set for the session of a command, which also has its native descendants.
     pub(crate) claimed: Option<Claimed>,
@@ -51,7 +53,7 @@ pub(crate) struct Session {
 
 impl Session {
     /// Runs until the process ends or `stop` is set. Drops `attaching` after the first attempt to start the profiler.
-    pub(crate) fn run(&self, attaching: Option<Sender<()>>) {
+    pub(crate) fn run(mut self, attaching: Option<Sender<()>>) {
         if self.kinds().any(|kind| self.recording.target.wants(kind)) {
             self.keep_recording(attaching);
         } else {
@@ -63,14 +65,15 @@ impl Session {
         self.recording.board.report(self.reporter(), false, Vec::new());
     }
 
-    fn keep_recording(&self, mut attaching: Option<Sender<()>>) {
-        let clock = &self.recording.parts.clock;
-        let (started, mut wait) = (clock.monotonic_nanos(), TICK);
+    fn keep_recording(&mut self, mut attaching: Option<Sender<()>>) {
+        let clock = self.recording.parts.clock.clone();
+        let (started, mut wait, mut was_ignored) = (clock.monotonic_nanos(), TICK, false);
         loop {
-            let (attempt, start_nanos) = (clock.monotonic_nanos(), clock.now_nanos());
-            let profiler = self.start(self.is_new && clock.since(started) < SETTLING);
+            let attempt = clock.monotonic_nanos();
+            self.is_new &= self.process.age().is_some_and(|age| age < MAX_START_UP);
+            let profiler = self.start(&mut was_ignored);
             drop(attaching.take());
-            let failure = profiler.and_then(|mut profiler| self.record(&mut *profiler, start_nanos, attempt)).err();
+            let failure = profiler.and_then(|mut profiler| self.record(&mut *profiler)).err();
             if clock.since(attempt) > MAX_WAIT {
                 wait = TICK;
             }
@@ -85,21 +88,27 @@ impl Session {
         }
     }
 
-    fn start(&self, is_new: bool) -> Result<Box<dyn Profiler>, Problem> {
+    fn start(&self, was_ignored: &mut bool) -> Result<Box<dyn Profiler>, Problem> {
         let Session { recording, process, .. } = self;
         Ok(match self.runtime {
             Runtime::Native | Runtime::Node => Box::new(Perf::start(recording, *process, self.claimed.as_ref())?),
-            Runtime::Python => Box::new(PySpy::start(*process, is_new, recording.target.interval)?),
-            Runtime::Jvm => Box::new(FlightRecorder::start(recording.clone(), *process, is_new)?),
+            Runtime::Python => Box::new(PySpy::start(*process, recording.target.interval)?),
+            Runtime::Jvm => {
+                Box::new(FlightRecorder::start(recording.clone(), Jvm::attach(*process, was_ignored)?, self.is_new)?)
+            }
         })
     }
 
-    /// Submits profiles until the profiler, the process or the session ends. The first one starts at the given times.
-    fn record(&self, profiler: &mut dyn Profiler, mut start_nanos: i64, mut started: u64) -> Result<(), Problem> {
-        let (clock, target) = (&self.recording.parts.clock, &self.recording.target);
+    /// Submits profiles until the profiler, the process or the session ends.
+    fn record(&mut self, profiler: &mut dyn Profiler) -> Result<(), Problem> {
+        let recording = self.recording.clone();
+        let (clock, target) = (&recording.parts.clock, &recording.target);
         let (host, mut version) = (process::host_name(), Version::default());
         let instance = format!("{host}:{}", self.process.pid);
-        let mut has_reported = false;
+        let (mut start_nanos, mut started, mut has_reported) = (clock.now_nanos(), clock.monotonic_nanos(), false);
+        // The first profile of a new process covers its whole life.
+        let age_nanos = self.process.age().and_then(|age| i64::try_from(age.as_nanos()).ok());
+        let mut start_up = age_nanos.zip(self.process.stat().map(|stat| stat.cpu_nanos())).filter(|_| self.is_new);
         loop {
             let is_last = loop {
                 version.update(self.process);
@@ -115,6 +124,8 @@ impl Session {
             };
             let (end_nanos, ended) = (clock.now_nanos(), clock.monotonic_nanos());
             let Taken { profiles, problems } = profiler.take(is_last)?;
+            let (earlier_nanos, start_up_nanos) = start_up.take().unwrap_or_default();
+            self.is_new = false;
             let labels = [
                 ("host", host.as_str()),
                 ("instance", &instance),
@@ -122,9 +133,12 @@ impl Session {
                 (names::SPY, self.spy()),
             ];
             for (kind, mut stacks) in profiles.into_iter().filter(|(kind, _)| target.wants(*kind)) {
-                (stacks.start_nanos, stacks.duration_nanos) =
-                    (start_nanos, ended.saturating_sub(started).cast_signed());
-                self.recording.submit(kind, &stacks, &labels);
+                if kind == ProfileKind::Cpu {
+                    stacks.add(vec![Location::named("[start-up]")], start_up_nanos);
+                }
+                stacks.start_nanos = start_nanos - earlier_nanos;
+                stacks.duration_nanos = ended.saturating_sub(started).cast_signed() + earlier_nanos;
+                recording.submit(kind, &stacks, &labels);
             }
             self.report(true, problems);
             if is_last || !profiler.is_running() {
@@ -170,17 +184,18 @@ impl Session {
 /// The version of a process, which changes if it executes another program.
 #[derive(Default)]
 struct Version {
-    program: Option<PathBuf>,
+    /// In the last two ticks.
+    programs: [Option<PathBuf>; 2],
     text: String,
 }
 
 impl Version {
     fn update(&mut self, process: Process) {
         let program = process.program();
-        // A command starts as a copy of the recorder.
-        if program.is_some() && program != self.program && program != std::env::current_exe().ok() {
+        // A program has no environment in its first moment, so it is read twice. A command starts as a copy of the recorder.
+        if program.is_some() && program != self.programs[0] && program != std::env::current_exe().ok() {
             self.text = process.version().unwrap_or_default();
         }
-        self.program = program;
+        self.programs = [self.programs[1].take(), program];
     }
 }

@@ -23,6 +23,8 @@ const MAX_SESSIONS: usize = 32;
 /// Searches start often, to catch the start of a command, and become rarer.
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
 const MAX_PAUSE: Duration = Duration::from_secs(1);
+/// Among many processes, the pause grows up to this, so that searching takes less than 1 % of a core.
+const MAX_SLOW_PAUSE: Duration = Duration::from_secs(10);
 /// Longer than an interval, so that the last samples of a process that has ended are still left out.
 const CLAIM: Duration = Duration::from_secs(120);
 
@@ -80,16 +82,17 @@ pub(crate) fn run(recording: &Arc<Recording>, attaching: Sender<()>) {
     let mut watch =
         Watch { recording, root, claimed, known: HashMap::new(), others: Vec::new(), is_first_search: true };
     if let Some((process, claimed)) = root.zip(watch.claimed.clone()) {
-        let session = Session { claimed: Some(claimed), ..watch.session(process, Runtime::Native) };
+        let session = Session { claimed: Some(claimed), is_new: false, ..watch.session(process, Runtime::Native) };
         watch.others.extend(Running::start(session, Some(attaching)));
     } else {
         drop(attaching);
     }
     let mut pause = FIRST_PAUSE;
     loop {
-        let problems = watch.search();
-        recording.board.report(Reporter::Target, false, problems);
-        if recording.stop.wait(pause) {
+        let started = recording.parts.clock.monotonic_nanos();
+        recording.board.report(Reporter::Target, false, watch.search());
+        let slow_pause = (recording.parts.clock.since(started) * 100).clamp(MAX_PAUSE, MAX_SLOW_PAUSE);
+        if recording.stop.wait(if pause < MAX_PAUSE { pause } else { slow_pause }) {
             break;
         }
         pause = (pause * 6 / 5).min(MAX_PAUSE);

@@ -19,8 +19,8 @@ const SOCKET_TIMEOUT: Duration = Duration::from_secs(5);
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(20);
 const MAX_ANSWER_BYTES: u64 = 64 << 10;
 
-pub(super) struct Jvm {
-    process: Process,
+pub(crate) struct Jvm {
+    pub(super) process: Process,
     /// Its `/tmp`. The handle outlasts the process, so the last recording can be read in a container, too.
     tmp: File,
     socket: String,
@@ -37,7 +37,8 @@ impl Drop for Created {
 }
 
 impl Jvm {
-    pub(super) fn attach(process: Process) -> Result<Jvm, Problem> {
+    /// A JVM that does not open its socket prints its threads instead, so `was_ignored` keeps it from being asked again.
+    pub(crate) fn attach(process: Process, was_ignored: &mut bool) -> Result<Jvm, Problem> {
         let failed = |error| Problem::io("open /tmp of the JVM", &error);
         let inner_pid = process::inner_pid(process.pid);
         let jvm = Jvm {
@@ -50,10 +51,10 @@ impl Jvm {
             return Ok(jvm);
         }
         let options = [process.list("cmdline"), process.list("environ")].concat();
-        if options.iter().any(|option| option.contains("-XX:+DisableAttachMechanism")) {
+        if *was_ignored || options.iter().any(|option| option.contains("-XX:+DisableAttachMechanism")) {
             return Err(Problem::new(
                 Reason::Permission,
-                "the JVM allows no profiler: remove -XX:+DisableAttachMechanism",
+                "the JVM does not open its attach socket: remove -XX:+DisableAttachMechanism",
             ));
         }
         // With this file, SIGQUIT makes HotSpot open its socket. It would end any other process, and a JVM that is still starting.
@@ -63,7 +64,7 @@ impl Jvm {
         }
         let asked = kill(Pid::from_raw(process.pid.cast_signed()), Signal::SIGQUIT);
         asked.map_err(|errno| Problem::io("signal the JVM", &errno.into()))?;
-        wait_for(SOCKET_TIMEOUT, || jvm.connect().is_ok() || !process.is_alive());
+        *was_ignored = !wait_for(SOCKET_TIMEOUT, || jvm.connect().is_ok() || !process.is_alive());
         Ok(jvm)
     }
 

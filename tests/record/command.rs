@@ -1,0 +1,111 @@
+//! What `flamectl record` does for its user.
+
+use std::io::Write;
+use std::os::unix::process::ExitStatusExt;
+use std::process::Command;
+
+use flamestore_tests::Server;
+use flamestore_tests::run::signal;
+use tempfile::tempdir;
+
+use super::{Running, WHOLE, cpu, has_perf, label_values, native, record};
+
+#[test]
+fn a_command_keeps_its_input_output_and_exit_code_also_without_a_profiler() {
+    let dir = tempdir().unwrap();
+    let script = r#"read line; echo "$line $1"; echo own >&2; exit 42"#;
+    let mut flamectl = record(&dir, &["--", "/bin/sh", "-c", script, "sh", "$(a); --b"]);
+    let mut running = Running::start(flamectl.env("PATH", dir.path()));
+    running.child.stdin.take().unwrap().write_all(b"hello\n").unwrap();
+    assert_eq!((running.line().as_str(), running.line().as_str()), ("hello $(a); --b", ""));
+    assert_eq!(running.wait().code(), Some(42));
+    let errors = running.errors();
+    assert!(errors.contains("own\n"), "{errors}");
+    assert_eq!(errors.matches("perf is not in PATH: install the package linux-perf").count(), 1, "{errors}");
+}
+
+#[test]
+fn signals_reach_the_command_and_its_death_is_that_of_flamectl() {
+    let dir = tempdir().unwrap();
+    let script = "trap 'echo got' USR1; echo started; while :; do sleep 0.05; done";
+    let mut running = Running::program(&mut record(&dir, &["-o", "out", "--", "sh", "-c", script]));
+    signal(running.pid(), "USR1");
+    assert_eq!(running.line(), "got");
+    signal(running.pid(), "TERM");
+    assert_eq!(running.wait().signal(), Some(15));
+}
+
+#[test]
+fn mistakes_have_their_exit_codes() {
+    let dir = tempdir().unwrap();
+    for (options, code, words) in [
+        (&["-o", "out", "--", "./missing"][..], 127, "cannot run ./missing"),
+        (&["./shop"], 2, "a command needs `--` before it"),
+        (&["--pid", "4294967295"], 7, "there is no process"),
+        (&["--interval=0s", "--", "true"], 2, "from 1s to 1m"),
+        (&["-o", "missing/out", "--", "true"], 6, "missing/out"),
+    ] {
+        let mut running = Running::start(&mut record(&dir, options));
+        assert_eq!(running.wait().code(), Some(code), "{options:?}");
+        assert!(running.errors().contains(words), "{}", running.errors());
+    }
+}
+
+#[test]
+#[ignore = "needs perf and a C++ compiler"]
+fn a_file_has_all_children_of_a_script_and_needs_no_server() {
+    if !has_perf() {
+        return;
+    }
+    let dir = tempdir().unwrap();
+    let mut flamectl =
+        record(&dir, &["-o", "out", "--interval=1s", "--", "sh", "-c", r#""$0" 0.7; "$0" 0.7; rm "$0""#]);
+    let mut running = Running::start(flamectl.arg(native(&dir, WHOLE)));
+    let lines: Vec<String> = (0..6).map(|_| running.line()).collect();
+    let account: i64 = [1, 4].map(|at| lines[at].parse::<i64>().unwrap()).iter().sum();
+    assert!(running.wait().success());
+    let profile = flamestore_pprof::decode(&std::fs::read(dir.path().join("out")).unwrap(), 0).unwrap();
+    let total: i64 = profile.values.iter().sum();
+    assert!((total - account).abs() < account / 10, "{total} of {account}");
+    assert!(profile.duration_nanos >= account);
+    assert!(profile.functions.iter().any(|function| profile.str(function.name).starts_with("fifth")));
+}
+
+#[test]
+#[ignore = "needs perf and a C++ compiler"]
+fn missing_frame_pointers_and_names_are_told_once() {
+    let dir = tempdir().unwrap();
+    if has_perf() {
+        let program = native(&dir, &["-O2", "-s", "-fomit-frame-pointer"]);
+        let program = Running::program(Command::new(program).arg("600"));
+        let mut running =
+            Running::start(&mut record(&dir, &["-o", "out", "--pid", &program.pid().to_string(), "--interval=3s"]));
+        running.wait_for_error("has no names");
+        running.wait_for_error("-fno-omit-frame-pointer");
+        drop(program);
+        assert!(running.wait().success(), "{}", running.errors());
+        assert_eq!(running.errors().lines().count(), 3, "{}", running.errors());
+    }
+}
+
+#[test]
+#[ignore = "needs perf and a C++ compiler"]
+fn profiles_wait_while_the_server_is_away() {
+    if !has_perf() {
+        return;
+    }
+    let (dir, port) = (tempdir().unwrap(), flamestore_tests::ports::ReservedPort::reserve());
+    let url = format!("http://{}", port.addr());
+    // The shell waits for its input, so the recording lasts until the server is there.
+    let mut flamectl =
+        record(&dir, &["--url", &url, "--interval=1s", "--label=env=a b", "--", "sh", "-c", r#""$0" 2; cat"#]);
+    let mut running = Running::program(flamectl.arg(native(&dir, WHOLE)).env("APP_VERSION", "1.4"));
+    let account: i64 = running.line().parse().unwrap();
+    running.wait_for_error("profiles wait for the server");
+    let server = Server::start(&[&format!("-server.http-listen-port={}", port.addr().port())]);
+    drop(running.child.stdin.take());
+    assert!(running.wait().success());
+    let total = cpu(&server, r#"{service_name="sh", env="a b"}"#).total;
+    assert!((total - account).abs() < account / 10, "{total} of {account}: {}", running.errors());
+    assert_eq!(label_values(&server, "version"), ["1.4"]);
+}

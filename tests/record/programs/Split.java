@@ -1,0 +1,31 @@
+import java.lang.management.ManagementFactory;
+import java.lang.management.ThreadMXBean;
+
+/** See split.cpp. The seconds are those of the main thread. */
+public class Split {
+    static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
+    static long sink, steps;
+    static byte[] garbage;
+
+    static void spin(long tenths) {
+        for (long end = THREADS.getCurrentThreadCpuTime() + tenths * 7_300_000; THREADS.getCurrentThreadCpuTime() < end; steps++) {
+            for (int i = 0; i < 200_000; i++) sink = sink * 31 + i;
+            garbage = new byte[10_000];
+        }
+    }
+
+    static void half() { spin(5); }
+    static void third() { spin(3); }
+    static void fifth() { spin(2); }
+
+    public static void main(String[] arguments) {
+        System.out.println("started");
+        while (THREADS.getCurrentThreadCpuTime() < Double.parseDouble(arguments[0]) * 1e9) {
+            half();
+            third();
+            fifth();
+        }
+        System.out.println(ProcessHandle.current().info().totalCpuDuration().get().toNanos());
+        System.out.println(steps);
+    }
+}

@@ -1,0 +1,181 @@
+//! An unchanged program of each runtime shows its known split and the CPU time of the kernel's account.
+
+use std::ffi::OsStr;
+use std::fs;
+use std::process::Command;
+
+use flamestore_tests::run::signal;
+use flamestore_tests::{Server, tools, until};
+use tempfile::{TempDir, tempdir};
+
+use super::{Running, WHOLE, cpu, has_perf, native, now_seconds, processes_with, record, source, total};
+use crate::compat::build;
+
+/// Records a command for some CPU seconds, in several intervals. `file` is its source.
+fn check(dir: &TempDir, command: &[&OsStr], seconds: &str, file: &str) -> Server {
+    let server = Server::start(&[]);
+    let mut flamectl = record(dir, &["--url", server.client().url(), "--service", "split", "--interval=2s", "--"]);
+    let mut running = Running::program(flamectl.args(command).arg(seconds));
+    let account: f64 = running.line().parse().unwrap();
+    assert!(running.wait().success(), "{}", running.errors());
+    let errors = running.errors();
+    assert!(
+        errors.lines().all(|line| line.contains("/explore?query=")) && errors.contains("flame graph: "),
+        "{errors}"
+    );
+
+    let flame = cpu(&server, r#"{service_name="split", host!="", instance!=""}"#);
+    let totals = ["half", "third", "fifth"].map(|function| total(&flame.totals, function) as f64);
+    let shares = totals.map(|total| 100.0 * total / totals.iter().sum::<f64>());
+    println!("{file}: {shares:.1?} %, {:.3} of the account", flame.total as f64 / account);
+    assert!(shares.iter().zip([50.0, 30.0, 20.0]).all(|(share, known)| (share - known).abs() < 5.0), "{flame:?}");
+    assert!((flame.total as f64 / account - 1.0).abs() < 0.1, "{account}: {flame:?}");
+    assert!(totals.iter().sum::<f64>() > 0.8 * seconds.parse::<f64>().unwrap() * 1e9, "{flame:?}");
+
+    // The decoder of the flight recorder has lines, but no files.
+    let pprof = crate::flamectl::run(&server, &["query", "split", "-o", "pprof"]);
+    let profile = flamestore_pprof::decode(pprof.bytes(), 0).unwrap();
+    let text = fs::read_to_string(source(file)).unwrap();
+    let is_in_half = |line: &&flamestore_pprof::Line| {
+        let function = &profile.functions[line.function as usize];
+        let has_file = profile.str(function.filename).ends_with(file) || file.ends_with(".java");
+        has_file && profile.str(function.name).contains("half")
+    };
+    let lines: Vec<_> = profile.lines.iter().filter(is_in_half).map(|line| line.line as usize).collect();
+    let is_right =
+        |line: &usize| ["half", "spin(5)"].iter().any(|code| text.lines().nth(line - 1).unwrap().contains(code));
+    assert!(lines.iter().filter(|line| **line > 0).any(is_right), "{lines:?}");
+    server
+}
+
+#[test]
+#[ignore = "needs perf and a C++ compiler"]
+fn cpp_has_its_split_and_its_time() {
+    let dir = tempdir().unwrap();
+    if has_perf() {
+        check(&dir, &[native(&dir, WHOLE).as_ref()], "4", "split.cpp");
+    }
+}
+
+#[test]
+#[ignore = "needs perf"]
+fn rust_has_its_split_and_its_time() {
+    let dir = tempdir().unwrap();
+    if has_perf() {
+        let options = ["--edition=2024", "-g", "-O", "-Cforce-frame-pointers=yes", "--out-dir"];
+        build(Command::new("rustc").args(options).arg(dir.path()).arg(source("split.rs")));
+        check(&dir, &["./split".as_ref()], "4", "split.rs");
+    }
+}
+
+#[test]
+#[ignore = "needs perf and Go"]
+fn go_has_its_split_and_its_time() {
+    let dir = tempdir().unwrap();
+    if has_perf() && tools::have("go", "go", &["version"]) {
+        build(Command::new("go").args(["build", "-o", "split"]).arg(source("split.go")).current_dir(dir.path()));
+        check(&dir, &["./split".as_ref()], "4", "split.go");
+    }
+}
+
+#[test]
+#[ignore = "needs perf and Node.js"]
+fn node_has_its_split_and_its_time_and_leaves_no_file() {
+    let dir = tempdir().unwrap();
+    if has_perf() && tools::have("node", "node", &["--version"]) {
+        // The map does not have inlined functions.
+        check(&dir, &["node".as_ref(), "--no-turbo-inlining".as_ref(), source("split.js").as_ref()], "4", "split.js");
+        assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 0);
+    }
+}
+
+fn has_py_spy() -> bool {
+    tools::have("py-spy", "py-spy", &["--version"])
+}
+
+#[test]
+#[ignore = "needs py-spy"]
+fn python_below_a_shell_has_its_split_and_its_time() {
+    if has_py_spy() {
+        let (python, script) = (tools::python(), source("split.py"));
+        let command = ["sh".as_ref(), "-c".as_ref(), r#""$0" "$@"; true"#.as_ref(), python.as_ref(), script.as_ref()];
+        // py-spy samples at random times. With 2,000 samples, 5 points are 4.5 standard deviations.
+        check(&tempdir().unwrap(), &command, "20", "split.py");
+    }
+}
+
+fn java() -> Option<TempDir> {
+    let dir = tools::have("javac", "javac", &["-version"]).then(|| tempdir().unwrap())?;
+    build(Command::new("javac").arg("-d").arg(dir.path()).arg(source("Split.java")));
+    Some(dir)
+}
+
+#[test]
+#[ignore = "needs a JDK"]
+fn java_has_its_split_its_time_and_its_allocations() {
+    let Some(dir) = java() else { return };
+    let server = check(&dir, &["java".as_ref(), "Split".as_ref()], "12", "Split.java");
+    let allocations = "memory:alloc_sample_bytes:bytes:space:bytes";
+    let flame = server.client().merged(allocations, "{}", now_seconds() - 600, now_seconds() + 60);
+    assert!(total(&flame.totals, "spin") > 0, "{flame:?}");
+}
+
+/// Kills flamectl while it records a process, and waits until `has_profiler` is false for the id of the process.
+fn survives_sigkill(dir: &TempDir, program: &mut Command, has_profiler: impl Fn(u32) -> bool) {
+    let mut program = Running::program(program.arg("600").current_dir(dir.path()));
+    let pid = program.pid();
+    let flamectl = Running::start(&mut record(dir, &["--pid", &pid.to_string(), "--interval=1s"]));
+    flamectl.wait_for_error("profiles wait for the server");
+    signal(flamectl.pid(), "STOP");
+    assert!(has_profiler(pid));
+    signal(flamectl.pid(), "KILL");
+    until("the end of the profiler", || if has_profiler(pid) { Err(String::new()) } else { Ok(()) });
+    assert_eq!(program.child.try_wait().unwrap(), None);
+}
+
+fn has_tool(pid: u32) -> bool {
+    !processes_with(&format!("--pid={pid}")).is_empty()
+}
+
+#[test]
+#[ignore = "needs perf and a C++ compiler"]
+fn perf_ends_after_sigkill_and_the_program_does_not() {
+    let dir = tempdir().unwrap();
+    if has_perf() {
+        survives_sigkill(&dir, &mut Command::new(native(&dir, WHOLE)), has_tool);
+    }
+}
+
+#[test]
+#[ignore = "needs py-spy"]
+fn py_spy_ends_after_sigkill_and_the_program_does_not() {
+    if has_py_spy() {
+        survives_sigkill(&tempdir().unwrap(), Command::new(tools::python()).arg(source("split.py")), has_tool);
+    }
+}
+
+#[test]
+#[ignore = "needs a JDK"]
+fn the_flight_recording_ends_after_sigkill_and_the_program_does_not() {
+    let Some(dir) = java() else { return };
+    let files = std::cell::RefCell::new(Vec::new());
+    survives_sigkill(&dir, Command::new("java").arg("Split"), |pid| {
+        let listed = Command::new("jcmd").args([&pid.to_string(), "JFR.check"]).output().unwrap();
+        let listed = String::from_utf8_lossy(&listed.stdout);
+        let name = listed.split_whitespace().find_map(|word| word.strip_prefix("name=flamestore-"));
+        files.borrow_mut().extend(name.map(|name| format!("/tmp/flamestore-{name}.jfr")));
+        listed.lines().any(|line| line.contains("flamestore-") && line.contains("running"))
+    });
+    files.take().into_iter().for_each(|file| drop(fs::remove_file(file)));
+}
+
+#[test]
+#[ignore = "needs a C++ compiler"]
+fn a_program_that_is_only_named_java_gets_no_signal() {
+    let dir = tempdir().unwrap();
+    fs::rename(native(&dir, WHOLE), dir.path().join("java")).unwrap();
+    let mut program = Running::program(Command::new(dir.path().join("java")).arg("600"));
+    let flamectl = Running::start(&mut record(&dir, &["--pid", &program.pid().to_string()]));
+    flamectl.wait_for_error("no HotSpot JVM");
+    assert_eq!(program.child.try_wait().unwrap(), None);
+}
