@@ -14,7 +14,7 @@ mod delete;
 mod diff;
 mod exits;
 mod exports;
-mod fake;
+pub(crate) mod fake;
 mod fleet;
 mod generated;
 mod lines;

@@ -1,14 +1,18 @@
 //! What `flamectl record` does for its user.
 
-use std::io::Write;
+use std::io::{self, Read, Write};
+use std::net::{Shutdown, TcpListener, TcpStream};
 use std::os::unix::process::ExitStatusExt;
 use std::process::Command;
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+use std::thread;
 
 use flamestore_tests::Server;
 use flamestore_tests::run::signal;
 use tempfile::tempdir;
 
 use super::{Running, WHOLE, cpu, has_perf, label_values, native, record};
+use crate::flamectl::fake::{answer, serve};
 
 #[test]
 fn a_command_keeps_its_input_output_and_exit_code_also_without_a_profiler() {
@@ -108,4 +112,41 @@ fn profiles_wait_while_the_server_is_away() {
     let total = cpu(&server, r#"{service_name="sh", env="a b"}"#).total;
     assert!((total - account).abs() < account / 10, "{total} of {account}: {}", running.errors());
     assert_eq!(label_values(&server, "version"), ["1.4"]);
+}
+
+/// A pprof with one sample of CPU time.
+fn pprof() -> Vec<u8> {
+    let mut out = flamestore_pprof::encode::PprofWriter::new();
+    out.sample_type("cpu", "nanoseconds");
+    out.period("cpu", "nanoseconds", 1);
+    let frame = out.frame("work");
+    out.sample(&[frame], &[7], &[]);
+    out.finish()
+}
+
+#[test]
+fn a_push_whose_answer_was_lost_counts_once() {
+    let (dir, server, scrapes) = (tempdir().unwrap(), Server::start(&[]), AtomicU32::new(0));
+    let service = serve(move |path| match scrapes.fetch_add(1, Relaxed) {
+        0 if path == "/debug/pprof/profile?seconds=1" => answer("200 OK", &pprof()),
+        _ => answer("503 Service Unavailable", b"busy"),
+    });
+    // Relays each connection. The first one is closed when the server answers.
+    let (relay, address) = (TcpListener::bind("127.0.0.1:0").unwrap(), server.http());
+    let url = format!("http://{}", relay.local_addr().unwrap());
+    thread::spawn(move || {
+        for (count, mut client) in relay.incoming().flatten().take(2).enumerate() {
+            let mut server = TcpStream::connect(address).unwrap();
+            let (mut from, mut to) = (client.try_clone().unwrap(), server.try_clone().unwrap());
+            thread::spawn(move || io::copy(&mut from, &mut to));
+            let _ = if count == 0 { server.read_exact(&mut [0]) } else { io::copy(&mut server, &mut client).map(drop) };
+            let _ = client.shutdown(Shutdown::Both);
+        }
+    });
+    let mut running = Running::start(&mut record(&dir, &["--url", &url, "--type=cpu", "--interval=1s", &service]));
+    running.wait_for_error("recording; see");
+    running.wait_for_error("/profile answers 503 Service Unavailable: busy");
+    signal(running.pid(), "TERM");
+    assert!(running.wait().success() && running.errors().contains("profiles wait"), "{}", running.errors());
+    assert_eq!(cpu(&server, r#"{service_name="127.0.0.1"}"#).total, 7);
 }

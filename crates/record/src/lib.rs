@@ -28,7 +28,7 @@ pub use perf::{NODE_OPTIONS, remove_node_files};
 pub use problem::{Problem, Reason};
 pub use process::Stat;
 pub use recorder::{Recorder, RecorderParts};
-pub use scrape::http_agent;
+pub use scrape::Fetch;
 pub use stacks::Stacks;
 pub use status::Status;
 pub use target::{DEFAULT_INTERVAL, ProfileKind, Source, Target};

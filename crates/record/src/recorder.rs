@@ -16,6 +16,7 @@ use parking_lot::Mutex;
 use crate::backlog::{Backlog, Recorded, Sink};
 use crate::perf::Binaries;
 use crate::problem::Problem;
+use crate::scrape::Fetch;
 use crate::stacks::Stacks;
 use crate::status::{Board, Status};
 use crate::stop::Stop;
@@ -27,14 +28,14 @@ use crate::{scrape, watch};
 pub struct RecorderParts {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) rng: Arc<dyn Rng>,
-    pub(crate) http: ureq::Agent,
+    pub(crate) fetch: Fetch,
     pub(crate) binaries: Binaries,
 }
 
 impl RecorderParts {
     /// `scratch_dir` gets the lookup tables of native code, as files without names.
-    pub fn new(clock: Arc<dyn Clock>, rng: Arc<dyn Rng>, http: ureq::Agent, scratch_dir: PathBuf) -> Arc<Self> {
-        Arc::new(RecorderParts { clock, rng, http, binaries: Binaries::new(scratch_dir) })
+    pub fn new(clock: Arc<dyn Clock>, rng: Arc<dyn Rng>, fetch: Fetch, scratch_dir: PathBuf) -> Arc<Self> {
+        Arc::new(RecorderParts { clock, rng, fetch, binaries: Binaries::new(scratch_dir) })
     }
 }
 

@@ -5,8 +5,6 @@ use std::time::Duration;
 
 use flamestore_model::labels::names;
 use http::{StatusCode, Uri};
-use ureq::Agent;
-use ureq::tls::{RootCerts, TlsConfig};
 
 use crate::problem::{Problem, Reason};
 use crate::recorder::Recording;
@@ -26,13 +24,8 @@ const SNAPSHOTS: [(ProfileKind, &str, &str); 4] = [
     (ProfileKind::Block, "block", "runtime.SetBlockProfileRate"),
 ];
 
-/// Returns a client that reaches only the address of a target: it follows no redirect and uses no proxy.
-pub fn http_agent() -> Agent {
-    let config = Agent::config_builder().http_status_as_error(false).max_redirects(0).max_redirects_will_error(false);
-    let tls = TlsConfig::builder().root_certs(RootCerts::PlatformVerifier).build();
-    // An idle connection would break with the next restart of the service.
-    config.proxy(None).tls_config(tls).max_idle_connections(0).user_agent("flamestore").build().into()
-}
+/// Gets a URL within a time. It may stop reading when the body is longer than the given bytes. The error must not repeat the URL.
+pub type Fetch = Box<dyn Fn(&str, Duration, usize) -> Result<(StatusCode, Vec<u8>), String> + Send + Sync>;
 
 struct Scraper<'a> {
     recording: &'a Recording,
@@ -113,11 +106,12 @@ impl Scraper<'_> {
     /// Notes the problem if there is no profile.
     fn get(&mut self, kind: ProfileKind, path: &str, measurement: Duration) -> Option<Stacks> {
         let name = path.split('?').next().unwrap_or(path);
-        let request = self.recording.parts.http.get(format!("{}/{path}", self.url));
-        let answer = request.config().timeout_global(Some(measurement + TIMEOUT)).build().call().and_then(|answer| {
-            Ok((answer.status(), answer.into_body().into_with_config().limit(MAX_PPROF_BYTES as u64).read_to_vec()?))
-        });
+        let answer =
+            (self.recording.parts.fetch)(&format!("{}/{path}", self.url), measurement + TIMEOUT, MAX_PPROF_BYTES);
         let (reason, message) = match answer {
+            Ok((_, body)) if body.len() > MAX_PPROF_BYTES => {
+                (Reason::Limit, format!("/{name} has more than {MAX_PPROF_BYTES} bytes"))
+            }
             Ok((StatusCode::OK, body)) => match Stacks::decode(&body) {
                 Ok(stacks) => {
                     self.has_answered = true;
@@ -138,9 +132,6 @@ impl Scraper<'_> {
                 let line: String =
                     String::from_utf8_lossy(&body).chars().take_while(|c| *c != '\n').take(200).collect();
                 (Reason::Profiler, format!("/{name} answers {status}: {line}"))
-            }
-            Err(ureq::Error::BodyExceedsLimit(limit)) => {
-                (Reason::Limit, format!("/{name} has more than {limit} bytes"))
             }
             Err(error) => (Reason::NotFound, format!("the service does not answer: {error}")),
         };

@@ -26,6 +26,7 @@ mod ring_pages;
 mod role;
 mod runtime;
 mod same_bucket;
+pub mod scrape;
 mod services;
 mod session;
 mod trust;

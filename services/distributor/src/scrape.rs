@@ -6,13 +6,13 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use flamestore_formats::{Arrival, Identity, RawProfile};
-use flamestore_model::{Kind, TenantId};
+use flamestore_model::{Fault, Kind, TenantId};
 use flamestore_pprof::Spy;
 use flamestore_record::{
-    Problem, Reason, Recorded, Recorder, RecorderParts, Refusal, Sink, Target, http_agent, read_targets,
+    Fetch, Problem, Reason, Recorded, Recorder, RecorderParts, Refusal, Sink, Target, read_targets,
 };
 use flamestore_rpc::{Access, HttpRoutes, Requester};
-use flamestore_server::Context;
+use flamestore_server::{Context, scrape};
 use flamestore_telemetry::metrics::gauge;
 use serde_json::{Value, json};
 use tokio::runtime::Handle;
@@ -49,7 +49,7 @@ impl Scrapers {
         }
         let Context { clock, rng, config, .. } = &*self.context;
         let scratch_dir = config.pyroscopedb.data_path.join("scratch");
-        let parts = RecorderParts::new(clock.clone(), rng.clone(), http_agent(), scratch_dir);
+        let parts = RecorderParts::new(clock.clone(), rng.clone(), self.fetch(), scratch_dir);
         let start = |target: &Target| {
             let (service, source) = (target.service.clone(), target.source.to_string());
             tracing::info!(service, source, "recording a target of pyroscope.scrape_profiles");
@@ -76,15 +76,20 @@ impl Scrapers {
                 identity: Identity::of_client_id(id.as_bytes()),
             };
             let (distributor, tenant, budget) = (distributor.clone(), tenant.clone(), context.request_budget());
-            // Unlike `block_on`, a task is cancelled without a panic if the process stops.
-            let push = runtime.spawn(async move { distributor.push(&tenant, [profile], &budget).await });
-            match futures::executor::block_on(push) {
-                Ok(pushed) => pushed.map(drop).map_err(|fault| Refusal {
-                    is_temporary: fault.kind.invites_retry() || fault.kind == Kind::TimedOut,
-                    message: fault.to_string(),
-                }),
-                Err(error) => Err(Refusal { message: error.to_string(), is_temporary: false }),
-            }
+            let pushed = wait(&runtime, async move { distributor.push(&tenant, [profile], &budget).await });
+            pushed.map(drop).map_err(|fault| Refusal {
+                is_temporary: fault.kind.invites_retry() || fault.kind == Kind::TimedOut,
+                message: fault.to_string(),
+            })
+        })
+    }
+
+    fn fetch(&self) -> Fetch {
+        let (runtime, outbound) = (Handle::current(), self.context.outbound.clone());
+        Box::new(move |url, timeout, max_bytes| {
+            let (outbound, url) = (outbound.clone(), url.to_owned());
+            let answer = wait(&runtime, async move { scrape::get(&outbound, &url, timeout, max_bytes).await });
+            answer.map_err(|fault| fault.to_string())
         })
     }
 
@@ -117,6 +122,14 @@ impl Scrapers {
     pub(crate) fn routes(self: Arc<Self>) -> HttpRoutes {
         HttpRoutes::new().get("/api/v1/status/targets", Access::Admin, targets).with_state(self)
     }
+}
+
+/// Blocks a thread of a recorder. Unlike `Handle::block_on`, it does not panic if the process stops meanwhile.
+fn wait<T: Send + 'static>(
+    runtime: &Handle,
+    work: impl Future<Output = Result<T, Fault>> + Send + 'static,
+) -> Result<T, Fault> {
+    futures::executor::block_on(runtime.spawn(work)).unwrap_or_else(|error| Err(Fault::internal(error.to_string())))
 }
 
 /// Lists the targets of the caller's tenants.

@@ -3,6 +3,7 @@
 mod again;
 mod mcp;
 mod refusal;
+pub(crate) mod scrape;
 mod target;
 mod tls;
 mod transport;

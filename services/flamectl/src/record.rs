@@ -13,12 +13,10 @@ use std::time::Duration;
 use clap::{ArgGroup, Args};
 use flamestore_clock::{Clock, SeededRng, SystemClock};
 use flamestore_model::TenantId;
-use flamestore_record::{
-    Problem, ProfileKind, Reason, Recorder, RecorderParts, Source, Stat, Status, Target, http_agent,
-};
+use flamestore_record::{Problem, ProfileKind, Reason, Recorder, RecorderParts, Source, Stat, Status, Target};
 
 use crate::cli::Connection;
-use crate::client::Client;
+use crate::client::{Client, scrape};
 use crate::columns::escaped;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
@@ -90,6 +88,7 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
             (Destination::Server(link(client.url(), connection, &target)), sink::to_server(client))
         }
     };
+    let fetch = scrape::fetcher(connection)?;
     let clock = Arc::new(SystemClock::default());
     let (from_ms, started) = (clock.now_millis(), clock.monotonic_nanos());
     let mut signals = Signals::listen(!args.command.is_empty())?;
@@ -97,8 +96,7 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
     if let Some(launched) = &launched {
         target.source = Source::Tree(launched.pid());
     }
-    let parts =
-        RecorderParts::new(clock.clone(), Arc::new(SeededRng::from_system()), http_agent(), std::env::temp_dir());
+    let parts = RecorderParts::new(clock.clone(), Arc::new(SeededRng::from_system()), fetch, std::env::temp_dir());
     let recorder = Recorder::start(target, parts, sink, |problem: &Problem| say(&problem.message))?;
 
     let mut has_link = false;
