@@ -57,6 +57,15 @@ export interface Member {
   heartbeatAt: number;
 }
 
+export interface Target {
+  service: string;
+  target: string;
+  instances: number;
+  pushed: number;
+  dropped: number;
+  problems: string[];
+}
+
 /** The pages of the rings, by role. */
 const RINGS: Record<string, string> = {
   ingester: 'ring',
@@ -146,6 +155,19 @@ export class Status {
       marked: list(plan.marked, going),
       next: list(plan.next, going),
     };
+  }
+
+  async targets(signal?: AbortSignal): Promise<{ targets: Target[]; ignored: string[] }> {
+    const answer = fields((await optional(this.client.json('api/v1/status/targets', signal))) ?? {});
+    const targets = list(answer.targets, fields).map((t) => ({
+      service: string(t.service),
+      target: string(t.target),
+      instances: number(t.instances),
+      pushed: number(t.pushed),
+      dropped: number(t.dropped),
+      problems: list(t.problems, fields).map(({ message }) => string(message)),
+    }));
+    return { targets, ignored: list(answer.ignored, string) };
   }
 
   async members(signal?: AbortSignal): Promise<{ now: number; members: Member[] } | null> {

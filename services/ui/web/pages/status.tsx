@@ -5,6 +5,7 @@ import { Card, Facts, Table } from '../components/facts';
 import { Members } from '../components/members';
 import { Answer } from '../components/notices';
 import { buildFacts, Compaction, Queries, Refused, ServerFacts } from '../components/server-facts';
+import { Targets } from '../components/targets';
 import { formatDuration, formatMoment, zoneName } from '../query/time';
 import { formatBytes, formatCount } from '../query/units';
 import { type Loaded, useLoad } from '../state/load';
@@ -177,6 +178,7 @@ export function StatusPage() {
           </Card>
         </>
       )}
+      {admin && settings.data?.includes('scrape_profiles:') && <Targets status={status} />}
       {admin && <Members status={status} />}
       {reader && <Blocks of={blocks} />}
       {reading.data && has(reading.data.samples, 'pyroscope_compactor_runs_started_total') && (
