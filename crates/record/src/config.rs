@@ -7,7 +7,7 @@ use flamestore_model::{TenantId, time_text};
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::target::{DEFAULT_INTERVAL, Source, Target};
+use crate::target::{DEFAULT_INTERVAL, Target, TargetSource};
 
 const MAX_TARGETS: usize = 100;
 
@@ -79,8 +79,8 @@ pub fn read_targets(list: &Value) -> (Vec<Target>, Vec<String>) {
 
 fn target(entry: &Entry, item: &Item) -> Result<Target, String> {
     let source = match (&item.process_name, &item.url) {
-        (Some(name), None) => Source::Name(name.clone()),
-        (None, Some(url)) => Source::url(url)?,
+        (Some(name), None) => TargetSource::Name(name.clone()),
+        (None, Some(url)) => TargetSource::url(url)?,
         _ => return Err("a target has either process_name or url".into()),
     };
     let interval = entry.interval.as_ref().map_or(Ok(DEFAULT_INTERVAL), |text| {
@@ -119,7 +119,7 @@ mod tests {
         let wanted = Target {
             service: "a".into(),
             tenant: TenantId::anonymous(),
-            source: Source::Name("p".into()),
+            source: TargetSource::Name("p".into()),
             kinds: vec![Cpu, Memory],
             labels: vec![("n".into(), "1".into())],
             interval: Duration::from_secs(15),

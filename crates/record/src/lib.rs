@@ -1,6 +1,6 @@
 //! Profiles running programs with the profilers of their runtimes, for `flamectl record` and `pyroscope.scrape_profiles`.
 //!
-//! A [`Recorder`] has one [`Target`]. `watch` finds its processes, and a `session` drives the profiler of each: `perf`, `python` or
+//! A [`TargetRecorder`] has one [`Target`]. `watch` finds its processes, and a `session` drives the profiler of each: `perf`, `python` or
 //! `jvm`. `scrape` reads a URL instead. Each interval becomes `stacks`, which wait in the `backlog` for the [`Sink`]. All of them have
 //! threads of their own, and tell their problems to `status`. `docs/adr/0027-recording.md` has the reasons.
 
@@ -27,8 +27,8 @@ pub use config::read_targets;
 pub use perf::{NODE_OPTIONS, remove_node_files};
 pub use problem::{Problem, Reason};
 pub use process::Stat;
-pub use recorder::{Recorder, RecorderParts};
+pub use recorder::{RecorderParts, TargetRecorder};
 pub use scrape::Fetch;
 pub use stacks::Stacks;
 pub use status::Status;
-pub use target::{DEFAULT_INTERVAL, ProfileKind, Source, Target};
+pub use target::{DEFAULT_INTERVAL, ProfileKind, Target, TargetSource};

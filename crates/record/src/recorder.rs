@@ -20,7 +20,7 @@ use crate::scrape::Fetch;
 use crate::stacks::Stacks;
 use crate::status::{Board, Status};
 use crate::stop::Stop;
-use crate::target::{ProfileKind, Source, Target};
+use crate::target::{ProfileKind, Target, TargetSource};
 use crate::tool::wait_for;
 use crate::{scrape, watch};
 
@@ -75,33 +75,33 @@ impl Recording {
     }
 }
 
-pub struct Recorder {
+pub struct TargetRecorder {
     recording: Arc<Recording>,
     /// `None` after `finish`.
     watcher: Mutex<Option<JoinHandle<()>>>,
 }
 
-impl Recorder {
-    /// For a [`Source::Tree`], it returns when the profiler has been attached or has failed. `log` gets each problem once.
+impl TargetRecorder {
+    /// For a [`TargetSource::Tree`], it returns when the profiler has been attached or has failed. `log` gets each problem once.
     pub fn start(
         target: Target,
         parts: Arc<RecorderParts>,
         sink: Sink,
         log: impl Fn(&Problem) + Send + Sync + 'static,
-    ) -> io::Result<Recorder> {
+    ) -> io::Result<TargetRecorder> {
         let (board, stop, backlog) = (Board::new(log), Stop::default(), Backlog::default());
         let recording = Arc::new(Recording { target, parts, board, stop, backlog });
         let own = recording.clone();
         spawn("record-push", move || own.backlog.send(sink, &own.board, &*own.parts.rng))?;
         let (own, (attaching, attached)) = (recording.clone(), mpsc::channel());
         let watcher = match recording.target.source.clone() {
-            Source::Url(url) => spawn("record-scrape", move || scrape::run(&own, &url))?,
+            TargetSource::Url(url) => spawn("record-scrape", move || scrape::run(&own, &url))?,
             _ => spawn("record-watch", move || watch::run(&own, attaching))?,
         };
-        if matches!(recording.target.source, Source::Tree(_)) {
+        if matches!(recording.target.source, TargetSource::Tree(_)) {
             let _ = attached.recv();
         }
-        Ok(Recorder { recording, watcher: Mutex::new(Some(watcher)) })
+        Ok(TargetRecorder { recording, watcher: Mutex::new(Some(watcher)) })
     }
 
     pub fn target(&self) -> &Target {

@@ -16,7 +16,7 @@ const PPROF_PATH: &str = "/debug/pprof";
 pub struct Target {
     pub service: String,
     pub tenant: TenantId,
-    pub source: Source,
+    pub source: TargetSource,
     /// Empty for all that the source has.
     pub kinds: Vec<ProfileKind>,
     /// They replace the labels that the recorder finds.
@@ -30,7 +30,7 @@ impl Target {
         if self.service.trim().is_empty() {
             return Err("the name of the service is empty".into());
         }
-        if self.source == Source::Name(String::new()) {
+        if self.source == TargetSource::Name(String::new()) {
             return Err("the name of the process is empty".into());
         }
         if !INTERVALS.contains(&self.interval) {
@@ -46,7 +46,7 @@ impl Target {
 
 /// `Display` omits the credentials of a URL.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Source {
+pub enum TargetSource {
     Pid(u32),
     /// All processes of this name, now and later.
     Name(String),
@@ -56,9 +56,9 @@ pub enum Source {
     Url(Uri),
 }
 
-impl Source {
+impl TargetSource {
     /// Reads the URL of a service or of its `/debug/pprof`. The error does not repeat it, because it may have a password.
-    pub fn url(text: &str) -> Result<Source, String> {
+    pub fn url(text: &str) -> Result<TargetSource, String> {
         let invalid = || format!("the URL must be like http://[user:password@]host:6060{PPROF_PATH}, without a query");
         let url: Uri = text.parse().map_err(|_| invalid())?;
         let (Some(scheme @ ("http" | "https")), Some(authority), None) =
@@ -71,7 +71,7 @@ impl Source {
             "" => PPROF_PATH,
             path => path.find(PPROF_PATH).map_or(path, |at| &path[..at + PPROF_PATH.len()]),
         };
-        format!("{scheme}://{authority}{path}").parse().map(Source::Url).map_err(|_| invalid())
+        format!("{scheme}://{authority}{path}").parse().map(TargetSource::Url).map_err(|_| invalid())
     }
 }
 
@@ -80,12 +80,14 @@ pub(crate) fn address(url: &Uri) -> &str {
     url.authority().and_then(|authority| authority.as_str().rsplit('@').next()).unwrap_or_default()
 }
 
-impl fmt::Display for Source {
+impl fmt::Display for TargetSource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Source::Pid(pid) | Source::Tree(pid) => write!(f, "pid {pid}"),
-            Source::Name(name) => f.write_str(name),
-            Source::Url(url) => write!(f, "{}://{}{}", url.scheme_str().unwrap_or_default(), address(url), url.path()),
+            TargetSource::Pid(pid) | TargetSource::Tree(pid) => write!(f, "pid {pid}"),
+            TargetSource::Name(name) => f.write_str(name),
+            TargetSource::Url(url) => {
+                write!(f, "{}://{}{}", url.scheme_str().unwrap_or_default(), address(url), url.path())
+            }
         }
     }
 }
@@ -144,11 +146,11 @@ mod tests {
     #[test]
     fn a_url_leads_to_the_folder_of_pprof_and_is_shown_without_its_password() {
         for text in ["http://a:hush@h:1", "http://h:1/debug/pprof/", "http://h:1/debug/pprof/heap"] {
-            assert_eq!(Source::url(text).unwrap().to_string(), "http://h:1/debug/pprof");
+            assert_eq!(TargetSource::url(text).unwrap().to_string(), "http://h:1/debug/pprof");
         }
-        assert_eq!(Source::url("https://h/admin/pprof/").unwrap().to_string(), "https://h/admin/pprof");
+        assert_eq!(TargetSource::url("https://h/admin/pprof/").unwrap().to_string(), "https://h/admin/pprof");
         for text in ["h:1", "ftp://h", "http://h/?hush", "http://a:1/hush@h"] {
-            assert!(!Source::url(text).unwrap_err().contains("hush"), "{text}");
+            assert!(!TargetSource::url(text).unwrap_err().contains("hush"), "{text}");
         }
     }
 }

@@ -16,7 +16,7 @@ use crate::recorder::{Recording, spawn};
 use crate::session::Session;
 use crate::status::Reporter;
 use crate::stop::Stop;
-use crate::target::Source;
+use crate::target::TargetSource;
 
 /// The most profilers of one target.
 const MAX_SESSIONS: usize = 32;
@@ -74,8 +74,8 @@ struct Watch<'a> {
 /// Runs until the recording stops. Drops `attaching` when the profiler of a command is attached.
 pub(crate) fn run(recording: &Arc<Recording>, attaching: Sender<()>) {
     let (root, claimed) = match recording.target.source {
-        Source::Pid(pid) => (Process::find(pid), None),
-        Source::Tree(pid) => (Process::find(pid), Some(Claimed::default())),
+        TargetSource::Pid(pid) => (Process::find(pid), None),
+        TargetSource::Tree(pid) => (Process::find(pid), Some(Claimed::default())),
         _ => (None, None),
     };
     let root = root.map(|(process, _)| process);
@@ -123,7 +123,7 @@ impl Watch<'_> {
             claimed.extend(own.map(|(process, _)| (process.pid, clock.monotonic_nanos())));
             claimed.retain(|_, seen| clock.since(*seen) < CLAIM);
         }
-        if let (Source::Name(name), true) =
+        if let (TargetSource::Name(name), true) =
             (&self.recording.target.source, self.known.is_empty() && problems.is_empty())
         {
             problems.push(Problem::new(Reason::NotFound, format!("no process is named {name:?}: waiting for one")));
@@ -135,12 +135,12 @@ impl Watch<'_> {
     fn find(&self) -> Vec<Process> {
         let root = self.root.filter(|root| root.is_alive());
         match &self.recording.target.source {
-            Source::Name(name) => {
+            TargetSource::Name(name) => {
                 // The children of the recorder are its profilers.
                 let all = Process::all().into_iter().filter(|(_, stat)| stat.parent != std::process::id());
                 all.filter(|(process, stat)| process.is_named(stat, name)).map(|(process, _)| process).collect()
             }
-            Source::Tree(_) => {
+            TargetSource::Tree(_) => {
                 let (all, mut found, mut at) = (Process::all(), Vec::from_iter(root), 0);
                 let mut seen: HashSet<Process> = root.into_iter().collect();
                 while let Some(parent) = found.get(at).map(|parent| parent.pid) {
@@ -150,7 +150,7 @@ impl Watch<'_> {
                 }
                 found
             }
-            Source::Pid(_) | Source::Url(_) => root.into_iter().collect(),
+            TargetSource::Pid(_) | TargetSource::Url(_) => root.into_iter().collect(),
         }
     }
 

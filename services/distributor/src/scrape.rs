@@ -9,7 +9,7 @@ use flamestore_formats::{Arrival, Identity, RawProfile};
 use flamestore_model::{Fault, Kind, TenantId};
 use flamestore_pprof::Spy;
 use flamestore_record::{
-    Fetch, Problem, Reason, Recorded, Recorder, RecorderParts, Refusal, Sink, Target, read_targets,
+    Fetch, Problem, Reason, Recorded, RecorderParts, Refusal, Sink, Target, TargetRecorder, read_targets,
 };
 use flamestore_rpc::{Access, HttpRoutes, Requester};
 use flamestore_server::{Context, scrape};
@@ -27,7 +27,7 @@ pub(crate) struct Scrapers {
     targets: Vec<Target>,
     /// The parts of the configuration without effect.
     ignored: Vec<String>,
-    recorders: OnceLock<Vec<Arc<Recorder>>>,
+    recorders: OnceLock<Vec<Arc<TargetRecorder>>>,
 }
 
 impl Scrapers {
@@ -57,7 +57,7 @@ impl Scrapers {
                 tracing::warn!(service, source, reason = problem.reason.as_str(), "{}", problem.message);
             };
             let sink = self.sink(distributor.clone(), target.tenant.clone());
-            let started = Recorder::start(target.clone(), parts.clone(), sink, log);
+            let started = TargetRecorder::start(target.clone(), parts.clone(), sink, log);
             started.inspect_err(|error| tracing::warn!(service = target.service, %error, "cannot record a target")).ok()
         };
         self.recorders.get_or_init(|| self.targets.iter().filter_map(start).map(Arc::new).collect());
@@ -93,12 +93,12 @@ impl Scrapers {
         })
     }
 
-    fn recorders(&self) -> impl Iterator<Item = &Arc<Recorder>> {
+    fn recorders(&self) -> impl Iterator<Item = &Arc<TargetRecorder>> {
         self.recorders.get().into_iter().flatten()
     }
 
     pub(crate) async fn finish(&self) {
-        let finish = |recorder: Arc<Recorder>| tokio::task::spawn_blocking(move || recorder.finish(PATIENCE));
+        let finish = |recorder: Arc<TargetRecorder>| tokio::task::spawn_blocking(move || recorder.finish(PATIENCE));
         futures::future::join_all(self.recorders().cloned().map(finish)).await;
     }
 
@@ -134,7 +134,7 @@ fn wait<T: Send + 'static>(
 
 /// Lists the targets of the caller's tenants.
 async fn targets(State(scrapers): State<Arc<Scrapers>>, requester: Requester) -> Json<Value> {
-    let row = |recorder: &Arc<Recorder>| {
+    let row = |recorder: &Arc<TargetRecorder>| {
         let (target, status) = (recorder.target(), recorder.status());
         let problem = |problem: &Problem| json!({"reason": problem.reason.as_str(), "message": problem.message});
         json!({

@@ -13,7 +13,9 @@ use std::time::Duration;
 use clap::{ArgGroup, Args};
 use flamestore_clock::{Clock, SeededRng, SystemClock};
 use flamestore_model::TenantId;
-use flamestore_record::{Problem, ProfileKind, Reason, Recorder, RecorderParts, Source, Stat, Status, Target};
+use flamestore_record::{
+    Problem, ProfileKind, Reason, RecorderParts, Stat, Status, Target, TargetRecorder, TargetSource,
+};
 
 use crate::cli::Connection;
 use crate::client::{Client, scrape};
@@ -94,10 +96,10 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
     let mut signals = Signals::listen(!args.command.is_empty())?;
     let mut launched = Launched::prepare(&args.command, clock.now_nanos())?;
     if let Some(launched) = &launched {
-        target.source = Source::Tree(launched.pid());
+        target.source = TargetSource::Tree(launched.pid());
     }
     let parts = RecorderParts::new(clock.clone(), Arc::new(SeededRng::from_system()), fetch, std::env::temp_dir());
-    let recorder = Recorder::start(target, parts, sink, |problem: &Problem| say(&problem.message))?;
+    let recorder = TargetRecorder::start(target, parts, sink, |problem: &Problem| say(&problem.message))?;
 
     let mut has_link = false;
     let mut show_link = || match &destination {
@@ -132,18 +134,19 @@ fn target(args: &Record) -> Result<Target, Failure> {
     let (source, name) = match (args.pid, &args.process_name, &args.pprof_url) {
         (Some(pid), ..) => {
             let stat = Stat::of(pid).ok_or_else(|| Failure::nothing(format!("there is no process {pid}")))?;
-            (Source::Pid(pid), stat.name)
+            (TargetSource::Pid(pid), stat.name)
         }
-        (_, Some(name), _) => (Source::Name(name.clone()), name.clone()),
+        (_, Some(name), _) => (TargetSource::Name(name.clone()), name.clone()),
         (.., Some(url)) => {
-            let source =
-                Source::url(url).map_err(|why| Failure::usage(format!("{why}; a command needs `--` before it")))?;
-            let host = if let Source::Url(url) = &source { url.host().unwrap_or_default() } else { "" }.to_owned();
+            let source = TargetSource::url(url)
+                .map_err(|why| Failure::usage(format!("{why}; a command needs `--` before it")))?;
+            let host =
+                if let TargetSource::Url(url) = &source { url.host().unwrap_or_default() } else { "" }.to_owned();
             (source, host)
         }
         _ => {
             let name = args.command.first().and_then(|program| Path::new(program).file_name()).unwrap_or_default();
-            (Source::Tree(0), name.to_string_lossy().into_owned())
+            (TargetSource::Tree(0), name.to_string_lossy().into_owned())
         }
     };
     let kinds = match (&args.output, &args.kinds[..]) {
@@ -161,7 +164,7 @@ fn target(args: &Record) -> Result<Target, Failure> {
         interval: args.interval,
     };
     target.check().map_err(Failure::usage)?;
-    if let (Source::Url(_), Some(duration)) = (&target.source, args.duration) {
+    if let (TargetSource::Url(_), Some(duration)) = (&target.source, args.duration) {
         // A request cannot be cut short, so the intervals must fit.
         let seconds = duration.as_secs().max(1);
         target.interval = Duration::from_secs(seconds.div_ceil(seconds.div_ceil(args.interval.as_secs())));
@@ -170,21 +173,21 @@ fn target(args: &Record) -> Result<Target, Failure> {
 }
 
 /// Whether a single process has ended, or a single target lacks what the user must provide first.
-fn is_over(recorder: &Recorder) -> bool {
+fn is_over(recorder: &TargetRecorder) -> bool {
     let is_hopeless = || {
         let Status { instances, pushed, problems, .. } = recorder.status();
         let is_lasting = |why: &Problem| matches!(why.reason, Reason::Tool | Reason::Permission | Reason::ProfileType);
         instances == 0 && pushed == 0 && problems.iter().any(is_lasting)
     };
     match recorder.target().source {
-        Source::Pid(pid) => Stat::of(pid).is_none_or(|stat| stat.has_exited()) || is_hopeless(),
-        Source::Url(_) => is_hopeless(),
-        Source::Name(_) | Source::Tree(_) => false,
+        TargetSource::Pid(pid) => Stat::of(pid).is_none_or(|stat| stat.has_exited()) || is_hopeless(),
+        TargetSource::Url(_) => is_hopeless(),
+        TargetSource::Name(_) | TargetSource::Tree(_) => false,
     }
 }
 
 /// Waits for the last profiles, unless another signal arrives.
-fn finish(recorder: Arc<Recorder>, patience: Duration, signals: &mut Signals) -> Status {
+fn finish(recorder: Arc<TargetRecorder>, patience: Duration, signals: &mut Signals) -> Status {
     let own = recorder.clone();
     let finishing = thread::spawn(move || own.finish(patience));
     // A terminal and a wrapper such as `timeout` may both have sent the first signal.
