@@ -14,7 +14,7 @@ const LIMIT: Duration = Duration::from_secs(300);
 /// Prefixes of the commands to run.
 const PROGRAMS: [&str; 4] = ["curl ", "flamectl ", "printf ", "export "];
 /// Commands that contain one of these texts are skipped, because they need other programs or services.
-const SKIPPED: [&str; 6] = ["cargo ", "go tool ", "perf script", "py-spy ", "=s3 ", "docker "];
+const SKIPPED: [&str; 7] = ["flamectl record ", "cargo ", "go tool ", "perf script", "py-spy ", "=s3 ", "docker "];
 
 /// A CPU profile of V8.
 const CPU_PROFILE: &str = r#"{"nodes":[
