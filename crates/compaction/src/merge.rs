@@ -37,6 +37,8 @@ use memory::{CountedMemory, Memory};
 
 /// Maximum time to wait for memory. After that, the merge fails and is retried later.
 const MAX_WAIT: Duration = Duration::from_secs(60);
+/// The most days into which a block is divided.
+const MAX_DAYS: usize = 4096;
 
 /// The resources of a merge.
 #[derive(Debug, Clone)]
@@ -134,7 +136,10 @@ impl Merge {
             held.set(blocks.iter().map(|source: &Arc<BlockSource>| source.held_bytes()).sum());
         }
         let metas: Vec<_> = sorted.iter().map(|block| &**block.meta()).collect();
-        let parts = parts(&metas, id_of(&sorted, tenant, level, deletions), cuts, resources.limits);
+        let (limits, all) = (resources.limits, blocks.clone());
+        let spans_days = metas.iter().any(|meta| limits.spans_days(meta));
+        let days = if spans_days { blocking(move || days_with_profiles(&all, limits)).await? } else { BTreeSet::new() };
+        let parts = parts(&metas, id_of(&sorted, tenant, level, deletions), cuts, &days, limits);
         let sources = Sources {
             blocks,
             tenant: tenant.clone(),
@@ -271,6 +276,28 @@ impl Sources {
             memory.check_cancelled()
         })
     }
+}
+
+/// Returns none if they are too many.
+fn days_with_profiles(sources: &[Arc<BlockSource>], limits: BlockLimits) -> Result<BTreeSet<i64>, Fault> {
+    let mut days = BTreeSet::new();
+    for source in sources {
+        for dataset in source.meta().datasets.iter() {
+            let Some(dataset) = source.dataset(&dataset.service_name)? else { continue };
+            let mut profiles = dataset.profiles()?;
+            while profiles.next_series()? {
+                while let Some(profile) = profiles.next_profile()? {
+                    days.insert(profile.time_nanos.div_euclid(limits.day_nanos));
+                }
+            }
+            drop(profiles);
+            dataset.drop_pages();
+            if days.len() > MAX_DAYS {
+                return Ok(BTreeSet::new());
+            }
+        }
+    }
+    Ok(days)
 }
 
 /// Stops the merge when the caller is dropped, because it runs on a separate thread.

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use flamestore_block::ulid::block_id;
 use flamestore_block::{Meta, Ulid};
+use flamestore_model::TimeRange;
 
 use crate::merge::memory::{kept_page_bytes, reader_bytes};
 use crate::shards::Cuts;
@@ -66,6 +67,12 @@ impl Job {
 pub fn plan(blocks: &[Meta], rewrite: &BTreeSet<Ulid>, now_ms: i64, config: &PlanConfig) -> Vec<Job> {
     let (mut jobs, mut taken, mut cuts) = (Vec::new(), BTreeSet::new(), Cuts::latest(blocks));
     let last_level = u32::try_from(config.ranges.len()).unwrap_or(u32::MAX);
+    for block in blocks.iter().filter(|block| config.limits.spans_days(block)) {
+        taken.insert(block.ulid);
+        jobs.push(Job { level: 1, sources: vec![block.clone()], cuts: Vec::new() });
+    }
+    // Its parts belong to any of the windows that it spans, so these wait.
+    let waiting: Vec<TimeRange> = jobs.iter().flat_map(|job| &job.sources).map(Meta::range).collect();
     for (level, range) in (1u32..).zip(&config.ranges) {
         let mut windows: BTreeMap<Window, Vec<&Meta>> = BTreeMap::new();
         for block in blocks.iter().filter(|block| block.level <= level && block.level < last_level) {
@@ -75,7 +82,8 @@ pub fn plan(blocks: &[Meta], rewrite: &BTreeSet<Ulid>, now_ms: i64, config: &Pla
             let mut members: Vec<&Meta> = all.iter().copied().filter(|block| block.level < level).collect();
             // A window waits for the jobs of shorter ranges in it. Otherwise their results would become a second block
             // later.
-            if members.iter().any(|block| taken.contains(&block.ulid)) {
+            let is_spanned = |block: &Meta| waiting.iter().any(|range| range.overlaps(block.range()));
+            if members.iter().any(|block| taken.contains(&block.ulid) || (level > 1 && is_spanned(block))) {
                 continue;
             }
             let over = window.over_at(config.settle) <= now_ms.saturating_mul(1_000_000);
@@ -289,6 +297,17 @@ mod tests {
         assert_eq!((blocks.len() as i64, blocks.iter().all(|b| b.level == 3)), (DAYS, true));
         let all = 10 * 96 * DAYS as u64;
         assert_eq!(written, BTreeMap::from([(1, all), (2, all), (3, all)]));
+    }
+
+    #[test]
+    fn a_flushed_block_of_many_days_is_divided_before_these_days_are_merged() {
+        let config = PlanConfig {
+            limits: BlockLimits { day_nanos: 8 * HOUR * 1_000_000, ..BlockLimits::default() },
+            ..config()
+        };
+        let imported = Meta { max_time_nanos: 9 * HOUR * 1_000_000, ..block(1, 0, 0) };
+        let blocks = [imported, block(2, 1, 120), block(3, 1, 180), block(4, 1, 600), block(5, 1, 660)];
+        assert_eq!(ids(&plan(&blocks, 20 * HOUR, &config)), [(1, vec![1]), (2, vec![4, 5])]);
     }
 
     #[test]

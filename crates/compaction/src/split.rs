@@ -1,5 +1,5 @@
 //! Divides the result of a merge into blocks of bounded size, by ranges of service names. A service that is too large for
-//! one block gets blocks of its own, by time.
+//! one block gets blocks of its own, by time. A flushed block with profiles of many days, as from an import, is divided by day.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,11 +14,20 @@ pub struct BlockLimits {
     pub max_bytes: u64,
     /// Maximum number of nodes of a service, in its trees of stacks and functions. A query reads all of them together.
     pub max_service_nodes: u64,
+    /// 24 hours, or the longest range of compactions if that is longer.
+    pub day_nanos: i64,
 }
 
 impl Default for BlockLimits {
     fn default() -> Self {
-        BlockLimits { max_bytes: u64::MAX, max_service_nodes: u64::MAX }
+        BlockLimits { max_bytes: u64::MAX, max_service_nodes: u64::MAX, day_nanos: i64::MAX }
+    }
+}
+
+impl BlockLimits {
+    /// Such a block would be read for all the time that it spans, and would outlast the retention of its first profiles.
+    pub(crate) fn spans_days(self, block: &Meta) -> bool {
+        block.level == 0 && block.max_time_nanos.saturating_sub(block.min_time_nanos) > self.day_nanos
     }
 }
 
@@ -67,6 +76,7 @@ pub(crate) fn even_cuts(services: &[(&str, u64)], max_bytes: u64) -> Vec<String>
 }
 
 /// A block to write.
+#[derive(Clone)]
 pub(crate) struct Part {
     pub(crate) ulid: Ulid,
     /// Indexes of its sources, in ascending order.
@@ -77,8 +87,27 @@ pub(crate) struct Part {
     pub(crate) range: Option<TimeRange>,
 }
 
-/// `id` is the id of a result that is not divided. `cuts` are sorted names at which it is divided whatever its size.
-pub(crate) fn parts(sources: &[&Meta], id: Ulid, cuts: &[String], limits: BlockLimits) -> Vec<Part> {
+impl Part {
+    fn of_day(&self, day: i64, limits: BlockLimits) -> Option<Part> {
+        let (from_nanos, all) = (
+            day.saturating_mul(limits.day_nanos),
+            self.range.unwrap_or(TimeRange { from_nanos: i64::MIN, to_nanos: i64::MAX }),
+        );
+        let to_nanos = from_nanos.saturating_add(limits.day_nanos - 1).min(all.to_nanos);
+        let range = TimeRange { from_nanos: from_nanos.max(all.from_nanos), to_nanos };
+        (range.from_nanos <= range.to_nanos).then(|| Part { range: Some(range), ..self.clone() })
+    }
+}
+
+/// `id` is the id of a result that is not divided. `cuts` are sorted names at which it is divided whatever its size, and
+/// so are the numbers of `days`, unless there are none.
+pub(crate) fn parts(
+    sources: &[&Meta],
+    id: Ulid,
+    cuts: &[String],
+    days: &BTreeSet<i64>,
+    limits: BlockLimits,
+) -> Vec<Part> {
     let is_common = |shard: &Shard| sources.iter().all(|source| source.shard == *shard);
     let whole = sources.first().map(|first| first.shard.clone()).filter(is_common).unwrap_or_default();
     let (sizes, mut parts) = (sizes(sources.iter().copied()), Vec::new());
@@ -99,9 +128,13 @@ pub(crate) fn parts(sources: &[&Meta], id: Ulid, cuts: &[String], limits: BlockL
         }
     }
     parts.retain(|part| !part.services.is_empty());
+    if !days.is_empty() {
+        parts = days.iter().flat_map(|day| parts.iter().filter_map(|part| part.of_day(*day, limits))).collect();
+    }
     if !matches!(&parts[..], [only] if only.shard == whole) {
         // Compactors with different settings must not write different blocks under one id.
-        let settings = format!("{} {} {cuts:?}", limits.max_bytes, limits.max_service_nodes);
+        let by_day = if days.is_empty() { String::new() } else { format!(" {}", limits.day_nanos) };
+        let settings = format!("{} {} {cuts:?}{by_day}", limits.max_bytes, limits.max_service_nodes);
         for (number, part) in (0u64..).zip(&mut parts) {
             part.ulid = block_id(id.unix_ms(), &[&id.0.to_be_bytes(), settings.as_bytes(), &number.to_le_bytes()]);
         }

@@ -60,6 +60,7 @@ impl CompactorConfig {
     pub fn of(config: &Config) -> Self {
         let (compactor, db) = (&config.compactor, &config.pyroscopedb);
         let local = config.storage.backend == Backend::Filesystem && !db.disable_enforcement;
+        let longest = compactor.block_ranges.iter().copied().fold(Duration::from_hours(24), Duration::max);
         CompactorConfig {
             admin: AdminConfig::of(config),
             compaction_interval: compactor.compaction_interval,
@@ -74,6 +75,7 @@ impl CompactorConfig {
                         0 => u64::MAX,
                         bytes => (bytes / QUERY_BYTES_PER_NODE) as u64,
                     },
+                    day_nanos: i64::try_from(longest.as_nanos()).unwrap_or(i64::MAX),
                 },
             },
             brief_index: compactor.brief_index,
