@@ -9,6 +9,7 @@ mod crash;
 mod deploy;
 mod docs;
 mod flamectl;
+mod import;
 mod memory;
 mod mutations;
 mod native;

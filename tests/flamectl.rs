@@ -30,7 +30,7 @@ mod top;
 #[derive(Debug)]
 pub(crate) struct Ran {
     code: Option<i32>,
-    out: Vec<u8>,
+    pub(crate) out: Vec<u8>,
     err: String,
 }
 

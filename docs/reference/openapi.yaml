@@ -71,6 +71,36 @@ paths:
           description: An ExportProfilesServiceResponse; `partial_success` reports rejected profiles.
           content: { application/json: {}, application/x-protobuf: {} }
         default: { $ref: "#/components/responses/OtlpError" }
+  /api/v1/import:
+    post:
+      operationId: import
+      tags: [push]
+      summary: Store profiles of any age that another server has stored
+      description: >-
+        For `flamectl import`. Rate limits, quotas, sampling, relabeling and the limit of series do not apply. Profiles with the same
+        labels and `id` count once for 30 minutes.
+      requestBody:
+        description: A `push.v1.PushRequest`.
+        content: { application/proto: { example: "" } }
+      responses:
+        "200": { description: "X-Flamestore-Profiles counts the stored profiles, and X-Flamestore-Left-Out names the refused ones." }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/import/times:
+    get:
+      operationId: importTimes
+      tags: [query]
+      summary: List the exact times of the profiles of a service
+      description: For `flamectl import`. Without `service`, it returns only the tenant and the start of its retention. It fails if the answer would be partial.
+      parameters:
+        - { name: service, in: query, schema: { type: string } }
+        - { name: type, in: query, description: The id of a profile type., schema: { type: string } }
+        - { name: from, in: query, schema: { type: string } }
+        - { name: until, in: query, schema: { type: string } }
+      responses:
+        "200":
+          description: "`tenant`, `keptFromNanos`, and `series` with `labels` and `timesNanos`."
+          content: { application/json: { schema: { type: object } } }
+        default: { $ref: "#/components/responses/Error" }
   /api/v1/query:
     get:
       operationId: query

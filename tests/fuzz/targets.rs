@@ -2,6 +2,8 @@
 
 #[path = "credentials.rs"]
 mod credentials;
+#[path = "import.rs"]
+mod import;
 #[path = "native.rs"]
 mod native;
 
@@ -43,6 +45,8 @@ pub(crate) const TARGETS: &[(&str, Check)] = &[
     ("key_set", credentials::key_set),
     ("otlp", otlp_export),
     ("pprof", pprof),
+    ("pyroscope_v1", import::v1),
+    ("pyroscope_v2", import::v2),
     ("query_text", query_text),
     ("selector", selector),
     ("signed_jwt", credentials::signed_jwt),

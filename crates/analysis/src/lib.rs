@@ -24,6 +24,7 @@ mod session;
 pub mod spans;
 pub mod stacktraces;
 mod summaries;
+pub mod times;
 pub mod totals;
 
 pub use caller::{Caller, Queriers};

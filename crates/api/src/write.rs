@@ -24,6 +24,8 @@ pub struct PushedProfile {
     pub annotations: Vec<Annotation>,
     /// The decoded profile. If it is `None`, the ingester decodes the file.
     pub decoded: Option<Box<Normalized>>,
+    /// Its series are not active, and it waits for flushes and queries. The log does not keep this.
+    pub is_imported: bool,
 }
 
 /// The result of a push that was accepted.

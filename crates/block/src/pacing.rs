@@ -28,6 +28,10 @@ impl Pacing {
         Pacing(Some(Signals { is_busy: Arc::new(is_busy), clock }))
     }
 
+    pub fn is_busy(&self) -> bool {
+        self.0.as_ref().is_some_and(|signals| (signals.is_busy)())
+    }
+
     /// Returns the function that one writer calls between its steps. It blocks the thread during a pause.
     pub fn pauses(&self) -> impl FnMut() + '_ {
         let mut resumed_nanos = self.0.as_ref().map_or(0, |signals| signals.clock.monotonic_nanos());

@@ -92,6 +92,7 @@ fn profile(n: u64, services: u64, pods: u64, raw: bytes::Bytes) -> PushedProfile
         ("__profile_type__", TYPE.to_owned()),
     ]);
     PushedProfile {
+        is_imported: false,
         profile_id: ProfileId::v7(n, u128::from(n)),
         time_nanos: START_NANOS + n as i64 * STEP_NANOS,
         raw,

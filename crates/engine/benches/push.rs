@@ -133,6 +133,7 @@ fn profile(pusher: u64, n: u64, raw: bytes::Bytes) -> PushedProfile {
         ("__profile_type__", TYPE.to_owned()),
     ]);
     PushedProfile {
+        is_imported: false,
         profile_id: ProfileId::v7(n, u128::from(pusher) << 60),
         time_nanos: START_NANOS + n as i64 * 15_000_000_000,
         raw,

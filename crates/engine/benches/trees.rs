@@ -121,6 +121,7 @@ impl Service {
             ("__profile_type__", TYPE.to_owned()),
         ]);
         PushedProfile {
+            is_imported: false,
             profile_id: ProfileId::v7(number, u128::from(number)),
             time_nanos: START_NANOS + round as i64 * STEP_NANOS,
             raw: w.finish().into(),

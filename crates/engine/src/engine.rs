@@ -232,6 +232,11 @@ impl Ingester for Engine {
             Ok(store) => store,
             Err(fault) => return refuse_all(count, &fault),
         };
+        if profiles.iter().all(|profile| profile.is_imported)
+            && let Err(fault) = store.give_way().await
+        {
+            return refuse_all(count, &fault);
+        }
         // A separate task, so that the push completes if the caller disconnects.
         match tokio::spawn(store.push_once(tenant.clone(), profiles)).await {
             Ok((results, syncing)) => {

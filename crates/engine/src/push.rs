@@ -30,6 +30,9 @@ const LARGE_PUSH_SHARE: usize = 4;
 const MAX_INLINE_APPLY_BYTES: usize = 1 << 20;
 /// The same limit for decoding, in decompressed bytes.
 const MAX_INLINE_DECODE_BYTES: usize = 256 << 10;
+const IMPORT_POLL: Duration = Duration::from_millis(10);
+/// Queries alone cannot stall an import.
+const MAX_IMPORT_WAIT: Duration = Duration::from_millis(500);
 
 type Results = Vec<Result<(), Fault>>;
 type Decoded = Result<(PushedProfile, Box<Normalized>), Fault>;
@@ -50,6 +53,20 @@ impl Store {
         (results, syncing)
     }
 
+    /// Lets an import wait for queries, and for a flush. While that runs, the free memory belongs to live pushes.
+    pub(crate) async fn give_way(&self) -> Result<(), Fault> {
+        let is_flushing = || !self.state.read().flushing.is_empty();
+        let waiting = async {
+            while is_flushing() || self.config.pacing.is_busy() {
+                tokio::time::sleep(IMPORT_POLL).await;
+            }
+        };
+        if tokio::time::timeout(MAX_IMPORT_WAIT, waiting).await.is_err() && is_flushing() {
+            return Err(Fault::of(FaultId::MemoryFull, "an import waits until the running flush has ended"));
+        }
+        Ok(())
+    }
+
     async fn push_batch(
         self: &Arc<Self>,
         tenant: &TenantId,
@@ -65,7 +82,9 @@ impl Store {
         let guard = self.enter();
         for one in &mut decoded {
             let Ok((profile, _)) = one else { continue };
-            if let Err(fault) = guard.0.admit(tenant, &profile.series, max_series) {
+            if !profile.is_imported
+                && let Err(fault) = guard.0.admit(tenant, &profile.series, max_series)
+            {
                 *one = Err(fault);
             }
         }

@@ -213,7 +213,7 @@ impl Logged {
         let mut from = Reader { bytes: &rest };
         let series = read_series(&mut from).ok_or(RecordError::Malformed)?;
         let (series, raw) = (retained.unwrap_or(series), rest.slice_ref(from.bytes));
-        Ok(PushedProfile { profile_id, time_nanos, raw, options, series, annotations, decoded: None })
+        Ok(PushedProfile { profile_id, time_nanos, raw, options, series, annotations, decoded: None, is_imported: false })
     }
 }
 
@@ -280,6 +280,7 @@ mod tests {
 
     fn profile(series: Vec<StoredSeries>, raw: &[u8]) -> PushedProfile {
         PushedProfile {
+            is_imported: false,
             profile_id: ProfileId([7; 16]),
             time_nanos: -5,
             raw: Bytes::copy_from_slice(raw),

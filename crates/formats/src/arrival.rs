@@ -21,6 +21,8 @@ pub enum Arrival {
         duration_nanos: i64,
     },
     Otlp,
+    /// Another server has stored the profile, so its labels and stacks are final, and it can be of any age.
+    Import,
 }
 
 /// The reason why the time in a profile was replaced.
@@ -39,6 +41,7 @@ impl Arrival {
             Arrival::Push => "push",
             Arrival::Ingest { .. } => "ingest",
             Arrival::Otlp => "otlp",
+            Arrival::Import => "import",
         }
     }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use flamestore_api::PushedProfile;
 use flamestore_clock::{Clock, Rng};
+use flamestore_formats::Arrival;
 use flamestore_limits::{HumanDuration, Limits};
 use flamestore_model::labels::names;
 use flamestore_model::{Discard, Fault, FaultId};
@@ -19,7 +20,7 @@ use crate::left_out::LeftOut;
 use crate::report::ProfileReport;
 use crate::sampling::{self, Verdict};
 use crate::size::{DECODED, max_inflated};
-use crate::split::SplitOutcome;
+use crate::split::{Rules, SplitOutcome};
 use crate::upload::{Upload, UploadLabels};
 use crate::{annotations, split, stripped};
 
@@ -51,7 +52,8 @@ impl Preparer<'_> {
         };
         report.received(upload.pprof.len(), &profile, parse_nanos);
         let (samples, bytes) = (profile.samples.len(), upload.pprof.len());
-        let verdict = sampling::verdict(limits, &groups, self.rng);
+        let is_imported = upload.arrival == Arrival::Import;
+        let verdict = if is_imported { Verdict::Kept } else { sampling::verdict(limits, &groups, self.rng) };
         let keeps_stacks = verdict != Verdict::Dropped;
         if !keeps_stacks && !limits.keep_stripped_profiles {
             report.discarded(Discard::DroppedBySamplingRules, samples as u64, bytes);
@@ -62,7 +64,7 @@ impl Preparer<'_> {
         report.time_repair = repair;
         let content_id = content_id.filter(|content| !content.needs_clock || repair.is_none());
         report.is_idempotent = content_id.is_some();
-        check_window(time_nanos, reception.nanos, limits)?;
+        check_window(if is_imported { time_nanos.max(reception.nanos) } else { time_nanos }, reception.nanos, limits)?;
         check(&profile, &caps(limits, upload.spy))?;
 
         let input = NormalizeInput {
@@ -73,6 +75,7 @@ impl Preparer<'_> {
             raw: upload.pprof,
             spy: upload.spy,
             keeps_stacks,
+            is_imported,
         };
         let (output, reservation) = input.normalize_within(self.request_budget).await?;
         drop(decoding);
@@ -101,7 +104,7 @@ impl Preparer<'_> {
             stripped::mark(&mut split.series);
             report.discarded(Discard::DroppedBySamplingRules, samples as u64, bytes);
         }
-        report.accepted(&stored.normalized, &split.series);
+        report.accepted(&stored.normalized, &split.series, is_imported);
         if let Verdict::Sampled { usage_group, probability } = verdict {
             annotations.push(annotations::sampled(usage_group, probability));
         }
@@ -113,6 +116,7 @@ impl Preparer<'_> {
             series: split.series,
             annotations,
             decoded: Some(Box::new(stored.normalized)),
+            is_imported,
         };
         Ok(PreparedProfile { profile: Some((profile, reservation)), left_out })
     }
@@ -146,6 +150,7 @@ struct NormalizeInput {
     missing_duration_nanos: Option<i64>,
     /// If false, only the labels and totals are stored.
     keeps_stacks: bool,
+    is_imported: bool,
 }
 
 /// The result of normalising and splitting one profile.
@@ -176,12 +181,21 @@ impl NormalizeInput {
     }
 
     fn normalize(self) -> NormalizeOutput {
-        let NormalizeInput { limits, mut profile, labels, mut raw, spy, missing_duration_nanos, keeps_stacks } = self;
+        let NormalizeInput {
+            limits,
+            mut profile,
+            labels,
+            mut raw,
+            spy,
+            missing_duration_nanos,
+            keeps_stacks,
+            is_imported,
+        } = self;
         let mut options = NormalizeOptions {
             max_depth: clamp_to_u32(limits.max_profile_stacktrace_depth),
             max_symbol_bytes: clamp_to_u32(limits.max_profile_symbol_value_length),
             max_inflated_bytes: clamp_to_u32(max_inflated(&limits) as u64),
-            go: is_go(&profile, &labels),
+            go: !is_imported && is_go(&profile, &labels),
             spy,
         };
         profile.duration_nanos = missing_duration_nanos.unwrap_or(profile.duration_nanos);
@@ -213,7 +227,8 @@ impl NormalizeInput {
             false => ProfileToStore::stripped(&normalized, options),
         };
         let stored = stored.and_then(|stored| {
-            let split = split::into_series(&stored.normalized, &labels, &limits)?;
+            let rules = if is_imported { Rules::AlreadyApplied } else { Rules::Apply };
+            let split = split::into_series(&stored.normalized, &labels, &limits, rules)?;
             Ok(Some((stored, split)))
         });
         NormalizeOutput { dropped, repairs, stored }

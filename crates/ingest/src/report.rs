@@ -59,9 +59,10 @@ impl ProfileReport {
         });
     }
 
-    pub(crate) fn accepted(&mut self, normalized: &Normalized, series: &[StoredSeries]) {
+    pub(crate) fn accepted(&mut self, normalized: &Normalized, series: &[StoredSeries], is_imported: bool) {
         let samples: usize = normalized.groups.iter().map(|g| g.rows.len()).sum();
-        let usage = usage::of_profile(normalized, series);
+        // The metrics of usage are those of the present.
+        let usage = if is_imported { Vec::new() } else { usage::of_profile(normalized, series) };
         self.stored = Some(StoredSamples { samples: samples as u64, series: series.len() as u64, usage });
     }
 

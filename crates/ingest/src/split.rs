@@ -19,17 +19,29 @@ pub struct SplitOutcome {
     pub dropped_samples: u64,
 }
 
+/// Whether the tenant's relabeling rules change a profile.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Rules {
+    Apply,
+    AlreadyApplied,
+}
+
 /// Splits a profile into the series to store and applies the tenant's rules. The rules for sample types see the series
 /// labels and the type and unit of a value column, and can drop the column. The rules for series see the labels of a
 /// group of samples, and can change them or drop the group.
-pub fn into_series(normalized: &Normalized, series: &SeriesLabels, limits: &Limits) -> Result<SplitOutcome, Fault> {
+pub fn into_series(
+    normalized: &Normalized,
+    series: &SeriesLabels,
+    limits: &Limits,
+    rules: Rules,
+) -> Result<SplitOutcome, Fault> {
     let profile = &normalized.profile;
     let columns: Vec<u32> = (0u32..)
         .zip(&profile.sample_types)
         .filter(|(_, of_type)| {
             let mut labels = series.with_promoted(std::iter::empty());
             labels.set(names::TYPE, profile.str(of_type.kind)).set(names::UNIT, profile.str(of_type.unit));
-            relabel(limits.sample_type_relabeling_rules.iter(), &mut labels)
+            rules == Rules::AlreadyApplied || relabel(limits.sample_type_relabeling_rules.iter(), &mut labels)
         })
         .map(|(column, _)| column)
         .collect();
@@ -38,7 +50,8 @@ pub fn into_series(normalized: &Normalized, series: &SeriesLabels, limits: &Limi
     let (mut sample_names, mut derived) = (SampleLabelNames::default(), DerivedLabels::default());
     for (group, samples) in (0u32..).zip(&normalized.groups) {
         let labels = series.with_promoted(sample_names.labels(profile, &samples.labels));
-        let Some(labels) = labels::relabelled(labels, limits).filter(|_| !columns.is_empty()) else {
+        let labels = if rules == Rules::Apply { labels::relabelled(labels, limits) } else { Some(labels) };
+        let Some(labels) = labels.filter(|_| !columns.is_empty()) else {
             out.dropped_samples += samples.rows.len() as u64;
             continue;
         };

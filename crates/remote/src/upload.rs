@@ -19,6 +19,7 @@ pub(crate) fn to_wire(Upload { index, profile: upload, reception, annotations, c
         Arrival::Push => (wire::Arrival::Push, 0, 0),
         Arrival::Ingest { from_nanos, duration_nanos } => (wire::Arrival::Ingest, from_nanos, duration_nanos),
         Arrival::Otlp => (wire::Arrival::Otlp, 0, 0),
+        Arrival::Import => (wire::Arrival::Import, 0, 0),
     };
     let annotations = annotations.iter().flat_map(|one| [one.key.to_string(), one.value.to_string()]);
     wire::Upload {
@@ -44,6 +45,7 @@ pub(crate) fn from_wire(upload: wire::Upload) -> Result<Upload, Fault> {
             Arrival::Ingest { from_nanos: upload.from_nanos, duration_nanos: upload.duration_nanos }
         }
         Ok(wire::Arrival::Otlp) => Arrival::Otlp,
+        Ok(wire::Arrival::Import) => Arrival::Import,
         Err(_) => return Err(malformed("the kind of an upload")),
     };
     if upload.labels.len() > 2 * MAX_CLIENT_LABELS || upload.annotations.len() > 2 * MAX_ANNOTATIONS {
@@ -180,6 +182,7 @@ mod tests {
             (Arrival::Push, Spy::Dotnet),
             (Arrival::Ingest { from_nanos: 5, duration_nanos: 7 }, Spy::Other),
             (Arrival::Otlp, Spy::Rbspy),
+            (Arrival::Import, Spy::Other),
         ] {
             let labels = [("a".to_owned(), "b".to_owned()), ("a".to_owned(), String::new())];
             let upload = RawProfile {

@@ -68,6 +68,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("service", &["clock", "config", "limits", "model", "rpc", "telemetry", "trust"]),
     // These crates connect storage and protocols.
     ("debuginfo", &["clock", "limits", "memory", "model", "objstore", "storage", "symtab"]),
+    ("import", &["codec", "model"]),
     ("record", &["clock", "formats", "model", "pprof", "symtab"]),
     ("ingest", &["api", "clock", "formats", "limits", "model", "pprof", "rpc"]),
     (
@@ -166,6 +167,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "config",
             "flamegraph",
             "formats",
+            "import",
             "index",
             "model",
             "objstore",

@@ -38,6 +38,11 @@ impl IdempotencyKey {
     }
 }
 
+/// Copies of a profile in another server can differ in the order of their symbols, so only its labels and this id count.
+pub(crate) fn of_import(id: &str) -> Identity {
+    if id.is_empty() { Identity::Clock } else { Identity::Request(hash([b"import", id.as_bytes()])) }
+}
+
 /// Derives the ids of the profiles of one request. Equal profiles within a request are not retries of each other.
 #[derive(Default)]
 pub(crate) struct ContentIds {

@@ -28,11 +28,19 @@ const INFLATED_PER_PROFILE: usize = 16;
 pub fn routes(distributor: Arc<Distributor>) -> HttpRoutes {
     let paths = ["/ingest", "/ingest/", "/pyroscope/ingest", "/pyroscope/ingest/"];
     let add = |routes: HttpRoutes<_>, path: &&str| routes.post(path, Access::Write, ingest);
-    paths.iter().fold(HttpRoutes::new(), add).with_state(distributor)
+    paths
+        .iter()
+        .fold(HttpRoutes::new(), add)
+        .post("/api/v1/import", Access::Admin, crate::import::import)
+        .with_state(distributor)
 }
 
 async fn ingest(State(distributor): State<Arc<Distributor>>, request: Request) -> Response {
-    match push(&distributor, request).await {
+    respond(push(&distributor, request).await)
+}
+
+pub(crate) fn respond(result: Result<PushReceipt, Fault>) -> Response {
+    match result {
         Ok(receipt) => {
             let mut response = ().into_response();
             receipt.add_headers(response.headers_mut());
@@ -107,7 +115,12 @@ impl Upload {
 }
 
 /// Reads the whole body. Refuses bodies over the tenant's limit.
-async fn read_body(body: Body, limits: &Limits, tenant: &TenantId, distributor: &Distributor) -> Result<Bytes, Fault> {
+pub(crate) async fn read_body(
+    body: Body,
+    limits: &Limits,
+    tenant: &TenantId,
+    distributor: &Distributor,
+) -> Result<Bytes, Fault> {
     let max = limits.body_limit_bytes().unwrap_or(MAX_INFLATED_BYTES);
     match Limited::new(body, max).collect().await {
         Ok(body) => Ok(body.to_bytes()),

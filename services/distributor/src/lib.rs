@@ -5,6 +5,7 @@ mod admission;
 mod content_id;
 pub mod grpc;
 pub mod http;
+mod import;
 mod metrics;
 pub mod observe;
 pub mod otlp;

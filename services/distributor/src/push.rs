@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use flamestore_clock::{Clock, Rng};
-use flamestore_formats::{Notes, RawProfile};
+use flamestore_formats::{Arrival, Notes, RawProfile};
 use flamestore_ingest::{Reception, Upload, UploadLabels, UploadResult, plausible_bytes};
 use flamestore_limits::{HumanDuration, Overrides};
 use flamestore_model::labels::names;
@@ -103,6 +103,22 @@ impl Distributor {
         Ok(receipt)
     }
 
+    /// Pushes imported profiles. Fails only if a retry can store more; the receipt lists those that are refused.
+    pub(crate) async fn import(
+        &self,
+        tenant: &TenantId,
+        uploads: impl IntoIterator<Item = RawProfile, IntoIter: Send>,
+        request_budget: &RequestBudget,
+    ) -> Result<PushReceipt, Fault> {
+        let (mut receipt, faults) = self.push_each(tenant, uploads, request_budget).await;
+        match faults.transient.or(faults.permanent) {
+            Some(fault) if fault.kind.invites_retry() => return Err(fault),
+            Some(fault) => receipt.left_out.refuse(faults.count, fault),
+            None => {}
+        }
+        Ok(receipt)
+    }
+
     /// Pushes profiles. Returns the receipt for the stored ones and the faults of the others.
     async fn push_each(
         &self,
@@ -124,21 +140,26 @@ impl Distributor {
         let (mut placed, mut observers, mut ids) = (Vec::new(), Vec::new(), ContentIds::default());
         for (index, profile) in (0..).zip(uploads) {
             let (bytes, declared) = (profile.pprof.len(), plausible_bytes(&profile.pprof, &limits));
+            let is_imported = profile.arrival == Arrival::Import;
             let mut observer = ProfileObserver::new(&**observer, tenant, profile.arrival);
             let admitted = admission.check().and_then(|()| UploadLabels::of(&profile, &limits)).and_then(|labels| {
                 observer.identify(&labels);
                 let (UploadLabels { labels, groups }, reception) = (labels, Reception::now(&**clock, &**rng));
-                let annotations = admission.admit(&groups, reception.nanos, declared, labels.text_bytes())?;
+                let annotations = match is_imported {
+                    true => Vec::new(),
+                    false => admission.admit(&groups, reception.nanos, declared, labels.text_bytes())?,
+                };
                 let service = labels.get(names::SERVICE_NAME).unwrap_or_default();
                 let series = labels.fingerprint();
-                let content_id = limits.deduplicate_pushes.then(|| ids.next(tenant, series, &profile)).flatten();
+                let content_id =
+                    (limits.deduplicate_pushes || is_imported).then(|| ids.next(tenant, series, &profile)).flatten();
                 let upload = Upload { index, profile, reception, annotations, content_id };
                 Ok(self.ring.place(tenant, service, series, upload))
             });
             match admitted {
                 Ok(upload) => {
                     placed.push(upload);
-                    observers.push((observer, declared));
+                    observers.push((observer, (!is_imported).then_some(declared)));
                 }
                 Err(fault) => finish(
                     &observer,
@@ -150,7 +171,7 @@ impl Distributor {
         let results = self.ring.send(tenant, placed, request_budget).await;
         for (result, (observer, declared)) in results.into_iter().zip(observers) {
             let inflated = result.report.received.map_or(0, |received| received.inflated_bytes as usize);
-            admission.charge_undeclared(inflated.saturating_sub(declared));
+            admission.charge_undeclared(declared.map_or(0, |declared| inflated.saturating_sub(declared)));
             finish(&observer, result);
         }
         if faults.count == 0 {

@@ -5,8 +5,8 @@ mod find;
 mod inspect;
 mod list;
 mod row;
-mod storage;
-mod store;
+pub(crate) mod storage;
+pub(crate) mod store;
 mod verify;
 
 use clap::{Args, Subcommand};

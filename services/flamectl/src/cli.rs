@@ -6,8 +6,8 @@ use std::time::Duration;
 use clap::{Args, ColorChoice, Parser, Subcommand};
 
 use crate::{
-    blocks, calls, completions, debuginfo, delete, diff, labels, lines, man, pgo, push, query, record, regressions,
-    series, spans, times, token, top, types, watch,
+    blocks, calls, completions, debuginfo, delete, diff, import, labels, lines, man, pgo, push, query, record,
+    regressions, series, spans, times, token, top, types, watch,
 };
 
 /// Push, query and compare profiles.
@@ -97,6 +97,7 @@ pub(crate) enum Command {
     Watch(watch::Watch),
     Debuginfo(debuginfo::Debuginfo),
     Blocks(blocks::Blocks),
+    Import(import::Import),
     Delete(delete::Delete),
     RemoveTenant(delete::RemoveTenant),
     Token(token::Token),

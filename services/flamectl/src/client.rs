@@ -230,6 +230,12 @@ impl Client {
         response.body_mut().read_to_string().map_err(|e| self.unreachable(&e))
     }
 
+    /// Like [`Client::get`], for a large response.
+    pub(crate) fn get_stream(&self, path: &str) -> Result<impl Read + use<>, Failure> {
+        let response = self.succeeded(self.with_headers(self.agent.get(format!("{}{path}", self.url))).call())?;
+        Ok(response.into_body().into_with_config().limit(MAX_ANSWER_BYTES).reader())
+    }
+
     /// Sends a GET request and streams a response of any size. The timeout applies only to connecting. Convert errors of
     /// the stream with [`Client::broken_off`].
     pub(crate) fn download(&self, path: &str) -> Result<Box<dyn Read>, Failure> {

@@ -15,6 +15,7 @@ mod delete;
 mod diff;
 mod failure;
 mod function_args;
+mod import;
 mod labels;
 mod lines;
 mod man;
@@ -91,6 +92,7 @@ fn run(cli: Cli) -> Result<Exit, Failure> {
         Command::RemoveTenant(args) => delete::remove_tenant(&cli.connection, args),
         Command::Debuginfo(args) => read(&client()?, |client| debuginfo::run(client, args)),
         Command::Blocks(args) => blocks::run(&cli.connection, args),
+        Command::Import(args) => import::run(&cli.connection, args),
         Command::Token(args) => token::run(cli.connection.tenant.as_deref(), args),
         Command::Mcp => mcp::run(&cli.connection),
         Command::Ready => status::ready(&cli.connection),

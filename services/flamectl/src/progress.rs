@@ -14,6 +14,13 @@ pub(crate) fn bytes(length: u64) -> ProgressBar {
     bar
 }
 
+/// Creates a progress bar for long work, whose length in bytes is added later.
+pub(crate) fn with_remaining_time() -> ProgressBar {
+    let bar = ProgressBar::new(0).with_finish(ProgressFinish::AndClear);
+    style(&bar, "{bar:30} {bytes}/{total_bytes}, {eta} left, {wide_msg}");
+    bar
+}
+
 /// Creates a spinner with the number of received bytes, for a response of unknown length.
 pub(crate) fn waiting(what: &str) -> ProgressBar {
     let bar = ProgressBar::new_spinner().with_finish(ProgressFinish::AndClear);

@@ -1,11 +1,12 @@
 //! Plain HTTP endpoints for queries: `/pyroscope/render`, `/pyroscope/render-diff` and `/pyroscope/label-values`, also
-//! without the prefix, `/api/v1/query`, and those of [`code`], [`costs`] and [`spans`].
+//! without the prefix, `/api/v1/query`, and those of [`code`], [`costs`], [`spans`] and [`times`].
 
 mod code;
 pub(crate) mod compare;
 mod costs;
 pub(crate) mod regressions;
 mod spans;
+mod times;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -38,6 +39,7 @@ pub fn routes(frontend: Arc<Frontend>) -> HttpRoutes {
         .get("/api/v1/query", Access::Read, query)
         .get("/api/v1/query/parse", Access::Read, parse_query)
         .get("/api/v1/spans", Access::Read, spans::spans)
+        .get("/api/v1/import/times", Access::Admin, times::times)
         .get("/api/v1/costs", Access::Read, costs::costs)
         .get("/api/v1/lines", Access::Read, code::lines)
         .post("/api/v1/lines", Access::Read, code::lines)

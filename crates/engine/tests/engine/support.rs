@@ -81,6 +81,7 @@ impl Spec {
             w.sample(&locations, &[*a, *b], label.as_slice());
         }
         PushedProfile {
+            is_imported: false,
             profile_id: id,
             time_nanos: self.time_nanos(),
             raw: w.finish().into(),

@@ -70,6 +70,7 @@ fn profile(world: &World, service: u64, pod: u64, time_ms: i64, profile_type: &s
         ("team", format!("t{team}")),
     ];
     PushedProfile {
+        is_imported: false,
         profile_id: ProfileId::v7(0, world.rng.next_u128()),
         time_nanos,
         raw: writer.finish().into(),

@@ -369,6 +369,7 @@ impl World {
             ("__profile_type__", TYPE.to_owned()),
         ]);
         let profile = PushedProfile {
+            is_imported: false,
             profile_id: id,
             time_nanos: time,
             raw: w.finish().into(),

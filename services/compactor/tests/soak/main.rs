@@ -184,6 +184,7 @@ impl World {
                 ("__profile_type__", TYPE.to_owned()),
             ]);
             PushedProfile {
+                is_imported: false,
                 profile_id: ProfileId::v7((now / 1_000_000) as u64, self.rng.next_u128()),
                 time_nanos: now,
                 raw: w.finish().into(),

@@ -13,7 +13,7 @@ use crate::failure::{Exit, Failure};
 
 const CONFIG_FILE: &str = "config.file";
 const EXPAND_ENV: &str = "config.expand-env";
-const HEADING: &str = "Which bucket (global to blocks)";
+const HEADING: &str = "Which bucket";
 
 /// The given flags, in the syntax of the server.
 #[derive(Debug, Default)]
@@ -24,6 +24,12 @@ pub(crate) struct StorageArgs {
 impl StorageArgs {
     pub(crate) fn is_given(&self) -> bool {
         !self.flags.is_empty()
+    }
+
+    /// Overrides flags, which are named without `storage.`.
+    pub(crate) fn with(&self, flags: &[(&str, &str)]) -> StorageArgs {
+        let more = flags.iter().map(|(name, value)| format!("-storage.{name}={value}"));
+        StorageArgs { flags: self.flags.iter().cloned().chain(more).collect() }
     }
 
     /// Opens the bucket for the named tenants (`a|b`), or for all.

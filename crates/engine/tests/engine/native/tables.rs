@@ -165,6 +165,7 @@ impl NativeSpec {
         let mut labels = vec![("service_name", service(self.service)), ("__profile_type__", TYPES[0].to_owned())];
         labels.extend(self.has_git_ref.then(|| ("service_git_ref", "main".to_owned())));
         PushedProfile {
+            is_imported: false,
             profile_id: ProfileId::v7(0, u128::from(number) << 50 | 7),
             time_nanos,
             raw: w.finish().into(),

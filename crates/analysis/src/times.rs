@@ -1,0 +1,42 @@
+//! The exact times of the profiles of each series, so that an import adds none twice.
+
+use std::collections::BTreeMap;
+
+use flamestore_api::Query;
+use flamestore_model::{Fault, TreeQuery};
+use serde::Serialize;
+
+use crate::session::Session;
+
+/// A response has about 20 bytes for each.
+const MAX_TIMES: usize = 8 << 20;
+
+/// A series can occur several times.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct SeriesTimes {
+    pub labels: BTreeMap<String, String>,
+    pub times_nanos: Vec<i64>,
+}
+
+impl Session {
+    pub async fn times(&self, profiles: TreeQuery) -> Result<Vec<SeriesTimes>, Fault> {
+        let query = Query::Points(TreeQuery { uncached: true, ..profiles });
+        let found = self.fold(query, (Vec::new(), 0), |(all, count), part| {
+            for series in part.points()?.value {
+                *count += series.points.len();
+                let labels =
+                    series.labels.iter().map(|label| (label.name.to_string(), label.value.to_string())).collect();
+                all.push(SeriesTimes {
+                    labels,
+                    times_nanos: series.points.iter().map(|point| point.time_nanos).collect(),
+                });
+            }
+            match *count {
+                ..=MAX_TIMES => Ok(()),
+                _ => Err(Fault::invalid(format!("more than {MAX_TIMES} profiles match: use a shorter range"))),
+            }
+        });
+        Ok(found.await?.0)
+    }
+}

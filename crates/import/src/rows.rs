@@ -1,0 +1,164 @@
+//! The profiles of a dataset, in the order of their series and times.
+
+use std::collections::HashMap;
+use std::rc::Rc;
+
+use flamestore_model::{Fault, Kind};
+
+use crate::blob::Source;
+use crate::bucket::{Dataset, SymbolPlaces};
+use crate::damaged;
+use crate::pprof::{Encoder, Samples};
+use crate::series::{Series, SeriesIndex};
+use crate::symbols::{Partition, Symbols, Tables};
+use crate::table::{Column, Table};
+
+/// Partitions are kept until they have this much memory.
+const MAX_KEPT_BYTES: u64 = 64 << 20;
+
+#[derive(Debug, Clone)]
+pub struct Row {
+    /// Consecutive rows of a series share it.
+    pub series: Rc<Series>,
+    pub time_nanos: i64,
+    number: u64,
+}
+
+pub struct Rows<'a> {
+    source: &'a dyn Source,
+    dataset: &'a Dataset,
+    index: SeriesIndex,
+    columns: Columns,
+    count: u64,
+    next: u64,
+    series: Option<(i64, Rc<Series>)>,
+    /// They are fetched for the first profile that is wanted.
+    symbols: Option<Symbols>,
+    /// `None` for a damaged partition.
+    partitions: HashMap<u64, Option<Partition>>,
+    kept_bytes: u64,
+    damage: Option<Fault>,
+    samples: Samples,
+    encoder: Encoder,
+}
+
+struct Columns {
+    series: Column,
+    time: Column,
+    duration: Column,
+    partition: Column,
+    stacks: Column,
+    values: Column,
+    spans: Option<Column>,
+    traces: Option<Column>,
+}
+
+impl<'a> Rows<'a> {
+    pub fn open(source: &'a dyn Source, dataset: &'a Dataset) -> Result<Self, Fault> {
+        let index = dataset.series.fetch(source).and_then(SeriesIndex::open).map_err(|fault| fault.at("the series"))?;
+        let table = dataset.profiles.fetch(source).and_then(Table::open).map_err(|fault| fault.at("the profiles"))?;
+        let columns = Columns {
+            series: table.column("SeriesIndex")?,
+            time: table.column("TimeNanos")?,
+            duration: table.column("DurationNanos")?,
+            partition: table.column("StacktracePartition")?,
+            stacks: table.column("Samples.StacktraceID")?,
+            values: table.column("Samples.Value")?,
+            spans: table.optional_column("Samples.SpanID"),
+            traces: table.optional_column("Samples.TraceID"),
+        };
+        let (series, symbols, partitions, damage, samples, encoder) = Default::default();
+        let (count, next, kept_bytes) = (table.rows(), 0, 0);
+        Ok(Rows {
+            source,
+            dataset,
+            index,
+            columns,
+            count,
+            next,
+            series,
+            symbols,
+            partitions,
+            kept_bytes,
+            damage,
+            samples,
+            encoder,
+        })
+    }
+
+    /// The part of the rows that has been read, from 0 to 1.
+    pub fn progress(&self) -> f64 {
+        self.next as f64 / self.count.max(1) as f64
+    }
+
+    /// After the last row, this fails if [`Rows::pprof`] has left out profiles because of damaged symbols.
+    pub fn next_row(&mut self) -> Result<Option<Row>, Fault> {
+        let number = self.next;
+        if number == self.count {
+            return self.damage.take().map_or(Ok(None), Err);
+        }
+        self.next += 1;
+        let id = self.columns.series.number(number)?;
+        let series = match self.series.take() {
+            Some((last, series)) if last == id => series,
+            _ => Rc::new(self.index.get(id as u32)?),
+        };
+        self.series = Some((id, series.clone()));
+        Ok(Some(Row { series, time_nanos: self.columns.time.number(number)?, number }))
+    }
+
+    /// Returns `None` for a profile without values, and for one whose symbols are damaged.
+    pub fn pprof(&mut self, row: &Row) -> Result<Option<Vec<u8>>, Fault> {
+        let (Columns { duration, partition, stacks, values, spans, traces, .. }, samples) =
+            (&mut self.columns, &mut self.samples);
+        stacks.numbers(row.number, &mut samples.stacks)?;
+        values.numbers(row.number, &mut samples.values)?;
+        spans.as_mut().map(|spans| spans.numbers(row.number, &mut samples.spans)).transpose()?;
+        traces.as_mut().map(|traces| traces.texts(row.number, &mut samples.traces)).transpose()?;
+        (samples.time_nanos, samples.duration_nanos) = (row.time_nanos, duration.number(row.number)?);
+        if samples.stacks.len() != samples.values.len() {
+            return Err(damaged("the columns of a profile differ in length"));
+        }
+        if !samples.stacks.iter().zip(&samples.values).any(|(stack, value)| *stack != 0 && *value > 0) {
+            return Ok(None);
+        }
+        let id = partition.number(row.number)? as u64;
+        self.load(id)?;
+        let Some(Some(partition)) = self.partitions.get(&id) else { return Ok(None) };
+        let encoded = self.encoder.encode(&row.series, &self.samples, partition);
+        Ok(encoded.map_err(|fault| self.damage.get_or_insert(fault)).ok())
+    }
+
+    fn load(&mut self, id: u64) -> Result<(), Fault> {
+        if self.partitions.contains_key(&id) {
+            return Ok(());
+        }
+        if self.kept_bytes > MAX_KEPT_BYTES {
+            (self.partitions, self.kept_bytes) = Default::default();
+        }
+        let symbols = self.symbols.take().map_or_else(|| self.open_symbols(), Ok);
+        let partition = match self.symbols.insert(symbols.map_err(|fault| fault.at("the symbols"))?).load(id) {
+            Ok(partition) => Some(partition),
+            Err(fault) if fault.kind == Kind::Corrupt => {
+                self.damage.get_or_insert(fault.at("the symbols"));
+                None
+            }
+            Err(fault) => return Err(fault),
+        };
+        self.kept_bytes += size_of::<Partition>() as u64 + partition.as_ref().map_or(0, |partition| partition.bytes);
+        self.partitions.insert(id, partition);
+        Ok(())
+    }
+
+    fn open_symbols(&self) -> Result<Symbols, Fault> {
+        match &self.dataset.symbols {
+            SymbolPlaces::Runs(place) => Symbols::of_v2(place.fetch(self.source)?),
+            SymbolPlaces::Tables { directory, trees, tables } => {
+                let [locations, mappings, functions, strings] =
+                    tables.each_ref().map(|place| Table::open(place.fetch(self.source)?));
+                let tables = Tables([locations?, mappings?, functions?, strings?]);
+                Symbols::of_v1(&directory.fetch(self.source)?, trees.fetch(self.source)?, tables)
+            }
+        }
+    }
+}

@@ -1,0 +1,42 @@
+//! The route `/api/v1/import`, which takes profiles that another server has stored. Its body is a `push.v1.PushRequest`.
+
+use std::sync::Arc;
+
+use axum::extract::{Request, State};
+use axum::response::Response;
+use flamestore_formats::{Arrival, RawProfile};
+use flamestore_model::Fault;
+use flamestore_pprof::Spy;
+use flamestore_rpc::{RequestBudget, Tenants};
+
+use crate::content_id::of_import;
+use crate::http::{read_body, respond};
+use crate::push::Distributor;
+use crate::push_message;
+use crate::receipt::PushReceipt;
+
+pub(crate) async fn import(State(distributor): State<Arc<Distributor>>, request: Request) -> Response {
+    respond(push(&distributor, request).await)
+}
+
+async fn push(distributor: &Distributor, request: Request) -> Result<PushReceipt, Fault> {
+    let tenant = Tenants::of(request.extensions())?.single()?.clone();
+    let (limits, request_budget) = (distributor.overrides().of(&tenant), RequestBudget::of(request.extensions()));
+    let body = read_body(request.into_body(), &limits, &tenant, distributor).await?;
+    let message = push_message::read(body, &request_budget).await.map_err(|status| match status.code() {
+        tonic::Code::Unavailable => Fault::unavailable(status.message().to_owned()),
+        _ => Fault::invalid(status.message().to_owned()),
+    })?;
+    let uploads = message.series.into_iter().flat_map(|series| {
+        let labels: Arc<[_]> = series.labels.into_iter().map(|label| (label.name, label.value)).collect();
+        series.samples.into_iter().map(move |sample| RawProfile {
+            labels: labels.clone(),
+            pprof: sample.raw_profile,
+            spy: Spy::Other,
+            arrival: Arrival::Import,
+            decoded: None,
+            identity: of_import(&sample.id),
+        })
+    });
+    distributor.import(&tenant, uploads, &request_budget).await
+}

@@ -1,0 +1,262 @@
+//! `flamectl import pyroscope`: copies the profiles in a bucket of Pyroscope to a server.
+//!
+//! It keeps no state. Before it reads the profiles of a service, it asks the server which ones that has. So copies in the
+//! bucket, an earlier run and live pushes need no mechanisms of their own.
+
+mod copy;
+mod plan;
+mod source;
+mod target;
+
+use std::collections::{BTreeMap, HashSet};
+use std::io::Write;
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use flamestore_import::{Object, Source};
+use flamestore_model::{Fault, Kind, TimeRange};
+use indicatif::ProgressBar;
+
+use crate::blocks::storage::StorageArgs;
+use crate::blocks::store::{of_fault, told};
+use crate::cli::Connection;
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::{columns, progress, times};
+use copy::Counts;
+use plan::{Plan, Selection};
+use target::Target;
+
+/// A running Pyroscope replaces objects by newer ones, which the next listing finds.
+const MAX_LISTINGS: usize = 10;
+
+/// Import the stored profiles of another server.
+#[derive(Debug, Args)]
+pub(crate) struct Import {
+    #[command(subcommand)]
+    command: ImportCommand,
+}
+
+#[derive(Debug, Subcommand)]
+enum ImportCommand {
+    Pyroscope(Pyroscope),
+}
+
+/// Import the profiles in a bucket of Pyroscope, from both of its storages.
+///
+/// Only reads the bucket, and needs the role admin on the server. Profiles that the server has are left out, so an import
+/// can be repeated or continued. Damaged objects are skipped and listed. Large files pass through TMPDIR.
+#[derive(Debug, Args)]
+struct Pyroscope {
+    /// s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, azure://CONTAINER/PREFIX or a directory. The storage flags give the endpoint and
+    /// the credentials. Default: the bucket of --config.file.
+    #[arg(value_name = "SOURCE")]
+    source: Option<String>,
+
+    /// List the tenants with their ranges, profiles and bytes, and import nothing.
+    #[arg(long)]
+    dry_run: bool,
+
+    /// Only this tenant of Pyroscope. With =NEW or --tenant, it gets another name. Can be repeated.
+    #[arg(long = "source-tenant", value_name = "NAME[=NEW]")]
+    tenants: Vec<String>,
+
+    /// Only this service. Can be repeated.
+    #[arg(long = "service", value_name = "NAME")]
+    services: Vec<String>,
+
+    /// Only profiles at or after this time: `now-30d`, 2026-02-28T10:00:00Z, or seconds or milliseconds since the epoch.
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
+    from: Option<String>,
+
+    /// Only profiles before this time.
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
+    until: Option<String>,
+
+    /// A label such as k8s.pod.name, whose dots Pyroscope has stored as underscores. Those that the server has received in
+    /// the last hour are found without this. Can be repeated.
+    #[arg(long = "dotted-label", value_name = "NAME")]
+    dotted_labels: Vec<String>,
+
+    /// The address for queries, if --url is that of the distributors.
+    #[arg(long, value_name = "URL")]
+    query_url: Option<String>,
+
+    /// Time for retries of a request if the server is busy or away.
+    #[arg(long, value_name = "DURATION", default_value = "10m", value_parser = times::parse_duration)]
+    retry_for: Duration,
+
+    #[command(flatten)]
+    storage: StorageArgs,
+}
+
+/// An object that was not read, or only in part.
+struct Damage {
+    key: String,
+    range: Option<TimeRange>,
+    fault: Fault,
+}
+
+struct Importer<'a> {
+    source: &'a dyn Source,
+    connection: &'a Connection,
+    args: &'a Pyroscope,
+    selection: Selection<'a>,
+    /// By the tenant in the bucket.
+    targets: BTreeMap<String, Target>,
+    counts: Counts,
+    damage: Vec<Damage>,
+}
+
+pub(crate) fn run(
+    connection: &Connection,
+    Import { command: ImportCommand::Pyroscope(args) }: &Import,
+) -> Result<Exit, Failure> {
+    let (source, selection) = (source::open(args.source.as_deref(), &args.storage)?, Selection::of(args)?);
+    let (targets, counts, damage) = Default::default();
+    let mut importer = Importer { source: &source, connection, args, selection, targets, counts, damage };
+    let mut seen = HashSet::new();
+    let plan = importer.plan(&mut seen)?;
+    if plan.objects.is_empty() && importer.damage.is_empty() {
+        return Err(Failure::nothing(match seen.is_empty() {
+            true => {
+                "the source has no objects of Pyroscope: name the folder that has TENANT/phlaredb, or segments and blocks"
+            }
+            false => "no profiles match the selection",
+        }));
+    }
+    let mut out = Output::open(None)?;
+    plan.write(&mut out, |tenant| importer.target_name(tenant))?;
+    out.flush()?;
+    let connected = importer.connect(&plan);
+    let ended = match connected {
+        Err(failure) if args.dry_run && failure.exit == Exit::Unreachable => {
+            eprintln!("flamectl: the retention is not checked: {failure}");
+            Ok(())
+        }
+        connected if args.dry_run => connected,
+        connected => {
+            connected?;
+            let ended = importer.import(plan, &mut seen);
+            writeln!(out, "{}", importer.counts)?;
+            ended
+        }
+    };
+    for Damage { key, range, fault } in &importer.damage {
+        let range = range.map_or("time unknown".into(), plan::shown);
+        writeln!(out, "{}", columns::plain(&format!("damaged: {key} ({range}): {}", told(fault))))?;
+    }
+    out.finish()?;
+    ended?;
+    Ok(match importer.counts {
+        _ if !importer.damage.is_empty() => Exit::Damaged,
+        Counts { refused: 1.., .. } => Exit::Refused,
+        Counts { imported: 0, present: 0, .. } if !args.dry_run => Exit::Nothing,
+        _ => Exit::Done,
+    })
+}
+
+impl Importer<'_> {
+    /// Plans the objects that are not in `seen`.
+    fn plan(&mut self, seen: &mut HashSet<String>) -> Result<Plan, Failure> {
+        let (mut plan, spinner) = (Plan::default(), progress::waiting("listing the objects:"));
+        for object in flamestore_import::find(self.source).map_err(|fault| of_fault(&fault))? {
+            let is_wanted = object.tenant.as_ref().is_none_or(|tenant| self.selection.has_tenant(tenant));
+            if !seen.insert(object.key.clone()) || !is_wanted {
+                continue;
+            }
+            let added = self.selection.datasets(self.source, &object).and_then(|datasets| {
+                let datasets = datasets.unwrap_or_default();
+                spinner.inc(datasets.iter().map(|dataset| dataset.bytes).sum());
+                plan.add(&object, &datasets, self.args.dry_run.then_some(self.source))
+            });
+            added.or_else(|fault| self.note(&object, None, fault))?;
+        }
+        plan.objects.sort_by_key(|planned| planned.from_nanos);
+        Ok(plan)
+    }
+
+    /// Records damage. Other faults end the import.
+    fn note(&mut self, object: &Object, range: Option<TimeRange>, fault: Fault) -> Result<(), Failure> {
+        if !matches!(fault.kind, Kind::Corrupt | Kind::NotFound) {
+            return Err(of_fault(&fault));
+        }
+        self.damage.push(Damage { key: object.key.clone(), range, fault });
+        Ok(())
+    }
+
+    fn target_name(&self, tenant: &str) -> String {
+        self.selection.new_name(tenant).or(self.connection.tenant.as_deref()).unwrap_or(tenant).to_owned()
+    }
+
+    /// Asks the server about each new tenant, and warns of its retention.
+    fn connect(&mut self, plan: &Plan) -> Result<(), Failure> {
+        for (tenant, sum) in &plan.tenants {
+            if self.targets.contains_key(tenant) {
+                continue;
+            }
+            let target = Target::connect(self.connection, self.args, self.target_name(tenant))?;
+            let is_merged = self.targets.values().any(|other| other.tenant == target.tenant);
+            if is_merged && self.selection.new_name(tenant) != Some(&target.tenant) {
+                return Err(Failure::usage(format!(
+                    "several tenants would become the tenant {0}: select one with --source-tenant, enable multi-tenancy \
+                     on the server, or merge them with --source-tenant NAME={0} for each",
+                    target.tenant
+                )));
+            }
+            if sum.range.from_nanos.max(self.selection.range.from_nanos) < target.kept_from_nanos {
+                let (tenant, time) = (&target.tenant, times::shown(target.kept_from_nanos / 1_000_000));
+                eprintln!(
+                    "flamectl: warning: the retention of {tenant} deletes profiles from before {time}, so these are left out: \
+                     raise retention_period to keep them"
+                );
+            }
+            self.targets.insert(tenant.clone(), target);
+        }
+        Ok(())
+    }
+
+    fn import(&mut self, mut plan: Plan, seen: &mut HashSet<String>) -> Result<(), Failure> {
+        let bar = progress::with_remaining_time();
+        for listing in 1..=MAX_LISTINGS {
+            bar.inc_length(plan.objects.iter().map(|planned| planned.bytes).sum());
+            let mut has_lost_objects = false;
+            for planned in &plan.objects {
+                let end = bar.position() + planned.bytes;
+                has_lost_objects |= !self.import_object(&planned.object, &bar)?;
+                bar.set_position(end);
+            }
+            // The first listing can miss a block whose sources were marked for deletion just after it.
+            if listing > 1 && !has_lost_objects {
+                return Ok(());
+            }
+            plan = bar.suspend(|| self.plan(seen).and_then(|plan| self.connect(&plan).map(|()| plan)))?;
+        }
+        Err(Failure::new(
+            Exit::Partial,
+            "Pyroscope replaces its objects faster than they are read: run the import again",
+        ))
+    }
+
+    /// Returns false if the object has been replaced.
+    fn import_object(&mut self, object: &Object, bar: &ProgressBar) -> Result<bool, Failure> {
+        let datasets = match self.selection.datasets(self.source, object) {
+            Ok(Some(datasets)) => datasets,
+            Ok(None) => return Ok(false),
+            Err(fault) => return self.note(object, None, fault).map(|()| true),
+        };
+        for dataset in &datasets {
+            let Some(target) = self.targets.get_mut(&dataset.tenant) else { continue };
+            let Err(fault) = copy::dataset(self.source, dataset, &self.selection, target, &mut self.counts, bar)?
+            else {
+                continue;
+            };
+            if matches!(object.datasets(self.source), Ok(None)) {
+                return Ok(false);
+            }
+            let of_service = |fault: Fault| dataset.service.iter().fold(fault, Fault::at);
+            self.note(object, Some(dataset.range), of_service(fault))?;
+        }
+        Ok(true)
+    }
+}

@@ -1,0 +1,140 @@
+//! The requests of an import to the server, for one tenant.
+
+use std::collections::{BTreeMap, HashSet};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::io::BufReader;
+use std::time::Duration;
+
+use flamestore_import::Series;
+use flamestore_model::TimeRange;
+use flamestore_proto::push::v1::{PushRequest, RawProfileSeries};
+use flamestore_proto::types::v1::{LabelNamesRequest, LabelNamesResponse, LabelPair};
+use indicatif::ProgressBar;
+use prost::Message;
+use serde::Deserialize;
+
+use super::Pyroscope;
+use crate::cli::Connection;
+use crate::client::{Client, Kept, Upload};
+use crate::failure::{Exit, Failure};
+use crate::times;
+
+const TIMES_PATH: &str = "/api/v1/import/times";
+const HOUR_MS: i64 = 3_600_000;
+/// The pause before a retry doubles within these bounds. Only the longest one is reported, because each flush causes short ones.
+const FIRST_PAUSE: Duration = Duration::from_millis(250);
+const MAX_PAUSE: Duration = Duration::from_secs(8);
+
+/// The [key](series_key) and the time of each profile.
+pub(super) type Stored = HashSet<(u64, i64)>;
+
+pub(super) struct Target {
+    pushes: Client,
+    queries: Client,
+    retry_for: Duration,
+    /// As the server has read it.
+    pub(super) tenant: String,
+    pub(super) kept_from_nanos: i64,
+    /// Names with dots, by their form with underscores.
+    dotted: BTreeMap<String, String>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Times {
+    tenant: String,
+    kept_from_nanos: i64,
+    series: Vec<SeriesTimes>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct SeriesTimes {
+    labels: BTreeMap<String, String>,
+    times_nanos: Vec<i64>,
+}
+
+/// Tells the series of one service and type apart, in both forms of their label names.
+pub(super) fn series_key<'a>(labels: impl Iterator<Item = (&'a String, &'a String)>) -> u64 {
+    let own =
+        labels.filter(|(name, _)| !name.starts_with("__") || *name == flamestore_model::labels::names::SESSION_ID);
+    let labels: BTreeMap<String, &String> = own.map(|(name, value)| (name.replace('.', "_"), value)).collect();
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(labels)
+}
+
+impl Target {
+    pub(super) fn connect(connection: &Connection, args: &Pyroscope, tenant: String) -> Result<Self, Failure> {
+        let of_tenant = Connection { tenant: Some(tenant), ..connection.clone() };
+        let url = args.query_url.clone().unwrap_or_else(|| connection.url.clone());
+        let (pushes, queries) = (Client::new(&of_tenant)?, Client::new(&Connection { url, ..of_tenant })?);
+        let Times { tenant, kept_from_nanos, .. } =
+            get_times(&queries, "").map_err(|failure| match failure.message.contains("(404)") {
+                true => failure.at("an import needs version 0.3, and in a cluster the query-frontend at --query-url"),
+                false => failure,
+            })?;
+        let end = times::now_nanos() / 1_000_000;
+        let request = LabelNamesRequest { matchers: Vec::new(), start: end - HOUR_MS, end };
+        let live: LabelNamesResponse = queries.call("querier.v1.QuerierService/LabelNames", &request)?;
+        // A tenant that has both forms keeps both.
+        let is_dotted = |name: &&String| name.contains('.') && !live.names.contains(&name.replace('.', "_"));
+        let dotted = live.names.iter().filter(is_dotted).chain(&args.dotted_labels);
+        let dotted: BTreeMap<_, _> = dotted.map(|name| (name.replace('.', "_"), name.clone())).collect();
+        for (stored, name) in &dotted {
+            eprintln!("flamectl: {}", crate::columns::plain(&format!("{tenant}: the label {stored} becomes {name}")));
+        }
+        Ok(Target { pushes, queries, retry_for: args.retry_for, tenant, kept_from_nanos, dotted })
+    }
+
+    pub(super) fn labels(&self, series: &Series) -> Vec<LabelPair> {
+        let is_free = |new: &&String| series.labels.iter().all(|(name, _)| name != *new);
+        let pair = |(name, value): &(String, String)| LabelPair {
+            name: self.dotted.get(name).filter(is_free).unwrap_or(name).clone(),
+            value: value.clone(),
+        };
+        series.labels.iter().map(pair).collect()
+    }
+
+    /// Returns the profiles with the service and the type of a series.
+    pub(super) fn stored(&self, series: &Series, range: TimeRange, bar: &ProgressBar) -> Result<Stored, Failure> {
+        let profile_type = series.profile_type.each_ref().map(|part| part.replace(':', "_")).join(":");
+        let [from, until] = [range.from_nanos, range.to_nanos].map(|nanos| nanos.max(0) / 1_000_000_000);
+        let [from, until] = [from, until + 1].map(|seconds| times::shown(seconds * 1000));
+        let pairs = [("service", &series.service), ("type", &profile_type), ("from", &from), ("until", &until)];
+        let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish();
+        let mut stored = Stored::new();
+        for SeriesTimes { labels, times_nanos } in self.with_retries(bar, || get_times(&self.queries, &query))?.series {
+            let key = series_key(labels.iter());
+            stored.extend(times_nanos.into_iter().map(|time| (key, time)));
+        }
+        Ok(stored)
+    }
+
+    pub(super) fn push(&self, series: Vec<RawProfileSeries>, bar: &ProgressBar) -> Result<Kept, Failure> {
+        let body = PushRequest { series }.encode_to_vec();
+        let (path, content_type, length) = ("/api/v1/import", "application/proto", body.len() as u64);
+        let upload = Upload { path, content_type, gzip: false, length, is_large: false };
+        self.with_retries(bar, || self.pushes.push(&upload, Duration::ZERO, || &body[..], |_, _| {}))
+    }
+
+    /// An import takes hours, so it also waits for a server that restarts.
+    fn with_retries<T>(&self, bar: &ProgressBar, request: impl Fn() -> Result<T, Failure>) -> Result<T, Failure> {
+        let (mut pause, mut left) = (FIRST_PAUSE, self.retry_for);
+        loop {
+            let failure = match request() {
+                Err(failure) if failure.exit != Exit::Refused || failure.message.contains("(429)") => failure,
+                ended => return ended,
+            };
+            let Some(rest) = left.checked_sub(pause) else { return Err(failure) };
+            if pause == MAX_PAUSE {
+                bar.suspend(|| eprintln!("flamectl: {failure}; trying again"));
+            }
+            std::thread::sleep(pause);
+            (pause, left) = (MAX_PAUSE.min(pause * 2), rest);
+        }
+    }
+}
+
+fn get_times(client: &Client, query: &str) -> Result<Times, Failure> {
+    serde_json::from_reader(BufReader::new(client.get_stream(&format!("{TIMES_PATH}?{query}"))?))
+        .map_err(Failure::bad_answer)
+}

@@ -1,0 +1,245 @@
+//! Tests `flamectl import pyroscope`.
+
+mod recorded;
+mod writer;
+
+use std::fs;
+use std::path::Path;
+use std::sync::Arc;
+
+use flamestore_clock::{Clock, Rng, SeededRng, SystemClock};
+use flamestore_pprof::encode::PprofWriter;
+use flamestore_tests::client::CPU;
+use flamestore_tests::{Client, Server, files, until};
+use serde_json::{Value, json};
+
+use self::writer::{BUILD_ID, Frame, Profile, v1_block, v2_segment};
+use crate::api::mcp::has;
+use crate::flamectl::{Ran, run};
+
+const SECOND: i64 = 1_000_000_000;
+const DAY: i64 = 86_400 * SECOND;
+const SPAN: u64 = 0x0123_4567_89ab_cdef;
+const TENANTS: &str = "-auth.multitenancy-enabled=true";
+
+type Write = fn(&Path, &str, u32, &[Profile]) -> std::path::PathBuf;
+
+fn days_ago(days: i64) -> i64 {
+    (SystemClock::default().now_nanos() / DAY - days) * DAY + DAY / 2
+}
+
+fn import(server: &Server, bucket: &Path, options: &[&str]) -> Ran {
+    run(server, &[&["import", "pyroscope", bucket.to_str().unwrap()], options].concat())
+}
+
+fn query(client: &Client, method: &str, selector: &str, more: &Value) -> Value {
+    let (start, end) = (days_ago(400) / 1_000_000, days_ago(-1) / 1_000_000);
+    let mut request = json!({"profileTypeID": CPU, "labelSelector": selector, "start": start, "end": end});
+    request.as_object_mut().unwrap().extend(more.as_object().cloned().unwrap_or_default());
+    client.call(&format!("querier.v1.QuerierService/{method}"), &request)
+}
+
+fn total(client: &Client, selector: &str) -> i64 {
+    client.cpu(selector, days_ago(400) / SECOND, days_ago(-1) / SECOND).total
+}
+
+/// Two pods of `shop` have 20 profiles of 3 each, and `mail` has one of 100.
+fn fleet(start: i64) -> Vec<Profile> {
+    let of_shop = |n: i64| {
+        let pod = format!("p{}", n % 2);
+        let profile = Profile::cpu(&[("service_name", "shop"), ("k8s_pod_name", &pod)], start + n / 2 * 15 * SECOND);
+        profile.with("main;serve;price", 1, SPAN).with(&format!("main;work{n}"), 2, 0)
+    };
+    (0..40).map(of_shop).chain([Profile::cpu(&[("service_name", "mail")], start).with("main;send", 100, 0)]).collect()
+}
+
+#[test]
+fn both_storages_give_each_profile_once_with_its_lines_spans_and_build_id() {
+    for write in [v1_block as Write, v2_segment] {
+        let (server, bucket, start) = (Server::start(&[]), tempfile::tempdir().unwrap(), days_ago(3));
+        let (client, mut profiles) = (server.client(), fleet(start));
+        // A replica has a part, a retry is there twice, and another profile differs by one nanosecond.
+        write(bucket.path(), "anonymous", 1, &profiles[10..]);
+        profiles.extend([profiles[0].clone(), Profile { time_nanos: start + 1, ..profiles[40].clone() }]);
+        write(bucket.path(), "anonymous", 2, &profiles);
+
+        has(import(&server, bucket.path(), &["--dry-run"]).text(), &["anonymous anonymous 20", "Z 74 "]);
+        assert_eq!(total(&client, "{}"), 0);
+        has(import(&server, bucket.path(), &[]).text(), &["imported 42 profiles; 32 were copies or already stored"]);
+        has(import(&server, bucket.path(), &[]).text(), &["imported 0 profiles; 74 were"]);
+        assert_eq!(
+            ["{}", r#"{k8s_pod_name="p1"}"#, r#"{service_name="mail"}"#].map(|s| total(&client, s)),
+            [320, 60, 200]
+        );
+
+        let of_span =
+            query(&client, "SelectMergeSpanProfile", "{}", &json!({"spanSelector": [format!("{SPAN:016x}")]}));
+        assert_eq!(of_span["flamegraph"]["total"], "40");
+        let mail = query(&client, "SelectMergeProfile", r#"{service_name="mail"}"#, &Value::Null);
+        let strings: Vec<&str> = mail["stringTable"].as_array().unwrap().iter().filter_map(Value::as_str).collect();
+        assert!(["send", "shop.go", "/app/shop", BUILD_ID].iter().all(|text| strings.contains(text)), "{strings:?}");
+        assert_eq!(mail["location"][0]["line"][0]["line"], "4");
+        assert!(!client.get("/metrics").unwrap().contains("\"shop\""), "an import is no present usage");
+    }
+}
+
+#[test]
+fn live_profiles_are_not_added_again_and_keep_their_dotted_labels_and_their_series_limit() {
+    let (bucket, start) = (tempfile::tempdir().unwrap(), SystemClock::default().now_nanos() - 600 * SECOND);
+    let server =
+        Server::start(&["-ingester.max-global-series-per-tenant=2", "-distributor.ingestion-rate-limit-mb=0.001"]);
+    let client = server.client();
+    let push_live = |pod: &str, time_nanos| {
+        let mut writer = PprofWriter::new();
+        writer.sample_type("cpu", "nanoseconds");
+        writer.period("cpu", "nanoseconds", 1);
+        writer.time_nanos(time_nanos);
+        let frame = writer.frame("live");
+        writer.sample(&[frame], &[1000], &[]);
+        let labels = [("__name__", "process_cpu"), ("service_name", "shop"), ("k8s.pod.name", pod)];
+        let labels = labels.map(|(name, value)| json!({"name": name, "value": value}));
+        let samples = json!([{"rawProfile": flamestore_tests::base64(&writer.finish())}]);
+        client.call("push.v1.PusherService/Push", &json!({"series": [{"labels": labels, "samples": samples}]}));
+    };
+    push_live("p1", start + 30 * SECOND);
+    v1_block(bucket.path(), "anonymous", 1, &fleet(start));
+    let ran = import(&server, bucket.path(), &[]);
+    has(ran.text(), &["imported 40 profiles; 1 were"]);
+    ran.failed(0, "the label k8s_pod_name becomes k8s.pod.name");
+    assert_eq!(total(&client, r#"{"k8s.pod.name"="p1"}"#), 1000 + 19 * 3);
+    push_live("new", start);
+}
+
+#[test]
+fn tenants_services_and_ranges_are_selected_and_the_retention_is_announced() {
+    let (server, bucket, start) = (Server::start(&[TENANTS]), tempfile::tempdir().unwrap(), days_ago(2));
+    let total_of = |tenant: &str| total(&server.client().tenant(tenant), "{}");
+    v1_block(bucket.path(), "a", 1, &[fleet(days_ago(40)), fleet(start)].concat());
+    v2_segment(bucket.path(), "b", 2, &fleet(start));
+    fs::write(v1_block(bucket.path(), "a", 3, &fleet(days_ago(5))).join("deletion-mark.json"), "{}").unwrap();
+    let middle = (start / SECOND + 150).to_string();
+
+    import(&server, bucket.path(), &["--source-tenant", "b=new", "--service", "shop", "--until", &middle]).text();
+    assert_eq!(["a", "b", "new"].map(total_of), [0, 0, 60]);
+    import(&server, bucket.path(), &["--source-tenant", "b", "--tenant", "new", "--from", &middle]).text();
+    assert_eq!(total_of("new"), 120);
+    import(&server, bucket.path(), &["--dry-run"]).failed(0, "the retention of a deletes profiles from before");
+    has(import(&server, bucket.path(), &[]).text(), &["imported 82 profiles", "41 are older than the retention"]);
+    assert_eq!(["a", "b"].map(total_of), [220, 220]);
+
+    import(&server, bucket.path(), &["--source-tenant", "c"]).failed(7, "no profiles match");
+    import(&server, &bucket.path().join("a"), &[]).failed(7, "no objects of Pyroscope");
+    import(&Server::start(&[]), bucket.path(), &[]).failed(2, "several tenants would become the tenant anonymous");
+}
+
+#[test]
+fn each_damaged_file_is_listed_and_the_other_objects_are_imported() {
+    let (server, start) = (Server::start(&[]), days_ago(1));
+    let cut: fn(&mut Vec<u8>) = |bytes| bytes.truncate(bytes.len() / 2);
+    let cases: [(Write, &str, fn(&mut Vec<u8>), &str); 8] = [
+        (v1_block, "profiles.parquet", cut, "the profiles: a Parquet file has no valid footer"),
+        (v1_block, "index.tsdb", |bytes| bytes[20] ^= 1, "the series: a checksum is wrong"),
+        (v1_block, "symbols/stacktraces.symdb", |bytes| bytes[20] ^= 1, "the symbols: a checksum is wrong"),
+        (v1_block, "symbols/strings.parquet", Vec::clear, "the symbols: it is cut off"),
+        (v1_block, "meta.json", cut, "(time unknown): meta.json"),
+        (
+            v1_block,
+            "meta.json",
+            |bytes| *bytes = br#"{"version":4,"minTime":1,"maxTime":2}"#.into(),
+            "version 4 is unknown",
+        ),
+        (v2_segment, "", cut, "(time unknown)"),
+        (
+            v2_segment,
+            "",
+            |bytes| *bytes.iter_mut().nth_back(200).unwrap() ^= 1,
+            "Z): shop: the symbols: a checksum is wrong",
+        ),
+    ];
+    for (number, (write, name, damage, says)) in (1..).zip(cases) {
+        let (bucket, start) = (tempfile::tempdir().unwrap(), start + number * 1000 * SECOND);
+        write(bucket.path(), "anonymous", 1, &fleet(start)[40..]);
+        let object = write(bucket.path(), "anonymous", 2, &fleet(start)[..40]);
+        let file = if name.is_empty() { object } else { object.join(name) };
+        let mut bytes = fs::read(&file).unwrap();
+        damage(&mut bytes);
+        fs::write(file, bytes).unwrap();
+        let ran = import(&server, bucket.path(), &[]);
+        ran.failed(8, "");
+        has(&String::from_utf8_lossy(&ran.out), &["imported 1 profiles", "\ndamaged: ", "00002", says]);
+        assert_eq!(total(&server.client(), "{}"), 100 * number, "{says}");
+    }
+}
+
+#[test]
+fn a_profile_above_a_limit_is_counted_and_fails_the_command() {
+    let (server, bucket) =
+        (Server::start(&["-validation.max-profile-stacktrace-samples=1"]), tempfile::tempdir().unwrap());
+    v1_block(bucket.path(), "anonymous", 1, &fleet(days_ago(1)));
+    let ran = import(&server, bucket.path(), &[]);
+    ran.failed(3, "");
+    has(&String::from_utf8_lossy(&ran.out), &["imported 1 profiles", "refused 40", "max_profile_stacktrace_samples"]);
+}
+
+#[test]
+fn imported_days_get_blocks_and_summaries_of_their_own() {
+    let flags = ["-compactor.compaction-interval=1s", "-compactor.summary-retention-period=400d"];
+    let (mut server, bucket) = (Server::start(&flags), tempfile::tempdir().unwrap());
+    for days in [20, 19, 5] {
+        v1_block(bucket.path(), "anonymous", days as u32, &fleet(days_ago(days)));
+    }
+    assert_eq!(
+        server.client().push_folded("shop", SystemClock::default().now_nanos() / SECOND, "main 1\n").unwrap().0,
+        200
+    );
+    import(&server, bucket.path(), &[]).text();
+    server.stop();
+    server.start_again();
+    until("a block for each day", || {
+        let blocks: Value = serde_json::from_str(&server.client().get("/api/v1/blocks")?).unwrap();
+        let blocks = blocks["blocks"].as_array().unwrap();
+        (blocks.len() == 4 && blocks.iter().all(|block| block["level"] == 1)).then_some(()).ok_or(format!("{blocks:?}"))
+    });
+    let days = || files(&server.bucket()).iter().filter(|file| file.to_str().unwrap().contains("/summaries/")).count();
+    until("summaries", || (days() >= 3).then_some(()).ok_or("none".into()));
+    assert_eq!(total(&server.client(), "{}"), 3 * 220 + 10_000_000);
+    has(import(&server, bucket.path(), &[]).text(), &["imported 0 profiles; 123 were"]);
+}
+
+/// `tests/bench/import.sh` runs this.
+#[test]
+#[ignore = "writes the bucket of a benchmark"]
+fn write_a_large_bucket() {
+    let variable = |name: &str| std::env::var(format!("FLAMESTORE_IMPORT_{name}")).unwrap();
+    let file = flamestore_pprof::decode(&fs::read(variable("PROFILE")).unwrap(), 0).unwrap();
+    let frame = |line: &flamestore_pprof::Line| {
+        let function = &file.functions[line.function as usize];
+        (file.str(function.name).to_owned(), file.str(function.filename).to_owned(), line.line)
+    };
+    let stack = |sample| {
+        let locations = file.locations_of(sample).iter().map(|at| &file.locations[*at as usize]);
+        let lines = locations.flat_map(|at| &file.lines[at.first_line as usize..at.end_line as usize]);
+        lines.rev().map(frame).collect()
+    };
+    let (stacks, rng): (Vec<Arc<[Frame]>>, _) = (file.samples.iter().map(stack).collect(), SeededRng::new(1));
+    let (write, percent) = (
+        if variable("STORAGE") == "v1" { v1_block as Write } else { v2_segment },
+        variable("PERCENT").parse().unwrap(),
+    );
+    for hour in 0..variable("HOURS").parse().unwrap() {
+        let profile = |n: i64| {
+            let (service, pod) = (format!("service-{}", n % 5), format!("pod-{}", n % 10));
+            let time_nanos = days_ago(20) + (i64::from(hour) * 3600 + n / 10 * 15) * SECOND;
+            let stacks = stacks.iter().filter(|_| rng.next_u64() % 100 < percent);
+            let samples =
+                stacks.map(|stack| (stack.clone(), (1 + rng.next_u64() % 5) as i64 * 10_000_000, 0)).collect();
+            Profile { samples, ..Profile::cpu(&[("service_name", &service), ("pod", &pod)], time_nanos) }
+        };
+        write(
+            variable("BUCKET").as_ref(),
+            "anonymous",
+            hour,
+            &Vec::from_iter((0..variable("PROFILES_PER_HOUR").parse().unwrap()).map(profile)),
+        );
+    }
+}
