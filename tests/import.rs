@@ -4,12 +4,16 @@ mod recorded;
 mod writer;
 
 use std::fs;
+use std::io::{BufRead, BufReader};
 use std::path::Path;
+use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 
 use flamestore_clock::{Clock, Rng, SeededRng, SystemClock};
 use flamestore_pprof::encode::PprofWriter;
 use flamestore_tests::client::CPU;
+use flamestore_tests::run::signal;
+use flamestore_tests::server::built;
 use flamestore_tests::{Client, Server, files, until};
 use serde_json::{Value, json};
 
@@ -30,6 +34,12 @@ fn days_ago(days: i64) -> i64 {
 
 fn import(server: &Server, bucket: &Path, options: &[&str]) -> Ran {
     run(server, &[&["import", "pyroscope", bucket.to_str().unwrap()], options].concat())
+}
+
+fn spawn_import(server: &Server, bucket: &Path) -> Child {
+    let mut flamectl = Command::new(built("flamectl"));
+    flamectl.args(["--url", server.client().url(), "import", "pyroscope"]).arg(bucket);
+    flamectl.stdout(Stdio::piped()).spawn().unwrap()
 }
 
 fn query(client: &Client, method: &str, selector: &str, more: &Value) -> Value {
@@ -204,6 +214,40 @@ fn imported_days_get_blocks_and_summaries_of_their_own() {
     until("summaries", || (days() >= 3).then_some(()).ok_or("none".into()));
     assert_eq!(total(&server.client(), "{}"), 3 * 220 + 10_000_000);
     has(import(&server, bucket.path(), &[]).text(), &["imported 0 profiles; 123 were"]);
+}
+
+#[test]
+fn blocks_that_pyroscope_merges_during_an_import_are_read_from_the_merged_one() {
+    let (server, bucket, profiles) = (Server::start(&[]), tempfile::tempdir().unwrap(), fleet(days_ago(1)));
+    let [first, second, merged] = [(1, 0..20), (2, 20..41), (3, 0..41)]
+        .map(|(id, range)| v1_block(bucket.path(), "anonymous", id, &profiles[range]));
+    fs::rename(merged.join("meta.json"), merged.join("uploading")).unwrap();
+    // flamectl prints its plan, and then waits for the server.
+    signal(server.pid(), "STOP");
+    let mut running = spawn_import(&server, bucket.path());
+    let mut lines = BufReader::new(running.stdout.take().unwrap()).lines();
+    lines.next().unwrap().unwrap();
+    fs::rename(merged.join("uploading"), merged.join("meta.json")).unwrap();
+    fs::write(first.join("deletion-mark.json"), "{}").unwrap();
+    fs::remove_dir_all(second).unwrap();
+    signal(server.pid(), "CONT");
+    has(&lines.last().unwrap().unwrap(), &["imported 41 profiles"]);
+    assert!(running.wait().unwrap().success());
+    assert_eq!(total(&server.client(), "{}"), 220);
+}
+
+#[test]
+fn concurrent_imports_store_each_profile_once_and_one_soon_after_a_deletion_says_so() {
+    let (server, bucket) = (Server::start(&[]), tempfile::tempdir().unwrap());
+    v2_segment(bucket.path(), "anonymous", 1, &fleet(days_ago(1)));
+    for running in [(); 3].map(|()| spawn_import(&server, bucket.path())) {
+        assert!(running.wait_with_output().unwrap().status.success());
+    }
+    assert_eq!(total(&server.client(), "{}"), 220);
+    let deletion = "/api/v1/delete?query=%7Bservice_name%3D%22shop%22%7D&from=1&until=now";
+    assert_eq!(server.client().post(deletion, "text/plain", &[], b"").unwrap().0, 202);
+    has(import(&server, bucket.path(), &[]).text(), &["imported 0 profiles", "40 came with another import"]);
+    import(&server, bucket.path(), &["--dotted-label", "service.name"]).failed(2, "cannot be renamed");
 }
 
 /// `tests/bench/import.sh` runs this.

@@ -83,7 +83,7 @@ paths:
         description: A `push.v1.PushRequest`.
         content: { application/proto: { example: "" } }
       responses:
-        "200": { description: "X-Flamestore-Profiles counts the stored profiles, and X-Flamestore-Left-Out names the refused ones." }
+        "200": { description: "X-Flamestore-Profiles counts the stored profiles, X-Flamestore-Duplicates those of them that were known, and X-Flamestore-Left-Out names the refused ones." }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/import/times:
     get:

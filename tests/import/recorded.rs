@@ -4,18 +4,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
 
 use flamestore_pprof::decode;
 use flamestore_tests::gzip::gunzip;
 use flamestore_tests::member::shared_directory;
 use flamestore_tests::protobuf::{field, number};
-use flamestore_tests::server::built;
 use flamestore_tests::stores::S3;
 use flamestore_tests::{Client, Server, files, until};
 use serde_json::{Value, json};
 
-use super::TENANTS;
+use super::{TENANTS, spawn_import};
 use crate::cluster::support::{at, start_all_roles};
 use crate::flamectl::run_at;
 
@@ -34,8 +32,7 @@ fn one_process_gives_the_answers_of_pyroscope_after_a_killed_import() {
         let mut server = Server::start(&[FLAGS[0], FLAGS[1], "-distributor.ingestion-artificial-delay=5m"]);
         let (client, source) = (server.client(), bucket.join("bucket"));
         let arguments = ["import", "pyroscope", source.to_str().unwrap()];
-        let mut first = Command::new(built("flamectl"));
-        let mut first = first.args(["--url", client.url()]).args(arguments).stdout(Stdio::null()).spawn().unwrap();
+        let mut first = spawn_import(&server, &source);
         until("a request", || client.get("/metrics")?.find("received_samples_count{").ok_or("none".into()));
         first.kill().unwrap();
         first.wait().unwrap();

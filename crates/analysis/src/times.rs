@@ -9,7 +9,7 @@ use serde::Serialize;
 use crate::session::Session;
 
 /// A response has about 20 bytes for each.
-const MAX_TIMES: usize = 8 << 20;
+const MAX_TIMES: usize = 4 << 20;
 
 /// A series can occur several times.
 #[derive(Debug, Serialize)]

@@ -136,9 +136,14 @@ impl Merge {
             held.set(blocks.iter().map(|source: &Arc<BlockSource>| source.held_bytes()).sum());
         }
         let metas: Vec<_> = sorted.iter().map(|block| &**block.meta()).collect();
-        let (limits, all) = (resources.limits, blocks.clone());
+        let (limits, all, stop) = (resources.limits, blocks.clone(), Stop(memory.clone()));
+        let running = memory.clone();
         let spans_days = metas.iter().any(|meta| limits.spans_days(meta));
-        let days = if spans_days { blocking(move || days_with_profiles(&all, limits)).await? } else { BTreeSet::new() };
+        let days = if spans_days {
+            blocking(move || days_with_profiles(&all, limits, &running)).await?
+        } else {
+            BTreeSet::new()
+        };
         let parts = parts(&metas, id_of(&sorted, tenant, level, deletions), cuts, &days, limits);
         let sources = Sources {
             blocks,
@@ -157,7 +162,7 @@ impl Merge {
             waiting: None,
             held,
             cpu: Duration::ZERO,
-            _stop: Stop(memory),
+            _stop: stop,
         })
     }
 
@@ -279,7 +284,11 @@ impl Sources {
 }
 
 /// Returns none if they are too many.
-fn days_with_profiles(sources: &[Arc<BlockSource>], limits: BlockLimits) -> Result<BTreeSet<i64>, Fault> {
+fn days_with_profiles(
+    sources: &[Arc<BlockSource>],
+    limits: BlockLimits,
+    memory: &Memory,
+) -> Result<BTreeSet<i64>, Fault> {
     let mut days = BTreeSet::new();
     for source in sources {
         for dataset in source.meta().datasets.iter() {
@@ -292,6 +301,7 @@ fn days_with_profiles(sources: &[Arc<BlockSource>], limits: BlockLimits) -> Resu
             }
             drop(profiles);
             dataset.drop_pages();
+            memory.check_cancelled()?;
             if days.len() > MAX_DAYS {
                 return Ok(BTreeSet::new());
             }

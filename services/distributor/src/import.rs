@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use axum::extract::{Request, State};
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use flamestore_formats::{Arrival, RawProfile};
 use flamestore_model::Fault;
 use flamestore_pprof::Spy;
@@ -16,7 +16,9 @@ use crate::push_message;
 use crate::receipt::PushReceipt;
 
 pub(crate) async fn import(State(distributor): State<Arc<Distributor>>, request: Request) -> Response {
-    respond(push(&distributor, request).await)
+    let receipt = push(&distributor, request).await;
+    let duplicates = receipt.as_ref().map_or(0, |receipt| receipt.duplicates);
+    ([("x-flamestore-duplicates", duplicates)], respond(receipt)).into_response()
 }
 
 async fn push(distributor: &Distributor, request: Request) -> Result<PushReceipt, Fault> {

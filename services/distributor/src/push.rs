@@ -134,6 +134,7 @@ impl Distributor {
             observer.report(&report);
             receipt.left_out.add(&left_out);
             receipt.profiles += u64::from(report.stored.is_some());
+            receipt.duplicates += u64::from(report.is_duplicate);
             faults.forbids_retry |= report.stored.is_some() && !report.is_idempotent;
             fault.into_iter().for_each(|fault| faults.add(fault));
         };

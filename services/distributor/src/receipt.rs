@@ -16,6 +16,8 @@ const MAX_TEXT_CHARS: usize = 1000;
 pub struct PushReceipt {
     /// Number of stored profiles.
     pub profiles: u64,
+    /// Those of them that an earlier push has stored.
+    pub duplicates: u64,
     /// The parts of the push that were not stored.
     pub left_out: LeftOut,
 }
@@ -47,7 +49,7 @@ mod tests {
         left_out.repairs.negative_values = 5;
         left_out.refuse(1, "too größe");
         left_out.refuse(1, "later");
-        let receipt = PushReceipt { profiles: 4, left_out };
+        let receipt = PushReceipt { profiles: 4, duplicates: 0, left_out };
         let mut headers = HeaderMap::new();
         receipt.add_headers(&mut headers);
         assert_eq!(headers[PROFILES_HEADER], "4");

@@ -81,6 +81,8 @@ pub(crate) struct Upload<'a> {
 pub(crate) struct Kept {
     /// Number of stored profiles. `None` if the server does not report it.
     pub(crate) profiles: Option<u64>,
+    /// Those of them that an earlier request has stored.
+    pub(crate) duplicates: u64,
     /// Description of the omitted parts. Empty if everything was stored.
     pub(crate) left_out: String,
     /// Of the stored debug information.
@@ -92,6 +94,7 @@ impl Kept {
         let text = |name: &str| headers.get(name).map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned());
         Kept {
             profiles: text("x-flamestore-profiles").and_then(|count| count.parse().ok()),
+            duplicates: text("x-flamestore-duplicates").and_then(|count| count.parse().ok()).unwrap_or(0),
             left_out: text("x-flamestore-left-out").unwrap_or_default(),
             quality: text("x-flamestore-quality"),
         }

@@ -53,7 +53,8 @@ struct Pyroscope {
     #[arg(value_name = "SOURCE")]
     source: Option<String>,
 
-    /// List the tenants with their ranges, profiles and bytes, and import nothing.
+    /// List the tenants with their ranges, profiles and bytes, and import nothing. It counts whole objects, even if only a part
+    /// of one is selected.
     #[arg(long)]
     dry_run: bool,
 
@@ -112,18 +113,27 @@ pub(crate) fn run(
     connection: &Connection,
     Import { command: ImportCommand::Pyroscope(args) }: &Import,
 ) -> Result<Exit, Failure> {
+    let is_own = |name: &&String| name.starts_with("__") || name.replace('.', "_") == "service_name";
+    if let Some(name) = args.dotted_labels.iter().find(is_own) {
+        return Err(Failure::usage(format!(
+            "--dotted-label: {name} cannot be renamed, because the server needs that label"
+        )));
+    }
     let (source, selection) = (source::open(args.source.as_deref(), &args.storage)?, Selection::of(args)?);
     let (targets, counts, damage) = Default::default();
     let mut importer = Importer { source: &source, connection, args, selection, targets, counts, damage };
     let mut seen = HashSet::new();
     let plan = importer.plan(&mut seen)?;
     if plan.objects.is_empty() && importer.damage.is_empty() {
-        return Err(Failure::nothing(match seen.is_empty() {
+        return Err(Failure::nothing(match plan.listed == 0 {
             true => {
                 "the source has no objects of Pyroscope: name the folder that has TENANT/phlaredb, or segments and blocks"
             }
             false => "no profiles match the selection",
         }));
+    }
+    for tenant in importer.selection.tenants.keys().filter(|tenant| !plan.tenants.contains_key(**tenant)) {
+        eprintln!("flamectl: warning: no profiles of the tenant {tenant} match the selection");
     }
     let mut out = Output::open(None)?;
     plan.write(&mut out, |tenant| importer.target_name(tenant))?;
@@ -151,7 +161,7 @@ pub(crate) fn run(
     Ok(match importer.counts {
         _ if !importer.damage.is_empty() => Exit::Damaged,
         Counts { refused: 1.., .. } => Exit::Refused,
-        Counts { imported: 0, present: 0, .. } if !args.dry_run => Exit::Nothing,
+        Counts { imported: 0, present: 0, recent: 0, .. } if !args.dry_run => Exit::Nothing,
         _ => Exit::Done,
     })
 }
@@ -161,16 +171,22 @@ impl Importer<'_> {
     fn plan(&mut self, seen: &mut HashSet<String>) -> Result<Plan, Failure> {
         let (mut plan, spinner) = (Plan::default(), progress::waiting("listing the objects:"));
         for object in flamestore_import::find(self.source).map_err(|fault| of_fault(&fault))? {
+            plan.listed += 1;
             let is_wanted = object.tenant.as_ref().is_none_or(|tenant| self.selection.has_tenant(tenant));
-            if !seen.insert(object.key.clone()) || !is_wanted {
+            if seen.contains(&object.key) || !is_wanted {
                 continue;
             }
-            let added = self.selection.datasets(self.source, &object).and_then(|datasets| {
-                let datasets = datasets.unwrap_or_default();
+            // An object that is still being uploaded may be complete at the next listing.
+            let Some(datasets) = self.selection.datasets(self.source, &object).transpose() else {
+                plan.unread.insert(object.key);
+                continue;
+            };
+            let added = datasets.and_then(|datasets| {
                 spinner.inc(datasets.iter().map(|dataset| dataset.bytes).sum());
                 plan.add(&object, &datasets, self.args.dry_run.then_some(self.source))
             });
             added.or_else(|fault| self.note(&object, None, fault))?;
+            seen.insert(object.key);
         }
         plan.objects.sort_by_key(|planned| planned.from_nanos);
         Ok(plan)
@@ -217,8 +233,8 @@ impl Importer<'_> {
     }
 
     fn import(&mut self, mut plan: Plan, seen: &mut HashSet<String>) -> Result<(), Failure> {
-        let bar = progress::with_remaining_time();
-        for listing in 1..=MAX_LISTINGS {
+        let (bar, mut unread) = (progress::with_remaining_time(), HashSet::new());
+        for _ in 0..MAX_LISTINGS {
             bar.inc_length(plan.objects.iter().map(|planned| planned.bytes).sum());
             let mut has_lost_objects = false;
             for planned in &plan.objects {
@@ -226,14 +242,16 @@ impl Importer<'_> {
                 has_lost_objects |= !self.import_object(&planned.object, &bar)?;
                 bar.set_position(end);
             }
-            // The first listing can miss a block whose sources were marked for deletion just after it.
-            if listing > 1 && !has_lost_objects {
+            // A listing can miss the replacement of an object that was removed just after it.
+            has_lost_objects |= !plan.unread.is_subset(&unread);
+            if !has_lost_objects {
                 return Ok(());
             }
+            unread = plan.unread;
             plan = bar.suspend(|| self.plan(seen).and_then(|plan| self.connect(&plan).map(|()| plan)))?;
         }
         Err(Failure::new(
-            Exit::Partial,
+            Exit::Unreachable,
             "Pyroscope replaces its objects faster than they are read: run the import again",
         ))
     }

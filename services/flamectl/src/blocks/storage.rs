@@ -49,10 +49,7 @@ impl StorageArgs {
         let dir = &config.storage.filesystem_dir;
         if config.storage.backend == Backend::Filesystem && !dir.is_dir() {
             let dir = dir.display();
-            return Err(Failure::new(
-                Exit::File,
-                format!("{dir}: the folder does not exist: set --storage.filesystem.dir"),
-            ));
+            return Err(Failure::new(Exit::File, format!("{dir}: the folder does not exist")));
         }
         let bucket = flamestore_storage::open(&config).map_err(|e| of_fault(&e))?;
         Store::new(bucket, tenants)

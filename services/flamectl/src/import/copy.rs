@@ -1,11 +1,12 @@
 //! Sends the profiles of a dataset that the server lacks.
 
+use std::collections::HashSet;
 use std::fmt;
 use std::rc::Rc;
 
 use flamestore_import::{Dataset, Rows, Series, Source};
-use flamestore_model::Fault;
 use flamestore_model::labels::names;
+use flamestore_model::{Fault, TimeRange};
 use flamestore_proto::push::v1::{RawProfileSeries, RawSample};
 use indicatif::ProgressBar;
 
@@ -16,6 +17,8 @@ use crate::failure::Failure;
 /// The server needs 16 times as much memory to decode a request.
 const BATCH_BYTES: usize = 1 << 20;
 const BATCH_PROFILES: usize = 256;
+const MAX_KEPT_PROFILES: usize = 1 << 20;
+const MAX_KEPT_GROUPS: usize = 64;
 
 /// A profile has one sample type.
 #[derive(Default)]
@@ -23,6 +26,8 @@ pub(super) struct Counts {
     pub(super) imported: u64,
     /// Includes the copies in the bucket.
     pub(super) present: u64,
+    /// The server did not show them, but knew their ids.
+    pub(super) recent: u64,
     expired: u64,
     pub(super) refused: u64,
     first_refusal: String,
@@ -30,8 +35,14 @@ pub(super) struct Counts {
 
 impl fmt::Display for Counts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Counts { imported, present, expired, refused, first_refusal } = self;
+        let Counts { imported, present, recent, expired, refused, first_refusal } = self;
         write!(f, "imported {imported} profiles; {present} were copies or already stored")?;
+        if *recent > 0 {
+            write!(
+                f,
+                "; {recent} came with another import in the last 30 minutes: if they were deleted, import again later"
+            )?;
+        }
         if *expired > 0 {
             write!(f, "; {expired} are older than the retention")?;
         }
@@ -46,6 +57,27 @@ impl fmt::Display for Counts {
 enum Stop {
     Source(Fault),
     Server(Failure),
+}
+
+/// What the server has of some services and types. Pyroscope's order of series does not always keep these together.
+#[derive(Default)]
+struct StoredProfiles {
+    fetched: HashSet<(String, [String; 5])>,
+    profiles: Stored,
+}
+
+impl StoredProfiles {
+    fn fetch(&mut self, series: &Series, fetch: impl FnOnce() -> Result<Stored, Failure>) -> Result<(), Failure> {
+        let group = (series.service.clone(), series.profile_type.clone());
+        if self.fetched.contains(&group) {
+            return Ok(());
+        }
+        if self.profiles.len() > MAX_KEPT_PROFILES || self.fetched.len() > MAX_KEPT_GROUPS {
+            *self = Self::default();
+        }
+        self.fetched.insert(group);
+        fetch().map(|more| self.profiles.extend(more))
+    }
 }
 
 struct Copier<'a> {
@@ -77,8 +109,13 @@ pub(super) fn dataset(
 impl Copier<'_> {
     fn copy(&mut self, source: &dyn Source, dataset: &Dataset, selection: &Selection<'_>) -> Result<(), Stop> {
         let (mut rows, start) = (Rows::open(source, dataset).map_err(Stop::Source)?, self.bar.position());
-        // The last series that was wanted, with its key, and what the server has of its service and type.
-        let (mut last, mut stored): (Option<(Rc<Series>, u64)>, _) = (None, Stored::default());
+        let range = TimeRange {
+            from_nanos: dataset.range.from_nanos.max(selection.range.from_nanos),
+            to_nanos: dataset.range.to_nanos.min(selection.range.to_nanos),
+        };
+        // The last series that was wanted, with its key, and the time of its last row.
+        let (mut last, mut last_time): (Option<(Rc<Series>, u64)>, _) = (None, None);
+        let mut stored = StoredProfiles::default();
         while let Some(row) = rows.next_row().map_err(Stop::Source)? {
             let series = &row.series;
             // These have totals, but no stacks.
@@ -92,17 +129,21 @@ impl Copier<'_> {
             }
             let key = match &last {
                 Some((last, key)) if Rc::ptr_eq(last, series) => *key,
-                other => {
-                    if other.as_ref().is_none_or(|(last, _)| {
-                        (&last.service, &last.profile_type) != (&series.service, &series.profile_type)
-                    }) {
-                        stored = self.target.stored(series, dataset.range, self.bar).map_err(Stop::Server)?;
-                    }
+                _ => {
+                    stored.fetch(series, || self.target.stored(series, range, self.bar)).map_err(Stop::Server)?;
+                    last_time = None;
                     self.bar.set_position(start.saturating_add((rows.progress() * dataset.bytes as f64) as u64));
-                    last.insert((series.clone(), series_key(series.labels.iter().map(|(name, value)| (name, value))))).1
+                    last.insert((
+                        series.clone(),
+                        series_key(series, series.labels.iter().map(|(name, value)| (name, value))),
+                    ))
+                    .1
                 }
             };
-            if !stored.insert((key, row.time_nanos)) {
+            // The copy that a retry has left follows the original.
+            if last_time.replace(row.time_nanos) == Some(row.time_nanos)
+                || stored.profiles.contains(&(key, row.time_nanos))
+            {
                 self.counts.present += 1;
             } else if let Some(pprof) = rows.pprof(&row).map_err(Stop::Source)? {
                 self.add(series, row.time_nanos, pprof).map_err(Stop::Server)?;
@@ -136,7 +177,9 @@ impl Copier<'_> {
         if stored < sent && counts.refused == 0 {
             counts.first_refusal = kept.left_out;
         }
-        (counts.imported, counts.refused) = (counts.imported + stored, counts.refused + sent - stored);
+        let recent = kept.duplicates.min(stored);
+        (counts.imported, counts.recent) = (counts.imported + stored - recent, counts.recent + recent);
+        counts.refused += sent - stored;
         self.bar.set_message(format!("{} profiles", counts.imported));
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! Selects the datasets of an import, and adds them up.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::io::{self, Write};
 
 use flamestore_import::{Dataset, Object, Source};
@@ -13,7 +13,7 @@ use crate::{columns, times};
 
 pub(super) struct Selection<'a> {
     /// Each with its new name. Empty for all.
-    tenants: BTreeMap<&'a str, Option<&'a str>>,
+    pub(super) tenants: BTreeMap<&'a str, Option<&'a str>>,
     services: &'a [String],
     pub(super) range: TimeRange,
 }
@@ -65,6 +65,9 @@ impl<'a> Selection<'a> {
 pub(super) struct Plan {
     pub(super) objects: Vec<Planned>,
     pub(super) tenants: BTreeMap<String, Sum>,
+    pub(super) listed: usize,
+    /// The objects that are incomplete, marked for deletion or gone.
+    pub(super) unread: HashSet<String>,
 }
 
 pub(super) struct Planned {

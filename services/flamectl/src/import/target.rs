@@ -1,5 +1,6 @@
 //! The requests of an import to the server, for one tenant.
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, HashSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::io::BufReader;
@@ -54,12 +55,12 @@ struct SeriesTimes {
     times_nanos: Vec<i64>,
 }
 
-/// Tells the series of one service and type apart, in both forms of their label names.
-pub(super) fn series_key<'a>(labels: impl Iterator<Item = (&'a String, &'a String)>) -> u64 {
+/// Identifies the series with the type of `of_type` and these labels, in both forms of their names.
+pub(super) fn series_key<'a>(of_type: &Series, labels: impl Iterator<Item = (&'a String, &'a String)>) -> u64 {
     let own =
         labels.filter(|(name, _)| !name.starts_with("__") || *name == flamestore_model::labels::names::SESSION_ID);
     let labels: BTreeMap<String, &String> = own.map(|(name, value)| (name.replace('.', "_"), value)).collect();
-    BuildHasherDefault::<DefaultHasher>::default().hash_one(labels)
+    BuildHasherDefault::<DefaultHasher>::default().hash_one((&of_type.profile_type, labels))
 }
 
 impl Target {
@@ -103,7 +104,7 @@ impl Target {
         let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish();
         let mut stored = Stored::new();
         for SeriesTimes { labels, times_nanos } in self.with_retries(bar, || get_times(&self.queries, &query))?.series {
-            let key = series_key(labels.iter());
+            let key = series_key(series, labels.iter());
             stored.extend(times_nanos.into_iter().map(|time| (key, time)));
         }
         Ok(stored)
@@ -113,7 +114,12 @@ impl Target {
         let body = PushRequest { series }.encode_to_vec();
         let (path, content_type, length) = ("/api/v1/import", "application/proto", body.len() as u64);
         let upload = Upload { path, content_type, gzip: false, length, is_large: false };
-        self.with_retries(bar, || self.pushes.push(&upload, Duration::ZERO, || &body[..], |_, _| {}))
+        let is_retry = Cell::new(false);
+        self.with_retries(bar, || {
+            let was_sent = is_retry.replace(true);
+            let kept = self.pushes.push(&upload, Duration::ZERO, || &body[..], |_, _| {})?;
+            Ok(Kept { duplicates: if was_sent { 0 } else { kept.duplicates }, ..kept })
+        })
     }
 
     /// An import takes hours, so it also waits for a server that restarts.
