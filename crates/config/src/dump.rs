@@ -40,7 +40,12 @@ fn tree(
         // A header may be an API key.
         let has_headers = path == "outbound.headers" && value.get(0).is_some();
         let hidden = has_headers || secret && value.as_str() != Some("");
-        insert(&mut root, path, if hidden { Value::from(MASK) } else { without_users(value) });
+        let value = match path {
+            _ if hidden => MASK.into(),
+            _ if path == "pyroscope.scrape_profiles" && value != "" => scrape_targets("", value),
+            _ => without_users(value),
+        };
+        insert(&mut root, path, value);
     }
     for spec in SPECS {
         if let Some(value) = values.limits.get(spec.name).filter(|v| limit_shown(spec.name, v)) {
@@ -58,6 +63,36 @@ fn without_users(value: &Value) -> Value {
         Value::Object(map) => map.iter().map(|(key, value)| (key.clone(), without_users(value))).collect(),
         other => other.clone(),
     }
+}
+
+/// Targets are not checked when they are loaded, so a password can stand anywhere. Only known keys show their values.
+fn scrape_targets(key: &str, value: &Value) -> Value {
+    let name =
+        |key: &str| if key.chars().all(|c| c.is_alphanumeric() || "_-".contains(c)) { key } else { MASK }.to_owned();
+    match (key, value) {
+        ("enabled" | "profile_id" | "tenant" | "interval" | "labels" | "process_name" | "profile_types", _) => {
+            without_users(value)
+        }
+        ("url", Value::String(url)) => masked_url(url).into(),
+        ("" | "targets", Value::Array(list)) => list.iter().map(|item| scrape_targets(key, item)).collect(),
+        ("" | "targets", Value::Object(map)) => {
+            map.iter().map(|(key, value)| (name(key), scrape_targets(key, value))).collect()
+        }
+        _ => MASK.into(),
+    }
+}
+
+/// Masks all of a text in which the credentials cannot be told from the rest.
+fn masked_url(url: &str) -> String {
+    let is_plain = |shown: &str| {
+        let Some((_, rest)) = shown.split_once("://").filter(|(scheme, _)| matches!(*scheme, "http" | "https")) else {
+            return false;
+        };
+        let place = rest.trim_start_matches(MASK).trim_start_matches('@');
+        let port = place.split(['/', '?']).next().and_then(|host| host.rsplit(']').next()?.split_once(':'));
+        !place.contains('@') && port.is_none_or(|(_, port)| port.parse::<u16>().is_ok())
+    };
+    Some(masked(url).into_owned()).filter(|shown| is_plain(shown)).unwrap_or_else(|| MASK.into())
 }
 
 fn insert(map: &mut Map<String, Value>, path: &str, value: Value) {

@@ -52,6 +52,8 @@ pub enum Loaded {
 const MAX_PROBLEMS: usize = 20;
 /// The only key whose text is a JSON document.
 const GCS_KEY: &str = "storage.gcs.service_account";
+/// Released versions accept any value for this block.
+const ANY_VALUE: &str = "pyroscope";
 
 /// Loads the configuration from the arguments after the program's name. The fault lists every problem with its place.
 pub fn load(args: &[String], world: &LoadContext) -> Result<Loaded, Fault> {
@@ -167,7 +169,7 @@ impl Gathered {
                     }
                     Err(why) => problems.push(format!("{place}: {why}")),
                 }
-            } else if registry().is_block(&path) {
+            } else if registry().is_block(&path) && (path != ANY_VALUE || matches!(node.content, Content::Map(_))) {
                 if let Some(Err(why)) =
                     registry().meant_by(&path).map(|(key, value)| self.values.set(key, &value.into()))
                 {

@@ -113,6 +113,13 @@ fn the_platform_overviews_file_loads_and_says_what_has_no_effect() {
 }
 
 #[test]
+fn the_block_pyroscope_may_have_any_value() {
+    for file in ["pyroscope: true", "pyroscope: []", "pyroscope: [a]"] {
+        assert_eq!(run("-config.file=c.yaml", &world(&[("c.yaml", file)], &[])).notes.len(), 1, "{file}");
+    }
+}
+
+#[test]
 fn an_otlp_protocol_is_switched_on_by_its_name_alone() {
     let endpoints = |file: &str| {
         let c = run("-config.file=c.yaml", &world(&[("c.yaml", file)], &[]));
