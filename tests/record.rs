@@ -70,6 +70,13 @@ impl Running {
         fs::read_to_string(self.errors.path()).unwrap()
     }
 
+    /// The messages of flamectl, without those that only a busy machine causes.
+    fn messages(&self) -> Vec<String> {
+        let is_due_to_load =
+            |line: &str| ["waiting for the last profile", "samples were lost"].iter().any(|text| line.contains(text));
+        self.errors().lines().filter(|line| !is_due_to_load(line)).map(str::to_owned).collect()
+    }
+
     fn wait_for_error(&self, text: &str) {
         until(text, || Some(self.errors()).filter(|errors| !errors.contains(text)).map_or(Ok(()), Err));
     }
@@ -90,6 +97,13 @@ fn record(dir: &TempDir, options: &[&str]) -> Command {
     let mut command = Command::new(built("flamectl"));
     command.arg("record").args(options).current_dir(dir.path()).env("FLAMESTORE_URL", "http://127.0.0.1:1");
     command
+}
+
+/// Returns the total and the names of the functions in the file `out`.
+fn written(dir: &TempDir) -> (i64, String) {
+    let profile = flamestore_pprof::decode(&fs::read(dir.path().join("out")).unwrap(), 0).unwrap();
+    let names: Vec<_> = profile.functions.iter().map(|function| profile.str(function.name)).collect();
+    (profile.values.iter().sum(), names.join("\n"))
 }
 
 fn now_seconds() -> i64 {

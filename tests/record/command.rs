@@ -9,9 +9,10 @@ use std::thread;
 
 use flamestore_tests::Server;
 use flamestore_tests::run::signal;
+use flamestore_tests::server::built;
 use tempfile::tempdir;
 
-use super::{Running, WHOLE, cpu, has_perf, label_values, native, record};
+use super::{Running, WHOLE, cpu, has_perf, label_values, native, record, written};
 use crate::flamectl::fake::{answer, serve};
 
 #[test]
@@ -47,6 +48,7 @@ fn mistakes_have_their_exit_codes() {
         (&["./shop"], 2, "a command needs `--` before it"),
         (&["--pid", "4294967295"], 7, "there is no process"),
         (&["--interval=0s", "--", "true"], 2, "from 1s to 1m"),
+        (&["--label=service_name=a", "--", "true"], 2, "service_name cannot be set"),
         (&["-o", "missing/out", "--", "true"], 6, "missing/out"),
     ] {
         let mut running = Running::start(&mut record(&dir, options));
@@ -76,6 +78,77 @@ fn a_file_has_all_children_of_a_script_and_needs_no_server() {
 }
 
 #[test]
+#[ignore = "needs perf"]
+fn processes_that_are_too_short_for_a_sample_are_in_the_total() {
+    let dir = tempdir().unwrap();
+    if has_perf() {
+        let script = "for i in $(seq 500); do /bin/true; done; cat /proc/$$/stat";
+        let mut running = Running::start(&mut record(&dir, &["-o", "out", "--", "sh", "-c", script]));
+        let ticks: i64 = running.line().split(' ').skip(13).take(4).map(|n| n.parse::<i64>().unwrap()).sum();
+        assert!(running.wait().success());
+        let (total, functions) = written(&dir);
+        assert!((total / 10_000_000 - ticks).abs() <= 8 + ticks / 10, "{total} of {ticks}");
+        assert!(functions.contains("[not sampled]"), "{functions}");
+    }
+}
+
+#[test]
+#[ignore = "needs perf and a C++ compiler"]
+fn an_overwritten_program_does_not_get_the_names_of_its_successor() {
+    let dir = tempdir().unwrap();
+    if has_perf() {
+        let script = r#""$0" 0.3; sed s/half/HALF/g "$0" > new; cat new > "$0""#;
+        let mut flamectl = record(&dir, &["-o", "out", "--interval=1m", "--", "sh", "-c", script]);
+        assert!(Running::program(flamectl.arg(native(&dir, WHOLE))).wait().success());
+        let (_, functions) = written(&dir);
+        assert!(functions.contains("overwritten]") && !functions.contains("HALF"), "{functions}");
+    }
+}
+
+#[test]
+fn a_missing_perf_is_told_also_beside_python() {
+    let dir = tempdir().unwrap();
+    // A copy by this process could still be open in the child of another test.
+    crate::compat::build(Command::new("cp").arg("/bin/sleep").arg(dir.path().join("python3")));
+    let script = "./python3 1; echo started; while kill -0 $PPID; do :; done";
+    let running = Running::program(record(&dir, &["-o", "out", "--", "/bin/sh", "-c", script]).env("PATH", dir.path()));
+    running.wait_for_error("perf is not in PATH");
+}
+
+#[test]
+fn a_name_finds_a_child_of_the_recorder() {
+    let dir = tempdir().unwrap();
+    let name = format!("cat{}", dir.path().file_name().unwrap().display());
+    std::os::unix::fs::symlink("/bin/cat", dir.path().join(&name)).unwrap();
+    let script = r#"exec 3<&0; "./$1" <&3 & exec "$0" record -o out --process-name "$1""#;
+    let mut shell = Command::new("/bin/sh");
+    shell.args(["-c", script]).arg(built("flamectl")).arg(name).current_dir(dir.path()).env("PATH", dir.path());
+    Running::start(&mut shell).wait_for_error("perf is not in PATH");
+}
+
+#[test]
+fn a_service_that_hangs_does_not_delay_the_end() {
+    let (dir, service) = (tempdir().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
+    let mut running = Running::start(&mut record(&dir, &[&format!("http://{}", service.local_addr().unwrap())]));
+    let _request = service.accept().unwrap();
+    signal(running.pid(), "TERM");
+    assert_eq!(running.wait().code(), Some(7));
+    assert!(running.errors().contains("the recording has ended first"), "{}", running.errors());
+}
+
+#[test]
+fn too_many_series_drops_the_profile_with_the_exit_code_of_a_refusal() {
+    let (dir, server) = (tempdir().unwrap(), Server::start(&["-ingester.max-local-series-per-tenant=1"]));
+    assert_eq!(server.client().push_folded("other", super::now_seconds(), "a;b 1\n").unwrap().0, 200);
+    let service = serve(|_| answer("200 OK", &pprof()));
+    let mut running =
+        Running::start(&mut record(&dir, &["--url", server.client().url(), "--type=cpu", "--interval=1s", &service]));
+    running.wait_for_error("a profile was refused");
+    signal(running.pid(), "TERM");
+    assert_eq!(running.wait().code(), Some(3), "{}", running.errors());
+}
+
+#[test]
 #[ignore = "needs perf and a C++ compiler"]
 fn missing_frame_pointers_and_names_are_told_once() {
     let dir = tempdir().unwrap();
@@ -88,7 +161,7 @@ fn missing_frame_pointers_and_names_are_told_once() {
         running.wait_for_error("-fno-omit-frame-pointer");
         drop(program);
         assert!(running.wait().success(), "{}", running.errors());
-        assert_eq!(running.errors().lines().count(), 3, "{}", running.errors());
+        assert_eq!(running.messages().len(), 3, "{}", running.errors());
     }
 }
 

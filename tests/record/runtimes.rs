@@ -8,7 +8,7 @@ use flamestore_tests::run::signal;
 use flamestore_tests::{Server, tools, until};
 use tempfile::{TempDir, tempdir};
 
-use super::{Running, WHOLE, cpu, has_perf, native, now_seconds, processes_with, record, source, total};
+use super::{Running, WHOLE, cpu, has_perf, native, now_seconds, processes_with, record, source, total, written};
 use crate::compat::build;
 
 /// Records a command for some CPU seconds, in several intervals. `file` is its source.
@@ -20,7 +20,7 @@ fn check(dir: &TempDir, command: &[&OsStr], seconds: &str, file: &str) -> Server
     assert!(running.wait().success(), "{}", running.errors());
     let errors = running.errors();
     assert!(
-        errors.lines().all(|line| line.contains("/explore?query=")) && errors.contains("flame graph: "),
+        running.messages().iter().all(|line| line.contains("/explore?query=")) && errors.contains("flame graph: "),
         "{errors}"
     );
 
@@ -86,6 +86,12 @@ fn node_has_its_split_and_its_time_and_leaves_no_file() {
         // The map does not have inlined functions.
         check(&dir, &["node".as_ref(), "--no-turbo-inlining".as_ref(), source("split.js").as_ref()], "4", "split.js");
         assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 0);
+        // Not even root can write to /proc.
+        let mut flamectl = record(&dir, &["--", "node", "-p", "process.pid"]);
+        let mut running = Running::start(flamectl.current_dir("/proc"));
+        let pid: u32 = running.line().parse().unwrap();
+        assert!(running.line().is_empty() && running.wait().success());
+        assert!(!fs::exists(format!("/tmp/perf-{pid}.map")).unwrap());
     }
 }
 
@@ -102,6 +108,31 @@ fn python_below_a_shell_has_its_split_and_its_time() {
         // py-spy samples at random times. With 2,000 samples, 5 points are 4.5 standard deviations.
         check(&tempdir().unwrap(), &command, "20", "split.py");
     }
+}
+
+#[test]
+#[ignore = "needs perf, py-spy and a C++ compiler"]
+fn python_that_forks_and_executes_a_native_program_counts_once() {
+    let dir = tempdir().unwrap();
+    if !has_perf() || !has_py_spy() {
+        return;
+    }
+    // The child begins late, when searches are rare, so perf has reported a part of it before it is found.
+    let script = "import os, sys, time
+time.sleep(2)
+if os.fork() == 0:
+    while time.process_time() < 1.5: sum(range(10_000))
+    os._exit(0)
+os.wait()
+print(int(sum(os.times()[2:4]) * 1e9), flush=True)
+os.execv(sys.argv[1], [sys.argv[1], '1'])";
+    let mut flamectl = record(&dir, &["-o", "out", "--interval=1s", "--"]);
+    let mut running = Running::start(flamectl.arg(tools::python()).args(["-c", script]).arg(native(&dir, WHOLE)));
+    let account: i64 = (0..3).filter_map(|_| running.line().parse::<i64>().ok()).sum();
+    assert!(running.wait().success(), "{}", running.errors());
+    let (total, functions) = written(&dir);
+    assert!((total - account).abs() < account / 10, "{total} of {account}");
+    assert!(functions.contains("half"), "{functions}");
 }
 
 fn java() -> Option<TempDir> {

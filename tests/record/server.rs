@@ -35,7 +35,7 @@ fn the_documented_target_follows_restarts_and_keeps_its_last_seconds() {
     let target = format!("{{ process_name: {name}, profile_types: [cpu, memory] }}");
     let mut server = start(&dir, &format!("    - {{ enabled: true, profile_id: my-app, targets: [ {target} ] }}\n"));
     let other = dir.path().join("other");
-    std::fs::copy(&program, &other).unwrap();
+    std::fs::hard_link(&program, &other).unwrap();
     let _other = Running::program(Command::new(other).arg("600"));
 
     wait_for_metric(&server, &[r#"reason="not_found""#, "} 1"]);
@@ -50,7 +50,9 @@ fn the_documented_target_follows_restarts_and_keeps_its_last_seconds() {
     assert_eq!(server.log().matches("gives no memory profiles").count(), 1, "{}", server.log());
 
     server.stop();
-    assert_eq!(processes_with(&format!("--pid={}", second.pid())), Vec::<std::path::PathBuf>::new());
+    until("the end of perf", || {
+        processes_with(&format!("--pid={}", second.pid())).is_empty().then_some(()).ok_or_else(String::new)
+    });
     server.set_flags(Vec::new());
     server.start_again();
     assert_eq!(label_values(&server, "instance").len(), 2);
@@ -66,7 +68,9 @@ fn wrong_and_failing_targets_are_shown_without_passwords_and_harm_nothing() {
     let (dir, closed) = (tempdir().unwrap(), ReservedPort::reserve());
     let name = format!("$(touch {}/shell)", dir.path().display());
     let targets = format!("{{ url: 'http://a:hush@{}' }}, {{ process_name: '{name}' }}, {{ pod: a }}", closed.addr());
-    let server = start(&dir, &format!("    - {{ profile_id: shop, targets: [ {targets} ] }}\n"));
+    let wrong =
+        "'http://u:hush@h', { url: 'u:hush@h' }, { url: 'http://u:hush/x@h', password: hush }, { http://u:hush@h }";
+    let server = start(&dir, &format!("    - {{ profile_id: shop, targets: [ {targets}, {wrong} ] }}\n"));
     let status = until("the problems", || {
         let status: Value = serde_json::from_str(&server.client().get("/api/v1/status/targets")?).unwrap();
         let has_all = [0, 1].iter().all(|at| status["targets"][at]["problems"][0]["reason"] == "not_found");

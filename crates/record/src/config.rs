@@ -1,41 +1,46 @@
 //! Reads the targets of `pyroscope.scrape_profiles`.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use flamestore_model::{TenantId, time_text};
-use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use crate::target::{DEFAULT_INTERVAL, Target, TargetSource};
 
 const MAX_TARGETS: usize = 100;
 
-type Map = BTreeMap<String, Value>;
+const ENTRY_KEYS: [&str; 6] = ["enabled", "profile_id", "tenant", "interval", "labels", "targets"];
+const TARGET_KEYS: [&str; 4] = ["process_name", "url", "profile_types", "labels"];
 
-#[derive(Deserialize)]
-struct Entry {
-    enabled: Option<bool>,
-    profile_id: Option<String>,
-    tenant: Option<String>,
-    interval: Option<String>,
-    #[serde(default)]
-    labels: Map,
-    targets: Vec<Value>,
-    #[serde(flatten)]
-    unknown: Map,
-}
+/// An entry or a target. Errors name the key and never the value, which may be a misplaced password.
+#[derive(Clone, Copy)]
+struct Keys<'a>(&'a Map<String, Value>);
 
-#[derive(Deserialize)]
-struct Item {
-    process_name: Option<String>,
-    url: Option<String>,
-    #[serde(default)]
-    profile_types: Vec<String>,
-    #[serde(default)]
-    labels: Map,
-    #[serde(flatten)]
-    unknown: Map,
+impl<'a> Keys<'a> {
+    fn of(value: &'a Value, known: &[&str], place: &str, warnings: &mut Vec<String>) -> Result<Self, String> {
+        let map = value.as_object().ok_or_else(|| format!("it must be a map with the keys {}", known.join(", ")))?;
+        for key in map.keys().filter(|key| !known.contains(&key.as_str())) {
+            // YAML can take a URL for a key.
+            let key = if key.chars().all(|c| c.is_alphanumeric() || "_-".contains(c)) { key } else { "********" };
+            warnings.push(format!("{place}.{key}: ignored: there is no such key"));
+        }
+        Ok(Keys(map))
+    }
+
+    fn get<T>(self, key: &str, kind: &str, read: impl Fn(&'a Value) -> Option<T>) -> Result<Option<T>, String> {
+        let value = self.0.get(key).filter(|value| !value.is_null());
+        value.map(|value| read(value).ok_or_else(|| format!("{key} must be {kind}"))).transpose()
+    }
+
+    fn text(self, key: &str) -> Result<Option<&'a str>, String> {
+        self.get(key, "a text", Value::as_str)
+    }
+
+    fn labels(self) -> Result<impl Iterator<Item = (String, String)>, String> {
+        let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        let labels = self.get("labels", "a map", Value::as_object)?.into_iter().flatten();
+        Ok(labels.map(move |(name, value)| (name.clone(), text(value))))
+    }
 }
 
 /// Returns the usable targets, and a warning for each part that is ignored. A mistake in a target must not stop a server.
@@ -48,21 +53,18 @@ pub fn read_targets(list: &Value) -> (Vec<Target>, Vec<String>) {
     };
     for (at, entry) in entries.iter().enumerate() {
         let place = format!("pyroscope.scrape_profiles[{at}]");
-        let entry = match Entry::deserialize(entry) {
-            Ok(entry) if entry.enabled == Some(false) => continue,
-            Ok(entry) => entry,
-            Err(why) => {
-                warnings.push(format!("{place}: ignored: {why}"));
-                continue;
+        let read = Keys::of(entry, &ENTRY_KEYS, &place, &mut warnings).and_then(|entry| {
+            if entry.get("enabled", "true or false", Value::as_bool)? == Some(false) {
+                return Ok((entry, &[][..]));
             }
+            Ok((entry, entry.get("targets", "a list", Value::as_array)?.ok_or("targets is missing")?.as_slice()))
+        });
+        let Ok((entry, items)) = read.map_err(|why| warnings.push(format!("{place}: ignored: {why}"))) else {
+            continue;
         };
-        warnings.extend(entry.unknown.keys().map(|key| format!("{place}.{key}: ignored: there is no such key")));
-        for (at, item) in entry.targets.iter().enumerate() {
+        for (at, item) in items.iter().enumerate() {
             let place = format!("{place}.targets[{at}]");
-            let read = Item::deserialize(item).map_err(|why| why.to_string()).and_then(|item| {
-                warnings.extend(item.unknown.keys().map(|key| format!("{place}.{key}: ignored: there is no such key")));
-                target(&entry, &item)
-            });
+            let read = Keys::of(item, &TARGET_KEYS, &place, &mut warnings).and_then(|item| target(entry, item));
             let is_known = |new: &Target| targets.iter().any(|t| t.service == new.service && t.source == new.source);
             match read {
                 Ok(new) if is_known(&new) => warnings.push(format!("{place}: ignored: the service has this target")),
@@ -77,25 +79,26 @@ pub fn read_targets(list: &Value) -> (Vec<Target>, Vec<String>) {
     (targets, warnings)
 }
 
-fn target(entry: &Entry, item: &Item) -> Result<Target, String> {
-    let source = match (&item.process_name, &item.url) {
-        (Some(name), None) => TargetSource::Name(name.clone()),
+fn target(entry: Keys, item: Keys) -> Result<Target, String> {
+    let name = item.text("process_name")?;
+    let source = match (name, item.text("url")?) {
+        (Some(name), None) => TargetSource::Name(name.to_owned()),
         (None, Some(url)) => TargetSource::url(url)?,
         _ => return Err("a target has either process_name or url".into()),
     };
-    let interval = entry.interval.as_ref().map_or(Ok(DEFAULT_INTERVAL), |text| {
-        let nanos = time_text::parse_duration(text).and_then(|nanos| u64::try_from(nanos).ok());
-        nanos.map(Duration::from_nanos).ok_or(format!("interval: {text:?} is no duration such as 15s"))
+    let duration = |value: &Value| u64::try_from(time_text::parse_duration(value.as_str()?)?).ok();
+    let interval = entry.get("interval", "a duration such as 15s", duration)?;
+    let tenant = entry.text("tenant")?.map_or(Ok(TenantId::anonymous()), TenantId::parse);
+    let words = item.get("profile_types", "a list of names", |list| {
+        list.as_array()?.iter().map(Value::as_str).collect::<Option<Vec<_>>>()
     })?;
-    let tenant = entry.tenant.as_deref().map_or(Ok(TenantId::anonymous()), TenantId::parse);
-    let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     let target = Target {
-        service: entry.profile_id.clone().or(item.process_name.clone()).ok_or("profile_id is missing")?,
+        service: entry.text("profile_id")?.or(name).ok_or("profile_id is missing")?.to_owned(),
         tenant: tenant.map_err(|fault| fault.to_string())?,
         source,
-        kinds: item.profile_types.iter().map(|word| word.parse()).collect::<Result<_, _>>()?,
-        labels: entry.labels.iter().chain(&item.labels).map(|(name, value)| (name.clone(), text(value))).collect(),
-        interval,
+        kinds: words.into_iter().flatten().map(str::parse).collect::<Result<_, _>>()?,
+        labels: entry.labels()?.chain(item.labels()?).collect(),
+        interval: interval.map_or(DEFAULT_INTERVAL, Duration::from_nanos),
     };
     target.check().map(|()| target)
 }
@@ -131,5 +134,18 @@ mod tests {
             ["[0].targets[0]", "[0].targets[1].rate", "[0].targets[2]", "[0].targets[3]", "[2].targets[0]", "[3]"];
         assert_eq!(places, wanted);
         assert_eq!(read_targets(&json!("")), (vec![], vec![]));
+    }
+
+    #[test]
+    fn a_warning_names_the_key_and_never_the_value() {
+        let url = "http://u:hush@host";
+        let (targets, warnings) = read_targets(&json!([
+            {"profile_id": "a", "targets": [url, {url: null}, {"url": [url]}, {"url": "http://u:hush"}]},
+            {"targets": url},
+            url,
+            {"interval": 15, "targets": [{"process_name": "p"}]},
+        ]));
+        assert!(targets.is_empty() && !warnings.concat().contains("hush"), "{warnings:?}");
+        assert!(warnings.last().unwrap().ends_with("interval must be a duration such as 15s"), "{warnings:?}");
     }
 }

@@ -20,6 +20,7 @@ use crate::recorder::Recording;
 use crate::session::{Profiler, Taken};
 use crate::stacks::{MAX_PPROF_BYTES, Stacks};
 use crate::target::ProfileKind;
+use crate::tool::wait_for;
 
 pub(crate) use attach::Jvm;
 
@@ -77,6 +78,10 @@ fn begin(jvm: &Jvm, recording: &Recording) -> Result<String, Problem> {
     let answer = jvm.command(&format!("JFR.start name={name} {files} duration={seconds}s dumponexit=true"))?;
     if !answer.contains("Started recording") {
         let answer = jvm.summary(&answer.replace(&name, "NAME"));
+        // A JVM that is shutting down refuses, too.
+        if wait_for(Duration::from_secs(1), || !jvm.process.is_alive()) {
+            return Err(Problem::new(Reason::Profiler, "the JVM has ended"));
+        }
         return Err(Problem::new(
             Reason::Tool,
             format!("the JVM needs the module jdk.jfr and a writable /tmp: {answer}"),

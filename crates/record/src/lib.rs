@@ -24,7 +24,7 @@ mod watch;
 
 pub use backlog::{Recorded, Refusal, Sink};
 pub use config::read_targets;
-pub use perf::{NODE_OPTIONS, remove_node_files};
+pub use perf::{add_with_node_options, remove_node_files};
 pub use problem::{Problem, Reason};
 pub use process::Stat;
 pub use recorder::{RecorderParts, TargetRecorder};

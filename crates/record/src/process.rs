@@ -1,5 +1,6 @@
 //! What `/proc` tells about a process.
 
+use std::collections::HashSet;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read};
 use std::os::unix::fs::OpenOptionsExt;
@@ -23,8 +24,11 @@ pub struct Stat {
     pub name: String,
     pub state: char,
     pub(crate) parent: u32,
+    pub(crate) group: u32,
     pub(crate) user_nanos: i64,
     pub(crate) system_nanos: i64,
+    /// The CPU time of the children for which it has waited.
+    pub(crate) children_nanos: i64,
     threads: u64,
     start_ticks: u64,
 }
@@ -44,8 +48,10 @@ impl Stat {
             name: name.to_owned(),
             state: rest.chars().next()?,
             parent: u32::try_from(field(4)?).ok()?,
+            group: u32::try_from(field(5)?).ok()?,
             user_nanos: nanos(14)?,
             system_nanos: nanos(15)?,
+            children_nanos: nanos(16)?.saturating_add(nanos(17)?),
             threads: field(20)?,
             start_ticks: field(22)?,
         })
@@ -69,7 +75,11 @@ pub(crate) enum Runtime {
 }
 
 impl Runtime {
-    fn of_program(name: &str) -> Runtime {
+    pub(crate) fn uses_perf(self) -> bool {
+        matches!(self, Runtime::Native | Runtime::Node)
+    }
+
+    pub(crate) fn of_program(name: &str) -> Runtime {
         let is_version = |rest: &str| rest.is_empty() || rest.starts_with(|c: char| c.is_ascii_digit());
         match name {
             "java" => Runtime::Jvm,
@@ -96,6 +106,17 @@ impl Process {
 
     pub(crate) fn all() -> Vec<(Process, Stat)> {
         numbers_in("/proc").into_iter().filter_map(Process::find).collect()
+    }
+
+    /// Returns the process and its running descendants, parents first.
+    pub(crate) fn tree(self) -> Vec<Process> {
+        let (all, mut found, mut seen, mut at) = (Process::all(), vec![self], HashSet::from([self]), 0);
+        while let Some(parent) = found.get(at).map(|parent| parent.pid) {
+            let children = all.iter().filter(|(_, stat)| stat.parent == parent).map(|(child, _)| *child);
+            found.extend(children.filter(|child| seen.insert(*child)));
+            at += 1;
+        }
+        found
     }
 
     pub(crate) fn path(self, name: &str) -> PathBuf {

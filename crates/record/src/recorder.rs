@@ -112,11 +112,12 @@ impl TargetRecorder {
         self.recording.board.status()
     }
 
-    /// Ends the profilers, and waits up to `patience` for their last profiles, and as long again until these are pushed. A request
-    /// to a URL cannot be cut short.
+    /// Ends the profilers, and waits up to `patience` for their last profiles, and as long again until these are pushed.
     pub fn finish(&self, patience: Duration) -> Status {
         self.recording.stop.set();
-        if let Some(watcher) = self.watcher.lock().take() {
+        // A second call must not wait for the lock.
+        let watcher = self.watcher.lock().take();
+        if let Some(watcher) = watcher {
             wait_for(patience, || watcher.is_finished());
         }
         self.recording.backlog.close(patience, &self.recording.board);

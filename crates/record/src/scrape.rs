@@ -1,19 +1,23 @@
 //! Scrapes the endpoints of Go's `net/http/pprof`.
 
 use std::collections::HashMap;
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
 use flamestore_model::labels::names;
 use http::{StatusCode, Uri};
 
 use crate::problem::{Problem, Reason};
-use crate::recorder::Recording;
+use crate::recorder::{Recording, spawn};
 use crate::stacks::{MAX_PPROF_BYTES, Stacks};
 use crate::status::Reporter;
 use crate::target::{ProfileKind, address};
 
 /// The time for an answer, after that of the measurement.
 const TIMEOUT: Duration = Duration::from_secs(15);
+/// The same after the recording has been stopped.
+const LAST_TIMEOUT: Duration = Duration::from_secs(3);
+const POLL: Duration = Duration::from_millis(100);
 /// A service that is away is tried this often, so that little of its next process is missed.
 const RETRY: Duration = Duration::from_secs(1);
 /// The profiles that describe a moment, with their endpoints and the function that enables them.
@@ -34,27 +38,27 @@ struct Scraper<'a> {
     before: HashMap<ProfileKind, Stacks>,
     problems: Vec<Problem>,
     has_answered: bool,
+    /// Whether the last request had no answer.
+    is_away: bool,
 }
 
 /// Runs until the recording stops.
 pub(crate) fn run(recording: &Recording, url: &Uri) {
     let (clock, interval) = (&recording.parts.clock, recording.target.interval);
-    let mut scraper = Scraper { recording, url, before: HashMap::new(), problems: Vec::new(), has_answered: false };
+    let mut scraper =
+        Scraper { recording, url, before: HashMap::new(), problems: Vec::new(), has_answered: false, is_away: false };
     scraper.snapshots();
     scraper.report();
-    loop {
+    while !recording.stop.wait(Duration::ZERO) {
         let started = clock.monotonic_nanos();
         scraper.problems.clear();
+        scraper.is_away = false;
         if recording.target.wants(ProfileKind::Cpu) {
             scraper.cpu();
         }
-        let is_away = scraper.problems.iter().any(|problem| problem.reason == Reason::NotFound);
-        let is_last = recording.stop.wait(if is_away { RETRY } else { interval }.saturating_sub(clock.since(started)));
+        recording.stop.wait(if scraper.is_away { RETRY } else { interval }.saturating_sub(clock.since(started)));
         scraper.snapshots();
         scraper.report();
-        if is_last {
-            return;
-        }
     }
 }
 
@@ -79,7 +83,9 @@ impl Scraper<'_> {
     fn snapshots(&mut self) {
         let Recording { target, parts, .. } = self.recording;
         for (kind, path, switch) in SNAPSHOTS.into_iter().filter(|(kind, ..)| target.wants(*kind)) {
-            let Some(mut now) = self.get(kind, path, Duration::ZERO) else { continue };
+            let Some(mut now) = self.get(kind, path, Duration::ZERO) else {
+                if self.is_away { break } else { continue }
+            };
             now.start_nanos = parts.clock.now_nanos();
             if now.is_empty() && !switch.is_empty() && !target.kinds.is_empty() {
                 let message = format!("the {path} profile is empty: the service must call {switch}");
@@ -103,14 +109,35 @@ impl Scraper<'_> {
         self.recording.submit(kind, stacks, &[("host", host), ("instance", address(self.url)), (names::SPY, "gospy")]);
     }
 
+    /// The request has a thread of its own, so that a service that hangs does not delay the end of the recording.
+    fn fetch(&self, path: &str, measurement: Duration) -> Result<(StatusCode, Vec<u8>), String> {
+        let Recording { parts, stop, .. } = self.recording;
+        let (own, url, (sender, answer)) = (parts.clone(), format!("{}/{path}", self.url), mpsc::channel());
+        let request = move || drop(sender.send((own.fetch)(&url, measurement + TIMEOUT, MAX_PPROF_BYTES)));
+        spawn("record-fetch", request).map_err(|error| error.to_string())?;
+        let (started, mut overdue) = (parts.clock.monotonic_nanos(), Duration::ZERO);
+        while overdue < LAST_TIMEOUT {
+            match answer.recv_timeout(POLL) {
+                Ok(answer) => return answer,
+                Err(RecvTimeoutError::Disconnected) => break,
+                Err(_) if stop.wait(Duration::ZERO) && parts.clock.since(started) > measurement => overdue += POLL,
+                Err(_) => {}
+            }
+        }
+        Err("the recording has ended first".into())
+    }
+
     /// Notes the problem if there is no profile.
     fn get(&mut self, kind: ProfileKind, path: &str, measurement: Duration) -> Option<Stacks> {
         let name = path.split('?').next().unwrap_or(path);
-        let answer =
-            (self.recording.parts.fetch)(&format!("{}/{path}", self.url), measurement + TIMEOUT, MAX_PPROF_BYTES);
+        let answer = self.fetch(path, measurement);
+        self.is_away = answer.is_err();
         let (reason, message) = match answer {
             Ok((_, body)) if body.len() > MAX_PPROF_BYTES => {
                 (Reason::Limit, format!("/{name} has more than {MAX_PPROF_BYTES} bytes"))
+            }
+            Ok((StatusCode::OK, body)) if body.trim_ascii_start().starts_with(b"<") => {
+                (Reason::Profiler, format!("/{name} answers with HTML, such as a login page: check the URL"))
             }
             Ok((StatusCode::OK, body)) => match Stacks::decode(&body) {
                 Ok(stacks) => {

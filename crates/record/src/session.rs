@@ -8,7 +8,7 @@ use std::time::Duration;
 use flamestore_model::labels::names;
 
 use crate::jvm::{self, FlightRecorder, Jvm};
-use crate::perf::Perf;
+use crate::perf::{Claim, Claims, Perf};
 use crate::problem::{Problem, Reason};
 use crate::process::{self, Process, Runtime};
 use crate::python::PySpy;
@@ -17,7 +17,6 @@ use crate::stacks::{Location, Stacks};
 use crate::status::Reporter;
 use crate::stop::Stop;
 use crate::target::ProfileKind;
-use crate::watch::Claimed;
 
 const TICK: Duration = Duration::from_millis(100);
 const MAX_WAIT: Duration = Duration::from_secs(60);
@@ -46,8 +45,8 @@ pub(crate) struct Session {
     pub(crate) runtime: Runtime,
     /// Whether the process has started during the recording, and has no profile yet.
     pub(crate) is_new: bool,
-    /// Set for the session of a command, which also has its native descendants.
-    pub(crate) claimed: Option<Claimed>,
+    /// Set for the processes of a command. Its session with perf also has the native descendants.
+    pub(crate) claims: Option<Claims>,
     pub(crate) stop: Stop,
 }
 
@@ -68,12 +67,13 @@ impl Session {
     fn keep_recording(&mut self, mut attaching: Option<Sender<()>>) {
         let clock = self.recording.parts.clock.clone();
         let (started, mut wait, mut was_ignored) = (clock.monotonic_nanos(), TICK, false);
+        let claim = self.claims.as_ref().filter(|_| !self.runtime.uses_perf()).map(|claims| claims.claim(self.process));
         loop {
             let attempt = clock.monotonic_nanos();
             self.is_new &= self.process.age().is_some_and(|age| age < MAX_START_UP);
             let profiler = self.start(&mut was_ignored);
             drop(attaching.take());
-            let failure = profiler.and_then(|mut profiler| self.record(&mut *profiler)).err();
+            let failure = profiler.and_then(|mut profiler| self.record(&mut *profiler, claim.as_ref())).err();
             if clock.since(attempt) > MAX_WAIT {
                 wait = TICK;
             }
@@ -91,7 +91,7 @@ impl Session {
     fn start(&self, was_ignored: &mut bool) -> Result<Box<dyn Profiler>, Problem> {
         let Session { recording, process, .. } = self;
         Ok(match self.runtime {
-            Runtime::Native | Runtime::Node => Box::new(Perf::start(recording, *process, self.claimed.as_ref())?),
+            Runtime::Native | Runtime::Node => Box::new(Perf::start(recording, *process, self.claims.as_ref())?),
             Runtime::Python => Box::new(PySpy::start(*process, recording.target.interval)?),
             Runtime::Jvm => {
                 Box::new(FlightRecorder::start(recording.clone(), Jvm::attach(*process, was_ignored)?, self.is_new)?)
@@ -100,7 +100,7 @@ impl Session {
     }
 
     /// Submits profiles until the profiler, the process or the session ends.
-    fn record(&mut self, profiler: &mut dyn Profiler) -> Result<(), Problem> {
+    fn record(&mut self, profiler: &mut dyn Profiler, claim: Option<&Claim>) -> Result<(), Problem> {
         let recording = self.recording.clone();
         let (clock, target) = (&recording.parts.clock, &recording.target);
         let (host, mut version) = (process::host_name(), Version::default());
@@ -108,11 +108,13 @@ impl Session {
         let (mut start_nanos, mut started, mut has_reported) = (clock.now_nanos(), clock.monotonic_nanos(), false);
         // The first profile of a new process covers its whole life.
         let age_nanos = self.process.age().and_then(|age| i64::try_from(age.as_nanos()).ok());
-        let mut start_up = age_nanos.zip(self.process.stat().map(|stat| stat.cpu_nanos())).filter(|_| self.is_new);
+        let new_nanos = self.process.stat().map(|stat| stat.cpu_nanos() - claim.map_or(0, |claim| claim.earlier_nanos));
+        let mut start_up = age_nanos.zip(new_nanos.map(|nanos| nanos.max(0))).filter(|_| self.is_new);
         loop {
             let is_last = loop {
                 version.update(self.process);
-                let is_last = self.stop.wait(TICK) || !self.process.is_alive();
+                let is_last = self.stop.wait(TICK) || !self.process.is_alive() || self.has_left_runtime(&version);
+                claim.inspect(|claim| claim.update());
                 if !profiler.is_running() || is_last || clock.since(started) >= target.interval {
                     break is_last;
                 }
@@ -148,6 +150,22 @@ impl Session {
         }
     }
 
+    /// Ends the session if Python or a JVM has executed a program of another runtime. The next search may be a second away.
+    fn has_left_runtime(&self, version: &Version) -> bool {
+        let has_left = !self.runtime.uses_perf()
+            && self.process.program() != version.programs[0]
+            && self.process.runtime().is_ok_and(|runtime| runtime != self.runtime);
+        if has_left {
+            self.stop.set();
+        }
+        has_left
+    }
+
+    /// Returns the claims if this is the session of a whole command.
+    fn command(&self) -> Option<&Claims> {
+        self.claims.as_ref().filter(|_| self.runtime.uses_perf())
+    }
+
     fn kinds(&self) -> impl Iterator<Item = ProfileKind> {
         let all = jvm::EVENTS.into_iter().map(|(kind, ..)| kind);
         all.filter(|kind| self.runtime == Runtime::Jvm || *kind == ProfileKind::Cpu)
@@ -162,20 +180,21 @@ impl Session {
     }
 
     fn reporter(&self) -> Reporter {
-        if self.claimed.is_some() { Reporter::Tree } else { Reporter::Process(self.process.pid) }
+        if self.command().is_some() { Reporter::Tree } else { Reporter::Process(self.process.pid) }
     }
 
     /// Adds the profile types that the runtime lacks.
     fn report(&self, is_recording: bool, mut problems: Vec<Problem>) {
-        let wanted = self.recording.target.kinds.iter();
+        // Python processes and JVMs of a command report their own types, and may be all that it runs.
+        let command = self.command().filter(|claims| claims.has_any());
+        if !is_recording && command.is_some_and(|claims| !claims.needs_perf()) {
+            problems.clear();
+        }
+        let wanted = self.recording.target.kinds.iter().filter(|_| command.is_none());
         for kind in wanted.filter(|wanted| self.kinds().all(|kind| kind != **wanted)) {
             let advice = "use its SDK, or for Go the URL of /debug/pprof";
             let message = format!("the profiler of this runtime gives no {} profiles: {advice}", kind.as_str());
             problems.push(Problem::new(Reason::ProfileType, message));
-        }
-        // A command that runs Python or a JVM does not need perf.
-        if self.claimed.as_ref().is_some_and(|claimed| !claimed.is_empty()) {
-            problems.clear();
         }
         self.recording.board.report(self.reporter(), is_recording, problems);
     }

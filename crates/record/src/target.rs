@@ -6,6 +6,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use flamestore_model::TenantId;
+use flamestore_model::labels::names;
 use http::Uri;
 
 pub const DEFAULT_INTERVAL: Duration = Duration::from_secs(15);
@@ -32,6 +33,10 @@ impl Target {
         }
         if self.source == TargetSource::Name(String::new()) {
             return Err("the name of the process is empty".into());
+        }
+        let is_fixed = |name: &&str| [names::SERVICE_NAME, names::PROFILE_NAME, names::DELTA].contains(name);
+        if let Some(name) = self.labels.iter().map(|(name, _)| name.as_str()).find(is_fixed) {
+            return Err(format!("the label {name} cannot be set: it follows from the service and the profile type"));
         }
         if !INTERVALS.contains(&self.interval) {
             return Err("the interval must be from 1s to 1m".into());
@@ -66,6 +71,10 @@ impl TargetSource {
         else {
             return Err(invalid());
         };
+        // What stands in place of the port may be a password.
+        if authority.port().is_none() && address(&url) != authority.host() {
+            return Err(invalid());
+        }
         let path = match url.path().trim_end_matches('/') {
             path if path.contains('@') => return Err(invalid()),
             "" => PPROF_PATH,

@@ -1,5 +1,6 @@
 //! Runs a profiler as a child process, without a shell.
 
+use std::collections::BTreeSet;
 use std::io::{self, Read};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
@@ -19,6 +20,13 @@ const POLL: Duration = Duration::from_millis(5);
 /// The time that a profiler has to start or to end.
 const PATIENCE: Duration = Duration::from_secs(10);
 
+/// The process groups of the profilers of all targets.
+static GROUPS: Mutex<BTreeSet<u32>> = Mutex::new(BTreeSet::new());
+
+pub(crate) fn is_tool_group(group: u32) -> bool {
+    GROUPS.lock().contains(&group)
+}
+
 /// Dropping it kills the profiler.
 pub(crate) struct Tool {
     pub(crate) child: Child,
@@ -32,7 +40,12 @@ impl Tool {
         let name = command.get_program().to_string_lossy().into_owned();
         // In a group of its own, it does not get the Ctrl-C of the terminal before its last samples are read.
         command.process_group(0).env("LC_ALL", "C").env_remove("RUST_BACKTRACE");
-        let child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        // The lock keeps a search from finding the profiler before its group is known.
+        let mut groups = GROUPS.lock();
+        let child = command.spawn();
+        groups.extend(child.iter().map(Child::id));
+        drop(groups);
         let child = child.map_err(|error| match error.kind() {
             // The search of PATH fails with the second one if a folder in it is closed to the user.
             io::ErrorKind::NotFound | io::ErrorKind::PermissionDenied => {
@@ -97,6 +110,7 @@ impl Drop for Tool {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();
+        GROUPS.lock().remove(&self.child.id());
     }
 }
 

@@ -1,6 +1,6 @@
 //! Finds the processes of a target, and keeps a session for each.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -8,8 +8,7 @@ use std::sync::mpsc::Sender;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use parking_lot::Mutex;
-
+use crate::perf::Claims;
 use crate::problem::{Problem, Reason};
 use crate::process::{Process, Runtime};
 use crate::recorder::{Recording, spawn};
@@ -17,6 +16,7 @@ use crate::session::Session;
 use crate::status::Reporter;
 use crate::stop::Stop;
 use crate::target::TargetSource;
+use crate::tool::is_tool_group;
 
 /// The most profilers of one target.
 const MAX_SESSIONS: usize = 32;
@@ -25,22 +25,6 @@ const FIRST_PAUSE: Duration = Duration::from_millis(20);
 const MAX_PAUSE: Duration = Duration::from_secs(1);
 /// Among many processes, the pause grows up to this, so that searching takes less than 1 % of a core.
 const MAX_SLOW_PAUSE: Duration = Duration::from_secs(10);
-/// Longer than an interval, so that the last samples of a process that has ended are still left out.
-const CLAIM: Duration = Duration::from_secs(120);
-
-/// The processes of a command that have a profiler of their own, so that perf leaves them out. Each has the time when it was last seen.
-#[derive(Clone, Default)]
-pub(crate) struct Claimed(Arc<Mutex<HashMap<u32, u64>>>);
-
-impl Claimed {
-    pub(crate) fn has(&self, pid: u32) -> bool {
-        self.0.lock().contains_key(&pid)
-    }
-
-    pub(crate) fn is_empty(&self) -> bool {
-        self.0.lock().is_empty()
-    }
-}
 
 struct Running {
     stop: Stop,
@@ -64,7 +48,8 @@ struct Watch<'a> {
     recording: &'a Arc<Recording>,
     /// The process of a source with an id.
     root: Option<Process>,
-    claimed: Option<Claimed>,
+    /// Set for a command.
+    claims: Option<Claims>,
     known: HashMap<Process, Known>,
     /// Sessions that were told to stop, or that need not be told before the end.
     others: Vec<Running>,
@@ -73,16 +58,14 @@ struct Watch<'a> {
 
 /// Runs until the recording stops. Drops `attaching` when the profiler of a command is attached.
 pub(crate) fn run(recording: &Arc<Recording>, attaching: Sender<()>) {
-    let (root, claimed) = match recording.target.source {
-        TargetSource::Pid(pid) => (Process::find(pid), None),
-        TargetSource::Tree(pid) => (Process::find(pid), Some(Claimed::default())),
-        _ => (None, None),
+    let root = match recording.target.source {
+        TargetSource::Pid(pid) | TargetSource::Tree(pid) => Process::find(pid).map(|(process, _)| process),
+        _ => None,
     };
-    let root = root.map(|(process, _)| process);
-    let mut watch =
-        Watch { recording, root, claimed, known: HashMap::new(), others: Vec::new(), is_first_search: true };
-    if let Some((process, claimed)) = root.zip(watch.claimed.clone()) {
-        let session = Session { claimed: Some(claimed), is_new: false, ..watch.session(process, Runtime::Native) };
+    let claims = root.filter(|_| matches!(recording.target.source, TargetSource::Tree(_))).map(Claims::new);
+    let mut watch = Watch { recording, root, claims, known: HashMap::new(), others: Vec::new(), is_first_search: true };
+    if let Some(process) = root.filter(|_| watch.claims.is_some()) {
+        let session = Session { is_new: false, ..watch.session(process, Runtime::Native) };
         watch.others.extend(Running::start(session, Some(attaching)));
     } else {
         drop(attaching);
@@ -104,8 +87,9 @@ pub(crate) fn run(recording: &Arc<Recording>, attaching: Sender<()>) {
 
 impl Watch<'_> {
     fn session(&self, process: Process, runtime: Runtime) -> Session {
-        let is_new = !self.is_first_search || self.claimed.is_some();
-        Session { recording: self.recording.clone(), process, runtime, is_new, claimed: None, stop: Stop::default() }
+        let is_new = !self.is_first_search || self.claims.is_some();
+        let (recording, claims) = (self.recording.clone(), self.claims.clone());
+        Session { recording, process, runtime, is_new, claims, stop: Stop::default() }
     }
 
     fn search(&mut self) -> Vec<Problem> {
@@ -116,12 +100,6 @@ impl Watch<'_> {
         self.others.retain(|session| !session.thread.is_finished());
         for process in found {
             problems.extend(self.follow(process).err().filter(|_| process.is_alive()));
-        }
-        if let Some(Claimed(claimed)) = &self.claimed {
-            let (clock, mut claimed) = (&self.recording.parts.clock, claimed.lock());
-            let own = self.known.iter().filter(|(_, known)| known.session.is_some());
-            claimed.extend(own.map(|(process, _)| (process.pid, clock.monotonic_nanos())));
-            claimed.retain(|_, seen| clock.since(*seen) < CLAIM);
         }
         if let (TargetSource::Name(name), true) =
             (&self.recording.target.source, self.known.is_empty() && problems.is_empty())
@@ -136,20 +114,10 @@ impl Watch<'_> {
         let root = self.root.filter(|root| root.is_alive());
         match &self.recording.target.source {
             TargetSource::Name(name) => {
-                // The children of the recorder are its profilers.
-                let all = Process::all().into_iter().filter(|(_, stat)| stat.parent != std::process::id());
+                let all = Process::all().into_iter().filter(|(_, stat)| !is_tool_group(stat.group));
                 all.filter(|(process, stat)| process.is_named(stat, name)).map(|(process, _)| process).collect()
             }
-            TargetSource::Tree(_) => {
-                let (all, mut found, mut at) = (Process::all(), Vec::from_iter(root), 0);
-                let mut seen: HashSet<Process> = root.into_iter().collect();
-                while let Some(parent) = found.get(at).map(|parent| parent.pid) {
-                    let children = all.iter().filter(|(_, stat)| stat.parent == parent).map(|(child, _)| *child);
-                    found.extend(children.filter(|child| seen.insert(*child)));
-                    at += 1;
-                }
-                found
-            }
+            TargetSource::Tree(_) => root.map(Process::tree).unwrap_or_default(),
             TargetSource::Pid(_) | TargetSource::Url(_) => root.into_iter().collect(),
         }
     }
@@ -172,13 +140,17 @@ impl Watch<'_> {
             known.program = program;
             return Ok(());
         }
+        // Without claims, the earlier session has reported the start of the process.
+        let is_reported = self.claims.is_none() && self.known.contains_key(&process);
         self.forget(process);
         let mut session = None;
-        if self.claimed.is_none() || matches!(runtime, Runtime::Python | Runtime::Jvm) {
+        if self.claims.is_none() || !runtime.uses_perf() {
             if self.known.values().filter(|known| known.session.is_some()).count() >= MAX_SESSIONS {
                 return Err(Problem::new(Reason::Limit, format!("only {MAX_SESSIONS} of the processes are profiled")));
             }
-            let started = Running::start(self.session(process, runtime), None);
+            let mut new = self.session(process, runtime);
+            new.is_new &= !is_reported;
+            let started = Running::start(new, None);
             session = Some(started.map_err(|error| Problem::io("start a thread", &error))?);
         }
         self.known.insert(process, Known { program, runtime, session });

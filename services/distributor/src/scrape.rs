@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use flamestore_formats::{Arrival, Identity, RawProfile};
-use flamestore_model::{Fault, Kind, TenantId};
+use flamestore_model::{Fault, FaultId, Kind, TenantId};
 use flamestore_pprof::Spy;
 use flamestore_record::{
     Fetch, Problem, Reason, Recorded, RecorderParts, Refusal, Sink, Target, TargetRecorder, read_targets,
@@ -78,7 +78,9 @@ impl Scrapers {
             let (distributor, tenant, budget) = (distributor.clone(), tenant.clone(), context.request_budget());
             let pushed = wait(&runtime, async move { distributor.push(&tenant, [profile], &budget).await });
             pushed.map(drop).map_err(|fault| Refusal {
-                is_temporary: fault.kind.invites_retry() || fault.kind == Kind::TimedOut,
+                // The limit of series concerns only this profile, which must not hold up the others.
+                is_temporary: (fault.kind.invites_retry() && fault.id != FaultId::TooManySeries)
+                    || fault.kind == Kind::TimedOut,
                 message: fault.to_string(),
             })
         })

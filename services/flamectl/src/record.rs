@@ -14,7 +14,7 @@ use clap::{ArgGroup, Args};
 use flamestore_clock::{Clock, SeededRng, SystemClock};
 use flamestore_model::TenantId;
 use flamestore_record::{
-    Problem, ProfileKind, Reason, RecorderParts, Stat, Status, Target, TargetRecorder, TargetSource,
+    Problem, ProfileKind, Reason, RecorderParts, Stat, Status, Target, TargetRecorder, TargetSource, remove_node_files,
 };
 
 use crate::cli::Connection;
@@ -86,15 +86,16 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
             (Destination::File(Output::open(Some(path))?, path, merged), sink)
         }
         None => {
-            let client = Client::new(connection)?;
-            (Destination::Server(link(client.url(), connection, &target)), sink::to_server(client))
+            let (client, last_exit) = (Client::new(connection)?, sink::LastExit::default());
+            let link = link(client.url(), connection, &target);
+            (Destination::Server(link, last_exit.clone()), sink::to_server(client, last_exit))
         }
     };
     let fetch = scrape::fetcher(connection)?;
     let clock = Arc::new(SystemClock::default());
     let (from_ms, started) = (clock.now_millis(), clock.monotonic_nanos());
     let mut signals = Signals::listen(!args.command.is_empty())?;
-    let mut launched = Launched::prepare(&args.command, clock.now_nanos())?;
+    let mut launched = Launched::prepare(&args.command)?;
     if let Some(launched) = &launched {
         target.source = TargetSource::Tree(launched.pid());
     }
@@ -103,14 +104,16 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
 
     let mut has_link = false;
     let mut show_link = || match &destination {
-        Destination::Server(link) if !has_link && recorder.status().pushed > 0 => {
+        Destination::Server(link, _) if !has_link && recorder.status().pushed > 0 => {
             say(&format!("recording; see {link}&from={from_ms}&until=now"));
             has_link = true;
         }
         _ => {}
     };
-    let ended = launched.as_mut().map(|launched| launched.run(&mut signals, &mut show_link)).transpose()?;
-    while ended.is_none() && !signals.has_any() && !is_over(&recorder) {
+    if let Some(launched) = &mut launched {
+        launched.run(&mut signals, &mut show_link)?;
+    }
+    while launched.is_none() && !signals.has_any() && !is_over(&recorder) {
         if args.duration.is_some_and(|duration| clock.since(started) >= duration) {
             break;
         }
@@ -120,13 +123,13 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
 
     let status = finish(Arc::new(recorder), connection.timeout + args.interval, &mut signals);
     let outcome = destination.finish(&status, from_ms, clock.now_millis());
-    match launched.zip(ended) {
-        Some((launched, ended)) => {
-            outcome.err().iter().for_each(|failure| say(&failure.message));
-            launched.exit_like(ended)
-        }
-        None => outcome,
-    }
+    let Some(launched) = &mut launched else { return outcome };
+    let ended = launched.wait()?;
+    remove_node_files(Path::new("."), from_ms * 1_000_000);
+    // A command that could not start has said so.
+    let is_news = |failure: &&Failure| failure.exit != Exit::Nothing || !matches!(ended.code(), Some(126 | 127));
+    outcome.as_ref().err().filter(is_news).inspect(|failure| say(&failure.message));
+    command::exit_like(ended)
 }
 
 /// For a command, the source is set when it has started.
@@ -205,12 +208,14 @@ fn finish(recorder: Arc<TargetRecorder>, patience: Duration, signals: &mut Signa
 
 enum Destination<'a> {
     /// With the link to the flame graph.
-    Server(String),
+    Server(String, sink::LastExit),
     File(Output, &'a Path, sink::Merged),
 }
 
 impl Destination<'_> {
     fn finish(self, &Status { pushed, dropped, .. }: &Status, from_ms: i64, until_ms: i64) -> Result<Exit, Failure> {
+        let last_exit =
+            if let Destination::Server(_, exit) = &self { exit.lock().ok().and_then(|exit| *exit) } else { None };
         match self {
             _ if pushed == 0 && dropped == 0 => return Err(Failure::nothing("no samples were recorded")),
             Destination::File(mut file, path, merged) => {
@@ -218,14 +223,14 @@ impl Destination<'_> {
                 file.finish()?;
                 say(&format!("wrote {}", path.display()));
             }
-            Destination::Server(link) if pushed > 0 => {
+            Destination::Server(link, _) if pushed > 0 => {
                 say(&format!("flame graph: {link}&from={}&until={}", from_ms - 1000, until_ms + 1000));
             }
-            Destination::Server(_) => {}
+            Destination::Server(..) => {}
         }
         if dropped > 0 {
             let message = format!("{dropped} of {} profiles were not stored", pushed + dropped);
-            return Err(Failure::new(Exit::Unreachable, message));
+            return Err(Failure::new(last_exit.unwrap_or(Exit::Unreachable), message));
         }
         Ok(Exit::Done)
     }

@@ -13,14 +13,18 @@ use flamestore_symtab::{Chunk, ConvertOptions, FileInfo, MIN_MEMORY_BYTES, Table
 use parking_lot::Mutex;
 
 use crate::perf::stream::Mapping;
-use crate::process::open_regular;
+use crate::process::{file_name, open_regular};
 use crate::stacks::{Frame, Location};
 
 /// Each has up to two open files.
 const MAX_BINARIES: usize = 300;
 
-/// Device, inode, and the time of the last change in seconds and nanoseconds.
-type FileId = (u64, u64, i64, i64);
+/// Device, inode, size, and the time of the last change in seconds and nanoseconds.
+type FileId = (u64, u64, u64, i64, i64);
+
+fn id_of(file: &File) -> Option<FileId> {
+    file.metadata().ok().map(|of| (of.dev(), of.ino(), of.size(), of.mtime(), of.mtime_nsec()))
+}
 
 pub(crate) struct Binaries {
     scratch_dir: PathBuf,
@@ -32,9 +36,11 @@ pub(crate) struct Binaries {
 /// It stays open, so it has names also after it was replaced or deleted.
 pub(super) struct Binary {
     file: File,
+    id: FileId,
     /// The root folder of its first process.
     root: PathBuf,
-    names: OnceLock<Names>,
+    /// `None` if the file was overwritten before its conversion.
+    names: OnceLock<Option<Names>>,
 }
 
 #[derive(Default)]
@@ -52,9 +58,9 @@ impl Binaries {
     }
 
     /// Opens the file that a process has mapped at these addresses.
-    pub(super) fn open(&self, pid: u32, addresses: Range<u64>, path: &str) -> Option<Arc<Binary>> {
+    pub(super) fn open(&self, pid: u32, addresses: Range<u64>, path: &str, inode: Option<u64>) -> Option<Arc<Binary>> {
         let of_process = |name: &str| PathBuf::from(format!("/proc/{pid}/{name}"));
-        let root = Some(of_process("root")).filter(|root| root.exists()).unwrap_or_else(|| "/".into());
+        let root = of_process("root");
         let relative = path.strip_prefix('/')?;
         let file = match fs::read_link(of_process("exe")) {
             Ok(program) if program == Path::new(path) => File::open(of_process("exe")).ok(),
@@ -64,9 +70,12 @@ impl Binaries {
             }
             _ => None,
         };
-        let file = file.or_else(|| open_regular(root.join(relative)).or_else(|_| open_regular(path)).ok())?;
-        let metadata = file.metadata().ok()?;
-        let key = (metadata.dev(), metadata.ino(), metadata.mtime(), metadata.mtime_nsec());
+        // The process may have ended, or have another root, so our file of this name may be a different one. Overlay file systems
+        // change the high bits of an inode.
+        let is_mapped = |file: &File| id_of(file).zip(inode).is_some_and(|(id, inode)| id.1 as u32 == inode as u32);
+        let file = file.or_else(|| open_regular(root.join(relative)).ok());
+        let file = file.or_else(|| open_regular(path).ok().filter(is_mapped))?;
+        let key = id_of(&file)?;
         let mut open = self.open.lock();
         if !open.contains_key(&key) {
             // A deleted file takes space on its disk as long as it is open.
@@ -74,7 +83,7 @@ impl Binaries {
             let is_linked = |binary: &Binary| binary.file.metadata().is_ok_and(|metadata| metadata.nlink() > 0);
             open.retain(|_, binary| Arc::strong_count(binary) > 1 || (!is_full && is_linked(binary)));
             if open.len() < MAX_BINARIES {
-                open.insert(key, Arc::new(Binary { file, root, names: OnceLock::new() }));
+                open.insert(key, Arc::new(Binary { file, id: key, root, names: OnceLock::new() }));
             }
         }
         open.get(&key).cloned()
@@ -85,7 +94,12 @@ impl Binaries {
         if mapping.path.starts_with('[') {
             return Location::named(&mapping.path);
         }
-        let names = mapping.binary.as_ref().map(|binary| (binary, binary.names.get_or_init(|| self.names(binary))));
+        let names =
+            match mapping.binary.as_ref().map(|binary| (binary, binary.names.get_or_init(|| self.names(binary)))) {
+                Some((_, None)) => return Location::named(&format!("[{}, overwritten]", file_name(&mapping.path))),
+                Some((binary, Some(names))) => Some((binary, names)),
+                None => None,
+            };
         let frames = names.and_then(|(binary, names)| {
             let (index, table) = names.table.as_ref()?;
             let bytes = |bytes: u64| u32::try_from(bytes).unwrap_or(u32::MAX);
@@ -117,11 +131,14 @@ impl Binaries {
         })
     }
 
-    fn names(&self, binary: &Binary) -> Names {
-        let Ok(info) = inspect(&binary.file) else { return Names::default() };
-        let _one_at_a_time = self.converting.lock();
-        let table = debug_file(binary, &info).and_then(|file| self.table(&file)).or_else(|| self.table(&binary.file));
-        Names { build_id: info.build_id.map(|id| id.to_string()).unwrap_or_default(), table }
+    fn names(&self, binary: &Binary) -> Option<Names> {
+        let names = inspect(&binary.file).map(|info| {
+            let _one_at_a_time = self.converting.lock();
+            let table =
+                debug_file(binary, &info).and_then(|file| self.table(&file)).or_else(|| self.table(&binary.file));
+            Names { build_id: info.build_id.map(|id| id.to_string()).unwrap_or_default(), table }
+        });
+        (id_of(&binary.file) == Some(binary.id)).then(|| names.unwrap_or_default())
     }
 
     fn table(&self, file: &File) -> Option<(TableIndex, File)> {

@@ -1,34 +1,82 @@
 //! Names of generated code, from the perf map that Node.js writes on request.
 
 use std::collections::HashMap;
+use std::env;
+use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+use std::process::Command;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
-use crate::process::{Stat, inner_pid, open_regular};
+use crate::perf::stream::Mapping;
+use crate::process::{self, Process, Runtime, Stat, file_name, inner_pid, open_regular};
 use crate::stacks::Location;
 
-/// The options with which Node.js writes the map, with an entry for each interpreted function, too.
-pub const NODE_OPTIONS: &str = "--perf-basic-prof --interpreted-frames-native-stack";
+/// The options with which Node.js writes the map, with an entry for each interpreted function, too. In Node.js 24, but
+/// not in 20, they also start V8's log, in the working directory, or on the standard output if that is not writable.
+pub(super) const NODE_OPTIONS: &str = "--perf-basic-prof-only-functions --interpreted-frames-native-stack";
 /// Of a longer map, only the newest entries are read.
 const MAX_MAP_BYTES: u64 = 64 << 20;
+/// The times of files and processes are coarser than the clock.
+const SLACK_NANOS: i128 = 50_000_000;
 
-fn open(pid: u32) -> Option<File> {
-    match Stat::of(pid).is_some_and(|stat| !stat.has_exited()) {
-        true => open_regular(format!("/proc/{pid}/root/tmp/perf-{}.map", inner_pid(pid))).ok(),
-        false => open_regular(format!("/tmp/perf-{pid}.map")).ok(),
+/// Appends a command to the arguments of `launcher`, so that Node.js writes its map but nothing to its output.
+pub fn add_with_node_options(launcher: &mut Command, program: &OsString, arguments: &[OsString]) {
+    launcher.arg(program);
+    if tempfile::tempfile_in(".").is_ok() {
+        // Any command may lead to Node.js.
+        let mut options = OsString::from(NODE_OPTIONS);
+        env::var_os("NODE_OPTIONS").iter().for_each(|own| options.extend([" ".as_ref(), own.as_os_str()]));
+        launcher.env("NODE_OPTIONS", options);
+    } else if Runtime::of_program(file_name(&program.to_string_lossy())) == Runtime::Node {
+        // The variable does not allow these. `+` is a temporary file without a name.
+        launcher.args(NODE_OPTIONS.split(' ')).args(["--logfile=+", "--no-logfile-per-isolate"]);
+    }
+    launcher.args(arguments);
+}
+
+/// A process with its user, noted while it runs.
+#[derive(Clone, Copy)]
+pub(super) struct Owner {
+    process: Process,
+    user: u32,
+}
+
+impl Owner {
+    pub(super) fn of(pid: u32) -> Option<Owner> {
+        Some(Owner { process: Process::find(pid)?.0, user: process::status(pid, "Uid")?.parse().ok()? })
     }
 }
 
-pub(super) fn has_map(pid: u32) -> bool {
-    open(pid).is_some()
+/// Opens the map of a process. A file of another user, or from before the process, is not its map.
+pub(super) fn open(pid: u32, mappings: &[Arc<Mapping>], now_nanos: i64) -> Option<File> {
+    let Owner { process, user } = mappings.iter().rev().find_map(|mapping| mapping.owner)?;
+    let start_nanos = i128::from(now_nanos) - process.age()?.as_nanos().cast_signed();
+    let path = match Process::find(pid) {
+        Some(_) => format!("/proc/{pid}/root/tmp/perf-{}.map", inner_pid(pid)),
+        None => format!("/tmp/perf-{pid}.map"),
+    };
+    let file = open_regular(path).ok()?;
+    let metadata = file.metadata().ok()?;
+    let changed_nanos = i128::from(metadata.mtime()) * 1_000_000_000 + i128::from(metadata.mtime_nsec());
+    // A server may have given up root after its start.
+    ([user, 0].contains(&metadata.uid()) && changed_nanos + SLACK_NANOS >= start_nanos).then_some(file)
 }
 
-/// Returns the locations of those sorted addresses that the map of a process has.
-pub(super) fn names(pid: u32, addresses: &[u64]) -> HashMap<u64, Arc<Location>> {
-    let Some(mut file) = open(pid) else { return HashMap::new() };
+/// Removes the map that [`NODE_OPTIONS`] has caused, if the process was Node.js and has ended.
+pub(super) fn remove_map(pid: u32, mappings: &[Arc<Mapping>], now_nanos: i64) {
+    let is_node = |name: &str| Runtime::of_program(name) == Runtime::Node || name.starts_with("libnode.so");
+    let was_node = mappings.iter().any(|mapping| is_node(file_name(&mapping.path)));
+    if was_node && Process::find(pid).is_none() && open(pid, mappings, now_nanos).is_some() {
+        let _ = fs::remove_file(format!("/tmp/perf-{pid}.map"));
+    }
+}
+
+/// Returns the locations of those sorted addresses that a map has.
+pub(super) fn names(mut file: File, addresses: &[u64]) -> HashMap<u64, Arc<Location>> {
     let size = file.metadata().map_or(0, |metadata| metadata.len());
     let _ = file.seek(SeekFrom::Start(size.saturating_sub(MAX_MAP_BYTES)));
     find(BufReader::new(file.take(MAX_MAP_BYTES)), addresses)
@@ -63,7 +111,7 @@ fn location(name: &str) -> Arc<Location> {
     Location::new(if function.is_empty() { "(anonymous)" } else { function }, file.unwrap_or(""), line.unwrap_or(0))
 }
 
-/// Removes what [`NODE_OPTIONS`] made processes leave that have run in `dir` since a time and have ended: a log of V8 there, and the
+/// Removes what the options made processes leave that have run in `dir` since a time and have ended: a log of V8 there, and the
 /// map.
 pub fn remove_node_files(dir: &Path, since_nanos: i64) {
     // The times of files are coarser than the clock.
@@ -87,7 +135,23 @@ pub fn remove_node_files(dir: &Path, since_nanos: i64) {
 
 #[cfg(test)]
 mod tests {
+    use flamestore_clock::{Clock, SystemClock};
+
     use super::*;
+
+    #[test]
+    fn a_map_from_before_the_process_is_not_its_own() {
+        let (pid, now_nanos) = (std::process::id(), SystemClock::default().now_nanos());
+        let mapping =
+            Mapping { start: 0, limit: 0, offset: 0, path: String::new(), binary: None, owner: Owner::of(pid) };
+        let (mappings, path) = ([Arc::new(mapping)], format!("/tmp/perf-{pid}.map"));
+        let file = File::create(&path).unwrap();
+        let is_new_own = open(pid, &mappings, now_nanos).is_some();
+        file.set_modified(std::time::UNIX_EPOCH).unwrap();
+        let is_old_own = open(pid, &mappings, now_nanos).is_some();
+        fs::remove_file(path).unwrap();
+        assert!(is_new_own && !is_old_own);
+    }
 
     #[test]
     fn the_newest_entry_names_an_address_without_its_tier() {

@@ -10,7 +10,10 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 use crate::perf::binaries::{Binaries, Binary};
+use crate::perf::claims::Shares;
+use crate::perf::node::Owner;
 use crate::process::Stat;
+use crate::stacks::PERIOD_NANOS;
 
 /// Stands for all frames of the kernel.
 pub(super) const KERNEL: u64 = u64::MAX;
@@ -31,6 +34,8 @@ const BEFORE_CHAIN: u64 = BEFORE_PID | 0b11_1100_1110;
 const BEFORE_PID: u64 = 1 << 16 | 1;
 const EXCLUDE_KERNEL: u64 = 1 << 5;
 const MODE_KERNEL: u16 = 1;
+/// The mapping has a build id in place of its inode.
+const HAS_BUILD_ID: u16 = 1 << 14;
 /// Larger entries of a call chain are markers.
 const MAX_ADDRESS: u64 = -4096_i64 as u64;
 
@@ -40,6 +45,8 @@ pub(super) struct Mapping {
     pub(super) offset: u64,
     pub(super) path: String,
     pub(super) binary: Option<Arc<Binary>>,
+    /// `None` if the process had ended already.
+    pub(super) owner: Option<Owner>,
 }
 
 /// The samples of one interval.
@@ -50,7 +57,7 @@ pub(super) struct Window {
     pub(super) lost: i64,
     pub(super) lacks_kernel: bool,
     /// The newest mapping of a process is last.
-    mappings: HashMap<u32, Vec<Arc<Mapping>>>,
+    pub(super) mappings: HashMap<u32, Vec<Arc<Mapping>>>,
 }
 
 impl Window {
@@ -68,6 +75,7 @@ pub(super) struct Samples {
     frames: usize,
     /// Time, parent and child.
     forks: Vec<(u64, u32, u32)>,
+    pub(super) shares: Shares,
 }
 
 /// Reads until the pipe ends or is no stream of perf.
@@ -118,10 +126,11 @@ impl Samples {
                 let path = String::from_utf8_lossy(body.get(64..)?.split(|byte| *byte == 0).next()?).into_owned();
                 // Generated code has no file.
                 if !path.starts_with("//") && self.has_room_for(pid) {
-                    let binary = binaries.open(pid, start..limit, &path);
+                    let inode = long(40).filter(|_| misc & HAS_BUILD_ID == 0);
+                    let (binary, owner) = (binaries.open(pid, start..limit, &path, inode), Owner::of(pid));
                     let mappings = self.window.mappings.entry(pid).or_default();
                     mappings.retain(|old| old.start < start || old.limit > limit);
-                    mappings.push(Arc::new(Mapping { start, limit, offset, path, binary }));
+                    mappings.push(Arc::new(Mapping { start, limit, offset, path, binary, owner }));
                     mappings.drain(..mappings.len().saturating_sub(MAX_MAPPINGS));
                 }
             }
@@ -134,11 +143,18 @@ impl Samples {
         Some(())
     }
 
+    pub(super) fn knows(&self, pid: u32) -> bool {
+        self.window.mappings.contains_key(&pid)
+    }
+
     fn has_room_for(&self, pid: u32) -> bool {
-        self.window.mappings.len() < MAX_PROCESSES || self.window.mappings.contains_key(&pid)
+        self.window.mappings.len() < MAX_PROCESSES || self.knows(pid)
     }
 
     fn count(&mut self, pid: u32, stack: Vec<u64>) {
+        if self.shares.is_claimed(pid) {
+            return;
+        }
         let mut key = (pid, stack);
         if !self.window.counts.contains_key(&key) {
             if self.frames >= MAX_FRAMES {
@@ -147,6 +163,10 @@ impl Samples {
             self.frames += key.1.len();
         }
         *self.window.counts.entry(key).or_default() += 1;
+    }
+
+    pub(super) fn discard(&mut self, pid: u32) {
+        self.window.counts.retain(|(of, _), _| *of != pid);
     }
 
     /// Ends an interval.
@@ -162,6 +182,8 @@ impl Samples {
         }
         let mut mappings = self.window.mappings.clone();
         mappings.retain(|pid, _| *pid == self.root || Stat::of(*pid).is_some());
+        self.window.counts.iter().for_each(|((pid, _), count)| self.shares.give(*pid, count * PERIOD_NANOS));
+        self.shares.retain(|pid| Stat::of(pid).is_some());
         self.frames = 0;
         let next = Window { mappings, lacks_kernel: self.window.lacks_kernel, ..Window::default() };
         std::mem::replace(&mut self.window, next)

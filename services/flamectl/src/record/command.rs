@@ -6,13 +6,12 @@
 use std::ffi::OsString;
 use std::io;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
-use std::path::Path;
 use std::process::{Child, Command, ExitStatus, exit};
 use std::time::Duration;
-use std::{env, fs, thread};
+use std::{fs, thread};
 
 use clap::Args;
-use flamestore_record::{NODE_OPTIONS, Stat, remove_node_files};
+use flamestore_record::{Stat, add_with_node_options};
 use nix::libc::SI_KERNEL;
 use nix::sys::signal::{Signal, kill, raise};
 use nix::unistd::Pid;
@@ -65,33 +64,27 @@ impl Signals {
 
 pub(super) struct Launched {
     child: Child,
-    start_nanos: i64,
 }
 
 impl Launched {
     /// Returns a process that waits for [`Launched::run`], or `None` if the command is empty.
-    pub(super) fn prepare(command: &[OsString], start_nanos: i64) -> Result<Option<Launched>, Failure> {
-        if command.is_empty() {
-            return Ok(None);
-        }
-        // Any command may lead to Node.js.
-        let mut node_options = OsString::from(NODE_OPTIONS);
-        env::var_os("NODE_OPTIONS").iter().for_each(|own| node_options.extend([" ".as_ref(), own.as_os_str()]));
+    pub(super) fn prepare(command: &[OsString]) -> Result<Option<Launched>, Failure> {
+        let Some((program, arguments)) = command.split_first() else { return Ok(None) };
         let mut copy = Command::new("/proc/self/exe");
-        copy.arg0("flamectl").args(["record-exec", "--"]).args(command).env("NODE_OPTIONS", node_options);
+        add_with_node_options(copy.arg0("flamectl").args(["record-exec", "--"]), program, arguments);
         let child = copy.spawn().map_err(|error| Failure::file("/proc/self/exe", &error))?;
         while Stat::of(child.id()).is_some_and(|stat| stat.state != 'T' && !stat.has_exited()) {
             thread::sleep(Duration::from_millis(1));
         }
-        Ok(Some(Launched { child, start_nanos }))
+        Ok(Some(Launched { child }))
     }
 
     pub(super) fn pid(&self) -> u32 {
         self.child.id()
     }
 
-    /// Lets the command run to its end, and calls `meanwhile` often.
-    pub(super) fn run(&mut self, signals: &mut Signals, mut meanwhile: impl FnMut()) -> io::Result<ExitStatus> {
+    /// Lets the command run to its end, and calls `meanwhile` often. The kernel keeps its CPU time until [`Launched::wait`].
+    pub(super) fn run(&mut self, signals: &mut Signals, mut meanwhile: impl FnMut()) -> io::Result<()> {
         let pid = Pid::from_raw(self.pid().cast_signed());
         kill(pid, Signal::SIGCONT)?;
         loop {
@@ -99,23 +92,27 @@ impl Launched {
             for info in signals.0.pending().filter(|info| info.si_code != SI_KERNEL || info.si_signo == SIGHUP) {
                 let _ = kill(pid, Signal::try_from(info.si_signo).ok());
             }
-            if let Some(status) = self.child.try_wait()? {
-                return Ok(status);
+            let has_exited = Stat::of(self.pid()).map(|stat| stat.has_exited());
+            if has_exited == Some(true) || (has_exited.is_none() && self.child.try_wait()?.is_some()) {
+                return Ok(());
             }
             meanwhile();
             thread::sleep(POLL);
         }
     }
 
-    /// Ends flamectl as the command has ended, but without a core file of its own.
-    pub(super) fn exit_like(self, status: ExitStatus) -> ! {
-        remove_node_files(Path::new("."), self.start_nanos);
-        let signal = status.signal().unwrap_or_default();
-        if [SIGHUP, SIGINT, SIGKILL, SIGPIPE, SIGTERM, SIGUSR1, SIGUSR2].contains(&signal) {
-            let _ = emulate_default_handler(signal);
-        }
-        exit(status.code().unwrap_or(128 + signal))
+    pub(super) fn wait(&mut self) -> io::Result<ExitStatus> {
+        self.child.wait()
     }
+}
+
+/// Ends flamectl as the command has ended, but without a core file of its own.
+pub(super) fn exit_like(status: ExitStatus) -> ! {
+    let signal = status.signal().unwrap_or_default();
+    if [SIGHUP, SIGINT, SIGKILL, SIGPIPE, SIGTERM, SIGUSR1, SIGUSR2].contains(&signal) {
+        let _ = emulate_default_handler(signal);
+    }
+    exit(status.code().unwrap_or(128 + signal))
 }
 
 impl Drop for Launched {

@@ -10,10 +10,16 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 
 use crate::client::Client;
+use crate::failure::Exit;
 
 pub(super) type Merged = Arc<Mutex<Stacks>>;
+/// The exit code of the last push that failed.
+pub(super) type LastExit = Arc<Mutex<Option<Exit>>>;
 
-pub(super) fn to_server(client: Client) -> Sink {
+/// How the error `too-many-series` begins. It concerns only one profile, which must not hold up the others.
+const TOO_MANY_SERIES: &str = "maximum active series";
+
+pub(super) fn to_server(client: Client, last_exit: LastExit) -> Sink {
     Box::new(move |Recorded { id, labels, pprof }| {
         let series = RawProfileSeries {
             labels: labels.iter().cloned().map(|(name, value)| LabelPair { name, value }).collect(),
@@ -21,7 +27,13 @@ pub(super) fn to_server(client: Client) -> Sink {
             annotations: Vec::new(),
         };
         let pushed = client.call_once("push.v1.PusherService/Push", &PushRequest { series: vec![series] });
-        pushed.map_err(|(failure, is_temporary)| Refusal { message: failure.message, is_temporary })
+        pushed.map_err(|(failure, is_temporary)| {
+            *last_exit.lock().unwrap_or_else(PoisonError::into_inner) = Some(failure.exit);
+            Refusal {
+                is_temporary: is_temporary && !failure.message.contains(TOO_MANY_SERIES),
+                message: failure.message,
+            }
+        })
     })
 }
 
