@@ -27,6 +27,7 @@ const SPAN: u64 = 0x0123_4567_89ab_cdef;
 const TENANTS: &str = "-auth.multitenancy-enabled=true";
 
 type Write = fn(&Path, &str, u32, &[Profile]) -> std::path::PathBuf;
+type Damage = fn(&mut Vec<u8>);
 
 fn days_ago(days: i64) -> i64 {
     (SystemClock::default().now_nanos() / DAY - days) * DAY + DAY / 2
@@ -106,18 +107,39 @@ fn live_profiles_are_not_added_again_and_keep_their_dotted_labels_and_their_seri
         writer.time_nanos(time_nanos);
         let frame = writer.frame("live");
         writer.sample(&[frame], &[1000], &[]);
-        let labels = [("__name__", "process_cpu"), ("service_name", "shop"), ("k8s.pod.name", pod)];
+        let labels = [("__name__", "process_cpu"), ("service_name", "shop"), ("k8s.pod.name", pod), ("pid", "7")];
         let labels = labels.map(|(name, value)| json!({"name": name, "value": value}));
         let samples = json!([{"rawProfile": flamestore_tests::base64(&writer.finish())}]);
         client.call("push.v1.PusherService/Push", &json!({"series": [{"labels": labels, "samples": samples}]}));
     };
     push_live("p1", start + 30 * SECOND);
+    // Pyroscope makes a series of each trace. One of these pushes was also received live.
+    let traced = [30, 45].map(|seconds| {
+        let labels = [("service_name", "shop"), ("k8s_pod_name", "p1"), ("trace_id", "ab")];
+        Profile::cpu(&labels, start + seconds * SECOND).with("main;traced", 20_000, 0)
+    });
     v1_block(bucket.path(), "anonymous", 1, &fleet(start));
+    v1_block(bucket.path(), "anonymous", 2, &traced);
     let ran = import(&server, bucket.path(), &[]);
-    has(ran.text(), &["imported 40 profiles; 1 were"]);
+    has(ran.text(), &["imported 41 profiles; 2 were"]);
     ran.failed(0, "the label k8s_pod_name becomes k8s.pod.name");
-    assert_eq!(total(&client, r#"{"k8s.pod.name"="p1"}"#), 1000 + 19 * 3);
+    assert_eq!(total(&client, r#"{"k8s.pod.name"="p1"}"#), 1000 + 19 * 3 + 20_000);
     push_live("new", start);
+}
+
+#[test]
+fn the_setting_for_underscores_also_applies_to_the_labels_of_samples() {
+    let (server, mut writer) = (Server::start(&["-validation.disable-label-sanitization=false"]), PprofWriter::new());
+    writer.sample_type("cpu", "nanoseconds");
+    writer.period("cpu", "nanoseconds", 1);
+    let frame = writer.frame("main");
+    writer.sample(&[frame], &[5], &[flamestore_pprof::encode::EncodedLabel::Text { key: "http.route", text: "/x" }]);
+    let client = server.client();
+    assert_eq!(
+        client.post("/ingest?name=shop&format=pprof", "application/octet-stream", &[], &writer.finish()).unwrap().0,
+        200
+    );
+    assert_eq!(total(&client, r#"{http_route="/x"}"#), 5);
 }
 
 #[test]
@@ -145,8 +167,8 @@ fn tenants_services_and_ranges_are_selected_and_the_retention_is_announced() {
 #[test]
 fn each_damaged_file_is_listed_and_the_other_objects_are_imported() {
     let (server, start) = (Server::start(&[]), days_ago(1));
-    let cut: fn(&mut Vec<u8>) = |bytes| bytes.truncate(bytes.len() / 2);
-    let cases: [(Write, &str, fn(&mut Vec<u8>), &str); 8] = [
+    let cut: Damage = |bytes| bytes.truncate(bytes.len() / 2);
+    let cases: [(Write, &str, Damage, &str); 8] = [
         (v1_block, "profiles.parquet", cut, "the profiles: a Parquet file has no valid footer"),
         (v1_block, "index.tsdb", |bytes| bytes[20] ^= 1, "the series: a checksum is wrong"),
         (v1_block, "symbols/stacktraces.symdb", |bytes| bytes[20] ^= 1, "the symbols: a checksum is wrong"),

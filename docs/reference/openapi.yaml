@@ -98,7 +98,7 @@ paths:
         - { name: until, in: query, schema: { type: string } }
       responses:
         "200":
-          description: "`tenant`, `keptFromNanos`, and `series` with `labels` and `timesNanos`."
+          description: "`tenant`, `keptFromNanos`, and `series` with `labels`, `liveNanos` and `importedNanos`."
           content: { application/json: { schema: { type: object } } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/query:

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use bytes::Bytes;
-use flamestore_import::{Object, Rows, Source};
+use flamestore_import::{ProfileRows, Source, SourceObject};
 use flamestore_model::{Fault, Kind};
 
 const V1_FILES: [&str; 9] = [
@@ -53,21 +53,21 @@ pub(crate) fn v1(mut bytes: &[u8]) {
         bytes = bytes.get(file.len() + 3..).unwrap_or_default();
         (name, Bytes::copy_from_slice(file))
     });
-    check(&Files(files.into()), &Object { key: "block".into(), tenant: Some("a".into()) });
+    check(&Files(files.into()), &SourceObject { key: "block".into(), tenant: Some("a".into()) });
 }
 
 pub(crate) fn v2(bytes: &[u8]) {
     check(
         &Files(vec![("block.bin", Bytes::copy_from_slice(bytes))]),
-        &Object { key: "block.bin".into(), tenant: None },
+        &SourceObject { key: "block.bin".into(), tenant: None },
     );
 }
 
 /// Each profile must be a valid pprof, and each fault must count as damage.
-fn check(files: &Files, object: &Object) {
+fn check(files: &Files, object: &SourceObject) {
     let read = || {
         for dataset in object.datasets(files)?.unwrap_or_default().iter().take(4) {
-            let (_count, mut rows) = (dataset.count_profiles(files), Rows::open(files, dataset)?);
+            let (_count, mut rows) = (dataset.count_profiles(files), ProfileRows::open(files, dataset)?);
             for _ in 0..MAX_ROWS {
                 let Some(row) = rows.next_row()? else { break };
                 if let Some(Err(fault)) = rows.pprof(&row)?.map(|pprof| flamestore_pprof::decode(&pprof, 0)) {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use flamestore_api::Query;
-use flamestore_model::{Fault, TreeQuery};
+use flamestore_model::{Fault, ProfileId, TreeQuery};
 use serde::Serialize;
 
 use crate::session::Session;
@@ -16,21 +16,27 @@ const MAX_TIMES: usize = 4 << 20;
 #[serde(rename_all = "camelCase")]
 pub struct SeriesTimes {
     pub labels: BTreeMap<String, String>,
-    pub times_nanos: Vec<i64>,
+    pub live_nanos: Vec<i64>,
+    pub imported_nanos: Vec<i64>,
 }
 
 impl Session {
-    pub async fn times(&self, profiles: TreeQuery) -> Result<Vec<SeriesTimes>, Fault> {
+    pub async fn times(
+        &self,
+        profiles: TreeQuery,
+        is_imported: fn(ProfileId) -> bool,
+    ) -> Result<Vec<SeriesTimes>, Fault> {
         let query = Query::Points(TreeQuery { uncached: true, ..profiles });
-        let found = self.fold(query, (Vec::new(), 0), |(all, count), part| {
+        let found = self.fold(query, (Vec::new(), 0, is_imported), |(all, count, is_imported), part| {
             for series in part.points()?.value {
                 *count += series.points.len();
                 let labels =
                     series.labels.iter().map(|label| (label.name.to_string(), label.value.to_string())).collect();
-                all.push(SeriesTimes {
-                    labels,
-                    times_nanos: series.points.iter().map(|point| point.time_nanos).collect(),
-                });
+                let times = |imported| {
+                    let points = series.points.iter().filter(|point| is_imported(point.profile_id) == imported);
+                    points.map(|point| point.time_nanos).collect()
+                };
+                all.push(SeriesTimes { labels, live_nanos: times(false), imported_nanos: times(true) });
             }
             match *count {
                 ..=MAX_TIMES => Ok(()),

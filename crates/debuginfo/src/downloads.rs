@@ -34,7 +34,7 @@ const MAX_BUILD_PAUSE: Duration = Duration::from_secs(3600);
 
 /// A debuginfod server. `Display` gives its address, without credentials.
 pub trait DebugFileServer: Display + Send + Sync {
-    fn fetch<'a>(&'a self, build_id: &'a BuildId, artifact: Artifact) -> BoxFuture<'a, Answer>;
+    fn fetch<'a>(&'a self, build_id: &'a BuildId, artifact: Artifact) -> BoxFuture<'a, ServerAnswer>;
 }
 
 /// The files that a server may have for a build id. The number is the fingerprint in catalogs.
@@ -44,7 +44,7 @@ pub enum Artifact {
     Executable = 1,
 }
 
-pub enum Answer {
+pub enum ServerAnswer {
     Found(Download),
     Missing,
     /// This request has failed. Others may succeed.
@@ -151,9 +151,9 @@ impl Downloads {
             }
             for (server, pause) in std::mem::take(&mut asked) {
                 match self.ask(&**server, pause, build_id, artifact).await {
-                    Answer::Failed(_) | Answer::Down(_) => is_settled = is_settled.and(Ok(false)),
-                    Answer::Missing => asked.push((server, pause)),
-                    Answer::Found(Download { name, file }) => {
+                    ServerAnswer::Failed(_) | ServerAnswer::Down(_) => is_settled = is_settled.and(Ok(false)),
+                    ServerAnswer::Missing => asked.push((server, pause)),
+                    ServerAnswer::Found(Download { name, file }) => {
                         // The offer comes after the answer, so that a miss writes nothing. Only one process reads the body.
                         if !self.uploads.offer(tenant, build_id, offer(name)).await?.should_upload() {
                             return is_settled;
@@ -181,23 +181,24 @@ impl Downloads {
         pause: &Mutex<Pause>,
         build_id: &BuildId,
         artifact: Artifact,
-    ) -> Answer {
+    ) -> ServerAnswer {
         let (clock, last) = (&*self.parts.clock, *pause.lock());
         if !last.is_over(clock) {
-            return Answer::Down(Fault::unavailable("the server was down recently"));
+            return ServerAnswer::Down(Fault::unavailable("the server was down recently"));
         }
         let timeout = self.uploads.converter.config.receive_timeout;
         let answer = tokio::time::timeout(timeout, server.fetch(build_id, artifact)).await;
-        let answer = answer
-            .unwrap_or_else(|_| Answer::Down(Fault::new(Kind::TimedOut, "no answer (debug_info.upload_timeout)")));
+        let answer = answer.unwrap_or_else(|_| {
+            ServerAnswer::Down(Fault::new(Kind::TimedOut, "no answer (debug_info.upload_timeout)"))
+        });
         *pause.lock() = match answer {
-            Answer::Down(_) => last.after_failure(MAX_SERVER_PAUSE, clock),
+            ServerAnswer::Down(_) => last.after_failure(MAX_SERVER_PAUSE, clock),
             _ => Pause::default(),
         };
         self.parts.observer.asked_server(match &answer {
-            Answer::Found(_) => DownloadResult::Found,
-            Answer::Missing => DownloadResult::Missing,
-            Answer::Failed(fault) | Answer::Down(fault) => {
+            ServerAnswer::Found(_) => DownloadResult::Found,
+            ServerAnswer::Missing => DownloadResult::Missing,
+            ServerAnswer::Failed(fault) | ServerAnswer::Down(fault) => {
                 tracing::warn!(%server, %build_id, %fault, "a request to debuginfod failed; it will be retried");
                 DownloadResult::Failure
             }

@@ -32,7 +32,7 @@ use futures::{StreamExt, TryStreamExt};
 
 pub use catalog::{FOLDER, FileLabels, Stored};
 pub use convert::IncomingFile;
-pub use downloads::{Answer, Artifact, DebugFileServer, Download};
+pub use downloads::{Artifact, DebugFileServer, Download, ServerAnswer};
 pub use flamestore_symtab::Quality;
 pub use observe::{DebuginfoObserver, DownloadResult};
 pub use offer::{Decision, Offer};

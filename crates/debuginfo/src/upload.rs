@@ -10,7 +10,7 @@ use tokio::runtime::Handle;
 use crate::catalog::{Catalog, Pending, PendingState, Stored, table_key};
 use crate::catalogs::{Catalogs, TenantCatalog};
 use crate::convert::{Converter, IncomingFile};
-use crate::downloads::{Answer, Artifact, DebugFileServer};
+use crate::downloads::{Artifact, DebugFileServer, ServerAnswer};
 use crate::offer::{Decision, MAX_OFFERS, Offer, Rules};
 use crate::retention::displaced;
 use crate::{DebuginfoConfig, DebuginfoParts, millis};
@@ -124,9 +124,9 @@ impl Uploads {
         {
             let fetch = async {
                 match source.fetch(&id, Artifact::Debuginfo).await {
-                    Answer::Found(shared) => Ok(shared.file),
-                    Answer::Missing => Err(Fault::unavailable("the server does not have it")),
-                    Answer::Failed(fault) | Answer::Down(fault) => Err(fault),
+                    ServerAnswer::Found(shared) => Ok(shared.file),
+                    ServerAnswer::Missing => Err(Fault::unavailable("the server does not have it")),
+                    ServerAnswer::Failed(fault) | ServerAnswer::Down(fault) => Err(fault),
                 }
             };
             if let Err(fault) =

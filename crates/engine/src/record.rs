@@ -213,7 +213,16 @@ impl Logged {
         let mut from = Reader { bytes: &rest };
         let series = read_series(&mut from).ok_or(RecordError::Malformed)?;
         let (series, raw) = (retained.unwrap_or(series), rest.slice_ref(from.bytes));
-        Ok(PushedProfile { profile_id, time_nanos, raw, options, series, annotations, decoded: None, is_imported: false })
+        Ok(PushedProfile {
+            profile_id,
+            time_nanos,
+            raw,
+            options,
+            series,
+            annotations,
+            decoded: None,
+            is_imported: false,
+        })
     }
 }
 

@@ -7,7 +7,7 @@ use crate::{damaged, table, v1, v2};
 
 /// A block of v1, which is a folder, or a segment or block of v2.
 #[derive(Debug, Clone)]
-pub struct Object {
+pub struct SourceObject {
     pub key: String,
     /// Only a block of v1 has its tenant in its key.
     pub tenant: Option<String>,
@@ -33,7 +33,7 @@ pub(crate) enum SymbolPlaces {
 }
 
 /// Lists the objects of both storages, without those of deleted tenants.
-pub fn find(source: &dyn Source) -> Result<Vec<Object>, Fault> {
+pub fn find(source: &dyn Source) -> Result<Vec<SourceObject>, Fault> {
     let mut objects = Vec::new();
     for folder in source.folders("")? {
         let inner = source.folders(&folder)?;
@@ -43,7 +43,7 @@ pub fn find(source: &dyn Source) -> Result<Vec<Object>, Fault> {
     Ok(objects)
 }
 
-impl Object {
+impl SourceObject {
     /// Returns `None` if the object is gone, incomplete, or marked for deletion. Another one may then have its profiles.
     pub fn datasets(&self, source: &dyn Source) -> Result<Option<Vec<Dataset>>, Fault> {
         let found = match &self.tenant {

@@ -48,7 +48,11 @@ pub(crate) fn zigzag(number: u64) -> i64 {
 
 #[allow(unexpected_cfgs, reason = "a fuzzer cannot compute checksums")]
 pub(crate) fn check(bytes: &[u8], checksum: u64) -> Result<(), Fault> {
-    if cfg!(fuzzing) || u64::from(crc32c::crc32c(bytes)) == checksum { Ok(()) } else { Err(damaged("a checksum is wrong")) }
+    if cfg!(fuzzing) || u64::from(crc32c::crc32c(bytes)) == checksum {
+        Ok(())
+    } else {
+        Err(damaged("a checksum is wrong"))
+    }
 }
 
 /// Returns the bytes before the checksum at their end.

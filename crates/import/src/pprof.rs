@@ -7,7 +7,7 @@ use flamestore_codec::wire::{put_bytes, put_number, put_varint};
 use flamestore_model::Fault;
 
 use crate::damaged;
-use crate::series::Series;
+use crate::series::SourceSeries;
 use crate::symbols::Partition;
 
 const MAX_PPROF_BYTES: usize = 32 << 20;
@@ -88,7 +88,7 @@ pub(crate) struct Encoder {
 impl Encoder {
     pub(crate) fn encode(
         &mut self,
-        series: &Series,
+        series: &SourceSeries,
         samples: &Samples,
         partition: &Partition,
     ) -> Result<Vec<u8>, Fault> {

@@ -9,7 +9,7 @@ use crate::blob::Source;
 use crate::bucket::{Dataset, SymbolPlaces};
 use crate::damaged;
 use crate::pprof::{Encoder, Samples};
-use crate::series::{Series, SeriesIndex};
+use crate::series::{SeriesIndex, SourceSeries};
 use crate::symbols::{Partition, Symbols, Tables};
 use crate::table::{Column, Table};
 
@@ -17,21 +17,21 @@ use crate::table::{Column, Table};
 const MAX_KEPT_BYTES: u64 = 64 << 20;
 
 #[derive(Debug, Clone)]
-pub struct Row {
+pub struct ProfileRow {
     /// Consecutive rows of a series share it.
-    pub series: Rc<Series>,
+    pub series: Rc<SourceSeries>,
     pub time_nanos: i64,
     number: u64,
 }
 
-pub struct Rows<'a> {
+pub struct ProfileRows<'a> {
     source: &'a dyn Source,
     dataset: &'a Dataset,
     index: SeriesIndex,
     columns: Columns,
     count: u64,
     next: u64,
-    series: Option<(i64, Rc<Series>)>,
+    series: Option<(i64, Rc<SourceSeries>)>,
     /// They are fetched for the first profile that is wanted.
     symbols: Option<Symbols>,
     /// `None` for a damaged partition.
@@ -53,7 +53,7 @@ struct Columns {
     traces: Option<Column>,
 }
 
-impl<'a> Rows<'a> {
+impl<'a> ProfileRows<'a> {
     pub fn open(source: &'a dyn Source, dataset: &'a Dataset) -> Result<Self, Fault> {
         let index = dataset.series.fetch(source).and_then(SeriesIndex::open).map_err(|fault| fault.at("the series"))?;
         let table = dataset.profiles.fetch(source).and_then(Table::open).map_err(|fault| fault.at("the profiles"))?;
@@ -69,7 +69,7 @@ impl<'a> Rows<'a> {
         };
         let (series, symbols, partitions, damage, samples, encoder) = Default::default();
         let (count, next, kept_bytes) = (table.rows(), 0, 0);
-        Ok(Rows {
+        Ok(ProfileRows {
             source,
             dataset,
             index,
@@ -91,8 +91,8 @@ impl<'a> Rows<'a> {
         self.next as f64 / self.count.max(1) as f64
     }
 
-    /// After the last row, this fails if [`Rows::pprof`] has left out profiles because of damaged symbols.
-    pub fn next_row(&mut self) -> Result<Option<Row>, Fault> {
+    /// After the last row, this fails if [`ProfileRows::pprof`] has left out profiles because of damaged symbols.
+    pub fn next_row(&mut self) -> Result<Option<ProfileRow>, Fault> {
         let number = self.next;
         if number == self.count {
             return self.damage.take().map_or(Ok(None), Err);
@@ -104,11 +104,11 @@ impl<'a> Rows<'a> {
             _ => Rc::new(self.index.get(id as u32)?),
         };
         self.series = Some((id, series.clone()));
-        Ok(Some(Row { series, time_nanos: self.columns.time.number(number)?, number }))
+        Ok(Some(ProfileRow { series, time_nanos: self.columns.time.number(number)?, number }))
     }
 
     /// Returns `None` for a profile without values, and for one whose symbols are damaged.
-    pub fn pprof(&mut self, row: &Row) -> Result<Option<Vec<u8>>, Fault> {
+    pub fn pprof(&mut self, row: &ProfileRow) -> Result<Option<Vec<u8>>, Fault> {
         let (Columns { duration, partition, stacks, values, spans, traces, .. }, samples) =
             (&mut self.columns, &mut self.samples);
         stacks.numbers(row.number, &mut samples.stacks)?;

@@ -26,7 +26,7 @@ const DERIVED: [&str; 6] = [
 ];
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Series {
+pub struct SourceSeries {
     /// As a client pushes them: with `__name__` and `service_name`, but without the rest of the profile type.
     pub labels: Vec<(String, String)>,
     pub service: String,
@@ -34,7 +34,7 @@ pub struct Series {
     pub profile_type: [String; 5],
 }
 
-impl Series {
+impl SourceSeries {
     pub fn from_labels(mut labels: Vec<(String, String)>) -> Self {
         labels.retain(|(_, value)| !value.is_empty());
         let get = |wanted| labels.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.clone());
@@ -47,7 +47,7 @@ impl Series {
         });
         labels.push((names::SERVICE_NAME.into(), service.clone()));
         labels.sort();
-        Series { labels, service, profile_type }
+        SourceSeries { labels, service, profile_type }
     }
 }
 
@@ -85,7 +85,7 @@ impl SeriesIndex {
         Ok(index)
     }
 
-    pub(crate) fn get(&self, number: u32) -> Result<Series, Fault> {
+    pub(crate) fn get(&self, number: u32) -> Result<SourceSeries, Fault> {
         let offset = self.offsets.get(&number).ok_or_else(|| damaged("the series of a profile is missing"))?;
         let (mut labels, mut bytes) = (Vec::new(), 0);
         self.entry(*offset, |name, value| {
@@ -93,7 +93,7 @@ impl SeriesIndex {
             labels.push((String::from_utf8_lossy(name).into_owned(), String::from_utf8_lossy(value).into_owned()));
             if bytes > MAX_LABEL_BYTES { Err(damaged("the labels of a series are too long")) } else { Ok(()) }
         })?;
-        Ok(Series::from_labels(labels))
+        Ok(SourceSeries::from_labels(labels))
     }
 
     /// Visits the labels of a series. Returns its number and its end.

@@ -4,7 +4,7 @@ use flamestore_model::Fault;
 use serde::Deserialize;
 
 use crate::blob::{Place, Source};
-use crate::bucket::{Dataset, Object, SymbolPlaces, is_ulid, range_of_millis};
+use crate::bucket::{Dataset, SourceObject, SymbolPlaces, is_ulid, range_of_millis};
 use crate::damaged;
 
 const VERSION: u64 = 3;
@@ -31,7 +31,7 @@ struct FileMeta {
     size_bytes: u64,
 }
 
-pub(crate) fn find(source: &dyn Source, tenant: &str, folders: &[String]) -> Result<Vec<Object>, Fault> {
+pub(crate) fn find(source: &dyn Source, tenant: &str, folders: &[String]) -> Result<Vec<SourceObject>, Fault> {
     let mut objects = Vec::new();
     for folder in folders.iter().filter(|folder| *folder == "phlaredb" || *folder == "local") {
         let folder = format!("{tenant}/{folder}");
@@ -39,7 +39,7 @@ pub(crate) fn find(source: &dyn Source, tenant: &str, folders: &[String]) -> Res
         if is_marked(&folder)?.or(is_marked(tenant)?).is_none() {
             let blocks = source.folders(&folder)?.into_iter().filter(|name| is_ulid(name));
             objects.extend(
-                blocks.map(|block| Object { key: format!("{folder}/{block}"), tenant: Some(tenant.to_owned()) }),
+                blocks.map(|block| SourceObject { key: format!("{folder}/{block}"), tenant: Some(tenant.to_owned()) }),
             );
         }
     }

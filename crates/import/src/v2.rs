@@ -5,7 +5,7 @@ use flamestore_model::Fault;
 use prost::Message;
 
 use crate::blob::{Place, Source};
-use crate::bucket::{Dataset, Object, SymbolPlaces, is_ulid, range_of_millis};
+use crate::bucket::{Dataset, SourceObject, SymbolPlaces, is_ulid, range_of_millis};
 use crate::cursor::{Cursor, checked};
 use crate::damaged;
 
@@ -44,13 +44,14 @@ struct DatasetMetadata {
     kind: u32,
 }
 
-pub(crate) fn find(source: &dyn Source, top: &str, shards: &[String]) -> Result<Vec<Object>, Fault> {
+pub(crate) fn find(source: &dyn Source, top: &str, shards: &[String]) -> Result<Vec<SourceObject>, Fault> {
     let mut objects = Vec::new();
     for shard in shards.iter().filter(|shard| ["segments", "blocks"].contains(&top) && shard.parse::<u32>().is_ok()) {
         for tenant in source.folders(&format!("{top}/{shard}"))? {
             let folder = format!("{top}/{shard}/{tenant}");
             let blocks = source.folders(&folder)?.into_iter().filter(|name| is_ulid(name));
-            objects.extend(blocks.map(|block| Object { key: format!("{folder}/{block}/block.bin"), tenant: None }));
+            objects
+                .extend(blocks.map(|block| SourceObject { key: format!("{folder}/{block}/block.bin"), tenant: None }));
         }
     }
     Ok(objects)

@@ -47,7 +47,8 @@ pub fn into_series(
         .collect();
     let mut out =
         SplitOutcome { series: Vec::with_capacity(normalized.groups.len() * columns.len()), dropped_samples: 0 };
-    let (mut sample_names, mut derived) = (SampleLabelNames::default(), DerivedLabels::default());
+    let mut sample_names = SampleLabelNames { names: Vec::new(), keeps_dots: limits.disable_label_sanitization };
+    let mut derived = DerivedLabels::default();
     for (group, samples) in (0u32..).zip(&normalized.groups) {
         let labels = series.with_promoted(sample_names.labels(profile, &samples.labels));
         let labels = if rules == Rules::Apply { labels::relabelled(labels, limits) } else { Some(labels) };
@@ -65,9 +66,9 @@ pub fn into_series(
 
 /// The names of the sample labels of the previous group. The next group usually has the same names, so they share
 /// memory.
-#[derive(Default)]
 struct SampleLabelNames {
     names: Vec<(StrRef, Arc<str>)>,
+    keeps_dots: bool,
 }
 
 impl SampleLabelNames {
@@ -77,7 +78,8 @@ impl SampleLabelNames {
             let name = match self.names.get(at) {
                 Some((known, text)) if known == name => text.clone(),
                 _ => {
-                    let text: Arc<str> = profile.str(*name).into();
+                    let text = profile.str(*name);
+                    let text: Arc<str> = if self.keeps_dots { text.into() } else { text.replace('.', "_").into() };
                     self.names.truncate(at);
                     self.names.push((*name, text.clone()));
                     text

@@ -29,6 +29,15 @@ pub struct ContentId {
     pub needs_clock: bool,
 }
 
+impl ContentId {
+    /// The end of the id of each imported profile.
+    pub const IMPORT_MARK: u32 = u32::from_be_bytes(*b"impt");
+
+    pub fn is_imported(id: ProfileId) -> bool {
+        id.0.ends_with(&Self::IMPORT_MARK.to_be_bytes())
+    }
+}
+
 #[derive(Debug, Default)]
 pub struct UploadResult {
     pub report: ProfileReport,

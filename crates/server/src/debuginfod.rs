@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use flamestore_config::config::{DebugInfoSection, Secret};
-use flamestore_debuginfo::{Answer, Artifact, DebugFileServer, Download, IncomingFile};
+use flamestore_debuginfo::{Artifact, DebugFileServer, Download, IncomingFile, ServerAnswer};
 use flamestore_model::{BuildId, Fault, Kind};
 use futures::StreamExt;
 use futures::future::BoxFuture;
@@ -36,7 +36,7 @@ impl fmt::Display for Debuginfod {
 }
 
 impl DebugFileServer for Debuginfod {
-    fn fetch<'a>(&'a self, build_id: &'a BuildId, artifact: Artifact) -> BoxFuture<'a, Answer> {
+    fn fetch<'a>(&'a self, build_id: &'a BuildId, artifact: Artifact) -> BoxFuture<'a, ServerAnswer> {
         let name = match artifact {
             Artifact::Debuginfo => "debuginfo",
             Artifact::Executable => "executable",
@@ -44,17 +44,17 @@ impl DebugFileServer for Debuginfod {
         Box::pin(async move {
             let response = match self.0.get(&format!("/buildid/{build_id}/{name}")).await {
                 Ok(response) => response,
-                Err(fault) if fault.kind == Kind::Unavailable => return Answer::Down(fault),
-                Err(fault) => return Answer::Failed(fault),
+                Err(fault) if fault.kind == Kind::Unavailable => return ServerAnswer::Down(fault),
+                Err(fault) => return ServerAnswer::Failed(fault),
             };
             let status = response.status();
             let fault = || Fault::unavailable(format!("the server answers {status}"));
             match status.as_u16() {
-                200 => Answer::Found(download(response)),
+                200 => ServerAnswer::Found(download(response)),
                 // A bucket answers 403 for an absent key unless the client may list it.
-                403 | 404 | 410 => Answer::Missing,
-                429 | 502..=504 => Answer::Down(fault()),
-                _ => Answer::Failed(fault()),
+                403 | 404 | 410 => ServerAnswer::Missing,
+                429 | 502..=504 => ServerAnswer::Down(fault()),
+                _ => ServerAnswer::Failed(fault()),
             }
         })
     }

@@ -4,7 +4,7 @@
 
 use std::collections::HashMap;
 
-use flamestore_formats::{Identity, RawProfile};
+use flamestore_formats::{Arrival, Identity, RawProfile};
 use flamestore_ingest::ContentId;
 use flamestore_model::{Fingerprint, ProfileId, TenantId};
 use http::HeaderMap;
@@ -68,6 +68,11 @@ impl ContentIds {
         let content = hash([tenant].into_iter().chain(evidence).chain(labels));
         let occurrence = self.occurrences.entry(content).and_modify(|n| *n += 1).or_default();
         let content = hash([&content.to_le_bytes()[..], &occurrence.to_le_bytes()]);
+        let content = if profile.arrival == Arrival::Import {
+            content << 32 | u128::from(ContentId::IMPORT_MARK)
+        } else {
+            content
+        };
         let id = ProfileId::of_content(hash([tenant, &series.0.to_le_bytes()]) as u32, content);
         Some(ContentId { id, needs_clock: profile.identity == Identity::Clock })
     }
@@ -85,8 +90,6 @@ fn hash<'a>(parts: impl IntoIterator<Item = &'a [u8]>) -> u128 {
 #[cfg(test)]
 mod tests {
     use std::collections::HashSet;
-
-    use flamestore_formats::Arrival;
 
     use super::*;
 

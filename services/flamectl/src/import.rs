@@ -6,6 +6,7 @@
 mod copy;
 mod plan;
 mod source;
+mod stored;
 mod target;
 
 use std::collections::{BTreeMap, HashSet};
@@ -13,7 +14,7 @@ use std::io::Write;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use flamestore_import::{Object, Source};
+use flamestore_import::{Source, SourceObject};
 use flamestore_model::{Fault, Kind, TimeRange};
 use indicatif::ProgressBar;
 
@@ -127,7 +128,7 @@ pub(crate) fn run(
     if plan.objects.is_empty() && importer.damage.is_empty() {
         return Err(Failure::nothing(match plan.listed == 0 {
             true => {
-                "the source has no objects of Pyroscope: name the folder that has TENANT/phlaredb, or segments and blocks"
+                "the source has no objects of Pyroscope: name the folder that has TENANT/phlaredb, TENANT/local, or segments and blocks"
             }
             false => "no profiles match the selection",
         }));
@@ -193,7 +194,7 @@ impl Importer<'_> {
     }
 
     /// Records damage. Other faults end the import.
-    fn note(&mut self, object: &Object, range: Option<TimeRange>, fault: Fault) -> Result<(), Failure> {
+    fn note(&mut self, object: &SourceObject, range: Option<TimeRange>, fault: Fault) -> Result<(), Failure> {
         if !matches!(fault.kind, Kind::Corrupt | Kind::NotFound) {
             return Err(of_fault(&fault));
         }
@@ -257,7 +258,7 @@ impl Importer<'_> {
     }
 
     /// Returns false if the object has been replaced.
-    fn import_object(&mut self, object: &Object, bar: &ProgressBar) -> Result<bool, Failure> {
+    fn import_object(&mut self, object: &SourceObject, bar: &ProgressBar) -> Result<bool, Failure> {
         let datasets = match self.selection.datasets(self.source, object) {
             Ok(Some(datasets)) => datasets,
             Ok(None) => return Ok(false),

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
 use std::time::Duration;
 
 use bytes::Bytes;
-use flamestore_debuginfo::{Answer, Artifact, DebugFileServer, Download};
+use flamestore_debuginfo::{Artifact, DebugFileServer, Download, ServerAnswer};
 use flamestore_model::{BuildId, Fault, Symbolizers};
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -43,17 +43,17 @@ impl fmt::Display for Server {
 }
 
 impl DebugFileServer for Server {
-    fn fetch<'a>(&'a self, build_id: &'a BuildId, artifact: Artifact) -> BoxFuture<'a, Answer> {
+    fn fetch<'a>(&'a self, build_id: &'a BuildId, artifact: Artifact) -> BoxFuture<'a, ServerAnswer> {
         let (files, requests) = match artifact {
             Artifact::Debuginfo => (&self.files, &self.requests),
             Artifact::Executable => (&self.executables, &self.executable_requests),
         };
         requests.fetch_add(1, SeqCst);
         let answer = match files.lock().get(build_id) {
-            _ if self.is_down.load(SeqCst) => Answer::Down(Fault::unavailable("down")),
-            Some(file) => Answer::Found(Download { name: "a".into(), file: incoming(file.clone()) }),
-            None if self.fails_for_absent_files.load(SeqCst) => Answer::Failed(Fault::unavailable("500")),
-            None => Answer::Missing,
+            _ if self.is_down.load(SeqCst) => ServerAnswer::Down(Fault::unavailable("down")),
+            Some(file) => ServerAnswer::Found(Download { name: "a".into(), file: incoming(file.clone()) }),
+            None if self.fails_for_absent_files.load(SeqCst) => ServerAnswer::Failed(Fault::unavailable("500")),
+            None => ServerAnswer::Missing,
         };
         Box::pin(async { answer })
     }

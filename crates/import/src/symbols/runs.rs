@@ -22,9 +22,7 @@ pub(super) struct Runs<'a> {
 
 impl Runs<'_> {
     pub(super) fn load(blob: &Blob, places: &[Bytes; 4], out: &mut Partition) -> Result<(), Fault> {
-        let readers: [fn(&mut Runs<'_>, &mut Partition) -> Result<(), Fault>; 4] =
-            [locations, mappings, functions, strings];
-        for (place, read) in places.iter().zip(readers) {
+        for (place, read) in places.iter().zip([locations, mappings, functions, strings]) {
             let mut place = Cursor(place);
             let (offset, bytes, checksum, mut left) = (place.u64()?, place.u32()?, place.u32()?, place.u32()?);
             let (_items_per_run, header_bytes) = (place.u32()?, place.u16()?);

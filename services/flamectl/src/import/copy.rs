@@ -1,17 +1,18 @@
 //! Sends the profiles of a dataset that the server lacks.
 
-use std::collections::HashSet;
+use std::collections::HashMap;
 use std::fmt;
 use std::rc::Rc;
 
-use flamestore_import::{Dataset, Rows, Series, Source};
+use flamestore_import::{Dataset, ProfileRows, Source, SourceSeries};
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, TimeRange};
 use flamestore_proto::push::v1::{RawProfileSeries, RawSample};
 use indicatif::ProgressBar;
 
 use super::plan::Selection;
-use super::target::{Stored, Target, series_key};
+use super::stored::{SeriesKey, Stored};
+use super::target::Target;
 use crate::failure::Failure;
 
 /// The server needs 16 times as much memory to decode a request.
@@ -61,23 +62,33 @@ enum Stop {
 
 /// What the server has of some services and types. Pyroscope's order of series does not always keep these together.
 #[derive(Default)]
-struct StoredProfiles {
-    fetched: HashSet<(String, [String; 5])>,
-    profiles: Stored,
+struct StoredGroups(HashMap<(String, [String; 5]), Rc<Stored>>);
+
+impl StoredGroups {
+    fn of(
+        &mut self,
+        series: &SourceSeries,
+        fetch: impl FnOnce() -> Result<Stored, Failure>,
+    ) -> Result<Rc<Stored>, Failure> {
+        let group = (series.service.clone(), series.profile_type.clone());
+        if let Some(known) = self.0.get(&group) {
+            return Ok(known.clone());
+        }
+        if self.0.len() > MAX_KEPT_GROUPS
+            || self.0.values().map(|stored| stored.len()).sum::<usize>() > MAX_KEPT_PROFILES
+        {
+            self.0.clear();
+        }
+        Ok(self.0.entry(group).or_insert(fetch()?.into()).clone())
+    }
 }
 
-impl StoredProfiles {
-    fn fetch(&mut self, series: &Series, fetch: impl FnOnce() -> Result<Stored, Failure>) -> Result<(), Failure> {
-        let group = (series.service.clone(), series.profile_type.clone());
-        if self.fetched.contains(&group) {
-            return Ok(());
-        }
-        if self.profiles.len() > MAX_KEPT_PROFILES || self.fetched.len() > MAX_KEPT_GROUPS {
-            *self = Self::default();
-        }
-        self.fetched.insert(group);
-        fetch().map(|more| self.profiles.extend(more))
-    }
+/// The series of the last row that was wanted.
+struct Current {
+    series: Rc<SourceSeries>,
+    key: SeriesKey,
+    stored: Rc<Stored>,
+    last_nanos: Option<i64>,
 }
 
 struct Copier<'a> {
@@ -108,14 +119,12 @@ pub(super) fn dataset(
 
 impl Copier<'_> {
     fn copy(&mut self, source: &dyn Source, dataset: &Dataset, selection: &Selection<'_>) -> Result<(), Stop> {
-        let (mut rows, start) = (Rows::open(source, dataset).map_err(Stop::Source)?, self.bar.position());
+        let (mut rows, start) = (ProfileRows::open(source, dataset).map_err(Stop::Source)?, self.bar.position());
         let range = TimeRange {
             from_nanos: dataset.range.from_nanos.max(selection.range.from_nanos),
             to_nanos: dataset.range.to_nanos.min(selection.range.to_nanos),
         };
-        // The last series that was wanted, with its key, and the time of its last row.
-        let (mut last, mut last_time): (Option<(Rc<Series>, u64)>, _) = (None, None);
-        let mut stored = StoredProfiles::default();
+        let (mut current, mut groups) = (None::<Current>, StoredGroups::default());
         while let Some(row) = rows.next_row().map_err(Stop::Source)? {
             let series = &row.series;
             // These have totals, but no stacks.
@@ -127,23 +136,19 @@ impl Copier<'_> {
                 self.counts.expired += 1;
                 continue;
             }
-            let key = match &last {
-                Some((last, key)) if Rc::ptr_eq(last, series) => *key,
-                _ => {
-                    stored.fetch(series, || self.target.stored(series, range, self.bar)).map_err(Stop::Server)?;
-                    last_time = None;
-                    self.bar.set_position(start.saturating_add((rows.progress() * dataset.bytes as f64) as u64));
-                    last.insert((
-                        series.clone(),
-                        series_key(series, series.labels.iter().map(|(name, value)| (name, value))),
-                    ))
-                    .1
-                }
-            };
+            let Current { key, stored, last_nanos, .. } =
+                match current.take().filter(|it| Rc::ptr_eq(&it.series, series)) {
+                    Some(same) => current.insert(same),
+                    None => {
+                        self.bar.set_position(start.saturating_add((rows.progress() * dataset.bytes as f64) as u64));
+                        let stored =
+                            groups.of(series, || self.target.stored(series, range, self.bar)).map_err(Stop::Server)?;
+                        let key = SeriesKey::of(series.labels.clone());
+                        current.insert(Current { series: series.clone(), key, stored, last_nanos: None })
+                    }
+                };
             // The copy that a retry has left follows the original.
-            if last_time.replace(row.time_nanos) == Some(row.time_nanos)
-                || stored.profiles.contains(&(key, row.time_nanos))
-            {
+            if last_nanos.replace(row.time_nanos) == Some(row.time_nanos) || stored.has(key, row.time_nanos) {
                 self.counts.present += 1;
             } else if let Some(pprof) = rows.pprof(&row).map_err(Stop::Source)? {
                 self.add(series, row.time_nanos, pprof).map_err(Stop::Server)?;
@@ -152,7 +157,7 @@ impl Copier<'_> {
         Ok(())
     }
 
-    fn add(&mut self, series: &Series, time_nanos: i64, pprof: Vec<u8>) -> Result<(), Failure> {
+    fn add(&mut self, series: &SourceSeries, time_nanos: i64, pprof: Vec<u8>) -> Result<(), Failure> {
         self.batch_bytes += pprof.len();
         // With the labels, the id lets the server recognise a profile whose first request was still running.
         let sample =

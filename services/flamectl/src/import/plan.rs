@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashSet};
 use std::io::{self, Write};
 
-use flamestore_import::{Dataset, Object, Source};
+use flamestore_import::{Dataset, Source, SourceObject};
 use flamestore_model::measure::Measure;
 use flamestore_model::{Fault, TimeRange};
 
@@ -51,7 +51,7 @@ impl<'a> Selection<'a> {
     }
 
     /// Returns `None` if the object is gone.
-    pub(super) fn datasets(&self, source: &dyn Source, object: &Object) -> Result<Option<Vec<Dataset>>, Fault> {
+    pub(super) fn datasets(&self, source: &dyn Source, object: &SourceObject) -> Result<Option<Vec<Dataset>>, Fault> {
         let is_wanted = |Dataset { tenant, service, range, .. }: &Dataset| {
             self.has_tenant(tenant)
                 && service.iter().all(|service| self.has_service(service))
@@ -71,7 +71,7 @@ pub(super) struct Plan {
 }
 
 pub(super) struct Planned {
-    pub(super) object: Object,
+    pub(super) object: SourceObject,
     pub(super) from_nanos: i64,
     pub(super) bytes: u64,
 }
@@ -86,7 +86,7 @@ impl Plan {
     /// With a source, it also counts the profiles, which takes more requests.
     pub(super) fn add(
         &mut self,
-        object: &Object,
+        object: &SourceObject,
         datasets: &[Dataset],
         source: Option<&dyn Source>,
     ) -> Result<(), Fault> {

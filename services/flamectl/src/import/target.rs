@@ -1,12 +1,11 @@
 //! The requests of an import to the server, for one tenant.
 
 use std::cell::Cell;
-use std::collections::{BTreeMap, HashSet};
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::collections::BTreeMap;
 use std::io::BufReader;
 use std::time::Duration;
 
-use flamestore_import::Series;
+use flamestore_import::SourceSeries;
 use flamestore_model::TimeRange;
 use flamestore_proto::push::v1::{PushRequest, RawProfileSeries};
 use flamestore_proto::types::v1::{LabelNamesRequest, LabelNamesResponse, LabelPair};
@@ -15,6 +14,7 @@ use prost::Message;
 use serde::Deserialize;
 
 use super::Pyroscope;
+use super::stored::{SeriesTimes, Stored};
 use crate::cli::Connection;
 use crate::client::{Client, Kept, Upload};
 use crate::failure::{Exit, Failure};
@@ -25,9 +25,6 @@ const HOUR_MS: i64 = 3_600_000;
 /// The pause before a retry doubles within these bounds. Only the longest one is reported, because each flush causes short ones.
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
 const MAX_PAUSE: Duration = Duration::from_secs(8);
-
-/// The [key](series_key) and the time of each profile.
-pub(super) type Stored = HashSet<(u64, i64)>;
 
 pub(super) struct Target {
     pushes: Client,
@@ -46,21 +43,6 @@ struct Times {
     tenant: String,
     kept_from_nanos: i64,
     series: Vec<SeriesTimes>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct SeriesTimes {
-    labels: BTreeMap<String, String>,
-    times_nanos: Vec<i64>,
-}
-
-/// Identifies the series with the type of `of_type` and these labels, in both forms of their names.
-pub(super) fn series_key<'a>(of_type: &Series, labels: impl Iterator<Item = (&'a String, &'a String)>) -> u64 {
-    let own =
-        labels.filter(|(name, _)| !name.starts_with("__") || *name == flamestore_model::labels::names::SESSION_ID);
-    let labels: BTreeMap<String, &String> = own.map(|(name, value)| (name.replace('.', "_"), value)).collect();
-    BuildHasherDefault::<DefaultHasher>::default().hash_one((&of_type.profile_type, labels))
 }
 
 impl Target {
@@ -86,7 +68,7 @@ impl Target {
         Ok(Target { pushes, queries, retry_for: args.retry_for, tenant, kept_from_nanos, dotted })
     }
 
-    pub(super) fn labels(&self, series: &Series) -> Vec<LabelPair> {
+    pub(super) fn labels(&self, series: &SourceSeries) -> Vec<LabelPair> {
         let is_free = |new: &&String| series.labels.iter().all(|(name, _)| name != *new);
         let pair = |(name, value): &(String, String)| LabelPair {
             name: self.dotted.get(name).filter(is_free).unwrap_or(name).clone(),
@@ -96,18 +78,13 @@ impl Target {
     }
 
     /// Returns the profiles with the service and the type of a series.
-    pub(super) fn stored(&self, series: &Series, range: TimeRange, bar: &ProgressBar) -> Result<Stored, Failure> {
+    pub(super) fn stored(&self, series: &SourceSeries, range: TimeRange, bar: &ProgressBar) -> Result<Stored, Failure> {
         let profile_type = series.profile_type.each_ref().map(|part| part.replace(':', "_")).join(":");
         let [from, until] = [range.from_nanos, range.to_nanos].map(|nanos| nanos.max(0) / 1_000_000_000);
         let [from, until] = [from, until + 1].map(|seconds| times::shown(seconds * 1000));
         let pairs = [("service", &series.service), ("type", &profile_type), ("from", &from), ("until", &until)];
         let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish();
-        let mut stored = Stored::new();
-        for SeriesTimes { labels, times_nanos } in self.with_retries(bar, || get_times(&self.queries, &query))?.series {
-            let key = series_key(series, labels.iter());
-            stored.extend(times_nanos.into_iter().map(|time| (key, time)));
-        }
-        Ok(stored)
+        Ok(Stored::of(self.with_retries(bar, || get_times(&self.queries, &query))?.series))
     }
 
     pub(super) fn push(&self, series: Vec<RawProfileSeries>, bar: &ProgressBar) -> Result<Kept, Failure> {

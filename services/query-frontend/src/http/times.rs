@@ -7,6 +7,7 @@ use axum::response::Response;
 use flamestore_analysis::Caller;
 use flamestore_analysis::select::CheckedSelect;
 use flamestore_analysis::times::SeriesTimes;
+use flamestore_ingest::ContentId;
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, FaultId, Matcher, ProfileType, Selector, TenantId, TimeRange};
 use serde::Serialize;
@@ -43,7 +44,8 @@ async fn read(frontend: &Frontend, caller: &Caller, query: Option<String>) -> Re
     // The limits on the range of queries do not apply: a profile that they hide would be imported again.
     let (from_ms, until_ms) = parameters.range_ms("from", "until", caller.limits.now_ms)?;
     let profiles = select.over(TimeRange::from_millis(from_ms, until_ms));
-    times.series = frontend.compute(caller, async |session| session.times(profiles).await).await?;
+    times.series =
+        frontend.compute(caller, async |session| session.times(profiles, ContentId::is_imported).await).await?;
     if caller.report.is_partial() {
         let message = "an ingester is down or a block cannot be read, so the stored profiles are not known";
         return Err(Fault::of(FaultId::PartialResult, message));
