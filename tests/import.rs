@@ -119,9 +119,10 @@ fn live_profiles_are_not_added_again_and_keep_their_dotted_labels_and_their_seri
         Profile::cpu(&labels, start + seconds * SECOND).with("main;traced", 20_000, 0)
     });
     v1_block(bucket.path(), "anonymous", 1, &fleet(start));
-    v1_block(bucket.path(), "anonymous", 2, &traced);
+    let elsewhere = Profile::cpu(&[("service_name", "shop"), ("region", "eu")], start + 30 * SECOND).with("main", 1, 0);
+    v1_block(bucket.path(), "anonymous", 2, &[&traced[..], &[elsewhere]].concat());
     let ran = import(&server, bucket.path(), &[]);
-    has(ran.text(), &["imported 41 profiles; 2 were"]);
+    has(ran.text(), &["imported 42 profiles; 2 were"]);
     ran.failed(0, "the label k8s_pod_name becomes k8s.pod.name");
     assert_eq!(total(&client, r#"{"k8s.pod.name"="p1"}"#), 1000 + 19 * 3 + 20_000);
     push_live("new", start);

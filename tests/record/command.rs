@@ -97,7 +97,7 @@ fn processes_that_are_too_short_for_a_sample_are_in_the_total() {
 fn an_overwritten_program_does_not_get_the_names_of_its_successor() {
     let dir = tempdir().unwrap();
     if has_perf() {
-        let script = r#""$0" 0.3; sed s/half/HALF/g "$0" > new; cat new > "$0""#;
+        let script = r#""$0" 1; sed s/half/HALF/g "$0" > new; cat new > "$0""#;
         let mut flamectl = record(&dir, &["-o", "out", "--interval=1m", "--", "sh", "-c", script]);
         assert!(Running::program(flamectl.arg(native(&dir, WHOLE))).wait().success());
         let (_, functions) = written(&dir);

@@ -82,9 +82,16 @@ impl Scraper<'_> {
 
     fn snapshots(&mut self) {
         let Recording { target, parts, .. } = self.recording;
+        let mut has_answered = false;
         for (kind, path, switch) in SNAPSHOTS.into_iter().filter(|(kind, ..)| target.wants(*kind)) {
-            let Some(mut now) = self.get(kind, path, Duration::ZERO) else {
-                if self.is_away { break } else { continue }
+            let now = self.get(kind, path, Duration::ZERO);
+            has_answered |= !self.is_away;
+            let Some(mut now) = now else {
+                if self.is_away && (!has_answered || self.recording.stop.wait(Duration::ZERO)) {
+                    break;
+                } else {
+                    continue;
+                }
             };
             now.start_nanos = parts.clock.now_nanos();
             if now.is_empty() && !switch.is_empty() && !target.kinds.is_empty() {

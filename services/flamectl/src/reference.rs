@@ -130,7 +130,7 @@ mod tests {
         ] {
             assert!(page.contains(word), "{word} is missing");
         }
-        assert_eq!(page.matches("--storage.s3.bucket-name").count(), 1, "told once, for all of blocks");
+        assert_eq!(page.matches("--storage.s3.bucket-name").count(), 2, "once for all of blocks, and once for import");
         assert!(page.contains("`[SELECTOR]`") && page.contains("`-o, --output <FORM>`"), "{page}");
     }
 }

@@ -27,8 +27,9 @@ impl SeriesKey {
         SeriesKey { hash: BuildHasherDefault::<DefaultHasher>::default().hash_one(&labels), labels }
     }
 
-    fn contradicts(&self, other: &SeriesKey) -> bool {
-        self.labels.iter().any(|(name, value)| other.labels.get(name).is_some_and(|other| other != value))
+    fn is_part_of(&self, live: &SeriesKey) -> bool {
+        let is_shared = |name: &String| name != "trace_id" && name != names::SESSION_ID;
+        self.labels.iter().all(|(name, value)| live.labels.get(name).map_or(!is_shared(name), |other| other == value))
     }
 }
 
@@ -60,10 +61,10 @@ impl Stored {
     }
 
     /// The two servers keep different labels of one push: only Pyroscope has `trace_id`, and only Flamestore `process.pid`. So a
-    /// live profile matches unless a label has another value. An imported one must be equal, because a push can be several rows.
+    /// live profile matches if it has the other labels. An imported one must be equal, because a push can be several rows.
     pub(super) fn has(&self, series: &SeriesKey, time_nanos: i64) -> bool {
         let live = self.live[self.live.partition_point(|(time, _)| *time < time_nanos)..].iter();
         let mut live = live.take_while(|(time, _)| *time == time_nanos);
-        self.all.contains(&(series.hash, time_nanos)) || live.any(|(_, at)| !series.contradicts(&self.series[*at]))
+        self.all.contains(&(series.hash, time_nanos)) || live.any(|(_, at)| series.is_part_of(&self.series[*at]))
     }
 }
