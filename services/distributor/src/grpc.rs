@@ -6,7 +6,6 @@ use bytes::Bytes;
 use flamestore_formats::{Arrival, Identity, RawProfile};
 use flamestore_ingest::too_large;
 use flamestore_model::{Fault, FaultId, TenantId};
-use flamestore_pprof::Spy;
 use flamestore_proto::push::v1::PushRequest;
 use flamestore_rpc::{RequestBudget, Tenants, to_status};
 use futures::future::BoxFuture;
@@ -65,8 +64,7 @@ impl PusherMethod {
     }
 }
 
-/// Returns one upload for each sample. The annotations that clients send are ignored, because the server creates its
-/// own.
+/// Returns the uploads of a push, which must have at least one.
 fn uploads(
     request: PushRequest,
     key: Option<IdempotencyKey>,
@@ -74,19 +72,9 @@ fn uploads(
     if request.series.iter().all(|series| series.samples.is_empty()) {
         return Err(Fault::of(FaultId::NoProfiles, "no profiles received: send at least one series with one sample"));
     }
-    Ok(request.series.into_iter().flat_map(move |series| {
-        let labels: Arc<[_]> = series.labels.into_iter().map(|l| (l.name, l.value)).collect();
-        series.samples.into_iter().map(move |sample| {
-            let mut profile = RawProfile {
-                labels: labels.clone(),
-                pprof: sample.raw_profile,
-                spy: Spy::Other,
-                arrival: Arrival::Push,
-                decoded: None,
-                identity: Identity::of_client_id(sample.id.as_bytes()),
-            };
-            key.inspect(|key| key.add_to(&mut profile));
-            profile
-        })
+    let uploads = push_message::uploads(request, Arrival::Push, |id| Identity::of_client_id(id.as_bytes()));
+    Ok(uploads.map(move |mut profile| {
+        key.inspect(|key| key.add_to(&mut profile));
+        profile
     }))
 }

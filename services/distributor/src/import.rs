@@ -4,9 +4,8 @@ use std::sync::Arc;
 
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
-use flamestore_formats::{Arrival, RawProfile};
+use flamestore_formats::Arrival;
 use flamestore_model::Fault;
-use flamestore_pprof::Spy;
 use flamestore_rpc::{RequestBudget, Tenants};
 
 use crate::content_id::of_import;
@@ -29,16 +28,6 @@ async fn push(distributor: &Distributor, request: Request) -> Result<PushReceipt
         tonic::Code::Unavailable => Fault::unavailable(status.message().to_owned()),
         _ => Fault::invalid(status.message().to_owned()),
     })?;
-    let uploads = message.series.into_iter().flat_map(|series| {
-        let labels: Arc<[_]> = series.labels.into_iter().map(|label| (label.name, label.value)).collect();
-        series.samples.into_iter().map(move |sample| RawProfile {
-            labels: labels.clone(),
-            pprof: sample.raw_profile,
-            spy: Spy::Other,
-            arrival: Arrival::Import,
-            decoded: None,
-            identity: of_import(&sample.id),
-        })
-    });
+    let uploads = push_message::uploads(message, Arrival::Import, of_import);
     distributor.import(&tenant, uploads, &request_budget).await
 }

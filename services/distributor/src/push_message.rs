@@ -1,7 +1,11 @@
 //! Decodes the request message of `push.v1` within the request's memory budget.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
+use flamestore_formats::{Arrival, Identity, RawProfile};
 use flamestore_model::{Fault, Kind};
+use flamestore_pprof::Spy;
 use flamestore_proto::codec::undecodable;
 use flamestore_proto::push::v1::PushRequest;
 use flamestore_rpc::{RequestBudget, to_status};
@@ -33,6 +37,26 @@ pub(crate) async fn read(message: Bytes, request_budget: &RequestBudget) -> Resu
         request_budget.work(bytes, move || (PushRequest::decode(message), bytes)).await.map_err(to_status)?;
     request_budget.keep(reservation);
     read.map_err(|e| undecodable(&e))
+}
+
+/// Returns one upload for each sample. `identity` gets its id. The annotations that clients send are ignored, because the
+/// server creates its own.
+pub(crate) fn uploads(
+    request: PushRequest,
+    arrival: Arrival,
+    identity: fn(&str) -> Identity,
+) -> impl Iterator<Item = RawProfile> + Send {
+    request.series.into_iter().flat_map(move |series| {
+        let labels: Arc<[_]> = series.labels.into_iter().map(|l| (l.name, l.value)).collect();
+        series.samples.into_iter().map(move |sample| RawProfile {
+            labels: labels.clone(),
+            pprof: sample.raw_profile,
+            spy: Spy::Other,
+            arrival,
+            decoded: None,
+            identity: identity(&sample.id),
+        })
+    })
 }
 
 /// Counts the objects of a message without decoding them. Stops if there are too many or the message is malformed.
