@@ -53,7 +53,7 @@ fn a_scraped_service_has_the_figures_of_its_sdk_across_a_restart() {
         command.args([server.client().url(), &port.addr().to_string()]).stdin(Stdio::piped());
         let mut service = command.spawn().unwrap();
         let mut input = service.stdin.take().unwrap();
-        // What happens before the very first scrape has no time, and is not stored.
+        // Allocations before the very first scrape have no time, and are not stored.
         wait_for("goroutines:goroutine:count:goroutine:count");
         for mebibytes in steps {
             writeln!(input, "{mebibytes}").unwrap();

@@ -21,7 +21,7 @@ const SHOWN_DIFFERENCES: usize = 10;
 /// The frames for each build id and offset in the file.
 type Frames = HashMap<(String, u64), Vec<Frame>>;
 
-/// What a form of debug information knows of an address.
+/// The detail that a form of debug information has for an address.
 #[derive(Clone, Copy)]
 pub(super) enum Detail {
     /// The function that was compiled there.

@@ -1,4 +1,4 @@
-//! What `flamectl record` does for its user.
+//! Tests the command `flamectl record`.
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};

@@ -1,4 +1,4 @@
-//! What keeps a target from being profiled in full.
+//! The problems that leave the profiles of a target incomplete.
 
 use std::io;
 

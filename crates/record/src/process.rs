@@ -1,4 +1,4 @@
-//! What `/proc` tells about a process.
+//! Reads the state of a process from `/proc`.
 
 use std::collections::HashSet;
 use std::fs::{self, File};

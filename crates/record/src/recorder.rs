@@ -24,7 +24,7 @@ use crate::target::{ProfileKind, Target, TargetSource};
 use crate::tool::wait_for;
 use crate::{scrape, watch};
 
-/// What all recorders of a process share.
+/// The dependencies that all recorders of a process share.
 pub struct RecorderParts {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) rng: Arc<dyn Rng>,
@@ -39,7 +39,7 @@ impl RecorderParts {
     }
 }
 
-/// What the threads of one target share.
+/// The state that the threads of one target share.
 pub(crate) struct Recording {
     pub(crate) target: Target,
     pub(crate) parts: Arc<RecorderParts>,

@@ -1,4 +1,4 @@
-//! What to profile.
+//! The target of a recording: its source, profile types and labels.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -71,7 +71,7 @@ impl TargetSource {
         else {
             return Err(invalid());
         };
-        // What stands in place of the port may be a password.
+        // The text in place of the port may be a password.
         if authority.port().is_none() && address(&url) != authority.host() {
             return Err(invalid());
         }

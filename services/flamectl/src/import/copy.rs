@@ -60,7 +60,7 @@ enum Stop {
     Server(Failure),
 }
 
-/// What the server has of some services and types. Pyroscope's order of series does not always keep these together.
+/// The server's profiles, cached by service and type. Pyroscope's order of series does not always keep these together.
 #[derive(Default)]
 struct StoredGroups(HashMap<(String, [String; 5]), Rc<Stored>>);
 

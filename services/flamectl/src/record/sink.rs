@@ -1,4 +1,4 @@
-//! Where recorded profiles go.
+//! The sinks of recorded profiles: a server, or memory for `--output`.
 
 use std::io::{self, Write};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,7 +16,7 @@ pub(super) type Merged = Arc<Mutex<Stacks>>;
 /// The exit code of the last push that failed.
 pub(super) type LastExit = Arc<Mutex<Option<Exit>>>;
 
-/// How the error `too-many-series` begins. It concerns only one profile, which must not hold up the others.
+/// The start of the error `too-many-series`. It concerns only one profile, which must not hold up the others.
 const TOO_MANY_SERIES: &str = "maximum active series";
 
 pub(super) fn to_server(client: Client, last_exit: LastExit) -> Sink {
