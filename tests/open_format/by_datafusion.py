@@ -11,7 +11,7 @@ from document import Document, answer
 document, service, *blocks = sys.argv[1:]
 document = Document(document)
 scope = {"blocks": blocks}
-exec(document.one("python", "SessionContext()"), scope)
+exec(document.one("python", "SessionContext()"), scope)  # noqa: S102 - the recipe is the code under test
 
 
 def rows(sql):

@@ -10,7 +10,6 @@ import os
 import sys
 
 import duckdb
-
 from document import Document, answer
 
 document, tenant, service, *s3 = sys.argv[1:]

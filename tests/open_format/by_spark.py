@@ -16,7 +16,7 @@ os.environ["PYSPARK_SUBMIT_ARGS"] = (
 document, service, *blocks = sys.argv[1:]
 document = Document(document)
 scope = {"blocks": blocks}
-exec(document.one("python", "SparkSession"), scope)
+exec(document.one("python", "SparkSession"), scope)  # noqa: S102 - the recipe is the code under test
 
 
 def rows(sql):

@@ -8,7 +8,7 @@ WINDOW = r"BETWEEN \d+ AND \d+"
 class Document:
     def __init__(self, path):
         with open(path, encoding="utf-8") as file:
-            self.blocks = re.findall(r"```(\w+)\n(.*?)```", file.read(), re.S)
+            self.blocks = re.findall(r"```(\w+)\n(.*?)```", file.read(), re.DOTALL)
 
     def one(self, language, words):
         """Returns the only code block in a language that contains these words."""

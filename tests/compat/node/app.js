@@ -1,5 +1,6 @@
 // Runs a small workload with the Node SDK, and prints the amount of work as JSON. The test compares it with the values
 // of the functions named ...ForFlamestore.
+// biome-ignore lint/suspicious/noRedundantUseStrict: this is CommonJS, which is not strict by default
 'use strict';
 
 const Pyroscope = require('@pyroscope/nodejs');
@@ -41,13 +42,15 @@ async function main() {
   const spent = process.hrtime.bigint() - wall;
   await pause(100);
   await Pyroscope.stop();
-  console.log(JSON.stringify({
-    wall_ns: Number(spent),
-    cpu_ns: (spun.user + spun.system) * 1000,
-    // An element needs 8 bytes, or 4 if pointers are compressed.
-    inuse_bytes: CHUNKS * CHUNK_ELEMENTS * 8,
-    inuse_count: kept.length,
-  }));
+  console.log(
+    JSON.stringify({
+      wall_ns: Number(spent),
+      cpu_ns: (spun.user + spun.system) * 1000,
+      // An element needs 8 bytes, or 4 if pointers are compressed.
+      inuse_bytes: CHUNKS * CHUNK_ELEMENTS * 8,
+      inuse_count: kept.length,
+    }),
+  );
 }
 
 main().catch((error) => {
