@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{Query, Scope, produce};
 use flamestore_config::{Config, Role};
+use flamestore_contract::{Query, Scope, produce};
 use flamestore_index::Index;
 use flamestore_model::{Fault, FaultId, Select, TenantId, TimeRange};
 use flamestore_remote::Peer;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use flamestore_api::Answer;
+use flamestore_contract::Answer;
 use flamestore_model::{Fault, QueryReport, TenantId};
 
 use crate::limits::QueryLimits;

@@ -2,12 +2,12 @@
 
 mod parts;
 
-use flamestore_api::Query;
-use flamestore_api::blocking;
 use flamestore_compare::{Comparer, Setting, Side};
+use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::{QuantityKind, Summary};
 use flamestore_model::{Fault, Unit};
 use flamestore_report::{Amount, Report, RowKind, SideSummary, Warning};
+use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::search::Search;

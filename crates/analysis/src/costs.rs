@@ -7,13 +7,14 @@ mod round;
 mod table;
 mod types;
 
-use flamestore_api::{Query, blocking};
+use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::measure::Gauge;
 use flamestore_model::{Fault, Matcher, QueryText, Select, Selector, TimeRange, TreeQuery, TypeWanted};
 use flamestore_report::costs::{CostReport, CostRow, RowCost};
 use flamestore_report::wording::cost_unit;
+use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::quantities::{finished, quantity_query, without_end};

@@ -1,8 +1,8 @@
 //! Compares the merged profiles of two selections.
 
-use flamestore_api::blocking;
 use flamestore_flamegraph::{Diff, FunctionTable, FunctionTableDiff, Sandwich};
 use flamestore_model::Fault;
+use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::session::Session;

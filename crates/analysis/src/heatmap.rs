@@ -1,10 +1,10 @@
 //! Heatmaps of the values of profiles or spans.
 
-use flamestore_api::blocking;
-use flamestore_api::{Answer, Query, QueryResult};
+use flamestore_contract::{Answer, Query, QueryResult};
 use flamestore_flamegraph::heatmap::{Heatmap, HeatmapOptions, HeatmapSum, Observations, ValueRange, heatmap};
 use flamestore_flamegraph::series::Grid;
 use flamestore_model::{Fault, FaultId};
+use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::select::CheckedSelect;

@@ -1,4 +1,4 @@
-//! Answers whole requests from stored profiles. It knows only a [`Reader`](flamestore_api::Reader), and no process.
+//! Answers whole requests from stored profiles. It knows only a [`Reader`](flamestore_contract::Reader), and no process.
 //!
 //! A [`Caller`] sends a [`QuerierRequest`] to the [`Queriers`]. One of them runs it in a [`Session`], and returns the small result.
 //! `request.rs` lists all requests. To follow a query for a flame graph, start at [`Session::stacks`].

@@ -6,11 +6,11 @@ mod repository;
 
 use std::cmp::Reverse;
 
-use flamestore_api::blocking;
 use flamestore_flamegraph::{BinaryLines, CodeCost, FileLines};
 use flamestore_limits::source_hosts::SourceHosts;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Labels, TimeRange};
+use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::select::CheckedSelect;

@@ -1,6 +1,6 @@
 //! Queries for label names, label values, label sets, profile types, and the size of the stored data.
 
-use flamestore_api::Query;
+use flamestore_contract::Query;
 use flamestore_model::labels::{is_legacy_name, names};
 use flamestore_model::{Fault, Label, LabelQuery, LabelSet, LabelsWanted, ProfileType, QueryCost, Select, TimeRange};
 use serde::{Deserialize, Serialize};

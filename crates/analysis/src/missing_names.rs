@@ -1,7 +1,7 @@
 //! Handles `/api/v1/debuginfo/missing`: the binaries whose frames have no names, by cost.
 
-use flamestore_api::blocking;
 use flamestore_model::{BuildId, Fault, TimeRange};
+use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::lines::{Sums, clipped};

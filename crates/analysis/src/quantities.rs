@@ -1,9 +1,10 @@
 //! Rates and levels: as time series, as summaries, and as weights of flame graphs.
 
-use flamestore_api::{Answer, Merger, QuantityQuery, QuantitySteps, Query, QueryResult, blocking};
+use flamestore_contract::{Answer, Merger, QuantityQuery, QuantitySteps, Query, QueryResult};
 use flamestore_flamegraph::Tree;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, Summary};
 use flamestore_model::{Fault, TimeRange};
+use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::QueryLimits;

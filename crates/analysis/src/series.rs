@@ -1,10 +1,10 @@
 //! Time series of profile totals.
 
-use flamestore_api::blocking;
-use flamestore_api::{Query, SeriesQuery};
+use flamestore_contract::{Query, SeriesQuery};
 use flamestore_flamegraph::Flamegraph;
 use flamestore_flamegraph::series::{Grid, Series, SeriesOptions};
 use flamestore_model::{Fault, TreeQuery};
+use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::select::CheckedSelect;

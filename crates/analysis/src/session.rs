@@ -4,12 +4,13 @@ use std::slice;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use flamestore_api::{
+use flamestore_contract::{
     Answer, AnswerPart, AnswerSender, AnswerStream, FoundSummary, MISSING_PROFILES, MergeLimits, Query, QueryResult,
-    Reader, blocking, combine, produce, whole,
+    Reader, combine, produce, whole,
 };
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, FaultId, Matcher, QueryReport, Select, TenantId, TimeRange};
+use flamestore_tasks::blocking;
 use futures::{StreamExt, TryStreamExt};
 
 use crate::limits::{QueryLimits, TenantLimits};

@@ -3,11 +3,12 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use flamestore_api::{Answer, Query, QueryResult, blocking};
+use flamestore_contract::{Answer, Query, QueryResult};
 use flamestore_flamegraph::heatmap::Observation;
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::{AnyId, Fault, Labels, Select, TreeQuery};
 use flamestore_report::spans::{SPAN_NAME, SpanName, SpanReport, SpanRow};
+use flamestore_tasks::blocking;
 use foldhash::HashMap;
 use serde::{Deserialize, Serialize};
 

@@ -1,10 +1,10 @@
 //! Queries for merged stacks: as flame graphs, trees, function tables, sandwiches, DOT and pprof.
 
 use bytes::Bytes;
-use flamestore_api::Query;
-use flamestore_api::blocking;
+use flamestore_contract::Query;
 use flamestore_flamegraph::{Flamegraph, FunctionTable, GoPgo, PprofMeta, ProfileMerge, Sandwich, Tree};
 use flamestore_model::{Fault, FaultId, TimeRange};
+use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::QueryLimits;

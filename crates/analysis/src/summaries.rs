@@ -7,12 +7,13 @@ pub(crate) mod plan;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use flamestore_api::{
-    Answer, FoundSummary, Merger, QuantityQuery, QuantitySteps, Query, QueryResult, blocking, produce, whole,
+use flamestore_contract::{
+    Answer, FoundSummary, Merger, QuantityQuery, QuantitySteps, Query, QueryResult, produce, whole,
 };
 use flamestore_flamegraph::quantity::QuantitySum;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Label, LabelQuery, LabelSet, LabelsWanted, MatchOp, Matcher, Select, TimeRange};
+use flamestore_tasks::blocking;
 use futures::StreamExt;
 
 use crate::limits::TenantLimits;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use flamestore_api::Query;
+use flamestore_contract::Query;
 use flamestore_model::{Fault, ProfileId, TreeQuery};
 use serde::Serialize;
 

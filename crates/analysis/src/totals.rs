@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use flamestore_api::Query;
+use flamestore_contract::Query;
 use flamestore_model::{Fault, SeriesPoints, TreeQuery};
 use serde::{Deserialize, Serialize};
 

@@ -7,6 +7,7 @@ use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
 use std::sync::Arc;
 
+use flamestore_tasks::blocking;
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 use ring::hmac;
@@ -150,7 +151,7 @@ impl Passwords {
         tokio::spawn(async move {
             let _turns = (name_turn.lock().await, address_turn.lock().await, this.running.acquire().await);
             let checker = Arc::clone(&this);
-            let verified = tokio::task::spawn_blocking(move || (checker.verify)(&password, &hash) && !is_decoy).await;
+            let verified = blocking(move || (checker.verify)(&password, &hash) && !is_decoy).await;
             if let Ok(is_right) = verified {
                 let cache = if is_right { &this.right } else { &this.wrong };
                 cache.insert(tag, ());

@@ -6,7 +6,6 @@
 //! or the list of blocks.
 
 mod layout;
-mod pacing;
 mod refusal;
 mod shard;
 
@@ -19,7 +18,6 @@ pub mod write;
 
 pub use layout::{REVISION, VERSION};
 pub use meta::{Meta, Origin};
-pub use pacing::Pacing;
 pub use read::{Block, BlockCache, Hidden, NameSources, Naming, QueryPlace, SampleRead, SumsAhead};
 pub use shard::Shard;
 pub use ulid::Ulid;

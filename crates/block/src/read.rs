@@ -38,6 +38,7 @@ use flamestore_flamegraph::{ProfileMerge, SharedSums, TreeMerger};
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, Filter, Note, Point, Select, SeriesPoints, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::Bucket;
+use flamestore_tasks::try_blocking;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 
@@ -268,7 +269,7 @@ impl Block {
             };
             let batch = block.sums_with(&batch, filter, place, load).await?;
             let (mut merger, mut sums, stacks) = (std::mem::take(into), std::mem::take(shared), query.stacks.clone());
-            (*into, *shared) = blocking(move || {
+            (*into, *shared) = try_blocking(move || {
                 for (_, values, names) in batch {
                     match names {
                         StackNames::Own(symbols) => merger.add_stacks(&symbols, values, &stacks),
@@ -293,7 +294,7 @@ impl Block {
         for batch in self.candidate_batches(filter, Keeps::Series) {
             let batch = self.sums_with(&batch, filter, None, |block, batch| block.symbols_of(batch).boxed()).await?;
             let (mut sums, stacks, meta) = (std::mem::take(into), query.stacks.clone(), self.meta.clone());
-            *into = blocking(move || {
+            *into = try_blocking(move || {
                 for (dataset, values, all) in batch {
                     let sum = of_service(&mut sums, &meta.datasets[dataset].service_name);
                     sum.add(&all.symbols, all.translate(values), &stacks);
@@ -339,12 +340,4 @@ fn admits(filter: &Filter<'_>, dataset: &DatasetMeta) -> bool {
     select.range.overlaps(dataset.range())
         && select.selector.admits(names::SERVICE_NAME, &dataset.service_name)
         && filter.admits_types(&dataset.profile_types)
-}
-
-/// Runs long computations on the blocking thread pool.
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, Fault> + Send + 'static) -> Result<T, Fault> {
-    match tokio::task::spawn_blocking(work).await {
-        Ok(done) => done,
-        Err(e) => Err(Fault::internal("a task that reads a block panicked").caused_by(e)),
-    }
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use flamestore_model::{Fault, Kind, TenantId};
 use flamestore_objstore::{Bucket, PART_BYTES, Put};
+use flamestore_tasks::try_blocking;
 use futures::{Stream, StreamExt, TryStreamExt};
 use tokio::time::Instant;
 
@@ -134,10 +135,7 @@ fn parts(content: FileContent) -> impl Stream<Item = Result<Bytes, Fault>> + Sen
             let len = (content.len() - start).min(PART_BYTES as u64) as usize;
             match &content {
                 FileContent::Held(_) => content.range(start, len),
-                FileContent::Spilled(_) => match tokio::task::spawn_blocking(move || content.range(start, len)).await {
-                    Ok(part) => part,
-                    Err(e) => Err(Fault::internal("a task that reads a file of a block panicked").caused_by(e)),
-                },
+                FileContent::Spilled(_) => try_blocking(move || content.range(start, len)).await,
             }
         }
     })

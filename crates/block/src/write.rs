@@ -19,7 +19,7 @@ pub(crate) mod table;
 
 use flamestore_memory::Scratch;
 use flamestore_model::{Fault, Labels, TenantId};
-use flamestore_symbols::FRAME_RULES;
+use flamestore_stacks::FRAME_RULES;
 use parquet::data_type::ByteArray;
 
 pub use input::{DatasetInput, ProfileInput, SeriesInput};

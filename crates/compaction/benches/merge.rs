@@ -55,7 +55,7 @@ fn main() {
     let _ = std::fs::write("/proc/self/clear_refs", "5");
     let before = resident("VmRSS");
     let resources = MergeResources {
-        pacing: flamestore_block::Pacing::default(),
+        pacing: flamestore_tasks::Pacing::default(),
         limits: Default::default(),
         max_bytes: BUDGET,
         spill,

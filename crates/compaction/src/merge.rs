@@ -26,9 +26,10 @@ use flamestore_block::meta::MAX_DELETIONS;
 use flamestore_block::read::source::BlockSource;
 use flamestore_block::ulid::block_id;
 use flamestore_block::write::stream::DatasetStream;
-use flamestore_block::{Block, BlockMeta, Origin, Pacing, REVISION, Ulid, VERSION, Written, write_streams};
+use flamestore_block::{Block, BlockMeta, Origin, REVISION, Ulid, VERSION, Written, write_streams};
 use flamestore_memory::{Budget, Scratch};
 use flamestore_model::{Fault, TenantId};
+use flamestore_tasks::{Pacing, try_blocking};
 
 use crate::plan;
 use crate::split::{BlockLimits, Part, parts};
@@ -140,7 +141,7 @@ impl Merge {
         let running = memory.clone();
         let spans_days = metas.iter().any(|meta| limits.spans_days(meta));
         let days = if spans_days {
-            blocking(move || days_with_profiles(&all, limits, &running)).await?
+            try_blocking(move || days_with_profiles(&all, limits, &running)).await?
         } else {
             BTreeSet::new()
         };
@@ -174,7 +175,7 @@ impl Merge {
     /// Writes the next block. Returns the one before it, which must be uploaded before any later one.
     pub async fn write_next(&mut self) -> Result<Option<Written>, Fault> {
         let (Some(part), sources) = (self.parts.pop_front(), self.sources.clone()) else { return Ok(None) };
-        let (written, cpu) = blocking(move || {
+        let (written, cpu) = try_blocking(move || {
             let start = cpu::of_this_thread();
             Ok((sources.write(&part)?, cpu::of_this_thread().saturating_sub(start)))
         })
@@ -342,12 +343,4 @@ fn id_of(sources: &[&Block], tenant: &TenantId, level: u32, deletions: &BTreeSet
             &bytes(deletions),
         ],
     )
-}
-
-/// Runs long computations on the blocking thread pool.
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, Fault> + Send + 'static) -> Result<T, Fault> {
-    match tokio::task::spawn_blocking(work).await {
-        Ok(done) => done,
-        Err(e) => Err(Fault::internal("a compaction broke off: this is a bug, see the log").caused_by(e)),
-    }
 }

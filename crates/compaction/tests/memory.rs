@@ -46,7 +46,7 @@ fn a_merge_of_very_many_stacks_stays_within_its_budget() {
         blocks.push(Block::open(bucket.clone(), tenant.clone(), Arc::new(meta), BlockCache::new(1 << 20)).unwrap());
     }
     let resources = MergeResources {
-        pacing: flamestore_block::Pacing::default(),
+        pacing: flamestore_tasks::Pacing::default(),
         limits: Default::default(),
         max_bytes: BUDGET as u64,
         spill,

@@ -1,6 +1,6 @@
 //! One call tree with the values of both sides.
 
-use flamestore_symbols::ChildIndex;
+use flamestore_stacks::ChildIndex;
 
 /// A value of the left side and one of the right side.
 pub(crate) type Pair = [f64; 2];

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_objstore::Bucket;
-use flamestore_storage::document::{Document, EditLocks, WriteLimit};
+use flamestore_objstore::document::{Document, EditLocks, WriteLimit};
 use flamestore_symtab::Quality;
 use serde::{Deserialize, Serialize};
 

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use flamestore_memory::{Budget, Reservation};
 use flamestore_model::TenantId;
-use flamestore_storage::document::{Document, EditLocks, Numbered};
+use flamestore_objstore::document::{Document, EditLocks, Numbered};
 use parking_lot::Mutex;
 
 use crate::DebuginfoParts;

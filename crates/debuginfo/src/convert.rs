@@ -11,6 +11,7 @@ use flamestore_memory::{Budget, Reservation, Scratch, TenantSlot, TenantSlots};
 use flamestore_model::{Fault, FaultId, Kind, TenantId};
 use flamestore_objstore::PART_BYTES;
 use flamestore_symtab::{ConvertOptions, FileInfo, MIN_MEMORY_BYTES, Quality};
+use flamestore_tasks::try_blocking;
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 use tokio::io::AsyncWriteExt;
@@ -18,7 +19,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 
-use crate::{DebuginfoConfig, DebuginfoParts, panicked};
+use crate::{DebuginfoConfig, DebuginfoParts};
 
 const BUFFER_BYTES: usize = 256 << 10;
 /// The memory for conversions is that of the process divided by this number.
@@ -86,7 +87,7 @@ impl Converter {
             )
         })?;
         let scratch = self.scratch.clone();
-        let empty = blocking(move || scratch.plain_file().map_err(|e| scratch.unusable(e))).await?;
+        let empty = try_blocking(move || scratch.plain_file().map_err(|e| scratch.unusable(e))).await?;
         let file = timeout_at(deadline, self.spool(empty, 0, file.chunks, max_bytes)).await;
         let (file, info) = inspect(file.map_err(|_| self.too_slow())??).await?;
         Ok(Received { file, info, slot })
@@ -143,7 +144,7 @@ impl Converter {
         // Stops the thread after the timeout, and when the process stops.
         let _cancel = cancelled.clone().drop_guard();
         let started_nanos = self.parts.clock.monotonic_nanos();
-        let converting = blocking(move || {
+        let converting = try_blocking(move || {
             let table = write_table(received, &scratch, memory.bytes(), &cancelled);
             drop((permit, memory));
             table
@@ -171,7 +172,7 @@ impl Converter {
         let part_bytes = move |start: u64| (bytes - start).min(PART_BYTES as u64) as usize;
         let read_part = move |start: u64| {
             let (file, scratch) = (file.clone(), scratch.clone());
-            blocking(move || {
+            try_blocking(move || {
                 let mut part = vec![0; part_bytes(start)];
                 file.read_exact_at(&mut part, start).map_err(|e| scratch.unusable(e))?;
                 Ok(Bytes::from(part))
@@ -187,7 +188,7 @@ impl Converter {
 }
 
 async fn inspect(file: File) -> Result<(File, FileInfo), Fault> {
-    blocking(move || flamestore_symtab::inspect(&file).map_err(of_file).map(|info| (file, info))).await
+    try_blocking(move || flamestore_symtab::inspect(&file).map_err(of_file).map(|info| (file, info))).await
 }
 
 fn write_table(
@@ -224,8 +225,4 @@ fn of_file(fault: Fault) -> Fault {
         Kind::Invalid | Kind::Unprocessable => Fault::of(FaultId::DebugFileUnusable, fault.message),
         _ => fault,
     }
-}
-
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, Fault> + Send + 'static) -> Result<T, Fault> {
-    tokio::task::spawn_blocking(work).await.map_err(panicked)?
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_model::{Fault, TenantId};
-use flamestore_storage::document::EditLocks;
+use flamestore_objstore::document::EditLocks;
 use futures::TryStreamExt;
 use tokio::sync::Mutex;
 

@@ -6,7 +6,7 @@ mod store;
 
 use std::time::Instant;
 
-use flamestore_api::{Ingester, PushedProfile, Reader};
+use flamestore_contract::{Ingester, PushedProfile, Reader};
 use flamestore_model::{LabelQuery, Labels, LabelsWanted, ProfileId, Select, StoredSeries, TenantId, TimeRange};
 use flamestore_pprof::NormalizeOptions;
 use flamestore_pprof::encode::PprofWriter;

@@ -6,7 +6,7 @@ mod store;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use flamestore_api::{Ingester, PushedProfile, Reader};
+use flamestore_contract::{Ingester, PushedProfile, Reader};
 use flamestore_engine::Engine;
 use flamestore_model::{Labels, ProfileId, ProfileType, Select, StoredSeries, TenantId, TimeRange, TreeQuery};
 use flamestore_pprof::NormalizeOptions;

@@ -6,8 +6,8 @@ mod store;
 
 use std::time::Instant;
 
-use flamestore_api::{Ingester, PushedProfile, Reader};
 use flamestore_clock::{Rng, SeededRng};
+use flamestore_contract::{Ingester, PushedProfile, Reader};
 use flamestore_model::{Labels, ProfileId, Select, StoredSeries, TenantId, TimeRange, TreeQuery};
 use flamestore_pprof::NormalizeOptions;
 use flamestore_pprof::encode::PprofWriter;

@@ -8,7 +8,7 @@ use flamestore_clock::Clock;
 use flamestore_index::{Index, hidden, part_of};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
-use flamestore_query::ReadObserver;
+use flamestore_scan::ReadObserver;
 use futures::{StreamExt, TryStreamExt};
 
 use crate::deleted::Deleted;

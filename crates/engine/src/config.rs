@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use flamestore_block::Pacing;
+use flamestore_tasks::Pacing;
 use flamestore_wal::WalOptions;
 
 #[derive(Debug, Clone)]

@@ -7,7 +7,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_api::{Presence, Pushed, PushedProfile};
+use flamestore_contract::{Presence, Pushed, PushedProfile};
 use flamestore_model::{Fault, FaultId, ProfileId, TenantId};
 use flamestore_recovery::{IdFiles, RecentIds};
 

@@ -4,17 +4,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{
-    Answer, AnswerSender, FoundSummary, Ingester, Presence, Pushed, PushedProfile, Query, Reader, produce,
-};
 use flamestore_block::Ulid;
 use flamestore_clock::{Clock, Rng};
+use flamestore_contract::{
+    Answer, AnswerSender, FoundSummary, Ingester, Presence, Pushed, PushedProfile, Query, Reader, produce,
+};
 use flamestore_index::{LocalStore, Snapshot};
 use flamestore_memory::Budget;
 use flamestore_model::{Fault, FaultId, ProfileId, Select, TenantId, TimeRange};
 use flamestore_objstore::Bucket;
-use flamestore_query::{ReadContext, ReadSnapshot};
 use flamestore_recovery::WriterRecord;
+use flamestore_scan::{ReadContext, ReadSnapshot};
 use futures::TryStreamExt;
 use parking_lot::RwLock;
 

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use flamestore_api::PushedProfile;
+use flamestore_contract::PushedProfile;
 use flamestore_memory::Budget;
 use flamestore_model::{Fault, ProfileId, StoredSeries, TenantId};
 use flamestore_pprof::Normalized;

@@ -13,13 +13,13 @@ use std::time::Duration;
 
 use fail::fail_point;
 use flamestore_block::{
-    Block, BlockMeta, DatasetInput, Pacing, ProfileInput, SeriesInput, Written, upload, write_block_counted,
+    Block, BlockMeta, DatasetInput, ProfileInput, SeriesInput, Written, upload, write_block_counted,
 };
 use flamestore_head::DatasetHead;
 use flamestore_memory::Reservation;
 use flamestore_model::{Fault, TenantId};
-use flamestore_query::blocking;
-use flamestore_symbols::Symbols;
+use flamestore_stacks::Symbols;
+use flamestore_tasks::{Pacing, blocking};
 use futures::StreamExt;
 
 use crate::cuts::Cuts;

@@ -6,8 +6,8 @@
 use std::path::Path;
 
 use flamestore_model::Fault;
-use flamestore_query::blocking;
 use flamestore_recovery::{CopyHeader, LogFolder, WriterRecord};
+use flamestore_tasks::blocking;
 use flamestore_wal::{Recovered, Wal};
 
 use crate::engine::Engine;

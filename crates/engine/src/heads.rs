@@ -3,13 +3,13 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use flamestore_api::PushedProfile;
+use flamestore_contract::PushedProfile;
 use flamestore_head::DatasetHead;
 use flamestore_memory::{Budget, Reservation};
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, FaultId, Fingerprint, Labels, Select, StoredSeries, TimeRange};
 use flamestore_pprof::Normalized;
-use flamestore_query::{Heads, SharedHead};
+use flamestore_scan::{Heads, SharedHead};
 use foldhash::fast::RandomState;
 use parking_lot::{Mutex, RwLock};
 

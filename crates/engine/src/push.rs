@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use flamestore_api::PushedProfile;
+use flamestore_contract::PushedProfile;
 use flamestore_head::{max_growth, max_growth_of_shared};
 use flamestore_memory::Reservation;
 use flamestore_model::{Fault, FaultId, Kind, StoredSeries, TenantId};
 use flamestore_pprof::{Normalized, declared_bytes, decode, normalize};
-use flamestore_query::blocking;
+use flamestore_tasks::blocking;
 
 use crate::budget::admit;
 use crate::epoch::{Epoch, Guard};

@@ -24,8 +24,8 @@
 //! represent it.
 
 use bytes::Bytes;
-use flamestore_api::PushedProfile;
 use flamestore_codec::wire::{put_varint, read_varint};
+use flamestore_contract::PushedProfile;
 use flamestore_model::annotation::MAX_ANNOTATIONS;
 use flamestore_model::{Annotation, Fault, Labels, ProfileId, StoredSeries, TenantId};
 use flamestore_pprof::{GROUP_ORDER, NormalizeOptions, Spy};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::Presence;
+use flamestore_contract::Presence;
 use flamestore_model::ProfileId;
 use flamestore_recovery::WriterRecord;
 use flamestore_wal::{LogDisk, SystemDisk};

@@ -12,8 +12,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
-use flamestore_api::PushedProfile;
 use flamestore_block::Ulid;
+use flamestore_contract::PushedProfile;
 use flamestore_memory::{Budget, Reservation};
 use flamestore_model::{Fault, Kind, ProfileId, TenantId};
 use flamestore_pprof::declared_bytes;

@@ -4,12 +4,12 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use flamestore_api::{Presence, PushedProfile};
 use flamestore_clock::Rng;
+use flamestore_contract::{Presence, PushedProfile};
 use flamestore_model::{Fault, Kind, TenantId};
 use flamestore_objstore::sealed;
-use flamestore_query::blocking;
 use flamestore_recovery::CopyHeader;
+use flamestore_tasks::blocking;
 use flamestore_wal::{Recovered, sync_dir};
 use serde::{Deserialize, Serialize};
 

@@ -13,7 +13,7 @@ use flamestore_index::hidden;
 use flamestore_memory::Budget;
 use flamestore_model::{Fault, TenantId, TimeRange};
 use flamestore_objstore::Bucket;
-use flamestore_query::{ReadContext, ReadSnapshot};
+use flamestore_scan::{ReadContext, ReadSnapshot};
 use flamestore_wal::Wal;
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::Notify;

@@ -16,8 +16,8 @@ use flamestore_index::writers::{PARALLEL_METAS, PARALLEL_TENANTS};
 use flamestore_index::{Index, Snapshot, registrations, retire};
 use flamestore_memory::Budget;
 use flamestore_model::{Fault, FaultId, Kind, ProfileId, TenantId};
-use flamestore_query::blocking;
 use flamestore_recovery::{CopyHeader, IdFiles, LogFolder, WriterRecord};
+use flamestore_tasks::blocking;
 use flamestore_wal::{Recovered, Segment};
 use futures::{StreamExt, TryStreamExt};
 
@@ -109,7 +109,10 @@ impl Engine {
         let mut found = self.recovery.others.find_logged(writer, ids).await;
         if let Ok(here) = self.lookup(ids).await {
             found.extend(
-                ids.iter().zip(here).filter(|(_, here)| *here == flamestore_api::Presence::Stored).map(|(id, _)| *id),
+                ids.iter()
+                    .zip(here)
+                    .filter(|(_, here)| *here == flamestore_contract::Presence::Stored)
+                    .map(|(id, _)| *id),
             );
         }
         found

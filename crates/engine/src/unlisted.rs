@@ -5,11 +5,12 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use flamestore_api::{AnswerSender, Query, Unlisted};
 use flamestore_block::{Block, Meta};
+use flamestore_contract::{AnswerSender, Query, Unlisted};
 use flamestore_index::{Snapshot as Listed, part_of};
 use flamestore_model::{Fault, FaultId, TenantId};
-use flamestore_query::{Heads, ReadSnapshot, blocking};
+use flamestore_scan::{Heads, ReadSnapshot};
+use flamestore_tasks::blocking;
 
 use crate::cuts::REST;
 use crate::engine::Engine;

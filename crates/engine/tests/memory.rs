@@ -4,16 +4,16 @@
 
 use std::sync::Arc;
 
-use flamestore_api::{Ingester, PushedProfile, Reader};
 use flamestore_block::BlockCache;
 use flamestore_clock::{ManualClock, SeededRng};
+use flamestore_contract::{Ingester, PushedProfile, Reader};
 use flamestore_engine::{Engine, EngineConfig, EngineParts, SilentEngineObserver};
 use flamestore_memory::{Budget, Usage};
 use flamestore_model::{Labels, ProfileId, ProfileType, Select, StoredSeries, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::Bucket;
 use flamestore_pprof::NormalizeOptions;
 use flamestore_pprof::encode::PprofWriter;
-use flamestore_query::{ReadConfig, ReadContext};
+use flamestore_scan::{ReadConfig, ReadContext};
 use peak_alloc::PeakAlloc;
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;

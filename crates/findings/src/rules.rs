@@ -12,7 +12,7 @@ use flamestore_limits::Limits;
 use flamestore_limits::recording_rule::RecordingRule;
 use flamestore_model::TenantId;
 use flamestore_objstore::Bucket;
-use flamestore_storage::document::{Document, EditLocks, settings_folder};
+use flamestore_objstore::document::{Document, EditLocks, settings_folder};
 
 pub fn rules_document<'a>(bucket: &'a Bucket, locks: &'a EditLocks, tenant: &'a TenantId) -> Document<'a> {
     Document { bucket, locks, tenant, folder: settings_folder, name: "recording-rules", what: "the recording rules" }

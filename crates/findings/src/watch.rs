@@ -14,8 +14,8 @@ use std::time::Duration;
 use flamestore_analysis::Queriers;
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
+use flamestore_objstore::document::{Document, EditLocks, settings_folder};
 use flamestore_server::Context;
-use flamestore_storage::document::{Document, EditLocks, settings_folder};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 

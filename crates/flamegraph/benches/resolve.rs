@@ -3,8 +3,8 @@
 
 use flamestore_flamegraph::{PprofMeta, ProfileMerge, Tree, TreeMerger};
 use flamestore_model::StackFilter;
-use flamestore_symbols::tables::NO_MAPPING;
-use flamestore_symbols::{Function, Line, Location, Symbols};
+use flamestore_stacks::tables::NO_MAPPING;
+use flamestore_stacks::{Function, Line, Location, Symbols};
 
 fn main() {
     divan::main();

@@ -2,8 +2,8 @@
 //! columns cause an error and not a panic.
 
 use flamestore_model::Fault;
-use flamestore_symbols::tables::{NO_MAPPING, ROOT};
-use flamestore_symbols::{Function, Line, Location, Mapping, Strings};
+use flamestore_stacks::tables::{NO_MAPPING, ROOT};
+use flamestore_stacks::{Function, Line, Location, Mapping, Strings};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use crate::profile_merge::{NONE, ProfileMerge, Tables};

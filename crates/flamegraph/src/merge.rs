@@ -5,9 +5,9 @@
 use std::hash::BuildHasher;
 
 use flamestore_model::StackFilter;
-use flamestore_symbols::tables::ROOT;
-use flamestore_symbols::wanted::wanted;
-use flamestore_symbols::{ChildIndex, FnTree, Strings, Symbols};
+use flamestore_stacks::tables::ROOT;
+use flamestore_stacks::wanted::wanted;
+use flamestore_stacks::{ChildIndex, FnTree, Strings, Symbols};
 use foldhash::fast::RandomState;
 use hashbrown::HashTable;
 use hashbrown::hash_table::Entry;
@@ -264,7 +264,7 @@ fn with_ancestors(parent: &[u32], mut is_marked: Vec<bool>) -> Vec<bool> {
 }
 
 /// Returns the sum of the stacks of each of the `nodes` function nodes. `fn_node` is
-/// [`flamestore_symbols::StackTree::fn_node`].
+/// [`flamestore_stacks::StackTree::fn_node`].
 // With `vec!`, the allocator gets new pages from the system, which costs more than clearing used ones.
 #[allow(clippy::slow_vector_initialization)]
 fn fold(stack_values: &[i64], fn_node: &[u32], nodes: usize) -> Vec<i64> {

@@ -15,8 +15,8 @@ mod tables;
 mod unnamed;
 
 use flamestore_model::StackFilter;
-use flamestore_symbols::tables::{NO_MAPPING, ROOT};
-use flamestore_symbols::{Location, Symbols};
+use flamestore_stacks::tables::{NO_MAPPING, ROOT};
+use flamestore_stacks::{Location, Symbols};
 use hashbrown::HashSet;
 
 pub use lines::{BinaryLines, FileLines};

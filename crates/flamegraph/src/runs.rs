@@ -12,7 +12,7 @@ use std::collections::BinaryHeap;
 use std::io::{self, BufRead, ErrorKind, Read, Write};
 
 use flamestore_codec::wire::put_varint;
-use flamestore_symbols::tables::ROOT;
+use flamestore_stacks::tables::ROOT;
 
 use crate::children::Children;
 use crate::merge::TreeMerger;

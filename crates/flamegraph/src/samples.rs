@@ -1,9 +1,9 @@
 //! The samples of single profiles, merged by function name within each profile.
 
 use flamestore_model::{Labels, StackFilter};
-use flamestore_symbols::Symbols;
-use flamestore_symbols::tables::ROOT;
-use flamestore_symbols::wanted::wanted;
+use flamestore_stacks::Symbols;
+use flamestore_stacks::tables::ROOT;
+use flamestore_stacks::wanted::wanted;
 use serde::{Deserialize, Serialize};
 
 use crate::merge::TreeMerger;

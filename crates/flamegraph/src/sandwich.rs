@@ -1,6 +1,6 @@
 //! The sandwich view: one function with its callers and callees.
 
-use flamestore_symbols::tables::ROOT;
+use flamestore_stacks::tables::ROOT;
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 

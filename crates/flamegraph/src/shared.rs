@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use flamestore_model::StackFilter;
-use flamestore_symbols::Symbols;
+use flamestore_stacks::Symbols;
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 use parking_lot::RwLock;

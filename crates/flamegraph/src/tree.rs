@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 
 use flamestore_model::frame::function_of;
-use flamestore_symbols::tables::{ROOT, push, reserve};
-use flamestore_symbols::{ChildIndex, Strings};
+use flamestore_stacks::tables::{ROOT, push, reserve};
+use flamestore_stacks::{ChildIndex, Strings};
 use hashbrown::HashMap;
 
 /// The name of nodes that stand for truncated siblings. User interfaces check for this exact name. A function may have

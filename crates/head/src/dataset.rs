@@ -4,7 +4,7 @@
 
 use flamestore_model::{Annotation, Fault, Fingerprint, Labels, ProfileId, StoredSeries, TimeRange};
 use flamestore_pprof::{Group, Normalized, Profile};
-use flamestore_symbols::{Interner, Symbols};
+use flamestore_stacks::{Interner, Symbols};
 
 use crate::annotations::AnnotationLists;
 use crate::samples::{SampleBuffers, SampleStore, SamplesRef};

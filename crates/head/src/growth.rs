@@ -3,7 +3,7 @@
 use flamestore_model::StoredSeries;
 use flamestore_pprof::profile::Location;
 use flamestore_pprof::{NO_MAPPING, Normalized, Profile};
-use flamestore_symbols::tables::max_capacity;
+use flamestore_stacks::tables::max_capacity;
 
 /// Memory per row of the tree of stacks: three ids, and one in the copy while a column grows.
 const STACK_ROW_BYTES: usize = 16;
@@ -19,7 +19,7 @@ const MAPPING_BYTES: usize = 192;
 /// Memory for the name of a location without lines, in addition to the name of its binary.
 const ADDRESS_BYTES: usize = 96;
 /// Memory per sample of the profile, for the hash of its stack, for buffers, and for the indexes of both trees: only the
-/// first new node of a stack can be in them (see [`flamestore_symbols::ChildIndex`]).
+/// first new node of a stack can be in them (see [`flamestore_stacks::ChildIndex`]).
 const SAMPLE_BYTES: usize = 160;
 /// Memory per sample of each series, for the ids of the stack, span and trace and for the value.
 const STORED_SAMPLE_BYTES: usize = 72;

@@ -7,7 +7,7 @@ use crate::arena::{Arena, At};
 /// The samples of one profile, as columns of equal length. A stack may occur several times with different spans.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Samples<'a> {
-    /// Ids in the dataset's [`flamestore_symbols::StackTree`].
+    /// Ids in the dataset's [`flamestore_stacks::StackTree`].
     pub stacks: &'a [u32],
     /// Never 0.
     pub values: Values<'a>,

@@ -9,7 +9,7 @@ use flamestore_flamegraph::{ProfileMerge, SampleCollector, TreeMerger};
 use flamestore_model::{
     Annotation, Filter, LabelsRef, Note, Point, Select, SeriesPoints, TimeRange, TreeQuery, Values,
 };
-use flamestore_symbols::wanted::wanted;
+use flamestore_stacks::wanted::wanted;
 
 use crate::dataset::DatasetHead;
 use crate::samples::Samples;

@@ -4,7 +4,7 @@ use flamestore_model::labels::names;
 use flamestore_model::{
     Fault, Filter, Fingerprint, Labels, LabelsRef, PackedLabels, ProfileId, StoredSeries, TimeRange,
 };
-use flamestore_symbols::tables::push;
+use flamestore_stacks::tables::push;
 use hashbrown::HashTable;
 
 use crate::annotations::ListId;

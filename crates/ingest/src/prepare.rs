@@ -3,17 +3,17 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use flamestore_api::PushedProfile;
 use flamestore_clock::{Clock, Rng};
+use flamestore_contract::PushedProfile;
 use flamestore_formats::Arrival;
 use flamestore_limits::{HumanDuration, Limits};
+use flamestore_memory::{DecodeReservation, ReadAttempt, RequestBudget, UploadSize};
 use flamestore_model::labels::names;
 use flamestore_model::{Discard, Fault, FaultId};
 use flamestore_pprof::{
     Dropped, NormalizeOptions, Normalized, Profile, ProfileLimits, Repairs, Spy, check, declared_bytes, decode,
     normalize, repair, with_duration,
 };
-use flamestore_rpc::{DecodeReservation, ReadAttempt, RequestBudget, UploadSize};
 
 use crate::labels::SeriesLabels;
 use crate::left_out::LeftOut;

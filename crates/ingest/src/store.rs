@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use flamestore_api::{Ingester, Pushed};
 use flamestore_clock::{Clock, Rng};
+use flamestore_contract::{Ingester, Pushed};
 use flamestore_limits::Overrides;
+use flamestore_memory::RequestBudget;
 use flamestore_model::{Kind, TenantId};
-use flamestore_rpc::RequestBudget;
 
 use crate::prepare::{PreparedProfile, Preparer};
 use crate::size::check_total;

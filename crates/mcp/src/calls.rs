@@ -3,9 +3,9 @@
 use std::cmp::Reverse;
 
 use flamestore_analysis::quantities::WeightedTree;
-use flamestore_api::blocking;
 use flamestore_flamegraph::{FunctionTable, Half, HalfNode, Sandwich};
 use flamestore_model::Fault;
+use flamestore_tasks::blocking;
 
 use crate::arguments::Arguments;
 use crate::functions::all_names;

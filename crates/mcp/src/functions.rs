@@ -4,10 +4,10 @@ use std::cmp::Reverse;
 
 use flamestore_analysis::quantities::WeightedTree;
 use flamestore_analysis::search::Search;
-use flamestore_api::blocking;
 use flamestore_flamegraph::{FunctionTable, FunctionTableRow};
 use flamestore_model::Fault;
 use flamestore_model::frame::unnamed_binary;
+use flamestore_tasks::blocking;
 
 use crate::arguments::Arguments;
 use crate::links::pair;

@@ -27,7 +27,7 @@ use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use flamestore_analysis::{Caller, Queriers};
 use flamestore_model::Fault;
-use flamestore_rpc::{Access, HttpRoutes, RequestBudget, Tenants, plain_message, plain_response, read_body};
+use flamestore_rpc::{Access, HttpRoutes, Tenants, plain_message, plain_response, read_body};
 use flamestore_server::Context;
 use futures::FutureExt;
 use http::HeaderValue;
@@ -72,7 +72,7 @@ async fn serve(State((context, queriers)): State<(Arc<Context>, Arc<dyn Queriers
             report: parts.extensions.get().cloned().unwrap_or_default(),
             ..Caller::new(queriers, tenants.all())
         };
-        let body = read_body(&parts.headers, body, MAX_BODY_BYTES, &RequestBudget::of(&parts.extensions)).await?;
+        let body = read_body(&parts, body, MAX_BODY_BYTES).await?;
         let links = Links::of(&context, &parts, tenants.all());
         // `now` is a whole second, so that the times in answers are short.
         let now_ms = (caller.limits.now_ms / 1000 + 1) * 1000;

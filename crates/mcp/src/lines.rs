@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 
 use flamestore_analysis::lines::{Build, LineReport, LinesRequest, SourceFile, SourceLine};
 use flamestore_analysis::quantities::{WeightedTree, without_end};
-use flamestore_api::blocking;
 use flamestore_flamegraph::FunctionTable;
 use flamestore_model::Fault;
 use flamestore_model::frame::without_position;
+use flamestore_tasks::blocking;
 
 use crate::arguments::Arguments;
 use crate::functions::all_names;

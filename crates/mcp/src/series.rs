@@ -1,11 +1,11 @@
 //! The tool `series`.
 
 use flamestore_analysis::quantities::QuantitiesRequest;
-use flamestore_api::blocking;
 use flamestore_flamegraph::FunctionTable;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantityPoint, QuantitySeries};
 use flamestore_model::time_text::rfc3339;
 use flamestore_model::{Fault, FrameFilter, FramePatterns};
+use flamestore_tasks::blocking;
 
 use crate::arguments::Arguments;
 use crate::functions::all_names;

@@ -19,6 +19,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use bytes::{Bytes, BytesMut};
 use flamestore_model::Fault;
+use flamestore_tasks::{blocking, try_blocking};
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 use quick_cache::{DefaultHashBuilder, Lifecycle, OptionsBuilder, Weighter};
@@ -84,9 +85,7 @@ impl DiskCache {
                 Fault::invalid(format!("the disk cache cannot use the directory {}", dir.display())).caused_by(e)
             }
         };
-        let opened = tokio::task::spawn_blocking(move || Inner::open(&dir, max_bytes.max(MIN_BYTES)).map_err(refuse));
-        let inner =
-            opened.await.map_err(|e| Fault::internal("the task that opens the disk cache panicked").caused_by(e))??;
+        let inner = try_blocking(move || Inner::open(&dir, max_bytes.max(MIN_BYTES)).map_err(refuse)).await?;
         Ok(DiskCache { inner: Arc::new(inner) })
     }
 
@@ -143,13 +142,13 @@ impl DiskCache {
         }
         let existing: HashSet<u64> = existing.await?.iter().map(|folder| folder_hash(folder)).collect();
         let inner = self.inner.clone();
-        let deleting = tokio::task::spawn_blocking(move || {
+        blocking(move || {
             for id in pages.into_iter().filter(|id| !existing.contains(&(*id as u64))) {
                 inner.table.remove(&id);
                 inner.folder.remove(id);
             }
-        });
-        deleting.await.map_err(|e| Fault::internal("a task that cleans the disk cache panicked").caused_by(e))
+        })
+        .await
     }
 
     fn sort(&self, object: &Immutable, pages: &[u64]) -> PageSources {
@@ -182,10 +181,9 @@ impl DiskCache {
             return Ok(Vec::new());
         }
         let (inner, of) = (self.inner.clone(), object.clone());
-        let read = tokio::task::spawn_blocking(move || {
-            kept.into_iter().map(|(page, id)| (page, inner.take(&of, page, id))).collect::<Vec<_>>()
-        });
-        let read = read.await.map_err(|e| Fault::internal("a task that reads the disk cache panicked").caused_by(e))?;
+        let read =
+            blocking(move || kept.into_iter().map(|(page, id)| (page, inner.take(&of, page, id))).collect::<Vec<_>>());
+        let read = read.await?;
         let mut sound = Vec::with_capacity(read.len());
         for (page, found) in read {
             match (found, bucket.account()) {

@@ -18,6 +18,7 @@ mod request_slots;
 pub mod azure;
 pub mod conformance;
 pub mod disk_cache;
+pub mod document;
 pub mod environment;
 pub mod faulty;
 pub mod gcs;

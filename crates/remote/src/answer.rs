@@ -1,7 +1,7 @@
 //! Encodes and decodes answers to queries.
 
 use bytes::Bytes;
-use flamestore_api::{Answer, AnswerPart, QueryResult, pack, unpack};
+use flamestore_contract::{Answer, AnswerPart, QueryResult, pack, unpack};
 use flamestore_flamegraph::columns::{ProfileColumns, TreeColumns};
 use flamestore_flamegraph::heatmap::{Observation, ObservedSeries};
 use flamestore_flamegraph::{ProfileMerge, SampleTable, Tree};
@@ -9,8 +9,8 @@ use flamestore_model::{
     Annotation, Cost, Fault, LabelSet, Note, Point, ProfileId, QueryCost, Reads, SeriesPoints, TimeRange,
 };
 use flamestore_proto::flamestore::internal::v1 as wire;
-use flamestore_symbols::tables::NO_MAPPING;
-use flamestore_symbols::{Function, Line, Location, Mapping};
+use flamestore_stacks::tables::NO_MAPPING;
+use flamestore_stacks::{Function, Line, Location, Mapping};
 use wire::read_answer::Result as WireResult;
 
 use crate::strings::{self, Table, fixed, malformed};

@@ -6,14 +6,13 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use flamestore_api::{AnswerPart, AnswerSender, Health, Lookup, Presence, Query, Reader, Scope, UnreadableBlock};
+use flamestore_contract::{AnswerPart, AnswerSender, Health, Lookup, Presence, Query, Reader, Scope, UnreadableBlock};
 use flamestore_flamegraph::budget;
 use flamestore_ingest::{Upload, UploadResult};
-use flamestore_memory::{Budget, Reservation};
+use flamestore_memory::{Budget, RequestBudget, Reservation};
 use flamestore_model::{Fault, FaultId, ProfileId, TenantId};
 use flamestore_proto::flamestore::internal::v1 as wire;
 use flamestore_ring::Member;
-use flamestore_rpc::RequestBudget;
 use flamestore_telemetry::traces;
 use flamestore_trust::ClusterSecret;
 use prost::Message;

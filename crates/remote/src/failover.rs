@@ -3,7 +3,7 @@
 use std::slice;
 use std::time::Duration;
 
-use flamestore_api::{AnswerPart, AnswerSender, AnswerStream, Query, Scope, next_part, produce};
+use flamestore_contract::{AnswerPart, AnswerSender, AnswerStream, Query, Scope, next_part, produce};
 use flamestore_model::{Fault, TenantId};
 use flamestore_ring::{Member, Role};
 use futures::FutureExt;

@@ -4,13 +4,12 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use flamestore_api::{
+use flamestore_contract::{
     Answer, AnswerSender, BlockRef, Health, Lookup, Presence, Query, Reader, Scope, Unlisted, UnreadableBlock,
 };
 use flamestore_ingest::{Upload, UploadResult};
-use flamestore_memory::Budget;
+use flamestore_memory::{Budget, RequestBudget};
 use flamestore_model::{Fault, FaultId, ProfileId, TenantId};
-use flamestore_rpc::RequestBudget;
 
 use crate::peer::{Outcome, Peer, RunOutput};
 

@@ -1,7 +1,7 @@
 //! Encodes and decodes lookups of profile ids and their results.
 
 use bytes::Bytes;
-use flamestore_api::{Lookup, Presence};
+use flamestore_contract::{Lookup, Presence};
 use flamestore_model::{Fault, ProfileId};
 use flamestore_proto::flamestore::internal::v1 as wire;
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use async_trait::async_trait;
-use flamestore_api::{Answer, AnswerPart, AnswerSender, AnswerStream, Query, QueryResult, Reader, Scope, produce};
+use flamestore_contract::{Answer, AnswerPart, AnswerSender, AnswerStream, Query, QueryResult, Reader, Scope, produce};
 use flamestore_flamegraph::SampleTable;
 use flamestore_model::{Fault, FaultId, Matcher, Select, TenantId, TimeRange, TreeQuery};
 use futures::TryStreamExt;

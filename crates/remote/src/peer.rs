@@ -2,12 +2,11 @@
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use flamestore_api::{Answer, AnswerSender, Health, Lookup, Presence, Query, Scope, UnreadableBlock};
+use flamestore_contract::{Answer, AnswerSender, Health, Lookup, Presence, Query, Scope, UnreadableBlock};
 use flamestore_ingest::{Upload, UploadResult};
-use flamestore_memory::Reservation;
+use flamestore_memory::{RequestBudget, Reservation};
 use flamestore_model::{Fault, FaultId, Kind, ProfileId, TenantId};
 use flamestore_ring::Role;
-use flamestore_rpc::RequestBudget;
 
 /// Calls fail with `PartUnreachable` if the member does not respond or lacks the role.
 #[async_trait]
@@ -20,7 +19,7 @@ pub trait Peer: Send + Sync {
         budget: &RequestBudget,
     ) -> Outcome<Vec<UploadResult>>;
 
-    /// Runs queries in the role that `scope` belongs to, like [`Reader::read`](flamestore_api::Reader::read). Dropping the
+    /// Runs queries in the role that `scope` belongs to, like [`Reader::read`](flamestore_contract::Reader::read). Dropping the
     /// future cancels them.
     async fn read(&self, tenant: &TenantId, scope: &Scope, queries: &[Query], out: &AnswerSender) -> Result<(), Fault>;
 

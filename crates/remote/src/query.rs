@@ -1,6 +1,8 @@
 //! Encodes and decodes queries and their scopes.
 
-use flamestore_api::{BlockRef, DeletedProfiles, QuantityQuery, Query, Scope, SeriesQuery, Unlisted, pack, unpack};
+use flamestore_contract::{
+    BlockRef, DeletedProfiles, QuantityQuery, Query, Scope, SeriesQuery, Unlisted, pack, unpack,
+};
 use flamestore_model::{
     Fault, FrameFilter, FramePatterns, LabelQuery, LabelsWanted, MatchOp, Matcher, ProfileId, ProfileType, Select,
     Selector, StackFilter, TimeRange, TreeQuery,
@@ -209,7 +211,7 @@ pub fn scope_from_wire(scope: Option<WireScope>) -> Result<Scope, Fault> {
 
 #[cfg(test)]
 mod tests {
-    use flamestore_api::QuantitySteps;
+    use flamestore_contract::QuantitySteps;
     use flamestore_flamegraph::series::Grid;
     use flamestore_model::{Labels, Point, SeriesPoints};
 

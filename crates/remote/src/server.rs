@@ -4,12 +4,11 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use flamestore_api::{AnswerPart, Health, Query, Scope, UnreadableBlock, produce, whole};
-use flamestore_memory::Reservation;
+use flamestore_contract::{AnswerPart, Health, Query, Scope, UnreadableBlock, produce, whole};
+use flamestore_memory::{DecodeBudget, Reservation};
 use flamestore_model::{Fault, TenantId};
 use flamestore_proto::flamestore::internal::v1 as wire;
-use flamestore_query::QueryQueue;
-use flamestore_rpc::DecodeBudget;
+use flamestore_tasks::QueryQueue;
 use flamestore_telemetry::traces;
 use futures::stream::{self, BoxStream};
 use futures::{Stream, StreamExt, TryStreamExt};

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use flamestore_model::{Fault, Label, LabelSet, Labels};
 use flamestore_proto::flamestore::internal::v1 as wire;
-use flamestore_symbols::Strings;
+use flamestore_stacks::Strings;
 
 /// Collects the strings of a message. Id 0 is the empty string.
 #[derive(Default)]

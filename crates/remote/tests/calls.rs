@@ -6,15 +6,14 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{Answer, AnswerPart, AnswerSender, Query, QueryResult, Reader, Scope, next_part, produce};
 use flamestore_clock::SystemClock;
 use flamestore_config::security::{ClusterSection, SecretMode};
-use flamestore_memory::Budget;
+use flamestore_contract::{Answer, AnswerPart, AnswerSender, Query, QueryResult, Reader, Scope, next_part, produce};
+use flamestore_memory::{Budget, DecodeBudget, RequestBudget};
 use flamestore_model::{Fault, FaultId, LabelSet, Select, TenantId, TimeRange, TreeQuery};
-use flamestore_query::QueryQueue;
 use flamestore_remote::{Failover, LocalRoles, Outcome, Peer, Peers, StoreServer, TcpNetwork, Timeouts};
 use flamestore_ring::{Member, PROTOCOL, Role};
-use flamestore_rpc::{DecodeBudget, RequestBudget};
+use flamestore_tasks::QueryQueue;
 use flamestore_trust::ClusterSecret;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot};

@@ -7,16 +7,17 @@ use std::task::{Context, Poll, ready};
 
 use axum::body::Body;
 use bytes::{Bytes, BytesMut};
+use flamestore_memory::RequestBudget;
 use flamestore_model::{Fault, Kind};
 use futures::stream::BoxStream;
-use http::HeaderMap;
 use http::header::CONTENT_LENGTH;
+use http::request::Parts;
+use http::{Extensions, HeaderMap};
 use http_body::Frame;
 use http_body_util::BodyExt;
 use parking_lot::Mutex;
 use tonic::Status;
 
-use crate::decode_budget::RequestBudget;
 use crate::encoding::{Encoding, Target};
 use crate::errors::to_status;
 use crate::gzip::too_large;
@@ -51,18 +52,19 @@ pub(crate) fn declared_size(headers: &HeaderMap) -> Option<usize> {
     headers.get(CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
 }
 
+/// Returns the budget that the router has attached to a request.
+pub fn request_budget(extensions: &Extensions) -> RequestBudget {
+    extensions.get::<RequestBudget>().cloned().unwrap_or_default()
+}
+
 /// Reads the whole body of a plain HTTP request and inflates it according to `Content-Encoding`, within the memory
 /// budget of the request.
 ///
 /// # Errors
 /// `TooLarge` if the body has more than `cap` bytes before or after inflating, `Unimplemented` for unknown encodings,
 /// `Invalid` or `TimedOut` if the body is incomplete, and `Unavailable` if the budget stays exhausted.
-pub async fn read_body(
-    headers: &HeaderMap,
-    body: Body,
-    cap: usize,
-    request_budget: &RequestBudget,
-) -> Result<Bytes, Fault> {
+pub async fn read_body(parts: &Parts, body: Body, cap: usize) -> Result<Bytes, Fault> {
+    let (headers, request_budget) = (&parts.headers, &request_budget(&parts.extensions));
     let encoding = Encoding::of(headers)?;
     let bytes = read_all(body, declared_size(headers), cap).await?;
     if encoding == Encoding::Identity {

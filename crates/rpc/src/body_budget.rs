@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use bytes::Bytes;
+use flamestore_memory::overdraft::{Grant, Overdraft};
 use flamestore_memory::{Budget, Reservation};
 use flamestore_model::{Fault, FaultId};
 use futures::FutureExt;
@@ -14,8 +15,6 @@ use futures::future::BoxFuture;
 use http_body::{Frame, SizeHint};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-
-use crate::overdraft::{Grant, Overdraft};
 
 /// Number of bytes at the start of each body that are not counted. Most bodies are smaller, and the number of
 /// connections is limited.
@@ -42,7 +41,7 @@ impl BodyBudget {
     /// Like [`BodyBudget::new`], and also counts the memory in a budget of the process.
     pub fn within(counted: &Budget, max_bytes: usize, max_wait: Duration) -> Arc<Self> {
         let max_bytes = max_bytes.clamp(1, Semaphore::MAX_PERMITS);
-        let (memory, overdraft) = (Arc::new(Semaphore::new(max_bytes)), Overdraft::new());
+        let (memory, overdraft) = (Arc::new(Semaphore::new(max_bytes)), Overdraft::default());
         Arc::new(BodyBudget { memory, overdraft, max_bytes, max_wait, counted: counted.clone() })
     }
 

@@ -20,8 +20,7 @@ use http_body_util::BodyExt;
 use tonic::{Code, Status};
 use tower::Service;
 
-use crate::body::{MESSAGE, PREFIX_BYTES, PrefixedMessage, declared_size, framed, read_all};
-use crate::decode_budget::RequestBudget;
+use crate::body::{MESSAGE, PREFIX_BYTES, PrefixedMessage, declared_size, framed, read_all, request_budget};
 use crate::dispatch::{Inner, NoSuchService, not_found};
 use crate::encoding::{Encoding, SUPPORTED, Target};
 use crate::errors::{connect_response, empty_response, forward_metadata, to_status};
@@ -160,7 +159,7 @@ async fn as_grpc(inner: &Inner, method: &Method, codec: Codec, request: Request<
         (Codec::Proto, Some(size)) if !packed => Body::new(PrefixedMessage::new(size, body, cap)?),
         _ => {
             let bytes = read_all(body, size, cap).await?;
-            let request_budget = RequestBudget::of(&parts.extensions);
+            let request_budget = request_budget(&parts.extensions);
             match codec {
                 Codec::Proto if packed => {
                     let target = Target { prefix_len: PREFIX_BYTES, cap, memory_per_byte: MESSAGE };

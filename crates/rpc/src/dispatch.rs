@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use flamestore_clock::Clock;
+use flamestore_memory::DecodeBudget;
 use flamestore_model::{Fault, QueryReport};
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -21,7 +22,6 @@ use tower::Service;
 use crate::body::declared_size;
 use crate::body_budget::{BodyBudget, FREE_BYTES};
 use crate::caps::BodyCaps;
-use crate::decode_budget::DecodeBudget;
 use crate::errors::{connect_response, plain_response, text_response, to_status};
 use crate::gate::{Gate, Requester, challenge, is_browser};
 use crate::internal::{self, is_internal};

@@ -1,11 +1,11 @@
 //! Compression of requests and responses.
 
 use bytes::Bytes;
+use flamestore_memory::{ReadAttempt, RequestBudget, UploadSize};
 use flamestore_model::{Fault, Kind};
 use http::header::{ACCEPT_ENCODING, CONTENT_ENCODING};
 use http::{HeaderMap, HeaderValue};
 
-use crate::decode_budget::{ReadAttempt, RequestBudget, UploadSize};
 use crate::{gzip, zstandard};
 
 /// Minimum size of compressed responses. Smaller ones fit in one packet without compression.

@@ -14,8 +14,7 @@ use tonic::Status;
 use tonic_web::GrpcWebLayer;
 use tower::{Layer, Service, service_fn};
 
-use crate::body::{EndReason, LimitedMessage, MESSAGE, PREFIX_BYTES, framed};
-use crate::decode_budget::RequestBudget;
+use crate::body::{EndReason, LimitedMessage, MESSAGE, PREFIX_BYTES, framed, request_budget};
 use crate::dispatch::Inner;
 use crate::encoding::{Encoding, Target};
 use crate::errors::{name, to_status};
@@ -123,7 +122,7 @@ async fn unpacked(request: Request<Body>, encoding: Encoding, cap: usize) -> Res
         return Ok(Request::from_parts(parts, Body::from(whole)));
     }
     let target = Target { prefix_len: PREFIX_BYTES, cap, memory_per_byte: MESSAGE };
-    let request_budget = RequestBudget::of(&parts.extensions);
+    let request_budget = request_budget(&parts.extensions);
     let body = match encoding.inflate_in(&request_budget, whole.slice(PREFIX_BYTES..), target, Ok).await {
         Ok(message) => framed(message, cap).map_err(to_status)?,
         Err(fault) if fault.kind == Kind::Invalid && encoding == Encoding::Gzip => Body::from(whole),

@@ -15,7 +15,6 @@
 
 pub mod body_budget;
 pub mod caps;
-pub mod decode_budget;
 pub mod errors;
 mod internal;
 pub mod json;
@@ -38,17 +37,15 @@ mod gzip;
 mod health;
 mod methods;
 mod origin;
-mod overdraft;
 mod paths;
 mod route_table;
 mod routes;
 mod zstandard;
 
 pub use accept::Capabilities;
-pub use body::{fault_in, read_body, stream_body};
+pub use body::{fault_in, read_body, request_budget, stream_body};
 pub use body_budget::BodyBudget;
 pub use caps::BodyCaps;
-pub use decode_budget::{DecodeBudget, DecodeReservation, ReadAttempt, RequestBudget, UploadSize};
 pub use dispatch::ProcessService;
 pub use encoding::accepts_encoding;
 pub use errors::{plain_message, plain_response, to_status};

@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_clock::{Clock, SystemClock};
+use flamestore_memory::DecodeBudget;
 use flamestore_model::Fault;
 use tonic_health::pb::health_server::HealthServer;
 
 use crate::body_budget::BodyBudget;
 use crate::caps::BodyCaps;
-use crate::decode_budget::DecodeBudget;
 use crate::dispatch::{Inner, ProcessService, no_such_service};
 use crate::gate::Gate;
 use crate::health::AlwaysServing;

@@ -10,6 +10,7 @@ mod disk_cache;
 mod forget;
 #[cfg(feature = "failpoints")]
 mod halt;
+pub mod listeners;
 mod membership;
 mod memory;
 mod metrics;
@@ -19,6 +20,7 @@ mod pages;
 mod ports;
 mod process;
 mod program;
+pub mod ready;
 mod refusals;
 mod reload;
 mod ring_metrics;

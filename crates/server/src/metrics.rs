@@ -9,14 +9,15 @@ use flamestore_clock::Clock;
 use flamestore_debuginfo::{DebuginfoObserver, DownloadResult, Quality, Uploaded};
 use flamestore_model::{Fault, Reads, TenantId};
 use flamestore_objstore::{BucketCall, BucketOperation};
-use flamestore_query::{QueueObserver, ReadObserver};
 use flamestore_rpc::{ObservedRequest, RequestObserver};
-use flamestore_service::OpenConnections;
+use flamestore_scan::ReadObserver;
+use flamestore_tasks::QueueObserver;
 use flamestore_telemetry::metrics::gauge;
 use flamestore_telemetry::metrics::objstore::{BucketMetrics, Operation};
 use flamestore_telemetry::{Metrics, Traces};
 
 use crate::context::Context;
+use crate::listeners::OpenConnections;
 use crate::memory::Memory;
 use crate::node::TICK;
 

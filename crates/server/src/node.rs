@@ -4,13 +4,14 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::listeners::PortServices;
+use crate::ready::{Condition, Readiness};
 use flamestore_config::Config;
 use flamestore_model::{Fault, Kind};
 use flamestore_objstore::self_test;
 use flamestore_remote::no_member;
 use flamestore_ring::{MemberState, Role};
 use flamestore_rpc::ProcessService;
-use flamestore_service::{Condition, PortServices, Readiness};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use flamestore_config::config::OutboundSection;
 use flamestore_model::Fault;
-use flamestore_query::blocking;
+use flamestore_tasks::blocking;
 use flamestore_trust::{Cas, ServerTrust};
 use http::header::LOCATION;
 use reqwest::redirect::Policy;

@@ -10,6 +10,7 @@ use flamestore_limits::Overrides;
 use flamestore_memory::{Budget, Reservation};
 use flamestore_model::{Fault, FaultId};
 use flamestore_rpc::{Access, HttpRoutes, Requester, Tenants, plain_response};
+use flamestore_tasks::try_blocking;
 use flamestore_telemetry::Metrics;
 use flamestore_telemetry::self_profile::{SelfProfiler, parse_seconds};
 use http::HeaderMap;
@@ -158,9 +159,9 @@ async fn cpu_profile(State(pages): State<Arc<Pages>>, RawQuery(query): RawQuery)
         let reserved = pages.reserve_profile()?;
         let running = pages.profiler.start_cpu()?;
         tokio::time::sleep(seconds).await;
-        let taken = tokio::task::spawn_blocking(move || running.finish()).await;
+        let taken = try_blocking(move || running.finish()).await;
         pages.keep_profiler_memory(reserved);
-        taken.map_err(|e| Fault::internal("the profile could not be taken").caused_by(e))?
+        taken
     };
     pprof("profile", profile.await)
 }
@@ -169,9 +170,7 @@ async fn heap_profile(State(pages): State<Arc<Pages>>) -> Response {
     let taken = async {
         let _reserved = pages.reserve_profile()?;
         let taking = pages.clone();
-        tokio::task::spawn_blocking(move || taking.profiler.heap())
-            .await
-            .map_err(|e| Fault::internal("the profile could not be taken").caused_by(e))?
+        try_blocking(move || taking.profiler.heap()).await
     };
     pprof("heap", taken.await)
 }

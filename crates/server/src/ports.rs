@@ -6,8 +6,8 @@ use std::time::Duration;
 use flamestore_config::security::AdminMode;
 use flamestore_config::{Config, Role};
 use flamestore_model::Fault;
-use flamestore_service::{AdminPort, ExtraPort, ListenerConfig};
 
+use crate::listeners::{AdminPort, ExtraPort, ListenerConfig};
 use crate::trust::Trust;
 
 /// Returns the configuration of the public port, the gRPC port, and the enabled ports for OTLP and for operators.

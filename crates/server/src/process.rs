@@ -7,7 +7,7 @@ use flamestore_config::Config;
 use flamestore_model::Fault;
 use flamestore_remote::TcpNetwork;
 use flamestore_ring::{SwimGossip, host_name};
-use flamestore_service::{Listeners, PortServices};
+use flamestore_tasks::blocking;
 use flamestore_telemetry::{TraceSettings, Traces};
 use flamestore_wal::SystemDisk;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -15,6 +15,7 @@ use tokio_util::sync::CancellationToken;
 use tower::Layer;
 
 use crate::context::Host;
+use crate::listeners::{Listeners, PortServices};
 use crate::node::Node;
 use crate::role::RoleSpec;
 use crate::runtime::Runtime;
@@ -83,7 +84,7 @@ async fn serve(
     let stopped = node.run(stop, drain).await;
     let traces = context.traces.clone();
     // Runs on the blocking pool, because it sends the remaining traces synchronously.
-    let _ = tokio::task::spawn_blocking(move || traces.stop()).await;
+    let _ = blocking(move || traces.stop()).await;
     tracing::info!(cut_connections, "stopped");
     stopped
 }
@@ -102,7 +103,7 @@ async fn host(config: &Config, listeners: &Listeners, trust: &Trust, clock: Arc<
     Ok(Host {
         clock,
         rng,
-        open_bucket: Box::new(flamestore_storage::open),
+        open_bucket: Box::new(flamestore_bucket_config::open),
         network: Arc::new(network),
         disk: Arc::new(SystemDisk),
         gossip,

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use flamestore_config::RuntimeFiles;
 use flamestore_config::runtime::Reload;
 use flamestore_model::Fault;
-use flamestore_query::blocking;
+use flamestore_tasks::blocking;
 use parking_lot::Mutex;
 
 use crate::context::Context;

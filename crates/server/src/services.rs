@@ -3,6 +3,8 @@
 use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 
+use crate::listeners::PortServices;
+use crate::ready::Readiness;
 use axum::Json;
 use flamestore_config::Config;
 use flamestore_config::security::AdminMode;
@@ -11,7 +13,6 @@ use flamestore_remote::StoreServer;
 use flamestore_rpc::{
     Access, BodyBudget, DeclaredRoute, Gate, HttpRoutes, OwnOrigins, ProcessService, Router, Tenancy,
 };
-use flamestore_service::{PortServices, Readiness};
 use serde_json::{Value, json};
 
 use crate::context::Context;

@@ -10,8 +10,7 @@ use flamestore_auth::{AccessRole, AuthMethod, Principal, SESSION_LIFETIME, Tenan
 use flamestore_config::Config;
 use flamestore_model::{Fault, Kind};
 use flamestore_rpc::{
-    Access, Connection, Gate, HttpRoutes, PathPrefix, RequestBudget, SESSION_COOKIE, challenge, plain_response,
-    read_body,
+    Access, Connection, Gate, HttpRoutes, PathPrefix, SESSION_COOKIE, challenge, plain_response, read_body,
 };
 use http::header::{CACHE_CONTROL, ORIGIN, SET_COOKIE};
 use http::request::Parts;
@@ -57,7 +56,7 @@ async fn log_in(State(sessions): State<Arc<Sessions>>, request: Request) -> Resp
     let (parts, body) = request.into_parts();
     let checked = async {
         let gate = sessions.gate.as_ref().ok_or_else(|| Fault::invalid("there is no login without auth.file"))?;
-        let body = read_body(&parts.headers, body, MAX_LOGIN_BYTES, &RequestBudget::of(&parts.extensions)).await?;
+        let body = read_body(&parts, body, MAX_LOGIN_BYTES).await?;
         // The message of the parser could quote the secret.
         let form: Value = serde_json::from_slice(&body).unwrap_or_default();
         let secret =

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use flamestore_block::{Block, Meta, Ulid, upload};
 use flamestore_compaction::{BlockLimits, Job, Merge, MergeResources, merge, plan};
 use flamestore_index::{Index, Snapshot, View, Why, hidden};
-use flamestore_lease::TenantLeases;
 use flamestore_model::{Fault, Kind, TenantId};
 use futures::StreamExt;
 
+use crate::lease::TenantLeases;
 use crate::run::Compactor;
 
 impl Compactor {

@@ -13,10 +13,10 @@ use flamestore_block::{Meta, Origin, Ulid};
 use flamestore_compaction::next_due;
 use flamestore_index::View;
 use flamestore_index::store::{KEEP_SNAPSHOTS, KEEP_SNAPSHOTS_FOR};
-use flamestore_lease::SWEEP_AFTER;
 use flamestore_model::TenantId;
 use parking_lot::Mutex;
 
+use crate::lease::SWEEP_AFTER;
 use crate::observe::TenantTotals;
 use crate::run::Compactor;
 

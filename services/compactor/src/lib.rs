@@ -9,6 +9,7 @@ pub mod compact;
 pub mod config;
 pub mod disk;
 pub mod free_space;
+pub mod lease;
 pub mod lost;
 pub mod observe;
 pub mod retain;

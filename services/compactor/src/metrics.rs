@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use flamestore_block::Meta;
 use flamestore_index::Why;
-use flamestore_lease::LeaseObserver;
 use flamestore_model::{Fault, TenantId};
 use flamestore_server::Context;
 use flamestore_telemetry::metrics::gauge;
 use flamestore_telemetry::metrics::tenant_blocks::{TenantBlocks, TenantJobs};
 
+use crate::lease::LeaseObserver;
 use crate::{CompactorObserver, MergeCost, RetentionStopped, TenantTotals};
 
 pub(crate) struct Recorder(Arc<Context>);

@@ -5,8 +5,9 @@ use std::time::Duration;
 use flamestore_block::Meta;
 use flamestore_compaction::MergeCost;
 use flamestore_index::Why;
-use flamestore_lease::LeaseObserver;
 use flamestore_model::{Fault, TenantId};
+
+use crate::lease::LeaseObserver;
 
 /// Current counts of a tenant.
 #[derive(Debug, Clone, PartialEq, Eq)]

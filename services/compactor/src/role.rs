@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use flamestore_admin::Admin;
-use flamestore_api::UnreadableBlock;
 use flamestore_block::Ulid;
 use flamestore_config::Role;
+use flamestore_contract::UnreadableBlock;
 use flamestore_memory::MemoryUse;
 use flamestore_model::{Fault, ProfileId};
 use flamestore_remote::CompactorHandler;

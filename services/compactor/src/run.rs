@@ -5,15 +5,15 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use flamestore_admin::Admin;
-use flamestore_block::{Pacing, Ulid};
+use flamestore_block::Ulid;
 use flamestore_clock::Clock;
 use flamestore_index::store::KEEP_SNAPSHOTS_FOR;
 use flamestore_index::{Index, Snapshot, View};
-use flamestore_lease::Leases;
 use flamestore_memory::{Budget, Scratch};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
-use flamestore_query::ReadContext;
+use flamestore_scan::ReadContext;
+use flamestore_tasks::{Pacing, blocking};
 use tokio::sync::Mutex;
 use tokio::time::{MissedTickBehavior, interval};
 
@@ -22,6 +22,7 @@ use crate::disk::Disk;
 use crate::duplicates::DuplicateRequests;
 use crate::free_space;
 use crate::idle::{CHECK_EVERY, Idle};
+use crate::lease::Leases;
 use crate::observe::{CompactorObserver, TenantTotals};
 
 /// The dependencies of a [`Compactor`].
@@ -140,7 +141,7 @@ impl Compactor {
     /// Deletes temporary files of merges that a crashed process has left.
     async fn clear_folder(&self) {
         let spill = self.spill.clone();
-        let cleared = tokio::task::spawn_blocking(move || spill.clear()).await;
+        let cleared = blocking(move || spill.clear()).await;
         if let Ok(Err(fault)) = cleared {
             tracing::warn!(target: "compactor", %fault, "compactor: the folder cannot be cleared; large blocks may not be compacted");
         }

@@ -10,7 +10,7 @@ use flamestore_block::ulid::block_id;
 use flamestore_block::{Block, Ulid};
 use flamestore_index::{Index, Snapshot, View, hidden};
 use flamestore_model::{Fault, Kind, TenantId, TimeRange};
-use flamestore_query::SummaryJob;
+use flamestore_scan::SummaryJob;
 use futures::{StreamExt, TryStreamExt};
 
 use crate::run::Compactor;

@@ -10,7 +10,7 @@ use flamestore_formats::ingest::{self, IngestParams, IngestRequest};
 use flamestore_ingest::{MAX_INFLATED_BYTES, too_large};
 use flamestore_limits::Limits;
 use flamestore_model::{Fault, Kind, TenantId};
-use flamestore_rpc::{Access, HttpRoutes, RequestBudget, Tenants, fault_in, plain_response};
+use flamestore_rpc::{Access, HttpRoutes, Tenants, fault_in, plain_response, request_budget};
 use http::HeaderMap;
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use http_body_util::{BodyExt, LengthLimitError, Limited};
@@ -76,7 +76,7 @@ async fn push(distributor: &Distributor, request: Request) -> Result<PushReceipt
         let held = ingested.held_bytes();
         Ok((ingested, held))
     };
-    let request_budget = RequestBudget::of(&parts.extensions);
+    let request_budget = request_budget(&parts.extensions);
     let read = reading::within(&request_budget, caps, declared_bytes, read).await;
     let (mut ingested, _reservation) = read.inspect_err(|fault| distributor.count_refused(&tenant, fault, bytes))?;
     distributor.count_notes(&tenant, &ingested.notes);

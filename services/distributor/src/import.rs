@@ -6,7 +6,7 @@ use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use flamestore_formats::Arrival;
 use flamestore_model::Fault;
-use flamestore_rpc::{RequestBudget, Tenants};
+use flamestore_rpc::{Tenants, request_budget};
 
 use crate::content_id::of_import;
 use crate::http::{read_body, respond};
@@ -22,7 +22,7 @@ pub(crate) async fn import(State(distributor): State<Arc<Distributor>>, request:
 
 async fn push(distributor: &Distributor, request: Request) -> Result<PushReceipt, Fault> {
     let tenant = Tenants::of(request.extensions())?.single()?.clone();
-    let (limits, request_budget) = (distributor.overrides().of(&tenant), RequestBudget::of(request.extensions()));
+    let (limits, request_budget) = (distributor.overrides().of(&tenant), request_budget(request.extensions()));
     let body = read_body(request.into_body(), &limits, &tenant, distributor).await?;
     let message = push_message::read(body, &request_budget).await.map_err(|status| match status.code() {
         tonic::Code::Unavailable => Fault::unavailable(status.message().to_owned()),

@@ -4,11 +4,11 @@ use bytes::Bytes;
 use flamestore_formats::otlp::{self, Declared, Export};
 use flamestore_formats::{DecodeLimits, caps::profile_too_large};
 use flamestore_ingest::{LeftOut, MAX_INFLATED_BYTES, too_large};
+use flamestore_memory::{DecodeReservation, RequestBudget};
 use flamestore_model::{Fault, TenantId};
 use flamestore_proto::opentelemetry::proto::collector::profiles::v1development::{
     ExportProfilesPartialSuccess, ExportProfilesServiceResponse,
 };
-use flamestore_rpc::{DecodeReservation, RequestBudget};
 use http::HeaderMap;
 
 use crate::content_id::IdempotencyKey;

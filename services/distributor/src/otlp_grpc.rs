@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use flamestore_rpc::{RequestBudget, Tenants, to_status};
+use flamestore_rpc::{Tenants, request_budget, to_status};
 use futures::future::BoxFuture;
 use prost::Message;
 use tonic::{Request, Response, Status};
@@ -33,7 +33,7 @@ impl RawMethod for OtlpProfilesMethod {
     fn handle(self, request: Request<Bytes>) -> BoxFuture<'static, Result<Response<Bytes>, Status>> {
         Box::pin(async move {
             let tenant = Tenants::of_request(&request)?.single().cloned().map_err(to_status)?;
-            let request_budget = RequestBudget::of_request(&request);
+            let request_budget = request_budget(request.extensions());
             let declared = otlp::declared(request.metadata().as_ref()).map_err(to_status)?;
             let key = IdempotencyKey::of(request.metadata().as_ref());
             let messages = vec![request.into_inner()];

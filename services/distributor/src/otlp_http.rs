@@ -8,10 +8,11 @@ use bytes::Bytes;
 use flamestore_formats::otlp::check_json;
 use flamestore_formats::to_utf8;
 use flamestore_ingest::{MAX_INFLATED_BYTES, too_large};
+use flamestore_memory::RequestBudget;
 use flamestore_model::{Fault, Kind};
 use flamestore_rpc::errors::{error_mapping, forward_metadata};
 use flamestore_rpc::json::{MessageIndex, Schema, Unknown};
-use flamestore_rpc::{Access, HttpRoutes, RequestBudget, Tenants, plain_response, read_body, to_status};
+use flamestore_rpc::{Access, HttpRoutes, Tenants, plain_response, read_body, request_budget, to_status};
 use http::header::{CONTENT_TYPE, HeaderValue};
 use http::{HeaderMap, StatusCode};
 use prost::Message;
@@ -124,9 +125,9 @@ impl Handler {
         let tenant = Tenants::of(request.extensions())?.single()?.clone();
         let max = self.distributor.overrides().of(&tenant).body_limit_bytes().unwrap_or(MAX_INFLATED_BYTES);
         let (parts, body) = request.into_parts();
-        let request_budget = RequestBudget::of(&parts.extensions);
+        let request_budget = request_budget(&parts.extensions);
         let read = async {
-            let read = read_body(&parts.headers, body, max, &request_budget).await;
+            let read = read_body(&parts, body, max).await;
             let body = read.map_err(|fault| if fault.kind == Kind::TooLarge { too_large(max) } else { fault })?;
             match encoding {
                 Encoding::Protobuf => Ok(vec![body]),

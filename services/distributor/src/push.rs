@@ -6,11 +6,11 @@ use flamestore_clock::{Clock, Rng};
 use flamestore_formats::{Arrival, Notes, RawProfile};
 use flamestore_ingest::{Reception, Upload, UploadLabels, UploadResult, plausible_bytes};
 use flamestore_limits::{HumanDuration, Overrides};
+use flamestore_memory::RequestBudget;
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, Kind, TenantId};
 use flamestore_remote::Peers;
 use flamestore_ring::Cluster;
-use flamestore_rpc::RequestBudget;
 
 use crate::admission::{Admission, Gates};
 use crate::content_id::ContentIds;

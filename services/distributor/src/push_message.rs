@@ -4,11 +4,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use flamestore_formats::{Arrival, Identity, RawProfile};
+use flamestore_memory::RequestBudget;
 use flamestore_model::{Fault, Kind};
 use flamestore_pprof::Spy;
 use flamestore_proto::codec::undecodable;
 use flamestore_proto::push::v1::PushRequest;
-use flamestore_rpc::{RequestBudget, to_status};
+use flamestore_rpc::to_status;
 use prost::Message;
 use prost::encoding::{DecodeContext, WireType, decode_key, decode_varint, skip_field};
 use tonic::Status;

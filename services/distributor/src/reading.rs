@@ -2,8 +2,8 @@
 
 use flamestore_formats::DecodeLimits;
 use flamestore_ingest::DECODED;
+use flamestore_memory::{DecodeReservation, ReadAttempt, RequestBudget, UploadSize};
 use flamestore_model::{Fault, FaultId};
-use flamestore_rpc::{DecodeReservation, ReadAttempt, RequestBudget, UploadSize};
 
 /// Decodes an upload. `declared_bytes` is its declared size, which may be wrong. `read` returns the result and its memory.
 /// If the upload is larger than declared, `read` is called again with higher limits.

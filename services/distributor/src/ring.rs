@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_api::Lookup;
+use flamestore_contract::Lookup;
 use flamestore_ingest::{Upload, UploadResult};
+use flamestore_memory::RequestBudget;
 use flamestore_model::{FaultId, Fingerprint, Kind, ProfileId, TenantId};
 use flamestore_remote::{Outcome, Peers, no_member};
 use flamestore_ring::{Cluster, Member, Placement, Role};
-use flamestore_rpc::RequestBudget;
 use futures::future::join_all;
 
 use crate::sick::SickIngesters;

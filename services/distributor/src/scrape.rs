@@ -13,6 +13,7 @@ use flamestore_record::{
 };
 use flamestore_rpc::{Access, HttpRoutes, Requester};
 use flamestore_server::{Context, scrape};
+use flamestore_tasks::blocking;
 use flamestore_telemetry::metrics::gauge;
 use serde_json::{Value, json};
 use tokio::runtime::Handle;
@@ -100,7 +101,7 @@ impl Scrapers {
     }
 
     pub(crate) async fn finish(&self) {
-        let finish = |recorder: Arc<TargetRecorder>| tokio::task::spawn_blocking(move || recorder.finish(PATIENCE));
+        let finish = |recorder: Arc<TargetRecorder>| blocking(move || recorder.finish(PATIENCE));
         futures::future::join_all(self.recorders().cloned().map(finish)).await;
     }
 

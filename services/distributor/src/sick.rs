@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use flamestore_api::Health;
+use flamestore_contract::Health;
 use flamestore_remote::Peers;
 use flamestore_ring::{Cluster, Member};
 use futures::future::join_all;

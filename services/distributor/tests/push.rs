@@ -6,21 +6,20 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use flamestore_api::{AnswerSender, Health, Ingester, Lookup, Presence, Pushed, PushedProfile, Query, Unlisted};
 use flamestore_clock::{ManualClock, SeededRng};
+use flamestore_contract::{AnswerSender, Health, Ingester, Lookup, Presence, Pushed, PushedProfile, Query, Unlisted};
 use flamestore_distributor::observe::DistributorObserver;
 use flamestore_distributor::{Distributor, DistributorParts};
 use flamestore_formats::{Arrival, Notes, RawProfile, TimeRepair};
 use flamestore_ingest::report::ReceivedSizes;
 use flamestore_ingest::{Upload, UploadResult, UploadStore};
 use flamestore_limits::{Limits, Overrides};
-use flamestore_memory::Budget;
+use flamestore_memory::{Budget, DecodeBudget, RequestBudget};
 use flamestore_model::{Discard, Fault, FaultId, Kind, TenantId};
 use flamestore_pprof::Spy;
 use flamestore_pprof::encode::PprofWriter;
 use flamestore_remote::{IngesterHandler, LocalRoles, Peers, TcpNetwork, Timeouts};
 use flamestore_ring::{Cluster, Member, MemberState, Role, StaticGossip};
-use flamestore_rpc::{DecodeBudget, RequestBudget};
 use parking_lot::Mutex;
 
 const NOW_NANOS: i64 = 1_795_000_000_000_000_000;

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_api::{Lookup, Presence};
+use flamestore_contract::{Lookup, Presence};
 use flamestore_engine::Engine;
 use flamestore_model::{Fault, ProfileId, RETRY_WINDOW};
 use flamestore_remote::no_member;

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{Health, Lookup, Presence};
+use flamestore_contract::{Health, Lookup, Presence};
 use flamestore_engine::OtherIngesters;
 use flamestore_model::ProfileId;
 use flamestore_objstore::Bucket;

@@ -5,15 +5,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{AnswerSender, Health, Ingester, Lookup, Presence, Query, Unlisted};
+use flamestore_contract::{AnswerSender, Health, Ingester, Lookup, Presence, Query, Unlisted};
 use flamestore_engine::{Engine, EngineParts, Evicted, Replayed, identity};
 use flamestore_ingest::{Upload, UploadResult, UploadStore};
-use flamestore_memory::MemoryUse;
+use flamestore_memory::{MemoryUse, RequestBudget};
 use flamestore_model::{Fault, FaultId, Kind, TenantId};
 use flamestore_recovery::WriterRecord;
 use flamestore_remote::IngesterHandler;
 use flamestore_ring::{Member, Role};
-use flamestore_rpc::RequestBudget;
 use flamestore_server::{Component, Context, RoleSpec, process_name, silent_member};
 use tokio_util::sync::CancellationToken;
 

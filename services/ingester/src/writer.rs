@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{Ingester, Pushed, PushedProfile};
+use flamestore_contract::{Ingester, Pushed, PushedProfile};
 use flamestore_engine::{Engine, ToList};
 use flamestore_index::writers::{PARALLEL_METAS, PARALLEL_TENANTS};
 use flamestore_index::{Index, Snapshot, registrations};

@@ -18,13 +18,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{Answer, AnswerSender, FoundSummary, MISSING_BUCKET, Query, Reader, next_part, produce};
 use flamestore_clock::Clock;
+use flamestore_contract::{Answer, AnswerSender, FoundSummary, MISSING_BUCKET, Query, Reader, next_part, produce};
 use flamestore_index::{Retired, Snapshot};
 use flamestore_model::{Fault, FaultId, Select, TenantId, TimeRange};
-use flamestore_query::ReadContext;
 use flamestore_remote::Peers;
 use flamestore_ring::{Cluster, Role};
+use flamestore_scan::ReadContext;
 use parking_lot::Mutex;
 
 use crate::snapshots::Snapshots;

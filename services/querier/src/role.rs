@@ -5,7 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use bytes::Bytes;
 use flamestore_analysis::{AnyRequest, QueryLimits, Session};
-use flamestore_api::{Answer, Reader, pack, unpack};
+use flamestore_contract::{Answer, Reader, pack, unpack};
 use flamestore_memory::MemoryUse;
 use flamestore_model::Fault;
 use flamestore_remote::RequestHandler;

@@ -15,16 +15,17 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use flamestore_analysis::QueryLimits;
-use flamestore_api::blocking;
 use flamestore_clock::{Clock, Rng};
 use flamestore_flamegraph::Diff;
 use flamestore_limits::Overrides;
+use flamestore_memory::{ReadAttempt, RequestBudget, UploadSize};
 use flamestore_model::{Fault, FaultId, Kind, TenantId};
+use flamestore_objstore::document::EditLocks;
 use flamestore_objstore::{Bucket, Object, sealed};
 use flamestore_proto::adhocprofiles::v1 as wire;
 use flamestore_proto::adhocprofiles::v1::ad_hoc_profile_service_server::AdHocProfileService;
-use flamestore_rpc::{ReadAttempt, RequestBudget, UploadSize, to_status};
-use flamestore_storage::document::EditLocks;
+use flamestore_rpc::{request_budget, to_status};
+use flamestore_tasks::blocking;
 use futures::TryStreamExt;
 use serde::{Deserialize, Serialize};
 use tonic::{Request, Response, Status};
@@ -288,13 +289,13 @@ impl AdHocProfileService for AdHocRpc {
         &self,
         request: Request<wire::AdHocProfilesUploadRequest>,
     ) -> Answer<wire::AdHocProfilesGetResponse> {
-        let request_budget = RequestBudget::of_request(&request);
+        let request_budget = request_budget(request.extensions());
         let answer = async { self.upload(&tenant_of(&request)?, request.into_inner(), &request_budget).await };
         answer.await.map(Response::new).map_err(to_status)
     }
 
     async fn get(&self, request: Request<wire::AdHocProfilesGetRequest>) -> Answer<wire::AdHocProfilesGetResponse> {
-        let request_budget = RequestBudget::of_request(&request);
+        let request_budget = request_budget(request.extensions());
         let answer = async { self.get(&tenant_of(&request)?, request.into_inner(), &request_budget).await };
         answer.await.map(Response::new).map_err(to_status)
     }
@@ -306,7 +307,7 @@ impl AdHocProfileService for AdHocRpc {
     }
 
     async fn diff(&self, request: Request<wire::AdHocProfilesDiffRequest>) -> Answer<wire::AdHocProfilesDiffResponse> {
-        let request_budget = RequestBudget::of_request(&request);
+        let request_budget = request_budget(request.extensions());
         let answer = async { self.diff(&tenant_of(&request)?, request.into_inner(), &request_budget).await };
         answer.await.map(Response::new).map_err(to_status)
     }

@@ -5,14 +5,14 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use bytes::Bytes;
 use flamestore_analysis::{AnyRequest, AnyResponse, Caller, Queriers, QueryLimits, Session};
-use flamestore_api::{Answer, MISSING_BUCKET, MISSING_PROFILES, blocking, pack, unpack};
+use flamestore_contract::{Answer, MISSING_BUCKET, MISSING_PROFILES, pack, unpack};
 use flamestore_memory::TenantSlots;
 use flamestore_model::{Fault, FaultId, TenantId};
-use flamestore_query::{QueryPermit, QueryQueue};
 use flamestore_remote::{RunOutput, STREAMS_SINCE, can_try_another, no_member};
 use flamestore_ring::{Member, Role};
 use flamestore_rpc::{Capabilities, Tenants};
 use flamestore_server::Context;
+use flamestore_tasks::{QueryPermit, QueryQueue, blocking};
 
 use crate::pool::{MAX_TRIES, QuerierPool};
 

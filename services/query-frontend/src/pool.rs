@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{AnswerSender, MergeLimits, Query, Reader, Scope, combine, produce};
+use flamestore_contract::{AnswerSender, MergeLimits, Query, Reader, Scope, combine, produce};
 use flamestore_model::{Fault, TenantId};
 use flamestore_remote::Failover;
 use flamestore_ring::{Member, Role};

@@ -11,11 +11,11 @@ use flamestore_limits::recording_rule::{
 use flamestore_limits::{Limits, Overrides};
 use flamestore_model::{Fault, FaultId, Kind, TenantId};
 use flamestore_objstore::Bucket;
+use flamestore_objstore::document::{Document, EditLocks};
 use flamestore_proto::settings::v1 as wire;
 use flamestore_proto::settings::v1::recording_rules_service_server::RecordingRulesService;
 use flamestore_proto::types::v1::LabelPair;
 use flamestore_rpc::to_status;
-use flamestore_storage::document::{Document, EditLocks};
 use tonic::{Request, Response, Status};
 
 use crate::settings::{tenant_of, write_limit};

@@ -9,10 +9,10 @@ use flamestore_clock::Clock;
 use flamestore_limits::{Limits, Overrides};
 use flamestore_model::{Fault, Kind, TenantId};
 use flamestore_objstore::Bucket;
+use flamestore_objstore::document::{Document, EditLocks, WriteLimit, settings_folder};
 use flamestore_proto::settings::v1 as wire;
 use flamestore_proto::settings::v1::settings_service_server::SettingsService;
 use flamestore_rpc::{Tenants, to_status};
-use flamestore_storage::document::{Document, EditLocks, WriteLimit, settings_folder};
 use serde::{Deserialize, Serialize};
 use tonic::{Request, Response, Status};
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use flamestore_api::Query;
+use flamestore_contract::Query;
 use flamestore_model::TimeRange;
 
 /// Maximum number of parts of one query. If there were more, a multiple of the configured interval is used.

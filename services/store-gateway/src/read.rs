@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{AnswerPart, AnswerSender, BlockRef, Query, produce};
 use flamestore_block::meta::meta_key;
 use flamestore_block::{Block, Hidden, Meta, Ulid};
+use flamestore_contract::{AnswerPart, AnswerSender, BlockRef, Query, produce};
 use flamestore_model::{Fault, TenantId};
-use flamestore_query::{ReadContext, ReadSnapshot};
 use flamestore_remote::StoreGatewayHandler;
+use flamestore_scan::{ReadContext, ReadSnapshot};
 use futures::{StreamExt, TryStreamExt};
 use quick_cache::sync::Cache;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use flamestore_api::Query;
+use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries, Summary};
 use flamestore_model::{Fault, LabelQuery, LabelsWanted, Matcher, TimeRange, TreeQuery};
 

@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use flamestore_api::{FoundSummary, Query, blocking};
+use flamestore_contract::{FoundSummary, Query};
 use flamestore_flamegraph::ProfileMerge;
 use flamestore_flamegraph::summary::{CodeTable, Section};
 use flamestore_model::frame::function_of;
 use flamestore_model::{Fault, Select, TimeRange};
+use flamestore_tasks::blocking;
 use foldhash::HashMap;
 use futures::StreamExt;
 

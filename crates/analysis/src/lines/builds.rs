@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use flamestore_api::Query;
+use flamestore_contract::Query;
 use flamestore_model::frame::without_position;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, FrameFilter, Label, LabelSet, Labels, Matcher, TreeQuery};

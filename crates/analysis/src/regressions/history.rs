@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use flamestore_api::{QuantityQuery, Query, blocking};
+use flamestore_contract::{QuantityQuery, Query};
 use flamestore_detect::{
     Allocator, Detected, Detection, History, HistoryScope, InstanceSpan, LoadPoint, ValueMeaning, VersionSeries,
 };
@@ -15,6 +15,7 @@ use flamestore_model::{
     Fault, Kind, LabelQuery, LabelSet, LabelsWanted, Matcher, Select, Selector, SeriesPoints, TimeRange, TreeQuery,
     TypeWanted, Unit,
 };
+use flamestore_tasks::blocking;
 
 use super::subjects::{is_about_type, types_by_service, value};
 use super::{RegressionRequest, Subject};

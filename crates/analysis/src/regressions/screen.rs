@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use flamestore_api::Query;
+use flamestore_contract::Query;
 use flamestore_detect::{BASELINE_MS, Detected, Recheck, Screen, recheck};
 use flamestore_flamegraph::quantity::read_range;
 use flamestore_model::labels::names::SERVICE_NAME;

@@ -4,10 +4,11 @@ use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use flamestore_api::{Answer, FoundSummary, MISSING_PROFILES, SharedLabels, SummaryFiles, blocking};
+use flamestore_contract::{Answer, FoundSummary, MISSING_PROFILES, SharedLabels, SummaryFiles};
 use flamestore_flamegraph::summary::{CodeTable, Section};
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::{AskedType, Fault, Matcher, Select, Selector, TimeRange};
+use flamestore_tasks::blocking;
 use foldhash::{HashMap, HashSet};
 use futures::StreamExt;
 

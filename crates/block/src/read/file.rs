@@ -5,15 +5,16 @@ use std::sync::Arc;
 
 use flamestore_model::{Fault, Filter};
 use flamestore_objstore::Account;
+use flamestore_tasks::try_blocking;
 use parquet::file::reader::ChunkReader;
 
 use crate::layout::{Resolution, Table};
+use crate::read::Block;
 use crate::read::batches::contents;
 use crate::read::cache::{CachedItem, Entry, Key};
 use crate::read::columns::{Columns, PageIndexes};
 use crate::read::footer::{Footer, PageIndex, metadata_range};
 use crate::read::object::Sparse;
-use crate::read::{Block, blocking};
 use crate::refusal::corrupt;
 
 /// Files up to this size are fetched completely with their footer, and cached with it.
@@ -84,13 +85,13 @@ impl Block {
         if !has_small_tail {
             // Only the last bytes of a file tell where its footer starts.
             let end = fetched.clone();
-            let end = blocking(move || end.check()).await?;
+            let end = try_blocking(move || end.check()).await?;
             let start = metadata_range(&end, &key)?.start;
             if end.get_bytes(start, 1).is_err() {
                 fetched = self.fetch(key.clone(), file, std::slice::from_ref(&(start..file.size))).await?;
             }
         }
-        blocking(move || {
+        try_blocking(move || {
             let sparse = fetched.check()?;
             let footer = Arc::new(Footer::read(&sparse, &key)?);
             let indexes = if has_small_tail { footer.read_indexes(&sparse, &key)? } else { Vec::new() };
@@ -111,7 +112,7 @@ impl Block {
             let (file, footer) = (self.meta.file(table)?, open.footer.clone());
             let ranges: Vec<_> = missing.iter().flat_map(|group| footer.index_ranges(*group)).collect();
             let fetched = self.fetch(self.key(&file.path), file, &ranges).await?;
-            blocking(move || {
+            try_blocking(move || {
                 let sparse = fetched.check()?;
                 missing.iter().map(|group| footer.read_index(&sparse, *group, &sparse.key).map(Entry::Pages)).collect()
             })

@@ -5,13 +5,14 @@ use std::fmt;
 use std::sync::Arc;
 
 use flamestore_model::{BuildId, Fault, Symbolizer};
-use flamestore_symbols::native::{AddedNames, UsedTables};
-use flamestore_symbols::{Reinterned, Symbols};
+use flamestore_stacks::native::{AddedNames, UsedTables};
+use flamestore_stacks::{Reinterned, Symbols};
+use flamestore_tasks::try_blocking;
 use futures::future::BoxFuture;
 
 use crate::layout::Table;
 use crate::read::cache::{CachedItem, Entry, Key};
-use crate::read::{Block, Loading, blocking};
+use crate::read::{Block, Loading};
 
 /// Access to the lookup tables for one read of a block. Their errors never reach the block.
 pub trait Naming: fmt::Debug + Send + Sync {
@@ -80,7 +81,7 @@ impl Block {
     pub(crate) async fn load_builds(&self, datasets: &[usize]) -> Result<Vec<BTreeSet<BuildId>>, Fault> {
         let rows: Vec<_> = datasets.iter().map(|dataset| self.rows_of(*dataset).locations.range()).collect();
         let columns = self.columns(Table::Locations, &["function_id", "build_id"], &rows).await?;
-        blocking(move || {
+        try_blocking(move || {
             let columns = columns.check()?;
             let mut builds = Vec::with_capacity(rows.len());
             for rows in rows.chunks(1) {

@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use flamestore_model::{Annotation, Fault, Filter, ProfileId, TimeRange};
+use flamestore_tasks::try_blocking;
 use futures::FutureExt;
 use parquet::data_type::FixedLenByteArray;
 
@@ -13,7 +14,7 @@ use crate::read::batches::{ROWS_PER_PROFILE, batches, read_all};
 use crate::read::object::united;
 use crate::read::rollup::joined;
 use crate::read::series::{SeriesRow, SeriesRows};
-use crate::read::{Block, annotations, blocking, hidden};
+use crate::read::{Block, annotations, hidden};
 use crate::refusal::corrupt;
 
 /// How much a caller needs to know about the matching profiles.
@@ -192,7 +193,7 @@ impl Block {
         paths.extend(points.then_some(annotations::PATHS).into_iter().flatten());
         let all = united(pieces.iter().map(|(piece, _)| piece.profiles.clone()).collect());
         let columns = self.columns(Table::Profiles, &paths, &all).await?;
-        blocking(move || {
+        try_blocking(move || {
             let columns = columns.check()?;
             let (times, samples) = (columns.i64s("time", &all)?, columns.u32s("sample_count", &all)?);
             let (runs, rows): (VecDeque<Run>, Vec<_>) = in_range(&pieces, &all, &times, &samples).unzip();

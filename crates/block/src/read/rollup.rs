@@ -7,6 +7,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use flamestore_model::{Fault, Filter, TimeRange};
+use flamestore_tasks::try_blocking;
 
 use crate::layout::{Resolution, Table};
 use crate::meta::DatasetRows;
@@ -15,7 +16,7 @@ use crate::read::cache::{CachedItem, Entry};
 use crate::read::columns::Checked;
 use crate::read::pick::{Matching, Piece};
 use crate::read::series::SeriesRow;
-use crate::read::{Block, blocking, hidden};
+use crate::read::{Block, hidden};
 use crate::refusal::corrupt;
 
 /// A bucket with the rows that it summarises and the rows of its totals.
@@ -105,7 +106,7 @@ impl Block {
             let known: Vec<DatasetRows> = missing.iter().map(|dataset| self.rows_of(*dataset)).collect();
             let rows: Vec<_> = known.iter().map(|rows| rows.of(table).range()).collect();
             let columns = self.columns(table, &PATHS, &rows).await?;
-            blocking(move || {
+            try_blocking(move || {
                 let columns = columns.check()?;
                 let entry = |(rows, known)| Ok(Entry::RollUp(Arc::new(decode(&columns, rows, known, resolution)?)));
                 rows.into_iter().zip(&known).map(entry).collect()

@@ -4,13 +4,14 @@ use std::ops::Range;
 
 use flamestore_flamegraph::{SampleCollector, SampleTable};
 use flamestore_model::{Fault, Filter, Labels, Select, TreeQuery};
+use flamestore_tasks::try_blocking;
 use futures::FutureExt;
 
 use crate::layout::Table;
+use crate::read::Block;
 use crate::read::batches::batches_of;
 use crate::read::pick::{Detail, Matching};
 use crate::read::samples::{Ids, SampleBatch};
-use crate::read::{Block, blocking};
 use crate::refusal::corrupt;
 
 /// Consecutive profiles of a block, which [`Block::samples`] reads together.
@@ -76,7 +77,7 @@ impl Block {
         let scan = self.scan(Table::Samples, &ranges, &filter, Ids::AsFiltered, empty, add);
         let (samples, names) = futures::try_join!(scan.boxed(), self.own_names_of(&datasets).boxed())?;
         let (stacks, object) = (query.stacks.clone(), self.meta.key(Table::Samples.file()));
-        blocking(move || {
+        try_blocking(move || {
             let (mut samples, mut tables) = (samples.into_iter(), Vec::new());
             for (profiles, symbols) in profiles.chunk_by(|a, b| a.dataset == b.dataset).zip(names) {
                 let mut collector = SampleCollector::new(&symbols, &stacks);

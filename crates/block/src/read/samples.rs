@@ -3,12 +3,13 @@
 use std::ops::Range;
 
 use flamestore_model::{Fault, Filter, Links};
+use flamestore_tasks::try_blocking;
 use parquet::data_type::{FixedLenByteArray, FixedLenByteArrayType, Int32Type, Int64Type};
 
 use crate::layout::Table;
+use crate::read::Block;
 use crate::read::columns::{Checked, Cursor, Decoded};
 use crate::read::rollup::joined;
-use crate::read::{Block, blocking};
 use crate::refusal::corrupt;
 
 /// Number of rows that are fetched at once and kept compressed in memory.
@@ -92,7 +93,7 @@ impl Block {
             let rows = joined(portion.iter().map(|(_, rows)| rows.clone()));
             let columns = self.columns(table, &paths, &rows).await?;
             let (links, visit) = (filter.links().clone(), visit.clone());
-            state = blocking(move || {
+            state = try_blocking(move || {
                 let columns = columns.check()?;
                 let mut scan = Scan::new(&columns, &links, ids);
                 for (i, rows) in portion {

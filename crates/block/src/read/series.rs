@@ -3,14 +3,15 @@
 use std::sync::Arc;
 
 use flamestore_model::{Fault, LabelsRef, PackedLabels, TimeRange};
+use flamestore_tasks::try_blocking;
 use parquet::data_type::ByteArray;
 
 use crate::layout::Table;
 use crate::meta::{DatasetMeta, DatasetRows};
+use crate::read::Block;
 use crate::read::batches::contents;
 use crate::read::cache::{CachedItem, Entry};
 use crate::read::columns::{Checked, Decoded};
-use crate::read::{Block, blocking};
 use crate::refusal::corrupt;
 
 /// Number of series whose labels are decoded at once.
@@ -68,7 +69,7 @@ impl Block {
         let load = async |missing: Vec<usize>| {
             let rows: Vec<_> = missing.iter().map(|dataset| self.rows_of(*dataset).series.range()).collect();
             let columns = self.columns(Table::Series, &PATHS, &rows).await?;
-            blocking(move || {
+            try_blocking(move || {
                 let columns = columns.check()?;
                 rows.into_iter().map(|rows| Ok(Entry::Series(Arc::new(decode(&columns, rows)?)))).collect()
             })

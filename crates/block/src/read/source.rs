@@ -16,6 +16,7 @@ use std::sync::Arc;
 use flamestore_memory::Scratch;
 use flamestore_model::{Fault, Selector, TimeRange};
 use flamestore_objstore::PART_BYTES;
+use flamestore_tasks::try_blocking;
 
 pub use profiles::{ProfileHead, ProfileReader};
 pub use symbols::{FnNodeReader, FunctionReader, LocationReader, StackReader};
@@ -23,7 +24,7 @@ pub use symbols::{FnNodeReader, FunctionReader, LocationReader, StackReader};
 use crate::layout::Table;
 use crate::meta::{DatasetRows, Meta};
 use crate::read::columns::Checked;
-use crate::read::{Block, Hidden, blocking};
+use crate::read::{Block, Hidden};
 use crate::refusal::corrupt;
 use crate::write::FileContent;
 pub(crate) use local::Local;
@@ -50,7 +51,7 @@ impl Block {
             held += if let FileContent::Held(bytes) = &content { bytes.len() } else { 0 };
             let key = self.meta.key(table.file());
             let pages = self.cache.pages.clone();
-            let checked = blocking(move || Checked::local(Local { key, content }, pages)).await?;
+            let checked = try_blocking(move || Checked::local(Local { key, content }, pages)).await?;
             held += checked.footer_bytes();
             tables.insert(table, Arc::new(checked));
         }
@@ -70,7 +71,7 @@ impl Block {
                 return Ok(FileContent::Held(bytes));
             }
             let (key, crcs, spill) = (key.clone(), file.piece_crc32c.clone(), spill.clone());
-            content = blocking(move || {
+            content = try_blocking(move || {
                 check(&key, start, &bytes, piece, &crcs)?;
                 let mut file = content.map_or_else(|| spill.file(), Ok)?;
                 file.append(&bytes)?;

@@ -3,10 +3,11 @@
 use std::ops::Range;
 
 use flamestore_model::{Fault, Filter, Links};
+use flamestore_tasks::try_blocking;
 use parquet::bloom_filter::Sbbf;
 
 use crate::layout::{SPAN_FILTER_SAMPLES, Table};
-use crate::read::{Block, blocking};
+use crate::read::Block;
 use crate::refusal::corrupt;
 
 /// Number of filters that are fetched at once. Each has at most 96 KiB.
@@ -48,7 +49,7 @@ impl Block {
                 }
                 Ok(matching)
             };
-            matching.extend(blocking(check).await?);
+            matching.extend(try_blocking(check).await?);
         }
         let mut parts = Vec::new();
         for (number, rows) in ranges {

@@ -9,13 +9,14 @@ use flamestore_flamegraph::summary::{CodeRow, CodeTable, LoadRow, Section};
 use flamestore_model::frame::CodeKind;
 use flamestore_model::{Fault, TenantId, TimeRange};
 use flamestore_objstore::Bucket;
+use flamestore_tasks::try_blocking;
 
 use crate::layout::{SummaryTable, Table};
 use crate::meta::Meta;
 use crate::read::cache::{CachedItem, Entry, Key};
 use crate::read::columns::{Checked, Columns};
 use crate::read::rollup::joined;
-use crate::read::{Block, BlockCache, blocking};
+use crate::read::{Block, BlockCache};
 use crate::refusal::corrupt;
 use crate::summary::{SummaryInfo, SummaryMeta, summary_folder};
 
@@ -71,7 +72,7 @@ impl SummaryReader {
         let load = Box::pin(async {
             let rows = 0..files.open_file(table).await?.footer.rows();
             let columns = self.columns(table, 0, slice::from_ref(&rows)).await?;
-            blocking(move || Ok(Entry::Sections(sections(&columns.check()?, slice::from_ref(&rows))?))).await
+            try_blocking(move || Ok(Entry::Sections(sections(&columns.check()?, slice::from_ref(&rows))?))).await
         });
         let key = Key { tenant: files.tenant.clone(), block: files.meta.ulid, item: CachedItem::Sections };
         let Entry::Sections(sections) = files.cache.get(files.account(), key, load).await? else {

@@ -5,16 +5,17 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use flamestore_model::{Fault, Filter, StackFilter};
-use flamestore_symbols::Symbols;
-use flamestore_symbols::wanted::wanted;
+use flamestore_stacks::Symbols;
+use flamestore_stacks::wanted::wanted;
+use flamestore_tasks::try_blocking;
 use futures::FutureExt;
 
 use crate::layout::Table;
+use crate::read::Block;
 use crate::read::batches::{batches, read_all};
 use crate::read::pick::{Detail, Matching, Picked, Selected};
 use crate::read::rollup::{Totals, joined};
 use crate::read::samples::{Ids, SampleBatch};
-use crate::read::{Block, blocking};
 use crate::refusal::corrupt;
 
 /// The sums of a profile by span and trace.
@@ -179,7 +180,7 @@ impl Block {
             let nodes = wanted(&names.strings, &names.fn_tree.parent, &names.fn_tree.name, &filter);
             names.stacks.fn_node.iter().map(|node| nodes[*node as usize]).collect()
         };
-        blocking(move || Ok(names.into_iter().map(evaluate).collect())).await
+        try_blocking(move || Ok(names.into_iter().map(evaluate).collect())).await
     }
 
     /// Returns the sums of the matching samples of each picked profile of all datasets.

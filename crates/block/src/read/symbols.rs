@@ -5,23 +5,24 @@ use std::sync::Arc;
 
 use flamestore_flamegraph::SharedStacks;
 use flamestore_model::{BuildId, Fault};
-use flamestore_symbols::native::{UsedTables, may_have_addresses, unnamed_locations};
-use flamestore_symbols::tables::{NO_MAPPING, ROOT};
-use flamestore_symbols::{
+use flamestore_stacks::native::{UsedTables, may_have_addresses, unnamed_locations};
+use flamestore_stacks::tables::{NO_MAPPING, ROOT};
+use flamestore_stacks::{
     FRAME_RULES, FnTree, Function, Line, Location, Mapping, Reinterned, StackTree, Strings, Symbols,
     may_differ_by_process, reintern, sum_by_id,
 };
+use flamestore_tasks::try_blocking;
 use foldhash::fast::RandomState;
 use futures::FutureExt;
 use hashbrown::HashMap;
 use parquet::data_type::ByteArray;
 
 use crate::layout::Table;
+use crate::read::Block;
 use crate::read::batches::{contents, read_all};
 use crate::read::cache::{CachedItem, Entry};
 use crate::read::columns::Checked;
 use crate::read::naming::NameSources;
-use crate::read::{Block, blocking};
 use crate::refusal::corrupt;
 
 /// Maximum text size of one dataset, because string offsets have 32 bits.
@@ -95,7 +96,7 @@ impl Block {
                     None => Entry::Names(Arc::new(names), sources),
                 }
             };
-            blocking(move || Ok(shared.into_iter().zip(names).map(entry).collect())).await
+            try_blocking(move || Ok(shared.into_iter().zip(names).map(entry).collect())).await
         };
         contents(self.cached_symbols(datasets, item, |missing| Box::pin(load(missing))).await?, |entry| match entry {
             Entry::Names(names, _) => Some(StackNames::Own(names)),
@@ -223,13 +224,15 @@ impl Block {
             && tables.has_table()
         {
             if let Some((named, sources)) = naming.name(stored.clone()).await {
-                return blocking(move || Ok((convert(named.into()), sources))).await;
+                return try_blocking(move || Ok((convert(named.into()), sources))).await;
             }
             tables = UsedTables::failed();
         }
         let has_old_frames = self.has_old_frames();
-        blocking(move || Ok((convert(AllSymbols::of(Arc::unwrap_or_clone(stored), has_old_frames)?), tables.into())))
-            .await
+        try_blocking(move || {
+            Ok((convert(AllSymbols::of(Arc::unwrap_or_clone(stored), has_old_frames)?), tables.into()))
+        })
+        .await
     }
 }
 
@@ -282,7 +285,7 @@ impl Block {
                 }
             }
         )?;
-        blocking(move || {
+        try_blocking(move || {
             let function_columns = function_columns.check()?;
             let node_columns = node_columns.check()?;
             let stack_columns = stack_columns.check()?;

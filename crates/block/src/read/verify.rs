@@ -8,13 +8,14 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use flamestore_model::Fault;
+use flamestore_tasks::try_blocking;
 use futures::{StreamExt, TryStreamExt};
 
 use crate::layout::{SPAN_FILTER_SAMPLES, Table};
 use crate::meta::{DatasetRows, FileMeta, META_FILE};
+use crate::read::Block;
 use crate::read::columns::Checked;
 use crate::read::series::SeriesRows;
-use crate::read::{Block, blocking};
 use crate::refusal::corrupt;
 use sums::{RollUpRows, SUM_PATHS, Tally};
 
@@ -197,19 +198,19 @@ impl Block {
         let series_rows = rows.series.range();
         let columns =
             self.columns(Table::Series, &["series_id", "total_value"], std::slice::from_ref(&series_rows)).await?;
-        let totals = blocking(move || series_totals(&columns.check()?, &series_rows)).await?;
+        let totals = try_blocking(move || series_totals(&columns.check()?, &series_rows)).await?;
         let tallies = Box::pin(self.tallies(dataset)).await?;
         let mut checker = Checker::new(series, totals, rows, stacks, tallies);
         for batch in batches(rows.profiles.range(), PROFILE_ROWS) {
             let columns = self.columns(Table::Profiles, &PROFILE_PATHS, std::slice::from_ref(&batch)).await?;
-            checker = blocking(move || checker.profiles(&columns.check()?, &batch)).await?;
+            checker = try_blocking(move || checker.profiles(&columns.check()?, &batch)).await?;
             for batch in batches(checker.open_samples(), SAMPLE_ROWS) {
                 let columns = self.columns(Table::Samples, &SAMPLE_PATHS, std::slice::from_ref(&batch)).await?;
                 let mut sums = Vec::new();
                 for wanted in checker.wanted(&batch) {
                     sums.push((self.columns(wanted.table, &SUM_PATHS, &wanted.rows).await?, wanted));
                 }
-                checker = blocking(move || {
+                checker = try_blocking(move || {
                     for (sums, wanted) in sums {
                         checker.hold(&sums.check()?, &wanted)?;
                     }

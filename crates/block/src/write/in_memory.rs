@@ -1,7 +1,7 @@
 //! Sorts a dataset in memory into canonical order. This code is hot; `benches/block.rs` measures it.
 
 use flamestore_model::{Fault, Values};
-use flamestore_symbols::tables::NO_MAPPING;
+use flamestore_stacks::tables::NO_MAPPING;
 
 use crate::write::input::{DatasetInput, ProfileInput};
 use crate::write::renumber::Renumbered;
@@ -108,7 +108,7 @@ impl DatasetStream for InMemoryDataset<'_> {
                 }
             });
             lines.clear();
-            lines.extend(s.lines_of(*old).iter().map(|line| flamestore_symbols::Line {
+            lines.extend(s.lines_of(*old).iter().map(|line| flamestore_stacks::Line {
                 function: r.function_ids[line.function as usize],
                 line: line.line,
             }));

@@ -1,13 +1,13 @@
 //! The input of the block writer, borrowed from the head.
 
 use flamestore_model::{Annotation, Labels, ProfileId, Values};
-use flamestore_symbols::Symbols;
+use flamestore_stacks::Symbols;
 
 /// The profiles of one service. The writer iterates over them several times, and the order must be the same each time.
 pub trait DatasetInput {
     /// The label `service_name` of all series, or an empty string if they have none.
     fn service_name(&self) -> &str;
-    /// The symbols to which stack ids refer, as an [`Interner`](flamestore_symbols::Interner) has made them.
+    /// The symbols to which stack ids refer, as an [`Interner`](flamestore_stacks::Interner) has made them.
     fn symbols(&self) -> &Symbols;
     /// The series, sorted by (profile type, labels) and unique.
     fn series<'a>(&'a self) -> Box<dyn Iterator<Item = SeriesInput<'a>> + 'a>;

@@ -6,8 +6,8 @@
 use std::cmp::Ordering;
 
 use flamestore_model::Fault;
-use flamestore_symbols::Symbols;
-use flamestore_symbols::tables::{NO_MAPPING, ROOT};
+use flamestore_stacks::Symbols;
+use flamestore_stacks::tables::{NO_MAPPING, ROOT};
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 

@@ -1,7 +1,7 @@
 //! The streaming input of the block writer: a dataset in canonical order, row by row.
 
 use flamestore_model::{Fault, Labels};
-use flamestore_symbols::Line;
+use flamestore_stacks::Line;
 
 use crate::write::input::ProfileInput;
 
@@ -76,7 +76,7 @@ pub struct MappingRow<'a> {
     pub memory_start: u64,
     pub memory_limit: u64,
     pub file_offset: u64,
-    /// Same meaning as [`flamestore_symbols::Mapping::flags`].
+    /// Same meaning as [`flamestore_stacks::Mapping::flags`].
     pub flags: u8,
 }
 

@@ -6,7 +6,7 @@ use flamestore_block::{Block, BlockCache, Meta, upload};
 use flamestore_flamegraph::{ProfileMerge, SharedSums, TreeMerger};
 use flamestore_model::{LabelsWanted, Matcher, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::Bucket;
-use flamestore_symbols::{Function, Line, Location, Mapping, Symbols};
+use flamestore_stacks::{Function, Line, Location, Mapping, Symbols};
 
 use crate::held::{Dataset, Profile, fold_by_name};
 use crate::made::{self, START_NANOS, STEP_NANOS, Size};

@@ -2,8 +2,8 @@
 
 use flamestore_block::{DatasetInput, ProfileInput, SeriesInput};
 use flamestore_model::{Annotation, Labels, ProfileId, Values};
-use flamestore_symbols::Symbols;
-use flamestore_symbols::tables::{NO_MAPPING, ROOT};
+use flamestore_stacks::Symbols;
+use flamestore_stacks::tables::{NO_MAPPING, ROOT};
 
 #[derive(Debug, Clone)]
 pub(crate) struct Dataset {

@@ -1,8 +1,8 @@
 //! Generates datasets for tests.
 
 use flamestore_model::{Labels, ProfileId};
-use flamestore_symbols::tables::NO_MAPPING;
-use flamestore_symbols::{Function, Line, Location, Mapping, Symbols};
+use flamestore_stacks::tables::NO_MAPPING;
+use flamestore_stacks::{Function, Line, Location, Mapping, Symbols};
 use std::collections::HashMap;
 
 use crate::held::{Dataset, Profile, Series, fold_by_name};

@@ -6,7 +6,7 @@ use flamestore_flamegraph::heatmap::Observation;
 use flamestore_flamegraph::{PprofMeta, ProfileMerge, Tree};
 use flamestore_model::labels::names;
 use flamestore_model::{Labels, Point, ProfileType, Select, StackFilter, TreeQuery};
-use flamestore_symbols::tables::ROOT;
+use flamestore_stacks::tables::ROOT;
 
 use crate::held::{Dataset, Profile, Series};
 

@@ -4,8 +4,8 @@ use flamestore_block::{Block, BlockMeta, DatasetInput, Hidden, Written, upload, 
 use flamestore_flamegraph::{ProfileMerge, TreeMerger};
 use flamestore_model::{Kind, ProfileId, ProfileType, Selector, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::Bucket;
-use flamestore_symbols::tables::NO_MAPPING;
-use flamestore_symbols::{Function, Line, Location};
+use flamestore_stacks::tables::NO_MAPPING;
+use flamestore_stacks::{Function, Line, Location};
 use proptest::prelude::*;
 
 use crate::held::{Dataset, Profile, fold_by_name};

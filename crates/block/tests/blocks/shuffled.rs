@@ -1,7 +1,7 @@
 //! Simulates a dataset whose symbols were interned in a different order.
 
-use flamestore_symbols::tables::{NO_MAPPING, ROOT};
-use flamestore_symbols::{Function, Line, Location, Mapping, Symbols};
+use flamestore_stacks::tables::{NO_MAPPING, ROOT};
+use flamestore_stacks::{Function, Line, Location, Mapping, Symbols};
 
 use crate::held::{Dataset, fold_by_name};
 use crate::made::Rng;

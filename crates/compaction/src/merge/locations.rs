@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use flamestore_block::read::source::{DatasetSource, LocationReader};
 use flamestore_block::write::stream::{LocationRow, MappingRow};
 use flamestore_model::Fault;
-use flamestore_symbols::Line;
+use flamestore_stacks::Line;
 
 use crate::merge::heap::Heap;
 use crate::merge::ids::{Ids, IdsBuilder};

@@ -81,7 +81,7 @@ fn a_service_that_is_too_large_gets_blocks_of_its_own() {
         };
         let max_service_nodes = sources.iter().map(nodes).sum::<u64>() - 1;
         let resources = MergeResources {
-            pacing: flamestore_block::Pacing::default(),
+            pacing: flamestore_tasks::Pacing::default(),
             max_bytes: 1 << 30,
             limits: flamestore_compaction::BlockLimits { max_service_nodes, ..Default::default() },
             spill,

@@ -47,7 +47,7 @@ fn open(bucket: &Bucket, meta: Meta, hidden: Vec<Hidden>) -> Block {
 
 async fn merged(sources: &[Block], spill: &Scratch, max_bytes: u64) -> Result<MergeOutput, Fault> {
     let resources = MergeResources {
-        pacing: flamestore_block::Pacing::default(),
+        pacing: flamestore_tasks::Pacing::default(),
         limits: Default::default(),
         max_bytes,
         spill: spill.clone(),

@@ -5,7 +5,7 @@ use flamestore_block::write::stream::{
     DatasetStream, FnNodeRow, FunctionRow, LocationRow, Pass, ProfileSink, StackRow,
 };
 use flamestore_model::{Fault, Labels, ProfileId, Values};
-use flamestore_symbols::Line;
+use flamestore_stacks::Line;
 
 pub(crate) const TYPE: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
 

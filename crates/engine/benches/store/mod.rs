@@ -7,7 +7,7 @@ use flamestore_block::BlockCache;
 use flamestore_clock::{SeededRng, SystemClock};
 use flamestore_engine::{Engine, EngineConfig, EngineParts, SilentEngineObserver};
 use flamestore_objstore::Bucket;
-use flamestore_query::{ReadConfig, ReadContext};
+use flamestore_scan::{ReadConfig, ReadContext};
 
 pub(crate) async fn start_with(dir: &Path, change: impl FnOnce(&mut ReadConfig)) -> Arc<Engine> {
     let mut config = ReadConfig::in_dir(dir);

@@ -7,12 +7,13 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::Path;
 use std::sync::Arc;
 
-use flamestore_block::{Block, BlockCache, BlockMeta, Meta, Pacing, Written, upload};
+use flamestore_block::{Block, BlockCache, BlockMeta, Meta, Written, upload};
 use flamestore_compaction::plan::{MAX_SOURCES, memory};
 use flamestore_compaction::{MergeResources, merge};
 use flamestore_memory::{Budget, Scratch};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
+use flamestore_tasks::Pacing;
 use parking_lot::Mutex;
 
 use super::TemporaryFolder;

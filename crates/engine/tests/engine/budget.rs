@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use flamestore_api::{Ingester, PushedProfile, Reader};
+use flamestore_contract::{Ingester, PushedProfile, Reader};
 use flamestore_model::{Kind, ProfileId};
 use flamestore_pprof::{decode, normalize};
 

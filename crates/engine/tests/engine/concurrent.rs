@@ -199,7 +199,7 @@ fn a_malformed_profile_does_not_affect_others_of_the_same_push() {
         bad.raw = bytes::Bytes::from_static(b"\xff\xff\xff\xff not a pprof");
         let other = Spec::simple(7).pushed(ProfileId([3; 16]));
         let results =
-            flamestore_api::Ingester::push(&*engine, &crate::support::tenant(0), vec![good, bad, other]).await;
+            flamestore_contract::Ingester::push(&*engine, &crate::support::tenant(0), vec![good, bad, other]).await;
         assert!(results[0].is_ok() && results[2].is_ok());
         assert_eq!(results[1].as_ref().unwrap_err().kind, Kind::Unprocessable);
         drop(engine);

@@ -224,8 +224,8 @@ fn a_damaged_block_makes_answers_partial() {
 async fn engine_tree(
     engine: &flamestore_engine::Engine,
     q: &flamestore_model::TreeQuery,
-) -> flamestore_api::Answer<flamestore_flamegraph::Tree> {
-    flamestore_api::Reader::tree(engine, &crate::support::tenant(0), q).await.unwrap()
+) -> flamestore_contract::Answer<flamestore_flamegraph::Tree> {
+    flamestore_contract::Reader::tree(engine, &crate::support::tenant(0), q).await.unwrap()
 }
 
 #[test]

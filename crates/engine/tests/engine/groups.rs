@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_api::Reader;
 use flamestore_block::{Meta, Ulid};
 use flamestore_clock::{Rng, SeededRng};
+use flamestore_contract::Reader;
 use flamestore_engine::Engine;
 use flamestore_index::LocalStore;
 use flamestore_index::{Dead, Deletion, Snapshot, Why};

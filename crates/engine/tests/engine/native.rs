@@ -10,12 +10,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use flamestore_api::{Answer, Ingester, Reader};
+use flamestore_contract::{Answer, Ingester, Reader};
 use flamestore_engine::Engine;
 use flamestore_flamegraph::{PprofMeta, ProfileMerge};
 use flamestore_memory::{Budget, Usage};
 use flamestore_model::{FaultId, FrameFilter, FramePatterns, Kind, StackFilter, TreeQuery};
-use flamestore_query::ReadConfig;
+use flamestore_scan::ReadConfig;
 use proptest::prelude::*;
 
 use crate::support::{Disk, everything, paths, query, runtime, shared_fail_points, tenant};

@@ -1,7 +1,7 @@
 //! Cached partial results are reused only for matching queries and blocks.
 
-use flamestore_api::{Answer, Reader};
 use flamestore_block::Ulid;
+use flamestore_contract::{Answer, Reader};
 use flamestore_engine::Engine;
 use flamestore_flamegraph::Tree;
 use flamestore_index::LocalStore;

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
-use flamestore_api::{Ingester, PushedProfile, Reader};
 use flamestore_block::BlockCache;
 use flamestore_clock::{ManualClock, SeededRng};
+use flamestore_contract::{Ingester, PushedProfile, Reader};
 use flamestore_engine::{CopyMode, Engine, EngineConfig, EngineParts, Recovery, SilentEngineObserver};
 use flamestore_flamegraph::Tree;
 use flamestore_memory::Budget;
@@ -19,7 +19,7 @@ use flamestore_model::{
 use flamestore_objstore::{Bucket, Faulty, Verdict};
 use flamestore_pprof::NormalizeOptions;
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
-use flamestore_query::{ReadConfig, ReadContext};
+use flamestore_scan::{ReadConfig, ReadContext};
 use object_store::memory::InMemory;
 use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 

@@ -11,8 +11,8 @@ use flamestore_analysis::{Caller, Queriers};
 use flamestore_limits::recording_rule::RecordingRule;
 use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_objstore::Bucket;
+use flamestore_objstore::document::{Document, EditLocks, settings_folder};
 use flamestore_server::Context;
-use flamestore_storage::document::{Document, EditLocks, settings_folder};
 use parking_lot::Mutex;
 
 use super::query::RuleQuery;

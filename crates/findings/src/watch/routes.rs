@@ -7,10 +7,10 @@ use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use flamestore_model::frame::{function_of, names_of};
 use flamestore_model::{Fault, Kind, TenantId};
+use flamestore_objstore::document::{EditLocks, WriteLimit};
 use flamestore_report::regressions::{Regression, RegressionState};
-use flamestore_rpc::{Access, AuditDetail, HttpRoutes, RequestBudget, Requester, Tenants, plain_response, read_body};
+use flamestore_rpc::{Access, AuditDetail, HttpRoutes, Requester, Tenants, plain_response, read_body};
 use flamestore_server::Context;
-use flamestore_storage::document::{EditLocks, WriteLimit};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -132,7 +132,7 @@ async fn accept(State(watch): State<Arc<Watch>>, tenants: Tenants, requester: Re
     let (parts, body) = request.into_parts();
     let answer = async {
         let tenant = tenants.single()?;
-        let body = read_body(&parts.headers, body, MAX_BODY_BYTES, &RequestBudget::of(&parts.extensions)).await?;
+        let body = read_body(&parts, body, MAX_BODY_BYTES).await?;
         let (acceptance, now_ms) = (Acceptance::parse(&body)?, watch.context.clock.now_millis());
         let bytes_per_hour = watch.context.overrides.of(tenant).max_settings_bytes_per_hour;
         let change = |findings: &mut Findings| acceptance.apply(findings, requester.name(), now_ms);

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use flamestore_symbols::tables::ROOT;
+use flamestore_stacks::tables::ROOT;
 use foldhash::fast::RandomState;
 use hashbrown::{HashMap, HashSet};
 

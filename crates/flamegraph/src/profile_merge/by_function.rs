@@ -1,7 +1,7 @@
 //! Converts a tree of functions to a merged profile, which then has no lines, addresses and binaries.
 
 use flamestore_model::StackFilter;
-use flamestore_symbols::{Function, Line, Location, Mapping, Symbols};
+use flamestore_stacks::{Function, Line, Location, Mapping, Symbols};
 
 use crate::profile_merge::tables::EMPTY_MAPPING;
 use crate::profile_merge::{NONE, ProfileMerge, Tables};

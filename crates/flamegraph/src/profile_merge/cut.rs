@@ -1,7 +1,7 @@
 //! Truncation of merged profiles: light frames are replaced by a location with the function `other`.
 
-use flamestore_symbols::tables::ROOT;
-use flamestore_symbols::{Function, Line, Location};
+use flamestore_stacks::tables::ROOT;
+use flamestore_stacks::{Function, Line, Location};
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 

@@ -2,7 +2,7 @@
 
 use std::hash::{BuildHasher, Hash, Hasher};
 
-use flamestore_symbols::{ChildIndex, Function, Line, Location, Mapping};
+use flamestore_stacks::{ChildIndex, Function, Line, Location, Mapping};
 use foldhash::fast::RandomState;
 use hashbrown::hash_table::Entry;
 use hashbrown::{HashMap, HashTable};

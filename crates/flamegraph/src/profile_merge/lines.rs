@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use flamestore_symbols::Function;
+use flamestore_stacks::Function;
 
 use crate::profile_merge::marks::{CodeCost, Mark};
 use crate::profile_merge::{ProfileMerge, Tables};

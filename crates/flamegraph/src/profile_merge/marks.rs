@@ -1,6 +1,6 @@
 //! Sums the stacks that contain marked locations. A stack counts once for each mark, also with recursion.
 
-use flamestore_symbols::tables::ROOT;
+use flamestore_stacks::tables::ROOT;
 
 use crate::profile_merge::{NONE, ProfileMerge};
 use crate::tree::sum_up;

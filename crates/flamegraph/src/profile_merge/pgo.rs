@@ -1,6 +1,6 @@
 //! Profiles for Go's profile-guided optimisation, with short stacks and without the lines of callees.
 
-use flamestore_symbols::tables::ROOT;
+use flamestore_stacks::tables::ROOT;
 use serde::{Deserialize, Serialize};
 
 use crate::profile_merge::index::Index;

@@ -5,7 +5,7 @@ use std::borrow::Borrow;
 
 use flamestore_codec::wire::{put_bytes, put_number, put_varint};
 use flamestore_model::ProfileType;
-use flamestore_symbols::tables::{NO_MAPPING, ROOT};
+use flamestore_stacks::tables::{NO_MAPPING, ROOT};
 
 use crate::profile_merge::{GoPgo, NONE, ProfileMerge, Tables};
 

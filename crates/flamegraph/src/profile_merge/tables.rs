@@ -3,8 +3,8 @@
 use std::fmt::Write;
 
 use flamestore_model::{BuildId, FrameFilter, FrameVerdict, StackFilter};
-use flamestore_symbols::tables::{NO_MAPPING, ROOT, push};
-use flamestore_symbols::{Function, Line, Location, Mapping, Strings, Symbols};
+use flamestore_stacks::tables::{NO_MAPPING, ROOT, push};
+use flamestore_stacks::{Function, Line, Location, Mapping, Strings, Symbols};
 
 /// No row (yet).
 pub(crate) const NONE: u32 = u32::MAX;
@@ -13,7 +13,7 @@ pub(crate) const NONE: u32 = u32::MAX;
 pub(crate) const EMPTY_MAPPING: Mapping =
     Mapping { memory_start: 0, memory_limit: 0, file_offset: 0, filename: 0, build_id: 0, flags: 0 };
 
-/// Tables with rows like those of [`flamestore_symbols::tables`]. Stack node 0 is the root.
+/// Tables with rows like those of [`flamestore_stacks::tables`]. Stack node 0 is the root.
 #[derive(Debug, Clone)]
 pub(crate) struct Tables {
     pub(crate) strings: Strings,

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use flamestore_symbols::Line;
+use flamestore_stacks::Line;
 
 use crate::profile_merge::ProfileMerge;
 use crate::profile_merge::marks::{CodeCost, Mark};

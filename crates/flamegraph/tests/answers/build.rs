@@ -4,8 +4,8 @@ use std::collections::HashMap;
 
 use flamestore_flamegraph::{Tree, TreeMerger};
 use flamestore_model::StackFilter;
-use flamestore_symbols::tables::{NO_MAPPING, ROOT};
-use flamestore_symbols::{Function, Line, Location, Mapping, Symbols};
+use flamestore_stacks::tables::{NO_MAPPING, ROOT};
+use flamestore_stacks::{Function, Line, Location, Mapping, Symbols};
 
 /// A frame. Equal frames use the same location.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use flamestore_model::Fault;
+use flamestore_tasks::blocking;
 use object_store::ObjectStore;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
@@ -51,14 +52,8 @@ impl Local {
     pub(super) async fn sync(&self, path: &Path, key: &str) -> Result<(), Fault> {
         let file = self.files.path_to_filesystem(path).map_err(|e| refusal::of(e, "find", key))?;
         let root = self.root.clone();
-        let synced = tokio::task::spawn_blocking(move || durable::sync_up_to(&root, &file)).await;
-        match synced {
-            Ok(Ok(())) => Ok(()),
-            Ok(Err(e)) => {
-                Err(Fault::unavailable(format!("bucket: {key:?} cannot be synced to disk: {e}")).caused_by(e))
-            }
-            Err(e) => Err(Fault::internal(format!("bucket: the task that syncs {key:?} panicked")).caused_by(e)),
-        }
+        let synced = blocking(move || durable::sync_up_to(&root, &file)).await?;
+        synced.map_err(|e| Fault::unavailable(format!("bucket: {key:?} cannot be synced to disk: {e}")).caused_by(e))
     }
 
     /// Returns whether no other process uses the directory. Also marks the directory as used by this process.
@@ -133,7 +128,7 @@ impl Bucket {
     pub async fn is_held_by_links(&self, folder: &str) -> bool {
         let (Some(local), Ok(path)) = (&self.local, self.path(folder)) else { return false };
         let Ok(dir) = local.files.path_to_filesystem(&path) else { return false };
-        tokio::task::spawn_blocking(move || is_held(&dir).unwrap_or(false)).await.unwrap_or(false)
+        blocking(move || is_held(&dir).unwrap_or(false)).await.unwrap_or(false)
     }
 
     /// Deletes unfinished files that killed processes have left. Only local buckets have such files. Returns their
@@ -141,14 +136,9 @@ impl Bucket {
     pub async fn clear_unfinished(&self, started_ms: i64, now_ms: i64) -> Result<u64, Fault> {
         let Some(local) = self.local.clone() else { return Ok(0) };
         let root = local.root.display().to_string();
-        let refuse = |e: &dyn std::fmt::Display| {
-            Fault::unavailable(format!("bucket: unfinished files in {root} cannot be deleted: {e}"))
-        };
-        match tokio::task::spawn_blocking(move || local.clear_unfinished(started_ms, now_ms)).await {
-            Ok(Ok(bytes)) => Ok(bytes),
-            Ok(Err(e)) => Err(refuse(&e).caused_by(e)),
-            Err(e) => Err(refuse(&e).caused_by(e)),
-        }
+        blocking(move || local.clear_unfinished(started_ms, now_ms)).await?.map_err(|e| {
+            Fault::unavailable(format!("bucket: unfinished files in {root} cannot be deleted: {e}")).caused_by(e)
+        })
     }
 }
 

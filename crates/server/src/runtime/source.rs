@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use flamestore_config::masked;
 use flamestore_model::Fault;
-use flamestore_query::blocking;
+use flamestore_tasks::blocking;
 use reqwest::Url;
 
 use crate::outbound::Outbound;

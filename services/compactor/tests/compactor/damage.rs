@@ -6,10 +6,10 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
 use flamestore_admin::receipt::DeletionState;
-use flamestore_api::Reader;
 use flamestore_block::{Block, BlockCache, Meta};
 use flamestore_clock::Clock;
 use flamestore_compaction::{MergeResources, merge};
+use flamestore_contract::Reader;
 use flamestore_index::{Index, Snapshot, Why};
 use flamestore_memory::Scratch;
 use flamestore_model::{ProfileId, ProfileType, Select, TenantId, TimeRange, TreeQuery};
@@ -76,7 +76,7 @@ fn queries_skip_a_damaged_block_and_are_partial() {
         let other = world.engine().tree(&tenant_of(1), &select()).await.unwrap();
         assert!(!other.partial, "another tenant\'s answer is whole");
         // The block is quarantined at once, before compaction reads it.
-        let damaged = flamestore_api::UnreadableBlock { tenant: tenant_of(0), id: bad.ulid.0, is_missing: false };
+        let damaged = flamestore_contract::UnreadableBlock { tenant: tenant_of(0), id: bad.ulid.0, is_missing: false };
         assert_eq!(world.engine().reads().unreadable.unreported(), [damaged]);
         world.compactor().check_reported_block(&tenant_of(0), bad.ulid).await.unwrap();
         let sound = live(&world, 0).await.into_iter().find(|meta| meta.ulid != bad.ulid).unwrap();
@@ -132,7 +132,7 @@ async fn found_in(world: &World, meta: &Meta) -> Option<String> {
     let block = Block::open(bucket, tenant_of(0), meta.clone().into(), cache).unwrap();
     let spill = Scratch::new(world.dir.path().join("spill"), "compactor.data_dir");
     let resources = MergeResources {
-        pacing: flamestore_block::Pacing::default(),
+        pacing: flamestore_tasks::Pacing::default(),
         limits: Default::default(),
         max_bytes: 64 << 20,
         spill,

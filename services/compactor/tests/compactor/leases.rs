@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use flamestore_clock::ManualClock;
 use flamestore_compactor::Compactor;
-use flamestore_lease::{LEASE_FOR, SKEW};
+use flamestore_compactor::lease::{LEASE_FOR, SKEW};
 use flamestore_objstore::{Bucket, BucketOperation, Faulty, Verdict};
 use futures::TryStreamExt;
 

@@ -6,14 +6,14 @@ use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering::SeqCst};
 use std::time::Duration;
 
 use flamestore_admin::{Admin, AdminConfig, AdminObserver, AdminParts};
-use flamestore_api::{Ingester, PushedProfile, Reader};
 use flamestore_block::{BlockCache, Meta};
 use flamestore_clock::{Clock, ManualClock, Rng, SeededRng};
 use flamestore_compaction::PlanConfig;
+use flamestore_compactor::lease::LeaseObserver;
 use flamestore_compactor::{Compactor, CompactorConfig, CompactorObserver, CompactorParts};
+use flamestore_contract::{Ingester, PushedProfile, Reader};
 use flamestore_engine::{Engine, EngineConfig};
 use flamestore_index::Why;
-use flamestore_lease::LeaseObserver;
 use flamestore_limits::{Limits, Overrides};
 use flamestore_model::{
     Annotation, Fault, LabelQuery, Labels, LabelsWanted, ProfileId, ProfileType, Select, StoredSeries, TenantId,
@@ -22,7 +22,7 @@ use flamestore_model::{
 use flamestore_objstore::{Bucket, BucketOperation, Faulty, Verdict};
 use flamestore_pprof::NormalizeOptions;
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
-use flamestore_query::{ReadConfig, ReadContext};
+use flamestore_scan::{ReadConfig, ReadContext};
 use futures::{FutureExt, TryStreamExt};
 use parking_lot::Mutex;
 
@@ -114,7 +114,7 @@ impl AdminObserver for EventCounts {
     }
 }
 
-impl flamestore_query::ReadObserver for EventCounts {
+impl flamestore_scan::ReadObserver for EventCounts {
     fn unreadable(&self, _: &TenantId, fault: &Fault) {
         self.corrupt.lock().push(fault.to_string());
     }
@@ -601,7 +601,7 @@ pub(crate) fn compactor(
         config,
         admin,
         CompactorParts {
-            pacing: flamestore_block::Pacing::default(),
+            pacing: flamestore_tasks::Pacing::default(),
             reads: ReadContext::new(
                 &ReadConfig::in_dir(dir.path()),
                 bucket.clone(),

@@ -11,20 +11,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_admin::{Admin, AdminConfig, AdminObserver, AdminParts};
-use flamestore_api::{Ingester, PushedProfile, Reader};
 use flamestore_block::BlockCache;
 use flamestore_clock::{Clock, ManualClock, Rng, SeededRng};
 use flamestore_compaction::PlanConfig;
 use flamestore_compactor::CompactorObserver;
+use flamestore_compactor::lease::LeaseObserver;
 use flamestore_compactor::{Compactor, CompactorConfig, CompactorParts, FileSystem};
+use flamestore_contract::{Ingester, PushedProfile, Reader};
 use flamestore_engine::{Engine, EngineConfig};
-use flamestore_lease::LeaseObserver;
 use flamestore_limits::{Limits, Overrides};
 use flamestore_model::{Labels, ProfileId, ProfileType, Select, StoredSeries, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::Bucket;
 use flamestore_pprof::NormalizeOptions;
 use flamestore_pprof::encode::PprofWriter;
-use flamestore_query::{ReadConfig, ReadContext};
+use flamestore_scan::{ReadConfig, ReadContext};
 use futures::TryStreamExt;
 
 use peers::OneEngine;
@@ -143,7 +143,7 @@ impl World {
         );
         let name = engine.name().unwrap();
         let parts = CompactorParts {
-            pacing: flamestore_block::Pacing::default(),
+            pacing: flamestore_tasks::Pacing::default(),
             reads: ReadContext::new(
                 &ReadConfig::in_dir(dir),
                 bucket.clone(),

@@ -51,7 +51,7 @@ impl StorageArgs {
             let dir = dir.display();
             return Err(Failure::new(Exit::File, format!("{dir}: the folder does not exist")));
         }
-        let bucket = flamestore_storage::open(&config).map_err(|e| of_fault(&e))?;
+        let bucket = flamestore_bucket_config::open(&config).map_err(|e| of_fault(&e))?;
         Store::new(bucket, tenants)
     }
 }

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::Arc;
 
-use flamestore_api::{Lookup, Presence};
 use flamestore_clock::Clock;
+use flamestore_contract::{Lookup, Presence};
 use flamestore_model::{ProfileId, RETRY_WINDOW};
 use flamestore_ring::Member;
 

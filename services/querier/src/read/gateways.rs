@@ -6,8 +6,8 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_api::{AnswerStream, BlockRef, DeletedProfiles, Query, Scope, produce};
 use flamestore_block::{Block, Meta, Ulid};
+use flamestore_contract::{AnswerStream, BlockRef, DeletedProfiles, Query, Scope, produce};
 use flamestore_index::hidden;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, TenantId};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_api::{
+use flamestore_contract::{
     Answer, AnswerPart, AnswerSender, AnswerStream, Query, Reader, Scope, Unlisted, combine, next_part, produce,
 };
 use flamestore_index::Writer;

@@ -6,11 +6,12 @@
 
 use std::collections::BTreeMap;
 
-use flamestore_api::{
-    Answer, AnswerPart, AnswerSender, QuantityQuery, Query, QueryResult, blocking, combine, produce, whole,
+use flamestore_contract::{
+    Answer, AnswerPart, AnswerSender, QuantityQuery, Query, QueryResult, combine, produce, whole,
 };
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, FaultId, SeriesPoints, TenantId};
+use flamestore_tasks::blocking;
 
 use super::gateways::{Division, Shares};
 use super::sources::Sources;

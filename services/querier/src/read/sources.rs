@@ -1,7 +1,7 @@
 //! Reads from the ingesters and store-gateways of one snapshot, with one call to each.
 
 use async_trait::async_trait;
-use flamestore_api::{AnswerSender, AnswerStream, MergeLimits, Query, Reader, combine, next_part};
+use flamestore_contract::{AnswerSender, AnswerStream, MergeLimits, Query, Reader, combine, next_part};
 use flamestore_index::Snapshot;
 use flamestore_model::{Fault, TenantId};
 use futures::future::try_join_all;

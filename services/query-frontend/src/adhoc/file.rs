@@ -5,7 +5,7 @@ use flamestore_flamegraph::{Tree, TreeMerger};
 use flamestore_formats::Format;
 use flamestore_model::{Fault, StackFilter};
 use flamestore_pprof::{NormalizeOptions, Profile, normalize};
-use flamestore_symbols::Interner;
+use flamestore_stacks::Interner;
 
 use crate::adhoc::rendered::{self, Shown};
 

@@ -5,7 +5,7 @@
 
 use flamestore_flamegraph::{Tree, TreeMerger};
 use flamestore_model::{Fault, StackFilter};
-use flamestore_symbols::tables::{FnTree, ROOT, Strings};
+use flamestore_stacks::tables::{FnTree, ROOT, Strings};
 use serde::Deserialize;
 
 /// Maximum depth of a flame graph.

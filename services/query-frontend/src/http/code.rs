@@ -12,9 +12,9 @@ use flamestore_analysis::missing_names::MissingNamesRequest;
 use flamestore_analysis::quantities::without_end;
 use flamestore_analysis::select::CheckedSelect;
 use flamestore_analysis::stacktraces::MergeForm;
-use flamestore_api::blocking;
 use flamestore_model::{BuildId, Fault, TimeRange};
-use flamestore_rpc::{RequestBudget, read_body};
+use flamestore_rpc::read_body;
+use flamestore_tasks::blocking;
 use http::Method;
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -90,7 +90,7 @@ impl CodeRequest {
             let function = parameters.get(FUNCTION).map(str::to_owned);
             return Ok(CodeRequest { caller, wanted: merge.wanted, range, function });
         }
-        let body = read_body(&parts.headers, body, MAX_BODY_BYTES, &RequestBudget::of(&parts.extensions)).await?;
+        let body = read_body(&parts, body, MAX_BODY_BYTES).await?;
         let parse = move || {
             let body: Body<'_> = serde_json::from_slice(&body)
                 .map_err(|e| Fault::invalid(format!("the body must be a JSON object with selection: {e}")))?;

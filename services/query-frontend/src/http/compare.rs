@@ -7,11 +7,11 @@ use axum::response::{IntoResponse, Response};
 use flamestore_analysis::compare::CompareRequest;
 use flamestore_analysis::search::Search;
 use flamestore_analysis::stacktraces::MergeRequest;
-use flamestore_api::blocking;
 use flamestore_model::Fault;
 use flamestore_proto::querier::v1::SelectMergeStacktracesRequest;
 use flamestore_rpc::json::{MessageIndex, Schema, Unknown};
-use flamestore_rpc::{Access, HttpRoutes, RequestBudget, plain_response, read_body};
+use flamestore_rpc::{Access, HttpRoutes, plain_response, read_body};
+use flamestore_tasks::blocking;
 use prost::Message;
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -38,7 +38,7 @@ async fn compare(State(frontend): State<Arc<Frontend>>, request: Request) -> Res
     let (parts, body) = request.into_parts();
     let answer = async {
         let caller = frontend.caller(&parts.extensions)?;
-        let body = read_body(&parts.headers, body, MAX_BODY_BYTES, &RequestBudget::of(&parts.extensions)).await?;
+        let body = read_body(&parts, body, MAX_BODY_BYTES).await?;
         let request = blocking(move || parse(&body)).await??;
         caller.run(request).await
     };

@@ -7,10 +7,10 @@ use axum::body::{Body, Bytes};
 use axum::response::{IntoResponse, Response};
 use flamestore_analysis::Caller;
 use flamestore_analysis::stacktraces::{MergeAnswer, MergeForm, MergeRequest};
-use flamestore_api::blocking;
 use flamestore_flamegraph::collapsed::Lines;
 use flamestore_model::Fault;
 use flamestore_rpc::ResponseMemory;
+use flamestore_tasks::blocking;
 use futures::stream;
 use http::header::{CONTENT_DISPOSITION, CONTENT_SECURITY_POLICY, CONTENT_TYPE};
 

@@ -41,7 +41,7 @@ impl File {
 mod tests {
     use flamestore_flamegraph::PprofMeta;
     use flamestore_model::StackFilter;
-    use flamestore_symbols::{Function, Line, Location, Symbols};
+    use flamestore_stacks::{Function, Line, Location, Symbols};
 
     use super::*;
 
@@ -55,7 +55,7 @@ mod tests {
             symbols.functions.push(Function { name, system_name: name, filename: 0, start_line: 0 });
             symbols.lines.push(Line { function: i, line: 0 });
             symbols.locations.push(Location {
-                mapping: flamestore_symbols::tables::NO_MAPPING,
+                mapping: flamestore_stacks::tables::NO_MAPPING,
                 address: 0,
                 is_folded: false,
                 first_line: i,

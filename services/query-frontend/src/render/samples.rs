@@ -10,7 +10,7 @@ use axum::body::{Body, Bytes};
 use flamestore_analysis::Caller;
 use flamestore_analysis::arrow::ArrowEncoder;
 use flamestore_analysis::stacktraces::MergeRequest;
-use flamestore_api::{Answer, AnswerPart, AnswerStream, Query, next_part};
+use flamestore_contract::{Answer, AnswerPart, AnswerStream, Query, next_part};
 use flamestore_flamegraph::SampleTable;
 use flamestore_model::{Fault, FaultId, Kind};
 use futures::{StreamExt, stream};

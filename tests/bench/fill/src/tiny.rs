@@ -12,7 +12,7 @@ use flamestore_block::write::stream::{
 use flamestore_block::{BlockMeta, Meta, Origin, ProfileInput, Shard, write_streams};
 use flamestore_index::Snapshot;
 use flamestore_model::{Fault, Labels, ProfileId, TenantId, Values};
-use flamestore_symbols::Line;
+use flamestore_stacks::Line;
 use serde::Deserialize;
 use xxhash_rust::xxh3::xxh3_128;
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use flamestore_model::Fault;
-use flamestore_symbols::Line;
+use flamestore_stacks::Line;
 use parquet::data_type::{BoolType, ByteArray, ByteArrayType, Int32Type, Int64Type};
 
 use super::DatasetSource;

@@ -4,12 +4,13 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 use flamestore_model::Fault;
+use flamestore_tasks::try_blocking;
 
 use crate::layout::{Resolution, Table};
 use crate::meta::DatasetRows;
+use crate::read::Block;
 use crate::read::columns::Checked;
 use crate::read::rollup::{self, Bucket, joined};
-use crate::read::{Block, blocking};
 use crate::refusal::corrupt;
 
 pub(super) const SUM_PATHS: [&str; 3] = ["rollup_row", "stacktrace_id", "value"];
@@ -58,7 +59,7 @@ impl Block {
             if !rows.is_empty() {
                 let one = std::slice::from_ref(&rows);
                 let columns = self.columns(Table::RollUp(resolution), &rollup::PATHS_AND_TOTAL, one).await?;
-                tallies.extend(blocking(move || Tally::of(&columns.check()?, rows, &known, resolution)).await?);
+                tallies.extend(try_blocking(move || Tally::of(&columns.check()?, rows, &known, resolution)).await?);
             }
         }
         Ok(tallies)

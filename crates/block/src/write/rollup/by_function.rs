@@ -67,7 +67,7 @@ impl SameFunctions {
 
 #[cfg(test)]
 mod tests {
-    use flamestore_symbols::Line;
+    use flamestore_stacks::Line;
 
     use super::*;
 

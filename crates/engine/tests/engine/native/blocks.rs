@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use flamestore_api::{Query, produce, whole};
 use flamestore_block::{Block, BlockCache, BlockMeta, Meta, Origin, upload, write_block};
+use flamestore_contract::{Query, produce, whole};
 use flamestore_engine::HeadInput;
 use flamestore_head::DatasetHead;
 use flamestore_model::{Select, TenantId, TreeQuery};
 use flamestore_pprof::{decode, normalize};
-use flamestore_query::ReadSnapshot;
+use flamestore_scan::ReadSnapshot;
 
 use super::tables::{NativeSpec, Versions, frames_at};
 use super::{Stacks, Store};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use flamestore_api::PushedProfile;
+use flamestore_contract::PushedProfile;
 use flamestore_model::native::TableRead;
 use flamestore_model::{
     BuildId, CodeAddress, Fault, FaultId, Labels, ProfileId, SourceFrame, StoredSeries, Symbolizer, Symbolizers,

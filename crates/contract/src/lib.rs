@@ -1,0 +1,20 @@
+//! The interfaces between services, and their messages. The implementation can be in the same process or in another
+//! one.
+
+mod merge;
+mod packed;
+pub mod read;
+pub mod scope;
+mod stream;
+mod summary;
+mod sums;
+pub mod write;
+
+pub use merge::{MergeLimits, Merger, combine, whole};
+pub use packed::{pack, unpack};
+pub use read::{Answer, MISSING_BUCKET, MISSING_PROFILES, Query, QueryResult, Reader};
+pub use scope::{BlockRef, DeletedProfiles, Scope, Unlisted, UnreadableBlock};
+pub use stream::{AnswerPart, AnswerSender, AnswerStream, next_part, produce};
+pub use summary::{CodeDecoder, FoundSummary, LoadDecoder, SharedLabels, SummaryFiles};
+pub use sums::{QuantityQuery, QuantitySteps, SeriesQuery};
+pub use write::{Health, Ingester, Lookup, Presence, Pushed, PushedProfile};

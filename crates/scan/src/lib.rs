@@ -1,0 +1,21 @@
+//! Runs queries on heads and blocks ([`ReadContext::read`]). This crate does not know the index, the log or other
+//! processes.
+
+mod config;
+mod details;
+mod naming;
+mod observe;
+mod read_context;
+mod results;
+mod select;
+mod snapshot;
+mod summary;
+mod unreadable;
+
+pub use config::ReadConfig;
+pub use naming::SharedHead;
+pub use observe::ReadObserver;
+pub use read_context::ReadContext;
+pub use snapshot::{Heads, ReadSnapshot};
+pub use summary::SummaryJob;
+pub use unreadable::UnreadableBlocks;

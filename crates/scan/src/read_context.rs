@@ -1,0 +1,156 @@
+//! Answers queries from heads and blocks. A single process, an ingester that skips blocks listed in the index, and a
+//! store-gateway without heads all use it.
+
+use std::iter::repeat_n;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use flamestore_block::BlockCache;
+use flamestore_clock::Clock;
+use flamestore_contract::{AnswerPart, AnswerSender, Query, QueryResult, Reader, produce};
+use flamestore_memory::{Budget, Scratch};
+use flamestore_model::{Fault, Symbolizers, TenantId};
+use flamestore_objstore::Bucket;
+use futures::future::BoxFuture;
+
+use crate::config::ReadConfig;
+use crate::naming::NamingContext;
+use crate::observe::ReadObserver;
+use crate::results::PartCache;
+use crate::select::lists::{PointTable, SpanTable};
+use crate::select::memory::Bounds;
+use crate::select::trees::TreeBatch;
+use crate::snapshot::ReadSnapshot;
+use crate::unreadable::UnreadableBlocks;
+
+/// A part of a sum of series is in memory up to this often while it is encoded and sent.
+const SERIES_COPIES: usize = 4;
+
+/// The dependencies and limits of queries.
+pub struct ReadContext {
+    pub bucket: Bucket,
+    pub cache: Arc<BlockCache>,
+    pub(crate) results: Arc<PartCache>,
+    pub(crate) clock: Arc<dyn Clock>,
+    pub observer: Arc<dyn ReadObserver>,
+    pub unreadable: Arc<UnreadableBlocks>,
+    /// Memory budget for reading heads and blocks.
+    pub(crate) memory: Budget,
+    /// Memory limits for merged results.
+    pub(crate) bounds: Arc<Bounds>,
+    pub(crate) max_parallel_blocks: usize,
+    pub(crate) naming: Arc<NamingContext>,
+}
+
+impl ReadContext {
+    /// Creates a context whose answers have addresses for native code.
+    pub fn new(
+        config: &ReadConfig,
+        bucket: Bucket,
+        cache: Arc<BlockCache>,
+        memory: &Budget,
+        clock: Arc<dyn Clock>,
+        observer: Arc<dyn ReadObserver>,
+    ) -> Arc<Self> {
+        Self::create(config, bucket, cache, memory, clock, observer, None)
+    }
+
+    /// Creates a context whose answers have the names of native code from the lookup tables of the tenant.
+    pub fn with_symbolizers(
+        config: &ReadConfig,
+        bucket: Bucket,
+        cache: Arc<BlockCache>,
+        memory: &Budget,
+        clock: Arc<dyn Clock>,
+        observer: Arc<dyn ReadObserver>,
+        symbolizers: Arc<dyn Symbolizers>,
+    ) -> Arc<Self> {
+        Self::create(config, bucket, cache, memory, clock, observer, Some(symbolizers))
+    }
+
+    fn create(
+        config: &ReadConfig,
+        bucket: Bucket,
+        cache: Arc<BlockCache>,
+        memory: &Budget,
+        clock: Arc<dyn Clock>,
+        observer: Arc<dyn ReadObserver>,
+        symbolizers: Option<Arc<dyn Symbolizers>>,
+    ) -> Arc<Self> {
+        let reading = memory.part("queries", config.max_query_memory_bytes);
+        Arc::new(ReadContext {
+            naming: NamingContext::new(symbolizers, reading.clone(), memory.part("head_names", usize::MAX)),
+            bucket,
+            results: PartCache::new(config.result_cache_bytes, &memory.part("result_cache", usize::MAX)),
+            clock,
+            observer,
+            cache,
+            unreadable: Arc::default(),
+            memory: reading,
+            bounds: Arc::new(Bounds {
+                max_bytes: config.max_merge_bytes,
+                memory: memory.part("queries", config.max_query_memory_bytes),
+                scratch: Scratch::new(config.scratch_dir.clone(), "pyroscopedb.data_path"),
+                overflow: None,
+            }),
+            max_parallel_blocks: config.max_parallel_blocks,
+        })
+    }
+
+    /// Size of the cache of partial results.
+    pub fn result_cache_bytes(&self) -> u64 {
+        self.results.bytes()
+    }
+
+    /// Answers queries from all heads and blocks of `snapshot`, like [`Reader::read`].
+    pub fn read<'a>(
+        &'a self,
+        tenant: &'a TenantId,
+        snapshot: ReadSnapshot,
+        queries: &'a [Query],
+        out: &'a AnswerSender,
+    ) -> BoxFuture<'a, Result<(), Fault>> {
+        Box::pin(async move {
+            let snapshot = Box::pin(self.with_details(tenant, snapshot, queries)).await?;
+            let trees = TreeBatch::of(self, tenant, queries);
+            let is_repeated = queries.len() > 1 || matches!(queries, [Query::Quantities(_)]);
+            let snapshot = if is_repeated { snapshot.with_heads_of(queries) } else { snapshot };
+            // The last query gets the snapshot itself, so that it can release the heads.
+            for (index, (query, snapshot)) in queries.iter().zip(repeat_n(snapshot, queries.len())).enumerate() {
+                let answer = match query {
+                    Query::Labels(query) => self.labels(tenant, snapshot, query).await?.map(QueryResult::Labels),
+                    Query::Points(query) => self.list::<PointTable>(tenant, snapshot, query, out).await?,
+                    Query::Spans(select) => self.list::<SpanTable>(tenant, snapshot, select, out).await?,
+                    Query::Tree(query) => {
+                        let place = trees.clone().map(|batch| (batch, index));
+                        self.tree(tenant, snapshot, query, place).await?.map(QueryResult::Tree)
+                    }
+                    Query::Profile(query) => self.profile(tenant, snapshot, query).await?.map(QueryResult::Profile),
+                    Query::Cost { select, exact } => {
+                        self.cost(tenant, snapshot, select, *exact).await?.map(QueryResult::Cost)
+                    }
+                    Query::Bounds { from_nanos } => self.bounds(snapshot, *from_nanos).await?.map(QueryResult::Bounds),
+                    Query::Series(query) => {
+                        let points = [Query::Points(query.points.clone())];
+                        let points = produce(|out| async move { self.read(tenant, snapshot, &points, &out).await });
+                        query.sum(points, self.bounds.large_bytes() / SERIES_COPIES, out).await?
+                    }
+                    Query::Quantities(query) => self.quantities(tenant, snapshot, query).await?,
+                    Query::Samples(query) => self.samples(tenant, snapshot, query, out).await?,
+                };
+                out.send(AnswerPart::last(answer)).await;
+            }
+            Ok(())
+        })
+    }
+}
+
+/// Reads one snapshot.
+pub(crate) struct SnapshotReader<'a>(pub(crate) &'a ReadContext, pub(crate) ReadSnapshot);
+
+#[async_trait]
+impl Reader for SnapshotReader<'_> {
+    async fn read(&self, tenant: &TenantId, queries: &[Query], out: &AnswerSender) -> Result<(), Fault> {
+        self.0.read(tenant, self.1.clone(), queries, out).await
+    }
+}

@@ -1,0 +1,177 @@
+//! Query execution. Heads and blocks of one snapshot are read concurrently.
+
+mod bounds;
+pub(crate) mod by_service;
+mod cost;
+mod gather;
+mod groups;
+mod label_hash;
+mod labels;
+pub(crate) mod lists;
+pub(crate) mod memory;
+pub(crate) mod quantities;
+mod samples;
+pub(crate) mod trees;
+
+use std::sync::Arc;
+
+use flamestore_block::Block;
+use flamestore_contract::Answer;
+use flamestore_flamegraph::{ProfileMerge, Tree};
+use flamestore_head::DatasetHead;
+use flamestore_model::{Fault, FaultId, Select, TenantId, TreeQuery};
+use flamestore_stacks::{Reinterner, sum_by_id};
+use flamestore_tasks::blocking;
+
+use crate::naming::SharedHead;
+use crate::read_context::ReadContext;
+use crate::results::canonical_query;
+use crate::select::memory::{Bounds, Costs};
+use crate::select::trees::{PlacedTree, TreeBatch, TreeSum};
+use crate::snapshot::ReadSnapshot;
+
+/// A query result that is merged from heads and blocks.
+pub(crate) trait Gather: Send + Sized + 'static {
+    type Query: Clone + Send + Sync + 'static;
+    /// The cacheable result for some blocks.
+    type Part: Send + Sync + 'static;
+    /// Estimated memory for computing a result.
+    const COSTS: Costs = Costs::NONE;
+
+    fn select(query: &Self::Query) -> &Select;
+    /// The canonical text of the query without its time range. `None` if its results are not cached.
+    fn canonical_query(_: &Self::Query) -> Option<String> {
+        None
+    }
+
+    fn empty() -> Self;
+    fn add_head(&mut self, query: &Self::Query, head: &DatasetHead);
+
+    /// Whether the result depends on the names of functions.
+    fn uses_names(_: &Self::Query) -> bool {
+        false
+    }
+
+    /// Like [`Gather::add_head`], with the names of native code. It locks the head only to read its samples.
+    fn add_named_head(&mut self, query: &Self::Query, head: &SharedHead, _: &Reinterner) {
+        self.add_head(query, &head.read());
+    }
+
+    fn of_block(query: &Self::Query, block: &Block) -> impl Future<Output = Result<Self, Fault>> + Send;
+    fn add(&mut self, part: Arc<Self::Part>);
+    fn into_part(self) -> Self::Part;
+
+    /// Heap size of a cacheable result. 0 for kinds that are not cached.
+    fn part_bytes(_: &Self::Part) -> usize {
+        0
+    }
+
+    /// Heap size of the result. 0 for kinds that are always small.
+    fn bytes(&self) -> usize {
+        0
+    }
+
+    /// Ensures that the result stays within the memory limits. Fails if it is too large, or moves it to a file or to
+    /// the caller.
+    fn keep_within(&mut self, bounds: &Bounds) -> Result<(), Fault> {
+        bounds.refuse_over(self.bytes())
+    }
+
+    /// Does the work that is deferred until all parts are added.
+    fn complete(&mut self, _: &Bounds) -> Result<(), Fault> {
+        Ok(())
+    }
+}
+
+impl ReadContext {
+    /// `place` is the index of the query among the trees of its read.
+    pub(crate) async fn tree(
+        &self,
+        tenant: &TenantId,
+        snapshot: ReadSnapshot,
+        query: &TreeQuery,
+        place: Option<(Arc<TreeBatch>, usize)>,
+    ) -> Result<Answer<Tree>, Fault> {
+        let found: Answer<TreeSum> = self.gather(tenant, snapshot, &PlacedTree { query: query.clone(), place }).await?;
+        let ((sum, rest), bounds) = (found.split(), self.bounds.clone());
+        let tree =
+            if sum.is_in_memory() { sum.finish(&bounds)? } else { blocking(move || sum.finish(&bounds)).await?? };
+        Ok(rest.map(|()| tree))
+    }
+
+    pub(crate) async fn profile(
+        &self,
+        tenant: &TenantId,
+        snapshot: ReadSnapshot,
+        query: &TreeQuery,
+    ) -> Result<Answer<ProfileMerge>, Fault> {
+        match self.gather(tenant, snapshot.clone(), query).await {
+            // A tree of functions can have any size, because it can be moved to files.
+            Err(fault) if fault.id == FaultId::MergeTooLarge => {
+                tracing::info!(%tenant, %fault, "a merged profile has functions only");
+                let (tree, rest) = Box::pin(self.tree(tenant, snapshot, query, None)).await?.split();
+                let profile = blocking(move || ProfileMerge::from(tree)).await?;
+                Ok(rest.map(|()| profile))
+            }
+            answer => answer,
+        }
+    }
+}
+
+impl Gather for ProfileMerge {
+    type Query = TreeQuery;
+    type Part = Self;
+    const COSTS: Costs = Costs::OF_EXPORTS;
+
+    fn select(query: &TreeQuery) -> &Select {
+        &query.select
+    }
+
+    fn canonical_query(query: &TreeQuery) -> Option<String> {
+        canonical_query("profile", query)
+    }
+
+    fn empty() -> Self {
+        ProfileMerge::default()
+    }
+
+    fn add_head(&mut self, query: &TreeQuery, head: &DatasetHead) {
+        head.add_profile(query, self);
+    }
+
+    fn uses_names(_: &TreeQuery) -> bool {
+        true
+    }
+
+    fn add_named_head(&mut self, query: &TreeQuery, head: &SharedHead, names: &Reinterner) {
+        let Some(sums) = head.read().sums_of_stacks(&query.select, names.stack_ids().len()) else { return };
+        let sums = sum_by_id(names.stack_ids().iter().copied(), &sums, names.symbols().stacks.parent.len());
+        ProfileMerge::add(self, names.symbols(), sums, &query.stacks);
+    }
+
+    async fn of_block(query: &TreeQuery, block: &Block) -> Result<Self, Fault> {
+        let mut merge = Self::empty();
+        block.add_profile(query, &mut merge).await?;
+        Ok(merge)
+    }
+
+    fn add(&mut self, part: Arc<Self>) {
+        match Arc::try_unwrap(part) {
+            Ok(part) => self.merge(part),
+            Err(shared) => self.merge_copy(&shared),
+        }
+    }
+
+    fn into_part(mut self) -> Self {
+        self.shrink_to_fit();
+        self
+    }
+
+    fn part_bytes(part: &Self) -> usize {
+        ProfileMerge::bytes(part)
+    }
+
+    fn bytes(&self) -> usize {
+        ProfileMerge::bytes(self)
+    }
+}

@@ -1,0 +1,231 @@
+//! Merges trees for flame graphs. Trees that exceed the memory limit are written to sorted files (runs), which are
+//! merged at the end. So a result can have any size.
+
+use std::io;
+use std::sync::Arc;
+
+use flamestore_block::{Block, QueryPlace, SumsAhead};
+use flamestore_contract::Query;
+use flamestore_flamegraph::runs::{heaviest, merge_runs};
+use flamestore_flamegraph::{SharedSums, Tree, TreeMerger};
+use flamestore_head::DatasetHead;
+use flamestore_memory::{Scratch, ScratchFile};
+use flamestore_model::{Fault, Select, StackFilter, TenantId, TreeQuery};
+use flamestore_stacks::{Reinterner, sum_by_id};
+
+use crate::naming::SharedHead;
+use crate::read_context::ReadContext;
+use crate::results::{Key, PartCache, canonical_query};
+use crate::select::Gather;
+use crate::select::memory::{Bounds, Costs};
+
+/// Maximum number of runs. Before another one is written, they are merged into one.
+const MAX_RUNS: usize = 32;
+/// The kind of query in the keys of cached results.
+const KIND: &str = "tree";
+
+/// The queries for trees of one read. They decode the samples of a block once.
+pub(crate) struct TreeBatch {
+    tenant: TenantId,
+    /// The index of each query in the read, its selection and its canonical text.
+    queries: Vec<(usize, Select, Option<Arc<str>>)>,
+    results: Arc<PartCache>,
+    ahead: SumsAhead,
+}
+
+/// A query for a tree, with its batch and its index in the read.
+#[derive(Clone)]
+pub(crate) struct PlacedTree {
+    pub(super) query: TreeQuery,
+    pub(super) place: Option<(Arc<TreeBatch>, usize)>,
+}
+
+impl TreeBatch {
+    /// Returns `None` unless there are several queries for trees.
+    pub(crate) fn of(context: &ReadContext, tenant: &TenantId, queries: &[Query]) -> Option<Arc<Self>> {
+        let trees = queries.iter().enumerate().filter_map(|(index, query)| match query {
+            Query::Tree(query) => Some((index, query)),
+            _ => None,
+        });
+        trees.clone().nth(1)?;
+        let entry = |(index, query): (usize, &TreeQuery)| {
+            (index, query.select.clone(), canonical_query(KIND, query).map(Arc::from))
+        };
+        Some(Arc::new(TreeBatch {
+            tenant: tenant.clone(),
+            queries: trees.map(entry).collect(),
+            results: context.results.clone(),
+            ahead: SumsAhead::new(context.bounds.large_bytes(), context.bounds.memory.empty()),
+        }))
+    }
+
+    /// Returns the queries after one that need a block, and have no cached result for it.
+    fn later(&self, own: usize, block: &Block) -> Vec<(usize, &Select)> {
+        let is_cached = |select: &Select, text: &Arc<str>| {
+            self.results.has(&Key::new(&self.tenant, text.clone(), select.range, &[block]))
+        };
+        let later = self.queries.iter().filter(|(index, select, text)| {
+            *index > own
+                && select.range.overlaps(block.meta().range())
+                && !text.iter().any(|text| is_cached(select, text))
+        });
+        later.map(|(index, select, _)| (*index, select)).collect()
+    }
+}
+
+/// The sum of several trees, in memory and in runs.
+#[derive(Default)]
+pub(crate) struct TreeSum {
+    merger: TreeMerger,
+    /// The sums of small datasets in blocks. They become part of the tree at the end.
+    shared: SharedSums,
+    /// The filter for `shared`.
+    stacks: StackFilter,
+    runs: Vec<Arc<ScratchFile>>,
+}
+
+pub(crate) struct TreePart {
+    tree: Tree,
+    shared: SharedSums,
+    stacks: StackFilter,
+    runs: Vec<Arc<ScratchFile>>,
+}
+
+impl TreeSum {
+    pub(super) fn is_in_memory(&self) -> bool {
+        self.runs.is_empty()
+    }
+
+    /// Returns the merged tree. If it does not fit into memory, returns only the nodes with the largest totals.
+    pub(super) fn finish(mut self, bounds: &Bounds) -> Result<Tree, Fault> {
+        if self.runs.is_empty() {
+            return Ok(self.merger.finish());
+        }
+        if !self.merger.is_empty() {
+            let tree = std::mem::take(&mut self.merger).finish();
+            self.runs.push(write(&bounds.scratch, &tree)?);
+        }
+        let runs = || Ok(self.runs.iter().map(ScratchFile::reader).collect());
+        heaviest(runs, bounds.max_bytes / 2).map_err(unusable)
+    }
+
+    /// Moves the shared sums to the tree.
+    fn merge_shared(&mut self, bounds: &Bounds) -> Result<(), Fault> {
+        while self.shared.move_next(&self.stacks, &mut self.merger) {
+            if bounds.is_large(self.merger.bytes()) {
+                self.spill(&bounds.scratch)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn spill(&mut self, scratch: &Scratch) -> Result<(), Fault> {
+        let tree = std::mem::take(&mut self.merger).finish();
+        self.runs.push(write(scratch, &tree)?);
+        drop(tree);
+        if self.runs.len() >= MAX_RUNS {
+            let readers: Vec<_> = self.runs.iter().map(ScratchFile::reader).collect();
+            self.runs = vec![scratch.write(|to| merge_runs(readers, to)).map_err(unusable)?];
+        }
+        Ok(())
+    }
+}
+
+fn write(scratch: &Scratch, tree: &Tree) -> Result<Arc<ScratchFile>, Fault> {
+    scratch.write(|to| tree.write_run(to)).map_err(unusable)
+}
+
+fn unusable(e: io::Error) -> Fault {
+    Fault::unavailable(
+        "the answer does not fit into memory, and the folder pyroscopedb.data_path takes no files for the rest of it: is the disk \
+         full?",
+    )
+    .caused_by(e)
+}
+
+impl Gather for TreeSum {
+    type Query = PlacedTree;
+    type Part = TreePart;
+    const COSTS: Costs = Costs::OF_FLAME_GRAPHS;
+
+    fn select(PlacedTree { query, .. }: &PlacedTree) -> &Select {
+        &query.select
+    }
+
+    fn canonical_query(PlacedTree { query, .. }: &PlacedTree) -> Option<String> {
+        canonical_query(KIND, query)
+    }
+
+    fn empty() -> Self {
+        Self::default()
+    }
+
+    fn add_head(&mut self, PlacedTree { query, .. }: &PlacedTree, head: &DatasetHead) {
+        head.add_tree(query, &mut self.merger);
+    }
+
+    fn uses_names(_: &PlacedTree) -> bool {
+        true
+    }
+
+    fn add_named_head(&mut self, PlacedTree { query, .. }: &PlacedTree, head: &SharedHead, names: &Reinterner) {
+        let Some(sums) = head.read().sums_of_stacks(&query.select, names.stack_ids().len()) else { return };
+        let symbols = names.symbols();
+        let sums = sum_by_id(names.function_nodes(), &sums, symbols.fn_tree.parent.len());
+        self.merger.add(&symbols.strings, &symbols.fn_tree, sums, &query.stacks);
+    }
+
+    async fn of_block(PlacedTree { query, place }: &PlacedTree, block: &Block) -> Result<Self, Fault> {
+        let mut sum = TreeSum { stacks: query.stacks.clone(), ..TreeSum::default() };
+        let later = || place.as_ref().map_or_else(Vec::new, |(batch, index)| batch.later(*index, block));
+        let place =
+            place.as_ref().map(|(batch, index)| QueryPlace { ahead: &batch.ahead, index: *index, later: &later });
+        block.add_shared_tree(query, place, &mut sum.merger, &mut sum.shared).await?;
+        Ok(sum)
+    }
+
+    fn add(&mut self, part: Arc<TreePart>) {
+        self.runs.extend_from_slice(&part.runs);
+        if !part.shared.is_empty() {
+            self.shared.merge(&part.shared);
+            self.stacks = part.stacks.clone();
+        }
+        if !self.merger.is_empty() {
+            self.merger.add_tree(&part.tree);
+            return;
+        }
+        self.merger = match Arc::try_unwrap(part) {
+            Ok(part) => part.tree.into(),
+            Err(cached) => cached.tree.clone().into(),
+        };
+    }
+
+    fn into_part(self) -> TreePart {
+        let TreeSum { merger, mut shared, stacks, runs } = self;
+        let mut tree = merger.finish();
+        tree.shrink_to_fit();
+        shared.shrink_to_fit();
+        TreePart { tree, shared, stacks, runs }
+    }
+
+    fn part_bytes(part: &TreePart) -> usize {
+        // Results with runs are never cached.
+        if part.runs.is_empty() { part.tree.bytes() + part.shared.bytes() } else { usize::MAX }
+    }
+
+    fn bytes(&self) -> usize {
+        self.merger.bytes() + self.shared.bytes()
+    }
+
+    fn keep_within(&mut self, bounds: &Bounds) -> Result<(), Fault> {
+        if !bounds.is_large(self.bytes()) {
+            return Ok(());
+        }
+        self.merge_shared(bounds)?;
+        if bounds.is_large(self.bytes()) { self.spill(&bounds.scratch) } else { Ok(()) }
+    }
+
+    fn complete(&mut self, bounds: &Bounds) -> Result<(), Fault> {
+        self.merge_shared(bounds)
+    }
+}

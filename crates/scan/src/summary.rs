@@ -1,0 +1,139 @@
+//! Opens the summaries of an index for a query, and finds the profiles that they do not have.
+
+mod build;
+mod sums;
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use flamestore_block::read::SummaryReader;
+use flamestore_block::summary::{ListedSummary, SummaryInfo};
+use flamestore_block::{BlockCache, Hidden};
+use flamestore_contract::{Answer, CodeDecoder, DeletedProfiles, FoundSummary, LoadDecoder, Reader, SummaryFiles};
+use flamestore_flamegraph::summary::{CodeTable, Section};
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::{Fault, Reads, Select, TenantId, TimeRange, TreeQuery};
+use flamestore_objstore::{Account, Bucket};
+use flamestore_stacks::native::UsedTables;
+
+pub use build::SummaryJob;
+
+use crate::naming::QueryTables;
+use crate::observe::ReadObserver;
+use crate::read_context::{ReadContext, SnapshotReader};
+use crate::snapshot::ReadSnapshot;
+
+struct StoredSummary {
+    tenant: TenantId,
+    info: SummaryInfo,
+    bucket: Bucket,
+    account: Arc<Account>,
+    cache: Arc<BlockCache>,
+    tables: Arc<QueryTables>,
+    observer: Arc<dyn ReadObserver>,
+}
+
+impl ReadContext {
+    /// Returns a reader of some heads and blocks.
+    pub fn reader(&self, snapshot: ReadSnapshot) -> impl Reader + '_ {
+        SnapshotReader(self, snapshot)
+    }
+
+    /// Implements [`Reader::summaries`]. `unlisted` reads the profiles that the index of `listed` does not know.
+    pub async fn summaries(
+        &self,
+        tenant: &TenantId,
+        mut listed: Vec<ListedSummary>,
+        unlisted: &dyn Reader,
+        select: Option<&Select>,
+    ) -> Result<Answer<Vec<FoundSummary>>, Fault> {
+        let (mut late, mut rest) = (Vec::new(), Answer::whole(()));
+        if let Some((select, range)) = select.zip(listed.iter().map(|it| it.info.inputs()).reduce(TimeRange::span)) {
+            let (select, group_by) = (Select { range, ..select.clone() }, Some(vec![SERVICE_NAME.to_owned()]));
+            late = rest.add(
+                unlisted.points(tenant, &TreeQuery { group_by, uncached: true, ..TreeQuery::whole(select) }).await?,
+            );
+        }
+        for series in late {
+            let times = series.points.iter().map(|point| point.time_nanos);
+            let Some((from_nanos, to_nanos)) = times.clone().min().zip(times.max()) else { continue };
+            for ListedSummary { info, .. } in &mut listed {
+                if info.inputs().overlaps(TimeRange { from_nanos, to_nanos }) {
+                    info.mark_changed(series.labels.get(SERVICE_NAME).unwrap_or_default());
+                }
+            }
+        }
+        let tables = QueryTables::new(self.naming.clone(), tenant.clone());
+        let found = |ListedSummary { info, hidden, evicted_until_nanos }| FoundSummary {
+            window: info.window(),
+            bucket_nanos: info.period.bucket_nanos(),
+            changed: info.is_valid().then(|| info.changed.clone()),
+            deleted: hidden.into_iter().map(|Hidden { selector, range }| DeletedProfiles { selector, range }).collect(),
+            evicted_until_nanos,
+            files: (!info.is_empty).then(|| Arc::new(self.stored_summary(tenant, info, &tables)) as _),
+        };
+        Ok(rest.map(|()| listed.into_iter().map(found).collect()))
+    }
+
+    fn stored_summary(&self, tenant: &TenantId, info: SummaryInfo, tables: &Arc<QueryTables>) -> StoredSummary {
+        let (tenant, tables, account) = (tenant.clone(), tables.clone(), self.bucket.open_account());
+        let (bucket, cache, observer) = (self.bucket.on(account.clone()), self.cache.clone(), self.observer.clone());
+        StoredSummary { tenant, info, bucket, account, cache, tables, observer }
+    }
+}
+
+impl StoredSummary {
+    async fn open(&self) -> Result<SummaryReader, Fault> {
+        self.reported(SummaryReader::open(self.bucket.clone(), &self.tenant, &self.info, self.cache.clone()).await)
+    }
+
+    fn reported<T>(&self, read: Result<T, Fault>) -> Result<T, Fault> {
+        read.inspect_err(|fault| self.reporter()(fault))
+    }
+
+    /// Returns a function that logs and counts damage.
+    fn reporter(&self) -> impl FnOnce(&Fault) + Send + use<> {
+        let (tenant, observer) = (self.tenant.clone(), self.observer.clone());
+        move |fault: &Fault| {
+            if fault.is_data_loss() {
+                tracing::warn!(%tenant, %fault, "a summary cannot be read: the samples are read instead");
+                observer.unreadable(&tenant, fault);
+            }
+        }
+    }
+}
+
+#[async_trait]
+impl SummaryFiles for StoredSummary {
+    async fn sections(&self) -> Result<Arc<[Section]>, Fault> {
+        self.reported(self.open().await?.sections().await)
+    }
+
+    async fn open_ahead(&self, code: Option<CodeTable>) {
+        let opened = SummaryReader::open(self.bucket.clone(), &self.tenant, &self.info, self.cache.clone()).await;
+        if let Ok(reader) = opened {
+            reader.open_ahead(code).await;
+        }
+    }
+
+    async fn loads(&self, rows: Vec<Range<u64>>) -> Result<LoadDecoder, Fault> {
+        let encoded = self.reported(self.open().await?.loads(rows).await)?;
+        let report = self.reporter();
+        Ok(Box::new(move |found| encoded.decode(found).inspect_err(report)))
+    }
+
+    async fn code(&self, table: CodeTable, rows: Vec<Range<u64>>) -> Result<CodeDecoder, Fault> {
+        let encoded = self.reported(self.open().await?.code(table, rows).await)?;
+        let report = self.reporter();
+        Ok(Box::new(move |found| encoded.decode(found).inspect_err(report)))
+    }
+
+    async fn has_current_names(&self, section: &Section) -> bool {
+        self.tables.are_current(&UsedTables::parse(&section.symbol_tables)).await
+    }
+
+    fn reads(&self) -> Reads {
+        self.account.reads()
+    }
+}

@@ -1,0 +1,319 @@
+//! The ports of a process: binds and serves them, and drains their connections on shutdown.
+
+mod connection;
+mod handshake;
+mod timeouts;
+mod write_timeout;
+
+use std::convert::Infallible;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use axum::body::Body;
+use flamestore_model::Fault;
+use flamestore_trust::{LogLimit, PortTls};
+use http::{Request, Response};
+use socket2::{Domain, Protocol, Socket, Type};
+use tokio::net::TcpListener;
+use tokio::sync::Semaphore;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tower::Service;
+
+use handshake::Port;
+
+/// Addresses and timeouts.
+#[derive(Debug, Clone)]
+pub struct ListenerConfig {
+    /// The public port for HTTP/1.1 and HTTP/2. Port 0 selects a free port.
+    pub http: SocketAddr,
+    /// The port for gRPC clients, if any.
+    pub grpc: Option<SocketAddr>,
+    /// Additional ports.
+    pub extra: Vec<ExtraPort>,
+    pub admin: Option<AdminPort>,
+    /// TLS of the public port and the additional ports.
+    pub http_tls: Option<Arc<PortTls>>,
+    pub grpc_tls: Option<Arc<PortTls>>,
+    /// Maximum number of concurrent connections on each port. Others wait until they are accepted.
+    pub max_connections: usize,
+    /// Timeout for the header of a request after its first byte, for the first byte of a connection, and for a TLS
+    /// handshake.
+    pub header_read: Duration,
+    /// Maximum pause between two parts of a request body.
+    pub body_idle: Duration,
+    /// Timeout for a client that does not read its response.
+    pub write_timeout: Duration,
+    /// Idle connections are closed after this time. HTTP/2 clients then have the same time to read pending data.
+    pub keep_alive: Duration,
+    /// Maximum time for requests in progress after the stop. Then their connections are aborted.
+    pub drain: Duration,
+}
+
+/// An additional port.
+#[derive(Debug, Clone, Copy)]
+pub struct ExtraPort {
+    pub address: SocketAddr,
+    /// The configuration key of the port, for the error message if it cannot be bound.
+    pub config_key: &'static str,
+}
+
+/// The port for operators. It has no TLS.
+#[derive(Debug, Clone, Copy)]
+pub struct AdminPort {
+    pub address: SocketAddr,
+    /// Whether the process starts without this port if it is in use.
+    pub is_optional: bool,
+}
+
+/// The services that the ports serve.
+#[derive(Debug, Clone)]
+pub struct PortServices<S> {
+    pub http: S,
+    pub grpc: S,
+    /// For all ports in [`ListenerConfig::extra`].
+    pub extra: S,
+    pub admin: S,
+}
+
+impl Default for ListenerConfig {
+    fn default() -> Self {
+        ListenerConfig {
+            http: SocketAddr::from(([0, 0, 0, 0], 4040)),
+            grpc: Some(SocketAddr::from(([0, 0, 0, 0], 9095))),
+            extra: Vec::new(),
+            admin: None,
+            http_tls: None,
+            grpc_tls: None,
+            max_connections: 10_000,
+            header_read: Duration::from_secs(10),
+            body_idle: Duration::from_secs(30),
+            write_timeout: Duration::from_secs(30),
+            keep_alive: Duration::from_secs(120),
+            drain: Duration::from_secs(30),
+        }
+    }
+}
+
+/// Bound ports. Clients can connect already, and get responses after [`Listeners::run`] has started.
+#[derive(Debug)]
+pub struct Listeners {
+    http: TcpListener,
+    grpc: Option<TcpListener>,
+    extra: Vec<TcpListener>,
+    admin: Option<TcpListener>,
+    config: Arc<ListenerConfig>,
+    open: OpenConnections,
+}
+
+/// The current numbers of open connections. Clones share the counters.
+#[derive(Debug, Clone, Default)]
+pub struct OpenConnections {
+    /// Connections of all ports but the gRPC port.
+    http: Arc<AtomicUsize>,
+    grpc: Arc<AtomicUsize>,
+}
+
+impl OpenConnections {
+    pub fn http(&self) -> usize {
+        self.http.load(Ordering::Relaxed)
+    }
+
+    pub fn grpc(&self) -> usize {
+        self.grpc.load(Ordering::Relaxed)
+    }
+}
+
+/// Counts an open connection until it is dropped.
+struct CountedConnection(Arc<AtomicUsize>);
+
+impl CountedConnection {
+    fn new(count: &Arc<AtomicUsize>) -> Self {
+        count.fetch_add(1, Ordering::Relaxed);
+        CountedConnection(count.clone())
+    }
+}
+
+impl Drop for CountedConnection {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+/// The result of draining the connections.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct DrainResult {
+    /// Number of connections that were aborted, because their requests did not finish within [`ListenerConfig::drain`].
+    pub aborted: usize,
+}
+
+/// Pause after a connection could not be accepted. The usual cause is a lack of file descriptors.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+
+impl Listeners {
+    /// Binds all ports.
+    ///
+    /// # Errors
+    /// `Unavailable` if a port cannot be bound.
+    pub async fn bind(config: ListenerConfig) -> Result<Self, Fault> {
+        let http = bind(config.http, "HTTP")?;
+        let grpc = match config.grpc {
+            Some(address) => Some(bind(address, "gRPC")?),
+            None => None,
+        };
+        let mut extra = Vec::new();
+        for port in &config.extra {
+            extra.push(bind(port.address, port.config_key)?);
+        }
+        let admin = match config.admin.map(|port| (bind(port.address, "admin_server"), port.is_optional)) {
+            Some((Err(fault), true)) => {
+                tracing::warn!(%fault, "starting without the admin port: set admin_server.http_listen_port");
+                None
+            }
+            bound => bound.map(|(listener, _)| listener).transpose()?,
+        };
+        Ok(Listeners { http, grpc, extra, admin, config: Arc::new(config), open: OpenConnections::default() })
+    }
+
+    /// Returns the bound address of the public port.
+    pub fn http_addr(&self) -> SocketAddr {
+        self.http.local_addr().unwrap_or(self.config.http)
+    }
+
+    /// Returns the bound address of the gRPC port.
+    pub fn grpc_addr(&self) -> Option<SocketAddr> {
+        self.grpc.as_ref().and_then(|l| l.local_addr().ok()).or(self.config.grpc)
+    }
+
+    /// Returns the bound address of the admin port.
+    pub fn admin_addr(&self) -> Option<SocketAddr> {
+        self.admin.as_ref()?.local_addr().ok()
+    }
+
+    /// Returns the bound addresses of [`ListenerConfig::extra`], in the same order.
+    pub fn extra_addrs(&self) -> Vec<SocketAddr> {
+        let bound = |(listener, port): (&TcpListener, &ExtraPort)| listener.local_addr().unwrap_or(port.address);
+        self.extra.iter().zip(&self.config.extra).map(bound).collect()
+    }
+
+    /// Returns the counters of open connections.
+    pub fn open(&self) -> OpenConnections {
+        self.open.clone()
+    }
+
+    /// Serves until `stop`. Then it accepts no more connections and waits for the requests in progress.
+    pub async fn run<S>(self, services: PortServices<S>, stop: CancellationToken) -> DrainResult
+    where
+        S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
+        S::Future: Send + 'static,
+    {
+        let connections = TaskTracker::new();
+        let abort = CancellationToken::new();
+        let open = self.open;
+        let ListenerConfig { http_tls, grpc_tls, .. } = &*self.config;
+        let mut ports = vec![(self.http, services.http, http_tls, &open.http)];
+        ports.extend(self.grpc.map(|listener| (listener, services.grpc, grpc_tls, &open.grpc)));
+        ports.extend(self.extra.into_iter().map(|listener| (listener, services.extra.clone(), http_tls, &open.http)));
+        ports.extend(self.admin.map(|listener| (listener, services.admin, &None, &open.http)));
+        let accepting = ports.into_iter().map(|(listener, service, tls, open)| {
+            let port = Port { service, tls: tls.clone(), config: self.config.clone(), log_limit: LogLimit::default() };
+            tokio::spawn(accept(
+                listener,
+                Arc::new(port),
+                connections.clone(),
+                open.clone(),
+                stop.clone(),
+                abort.clone(),
+            ))
+        });
+        for task in accepting.collect::<Vec<_>>() {
+            // After a failed start, the runtime cancels these tasks.
+            if let Some(e) = task.await.err().filter(tokio::task::JoinError::is_panic) {
+                tracing::error!(err = %e, "the task that accepts connections of a port panicked");
+            }
+        }
+        connections.close();
+        let drained = tokio::time::timeout(self.config.drain, connections.wait()).await;
+        let remaining = connections.len();
+        if drained.is_err() {
+            tracing::warn!(connections = remaining, "aborting connections whose requests did not finish in time");
+            abort.cancel();
+            connections.wait().await;
+            return DrainResult { aborted: remaining };
+        }
+        DrainResult { aborted: 0 }
+    }
+}
+
+fn bind(address: SocketAddr, what_for: &str) -> Result<TcpListener, Fault> {
+    let refused = |e| Fault::unavailable(format!("cannot listen on {address} for {what_for}")).caused_by(e);
+    listen(address).map_err(refused)
+}
+
+/// Like [`TcpListener::bind`], but a socket on `::` always accepts IPv4 too. Otherwise this depends on a kernel
+/// setting.
+fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
+    let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
+    if address.is_ipv6() {
+        socket.set_only_v6(false)?;
+    }
+    // Without this, binding fails after a restart while connections of the previous process are still closing.
+    socket.set_reuse_address(true)?;
+    socket.set_nonblocking(true)?;
+    socket.bind(&address.into())?;
+    socket.listen(BACKLOG)?;
+    TcpListener::from_std(socket.into())
+}
+
+/// Length of the queue of connections that are not accepted yet. Tokio uses the same value.
+const BACKLOG: i32 = 1024;
+
+async fn accept<S>(
+    listener: TcpListener,
+    port: Arc<Port<S>>,
+    connections: TaskTracker,
+    open: Arc<AtomicUsize>,
+    stop: CancellationToken,
+    abort: CancellationToken,
+) where
+    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
+    S::Future: Send + 'static,
+{
+    let permits = Arc::new(Semaphore::new(port.config.max_connections));
+    loop {
+        let next = async {
+            // The semaphore is never closed, so this always returns a permit.
+            let permit = permits.clone().acquire_owned().await.ok();
+            (permit, listener.accept().await)
+        };
+        let (permit, accepted) = tokio::select! {
+            next = next => next,
+            () = stop.cancelled() => return,
+        };
+        let (stream, peer) = match accepted {
+            Ok(accepted) => accepted,
+            Err(e) => {
+                tracing::warn!(err = %e, "cannot accept a connection");
+                tokio::time::sleep(ACCEPT_PAUSE).await;
+                continue;
+            }
+        };
+        // Each response is written at once, so waiting for more data would only add latency.
+        let _ = stream.set_nodelay(true);
+        let (port, stop, abort) = (port.clone(), stop.clone(), abort.clone());
+        let counted = CountedConnection::new(&open);
+        connections.spawn(async move {
+            tokio::select! {
+                result = port.serve(stream, peer, &stop) => {
+                    if let Err(e) = result {
+                        tracing::debug!(%peer, err = %e, "connection ended");
+                    }
+                }
+                () = abort.cancelled() => {}
+            }
+            drop((permit, counted));
+        });
+    }
+}

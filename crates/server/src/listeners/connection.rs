@@ -1,0 +1,152 @@
+//! Serves one connection with HTTP/1.1 or HTTP/2. The version is detected by the HTTP/2 connection preface.
+
+use std::convert::Infallible;
+use std::io;
+use std::pin::pin;
+
+use axum::body::Body;
+use flamestore_rpc::{Connection, is_internal};
+use http::header::{CONNECTION, EXPECT, HeaderValue};
+use http::{Request, Response};
+use http_body_util::BodyExt;
+use hyper::body::{Body as _, Incoming};
+use hyper::server::conn::{http1, http2};
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
+use tokio_util::sync::CancellationToken;
+use tower::Service;
+
+use super::ListenerConfig;
+use super::timeouts::{ActiveRequests, HeaderTimeoutStream, MustClose, TimeoutBody};
+use super::write_timeout::WriteTimeoutStream;
+
+/// The HTTP/2 connection preface (RFC 9113 §3.4).
+const PREFACE: &[u8; 24] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+
+/// Maximum number of concurrent requests on one HTTP/2 connection.
+const MAX_STREAMS: u32 = 250;
+/// Flow-control windows of one HTTP/2 stream and of the whole connection.
+const STREAM_WINDOW_BYTES: u32 = 1 << 20;
+const CONNECTION_WINDOW_BYTES: u32 = 4 << 20;
+/// Size limit for the headers of one HTTP/2 request.
+const MAX_HEADER_BYTES: u32 = 64 << 10;
+
+/// Serves a connection until it is closed. After `stop` it finishes the requests in progress and closes the connection.
+pub(crate) async fn serve<S>(
+    mut stream: impl AsyncRead + AsyncWrite + Unpin,
+    peer: Connection,
+    service: S,
+    config: &ListenerConfig,
+    stop: &CancellationToken,
+) -> Result<(), hyper::Error>
+where
+    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone,
+    S::Future: Send + 'static,
+{
+    let version = tokio::select! {
+        version = tokio::time::timeout(config.header_read, read_start(&mut stream)) => version,
+        () = stop.cancelled() => return Ok(()),
+    };
+    // The client closed the connection or sent nothing in time. There is no request that needs a response.
+    let Ok(Ok((version, start))) = version else { return Ok(()) };
+    let (reader, writer) = tokio::io::split(stream);
+    let stream = tokio::io::join(io::Cursor::new(start).chain(reader), writer);
+    let requests = ActiveRequests::default();
+    let body_idle = config.body_idle;
+    let answer = service_fn(|mut request: Request<Incoming>| {
+        request.extensions_mut().insert(peer.clone());
+        let (active, requests, is_internal) = (requests.start(), requests.clone(), is_internal(request.uri().path()));
+        let is_http2 = request.version() == http::Version::HTTP_2;
+        let must_close = MustClose::default();
+        // An unread body has to be discarded only on HTTP/1.1, where it blocks the next request. A client that waits
+        // for `100 Continue` may never send its body.
+        let blocks_next = request.version() < http::Version::HTTP_2 && !request.headers().contains_key(EXPECT);
+        let body_must_close = blocks_next.then(|| must_close.clone());
+        let request = request.map(|body| {
+            if body.is_end_stream() {
+                return Body::empty();
+            }
+            Body::new(TimeoutBody::new(body, body_idle, body_must_close))
+        });
+        let answer = service.clone().call(request);
+        async move {
+            let mut response = answer.await;
+            if let (Ok(response), true) = (&mut response, must_close.is_set()) {
+                response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+            }
+            // A member can pause a stream for long. That of a client keeps its connection open only while it moves.
+            let active = is_internal.then_some(active);
+            let keep_open = |body: Body| {
+                if !is_http2 || body.size_hint().exact().is_some() {
+                    return body;
+                }
+                Body::new(body.map_frame(move |frame| {
+                    let _while_it_lives = (&active, requests.start());
+                    frame
+                }))
+            };
+            response.map(|response| response.map(keep_open))
+        }
+    });
+    // A macro, because the connection types of the two versions have the same methods but no common trait.
+    macro_rules! until_stopped {
+        ($connection:expr, $idle:expr) => {{
+            let mut connection = pin!($connection);
+            let idle = tokio::select! {
+                biased;
+                result = connection.as_mut() => return result,
+                () = stop.cancelled() => false,
+                () = $idle => true,
+            };
+            connection.as_mut().graceful_shutdown();
+            if !idle {
+                return connection.await;
+            }
+            // An idle connection may still have data that the client has not read. Waits for that only for a limited
+            // time.
+            tokio::time::timeout(config.keep_alive, connection).await.unwrap_or(Ok(()))
+        }};
+    }
+    let io = WriteTimeoutStream::new(stream, config.write_timeout);
+    match version {
+        Version::One => {
+            let io = TokioIo::new(HeaderTimeoutStream::new(io, requests.clone(), config.header_read));
+            let mut builder = http1::Builder::new();
+            builder.timer(TokioTimer::new()).header_read_timeout(config.keep_alive);
+            // `header_read_timeout` closes idle HTTP/1.1 connections, so no other idle check is needed.
+            until_stopped!(builder.serve_connection(io, answer), std::future::pending())
+        }
+        Version::Two => {
+            let mut builder = http2::Builder::new(TokioExecutor::new());
+            builder
+                .timer(TokioTimer::new())
+                .max_concurrent_streams(MAX_STREAMS)
+                .initial_stream_window_size(STREAM_WINDOW_BYTES)
+                .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
+                .max_header_list_size(MAX_HEADER_BYTES)
+                .keep_alive_interval(config.keep_alive / 4)
+                .keep_alive_timeout(config.header_read);
+            // Clients respond to pings even if they no longer use the connection. Therefore it counts as idle if it has
+            // no requests.
+            let idle = requests.idle_for(config.keep_alive);
+            until_stopped!(builder.serve_connection(TokioIo::new(io), answer), idle)
+        }
+    }
+}
+
+enum Version {
+    One,
+    Two,
+}
+
+/// Reads the first bytes of a connection, until they differ from the preface or complete it.
+async fn read_start(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<(Version, Vec<u8>)> {
+    let mut start = Vec::with_capacity(PREFACE.len());
+    while start.len() < PREFACE.len() && PREFACE.starts_with(&start) {
+        if stream.read_buf(&mut start).await? == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+    }
+    Ok((if start.starts_with(PREFACE) { Version::Two } else { Version::One }, start))
+}

@@ -1,0 +1,20 @@
+//! Runs long computations and calls of the file system off the threads that serve requests.
+
+use flamestore_model::Fault;
+
+/// Runs `work` on the blocking thread pool. It runs to completion even if the caller is dropped.
+///
+/// # Errors
+/// `Internal` if it panics.
+pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Fault> {
+    tokio::task::spawn_blocking(work)
+        .await
+        .map_err(|e| Fault::internal("a task panicked: this is a bug, see the log").caused_by(e))
+}
+
+/// Like [`blocking`], for work that can fail.
+pub async fn try_blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Fault> + Send + 'static,
+) -> Result<T, Fault> {
+    blocking(work).await?
+}

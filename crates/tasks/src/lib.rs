@@ -1,0 +1,10 @@
+//! Decides where and when work runs: on the blocking pool, at an interval, after a pause for queries, or in turn with
+//! other tenants.
+
+mod blocking;
+mod pacing;
+mod queue;
+
+pub use blocking::{blocking, try_blocking};
+pub use pacing::Pacing;
+pub use queue::{QueryPermit, QueryQueue, QueueObserver};
