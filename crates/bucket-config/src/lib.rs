@@ -1,7 +1,7 @@
 //! Opens the bucket of the configuration, for the server and for `flamectl`.
 
 use flamestore_config::Config;
-use flamestore_config::config::{Backend, S3Section, StorageSection};
+use flamestore_config::sections::{Backend, S3Section, StorageSection};
 use flamestore_model::Fault;
 use flamestore_objstore::{Bucket, Environment, azure, environment, gcs, s3};
 

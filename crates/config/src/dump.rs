@@ -49,7 +49,7 @@ fn tree(
     }
     for spec in SPECS {
         if let Some(value) = values.limits.get(spec.name).filter(|v| limit_shown(spec.name, v)) {
-            insert(&mut root, &format!("limits.{}", spec.name), value);
+            insert(&mut root, spec.path, value);
         }
     }
     Value::Object(root)

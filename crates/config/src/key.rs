@@ -49,13 +49,8 @@ impl KeyStatus {
     }
 
     /// Whether Pyroscope has no such key.
-    pub(crate) fn is_ours(self) -> bool {
+    pub(crate) const fn is_ours(self) -> bool {
         matches!(self, KeyStatus::Ours | KeyStatus::NotYet { ours: true, .. })
-    }
-
-    /// The same key with the status "not used yet".
-    pub(crate) fn not_yet(self, why: &'static str) -> Self {
-        KeyStatus::NotYet { why, ours: self.is_ours() }
     }
 }
 
@@ -72,33 +67,41 @@ pub struct Key {
     pub aliases: &'static [&'static str],
 }
 
+/// A key that Pyroscope has too.
+pub(crate) const fn active(path: &'static str, flag: &'static str) -> Key {
+    Key { path, flag, kind: KeyKind::Any, default: "", doc: "", status: KeyStatus::Active, aliases: &[] }
+}
+
+/// A key of Flamestore only.
+pub(crate) const fn ours(path: &'static str, flag: &'static str) -> Key {
+    Key { status: KeyStatus::Ours, ..active(path, flag) }
+}
+
 impl Key {
-    pub(crate) const fn active(
-        path: &'static str,
-        flag: &'static str,
-        kind: KeyKind,
-        default: &'static str,
-        doc: &'static str,
-    ) -> Key {
-        Key { path, flag, kind, default, doc, status: KeyStatus::Active, aliases: &[] }
-    }
-
-    pub(crate) const fn ours(
-        path: &'static str,
-        flag: &'static str,
-        kind: KeyKind,
-        default: &'static str,
-        doc: &'static str,
-    ) -> Key {
-        Key { status: KeyStatus::Ours, ..Key::active(path, flag, kind, default, doc) }
-    }
-
     pub(crate) const fn no_effect(path: &'static str, flag: &'static str, kind: KeyKind, why: &'static str) -> Key {
-        Key { status: KeyStatus::NoEffect(why), ..Key::active(path, flag, kind, "", "") }
+        Key { kind, status: KeyStatus::NoEffect(why), ..active(path, flag) }
     }
 
     pub(crate) const fn refused(path: &'static str, flag: &'static str, kind: KeyKind, why: &'static str) -> Key {
-        Key { status: KeyStatus::Refused(why), ..Key::active(path, flag, kind, "", "") }
+        Key { kind, status: KeyStatus::Refused(why), ..active(path, flag) }
+    }
+
+    /// Adds the rest of a row. A number whose default is `auto` accepts that word.
+    pub(crate) const fn described(self, kind: KeyKind, default: &'static str, doc: &'static str) -> Key {
+        let kind = match (self.kind, kind, default.as_bytes()) {
+            (KeyKind::OneOf(_), ..) => self.kind,
+            (_, KeyKind::Int, b"auto") => KeyKind::IntOrAuto,
+            _ => kind,
+        };
+        Key { kind, default, doc: doc.trim_ascii(), ..self }
+    }
+
+    pub(crate) const fn one_of(self, words: &'static [&'static str]) -> Key {
+        Key { kind: KeyKind::OneOf(words), ..self }
+    }
+
+    pub(crate) const fn not_yet(self, why: &'static str) -> Key {
+        Key { status: KeyStatus::NotYet { why, ours: self.status.is_ours() }, ..self }
     }
 
     pub(crate) const fn also(mut self, aliases: &'static [&'static str]) -> Key {

@@ -1,26 +1,22 @@
-//! The registry: every key that may be set, one table a part. Flags, YAML, help and the reference page are made from it.
+//! The registry of all keys. Flags, YAML, help and the reference page are made from it.
 
-mod cluster;
-mod debug_info;
 mod dropped;
-mod ingest;
-pub(crate) mod not_yet;
-mod outbound;
-mod process;
-mod query;
-mod recording;
-mod regressions;
-mod security;
-mod server;
-mod storage;
+mod not_yet;
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
 use flamestore_limits::nearest::nearest;
-use flamestore_limits::{Effect, SPECS};
 
-use crate::key::{Key, KeyKind, KeyStatus, Subtree};
+use crate::config::Config;
+use crate::key::{Key, Subtree};
+use crate::setting::Section;
+
+/// Blocks whose presence sets a key: the block, the key, and its value unless the block sets it.
+const MEANT: &[(&str, &str, &str)] = &[
+    ("distributor.receivers.otlp.protocols.grpc", "distributor.receivers.otlp.protocols.grpc.endpoint", "0.0.0.0:4317"),
+    ("distributor.receivers.otlp.protocols.http", "distributor.receivers.otlp.protocols.http.endpoint", "0.0.0.0:4318"),
+];
 
 /// All keys, indexed by path and flag.
 pub struct Registry {
@@ -38,38 +34,7 @@ pub fn registry() -> &'static Registry {
 
 impl Registry {
     fn build() -> Registry {
-        let tables = [
-            process::KEYS,
-            server::KEYS,
-            security::KEYS,
-            cluster::KEYS,
-            storage::KEYS,
-            ingest::KEYS,
-            query::KEYS,
-            recording::KEYS,
-            regressions::KEYS,
-            debug_info::KEYS,
-            outbound::KEYS,
-            dropped::KEYS,
-        ];
-        let mut keys: Vec<Key> = tables.concat();
-        keys.extend(SPECS.iter().map(|spec| Key {
-            path: limit_path(spec.name),
-            flag: spec.flag.unwrap_or(""),
-            kind: KeyKind::Limit(spec.kind),
-            default: "",
-            doc: spec.doc,
-            status: match spec.effect {
-                Effect::Enforced => KeyStatus::Active,
-                Effect::None(why) => KeyStatus::NoEffect(why),
-            },
-            aliases: &[],
-        }));
-        for key in &mut keys {
-            if let Some(why) = not_yet::why(key.path).filter(|_| key.status.holds_a_value()) {
-                key.status = key.status.not_yet(why);
-            }
-        }
+        let keys = [&Config::keys(), not_yet::KEYS, dropped::KEYS].concat();
         let mut by_path = HashMap::new();
         let mut by_flag = HashMap::new();
         for (i, key) in keys.iter().enumerate() {
@@ -108,7 +73,7 @@ impl Registry {
 
     /// The key that the presence of a block sets, and its value.
     pub(crate) fn meant_by(&self, block: &str) -> Option<(&Key, &'static str)> {
-        let (_, path, value) = ingest::MEANT.iter().find(|(b, ..)| *b == block)?;
+        let (_, path, value) = MEANT.iter().find(|(b, ..)| *b == block)?;
         Some((self.by_path(path)?, value))
     }
 
@@ -128,13 +93,6 @@ impl Registry {
     pub fn nearest_flag(&self, flag: &str) -> Option<&'static str> {
         nearest(flag, self.by_flag.keys().copied())
     }
-}
-
-/// `limits.<name>` for every limit, made once.
-fn limit_path(name: &str) -> &'static str {
-    static PATHS: LazyLock<Vec<String>> =
-        LazyLock::new(|| SPECS.iter().map(|s| format!("limits.{}", s.name)).collect());
-    PATHS.iter().find(|p| p.strip_prefix("limits.") == Some(name)).map_or("", |p| p)
 }
 
 #[cfg(test)]
@@ -167,14 +125,6 @@ mod tests {
     fn every_key_that_an_error_names_can_be_set() {
         for key in flamestore_model::FaultId::ALL.iter().flat_map(|id| id.entry().keys) {
             assert!(registry().by_path(key).is_some_and(|k| k.status.holds_a_value()), "{key}");
-        }
-    }
-
-    #[test]
-    fn every_rule_of_what_is_not_used_yet_is_about_some_key() {
-        for rule in not_yet::rules() {
-            let fits = |k: &&Key| not_yet::fits(rule, k.path) && matches!(k.status, KeyStatus::NotYet { .. });
-            assert!(registry().keys.iter().any(|k| fits(&k)), "{rule}");
         }
     }
 }

@@ -5,24 +5,23 @@
 pub mod key;
 pub mod keys;
 
+mod config;
 mod endpoint;
 mod expand;
 mod flags;
 mod kind;
 mod load;
-mod read;
+mod setting;
 mod userinfo;
 mod values;
 mod volume;
 mod yaml;
 
-pub mod config;
 pub mod dump;
 pub mod help;
-pub mod recording;
 pub mod reference;
 pub mod runtime;
-pub mod security;
+pub mod sections;
 pub mod target;
 
 pub use config::Config;

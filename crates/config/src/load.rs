@@ -88,10 +88,10 @@ pub fn load(args: &[String], world: &LoadContext) -> Result<Loaded, Fault> {
     }
 
     if let Some(dir) = (world.env)(volume::VARIABLE) {
-        problems.extend(volume::choose_folders(dir.as_ref(), &mut gathered.values, &mut gathered.notes).err());
+        problems.extend(volume::choose_folders(dir.as_ref(), &mut gathered.values).err());
     }
 
-    let config = match Config::from_values(gathered.values, gathered.notes) {
+    let config = match Config::from_values(&gathered.values) {
         Ok(config) => config,
         Err(more) => {
             problems.extend(more);
@@ -106,7 +106,7 @@ pub fn load(args: &[String], world: &LoadContext) -> Result<Loaded, Fault> {
 
 fn with_idle_targets(mut config: Config) -> Config {
     for idle in config.target.idle() {
-        config.notes.push(format!("target {idle}: accepted, nothing to run"));
+        config.values.notes.push(format!("target {idle}: accepted, nothing to run"));
     }
     config
 }
@@ -134,7 +134,6 @@ fn read_file(path: &str, expand_env: bool, world: &LoadContext) -> Result<Conten
 #[derive(Default)]
 struct Gathered {
     values: ConfigValues,
-    notes: Vec<String>,
     noted: Vec<&'static str>,
     /// Variables of the environment were put into the file.
     expands: bool,
@@ -195,8 +194,8 @@ impl Gathered {
 
     fn note_key(&mut self, key: &Key, place: &str) {
         match key.status {
-            KeyStatus::NoEffect(why) => self.notes.push(format!("{place}: accepted, without effect: {why}")),
-            KeyStatus::NotYet { why, .. } => self.notes.push(format!("{place}: accepted, not used yet: {why}")),
+            KeyStatus::NoEffect(why) => self.values.notes.push(format!("{place}: accepted, without effect: {why}")),
+            KeyStatus::NotYet { why, .. } => self.values.notes.push(format!("{place}: accepted, not used yet: {why}")),
             KeyStatus::Active | KeyStatus::Ours | KeyStatus::Refused(_) => {}
         }
     }
@@ -207,7 +206,7 @@ impl Gathered {
         let variable = text.split_once("${").and_then(|(_, rest)| rest.split_once('}'));
         if let (false, Some((name, _))) = (self.expands, variable) {
             let advice = "start with -config.expand-env=true to put variables of the environment in";
-            self.notes.push(format!("{place}: ${{{name}}} is taken as it stands: {advice}"));
+            self.values.notes.push(format!("{place}: ${{{name}}} is taken as it stands: {advice}"));
         }
     }
 
@@ -216,7 +215,7 @@ impl Gathered {
         let id = if subtree.path.is_empty() { subtree.flags } else { subtree.path };
         if !self.noted.contains(&id) {
             self.noted.push(id);
-            self.notes.push(format!("{place}: accepted, without effect: {}", subtree.why));
+            self.values.notes.push(format!("{place}: accepted, without effect: {}", subtree.why));
         }
     }
 }

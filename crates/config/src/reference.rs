@@ -74,7 +74,7 @@ fn row(key: &Key) -> String {
         path.push_str(", ");
         path.push_str(&code(alias, ""));
     }
-    let doc = key.doc.trim();
+    let doc = key.doc;
     let not_yet = match key.status {
         KeyStatus::NotYet { why, .. } => format!(" **Not used yet**: {why}."),
         _ => String::new(),

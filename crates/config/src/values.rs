@@ -15,6 +15,8 @@ pub struct ConfigValues {
     /// Paths that a file or a flag set.
     given: BTreeSet<&'static str>,
     pub limits: Limits,
+    /// Lines for the log about settings without effect, with the reason.
+    pub notes: Vec<String>,
 }
 
 impl Default for ConfigValues {
@@ -26,6 +28,7 @@ impl Default for ConfigValues {
             by_path: registry().keys.iter().filter(own).filter_map(read).collect(),
             given: BTreeSet::new(),
             limits: Limits::default(),
+            notes: Vec::new(),
         }
     }
 }

@@ -33,7 +33,7 @@ impl Content {
 }
 
 /// Sets each key to the folder that has the data, unless the user chose another folder or working directory.
-pub(crate) fn choose_folders(volume: &Path, values: &mut ConfigValues, notes: &mut Vec<String>) -> Result<(), String> {
+pub(crate) fn choose_folders(volume: &Path, values: &mut ConfigValues) -> Result<(), String> {
     if fs::canonicalize(".").ok() != fs::canonicalize(volume).ok() {
         return Ok(());
     }
@@ -54,12 +54,12 @@ pub(crate) fn choose_folders(volume: &Path, values: &mut ConfigValues, notes: &m
         let (used, other) = if uses_older { (older, standard) } else { (standard, older) };
         let (used, other) = (used.display(), other.display());
         if contents == (Content::Files, Content::Files) {
-            notes.push(format!(
+            values.notes.push(format!(
                 "{path}: using {used}; {other} also has data, which is read only with -{}={other}",
                 key.flag
             ));
         } else if uses_older {
-            notes.push(format!("{path}: using the existing folder {used} instead of {other}"));
+            values.notes.push(format!("{path}: using the existing folder {used} instead of {other}"));
         }
         values.set(key, &used.to_string().into()).map_err(|why| format!("{path}: {why}"))?;
     }

@@ -94,8 +94,8 @@ fn the_runbooks_file_loads_as_it_stands() {
     assert!(c.compactor.block_cleanup_enabled);
     assert_eq!(c.limits.retention(), Some(Duration::from_secs(720 * 3600)));
     assert_eq!(c.limits.ingestion_burst_bytes(), 8.0 * 1_048_576.0);
-    let without_effect: Vec<_> = c.notes.iter().filter(|n| !n.contains(NOT_USED_YET)).collect();
-    assert!(without_effect.is_empty(), "{:?}", c.notes);
+    let without_effect: Vec<_> = c.values.notes.iter().filter(|n| !n.contains(NOT_USED_YET)).collect();
+    assert!(without_effect.is_empty(), "{:?}", c.values.notes);
     assert_eq!(c.compactor.data_dir.to_str(), Some("/data/compactor"));
 }
 
@@ -106,16 +106,21 @@ fn the_platform_overviews_file_loads_and_says_what_has_no_effect() {
     assert_eq!((&c.distributor.otlp_grpc, &c.distributor.otlp_http), (&endpoint("0.0.0.0", 4317), &None));
     let sample_rate = "distributor.receivers.otlp.protocols.grpc.sample_rate";
     for path in [sample_rate, "storage.trace", "query"] {
-        assert_eq!(c.notes.iter().filter(|n| n.starts_with(&format!("{path} ("))).count(), 1, "{path}: {:?}", c.notes);
+        assert_eq!(
+            c.values.notes.iter().filter(|n| n.starts_with(&format!("{path} ("))).count(),
+            1,
+            "{path}: {:?}",
+            c.values.notes
+        );
     }
-    assert_eq!(c.notes.iter().filter(|n| !n.contains(NOT_USED_YET)).count(), 3, "{:?}", c.notes);
+    assert_eq!(c.values.notes.iter().filter(|n| !n.contains(NOT_USED_YET)).count(), 3, "{:?}", c.values.notes);
     assert_eq!(c.scrape_profiles[0]["targets"][0]["process_name"], "my-process");
 }
 
 #[test]
 fn the_block_pyroscope_may_have_any_value() {
     for file in ["pyroscope: true", "pyroscope: []", "pyroscope: [a]"] {
-        assert_eq!(run("-config.file=c.yaml", &world(&[("c.yaml", file)], &[])).notes.len(), 1, "{file}");
+        assert_eq!(run("-config.file=c.yaml", &world(&[("c.yaml", file)], &[])).values.notes.len(), 1, "{file}");
     }
 }
 
@@ -123,7 +128,7 @@ fn the_block_pyroscope_may_have_any_value() {
 fn an_otlp_protocol_is_switched_on_by_its_name_alone() {
     let endpoints = |file: &str| {
         let c = run("-config.file=c.yaml", &world(&[("c.yaml", file)], &[]));
-        assert_eq!(c.notes, Vec::<String>::new(), "{file}");
+        assert_eq!(c.values.notes, Vec::<String>::new(), "{file}");
         let show = |e: Option<Endpoint>| e.map(|e| format!("{}|{}", e.host, e.port)).unwrap_or_default();
         (show(c.distributor.otlp_grpc), show(c.distributor.otlp_http))
     };
@@ -147,10 +152,10 @@ fn the_flags_of_the_bench_of_the_issue_and_of_the_chart_load() {
          -ingester.max-global-series-per-tenant=0 -querier.max-query-length=0",
         &w,
     );
-    assert_eq!(bench.ingester.wal_dir.to_str(), Some("run/data/wal"));
+    assert_eq!(bench.compactor.data_dir.to_str(), Some("run/data/compactor"));
     assert_eq!(bench.limits.reject_older_than.enabled(), None);
     assert_eq!(bench.limits.max_global_series_per_tenant, 0);
-    assert!(bench.notes.iter().all(|n| n.contains(NOT_USED_YET)), "{:?}", bench.notes);
+    assert!(bench.values.notes.iter().all(|n| n.contains(NOT_USED_YET)), "{:?}", bench.values.notes);
 
     let issue = run(
         "-target=all -server.http-listen-address=127.0.0.1 -server.http-listen-port=1 -server.grpc-listen-port=2 \
@@ -172,11 +177,11 @@ fn the_flags_of_the_bench_of_the_issue_and_of_the_chart_load() {
          -enable-query-backend=true -distributor.replication-factor=3 -store-gateway.sharding-ring.replication-factor=3",
         &w,
     );
-    assert!(chart.self_profiling.disable_push);
+    assert!(chart.values.is_given("self_profiling.disable_push"));
     assert_eq!(chart.memberlist.join_members, ["dns+pyroscope-memberlist.ns.svc.cluster.local.:7946"]);
     assert_eq!(chart.server.log_level, "debug");
-    let metastore = chart.notes.iter().filter(|n| n.contains("-metastore.")).count();
-    assert_eq!(metastore, 1, "one line a part: {:?}", chart.notes);
+    let metastore = chart.values.notes.iter().filter(|n| n.contains("-metastore.")).count();
+    assert_eq!(metastore, 1, "one line a part: {:?}", chart.values.notes);
 }
 
 #[test]
@@ -188,10 +193,10 @@ fn a_key_that_is_not_used_yet_is_kept_and_named_once_with_its_place_and_the_reas
             continue;
         }
         let c = run(&format!("-{}={}", key.flag, key.default), &world(&[], &[]));
-        assert_eq!(c.notes, [format!("flag -{}{NOT_USED_YET}{why}", key.flag)]);
+        assert_eq!(c.values.notes, [format!("flag -{}{NOT_USED_YET}{why}", key.flag)]);
         assert!(c.values.is_given(key.path));
     }
-    assert_eq!(run("", &world(&[], &[])).notes, Vec::<String>::new(), "defaults are not notes");
+    assert_eq!(run("", &world(&[], &[])).values.notes, Vec::<String>::new(), "defaults are not notes");
 }
 
 #[test]
@@ -315,10 +320,10 @@ fn users_in_addresses_are_masked() {
 fn a_variable_that_is_not_put_in_is_told() {
     let file = "storage: {filesystem: {dir: '${HOME}/x'}}\n";
     let w = world(&[("c.yaml", file)], &[("HOME", "/home")]);
-    let [note] = &run("-config.file=c.yaml", &w).notes[..] else { panic!("one note") };
+    let [note] = &run("-config.file=c.yaml", &w).values.notes[..] else { panic!("one note") };
     assert!(note.contains("storage.filesystem.dir (c.yaml:1)") && note.contains("${HOME}"), "{note}");
     assert!(note.contains("-config.expand-env"), "{note}");
-    assert_eq!(run("-config.file=c.yaml -config.expand-env", &w).notes, Vec::<String>::new());
+    assert_eq!(run("-config.file=c.yaml -config.expand-env", &w).values.notes, Vec::<String>::new());
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Incomplete settings of TLS and of the cluster secret stop the start, and name the key that is missing.
 
-use flamestore_config::security::{AdminMode, TextPlace};
+use flamestore_config::sections::{AdminMode, TextPlace};
 use flamestore_config::{Config, LoadContext, Loaded, dump, load};
 
 const PAIR: &str = "cert_file: c, key_file: k";

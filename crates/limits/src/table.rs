@@ -21,6 +21,8 @@ use crate::usage_groups::UsageGroups;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Effect {
     Enforced,
+    /// Checked and shown, but not used yet, for this reason.
+    NotYet(&'static str),
     /// Known to Pyroscope and accepted, with the reason why there is nothing for it to limit here.
     None(&'static str),
 }
@@ -30,6 +32,8 @@ pub enum Effect {
 pub struct LimitSpec {
     /// The key under `limits:` and under a tenant in `overrides:`.
     pub name: &'static str,
+    /// `limits.<name>`
+    pub path: &'static str,
     /// The flag without its dash.
     pub flag: Option<&'static str>,
     pub kind: LimitKind,
@@ -84,6 +88,7 @@ macro_rules! limits {
         pub const SPECS: &[LimitSpec] = &[
             $( LimitSpec {
                 name: stringify!($name),
+                path: concat!("limits.", stringify!($name)),
                 flag: $flag,
                 kind: <$type as LimitValue>::KIND,
                 effect: $effect,
@@ -223,7 +228,8 @@ limits! {
     /// Maximum time range of a query, with one second of tolerance; 0 = unlimited.
     max_query_length: HumanDuration = HumanDuration::ZERO, Some("querier.max-query-length"), ENFORCED;
     /// Maximum concurrent subqueries of a query; 0 = the number of cores.
-    max_query_parallelism: u64 = 0, Some("querier.max-query-parallelism"), ENFORCED;
+    max_query_parallelism: u64 = 0, Some("querier.max-query-parallelism"),
+        Effect::NotYet("a query reads a fixed number of blocks at a time");
     /// Enables AnalyzeQuery.
     query_analysis_enabled: bool = true, Some("querier.query-analysis-enabled"), ENFORCED;
     /// Enables series counts in AnalyzeQuery.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use flamestore_clock::SystemClock;
-use flamestore_config::security::{ClusterSection, SecretMode};
+use flamestore_config::sections::{ClusterSection, SecretMode};
 use flamestore_contract::{Answer, AnswerPart, AnswerSender, Query, QueryResult, Reader, Scope, next_part, produce};
 use flamestore_memory::{Budget, DecodeBudget, RequestBudget};
 use flamestore_model::{Fault, FaultId, LabelSet, Select, TenantId, TimeRange, TreeQuery};

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use flamestore_clock::{Clock, Rng};
-use flamestore_config::config::{MemberlistSection as Settings, RingSection as RingSettings};
+use flamestore_config::sections::{MemberlistSection as Settings, RingSection as RingSettings};
 use flamestore_model::Fault;
 use flamestore_trust::ClusterSecret;
 use memberlist::Memberlist;

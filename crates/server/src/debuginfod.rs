@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use flamestore_config::config::{DebugInfoSection, Secret};
+use flamestore_config::sections::{DebugInfoSection, Secret};
 use flamestore_debuginfo::{Artifact, DebugFileServer, Download, IncomingFile, ServerAnswer};
 use flamestore_model::{BuildId, Fault, Kind};
 use futures::StreamExt;

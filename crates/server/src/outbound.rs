@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_config::config::OutboundSection;
+use flamestore_config::sections::OutboundSection;
 use flamestore_model::Fault;
 use flamestore_tasks::blocking;
 use flamestore_trust::{Cas, ServerTrust};

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs, UdpSocket};
 use std::time::Duration;
 
-use flamestore_config::security::AdminMode;
+use flamestore_config::sections::AdminMode;
 use flamestore_config::{Config, Role};
 use flamestore_model::Fault;
 

@@ -43,7 +43,7 @@ async fn serve(
     clock: Arc<dyn Clock>,
     stop: &CancellationToken,
 ) -> Result<(), Fault> {
-    for note in &config.notes {
+    for note in &config.values.notes {
         tracing::info!("{note}");
     }
     let trust = Trust::load(&config)?;

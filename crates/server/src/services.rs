@@ -7,7 +7,7 @@ use crate::listeners::PortServices;
 use crate::ready::Readiness;
 use axum::Json;
 use flamestore_config::Config;
-use flamestore_config::security::AdminMode;
+use flamestore_config::sections::AdminMode;
 use flamestore_model::Fault;
 use flamestore_remote::StoreServer;
 use flamestore_rpc::{

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use flamestore_config::Config;
-use flamestore_config::security::PortTlsSection;
+use flamestore_config::sections::PortTlsSection;
 use flamestore_model::Fault;
 use flamestore_telemetry::Metrics;
 use flamestore_trust::{ClusterSecret, MemberTls, PortTls};

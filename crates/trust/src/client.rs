@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
-use flamestore_config::security::ClientTlsSection;
+use flamestore_config::sections::ClientTlsSection;
 use flamestore_model::Fault;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use flamestore_config::security::{KeyPairSource, TextSource};
+use flamestore_config::sections::{KeyPairSource, TextSource};
 use flamestore_model::Fault;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;

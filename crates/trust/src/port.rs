@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::{fmt, io};
 
-use flamestore_config::security::PortTlsSection;
+use flamestore_config::sections::PortTlsSection;
 use flamestore_model::Fault;
 use rustls::ServerConfig;
 use rustls::pki_types::{CertificateDer, UnixTime};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use flamestore_config::security::TlsProtocols;
+use flamestore_config::sections::TlsProtocols;
 use flamestore_model::Fault;
 use rustls::SupportedCipherSuite;
 use rustls::crypto::CryptoProvider;

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::Read;
 use std::sync::Arc;
 
-use flamestore_config::security::{TextPlace, TextSource};
+use flamestore_config::sections::{TextPlace, TextSource};
 use flamestore_model::Fault;
 use parking_lot::Mutex;
 use tokio::sync::watch;

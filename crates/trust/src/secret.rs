@@ -2,7 +2,7 @@
 
 use std::io;
 
-use flamestore_config::security::{ClusterSection, SecretMode, TextPlace, TextSource};
+use flamestore_config::sections::{ClusterSection, SecretMode, TextPlace, TextSource};
 use flamestore_model::Fault;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, MAX_TAG_LEN, NONCE_LEN, Nonce, UnboundKey};
 use ring::error::Unspecified;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use flamestore_admin::AdminConfig;
 use flamestore_compaction::{BlockLimits, PlanConfig};
 use flamestore_config::Config;
-use flamestore_config::config::Backend;
+use flamestore_config::sections::Backend;
 use flamestore_model::TenantId;
 
 /// Time for the flush, added to the maximum age of a head. After that, no more blocks of a past window are expected.

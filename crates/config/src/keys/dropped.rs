@@ -11,10 +11,12 @@ const HTTP: &str = "this setting of the object store client is not configurable"
 const ROLL_UPS: &str = "compaction always writes five-minute and one-hour roll-ups";
 const COMPACT: &str = "compaction reads its sources directly and repeats failed jobs with the next run";
 const ONE_LAYOUT: &str = "there is only one storage layout";
+const SSE_CONTEXT: &str = "objects are encrypted without a context: set one on the bucket itself, and leave this empty";
 const TRACES: &str = "spans have the attributes of the OpenTelemetry conventions, and no headers";
 
 /// Single keys in sections that are otherwise used.
 pub(super) const KEYS: &[Key] = &[
+    Key::refused("storage.s3.sse.kms_encryption_context", "storage.s3.sse.kms-encryption-context", Text, SSE_CONTEXT),
     Key::no_effect("show_banner", "config.show_banner", Bool, "there is no banner"),
     Key::no_effect("architecture_storage", "architecture.storage", Text, ONE_LAYOUT),
     Key::no_effect(

@@ -72,7 +72,7 @@ impl RemoteWriter {
     /// Returns `None` if remote write is not configured.
     pub(super) fn new(context: &Arc<Context>) -> Result<Option<Self>, Fault> {
         let config = &context.config.recording;
-        let Some(url) = &config.remote_write_url else { return Ok(None) };
+        let Some(url) = config.destination() else { return Ok(None) };
         let destination = context
             .outbound
             .destination(url.expose(), config.credentials_file.as_deref(), TIMEOUT)

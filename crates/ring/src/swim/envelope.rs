@@ -149,7 +149,7 @@ impl<R: ProtoReader> ProtoReader for Reader<R> {
 
 #[cfg(test)]
 mod tests {
-    use flamestore_config::security::{ClusterSection, SecretMode};
+    use flamestore_config::sections::{ClusterSection, SecretMode};
 
     use super::*;
 

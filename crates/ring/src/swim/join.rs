@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use flamestore_config::config::MemberlistSection as Settings;
+use flamestore_config::sections::MemberlistSection as Settings;
 use flamestore_model::Fault;
 use futures::StreamExt;
 use memberlist::proto::MaybeResolvedAddress;

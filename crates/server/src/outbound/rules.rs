@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use flamestore_config::config::{OutboundSection, Secret};
+use flamestore_config::sections::{OutboundSection, Secret};
 use flamestore_model::Fault;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use reqwest::Url;

@@ -2,9 +2,9 @@
 
 use clap::builder::PossibleValuesParser;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, Error, FromArgMatches};
-use flamestore_config::config::Backend;
 use flamestore_config::key::{Key, KeyKind};
 use flamestore_config::keys::registry;
+use flamestore_config::sections::Backend;
 use flamestore_config::{LoadContext, Loaded, load};
 use flamestore_model::TenantId;
 

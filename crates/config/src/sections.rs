@@ -1,0 +1,24 @@
+//! The sections of the configuration, with one row for each setting.
+
+mod cluster;
+mod compactor;
+mod ingest;
+mod limits;
+mod outbound;
+mod query;
+mod security;
+mod server;
+mod storage;
+mod tls;
+
+pub use cluster::*;
+pub use compactor::*;
+pub use ingest::*;
+pub use outbound::*;
+pub use query::*;
+pub use security::*;
+pub use server::*;
+pub use storage::*;
+pub use tls::*;
+
+pub use crate::setting::Secret;
