@@ -9,7 +9,7 @@ use flamestore_contract::{Query, Scope, produce};
 use flamestore_index::Index;
 use flamestore_model::{Fault, FaultId, Select, TenantId, TimeRange};
 use flamestore_remote::Peer;
-use flamestore_server::Context;
+use flamestore_server::{Context, DamageMetrics};
 use futures::StreamExt;
 use futures::future::join_all;
 
@@ -94,6 +94,6 @@ impl DeletionPeers for Context {
 
 impl AdminObserver for Context {
     fn corrupt(&self, tenant: &TenantId, _: &Fault) {
-        self.metrics.compactor.corrupt_objects_total.with([tenant.as_str()]).inc();
+        self.metrics.get::<DamageMetrics>().corrupt_objects_total.with([tenant.as_str()]).inc();
     }
 }

@@ -2,7 +2,8 @@
 //! recording rules.
 
 mod link;
-mod periodic;
+pub mod metrics;
 pub mod rules;
 pub mod search;
+mod tenant_job;
 pub mod watch;

@@ -19,7 +19,8 @@ use flamestore_server::Context;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use crate::periodic::{self, TenantJob};
+use crate::metrics::RegressionMetrics;
+use crate::tenant_job::{self, TenantJob};
 use alerts::Alertmanagers;
 use evaluate::{Evaluation, Screens};
 use gauges::Gauges;
@@ -66,7 +67,7 @@ impl Watch {
     /// Works until the future is dropped. Returns at once if the evaluation is switched off.
     pub async fn work(&self) {
         if self.context.config.regressions.enabled {
-            tokio::join!(periodic::run(&self.context, self), self.report());
+            tokio::join!(tenant_job::run(&self.context, self), self.report());
         }
     }
 
@@ -88,8 +89,10 @@ impl Watch {
                 drop(tokio::time::timeout(RESEND_EVERY / 2, self.reload()).await);
             }
             let known = self.known.lock().clone();
-            gauges.show(&context.metrics.regressions, &known);
-            self.alertmanagers.send(&context.metrics.regressions, &known, self.context.clock.now_millis()).await;
+            gauges.show(&context.metrics.get::<RegressionMetrics>(), &known);
+            self.alertmanagers
+                .send(&context.metrics.get::<RegressionMetrics>(), &known, self.context.clock.now_millis())
+                .await;
         }
     }
 

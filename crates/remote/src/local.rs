@@ -84,12 +84,28 @@ pub struct LocalRoles {
     pub querier: HandlerSlot<dyn Reader>,
     pub requests: HandlerSlot<dyn RequestHandler>,
     pub compactor: HandlerSlot<dyn CompactorHandler>,
+    /// Each running read of heads or blocks holds a clone.
+    reading: Arc<()>,
 }
 
 impl LocalRoles {
     pub fn new(id: &str, memory: Budget) -> Arc<Self> {
-        let (ingester, store_gateway, querier, requests, compactor) = Default::default();
-        Arc::new(LocalRoles { id: id.to_owned(), memory, ingester, store_gateway, querier, requests, compactor })
+        let (ingester, store_gateway, querier, requests, compactor, reading) = Default::default();
+        Arc::new(LocalRoles {
+            id: id.to_owned(),
+            memory,
+            ingester,
+            store_gateway,
+            querier,
+            requests,
+            compactor,
+            reading,
+        })
+    }
+
+    /// Returns the number of reads that the ingester and the store-gateway of this process are answering.
+    pub fn running_reads(&self) -> usize {
+        Arc::strong_count(&self.reading) - 1
     }
 }
 
@@ -108,6 +124,7 @@ impl Peer for LocalRoles {
     }
 
     async fn read(&self, tenant: &TenantId, scope: &Scope, queries: &[Query], out: &AnswerSender) -> Result<(), Fault> {
+        let _reading = (!matches!(scope, Scope::Everything)).then(|| self.reading.clone());
         match scope {
             Scope::Everything => self.querier.get()?.read(tenant, queries, out).await,
             Scope::Unlisted(unlisted) => self.ingester.get()?.read(tenant, unlisted, queries, out).await,

@@ -17,6 +17,7 @@ use async_trait::async_trait;
 use flamestore_clock::{Clock, Rng};
 use flamestore_config::sections::{MemberlistSection as Settings, RingSection as RingSettings};
 use flamestore_model::Fault;
+use flamestore_tasks::Periodic;
 use flamestore_trust::ClusterSecret;
 use memberlist::Memberlist;
 use memberlist::delegate::{CompositeDelegate, VoidDelegate};
@@ -200,11 +201,11 @@ impl Shared {
 }
 
 async fn heartbeats(shared: Arc<Shared>, period: Duration, timeout: Duration, gone_timeout: Duration) {
-    loop {
-        tokio::time::sleep(period).await;
+    let heartbeat = || async {
         shared.heartbeat();
         shared.table.clean(timeout, gone_timeout);
-    }
+    };
+    Periodic::pausing(period).after(period).run(heartbeat).await;
 }
 
 /// Binds the addresses and starts the protocol. Calls `delegate` for each attempt.

@@ -7,6 +7,7 @@ use flamestore_model::Fault;
 use flamestore_objstore::Bucket;
 use flamestore_recovery::WriterRecord;
 use flamestore_ring::{Member, PROTOCOL, Role};
+use flamestore_tasks::Periodic;
 
 use crate::context::Context;
 
@@ -30,12 +31,11 @@ pub(crate) async fn run(context: &Context) {
     let Some(bucket) = context.opened_bucket.get().filter(|_| !context.is_standalone) else {
         return std::future::pending().await;
     };
-    tokio::time::sleep(FIRST_DELAY).await;
-    loop {
+    let round = || async {
         let recalled = recall(context, bucket).await;
-        let recalled = recalled.inspect_err(|fault| tracing::debug!(%fault, "cannot list the ingesters in the bucket"));
-        tokio::time::sleep(if recalled.is_ok() { INTERVAL } else { FIRST_DELAY }).await;
-    }
+        recalled.inspect_err(|fault| tracing::debug!(%fault, "cannot list the ingesters in the bucket"))
+    };
+    Periodic::pausing(INTERVAL).after(FIRST_DELAY).retrying(FIRST_DELAY, round).await;
 }
 
 async fn recall(Context { cluster, .. }: &Context, bucket: &Bucket) -> Result<(), Fault> {

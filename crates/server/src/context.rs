@@ -5,31 +5,29 @@ use std::num::NonZero;
 use std::sync::{Arc, OnceLock};
 
 use flamestore_auth::Authenticator;
-use flamestore_block::BlockCache;
 use flamestore_clock::{Clock, Rng};
 use flamestore_config::Config;
 use flamestore_debuginfo::{DebugFileServer, Debuginfo, DebuginfoConfig, DebuginfoParts};
 use flamestore_index::LocalStore;
 use flamestore_limits::Overrides;
-use flamestore_memory::{Budget, DecodeBudget, RequestBudget};
+use flamestore_memory::{DecodeBudget, RequestBudget};
 use flamestore_model::Fault;
-use flamestore_objstore::{Bucket, DiskCache};
+use flamestore_objstore::Bucket;
 use flamestore_remote::{HandlerSlot, LocalRoles, Network, Peers, Timeouts};
 use flamestore_ring::{Cluster, Gossip, Member, Role};
 use flamestore_rpc::ResponseBudget;
-use flamestore_scan::{ReadConfig, ReadContext};
 use flamestore_tasks::{Pacing, QueryQueue, QueueObserver};
 use flamestore_telemetry::{Metrics, Traces};
-use flamestore_wal::LogDisk;
-use tokio::sync::OnceCell;
+use http::Extensions;
+use parking_lot::Mutex;
 
+use crate::credentials;
 use crate::debuginfod::Debuginfod;
 use crate::membership::Membership;
 use crate::memory::{self, Memory};
-use crate::metrics::Recorder;
+use crate::metrics::{self, BucketRecorder, DebuginfoMetrics, QueueMetrics};
 use crate::outbound::Outbound;
 use crate::role::RoleSpec;
-use crate::{credentials, version};
 
 /// Conversions of debug information use at most half of the cores, and at most this many.
 const MAX_CONVERSIONS: usize = 4;
@@ -42,7 +40,8 @@ pub struct Host {
     pub rng: Arc<dyn Rng>,
     pub open_bucket: OpenBucket,
     pub network: Arc<dyn Network>,
-    pub disk: Arc<dyn LogDisk>,
+    /// Replaces values of [`Context::shared`], such as the disk of the log.
+    pub shared: Extensions,
     /// `None` for a standalone process.
     pub gossip: Option<Arc<dyn Gossip>>,
     pub traces: Traces,
@@ -56,7 +55,6 @@ pub struct Context {
     pub config: Config,
     pub clock: Arc<dyn Clock>,
     pub rng: Arc<dyn Rng>,
-    pub disk: Arc<dyn LogDisk>,
     pub metrics: Arc<Metrics>,
     pub traces: Traces,
     pub overrides: Arc<Overrides>,
@@ -74,11 +72,9 @@ pub struct Context {
     /// `None` without `auth.file`.
     pub(crate) authenticator: Option<Arc<Authenticator>>,
     pub(crate) membership: Membership,
-    pub(crate) recorder: Arc<Recorder>,
     pub(crate) decode_budget: Arc<DecodeBudget>,
     pub(crate) opened_bucket: OnceLock<Bucket>,
-    pub(crate) opened_reads: OnceCell<Arc<ReadContext>>,
-    pub(crate) disk_cache: OnceLock<DiskCache>,
+    shared: Mutex<Extensions>,
     opened_debuginfo: OnceLock<Arc<Debuginfo>>,
     debuginfod: Vec<Arc<dyn DebugFileServer>>,
     open_bucket: OpenBucket,
@@ -88,20 +84,18 @@ impl Context {
     pub(crate) fn new(mut config: Config, roles: &[RoleSpec], host: Host) -> Result<Arc<Self>, Fault> {
         let memory = memory::fit(&mut config, &roles.iter().flat_map(|spec| spec.memory).copied().collect::<Vec<_>>());
         let membership = Membership::new(&config, roles, &host)?;
-        let Host { clock, rng, open_bucket, network, disk, gossip, traces, .. } = host;
+        let Host { clock, rng, open_bucket, network, shared, gossip, traces, .. } = host;
         let Config { distributor, querier, server, .. } = &config;
-        let metrics =
-            Arc::new(Metrics::new(&version::build()).with_max_tenant_histograms(server.max_tenant_histograms));
-        let recorder = Recorder::new(metrics.clone(), traces.clone(), clock.clone());
+        let metrics = Arc::new(metrics::of_roles(roles).with_max_tenant_histograms(server.max_tenant_histograms));
         let answers = memory.budget.part("answers", querier.max_query_bytes.saturating_mul(querier.max_concurrent));
         let timeouts = Timeouts { push: distributor.push_timeout, read: querier.timeout };
         let decodes = match distributor.max_concurrent_decodes {
-            0 => std::thread::available_parallelism().map_or(1, NonZero::get),
+            0 => cores(),
             n => n,
         };
         // The metrics of a query-frontend are those of its own queue.
         let observer: Arc<dyn QueueObserver> =
-            if config.target.runs(Role::QueryFrontend) { Arc::new(()) } else { recorder.clone() };
+            if config.target.runs(Role::QueryFrontend) { Arc::new(()) } else { metrics.get::<QueueMetrics>() };
         let decoding = memory.budget.part("decoding", memory.parts.decoding);
         let outbound = Outbound::new(&config.outbound)?;
         Ok(Arc::new(Context {
@@ -120,20 +114,17 @@ impl Context {
             is_standalone: gossip.is_none(),
             local_store: HandlerSlot::default(),
             opened_bucket: OnceLock::new(),
-            opened_reads: OnceCell::new(),
-            disk_cache: OnceLock::new(),
+            shared: Mutex::new(shared),
             opened_debuginfo: OnceLock::new(),
             debuginfod: Debuginfod::all(&config.debug_info, &outbound)?,
             outbound,
             config,
             clock,
             rng,
-            disk,
             metrics,
             traces,
             memory,
             membership,
-            recorder,
             open_bucket,
         }))
     }
@@ -141,6 +132,12 @@ impl Context {
     /// This process as a member of the cluster.
     pub fn me(&self) -> Member {
         self.membership.me()
+    }
+
+    /// Returns the one value of a type that the roles of this process share, and that this crate does not know. The
+    /// first call creates it.
+    pub fn shared<T: Clone + Send + Sync + 'static>(&self, create: impl FnOnce() -> T) -> T {
+        self.shared.lock().get_or_insert_with(create).clone()
     }
 
     /// The memory for decoding an upload that the process makes itself.
@@ -151,13 +148,19 @@ impl Context {
     /// Creates the queue in which a query-frontend holds requests until a querier has room.
     pub fn frontend_queue(&self) -> Arc<QueryQueue> {
         let querier = &self.config.querier;
-        QueryQueue::new(querier.max_concurrent, querier.max_queued, self.clock.clone(), self.recorder.clone())
+        QueryQueue::new(
+            querier.max_concurrent,
+            querier.max_queued,
+            self.clock.clone(),
+            self.metrics.get::<QueueMetrics>(),
+        )
     }
 
-    /// Lets the writers of blocks pause while there is a running query for every second core.
+    /// Lets the writers of blocks pause while there is a running query for every second core. An ingester in a
+    /// process of its own has no queue, and sees queries as reads.
     pub fn pacing(&self) -> Pacing {
-        let (queue, cores) = (self.queue.clone(), std::thread::available_parallelism().map_or(1, NonZero::get));
-        Pacing::new(move || 2 * queue.running() >= cores, self.clock.clone())
+        let (queue, local, cores) = (self.queue.clone(), self.peers.local.clone(), cores());
+        Pacing::new(move || 2 * queue.running().max(local.running_reads()) >= cores, self.clock.clone())
     }
 
     /// Opens the bucket at the first call. The process tests it at the start if a role has opened it.
@@ -165,7 +168,8 @@ impl Context {
         if let Some(bucket) = self.opened_bucket.get() {
             return Ok(bucket.clone());
         }
-        let bucket = (self.open_bucket)(&self.config)?.observed(self.recorder.clone(), self.clock.clone());
+        let recorder = BucketRecorder::new(&self.metrics, self.clock.clone());
+        let bucket = (self.open_bucket)(&self.config)?.observed(recorder, self.clock.clone());
         Ok(self.opened_bucket.get_or_init(|| bucket).clone())
     }
 
@@ -177,14 +181,13 @@ impl Context {
 
     fn open_debuginfo(&self, bucket: Bucket) -> Arc<Debuginfo> {
         let Config { debug_info, pyroscopedb, querier, .. } = &self.config;
-        let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
         let config = DebuginfoConfig {
-            scratch_dir: ReadConfig::in_dir(&pyroscopedb.data_path).scratch_dir,
+            scratch_dir: pyroscopedb.scratch_dir(),
             receive_timeout: debug_info.upload_timeout,
             convert_timeout: debug_info.upload_stale_period,
             max_concurrent_uploads: debug_info.max_concurrent_uploads,
             multitenancy: self.config.multitenancy_enabled,
-            max_concurrent_conversions: (cores / 2).clamp(1, MAX_CONVERSIONS),
+            max_concurrent_conversions: (cores() / 2).clamp(1, MAX_CONVERSIONS),
             cache_bytes: querier.block_cache_bytes / 2,
         };
         let parts = DebuginfoParts {
@@ -194,51 +197,12 @@ impl Context {
             rng: self.rng.clone(),
             memory: self.memory.budget.clone(),
             servers: self.debuginfod.clone(),
-            observer: self.recorder.clone(),
+            observer: self.metrics.get::<DebuginfoMetrics>(),
         };
         Debuginfo::new(config, parts)
     }
+}
 
-    /// Creates the caches for reading heads and blocks at the first call.
-    pub async fn reads(&self) -> Result<Arc<ReadContext>, Fault> {
-        self.opened_reads.get_or_try_init(|| self.open_reads()).await.cloned()
-    }
-
-    /// Creates a context for the reads of a compactor, which must not evict what queries have cached.
-    pub fn compactor_reads(&self, memory: &Budget) -> Result<Arc<ReadContext>, Fault> {
-        let max_bytes = usize::try_from(self.config.compactor.max_memory_bytes).unwrap_or(usize::MAX);
-        let cache = BlockCache::within(memory, None, max_bytes as u64 / 4);
-        let config = ReadConfig {
-            scratch_dir: self.config.compactor.data_dir.clone(),
-            max_query_memory_bytes: max_bytes,
-            max_merge_bytes: self.config.querier.max_query_bytes,
-            result_cache_bytes: 0,
-            ..ReadConfig::in_dir(&self.config.pyroscopedb.data_path)
-        };
-        // A large read waits until its whole budget is free, so the cache and the results must not count for that.
-        let (bucket, clock, whole) = (self.bucket()?, self.clock.clone(), &self.memory.budget);
-        Ok(ReadContext::with_symbolizers(&config, bucket, cache, whole, clock, Arc::new(()), self.debuginfo()?))
-    }
-
-    async fn open_reads(&self) -> Result<Arc<ReadContext>, Fault> {
-        let (querier, bucket, memory) = (&self.config.querier, self.bucket()?, &self.memory.budget);
-        let mut disk = None;
-        if querier.disk_cache_bytes > 0 && self.config.target.runs(Role::StoreGateway) {
-            match bucket.is_remote() {
-                true => disk = Some(DiskCache::open(&querier.disk_cache_dir, querier.disk_cache_bytes).await?),
-                false => tracing::info!("querier.disk_cache_bytes has no effect: the bucket is a local directory"),
-            }
-        }
-        let disk = disk.map(|disk| self.disk_cache.get_or_init(|| disk).clone());
-        let max_bytes = querier.block_cache_bytes;
-        let cache = BlockCache::within(&memory.part("block_cache", max_bytes), disk, max_bytes as u64);
-        let config = ReadConfig {
-            max_query_memory_bytes: querier.max_query_bytes.saturating_mul(querier.max_concurrent),
-            max_merge_bytes: querier.max_query_bytes,
-            result_cache_bytes: querier.result_cache_bytes,
-            ..ReadConfig::in_dir(&self.config.pyroscopedb.data_path)
-        };
-        let (clock, observer) = (self.clock.clone(), self.recorder.clone());
-        Ok(ReadContext::with_symbolizers(&config, bucket, cache, memory, clock, observer, self.debuginfo()?))
-    }
+fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, NonZero::get)
 }

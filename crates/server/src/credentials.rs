@@ -3,10 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use flamestore_auth::{AuthSettings, Authenticator};
 use flamestore_clock::Clock;
 use flamestore_config::Config;
 use flamestore_model::Fault;
+use flamestore_tasks::blocking;
 
 use crate::outbound::Outbound;
 use crate::reload::Reloadable;
@@ -40,11 +42,13 @@ pub(crate) fn load(
     Ok(Some(Arc::new(authenticator)))
 }
 
+#[async_trait]
 impl Reloadable for Authenticator {
-    fn reload(&self) -> Result<bool, Fault> {
-        let changed = Authenticator::reload(self).map_err(invalid)?;
+    async fn reload(self: Arc<Self>) -> Result<bool, Fault> {
+        let authenticator = self.clone();
+        let changed = blocking(move || Authenticator::reload(&authenticator)).await?.map_err(invalid)?;
         if changed {
-            log_warnings(self);
+            log_warnings(&self);
         }
         Ok(changed)
     }

@@ -10,9 +10,9 @@ use flamestore_model::Fault;
 use flamestore_objstore::Bucket;
 use flamestore_recovery::{LogFolder, WriterRecord};
 use flamestore_ring::Cluster;
-use flamestore_telemetry::Metrics;
 
 use crate::context::Context;
+use crate::metrics::LossMetrics;
 
 /// Time within which a running member sends another heartbeat.
 const HEARTBEAT_WAIT: Duration = Duration::from_secs(30);
@@ -23,13 +23,13 @@ pub(crate) struct Forgetting {
     /// A distributor opens the bucket only for this.
     pub(crate) bucket: Arc<dyn Fn() -> Result<Bucket, Fault> + Send + Sync>,
     pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) metrics: Arc<Metrics>,
+    pub(crate) metrics: Arc<LossMetrics>,
 }
 
 impl Forgetting {
     pub(crate) fn of(context: &Arc<Context>) -> Self {
         let (cluster, clock, context) = (context.cluster.clone(), context.clock.clone(), context.clone());
-        Forgetting { cluster, clock, metrics: context.metrics.clone(), bucket: Arc::new(move || context.bucket()) }
+        Forgetting { cluster, clock, metrics: context.metrics.get(), bucket: Arc::new(move || context.bucket()) }
     }
 
     /// Removes a member from the tables of all members. An ingester is also removed from the index of each tenant, so
@@ -84,7 +84,7 @@ impl Forgetting {
             record.delete(&bucket).await?;
         }
         if tenants > 0 && !record.as_ref().is_some_and(|record| record.has_copy) {
-            self.metrics.wal.lost_total.inc();
+            self.metrics.lost_total.inc();
             tracing::error!(
                 ingester = id,
                 "retired an ingester on request: its unflushed profiles are lost unless its disk returns"

@@ -12,16 +12,19 @@ use flamestore_objstore::self_test;
 use flamestore_remote::no_member;
 use flamestore_ring::{MemberState, Role};
 use flamestore_rpc::ProcessService;
+use flamestore_tasks::Periodic;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use crate::context::{Context, Host};
-use crate::reload::Reloadable;
+use crate::metrics::{ProcessMetrics, RingMetrics};
 use crate::role::{Component, RoleSpec};
-use crate::{absent_writers, disk_cache, ring_metrics, same_bucket, services};
+use crate::{absent_writers, same_bucket, services};
 
 /// Interval between updates of `/ready` and of gauges.
 pub(crate) const TICK: Duration = Duration::from_millis(500);
+/// Interval between updates of the gauges of the ring.
+const RING_TICK: Duration = Duration::from_secs(5);
 /// Delay after this process has announced that it is leaving. Other processes then stop sending profiles to it.
 const LEAVING_DELAY: Duration = Duration::from_secs(2);
 /// Time in which the bucket must come up at the start. An object store may start at the same time.
@@ -68,11 +71,6 @@ impl Node {
         services::build(&self.context, &self.components, self.readiness.clone())
     }
 
-    /// Returns the state of the node that is reloaded from files, with its name.
-    pub(crate) fn reloadable(&self) -> Vec<(&'static str, Arc<dyn Reloadable>)> {
-        self.context.authenticator.iter().map(|file| ("credentials", file.clone() as Arc<dyn Reloadable>)).collect()
-    }
-
     /// Warns if other machines can use the port without a credential.
     pub(crate) fn warn_if_open(&self, address: SocketAddr) {
         if self.context.authenticator.is_none() && !address.ip().to_canonical().is_loopback() {
@@ -83,7 +81,7 @@ impl Node {
     /// Runs until `stop` or a failure. Returns when all acknowledged profiles are in the bucket or in the log. `drain`
     /// closes the ports and waits for the requests in progress.
     pub async fn run(&self, stop: &CancellationToken, drain: impl Future<Output = ()>) -> Result<(), Fault> {
-        let Context { config, membership, cluster, is_standalone, .. } = &*self.context;
+        let Context { config, membership, cluster, metrics, is_standalone, .. } = &*self.context;
         membership.announce(MemberState::Joining).await;
         stop.run_until_cancelled(same_bucket::check_at_start(&self.context)).await.transpose()?;
         for component in &self.components {
@@ -97,14 +95,14 @@ impl Node {
             running.spawn(async move { component.run(stop).await });
         }
         tracing::info!("ready");
+        let (ring, me) = (metrics.get::<RingMetrics>(), self.context.me().id);
         tokio::select! {
             biased;
             () = stop.cancelled() => {}
             Err(fault) = join(&mut running) => return Err(fault),
             fault = self.watch() => return Err(fault),
             () = absent_writers::run(&self.context) => {}
-            () = disk_cache::run(&self.context) => {}
-            () = ring_metrics::run(&self.context) => {}
+            () = Periodic::pausing(RING_TICK).run(|| async { ring.update(cluster, &me) }) => {}
         }
         tracing::info!("stopping");
         self.not_stopping.fails("stopping");
@@ -132,12 +130,14 @@ impl Node {
 
     /// Updates `/ready` and the gauges periodically. Returns if the process must stop.
     async fn watch(&self) -> Fault {
+        let Context { metrics, memory, clock, .. } = &*self.context;
         loop {
             if let Err(fault) = same_bucket::check(&self.context).await {
                 return fault;
             }
             self.components.iter().for_each(|component| component.update_metrics());
-            self.context.recorder.update(&self.context);
+            metrics.get::<ProcessMetrics>().update(memory);
+            metrics.forget_idle_tenants((clock.now_millis() / 1000).unsigned_abs());
             match self.ready() {
                 Ok(()) => self.roles_ready.holds(),
                 Err(fault) => self.roles_ready.fails(fault.to_string()),

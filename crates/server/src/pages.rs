@@ -50,7 +50,7 @@ impl Pages {
             overrides,
             has_runtime_files: !config.runtime_config.files.is_empty(),
             metrics,
-            profiler: SelfProfiler::new(clock, config.pyroscopedb.data_path.join("scratch")),
+            profiler: SelfProfiler::new(clock, config.pyroscopedb.scratch_dir()),
             memory,
             profiler_memory: Mutex::default(),
         })

@@ -7,20 +7,20 @@ use flamestore_config::Config;
 use flamestore_model::Fault;
 use flamestore_remote::TcpNetwork;
 use flamestore_ring::{SwimGossip, host_name};
-use flamestore_tasks::blocking;
+use flamestore_tasks::{Periodic, blocking};
 use flamestore_telemetry::{TraceSettings, Traces};
-use flamestore_wal::SystemDisk;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tower::Layer;
 
 use crate::context::Host;
 use crate::listeners::{Listeners, PortServices};
-use crate::node::Node;
+use crate::metrics::RequestMetrics;
+use crate::node::{Node, TICK};
+use crate::reload::ReloadMetrics;
 use crate::role::RoleSpec;
-use crate::runtime::Runtime;
 use crate::trust::Trust;
-use crate::{membership, ports, reload, version};
+use crate::{membership, ports, reload, runtime, version};
 
 /// Runs until a signal or a failure. A second signal aborts the shutdown; the next start then replays the log.
 pub(crate) async fn run(config: Config, roles: &[RoleSpec], clock: Arc<dyn Clock>) -> Result<(), Fault> {
@@ -48,8 +48,8 @@ async fn serve(
     }
     let trust = Trust::load(&config)?;
     // SIGHUP ends a process that has nothing to reload.
-    let reloads = config.auth.file.is_some() || !trust.is_empty();
-    let hangup = reloads.then(|| signal(SignalKind::hangup()).ok()).flatten();
+    let has_secrets = config.auth.file.is_some() || !trust.is_empty();
+    let hangup = has_secrets.then(|| signal(SignalKind::hangup()).ok()).flatten();
     let listeners = Listeners::bind(ports::config(&config, &trust)?).await?;
     let building = async {
         let host = host(&config, &listeners, &trust, clock).await?;
@@ -57,10 +57,13 @@ async fn serve(
     };
     let Some(node) = stop.run_until_cancelled(building).await.transpose()? else { return Ok(()) };
     let context = &node.context;
-    tokio::spawn(Runtime::start(context).await?.run());
-    tokio::spawn(context.recorder.clone().count_connections(listeners.open()));
-    let sources = node.reloadable().into_iter().chain(trust.reloadable(&context.metrics)).collect();
-    tokio::spawn(reload::run(sources, context.config.auth.reload_period, context.metrics.clone(), hangup));
+    tokio::spawn(reload::run(vec![runtime::load(context).await?], context.config.runtime_config.period, None));
+    let (requests, open) = (context.metrics.get::<RequestMetrics>(), listeners.open());
+    tokio::spawn(async move { Periodic::pausing(TICK).run(|| async { requests.update_connections(&open) }).await });
+    let reloads = context.metrics.get::<ReloadMetrics>();
+    let credentials = context.authenticator.clone().map(|file| reloads.watch("credentials", file));
+    let secrets = credentials.into_iter().chain(trust.watched(&reloads)).collect();
+    tokio::spawn(reload::run(secrets, context.config.auth.reload_period, hangup));
 
     let (PortServices { http, grpc, extra, admin }, traced) = (node.services()?, context.traces.server());
     let [http, grpc, extra, admin] = [http, grpc, extra, admin].map(|service| traced.layer(service));
@@ -105,7 +108,7 @@ async fn host(config: &Config, listeners: &Listeners, trust: &Trust, clock: Arc<
         rng,
         open_bucket: Box::new(flamestore_bucket_config::open),
         network: Arc::new(network),
-        disk: Arc::new(SystemDisk),
+        shared: Default::default(),
         gossip,
         traces,
         grpc,

@@ -11,7 +11,7 @@ use flamestore_model::Fault;
 use flamestore_telemetry::logging::{self, LogFormat};
 
 use crate::role::RoleSpec;
-use crate::{process, version};
+use crate::{metrics, process, version};
 
 /// Stack size of threads. In unoptimised builds, the nested futures of a compaction need more than the default 2 MiB.
 /// Unused stack uses no memory.
@@ -26,7 +26,7 @@ pub fn main(roles: &[RoleSpec]) -> ExitCode {
     if let [only] = args.as_slice()
         && let Some(page) = only.strip_prefix("-reference=")
     {
-        return print_reference(page);
+        return print_reference(page, roles);
     }
     if let [only] = roles {
         args.insert(0, format!("-target={}", only.role.as_str()));
@@ -84,11 +84,11 @@ fn failed(fault: &Fault) -> ExitCode {
 }
 
 /// Prints a generated reference page, for `cargo xtask references`.
-fn print_reference(page: &str) -> ExitCode {
+fn print_reference(page: &str, roles: &[RoleSpec]) -> ExitCode {
     let text = match page {
         "config" => flamestore_config::reference_markdown(),
         "errors" => flamestore_rpc::errors::reference_markdown(),
-        "metrics" => flamestore_telemetry::metrics::reference_markdown(),
+        "metrics" => metrics::of_roles(roles).reference_markdown(),
         _ => {
             eprintln!("flamestore: unknown reference page {page:?}: use config, errors or metrics");
             return ExitCode::FAILURE;

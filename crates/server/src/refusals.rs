@@ -7,7 +7,7 @@ use std::time::Duration;
 use flamestore_auth::Principal;
 use flamestore_clock::Clock;
 use flamestore_rpc::{AccessObserver, RefusedRequest};
-use flamestore_telemetry::Metrics;
+use flamestore_telemetry::metrics::metrics;
 use parking_lot::Mutex;
 
 /// Minimum time between two log lines for the same credential and reason.
@@ -16,26 +16,36 @@ const MAX_USER_AGENT_BYTES: usize = 120;
 /// Replaces every name that is not in the file. Such a name could be a secret in the wrong field.
 const UNKNOWN: &str = "unknown";
 
+metrics! {
+    /// The values of the label `credential` come from the credentials file, never from a request.
+    pub(crate) struct RefusalMetrics("auth") {
+        /// Admitted requests, by credential and the position of the secret in its list.
+        requests_total: Counter["credential", "secret"] = "flamestore_auth_requests_total";
+        /// Refused requests, by credential (`unknown` if it is not in the file), reason, and role of the route.
+        refused_total: Counter["credential", "reason", "role"] = "flamestore_auth_refused_total";
+    }
+}
+
 pub(crate) struct Refusals {
-    metrics: Arc<Metrics>,
+    metrics: Arc<RefusalMetrics>,
     log: LogLimiter,
 }
 
 impl Refusals {
-    pub(crate) fn new(metrics: Arc<Metrics>, clock: Arc<dyn Clock>) -> Self {
+    pub(crate) fn new(metrics: Arc<RefusalMetrics>, clock: Arc<dyn Clock>) -> Self {
         Refusals { metrics, log: LogLimiter { clock, lines: Mutex::default() } }
     }
 }
 
 impl AccessObserver for Refusals {
     fn admitted(&self, principal: &Principal) {
-        self.metrics.auth.requests_total.with([principal.name(), principal.secret()]).inc();
+        self.metrics.requests_total.with([principal.name(), principal.secret()]).inc();
     }
 
     fn refused(&self, request: &RefusedRequest<'_>) {
         let (credential, reason, role) =
             (request.credential.unwrap_or(UNKNOWN), request.reason, request.access.as_str());
-        self.metrics.auth.refused_total.with([credential, reason, role]).inc();
+        self.metrics.refused_total.with([credential, reason, role]).inc();
         let Some(suppressed) = self.log.admit(credential, reason) else { return };
         let user_agent = request.user_agent.map(|agent| {
             String::from_utf8_lossy(agent.as_bytes().get(..MAX_USER_AGENT_BYTES).unwrap_or(agent.as_bytes()))

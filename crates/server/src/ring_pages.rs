@@ -261,7 +261,7 @@ mod tests {
             cluster: Arc::new(cluster),
             bucket: Arc::new(|| Ok(Bucket::in_memory())),
             clock,
-            metrics: Arc::new(flamestore_telemetry::Metrics::new(&crate::version::build())),
+            metrics: flamestore_telemetry::Metrics::default().get(),
         });
         flamestore_rpc::Router::new(flamestore_rpc::RpcRoutes::default()).plain(pages).build().unwrap()
     }

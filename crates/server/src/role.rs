@@ -8,6 +8,7 @@ use flamestore_config::{Config, Role};
 use flamestore_memory::MemoryUse;
 use flamestore_model::Fault;
 use flamestore_rpc::{HttpRoutes, RpcRoutes};
+use flamestore_telemetry::Metrics;
 use futures::future::BoxFuture;
 use tokio_util::sync::CancellationToken;
 
@@ -21,6 +22,8 @@ type MemberId = fn(&Config, &dyn Rng) -> Result<String, Fault>;
 pub struct RoleSpec {
     pub role: Role,
     pub memory: &'static [MemoryUse],
+    /// [`Metrics::add`] for each set of metrics that the role counts.
+    pub metrics: &'static [fn(&Metrics)],
     /// The process is not ready while no member has this role.
     pub needs: Option<Role>,
     /// Set if the role has state that determines the id of the process.

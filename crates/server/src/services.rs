@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 
 use crate::context::Context;
 use crate::forget::Forgetting;
+use crate::metrics::RequestMetrics;
 use crate::pages::Pages;
 use crate::refusals::Refusals;
 use crate::role::{Component, Endpoints};
@@ -29,7 +30,7 @@ pub(crate) fn build(
     readiness: Readiness,
 ) -> Result<PortServices<ProcessService>, Fault> {
     let Context { config, memory, clock, decode_budget, metrics, authenticator, .. } = &**context;
-    let refusals = Arc::new(Refusals::new(metrics.clone(), clock.clone()));
+    let refusals = Arc::new(Refusals::new(metrics.get(), clock.clone()));
     let gate = authenticator.clone().map(|authenticator| Gate::new(authenticator, refusals));
     let (pages, declared) = (Pages::new(context), Arc::new(OnceLock::<Vec<Value>>::new()));
     let list = declared.clone();
@@ -64,7 +65,7 @@ pub(crate) fn build(
             .gate(gate.clone())
             .origins(own_origins(config, listen_address))
             .tenancy(Tenancy::new(config.multitenancy_enabled))
-            .observer(context.recorder.clone())
+            .observer(metrics.get::<RequestMetrics>())
             .clock(clock.clone())
             .max_timeout(config.querier.timeout)
             .body_budget(bodies.clone())

@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use flamestore_config::Config;
 use flamestore_config::sections::PortTlsSection;
 use flamestore_model::Fault;
-use flamestore_telemetry::Metrics;
+use flamestore_tasks::try_blocking;
 use flamestore_trust::{ClusterSecret, MemberTls, PortTls};
 
-use crate::reload::Reloadable;
+use crate::reload::{ReloadMetrics, Reloadable, Watched};
 
 /// Each part is `None` unless it is configured.
 pub(crate) struct Trust {
@@ -61,7 +62,7 @@ impl Trust {
     }
 
     /// Returns the configured parts with their names in logs and metrics. Exports the ends of their certificates.
-    pub(crate) fn reloadable(&self, metrics: &Arc<Metrics>) -> Vec<(&'static str, Arc<dyn Reloadable>)> {
+    pub(crate) fn watched(&self, metrics: &Arc<ReloadMetrics>) -> Vec<Watched> {
         let parts = [
             ("http_tls", self.http.clone().map(Part::Port)),
             ("grpc_tls", self.grpc.clone().map(Part::Port)),
@@ -71,7 +72,7 @@ impl Trust {
         let source = |(name, part): (&'static str, Option<Part>)| {
             let source = Source { name, part: part?, metrics: metrics.clone() };
             source.export_expiry();
-            Some((name, Arc::new(source) as _))
+            Some(metrics.watch(name, Arc::new(source)))
         };
         parts.into_iter().filter_map(source).collect()
     }
@@ -86,7 +87,7 @@ enum Part {
 struct Source {
     name: &'static str,
     part: Part,
-    metrics: Arc<Metrics>,
+    metrics: Arc<ReloadMetrics>,
 }
 
 impl Source {
@@ -97,19 +98,20 @@ impl Source {
             Part::Secret(_) => None,
         };
         if let Some(seconds) = expires {
-            self.metrics.auth.certificate_expiry.with([self.name]).set(seconds);
+            self.metrics.certificate_expiry.with([self.name]).set(seconds);
         }
     }
 }
 
+#[async_trait]
 impl Reloadable for Source {
-    fn reload(&self) -> Result<bool, Fault> {
-        let has_changed = match &self.part {
+    async fn reload(self: Arc<Self>) -> Result<bool, Fault> {
+        let source = self.clone();
+        let reload = move || match &source.part {
             Part::Port(tls) => tls.reload(),
             Part::Client(tls) => tls.reload(),
             Part::Secret(secret) => secret.reload(),
-        }?;
-        self.export_expiry();
-        Ok(has_changed)
+        };
+        try_blocking(reload).await.inspect(|_| self.export_expiry())
     }
 }

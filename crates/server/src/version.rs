@@ -1,6 +1,6 @@
 //! The version and build of this binary.
 
-use flamestore_telemetry::BuildInfo;
+use std::env::consts::{ARCH, OS};
 
 pub(crate) const NUMBER: &str = env!("CARGO_PKG_VERSION");
 
@@ -22,6 +22,7 @@ pub(crate) fn line() -> String {
     format!("flamestore, version {NUMBER} (branch: {BRANCH}, revision: {REVISION})")
 }
 
-pub(crate) fn build() -> BuildInfo {
-    BuildInfo { version: NUMBER, revision: REVISION, branch: BRANCH, compiler: COMPILER }
+/// The label values of `pyroscope_build_info`. Dashboards show the compiler as `goversion`.
+pub(crate) fn labels() -> [&'static str; 6] {
+    [NUMBER, REVISION, BRANCH, COMPILER, OS, ARCH]
 }

@@ -7,9 +7,7 @@ use flamestore_model::Fault;
 /// # Errors
 /// `Internal` if it panics.
 pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Fault> {
-    tokio::task::spawn_blocking(work)
-        .await
-        .map_err(|e| Fault::internal("a task panicked: this is a bug, see the log").caused_by(e))
+    tokio::task::spawn_blocking(work).await.map_err(|e| panicked().caused_by(e))
 }
 
 /// Like [`blocking`], for work that can fail.
@@ -17,4 +15,8 @@ pub async fn try_blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Fault> + Send + 'static,
 ) -> Result<T, Fault> {
     blocking(work).await?
+}
+
+pub(crate) fn panicked() -> Fault {
+    Fault::internal("a task panicked: this is a bug, see the log")
 }

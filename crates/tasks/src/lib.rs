@@ -3,8 +3,10 @@
 
 mod blocking;
 mod pacing;
+mod periodic;
 mod queue;
 
 pub use blocking::{blocking, try_blocking};
 pub use pacing::Pacing;
+pub use periodic::{Periodic, catching_panic};
 pub use queue::{QueryPermit, QueryQueue, QueueObserver};

@@ -1,4 +1,4 @@
-//! Lets flushes and merges pause for queries. Users wait for those, while a block can be written a little later.
+//! Lets flushes, merges and evaluations pause for queries. Users wait for those, while background work can end later.
 
 use std::fmt;
 use std::sync::Arc;
@@ -32,19 +32,29 @@ impl Pacing {
         self.0.as_ref().is_some_and(|signals| (signals.is_busy)())
     }
 
+    /// Waits while queries need the cores, and subtracts that time from `allowed`.
+    pub async fn pause(&self, allowed: &mut Duration) {
+        while self.takes_step(allowed) {
+            tokio::time::sleep(STEP).await;
+        }
+    }
+
     /// Returns the function that one writer calls between its steps. It blocks the thread during a pause.
     pub fn pauses(&self) -> impl FnMut() + '_ {
         let mut resumed_nanos = self.0.as_ref().map_or(0, |signals| signals.clock.monotonic_nanos());
         let mut allowed = Duration::ZERO;
         move || {
-            let Some(Signals { is_busy, clock }) = &self.0 else { return };
+            let Some(Signals { clock, .. }) = &self.0 else { return };
             allowed = MAX_PAUSE.min(allowed + clock.since(resumed_nanos) / WORK_PER_PAUSE);
-            while allowed >= STEP && is_busy() {
+            while self.takes_step(&mut allowed) {
                 std::thread::sleep(STEP);
-                allowed -= STEP;
             }
             resumed_nanos = clock.monotonic_nanos();
         }
+    }
+
+    fn takes_step(&self, allowed: &mut Duration) -> bool {
+        allowed.checked_sub(STEP).filter(|_| self.is_busy()).map(|rest| *allowed = rest).is_some()
     }
 }
 

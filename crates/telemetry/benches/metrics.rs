@@ -1,35 +1,31 @@
-//! The cost of metrics for a push and for a request.
+//! The cost of looking up and counting one series. A push does that about twenty times.
 
 use divan::{Bencher, black_box};
-use flamestore_telemetry::metrics::distributor::ReceivedProfile;
-use flamestore_telemetry::{BuildInfo, Metrics};
+use flamestore_telemetry::Metrics;
+use flamestore_telemetry::metrics::{TENANT, metrics, profile_name};
+
+metrics! {
+    struct Pushes("distributor") {
+        /// Size of a profile.
+        bytes: Histogram[profile_name("type"), TENANT] = "received_bytes", profile_bytes;
+    }
+}
 
 fn main() {
     divan::main();
 }
 
-fn metrics() -> Metrics {
-    Metrics::new(&BuildInfo { version: "", revision: "", branch: "", compiler: "" })
-}
-
 #[divan::bench]
-fn count_a_profile(bencher: Bencher) {
-    let m = metrics();
-    let profile = ReceivedProfile { compressed_bytes: 20_000, samples: 300, ..ReceivedProfile::default() };
-    bencher.bench_local(|| m.distributor.received(black_box("anonymous"), black_box("process_cpu")).observe(&profile));
-}
-
-#[divan::bench]
-fn count_a_request(bencher: Bencher) {
-    let m = metrics();
-    bencher.bench_local(|| m.http.route("POST", black_box("ingest")).finished("200", 0.01, 1000, 10));
+fn observe(bencher: Bencher) {
+    let pushes = Metrics::default().get::<Pushes>();
+    bencher.bench_local(|| pushes.bytes.with(black_box(["process_cpu", "anonymous"])).observe(20_000.0));
 }
 
 #[divan::bench]
 fn scrape(bencher: Bencher) {
-    let m = metrics();
+    let metrics = Metrics::default();
     for i in 0..50 {
-        m.distributor.received("anonymous", &format!("n{i}")).observe(&ReceivedProfile::default());
+        metrics.get::<Pushes>().bytes.with([&format!("n{i}"), "anonymous"]).observe(0.0);
     }
-    bencher.bench_local(|| m.expose(None).body.len());
+    bencher.bench_local(|| metrics.expose(None).body.len());
 }

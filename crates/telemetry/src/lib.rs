@@ -8,5 +8,5 @@ pub mod metrics;
 pub mod self_profile;
 pub mod traces;
 
-pub use metrics::{BuildInfo, Metrics};
+pub use metrics::Metrics;
 pub use traces::{TraceSettings, Traces};

@@ -1,140 +1,79 @@
-//! All metrics of a process, one struct a component, with names that published dashboards use.
+//! The registry of the metrics of a process. The crate that counts a metric declares it with [`metrics!`].
 
-pub mod auth;
 mod bounded;
-mod build;
-pub mod compactor;
-pub mod debuginfo;
-pub mod distributor;
+pub mod buckets;
+mod declare;
 pub mod expose;
-pub mod family;
-pub mod head;
-pub mod http;
-pub mod limits;
-mod log;
-pub mod memory;
-pub mod objstore;
+mod family;
+mod labels;
 mod process;
-pub mod query;
-pub mod recording;
 mod reference;
-mod registrar;
-pub mod regressions;
-pub mod ring;
-pub mod scrape;
-pub mod tenant_blocks;
-mod tenants;
-pub mod wal;
 
 use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
-use prometheus_client::registry::Registry;
+use http::Extensions;
+use parking_lot::{Mutex, RwLock};
 
-pub use build::BuildInfo;
-pub use family::{CounterBy, GaugeBy, HistogramBy};
-pub use reference::reference_markdown;
+pub use bounded::OTHER;
+pub use declare::{MetricSet, Registrar, Row};
+pub use family::{By, MAX_SERIES};
+pub use labels::{
+    MAX_SERVICE_LABELS, MAX_TENANT_LABELS, MetricLabel, PROFILE_TYPE, SERVICE, TENANT, profile_name, route,
+};
+pub use prometheus_client::metrics::counter::Counter;
+pub use prometheus_client::metrics::gauge::Gauge;
+pub use prometheus_client::metrics::histogram::Histogram;
 
-use registrar::{Described, Registrar};
-use tenants::TenantSeries;
+pub use crate::declare_metrics as metrics;
 
-/// Most tenants that have a label value of their own; the profiles of further ones count as `other`.
-pub const MAX_TENANT_LABELS: usize = 500;
-/// Most tenants that have histograms of their own, unless it is set.
-pub const MAX_TENANT_HISTOGRAMS: usize = 20;
-/// Most profile names that have a label value of their own.
-pub const MAX_PROFILE_NAME_LABELS: usize = 64;
-/// Most services that have a label value of their own.
-pub const MAX_SERVICE_LABELS: usize = 500;
-/// Most label sets of one family; further ones count as `other`.
-pub const MAX_SERIES: usize = 1000;
+/// A counter of seconds.
+pub type CounterF64 = Counter<f64, AtomicU64>;
+/// A gauge of a fraction or of seconds.
+pub type GaugeF64 = Gauge<f64, AtomicU64>;
 
-/// The metrics of a process. Handles inside are cheap to clone and to use.
+/// The metrics of a process.
+#[derive(Default)]
 pub struct Metrics {
-    registry: Registry,
-    described: Vec<Described>,
-    tenants: TenantSeries,
-    pub http: http::HttpMetrics,
-    pub auth: auth::AuthMetrics,
-    pub distributor: distributor::DistributorMetrics,
-    pub limits: limits::LimitMetrics,
-    pub head: head::HeadMetrics,
-    pub wal: wal::WalMetrics,
-    pub query: query::QueryMetrics,
-    pub regressions: regressions::RegressionMetrics,
-    pub recording: recording::RecordingMetrics,
-    pub scrape: scrape::ScrapeMetrics,
-    pub debuginfo: debuginfo::DebuginfoMetrics,
-    pub compactor: compactor::CompactorMetrics,
-    pub objstore: objstore::ObjstoreMetrics,
-    pub ring: ring::RingMetrics,
-    pub memory: memory::MemoryMetrics,
+    registrar: RwLock<Registrar>,
+    /// An `Arc` of each registered set.
+    sets: Mutex<Extensions>,
 }
 
 impl Metrics {
-    pub fn new(build: &BuildInfo) -> Self {
-        let mut r = Registrar::default();
-        build::register(&mut r, build);
-        let http = http::HttpMetrics::register(&mut r);
-        let auth = auth::AuthMetrics::register(&mut r);
-        let distributor = distributor::DistributorMetrics::register(&mut r);
-        let limits = limits::LimitMetrics::register(&mut r);
-        let head = head::HeadMetrics::register(&mut r);
-        let wal = wal::WalMetrics::register(&mut r);
-        let query = query::QueryMetrics::register(&mut r);
-        let regressions = regressions::RegressionMetrics::register(&mut r);
-        let recording = recording::RecordingMetrics::register(&mut r);
-        let scrape = scrape::ScrapeMetrics::register(&mut r);
-        let debuginfo = debuginfo::DebuginfoMetrics::register(&mut r);
-        let compactor = compactor::CompactorMetrics::register(&mut r);
-        let objstore = objstore::ObjstoreMetrics::register(&mut r);
-        let ring = ring::RingMetrics::register(&mut r);
-        process::register(&mut r);
-        log::register(&mut r);
-        let memory = memory::MemoryMetrics::register(&mut r);
-        let (registry, described, tenants) = r.finish();
-        Metrics {
-            registry,
-            described,
-            tenants,
-            http,
-            auth,
-            distributor,
-            limits,
-            head,
-            wal,
-            query,
-            regressions,
-            recording,
-            scrape,
-            debuginfo,
-            compactor,
-            objstore,
-            ring,
-            memory,
-        }
+    /// Returns a set of metrics, and registers it at the first call. Hot paths keep the result.
+    pub fn get<S: MetricSet>(&self) -> Arc<S> {
+        self.sets.lock().get_or_insert_with(|| Arc::new(S::register(&mut self.registrar.write()))).clone()
     }
 
-    /// Most tenants that have histograms of their own.
+    /// Registers a set of metrics.
+    pub fn add<S: MetricSet>(&self) {
+        self.get::<S>();
+    }
+
+    /// Sets the maximum number of tenants that have histograms of their own.
     #[must_use]
     pub fn with_max_tenant_histograms(self, max: usize) -> Self {
-        self.tenants.set_max_histograms(max);
+        self.registrar.read().values.tenants_with_histograms.set_max(max);
         self
     }
 
-    /// Removes the series of tenants that have pushed nothing for long. To be called every minute or so: uses are dated by it.
+    /// Removes the series of tenants that have pushed nothing for long. Call this at least every minute, because it
+    /// also sets the time at which later uses count.
     pub fn forget_idle_tenants(&self, now_seconds: u64) {
-        self.tenants.forget_idle(now_seconds, || self.distributor.forget_handles());
+        self.registrar.read().values.forget_idle_tenants(now_seconds);
     }
 
     /// Answers a scrape in the format of its `Accept` header.
     pub fn expose(&self, accept: Option<&str>) -> expose::Exposed {
-        expose::expose(&self.registry, expose::negotiate(accept))
+        expose::expose(&self.registrar.read().registry, expose::negotiate(accept))
     }
 }
 
 impl fmt::Debug for Metrics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Metrics").field("families", &self.described.len()).finish_non_exhaustive()
+        f.debug_struct("Metrics").finish_non_exhaustive()
     }
 }
 

@@ -10,6 +10,7 @@ use flamestore_model::{Fault, Kind, TenantId};
 use futures::StreamExt;
 
 use crate::lease::TenantLeases;
+use crate::metrics::TenantJobs;
 use crate::run::Compactor;
 
 impl Compactor {
@@ -31,7 +32,7 @@ impl Compactor {
             let mut view = self.admin.view(index).await?;
             let planned = self.jobs(tenant, &view).await?;
             if planned.is_empty() {
-                self.parts.observer.planned(tenant, 0, 0);
+                self.blocks_by_tenant.set_jobs(tenant.as_str(), TenantJobs::default());
                 return Ok(Some(view));
             }
             if view.unlisted > 0 {
@@ -41,7 +42,8 @@ impl Compactor {
             let leases = Box::pin(self.leases.tenant_leases(tenant)).await;
             let (free, leased_by_others): (Vec<Job>, Vec<Job>) =
                 planned.into_iter().partition(|job| job.sources.iter().all(|source| leases.is_free(source.ulid)));
-            self.parts.observer.planned(tenant, free.len() + leased_by_others.len(), leased_by_others.len());
+            let jobs = TenantJobs { due: free.len() + leased_by_others.len(), left_to_others: leased_by_others.len() };
+            self.blocks_by_tenant.set_jobs(tenant.as_str(), jobs);
             leased_by_others.iter().for_each(|job| self.report_conflict(tenant, job));
             let (mut failed, mut done) = (None, 0);
             // The futures are created before the first await, so that the compiler can prove that the combined future
@@ -113,11 +115,11 @@ impl Compactor {
 
     fn report_conflict(&self, tenant: &TenantId, job: &Job) {
         tracing::debug!(target: "compactor", %tenant, job = %job.id(), "compactor: another compactor is running a job that is due");
-        self.parts.observer.lease_conflict(tenant);
+        self.metrics.lease_conflicts_total.with([tenant.as_str()]).inc();
     }
 
     async fn attempt(&self, index: &Index, view: &View, job: Job) -> Result<(), Fault> {
-        self.parts.observer.compaction_started();
+        self.metrics.group_compaction_runs_started_total.inc();
         let started = self.clock.monotonic_nanos();
         match Box::pin(self.run_job(index, view, &job)).await {
             Ok(created) => {
@@ -128,12 +130,14 @@ impl Compactor {
                         profiles = created.stats.profiles, bytes = created.stats.bytes, seconds = took.as_secs_f64(),
                         "compactor: blocks compacted"
                     );
-                    self.parts.observer.compacted(tenant, created, took);
+                    let counts = [("sources", created.sources.len() as u64), ("bytes", created.stats.bytes)];
+                    self.parts.traces.step("compaction", &*self.clock, took, &counts);
+                    self.metrics.compacted(created, took);
                 }
                 Ok(())
             }
             Err(fault) => {
-                self.parts.observer.compaction_failed(index.tenant(), &fault);
+                self.metrics.group_compactions_failures_total.inc();
                 if fault.kind == Kind::Corrupt {
                     return Box::pin(self.quarantine(index, view, &job, fault)).await;
                 }
@@ -181,7 +185,7 @@ impl Compactor {
             created.extend(stored.cloned());
         }
         let (last, cost) = merge.finish();
-        self.parts.observer.merged(tenant, &cost);
+        self.metrics.merged(&cost);
         if let Some(written) = last {
             created.push(upload(&self.bucket, tenant, &written).await?.meta);
         }
@@ -243,7 +247,7 @@ impl Compactor {
                 Ok(())
             })
             .await?;
-        sources.iter().for_each(|_| self.parts.observer.marked(index.tenant(), why));
+        sources.iter().for_each(|_| self.metrics.marked(why));
         Ok(created)
     }
 

@@ -8,7 +8,6 @@ use flamestore_index::{Index, Snapshot, View};
 use flamestore_model::Fault;
 
 use crate::disk::{DiskLimit, FailedAttempt, FreedSpace, Resource, Space};
-use crate::observe::RetentionStopped;
 use crate::run::{Compactor, FoundTenant};
 use crate::sweep::block_folder;
 
@@ -21,6 +20,27 @@ const URGENT_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 const MAX_INCONCLUSIVE_WAIT: Duration = Duration::from_secs(1);
 /// Number of consecutive inconclusive measurements after which deleting stops.
 const MAX_INCONCLUSIVE: u32 = 3;
+
+/// The reason why no more blocks are deleted although the disk is nearly full.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RetentionStopped {
+    /// Deleting blocks did not free their bytes.
+    NothingFreed,
+    /// Only the newest blocks are left.
+    MinimumKept,
+}
+
+impl RetentionStopped {
+    pub(crate) const ALL: [RetentionStopped; 2] = [RetentionStopped::NothingFreed, RetentionStopped::MinimumKept];
+
+    /// The label value in metrics.
+    pub(crate) const fn as_str(self) -> &'static str {
+        match self {
+            RetentionStopped::NothingFreed => "nothing_freed",
+            RetentionStopped::MinimumKept => "minimum_kept",
+        }
+    }
+}
 
 /// The results of previous checks of one resource of the disk.
 #[derive(Debug, Default)]
@@ -53,7 +73,7 @@ impl Compactor {
         for (resource, state) in Resource::ALL.into_iter().zip(states.iter_mut()) {
             last = last.and(Box::pin(self.make_room_for(DiskLimit { rules, resource }, state)).await);
         }
-        self.parts.observer.retention_stopped(states.iter().find_map(|state| state.reported));
+        self.metrics.retention_stopped(states.iter().find_map(|state| state.reported));
         last
     }
 

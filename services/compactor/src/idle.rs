@@ -17,7 +17,7 @@ use flamestore_model::TenantId;
 use parking_lot::Mutex;
 
 use crate::lease::SWEEP_AFTER;
-use crate::observe::TenantTotals;
+use crate::metrics::TenantTotals;
 use crate::run::Compactor;
 
 /// Interval, in rounds, at which idle tenants are compared with the bucket.
@@ -172,7 +172,7 @@ impl Compactor {
             return false;
         }
         let counted = TenantTotals { oldest_uncompacted: self.age(rest.oldest_uncompacted_nanos), ..rest.counted };
-        self.parts.observer.counted(tenant, &counted);
+        self.show(tenant, counted);
         true
     }
 

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use flamestore_admin::{AdminObserver, AdminParts};
 use flamestore_block::Ulid;
 use flamestore_clock::Clock;
 use flamestore_model::{Fault, TenantId};
@@ -17,6 +18,8 @@ use flamestore_objstore::{Bucket, Object, Put, sealed};
 use futures::TryStreamExt;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+
+use crate::metrics::CompactorMetrics;
 
 /// Duration of a term.
 pub const LEASE_FOR: Duration = Duration::from_secs(300);
@@ -51,21 +54,14 @@ struct LeaseTerm {
     sources: Vec<Ulid>,
 }
 
-pub trait LeaseObserver: Send + Sync {
-    /// Another process has the lease of a job.
-    fn lease_conflict(&self, _tenant: &TenantId) {}
-    /// A lease could not be read or written. The job is done without it.
-    fn lease_failed(&self, _tenant: &TenantId, _fault: &Fault) {}
-    fn lease_damaged(&self, _tenant: &TenantId, _fault: &Fault) {}
-}
-
 /// The leases of this process.
 pub struct Leases {
     /// The name of this process. It should be the same after a restart.
     pub owner: String,
     bucket: Bucket,
     clock: Arc<dyn Clock>,
-    observer: Arc<dyn LeaseObserver>,
+    metrics: Arc<CompactorMetrics>,
+    observer: Arc<dyn AdminObserver>,
     /// Terms that expire impossibly late, with the monotonic time at which this process first saw them.
     future_terms: Mutex<HashMap<String, u64>>,
 }
@@ -118,8 +114,9 @@ fn millis(duration: Duration) -> i64 {
 }
 
 impl Leases {
-    pub fn new(owner: String, bucket: Bucket, clock: Arc<dyn Clock>, observer: Arc<dyn LeaseObserver>) -> Self {
-        Leases { owner, bucket, clock, observer, future_terms: Mutex::default() }
+    pub fn new(owner: String, parts: &AdminParts, metrics: Arc<CompactorMetrics>) -> Self {
+        let (bucket, clock, observer) = (parts.bucket.clone(), parts.clock.clone(), parts.observer.clone());
+        Leases { owner, bucket, clock, metrics, observer, future_terms: Mutex::default() }
     }
 
     /// Reads the leases of a tenant. If that fails, all jobs count as free.
@@ -213,7 +210,7 @@ impl Leases {
                 if !matches!(found, Ok(Some(found)) if found.owner == self.owner) {
                     let (tenant, job) = (&lease.tenant, lease.job);
                     tracing::info!(target: "compactor", %tenant, %job, "compactor: another compactor has taken over a job that is still running here");
-                    self.observer.lease_conflict(tenant);
+                    self.metrics.lease_conflicts_total.with([tenant.as_str()]).inc();
                     return false;
                 }
                 lease.last.store(next, Ordering::Relaxed);
@@ -291,7 +288,7 @@ impl Leases {
                 tracing::error!(
                     target: "compactor", %tenant, %fault, "compactor: a lease is damaged and is ignored"
                 );
-                self.observer.lease_damaged(tenant, &fault);
+                self.observer.corrupt(tenant, &fault);
                 Ok(None)
             }
             None => Ok(None),
@@ -307,7 +304,7 @@ impl Leases {
             target: "compactor", %tenant, %fault,
             "compactor: leases cannot be read or written: another compactor may do the same work at the same time"
         );
-        self.observer.lease_failed(tenant, fault);
+        self.metrics.lease_failures_total.with([tenant.as_str()]).inc();
     }
 }
 

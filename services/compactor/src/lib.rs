@@ -11,7 +11,6 @@ pub mod disk;
 pub mod free_space;
 pub mod lease;
 pub mod lost;
-pub mod observe;
 pub mod retain;
 pub mod run;
 pub mod sweep;
@@ -28,8 +27,7 @@ mod summary_sweep;
 
 pub use config::CompactorConfig;
 pub use disk::{Disk, FileSystem, Resource, Space};
-pub use flamestore_compaction::MergeCost;
 pub use idle::CHECK_EVERY;
-pub use observe::{CompactorObserver, RetentionStopped, TenantTotals};
+pub use metrics::CompactorMetrics;
 pub use role::ROLE;
 pub use run::{Compactor, CompactorParts};

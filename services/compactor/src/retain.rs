@@ -78,7 +78,7 @@ impl Compactor {
                 target: "compactor", %tenant, block = %block.ulid, why = block.why.as_str(), bytes = block.bytes,
                 "compactor: retention: block marked for deletion"
             );
-            self.parts.observer.marked(tenant, block.why);
+            self.metrics.marked(block.why);
         }
     }
 }

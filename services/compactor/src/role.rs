@@ -5,16 +5,19 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use flamestore_admin::Admin;
-use flamestore_block::Ulid;
+use flamestore_block::{BlockCache, Ulid};
 use flamestore_config::Role;
 use flamestore_contract::UnreadableBlock;
-use flamestore_memory::MemoryUse;
+use flamestore_memory::{Budget, MemoryUse};
 use flamestore_model::{Fault, ProfileId};
 use flamestore_remote::CompactorHandler;
+use flamestore_scan::{ReadConfig, ReadContext};
 use flamestore_server::{Component, Context, Endpoints, RoleSpec};
+use flamestore_telemetry::Metrics;
 use tokio_util::sync::CancellationToken;
 
-use crate::metrics::Recorder;
+use crate::debug_info::SweepMetrics;
+use crate::metrics::{CompactorMetrics, TenantGauges};
 use crate::{Compactor, CompactorConfig, CompactorParts, FileSystem, debug_info};
 
 /// The first protocol whose members read version 3 of the index.
@@ -25,6 +28,7 @@ const GOSSIP_TIME: Duration = Duration::from_secs(60);
 pub const ROLE: RoleSpec = RoleSpec {
     role: Role::Compactor,
     memory: &[MemoryUse::Compaction],
+    metrics: &[Metrics::add::<CompactorMetrics>, Metrics::add::<TenantGauges>, Metrics::add::<SweepMetrics>],
     needs: None,
     member_id: None,
     build: |context| Box::pin(async move { build(&context) }),
@@ -40,16 +44,33 @@ fn build(context: &Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
     };
     let parts = CompactorParts {
         name: context.me().id,
-        reads: context.compactor_reads(&memory)?,
+        reads: reads(context, &memory)?,
         is_upgraded: Box::new(is_upgraded),
         memory,
         pacing: context.pacing(),
         disk: Arc::new(FileSystem),
-        observer: Recorder::new(context.clone()),
+        metrics: context.metrics.clone(),
+        traces: context.traces.clone(),
     };
     let compactor = Arc::new(Compactor::new(CompactorConfig::of(&context.config), Admin::of(context)?, parts));
     context.peers.local.compactor.set(compactor.clone());
     Ok(Arc::new(CompactorRole { context: context.clone(), compactor }))
+}
+
+/// Creates caches of its own, because summaries must not evict the data of queries.
+fn reads(context: &Context, memory: &Budget) -> Result<Arc<ReadContext>, Fault> {
+    let max_bytes = usize::try_from(context.config.compactor.max_memory_bytes).unwrap_or(usize::MAX);
+    let cache = BlockCache::within(memory, None, max_bytes as u64 / 4);
+    let config = ReadConfig {
+        scratch_dir: context.config.compactor.data_dir.clone(),
+        max_query_memory_bytes: max_bytes,
+        max_merge_bytes: context.config.querier.max_query_bytes,
+        result_cache_bytes: 0,
+        ..ReadConfig::in_dir(&context.config.pyroscopedb.data_path)
+    };
+    // A large read waits until its whole budget is free, so the cache and the results must not count for that.
+    let (bucket, clock, whole) = (context.bucket()?, context.clock.clone(), &context.memory.budget);
+    Ok(ReadContext::with_symbolizers(&config, bucket, cache, whole, clock, Arc::new(()), context.debuginfo()?))
 }
 
 struct CompactorRole {

@@ -13,7 +13,9 @@ use flamestore_memory::{Budget, Scratch};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
 use flamestore_scan::ReadContext;
-use flamestore_tasks::{Pacing, blocking};
+use flamestore_server::DamageMetrics;
+use flamestore_tasks::{Pacing, Periodic, blocking};
+use flamestore_telemetry::{Metrics, Traces};
 use tokio::sync::Mutex;
 use tokio::time::{MissedTickBehavior, interval};
 
@@ -23,7 +25,7 @@ use crate::duplicates::DuplicateRequests;
 use crate::free_space;
 use crate::idle::{CHECK_EVERY, Idle};
 use crate::lease::Leases;
-use crate::observe::{CompactorObserver, TenantTotals};
+use crate::metrics::{BlocksByTenant, CompactorMetrics, TenantTotals};
 
 /// The dependencies of a [`Compactor`].
 pub struct CompactorParts {
@@ -37,7 +39,8 @@ pub struct CompactorParts {
     /// Returns whether all members of the cluster can read a brief index.
     pub is_upgraded: Box<dyn Fn() -> bool + Send + Sync>,
     pub disk: Arc<dyn Disk>,
-    pub observer: Arc<dyn CompactorObserver>,
+    pub metrics: Arc<Metrics>,
+    pub traces: Traces,
 }
 
 /// A tenant and its folders in the bucket.
@@ -54,6 +57,8 @@ pub struct Compactor {
     pub admin: Arc<Admin>,
     pub(crate) bucket: Bucket,
     pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) metrics: Arc<CompactorMetrics>,
+    pub(crate) blocks_by_tenant: BlocksByTenant,
     pub(crate) spill: Scratch,
     pub(crate) leases: Leases,
     /// For each [`crate::Resource`].
@@ -73,9 +78,12 @@ impl Compactor {
     pub fn new(config: CompactorConfig, admin: Arc<Admin>, parts: CompactorParts) -> Self {
         let spill = Scratch::new(&config.data_dir, "compactor.data_dir");
         let (bucket, clock) = (admin.parts.bucket.clone(), admin.parts.clock.clone());
-        let leases = Leases::new(parts.name.clone(), bucket.clone(), clock.clone(), parts.observer.clone());
+        let metrics = CompactorMetrics::initialised(&parts.metrics);
+        let leases = Leases::new(parts.name.clone(), &admin.parts, metrics.clone());
         let started_ms = clock.now_millis();
         Compactor {
+            blocks_by_tenant: BlocksByTenant::new(parts.metrics.get()),
+            metrics,
             config,
             parts,
             admin,
@@ -99,20 +107,14 @@ impl Compactor {
         }
         self.clear_folder().await;
         self.clear_unfinished().await;
-        let every = |period: Duration| {
-            let mut ticks = interval(period.max(Duration::from_millis(10)));
-            ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-            ticks
-        };
-        let (mut compact, mut clean) =
-            (every(self.config.compaction_interval), every(self.config.admin.cleanup_interval));
+        let (mut compact, mut round) = (interval(self.config.compaction_interval.max(Duration::from_millis(10))), 0);
+        compact.set_missed_tick_behavior(MissedTickBehavior::Delay);
         // Errors have been reported, and the next round retries.
-        let cleanups = async {
-            for round in 0u64.. {
-                clean.tick().await;
-                drop(self.clean_changed(round % CHECK_EVERY == 0).await);
-            }
-        };
+        let cleanups = Periodic::every(self.config.admin.cleanup_interval).run(|| {
+            let checks = round % CHECK_EVERY == 0;
+            round += 1;
+            async move { drop(self.clean_changed(checks).await) }
+        });
         let compactions = async {
             loop {
                 let duplicates = tokio::select! {
@@ -169,10 +171,10 @@ impl Compactor {
     }
 
     async fn compact_round(&self, passes_over_idle: bool) -> Result<(), Fault> {
-        self.parts.observer.run_started();
+        self.metrics.runs_started_total.inc();
         let tenants = self.tenant_names().await.inspect_err(|fault| {
             tracing::warn!(target: "compactor", %fault, "compactor: the tenants cannot be listed");
-            self.parts.observer.run_ended(0, 1, 0);
+            self.metrics.run_ended(0, 1, 0, self.clock.now_millis());
         })?;
         let (mut processed, mut failed, mut last) = (0, 0, Ok(()));
         for tenant in tenants.iter().filter(|t| self.config.compacts(t)) {
@@ -186,7 +188,9 @@ impl Compactor {
                 last = Err(fault);
             }
         }
-        self.parts.observer.run_ended(processed, failed, tenants.iter().filter(|t| !self.config.compacts(t)).count());
+        let skipped = tenants.iter().filter(|t| !self.config.compacts(t)).count();
+        self.blocks_by_tenant.choose();
+        self.metrics.run_ended(processed, failed, skipped, self.clock.now_millis());
         last
     }
 
@@ -216,7 +220,7 @@ impl Compactor {
         if !self.config.admin.cleanup_enabled {
             return Ok(());
         }
-        self.parts.observer.cleanup_started();
+        self.metrics.block_cleanup_started_total.inc();
         let mut last = Ok(());
         match self.tenant_names().await {
             Err(fault) => last = Err(fault),
@@ -235,7 +239,8 @@ impl Compactor {
                 }
             }
         }
-        self.parts.observer.cleanup_ended(last.is_err());
+        self.blocks_by_tenant.choose();
+        self.metrics.cleanup_ended(last.is_err(), self.clock.now_millis());
         last
     }
 
@@ -342,7 +347,16 @@ impl Compactor {
     }
 
     pub(crate) fn count(&self, tenant: &TenantId, view: &View) {
-        self.parts.observer.counted(tenant, &self.counted(view));
+        self.show(tenant, self.counted(view));
+    }
+
+    pub(crate) fn show(&self, tenant: &TenantId, totals: TenantTotals) {
+        if self.blocks_by_tenant.set(tenant.as_str(), totals) {
+            // Counters are created with 0, because alerts on an increase would miss the first event otherwise.
+            self.parts.metrics.get::<DamageMetrics>().corrupt_objects_total.with([tenant.as_str()]);
+            self.metrics.lease_conflicts_total.with([tenant.as_str()]);
+            self.metrics.lease_failures_total.with([tenant.as_str()]);
+        }
     }
 
     pub(crate) fn counted(&self, view: &View) -> TenantTotals {

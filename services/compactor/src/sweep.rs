@@ -168,10 +168,10 @@ impl Compactor {
     ) -> Result<(), Fault> {
         let deleted = self.delete_folder(&block_folder(tenant, ulid), measure).await;
         match &deleted {
-            Ok(()) => self.parts.observer.deleted(tenant),
+            Ok(()) => _ = self.metrics.blocks_cleaned_total.inc(),
             Err(fault) => {
                 tracing::warn!(target: "compactor", %tenant, block = %ulid, %fault, "compactor: cleanup failed; it will be retried");
-                self.parts.observer.delete_failed(tenant, fault);
+                self.metrics.block_cleanup_failures_total.inc();
             }
         }
         deleted

@@ -7,7 +7,7 @@ pub mod grpc;
 pub mod http;
 mod import;
 mod metrics;
-pub mod observe;
+mod observe;
 pub mod otlp;
 pub mod otlp_grpc;
 pub mod otlp_http;
@@ -21,6 +21,7 @@ mod role;
 mod scrape;
 mod sick;
 
+pub use metrics::DistributorMetrics;
 pub use push::{Distributor, DistributorParts};
 pub use receipt::PushReceipt;
 pub use role::ROLE;

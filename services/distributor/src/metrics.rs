@@ -1,76 +1,74 @@
-//! Records the events of the distributor as metrics.
+//! The metrics of pushed profiles.
 
-use std::sync::Arc;
-use std::time::Duration;
-
-use flamestore_formats::{Arrival, Notes, TimeRepair};
-use flamestore_ingest::ServiceUsage;
-use flamestore_ingest::report::ReceivedSizes;
 use flamestore_model::{Discard, TenantId};
-use flamestore_telemetry::Metrics;
-use flamestore_telemetry::metrics::distributor::ReceivedProfile;
+use flamestore_telemetry::metrics::{PROFILE_TYPE, SERVICE, TENANT, metrics, profile_name};
 
-use crate::observe::DistributorObserver;
-
-pub(crate) struct Recorder {
-    pub(crate) metrics: Arc<Metrics>,
+metrics! {
+    pub struct DistributorMetrics("distributor") {
+        /// Size of a profile as received.
+        received_compressed_bytes: Histogram[profile_name("type"), TENANT] =
+            "pyroscope_distributor_received_compressed_bytes", profile_bytes;
+        /// Size of a profile after decompression.
+        received_decompressed_bytes: Histogram[profile_name("type"), TENANT] =
+            "pyroscope_distributor_received_decompressed_bytes", profile_bytes;
+        /// Samples of a profile.
+        received_samples: Histogram[profile_name("type"), TENANT] = "pyroscope_distributor_received_samples", numbers;
+        /// Size of the samples of a profile.
+        received_samples_bytes: Histogram[profile_name("type"), TENANT] =
+            "pyroscope_distributor_received_samples_bytes", profile_bytes;
+        /// Size of the strings, functions, locations and mappings of a profile.
+        received_symbols_bytes: Histogram[profile_name("type"), TENANT] =
+            "pyroscope_distributor_received_symbols_bytes", profile_bytes;
+        /// Size of a profile at the stages received, sampled and normalized.
+        received_decompressed_bytes_total: Histogram["stage", TENANT] =
+            "pyroscope_distributor_received_decompressed_bytes_total", profile_bytes;
+        /// Profiles received, by OpenTelemetry scope where there is one.
+        profiles_received_total: Counter[TENANT, "scope_name", "scope_version"] =
+            "pyroscope_distributor_profiles_received_total";
+        /// Time to parse a profile.
+        parse_duration_seconds: Histogram = "pyroscope_distributor_parse_duration_seconds", quick_seconds;
+        /// Series in one push.
+        push_batch_series: Histogram[TENANT] = "pyroscope_distributor_push_batch_series", numbers;
+        /// Bytes of profiles after decompression, by usage group.
+        usage_group_received_decompressed_total: Counter[profile_name("type"), TENANT, "usage_group"] =
+            "pyroscope_usage_group_received_decompressed_total";
+        /// Bytes of discarded profiles, by usage group.
+        usage_group_discarded_bytes_total: Counter["reason", TENANT, "usage_group"] =
+            "pyroscope_usage_group_discarded_bytes_total";
+        /// Profiles that were acknowledged without being stored again, because they were retries.
+        duplicate_profiles_total: Counter[TENANT] = "flamestore_distributor_duplicate_profiles_total";
+        /// Profiles whose missing or implausible timestamp was replaced by that of the request.
+        repaired_times_total: Counter[TENANT, "format", "reason"] = "flamestore_distributor_repaired_times_total";
+        /// Sum of the values of stored profiles, in the unit of the profile type.
+        profile_value_total: Counter[TENANT, SERVICE, PROFILE_TYPE] = "flamestore_profile_value_total";
+        /// Profiles that are summed in flamestore_profile_value_total.
+        profile_value_profiles_total: Counter[TENANT, SERVICE, PROFILE_TYPE] =
+            "flamestore_profile_value_profiles_total";
+        /// Number of ingesters that store each profile.
+        replication_factor: Gauge = "pyroscope_distributor_replication_factor";
+        /// Ingesters this distributor is connected to.
+        ingester_clients: Gauge = "pyroscope_distributor_ingester_clients";
+        /// Samples of all profiles received.
+        profile_samples_received_total: Counter = "pyroscope_ingester_profile_samples_received_total";
+        /// Profiles added to heads.
+        profiles_created_total: Counter[profile_name("profile_name")] = "pyroscope_head_profiles_created_total";
+        /// Sample values received by heads.
+        received_sample_values_total: Counter[profile_name("profile_name")] =
+            "pyroscope_head_received_sample_values_total";
+        /// Sample values stored in heads.
+        ingested_sample_values_total: Counter[profile_name("profile_name")] =
+            "pyroscope_head_ingested_sample_values_total";
+        /// Discarded samples.
+        discarded_samples_total: Counter["reason", TENANT] = "pyroscope_discarded_samples_total";
+        /// Bytes of discarded profiles.
+        discarded_bytes_total: Counter["reason", TENANT] = "pyroscope_discarded_bytes_total";
+    }
 }
 
-impl DistributorObserver for Recorder {
-    fn received(&self, tenant: &TenantId, profile_name: &str, received: ReceivedSizes) {
-        let size = |n: u64| usize::try_from(n).unwrap_or(usize::MAX);
-        let (inflated, samples) = (received.inflated_bytes, received.samples_bytes);
-        self.metrics.distributor.received(tenant.as_str(), profile_name).observe(&ReceivedProfile {
-            compressed_bytes: size(received.compressed_bytes),
-            decompressed_bytes: size(inflated),
-            normalized_bytes: size(inflated),
-            samples: size(received.samples),
-            samples_bytes: size(samples),
-            symbols_bytes: size(inflated.saturating_sub(samples)),
-        });
-        if let Some(nanos) = received.parse_nanos {
-            self.metrics.distributor.parse_duration_seconds.observe(Duration::from_nanos(nanos).as_secs_f64());
-        }
-        self.metrics.head.received_sample_values_total.with([profile_name]).inc_by(received.samples);
-    }
-
-    fn stored(&self, tenant: &TenantId, profile_name: &str, samples: u64, series: u64) {
-        self.metrics.head.ingested_sample_values_total.with([profile_name]).inc_by(samples);
-        self.metrics.head.profiles_created_total.with([profile_name]).inc_by(series);
-        self.metrics.distributor.push_batch_series.with([tenant.as_str()]).observe(series as f64);
-    }
-
-    fn duplicate(&self, tenant: &TenantId) {
-        self.metrics.distributor.duplicate_profiles_total.with([tenant.as_str()]).inc();
-    }
-
-    fn used(&self, tenant: &TenantId, usage: &[ServiceUsage]) {
-        for ServiceUsage { service, profile_type, value } in usage {
-            self.metrics.distributor.used(tenant.as_str(), service, profile_type, *value);
-        }
-    }
-
-    fn discarded(&self, tenant: &TenantId, reason: Discard, samples: u64, bytes: u64) {
-        self.metrics.limits.discarded(reason, tenant.as_str(), samples, bytes);
-    }
-
-    fn received_of_group(&self, tenant: &TenantId, profile_name: &str, group: &str, bytes: u64) {
-        let received = &self.metrics.distributor.usage_group_received_decompressed_total;
-        received.with([profile_name, tenant.as_str(), group]).inc_by(bytes);
-    }
-
-    fn discarded_of_group(&self, tenant: &TenantId, reason: Discard, group: &str, bytes: u64) {
-        let discarded = &self.metrics.distributor.usage_group_discarded_bytes_total;
-        discarded.with([reason.as_str(), tenant.as_str(), group]).inc_by(bytes);
-    }
-
-    fn time_repaired(&self, tenant: &TenantId, arrival: Arrival, why: TimeRepair) {
-        let repaired = &self.metrics.distributor.repaired_times_total;
-        repaired.with([tenant.as_str(), arrival.as_str(), why.as_str()]).inc();
-    }
-
-    fn ignored(&self, tenant: &TenantId, notes: &Notes) {
-        self.metrics.limits.discarded(Discard::Unknown, tenant.as_str(), notes.lost_items(), notes.lost_bytes());
-        tracing::debug!(%tenant, ?notes, "parts of an upload were ignored");
+impl DistributorMetrics {
+    /// `bytes` is 0 if other samples of the same profile are stored.
+    pub(crate) fn discarded(&self, tenant: &TenantId, reason: Discard, samples: u64, bytes: u64) {
+        self.discarded_samples_total.with([reason.as_str(), tenant.as_str()]).inc_by(samples);
+        self.discarded_bytes_total.with([reason.as_str(), tenant.as_str()]).inc_by(bytes);
     }
 }

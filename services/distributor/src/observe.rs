@@ -1,36 +1,18 @@
-//! Events of the distributor, for metrics.
+//! Counts the report of one profile.
 
-use flamestore_formats::{Arrival, Notes, TimeRepair};
+use std::time::Duration;
+
+use flamestore_formats::Arrival;
 use flamestore_ingest::report::{DiscardedSamples, ProfileReport, ReceivedSizes, StoredSamples};
 use flamestore_ingest::{ServiceUsage, UploadLabels};
+use flamestore_model::TenantId;
 use flamestore_model::labels::names;
-use flamestore_model::{Discard, TenantId};
 
-/// Receives the events of all uploads.
-pub trait DistributorObserver: Send + Sync {
-    /// A profile was received and decoded.
-    fn received(&self, tenant: &TenantId, profile_name: &str, received: ReceivedSizes);
-    /// A profile was stored. It has been split into `series` series.
-    fn stored(&self, tenant: &TenantId, profile_name: &str, samples: u64, series: u64);
-    /// A profile was accepted that an earlier push has stored.
-    fn duplicate(&self, _tenant: &TenantId) {}
-    /// The resource usage that a stored profile reports.
-    fn used(&self, _tenant: &TenantId, _usage: &[ServiceUsage]) {}
-    /// Samples were discarded. `bytes` is 0 if other samples of the same profile are stored.
-    fn discarded(&self, tenant: &TenantId, reason: Discard, samples: u64, bytes: u64);
-    /// Uncompressed bytes were received for a usage group.
-    fn received_of_group(&self, tenant: &TenantId, profile_name: &str, group: &str, bytes: u64);
-    /// Bytes were discarded for a usage group.
-    fn discarded_of_group(&self, tenant: &TenantId, reason: Discard, group: &str, bytes: u64);
-    /// A profile had an invalid time, which was replaced by the time of the request.
-    fn time_repaired(&self, tenant: &TenantId, arrival: Arrival, why: TimeRepair);
-    /// Invalid parts of an upload were ignored.
-    fn ignored(&self, tenant: &TenantId, notes: &Notes);
-}
+use crate::metrics::DistributorMetrics;
 
-/// Sends the reports of one profile to the observer, with its tenant and labels.
+/// The metrics with the tenant and the labels of one profile.
 pub(crate) struct ProfileObserver<'a> {
-    observer: &'a dyn DistributorObserver,
+    metrics: &'a DistributorMetrics,
     tenant: &'a TenantId,
     arrival: Arrival,
     /// Empty until the labels are known, as are the groups.
@@ -39,8 +21,8 @@ pub(crate) struct ProfileObserver<'a> {
 }
 
 impl<'a> ProfileObserver<'a> {
-    pub(crate) fn new(observer: &'a dyn DistributorObserver, tenant: &'a TenantId, arrival: Arrival) -> Self {
-        ProfileObserver { observer, tenant, arrival, profile_name: String::new(), groups: Vec::new() }
+    pub(crate) fn new(metrics: &'a DistributorMetrics, tenant: &'a TenantId, arrival: Arrival) -> Self {
+        ProfileObserver { metrics, tenant, arrival, profile_name: String::new(), groups: Vec::new() }
     }
 
     pub(crate) fn identify(&mut self, labels: &UploadLabels<'a>) {
@@ -49,27 +31,60 @@ impl<'a> ProfileObserver<'a> {
     }
 
     pub(crate) fn report(&self, report: &ProfileReport) {
-        let ProfileObserver { observer, tenant, arrival, profile_name, groups } = self;
-        if let Some(received) = report.received {
-            observer.received(tenant, profile_name, received);
-            for group in groups {
-                observer.received_of_group(tenant, profile_name, group, received.inflated_bytes);
-            }
+        let (metrics, tenant) = (self.metrics, self.tenant.as_str());
+        if let Some(sizes) = report.received {
+            self.received(sizes);
         }
         if let Some(why) = report.time_repair {
-            observer.time_repaired(tenant, *arrival, why);
+            metrics.repaired_times_total.with([tenant, self.arrival.as_str(), why.as_str()]).inc();
         }
         for DiscardedSamples { reason, samples, bytes } in &report.discarded {
-            observer.discarded(tenant, *reason, *samples, *bytes);
-            for group in groups.iter().filter(|_| *bytes > 0) {
-                observer.discarded_of_group(tenant, *reason, group, *bytes);
+            metrics.discarded(self.tenant, *reason, *samples, *bytes);
+            for group in self.groups.iter().filter(|_| *bytes > 0) {
+                metrics.usage_group_discarded_bytes_total.with([reason.as_str(), tenant, group]).inc_by(*bytes);
             }
         }
         if report.is_duplicate {
-            observer.duplicate(tenant);
-        } else if let Some(StoredSamples { samples, series, usage }) = &report.stored {
-            observer.stored(tenant, profile_name, *samples, *series);
-            observer.used(tenant, usage);
+            metrics.duplicate_profiles_total.with([tenant]).inc();
+        } else if let Some(stored) = &report.stored {
+            self.stored(stored);
+        }
+    }
+
+    fn received(&self, sizes: ReceivedSizes) {
+        let (metrics, tenant, name) = (self.metrics, self.tenant.as_str(), self.profile_name.as_str());
+        let ReceivedSizes { compressed_bytes, inflated_bytes, samples, samples_bytes, parse_nanos } = sizes;
+        for (histogram, value) in [
+            (&metrics.received_compressed_bytes, compressed_bytes),
+            (&metrics.received_decompressed_bytes, inflated_bytes),
+            (&metrics.received_samples, samples),
+            (&metrics.received_samples_bytes, samples_bytes),
+            (&metrics.received_symbols_bytes, inflated_bytes.saturating_sub(samples_bytes)),
+        ] {
+            histogram.with([name, tenant]).observe(value as f64);
+        }
+        for stage in ["received", "normalized"] {
+            metrics.received_decompressed_bytes_total.with([stage, tenant]).observe(inflated_bytes as f64);
+        }
+        metrics.profiles_received_total.with([tenant, "", ""]).inc();
+        metrics.profile_samples_received_total.inc_by(samples);
+        metrics.received_sample_values_total.with([name]).inc_by(samples);
+        if let Some(nanos) = parse_nanos {
+            metrics.parse_duration_seconds.observe(Duration::from_nanos(nanos).as_secs_f64());
+        }
+        for group in &self.groups {
+            metrics.usage_group_received_decompressed_total.with([name, tenant, group]).inc_by(inflated_bytes);
+        }
+    }
+
+    fn stored(&self, StoredSamples { samples, series, usage }: &StoredSamples) {
+        let (metrics, tenant, name) = (self.metrics, self.tenant.as_str(), self.profile_name.as_str());
+        metrics.ingested_sample_values_total.with([name]).inc_by(*samples);
+        metrics.profiles_created_total.with([name]).inc_by(*series);
+        metrics.push_batch_series.with([tenant]).observe(*series as f64);
+        for ServiceUsage { service, profile_type, value } in usage {
+            metrics.profile_value_total.with([tenant, service, profile_type]).inc_by(*value);
+            metrics.profile_value_profiles_total.with([tenant, service, profile_type]).inc();
         }
     }
 }

@@ -8,13 +8,14 @@ use flamestore_ingest::{Reception, Upload, UploadLabels, UploadResult, plausible
 use flamestore_limits::{HumanDuration, Overrides};
 use flamestore_memory::RequestBudget;
 use flamestore_model::labels::names;
-use flamestore_model::{Fault, Kind, TenantId};
+use flamestore_model::{Discard, Fault, Kind, TenantId};
 use flamestore_remote::Peers;
 use flamestore_ring::Cluster;
 
 use crate::admission::{Admission, Gates};
 use crate::content_id::ContentIds;
-use crate::observe::{DistributorObserver, ProfileObserver};
+use crate::metrics::DistributorMetrics;
+use crate::observe::ProfileObserver;
 use crate::receipt::PushReceipt;
 use crate::ring::IngesterRing;
 
@@ -25,7 +26,7 @@ pub struct DistributorParts {
     pub overrides: Arc<Overrides>,
     pub clock: Arc<dyn Clock>,
     pub rng: Arc<dyn Rng>,
-    pub observer: Arc<dyn DistributorObserver>,
+    pub metrics: Arc<DistributorMetrics>,
 }
 
 /// Applies the limits of tenants to uploads and sends their profiles to ingesters. It stores nothing itself.
@@ -52,21 +53,22 @@ impl Distributor {
     /// Reports an upload that was refused before [`Distributor::push`].
     pub(crate) fn count_refused(&self, tenant: &TenantId, fault: &Fault, bytes: usize) {
         if let Some(reason) = fault.discard {
-            self.parts.observer.discarded(tenant, reason, 1, bytes as u64);
+            self.parts.metrics.discarded(tenant, reason, 1, bytes as u64);
         }
     }
 
     /// Reports the refused profiles of an upload that is otherwise accepted. `fault` is that of the first one.
     pub(crate) fn count_refused_profiles(&self, tenant: &TenantId, fault: &Fault, profiles: u64) {
         if let Some(reason) = fault.discard.filter(|_| profiles > 0) {
-            self.parts.observer.discarded(tenant, reason, profiles, 0);
+            self.parts.metrics.discarded(tenant, reason, profiles, 0);
         }
     }
 
     /// Reports the parts of an upload that its decoder ignored.
     pub(crate) fn count_notes(&self, tenant: &TenantId, notes: &Notes) {
         if *notes != Notes::default() {
-            self.parts.observer.ignored(tenant, notes);
+            self.parts.metrics.discarded(tenant, Discard::Unknown, notes.lost_items(), notes.lost_bytes());
+            tracing::debug!(%tenant, ?notes, "parts of an upload were ignored");
         }
     }
 
@@ -126,7 +128,7 @@ impl Distributor {
         uploads: impl IntoIterator<Item = RawProfile, IntoIter: Send>,
         request_budget: &RequestBudget,
     ) -> (PushReceipt, Faults) {
-        let DistributorParts { clock, rng, observer, overrides, .. } = &self.parts;
+        let DistributorParts { clock, rng, metrics, overrides, .. } = &self.parts;
         let (started_nanos, limits) = (clock.monotonic_nanos(), overrides.of(tenant));
         let mut admission = Admission::new(&self.gates, tenant, &limits);
         let (mut receipt, mut faults) = (PushReceipt::default(), Faults::default());
@@ -142,7 +144,7 @@ impl Distributor {
         for (index, profile) in (0..).zip(uploads) {
             let (bytes, declared) = (profile.pprof.len(), plausible_bytes(&profile.pprof, &limits));
             let is_imported = profile.arrival == Arrival::Import;
-            let mut observer = ProfileObserver::new(&**observer, tenant, profile.arrival);
+            let mut observer = ProfileObserver::new(metrics, tenant, profile.arrival);
             let admitted = admission.check().and_then(|()| UploadLabels::of(&profile, &limits)).and_then(|labels| {
                 observer.identify(&labels);
                 let (UploadLabels { labels, groups }, reception) = (labels, Reception::now(&**clock, &**rng));

@@ -8,18 +8,20 @@ use flamestore_model::Fault;
 use flamestore_ring::Role;
 use flamestore_rpc::{Access, BodyCaps};
 use flamestore_server::{Component, Context, Endpoints, RoleSpec, debuginfo};
+use flamestore_telemetry::Metrics;
 use flamestore_telemetry::metrics::gauge;
 use tokio_util::sync::CancellationToken;
 
 use crate::grpc::PusherRpc;
-use crate::metrics::Recorder;
+use crate::metrics::DistributorMetrics;
 use crate::otlp_grpc::OtlpProfilesRpc;
-use crate::scrape::Scrapers;
+use crate::scrape::{ScrapeMetrics, Scrapers};
 use crate::{Distributor, DistributorParts, http, otlp, otlp_http};
 
 pub const ROLE: RoleSpec = RoleSpec {
     role: Role::Distributor,
     memory: &[MemoryUse::Requests],
+    metrics: &[Metrics::add::<DistributorMetrics>, Metrics::add::<ScrapeMetrics>],
     needs: Some(Role::Ingester),
     member_id: None,
     build: |context| Box::pin(async { Ok(Arc::new(DistributorRole::new(context)) as _) }),
@@ -33,14 +35,14 @@ struct DistributorRole {
 
 impl DistributorRole {
     fn new(context: Arc<Context>) -> Self {
-        context.metrics.distributor.replication_factor.set(1);
+        context.metrics.get::<DistributorMetrics>().replication_factor.set(1);
         let distributor = Arc::new(Distributor::new(DistributorParts {
             cluster: context.cluster.clone(),
             peers: context.peers.clone(),
             overrides: context.overrides.clone(),
             clock: context.clock.clone(),
             rng: context.rng.clone(),
-            observer: Arc::new(Recorder { metrics: context.metrics.clone() }),
+            metrics: context.metrics.get(),
         }));
         DistributorRole { scrapers: Scrapers::new(context.clone()), context, distributor }
     }
@@ -75,6 +77,6 @@ impl Component for DistributorRole {
     fn update_metrics(&self) {
         self.scrapers.update_metrics();
         let ingesters = self.context.cluster.ring(Role::Ingester).len();
-        self.context.metrics.distributor.ingester_clients.set(gauge(ingesters));
+        self.context.metrics.get::<DistributorMetrics>().ingester_clients.set(gauge(ingesters));
     }
 }

@@ -14,7 +14,7 @@ use flamestore_record::{
 use flamestore_rpc::{Access, HttpRoutes, Requester};
 use flamestore_server::{Context, scrape};
 use flamestore_tasks::blocking;
-use flamestore_telemetry::metrics::gauge;
+use flamestore_telemetry::metrics::{gauge, metrics};
 use serde_json::{Value, json};
 use tokio::runtime::Handle;
 
@@ -22,6 +22,20 @@ use crate::Distributor;
 
 /// The time for the last profiles when the process stops.
 const PATIENCE: Duration = Duration::from_secs(2);
+
+metrics! {
+    pub(crate) struct ScrapeMetrics("recorded programs") {
+        /// Processes of a target that are being profiled, or 1 if its URL answers.
+        instances: Gauge["service", "target"] = "flamestore_scrape_instances";
+        /// 1 while a target has a problem: not_found, tool, permission, profiler, profile_type, frame_pointers, names,
+        /// limit or push.
+        problem: Gauge["service", "target", "reason"] = "flamestore_scrape_problem";
+        /// Stored profiles of a target.
+        pushed_total: Counter["service", "target"] = "flamestore_scrape_profiles_total";
+        /// Profiles of a target that were refused, or did not fit into its backlog.
+        dropped_total: Counter["service", "target"] = "flamestore_scrape_dropped_profiles_total";
+    }
+}
 
 pub(crate) struct Scrapers {
     context: Arc<Context>,
@@ -106,7 +120,7 @@ impl Scrapers {
     }
 
     pub(crate) fn update_metrics(&self) {
-        let metrics = &self.context.metrics.scrape;
+        let metrics = self.context.metrics.get::<ScrapeMetrics>();
         for recorder in self.recorders() {
             let (Target { service, source, .. }, status) = (recorder.target(), recorder.status());
             let source = source.to_string();

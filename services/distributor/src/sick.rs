@@ -7,6 +7,7 @@ use std::time::Duration;
 use flamestore_contract::Health;
 use flamestore_remote::Peers;
 use flamestore_ring::{Cluster, Member};
+use flamestore_tasks::Periodic;
 use futures::future::join_all;
 use parking_lot::Mutex;
 
@@ -37,11 +38,11 @@ impl SickIngesters {
 
     /// Probes the sick ingesters until the future is dropped.
     pub(crate) async fn run(&self, cluster: &Cluster, peers: &Peers) {
-        loop {
-            tokio::time::sleep(PROBE_INTERVAL).await;
+        let probe_all = || async {
             let sick = self.0.lock().clone();
             join_all(sick.iter().map(|(id, sickness)| self.probe(cluster, peers, id, sickness.was_unreachable))).await;
-        }
+        };
+        Periodic::pausing(PROBE_INTERVAL).after(PROBE_INTERVAL).run(probe_all).await;
     }
 
     async fn probe(&self, cluster: &Cluster, peers: &Peers, id: &str, was_unreachable: bool) {

@@ -8,18 +8,17 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use flamestore_clock::{ManualClock, SeededRng};
 use flamestore_contract::{AnswerSender, Health, Ingester, Lookup, Presence, Pushed, PushedProfile, Query, Unlisted};
-use flamestore_distributor::observe::DistributorObserver;
-use flamestore_distributor::{Distributor, DistributorParts};
-use flamestore_formats::{Arrival, Notes, RawProfile, TimeRepair};
-use flamestore_ingest::report::ReceivedSizes;
+use flamestore_distributor::{Distributor, DistributorMetrics, DistributorParts};
+use flamestore_formats::{Arrival, RawProfile};
 use flamestore_ingest::{Upload, UploadResult, UploadStore};
 use flamestore_limits::{Limits, Overrides};
 use flamestore_memory::{Budget, DecodeBudget, RequestBudget};
-use flamestore_model::{Discard, Fault, FaultId, Kind, TenantId};
+use flamestore_model::{Fault, FaultId, Kind, TenantId};
 use flamestore_pprof::Spy;
 use flamestore_pprof::encode::PprofWriter;
 use flamestore_remote::{IngesterHandler, LocalRoles, Peers, TcpNetwork, Timeouts};
 use flamestore_ring::{Cluster, Member, MemberState, Role, StaticGossip};
+use flamestore_telemetry::Metrics;
 use parking_lot::Mutex;
 
 const NOW_NANOS: i64 = 1_795_000_000_000_000_000;
@@ -45,22 +44,6 @@ impl Ingester for LimitedIngester {
     }
 }
 
-/// Counts the stored series.
-#[derive(Debug, Default)]
-struct SeriesCounter(AtomicUsize);
-
-impl DistributorObserver for SeriesCounter {
-    fn stored(&self, _: &TenantId, _: &str, _: u64, series: u64) {
-        self.0.fetch_add(series as usize, Ordering::Relaxed);
-    }
-    fn received(&self, _: &TenantId, _: &str, _: ReceivedSizes) {}
-    fn discarded(&self, _: &TenantId, _: Discard, _: u64, _: u64) {}
-    fn received_of_group(&self, _: &TenantId, _: &str, _: &str, _: u64) {}
-    fn discarded_of_group(&self, _: &TenantId, _: Discard, _: &str, _: u64) {}
-    fn time_repaired(&self, _: &TenantId, _: Arrival, _: TimeRepair) {}
-    fn ignored(&self, _: &TenantId, _: &Notes) {}
-}
-
 struct IngesterRole(UploadStore);
 
 #[async_trait]
@@ -84,7 +67,7 @@ impl IngesterHandler for IngesterRole {
 
 struct Fixture {
     _role: Arc<IngesterRole>,
-    counter: Arc<SeriesCounter>,
+    metrics: Arc<DistributorMetrics>,
     distributor: Distributor,
     ingester: Arc<LimitedIngester>,
     clock: Arc<ManualClock>,
@@ -92,7 +75,7 @@ struct Fixture {
 
 fn fixture(max_profiles: usize, limits: Limits) -> Fixture {
     let ingester = Arc::new(LimitedIngester { max: max_profiles, services: Mutex::default() });
-    let (clock, counter) = (ManualClock::at_nanos(NOW_NANOS), Arc::new(SeriesCounter::default()));
+    let (clock, metrics) = (ManualClock::at_nanos(NOW_NANOS), Metrics::default().get::<DistributorMetrics>());
     let overrides = Arc::new(Overrides::new(limits));
     let rng = Arc::new(SeededRng::new(1));
     let role = Arc::new(IngesterRole(UploadStore {
@@ -111,9 +94,9 @@ fn fixture(max_profiles: usize, limits: Limits) -> Fixture {
         overrides,
         clock: clock.clone(),
         rng: Arc::new(SeededRng::new(1)),
-        observer: counter.clone(),
+        metrics: metrics.clone(),
     });
-    Fixture { _role: role, counter, distributor, ingester, clock }
+    Fixture { _role: role, metrics, distributor, ingester, clock }
 }
 
 /// Creates a profile of about `bytes` bytes.
@@ -181,7 +164,11 @@ async fn a_partly_stored_push_returns_no_retryable_fault() {
     assert_eq!((fault.id, fault.kind), (FaultId::TooManySeries, Kind::Invalid));
     assert!(fault.message.starts_with("2 other profiles of the push were stored, do not send them again: "), "{fault}");
     assert_eq!(fixture.services(), ["a", "b"]);
-    assert_eq!(fixture.counter.0.load(Ordering::Relaxed), 2, "refused profiles are not counted");
+    assert_eq!(
+        fixture.metrics.profiles_created_total.with(["process_cpu"]).get(),
+        2,
+        "refused profiles are not counted"
+    );
     let fault = fixture.push(vec![malformed(), profile("d", 0)]).await.unwrap_err();
     assert_eq!(fault.kind, Kind::Limited, "nothing was stored, and one of the profiles can be stored later");
 }

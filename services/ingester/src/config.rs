@@ -8,6 +8,7 @@ use flamestore_objstore::Bucket;
 use flamestore_recovery::WriterRecord;
 use flamestore_server::{Context, process_name};
 use flamestore_wal::WalOptions;
+use flamestore_wal::{LogDisk, SystemDisk};
 
 /// Maximum memory of all heads as a multiple of `ingester.max_head_bytes`: new heads grow while older ones are flushed.
 const MEMORY_PER_HEAD_BYTES: usize = 2;
@@ -75,5 +76,5 @@ pub(crate) fn recovery(context: &Context, bucket: &Bucket, others: Arc<dyn Other
         zone: me.zone,
         ..WriterRecord::default()
     };
-    Recovery { mode, copy_interval, process, others, disk: context.disk.clone() }
+    Recovery { mode, copy_interval, process, others, disk: context.shared::<Arc<dyn LogDisk>>(|| Arc::new(SystemDisk)) }
 }

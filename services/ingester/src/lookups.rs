@@ -20,6 +20,7 @@ use flamestore_model::ProfileId;
 use flamestore_objstore::Bucket;
 use flamestore_ring::{Member, Role};
 use flamestore_server::Context;
+use flamestore_tasks::Periodic;
 use futures::future::join_all;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
@@ -82,8 +83,7 @@ impl Lookups {
 
     /// Probes the ingesters that did not respond, until the future is dropped.
     pub(crate) async fn run(&self) {
-        loop {
-            tokio::time::sleep(PROBE_INTERVAL).await;
+        let probe_all = || async {
             let unreachable = self.state().unreachable();
             let probe = async |member: Arc<Member>| {
                 if self.context.peers.of(&member).probe(true).await.is_ok_and(|health| health != Health::Starting) {
@@ -91,7 +91,8 @@ impl Lookups {
                 }
             };
             join_all(unreachable.into_iter().map(probe)).await;
-        }
+        };
+        Periodic::pausing(PROBE_INTERVAL).after(PROBE_INTERVAL).run(probe_all).await;
     }
 
     /// Locks the state and updates its list of ingesters.

@@ -7,8 +7,8 @@ use flamestore_clock::Clock;
 use flamestore_engine::{CutReason, EngineObserver, EngineStats, FlushedBlock, Replayed};
 use flamestore_model::{Fault, TenantId};
 use flamestore_server::{Context, Memory};
-use flamestore_telemetry::metrics::gauge;
-use flamestore_telemetry::{Metrics, Traces};
+use flamestore_telemetry::Traces;
+use flamestore_telemetry::metrics::{gauge, metrics};
 use flamestore_wal::{Batch, WalObserver};
 use parking_lot::Mutex;
 
@@ -16,11 +16,74 @@ use parking_lot::Mutex;
 const SLOW_SYNC: Duration = Duration::from_secs(1);
 const SLOW_FOR: Duration = Duration::from_secs(30);
 
+metrics! {
+    pub(crate) struct HeadMetrics("ingester") {
+        /// Memory of all heads by type of content.
+        size_bytes: Gauge["type"] = "pyroscope_head_size_bytes";
+        /// Profiles in memory.
+        profiles: Gauge = "pyroscope_head_profiles";
+        /// Samples in memory.
+        samples: Gauge = "pyroscope_head_samples";
+        /// Series in memory.
+        series: Gauge = "pyroscope_tsdb_head_series";
+        /// Estimated memory limit at which heads would no longer be flushed too early; 0 if they are not.
+        memory_needed_bytes: Gauge = "flamestore_ingester_memory_needed_bytes";
+        /// Size of a flushed block.
+        flushed_block_size_bytes: Histogram = "pyroscope_head_flushed_block_size_bytes", object_bytes;
+        /// Time to flush a block.
+        flushed_block_duration_seconds: Histogram = "pyroscope_head_flushed_block_duration_seconds", work_seconds;
+        /// Series per flushed block.
+        flushed_block_series: Histogram = "pyroscope_head_flushed_block_series", numbers;
+        /// Samples per flushed block.
+        flushed_block_samples: Histogram = "pyroscope_head_flushed_block_samples", numbers;
+        /// Profiles per flushed block.
+        flushed_block_profiles: Histogram = "pyroscope_head_flushed_block_profiles", numbers;
+        /// Time range of a flushed block.
+        block_duration_seconds: Histogram = "pyroscope_head_block_duration_seconds", span_seconds;
+        /// Block flushes by status.
+        flushed_blocks_total: Counter["status"] = "pyroscope_head_flushed_blocks_total";
+        /// Head flushes by reason.
+        flushed_reason_total: Counter["reason"] = "pyroscope_head_flushed_reason_total";
+        /// Rows written to blocks.
+        rows_written_total: Counter = "pyroscope_rows_written_total";
+    }
+}
+
+metrics! {
+    pub(crate) struct WalMetrics("write-ahead log") {
+        /// Duration of fdatasync.
+        fsync_duration_seconds: Histogram = "flamestore_wal_fsync_duration_seconds", quick_seconds;
+        /// Pushes that shared one fdatasync.
+        commit_records: Histogram = "flamestore_wal_commit_records", numbers;
+        /// Bytes written to the log.
+        written_bytes_total: Counter = "flamestore_wal_written_bytes_total";
+        /// Records written to the log.
+        records_total: Counter = "flamestore_wal_records_total";
+        /// Failed log writes, plus one per second while the log stays unwritable and pushes are rejected.
+        failures_total: Counter = "flamestore_wal_failures_total";
+        /// Size of the log on disk.
+        size_bytes: Gauge = "flamestore_wal_size_bytes";
+        /// Log segments on disk.
+        segments: Gauge = "flamestore_wal_segments";
+        /// Records replayed at startup.
+        replayed_records_total: Counter = "flamestore_wal_replayed_records_total";
+        /// Unacknowledged bytes truncated from the end of the log at startup.
+        torn_bytes_total: Counter = "flamestore_wal_torn_bytes_total";
+        /// Duration of the last replay.
+        replay_duration_seconds: GaugeF64 = "flamestore_wal_replay_duration_seconds";
+        /// Age of the oldest record that is not in the copy of the log in the bucket.
+        copy_lag_seconds: GaugeF64 = "flamestore_wal_copy_lag_seconds";
+        /// Logs of other ingesters that were restored from their copy.
+        takeovers_total: Counter = "flamestore_wal_takeovers_total";
+    }
+}
+
 #[derive(Debug)]
 pub(crate) struct Recorder {
     memory: Memory,
     max_head_bytes: usize,
-    metrics: Arc<Metrics>,
+    head: Arc<HeadMetrics>,
+    wal: Arc<WalMetrics>,
     traces: Traces,
     clock: Arc<dyn Clock>,
     /// Monotonic time at which the last slow sync ended.
@@ -29,14 +92,16 @@ pub(crate) struct Recorder {
 
 impl Recorder {
     pub(crate) fn new(Context { config, memory, metrics, traces, clock, .. }: &Context) -> Arc<Self> {
+        let head = metrics.get::<HeadMetrics>();
         // Counters are created with 0, because alerts on an increase would miss the first event otherwise.
         for status in ["success", "failed"] {
-            metrics.head.flushed_blocks_total.with([status]);
+            head.flushed_blocks_total.with([status]);
         }
         Arc::new(Recorder {
             memory: memory.clone(),
             max_head_bytes: config.ingester.max_head_bytes,
-            metrics: metrics.clone(),
+            head,
+            wal: metrics.get(),
             traces: traces.clone(),
             clock: clock.clone(),
             slow_sync_nanos: Mutex::default(),
@@ -46,18 +111,15 @@ impl Recorder {
     pub(crate) fn is_disk_slow(&self) -> bool {
         self.slow_sync_nanos.lock().is_some_and(|ended| self.clock.since(ended) < SLOW_FOR)
     }
-}
 
-pub(crate) fn update(Context { metrics, is_standalone, .. }: &Context, stats: &EngineStats) {
-    metrics.head.size_bytes.with(["profiles"]).set(gauge(stats.head_bytes));
-    metrics.head.series.set(gauge(stats.series));
-    metrics.head.profiles.set(gauge(stats.profiles));
-    metrics.head.samples.set(gauge(stats.samples));
-    metrics.wal.size_bytes.set(gauge(stats.log_bytes));
-    metrics.wal.segments.set(gauge(stats.log_segments));
-    metrics.wal.copy_lag_seconds.set(stats.copy_lag.as_secs_f64());
-    if *is_standalone {
-        metrics.query.blocks_loaded.set(gauge(stats.blocks));
+    pub(crate) fn update(&self, stats: &EngineStats) {
+        self.head.size_bytes.with(["profiles"]).set(gauge(stats.head_bytes));
+        self.head.series.set(gauge(stats.series));
+        self.head.profiles.set(gauge(stats.profiles));
+        self.head.samples.set(gauge(stats.samples));
+        self.wal.size_bytes.set(gauge(stats.log_bytes));
+        self.wal.segments.set(gauge(stats.log_segments));
+        self.wal.copy_lag_seconds.set(stats.copy_lag.as_secs_f64());
     }
 }
 
@@ -67,12 +129,12 @@ impl EngineObserver for Recorder {
     }
 
     fn cut(&self, reason: CutReason) {
-        self.metrics.head.flushed_reason_total.with([reason.as_str()]).inc();
+        self.head.flushed_reason_total.with([reason.as_str()]).inc();
     }
 
     fn head_bytes_needed(&self, bytes: Option<usize>) {
         let limit = bytes.map_or(0, |bytes| self.memory.limit_for_heads(bytes));
-        if self.metrics.head.memory_needed_bytes.set(gauge(limit)) == 0 && limit > 0 {
+        if self.head.memory_needed_bytes.set(gauge(limit)) == 0 && limit > 0 {
             tracing::warn!(
                 memory_needed_mib = limit >> 20,
                 head_bytes_needed = bytes,
@@ -85,7 +147,7 @@ impl EngineObserver for Recorder {
 
     fn flushed(&self, tenant: &TenantId, block: &FlushedBlock) {
         self.traces.step("flush", &*self.clock, block.took, &[("profiles", block.profiles), ("bytes", block.bytes)]);
-        let head = &self.metrics.head;
+        let head = &self.head;
         head.flushed_blocks_total.with(["success"]).inc();
         head.flushed_block_size_bytes.observe(block.bytes as f64);
         head.flushed_block_duration_seconds.observe(block.took.as_secs_f64());
@@ -104,14 +166,14 @@ impl EngineObserver for Recorder {
     }
 
     fn flush_failed(&self, tenant: &TenantId, fault: &Fault) {
-        self.metrics.head.flushed_blocks_total.with(["failed"]).inc();
+        self.head.flushed_blocks_total.with(["failed"]).inc();
         tracing::error!(%tenant, err = fault as &(dyn std::error::Error + 'static), "block not written; the flush will be retried");
     }
 
     fn replayed(&self, replayed: &Replayed) {
-        self.metrics.wal.replayed_records_total.inc_by(replayed.profiles + replayed.skipped);
-        self.metrics.wal.torn_bytes_total.inc_by(replayed.torn_bytes);
-        self.metrics.wal.replay_duration_seconds.set(replayed.took.as_secs_f64());
+        self.wal.replayed_records_total.inc_by(replayed.profiles + replayed.skipped);
+        self.wal.torn_bytes_total.inc_by(replayed.torn_bytes);
+        self.wal.replay_duration_seconds.set(replayed.took.as_secs_f64());
     }
 }
 
@@ -120,7 +182,7 @@ impl WalObserver for Recorder {
         if Duration::from_nanos(batch.sync_nanos) > SLOW_SYNC {
             *self.slow_sync_nanos.lock() = Some(self.clock.monotonic_nanos());
         }
-        let wal = &self.metrics.wal;
+        let wal = &self.wal;
         wal.fsync_duration_seconds.observe(Duration::from_nanos(batch.sync_nanos).as_secs_f64());
         wal.commit_records.observe(batch.records as f64);
         wal.written_bytes_total.inc_by(batch.bytes);
@@ -128,6 +190,6 @@ impl WalObserver for Recorder {
     }
 
     fn failed(&self) {
-        self.metrics.wal.failures_total.inc();
+        self.wal.failures_total.inc();
     }
 }

@@ -10,16 +10,19 @@ use flamestore_engine::{Engine, EngineParts, Evicted, Replayed, identity};
 use flamestore_ingest::{Upload, UploadResult, UploadStore};
 use flamestore_memory::{MemoryUse, RequestBudget};
 use flamestore_model::{Fault, FaultId, Kind, TenantId};
+use flamestore_reads::{ReadMetrics, SharedReads};
 use flamestore_recovery::WriterRecord;
 use flamestore_remote::IngesterHandler;
 use flamestore_ring::{Member, Role};
 use flamestore_server::{Component, Context, RoleSpec, process_name, silent_member};
+use flamestore_telemetry::Metrics;
+use flamestore_telemetry::metrics::gauge;
 use tokio_util::sync::CancellationToken;
 
 use crate::config;
 use crate::duplicates::Duplicates;
 use crate::lookups::Lookups;
-use crate::metrics::{self, Recorder};
+use crate::metrics::{HeadMetrics, Recorder, WalMetrics};
 use crate::successor::Successor;
 use crate::writer::IndexWriter;
 
@@ -31,6 +34,7 @@ const LAST_QUERIES: Duration = Duration::from_secs(2);
 pub const ROLE: RoleSpec = RoleSpec {
     role: Role::Ingester,
     memory: &[MemoryUse::Requests, MemoryUse::Heads, MemoryUse::Queries],
+    metrics: &[Metrics::add::<HeadMetrics>, Metrics::add::<WalMetrics>, Metrics::add::<ReadMetrics>],
     needs: None,
     member_id: Some(|config, rng| identity::load_or_make(&config.pyroscopedb.data_path, rng, &process_name(config))),
     build: |context| Box::pin(build(context)),
@@ -45,6 +49,7 @@ struct IngesterRole {
     lookups: Arc<Lookups>,
     successor: Successor,
     recorder: Arc<Recorder>,
+    reads: SharedReads,
     /// False while the engine starts, also after it was taken over.
     is_serving: AtomicBool,
     /// A single process has found ingesters of a cluster in the bucket at its start.
@@ -54,10 +59,11 @@ struct IngesterRole {
 async fn build(context: Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
     let (bucket, recorder) = (context.bucket()?, Recorder::new(&context));
     let (overrides, clock, rng) = (context.overrides.clone(), context.clock.clone(), context.rng.clone());
+    let reads = SharedReads::of(&context).await?;
     let engine = Engine::new(EngineParts {
         config: config::engine(&context),
         bucket: bucket.clone(),
-        reads: context.reads().await?,
+        reads: reads.context.clone(),
         memory: context.memory.budget.clone(),
         clock: clock.clone(),
         rng: rng.clone(),
@@ -90,6 +96,7 @@ async fn build(context: Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
         lookups,
         successor,
         recorder,
+        reads,
         is_serving: false.into(),
         had_cluster: false.into(),
     });
@@ -147,7 +154,12 @@ impl Component for IngesterRole {
     }
 
     fn update_metrics(&self) {
-        metrics::update(&self.context, &self.engine.stats());
+        let stats = self.engine.stats();
+        self.recorder.update(&stats);
+        self.reads.update_metrics();
+        if self.writer.is_none() {
+            self.reads.metrics.blocks_loaded.set(gauge(stats.blocks));
+        }
     }
 }
 

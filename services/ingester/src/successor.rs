@@ -16,9 +16,10 @@ use flamestore_model::time_text::rfc3339;
 use flamestore_objstore::Bucket;
 use flamestore_recovery::{LogFolder, WriterRecord};
 use flamestore_ring::{Member, Role, key};
-use flamestore_server::Context;
+use flamestore_server::{Context, LossMetrics};
 
 use crate::lookups::Lookups;
+use crate::metrics::WalMetrics;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Delay before an ingester is considered again that this one may not or cannot take over.
@@ -191,11 +192,11 @@ impl Successor {
         let profiles = Box::pin(self.engine.take_over(writer)).await?;
         self.lookups.reload_absent();
         if writer.has_copy {
-            metrics.wal.takeovers_total.inc();
+            metrics.get::<WalMetrics>().takeovers_total.inc();
             let seconds = clock.since(started).as_secs_f64();
             tracing::info!(ingester = writer.name, profiles, seconds, "took over the log of an ingester from its copy");
             if !writer.is_sync {
-                metrics.wal.lost_total.inc();
+                metrics.get::<LossMetrics>().lost_total.inc();
                 let (from, until) =
                     (rfc3339(copied_until_ms.unwrap_or(writer.session as i64)), rfc3339(clock.now_millis()));
                 tracing::warn!(
@@ -207,7 +208,7 @@ impl Successor {
                 );
             }
         } else {
-            metrics.wal.lost_total.inc();
+            metrics.get::<LossMetrics>().lost_total.inc();
             tracing::error!(
                 ingester = writer.name,
                 "retired an ingester that was replaced without its disk: its unflushed profiles are lost (see ingester.log_copy)"

@@ -19,6 +19,7 @@ use flamestore_index::{Index, Snapshot, registrations};
 use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_objstore::Bucket;
 use flamestore_server::Context;
+use flamestore_tasks::Periodic;
 use flamestore_telemetry::traces::in_current;
 use futures::StreamExt;
 use parking_lot::Mutex;
@@ -172,10 +173,8 @@ impl IndexWriter {
 
     /// Adds flushed blocks to the indexes and checks the registrations, until the future is dropped.
     pub(crate) async fn run(&self) {
-        loop {
-            let done = self.list_all().await.and(Box::pin(self.check_due()).await);
-            tokio::time::sleep(if done.is_ok() { LIST_INTERVAL } else { RETRY_DELAY }).await;
-        }
+        let round = || async { self.list_all().await.and(Box::pin(self.check_due()).await) };
+        Periodic::pausing(LIST_INTERVAL).retrying(RETRY_DELAY, round).await;
     }
 
     /// Adds all flushed blocks to the indexes.

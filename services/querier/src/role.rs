@@ -8,15 +8,18 @@ use flamestore_analysis::{AnyRequest, QueryLimits, Session};
 use flamestore_contract::{Answer, Reader, pack, unpack};
 use flamestore_memory::MemoryUse;
 use flamestore_model::Fault;
+use flamestore_reads::{ReadMetrics, SharedReads};
 use flamestore_remote::RequestHandler;
 use flamestore_ring::Role;
 use flamestore_server::{Component, Context, RoleSpec};
+use flamestore_telemetry::Metrics;
 
 use crate::read::ClusterReader;
 
 pub const ROLE: RoleSpec = RoleSpec {
     role: Role::Querier,
     memory: &[MemoryUse::Queries],
+    metrics: &[Metrics::add::<ReadMetrics>],
     needs: Some(Role::StoreGateway),
     member_id: None,
     build: |context| Box::pin(async move { build(&context).await }),
@@ -24,13 +27,14 @@ pub const ROLE: RoleSpec = RoleSpec {
 
 async fn build(context: &Context) -> Result<Arc<dyn Component>, Fault> {
     let Context { cluster, peers, clock, config, .. } = context;
-    let (reads, max_bytes) = (context.reads().await?, config.querier.max_query_bytes);
-    let reader = Arc::new(ClusterReader::new(cluster.clone(), peers.clone(), reads, clock.clone(), max_bytes));
+    let (reads, max_bytes) = (SharedReads::of(context).await?, config.querier.max_query_bytes);
+    let reader =
+        Arc::new(ClusterReader::new(cluster.clone(), peers.clone(), reads.context.clone(), clock.clone(), max_bytes));
     // The ingester of a standalone process answers whole reads: see ADR 10.
     if !context.is_standalone {
         peers.local.querier.set(reader.clone());
     }
-    let querier = Arc::new(Querier { reader, max_bytes });
+    let querier = Arc::new(Querier { reader, reads, max_bytes });
     peers.local.requests.set(querier.clone());
     Ok(querier)
 }
@@ -38,10 +42,15 @@ async fn build(context: &Context) -> Result<Arc<dyn Component>, Fault> {
 /// Runs the requests of query-frontends in other processes. Its own one needs no encoding, and uses the reader directly.
 struct Querier {
     reader: Arc<dyn Reader>,
+    reads: SharedReads,
     max_bytes: usize,
 }
 
-impl Component for Querier {}
+impl Component for Querier {
+    fn update_metrics(&self) {
+        self.reads.update_metrics();
+    }
+}
 
 #[async_trait]
 impl RequestHandler for Querier {

@@ -13,8 +13,16 @@ use flamestore_ring::{Member, Role};
 use flamestore_rpc::{Capabilities, Tenants};
 use flamestore_server::Context;
 use flamestore_tasks::{QueryPermit, QueryQueue, blocking};
+use flamestore_telemetry::metrics::metrics;
 
 use crate::pool::{MAX_TRIES, QuerierPool};
+
+metrics! {
+    pub(crate) struct FrontendMetrics("querier") {
+        /// Requests whose result lacked an ingester or a block.
+        partial_responses_total: Counter = "flamestore_partial_responses_total";
+    }
+}
 
 /// Number of exports that can run for each query that can.
 const EXPORTS_PER_QUERY: usize = 2;
@@ -87,7 +95,7 @@ impl Frontend {
         // Expired profiles are no failure.
         let lacks_data = |answer: &Answer<T>| answer.partial && answer.missing != [MISSING_PROFILES];
         if answer.as_ref().map_or_else(|fault| fault.id == FaultId::PartialResult, lacks_data) {
-            self.context.metrics.query.partial_responses_total.inc();
+            self.context.metrics.get::<FrontendMetrics>().partial_responses_total.inc();
         }
         answer
     }

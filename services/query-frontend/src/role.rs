@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use flamestore_admin::Admin;
+use flamestore_findings::metrics::{RecordingMetrics, RegressionMetrics};
 use flamestore_findings::rules::recorder::{Recorder, record};
 use flamestore_findings::watch::{self, Watch};
 use flamestore_memory::MemoryUse;
@@ -19,11 +20,12 @@ use flamestore_proto::version::v1::version_server::VersionServer;
 use flamestore_ring::Role;
 use flamestore_rpc::{Access, served};
 use flamestore_server::{Component, Context, Endpoints, RoleSpec, debuginfo};
+use flamestore_telemetry::Metrics;
 use tokio_util::sync::CancellationToken;
 
 use crate::about::VersionRpc;
 use crate::adhoc::{self, AdHocRpc};
-use crate::frontend::Frontend;
+use crate::frontend::{Frontend, FrontendMetrics};
 use crate::grpc::QuerierRpc;
 use crate::rules::{self, RulesRpc};
 use crate::settings::SettingsRpc;
@@ -32,6 +34,7 @@ use crate::vcs::VcsRpc;
 pub const ROLE: RoleSpec = RoleSpec {
     role: Role::QueryFrontend,
     memory: &[MemoryUse::Queries],
+    metrics: &[Metrics::add::<FrontendMetrics>, Metrics::add::<RegressionMetrics>, Metrics::add::<RecordingMetrics>],
     needs: Some(Role::Querier),
     member_id: None,
     build: |context| Box::pin(async { Ok(Arc::new(FrontendRole::new(context)?) as _) }),

@@ -6,8 +6,11 @@ use std::time::Duration;
 use async_trait::async_trait;
 use flamestore_memory::MemoryUse;
 use flamestore_model::Fault;
+use flamestore_reads::{ReadMetrics, SharedReads};
 use flamestore_ring::{Role, key};
 use flamestore_server::{Component, Context, RoleSpec};
+use flamestore_tasks::Periodic;
+use flamestore_telemetry::Metrics;
 use flamestore_telemetry::metrics::gauge;
 use tokio_util::sync::CancellationToken;
 
@@ -19,6 +22,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(30);
 pub const ROLE: RoleSpec = RoleSpec {
     role: Role::StoreGateway,
     memory: &[MemoryUse::Queries],
+    metrics: &[Metrics::add::<ReadMetrics>],
     needs: None,
     member_id: None,
     build: |context| Box::pin(build(context)),
@@ -27,32 +31,36 @@ pub const ROLE: RoleSpec = RoleSpec {
 struct StoreGatewayRole {
     context: Arc<Context>,
     reader: Arc<BlockReader>,
+    reads: SharedReads,
 }
 
 async fn build(context: Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
-    let reader = Arc::new(BlockReader::new(context.reads().await?));
+    let reads = SharedReads::of(&context).await?;
+    let reader = Arc::new(BlockReader::new(reads.context.clone()));
     context.peers.local.store_gateway.set(reader.clone());
-    Ok(Arc::new(StoreGatewayRole { context, reader }))
+    Ok(Arc::new(StoreGatewayRole { context, reader, reads }))
 }
 
 #[async_trait]
 impl Component for StoreGatewayRole {
     async fn run(&self, stop: CancellationToken) -> Result<(), Fault> {
-        while stop.run_until_cancelled(self.report_unreadable()).await.is_some() {}
+        let reports = Periodic::pausing(REPORT_INTERVAL).retrying(RETRY_DELAY, || self.report_unreadable());
+        stop.run_until_cancelled(async { tokio::join!(reports, self.reads.clean_disk_cache(&self.context)) }).await;
         Ok(())
     }
 
     fn update_metrics(&self) {
+        self.reads.update_metrics();
         if !self.context.is_standalone {
-            self.context.metrics.query.blocks_loaded.set(gauge(self.reader.metas.len()));
+            self.reads.metrics.blocks_loaded.set(gauge(self.reader.metas.len()));
         }
     }
 }
 
 impl StoreGatewayRole {
     /// Reports the blocks that queries of this process could not read to a compactor, which quarantines them.
-    async fn report_unreadable(&self) {
-        let (unreadable, mut delay) = (&self.reader.reads.unreadable, REPORT_INTERVAL);
+    async fn report_unreadable(&self) -> Result<(), Fault> {
+        let (unreadable, mut result) = (&self.reads.context.unreadable, Ok(()));
         for block in unreadable.unreported() {
             let compactors = self.context.cluster.ring(Role::Compactor);
             let Some(compactor) = compactors.owners(key(&[block.tenant.as_str()])).next() else { break };
@@ -60,10 +68,10 @@ impl StoreGatewayRole {
                 Ok(()) => unreadable.reported(block),
                 Err(fault) => {
                     tracing::warn!(tenant = %block.tenant, %fault, "cannot report an unreadable block; will retry");
-                    delay = RETRY_DELAY;
+                    result = Err(fault);
                 }
             }
         }
-        tokio::time::sleep(delay).await;
+        result
     }
 }

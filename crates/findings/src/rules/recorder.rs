@@ -19,7 +19,8 @@ use super::query::RuleQuery;
 use super::remote_write::{Delivery, RemoteWriter};
 use super::windows::{RuleProgress, Schedule};
 use super::{rules_document, with_provisioned};
-use crate::periodic::{self, TenantJob};
+use crate::metrics::RecordingMetrics;
+use crate::tenant_job::{self, TenantJob};
 
 /// A process without remote write looks for configured rules at this period, because the limits are reloaded.
 const IDLE_CHECK_PERIOD: Duration = Duration::from_secs(60);
@@ -71,7 +72,7 @@ pub(super) fn progress_document<'a>(bucket: &'a Bucket, locks: &'a EditLocks, te
 /// Runs the recorder. Without one, logs once that rules have no effect. Never returns.
 pub async fn record(context: &Context, recorder: Option<&Recorder>) {
     if let Some(recorder) = recorder {
-        periodic::run(context, recorder).await;
+        tenant_job::run(context, recorder).await;
     }
     let Context { config, overrides, .. } = context;
     while !config.recording_rules_enabled
@@ -184,7 +185,7 @@ impl Recorder {
                     .map_err(|f| (Failure::RemoteWrite, f))?
                 {
                     Delivery::Accepted => {
-                        self.context.metrics.recording.evaluations_total.with([tenant.as_str()]).inc();
+                        self.context.metrics.get::<RecordingMetrics>().evaluations_total.with([tenant.as_str()]).inc();
                     }
                     Delivery::Rejected(problem) => self.skipped(tenant, rule, 1, "rejected", &problem),
                 }
@@ -197,19 +198,24 @@ impl Recorder {
     }
 
     fn count(&self, tenant: &TenantId, failure: Failure) {
-        self.context.metrics.recording.failures_total.with([tenant.as_str(), failure.label()]).inc();
+        self.context.metrics.get::<RecordingMetrics>().failures_total.with([tenant.as_str(), failure.label()]).inc();
     }
 
     fn skipped(&self, tenant: &TenantId, rule: &RecordingRule, windows: u64, reason: &str, cause: &str) {
         if windows > 0 {
             tracing::warn!(%tenant, rule = %rule.id, windows, reason, cause, "a recording rule has skipped windows");
-            self.context.metrics.recording.skipped_windows_total.with([tenant.as_str(), reason]).inc_by(windows);
+            self.context
+                .metrics
+                .get::<RecordingMetrics>()
+                .skipped_windows_total
+                .with([tenant.as_str(), reason])
+                .inc_by(windows);
         }
     }
 
     /// `None` removes the gauge of a tenant without rules.
     fn report_lag(&self, tenant: &TenantId, seconds: Option<i64>) {
-        let metrics = &self.context.metrics.recording;
+        let metrics = &self.context.metrics.get::<RecordingMetrics>();
         let mut reported = self.reported.lock();
         if let Some(seconds) = seconds {
             reported.insert(tenant.clone());

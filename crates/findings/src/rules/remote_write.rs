@@ -12,6 +12,8 @@ use http::StatusCode;
 use http::header::RETRY_AFTER;
 use prost::Message;
 
+use crate::metrics::RecordingMetrics;
+
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// A request ends at this number of samples, which is the default of Prometheus, or at this size before compression.
 const BATCH_SAMPLES: usize = 2000;
@@ -95,7 +97,12 @@ impl RemoteWriter {
         while let Some((count, body)) = next_batch(time_ms, &mut samples)? {
             match self.send(tenant, body).await? {
                 Delivery::Accepted => {
-                    self.context.metrics.recording.series_sent_total.with([tenant.as_str()]).inc_by(count as u64);
+                    self.context
+                        .metrics
+                        .get::<RecordingMetrics>()
+                        .series_sent_total
+                        .with([tenant.as_str()])
+                        .inc_by(count as u64);
                 }
                 rejected => delivery = rejected,
             }
@@ -142,7 +149,11 @@ impl RemoteWriter {
         let response = self.destination.post(&headers, body).await;
         let status = response.as_ref().ok().map(reqwest::Response::status);
         let status = status.as_ref().map_or("0", StatusCode::as_str);
-        metrics.recording.request_duration_seconds.with([status]).observe(clock.since(started).as_secs_f64());
+        metrics
+            .get::<RecordingMetrics>()
+            .request_duration_seconds
+            .with([status])
+            .observe(clock.since(started).as_secs_f64());
         response
     }
 }

@@ -7,11 +7,11 @@ use std::time::Duration;
 use flamestore_config::Config;
 use flamestore_model::{Fault, TenantId};
 use flamestore_server::outbound::{Destination, Outbound};
-use flamestore_telemetry::metrics::regressions::RegressionMetrics;
 use serde_json::{Value, json};
 
 use super::gauges::{LABEL_NAMES, label_values};
 use super::state::Tracked;
+use crate::metrics::RegressionMetrics;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_ALERTS_IN_REQUEST: usize = 64;

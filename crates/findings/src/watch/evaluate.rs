@@ -15,10 +15,12 @@ use flamestore_analysis::{Caller, Queriers};
 use flamestore_detect::{BASELINE_MS, Screen};
 use flamestore_model::{Fault, TenantId};
 use flamestore_server::Context;
+use flamestore_tasks::Pacing;
 use futures::future::join_all;
 
 use super::state::{Observation, Tracked};
 use crate::link::link;
+use crate::metrics::RegressionMetrics;
 
 /// An analysis reports the regressions of this time. It includes the end of a finding since the analysis before.
 const ANALYSED_MS: i64 = 3 * RECENT_MS;
@@ -28,7 +30,6 @@ const SETTLING: Duration = Duration::from_secs(30);
 const CATCH_UP_DIVISOR: u32 = 10;
 /// An evaluation pauses for other queries for at most the interval divided by this number.
 const PAUSE_DIVISOR: u32 = 10;
-const PAUSE_STEP: Duration = Duration::from_millis(20);
 /// Maximum number of services that one request screens.
 const BATCH_SERVICES: usize = 100;
 
@@ -73,7 +74,8 @@ pub(super) struct Evaluation<'a> {
     tenant: &'a TenantId,
     interval: Duration,
     until_ms: i64,
-    paused: Duration,
+    pacing: Pacing,
+    pause_left: Duration,
     analysed: BTreeSet<SubjectKey>,
     pub observations: Vec<Observation>,
     /// The first failure that concerns only some services.
@@ -88,8 +90,21 @@ impl<'a> Evaluation<'a> {
         interval: Duration,
     ) -> Self {
         let until_ms = context.clock.now_millis() - SETTLING.min(interval).as_millis() as i64;
-        let (paused, analysed, observations) = Default::default();
-        Evaluation { context, queriers, tenant, interval, until_ms, paused, analysed, observations, failure: None }
+        let (pool, pause_left) = (queriers.clone(), interval / PAUSE_DIVISOR);
+        let pacing = Pacing::new(move || pool.running() > 0, context.clock.clone());
+        let (analysed, observations, failure) = Default::default();
+        Evaluation {
+            context,
+            queriers,
+            tenant,
+            interval,
+            until_ms,
+            pacing,
+            pause_left,
+            analysed,
+            observations,
+            failure,
+        }
     }
 
     pub(super) async fn run(
@@ -131,7 +146,7 @@ impl<'a> Evaluation<'a> {
         Ok(())
     }
 
-    /// Ends the duty to analyse. Until the results are in the bucket, the next evaluation repeats the analyses.
+    /// Clears `due`. Until the results are in the bucket, the next evaluation repeats the analyses.
     pub(super) fn mark_as_saved(&self, screens: &mut Screens) {
         screens
             .iter_mut()
@@ -148,7 +163,7 @@ impl<'a> Evaluation<'a> {
             if catching_up > self.interval / CATCH_UP_DIVISOR {
                 return;
             }
-            self.pause_for_queries().await;
+            self.pacing.pause(&mut self.pause_left).await;
             let started = clock.monotonic_nanos();
             let analyses: Vec<_> = wave.iter().map(|(reason, _, subject)| self.analyse(*reason, subject)).collect();
             for ((_, key, _), analysis) in wave.iter().zip(join_all(analyses).await) {
@@ -165,14 +180,6 @@ impl<'a> Evaluation<'a> {
             if wave.iter().any(|(reason, ..)| *reason != Due::Suspect) {
                 catching_up += clock.since(started);
             }
-        }
-    }
-
-    /// Leaves the cores to the queries of users, who wait for them.
-    async fn pause_for_queries(&mut self) {
-        while self.queriers.running() > 0 && self.paused < self.interval / PAUSE_DIVISOR {
-            tokio::time::sleep(PAUSE_STEP).await;
-            self.paused += PAUSE_STEP;
         }
     }
 
@@ -224,7 +231,7 @@ impl<'a> Evaluation<'a> {
     /// Screens some batches at the same time. The subjects of a batch have the same profile type. Returns those that
     /// were not reached.
     async fn screen<'b>(&mut self, batches: Vec<Batch<'b>>, screens: &mut Screens) -> Vec<Batch<'b>> {
-        self.pause_for_queries().await;
+        self.pacing.pause(&mut self.pause_left).await;
         let (caller, mut calls) = (self.caller(), Vec::new());
         for batch in &batches {
             let subjects =
@@ -250,7 +257,7 @@ impl<'a> Evaluation<'a> {
 
     /// Returns `None` if the data is partial.
     async fn analyse(&self, reason: Due, subject: &Subject) -> Result<Option<Vec<Sighting>>, Fault> {
-        self.context.metrics.regressions.analyses_total.with([reason.label()]).inc();
+        self.context.metrics.get::<RegressionMetrics>().analyses_total.with([reason.label()]).inc();
         let (caller, subject, until_ms) = (self.caller(), subject.clone(), self.until_ms);
         let mut sightings = caller.run(AnalyseRequest { subject, from_ms: until_ms - ANALYSED_MS, until_ms }).await?;
         for Sighting { regression, .. } in &mut sightings {

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use flamestore_model::TenantId;
 use flamestore_report::regressions::Regression;
-use flamestore_telemetry::metrics::regressions::RegressionMetrics;
 use flamestore_telemetry::metrics::{MAX_TENANT_LABELS, gauge};
 
 use super::state::Tracked;
+use crate::metrics::RegressionMetrics;
 
 /// Maximum number of findings with series, for a tenant and for the process.
 const MAX_SHOWN_OF_TENANT: usize = 20;

@@ -9,37 +9,21 @@ use foldhash::fast::RandomState;
 use parking_lot::RwLock;
 
 /// Replaces all values after the set is full.
-pub(super) const OTHER: &str = "other";
+pub const OTHER: &str = "other";
 
 /// Keeps the first `max` distinct values; further ones become [`OTHER`].
 #[derive(Debug)]
 pub(super) struct BoundedNames {
     max: AtomicUsize,
-    seen: RwLock<HashMap<Arc<str>, Arc<LastUse>, RandomState>>,
+    /// The Unix seconds at which each value was last used.
+    seen: RwLock<HashMap<Arc<str>, AtomicU64, RandomState>>,
     other: Arc<str>,
-    now: Arc<AtomicU64>,
-}
-
-/// Unix seconds at which a value was last used.
-#[derive(Debug)]
-pub(super) struct LastUse {
-    at: AtomicU64,
-    now: Arc<AtomicU64>,
-}
-
-impl LastUse {
-    /// Cheap: the value is stored only when a new time has been told.
-    pub(super) fn touch(&self) {
-        let now = self.now.load(Relaxed);
-        if self.at.load(Relaxed) != now {
-            self.at.store(now, Relaxed);
-        }
-    }
+    now: AtomicU64,
 }
 
 impl BoundedNames {
     pub(super) fn new(max: usize) -> Self {
-        BoundedNames { max: max.into(), seen: RwLock::default(), other: OTHER.into(), now: Arc::default() }
+        BoundedNames { max: max.into(), seen: RwLock::default(), other: OTHER.into(), now: 0.into() }
     }
 
     pub(super) fn set_max(&self, max: usize) {
@@ -48,7 +32,7 @@ impl BoundedNames {
 
     pub(super) fn admit(&self, name: &str) -> Arc<str> {
         if let Some((known, last_use)) = self.seen.read().get_key_value(name) {
-            last_use.touch();
+            last_use.store(self.now.load(Relaxed), Relaxed);
             return Arc::clone(known);
         }
         let mut seen = self.seen.write();
@@ -56,25 +40,19 @@ impl BoundedNames {
             return Arc::clone(&self.other);
         }
         let name: Arc<str> = name.into();
-        let last_use = LastUse { at: self.now.load(Relaxed).into(), now: Arc::clone(&self.now) };
-        seen.insert(Arc::clone(&name), Arc::new(last_use));
+        seen.insert(Arc::clone(&name), self.now.load(Relaxed).into());
         name
-    }
-
-    /// For callers that keep what the label leads to. `None`: the value has no label of its own.
-    pub(super) fn last_use(&self, name: &str) -> Option<Arc<LastUse>> {
-        self.seen.read().get(name).cloned()
     }
 
     /// Sets the time, and gives back the place of the values that were not used for `idle`.
     pub(super) fn forget_idle(&self, now_seconds: u64, idle: Duration) -> HashSet<Arc<str>> {
         self.now.store(now_seconds, Relaxed);
-        let is_idle = |last_use: &LastUse| {
+        let is_idle = |last_use: &AtomicU64| {
             // Used before any time was told.
-            let _ = last_use.at.compare_exchange(0, now_seconds, Relaxed, Relaxed);
-            last_use.at.load(Relaxed).saturating_add(idle.as_secs()) <= now_seconds
+            let _ = last_use.compare_exchange(0, now_seconds, Relaxed, Relaxed);
+            last_use.load(Relaxed).saturating_add(idle.as_secs()) <= now_seconds
         };
-        if !self.seen.read().values().any(|last_use| is_idle(last_use)) {
+        if !self.seen.read().values().any(is_idle) {
             return HashSet::new();
         }
         self.seen.write().extract_if(|_, last_use| is_idle(last_use)).map(|(name, _)| name).collect()

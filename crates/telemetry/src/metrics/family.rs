@@ -4,31 +4,18 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use parking_lot::Mutex;
-use prometheus_client::metrics::counter::Counter;
+use parking_lot::{Mutex, RwLock};
 use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::Gauge;
-use prometheus_client::metrics::histogram::Histogram;
 
-use super::MAX_SERIES;
 use super::bounded::{BoundedNames, OTHER};
-use super::tenants::{Forget, Tenants};
 
-/// A gauge of a fraction or of seconds.
-pub type GaugeF64 = Gauge<f64, std::sync::atomic::AtomicU64>;
-
-/// A counter of a fraction or of seconds.
-pub type CounterF64 = Counter<f64, std::sync::atomic::AtomicU64>;
-
-pub type CounterBy<const N: usize> = By<Counter, N>;
-pub type GaugeBy<const N: usize> = By<Gauge, N>;
-pub type GaugeF64By<const N: usize> = By<GaugeF64, N>;
-pub type HistogramBy<const N: usize> = By<Histogram, N>;
+/// Maximum number of label sets of one family. In further ones, bounded labels are `other`.
+pub const MAX_SERIES: usize = 1000;
 
 pub(super) type Pairs<const N: usize> = [(&'static str, Arc<str>); N];
 pub(super) type Series<M, const N: usize> = Family<Pairs<N>, M, fn() -> M>;
 
-/// One metric for each set of `N` label values. Hot paths keep what [`By::with`] returns.
+/// One metric for each set of `N` label values.
 #[derive(Debug, Clone)]
 pub struct By<M, const N: usize> {
     names: [&'static str; N],
@@ -42,7 +29,8 @@ pub struct By<M, const N: usize> {
 /// State for removing the series of idle tenants.
 #[derive(Debug)]
 struct Forgets<const N: usize> {
-    tenants: Arc<Tenants>,
+    /// Held while a series is looked up, so that none is removed that has just been used.
+    removal: Arc<RwLock<()>>,
     known: Mutex<HashSet<Pairs<N>>>,
 }
 
@@ -52,14 +40,14 @@ impl<M: Clone, const N: usize> By<M, N> {
     }
 
     /// Removes the series of tenants when they are idle.
-    pub(super) fn forgetting(self, tenants: &Arc<Tenants>) -> Self {
-        let forgets = Forgets { tenants: Arc::clone(tenants), known: Mutex::default() };
+    pub(super) fn forgetting(self, removal: Arc<RwLock<()>>) -> Self {
+        let forgets = Forgets { removal, known: Mutex::default() };
         By { forgets: Some(Arc::new(forgets)), ..self }
     }
 
     /// The metric of these label values, in the order of the label names.
     pub fn with(&self, values: [&str; N]) -> M {
-        let _keeps = self.forgets.as_ref().map(|forgets| forgets.tenants.keep_all());
+        let _keeps = self.forgets.as_ref().map(|forgets| forgets.removal.read());
         let pairs = self.pairs(values, false);
         let known = self.series.get(&pairs).map(|metric| metric.clone());
         if let Some(metric) = known {
@@ -108,6 +96,11 @@ impl<M: Clone, const N: usize> By<M, N> {
             (self.names[i], value)
         })
     }
+}
+
+/// A family that can remove the series of tenants.
+pub(super) trait Forget: Send + Sync {
+    fn forget(&self, idle: &HashSet<Arc<str>>);
 }
 
 impl<M: Clone + Send + Sync, const N: usize> Forget for By<M, N> {

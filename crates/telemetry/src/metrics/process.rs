@@ -1,60 +1,83 @@
-//! Process metrics, read from /proc at each scrape.
+//! The metrics of the process, the allocator and the log, which are read at each scrape.
 
-use std::fs;
-use std::sync::atomic::AtomicU64;
+use std::{fmt, fs};
 
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
+use prometheus_client::metrics::MetricType::{self, Counter, Gauge};
 use prometheus_client::metrics::counter::ConstCounter;
-use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::metrics::gauge::ConstGauge;
+#[cfg(feature = "jemalloc")]
+use tikv_jemalloc_ctl::{epoch, stats};
 
-use super::registrar::Registrar;
+use super::declare::{Described, Row, base_name};
+use crate::logging::dropped_lines;
 
 /// The kernel's `USER_HZ`: 100 on every Linux that runs this.
 const TICKS_PER_SECOND: f64 = 100.0;
 
-const FAMILIES: [(&str, &str, &str); 7] = [
-    ("process_cpu_seconds_total", "counter", "CPU time used, user and system"),
-    ("process_resident_memory_bytes", "Resident memory size", "Memory in use"),
-    ("process_virtual_memory_bytes", "Virtual memory size", "Memory mapped"),
-    ("process_open_fds", "Open file descriptors", "Open files and sockets"),
-    ("process_max_fds", "Limit of open file descriptors", "Most files and sockets that may be open"),
-    ("process_start_time_seconds", "gauge", "When the process started, in Unix seconds"),
-    ("process_threads", "gauge", "Threads"),
+struct Collected {
+    name: &'static str,
+    kind: MetricType,
+    help: &'static str,
+    read: fn(Option<&ProcessStat>) -> Option<f64>,
+}
+
+#[rustfmt::skip]
+const METRICS: &[Collected] = &[
+    Collected { name: "process_cpu_seconds_total", kind: Counter, read: |stat| Some(stat?.cpu_seconds),
+        help: "CPU time used, user and system." },
+    Collected { name: "process_resident_memory_bytes", kind: Gauge, read: |stat| stat?.resident_bytes,
+        help: "Resident memory size." },
+    Collected { name: "process_virtual_memory_bytes", kind: Gauge, read: |stat| Some(stat?.virtual_bytes),
+        help: "Virtual memory size." },
+    Collected { name: "process_open_fds", kind: Gauge, read: |stat| stat?.open_fds,
+        help: "Open files and sockets." },
+    Collected { name: "process_max_fds", kind: Gauge, read: |stat| stat?.max_fds,
+        help: "Limit of open files and sockets." },
+    Collected { name: "process_start_time_seconds", kind: Gauge, read: |stat| stat?.start_time_seconds,
+        help: "Start of the process, in Unix seconds." },
+    Collected { name: "process_threads", kind: Gauge, read: |stat| Some(stat?.threads),
+        help: "Threads." },
+    Collected { name: "flamestore_log_dropped_lines_total", kind: Counter, read: |_| Some(dropped_lines() as f64),
+        help: "Log lines dropped because standard error was not read in time." },
+    #[cfg(feature = "jemalloc")]
+    Collected { name: "flamestore_heap_allocated_bytes", kind: Gauge, read: |_| Some(stats::allocated::read().ok()? as f64),
+        help: "Heap bytes allocated and not freed." },
+    #[cfg(feature = "jemalloc")]
+    Collected { name: "flamestore_heap_active_bytes", kind: Gauge, read: |_| Some(stats::active::read().ok()? as f64),
+        help: "Bytes in active heap pages." },
+    #[cfg(feature = "jemalloc")]
+    Collected { name: "flamestore_heap_resident_bytes", kind: Gauge, read: |_| Some(stats::resident::read().ok()? as f64),
+        help: "Resident bytes of the allocator." },
+    #[cfg(feature = "jemalloc")]
+    Collected { name: "flamestore_heap_retained_bytes", kind: Gauge, read: |_| Some(stats::retained::read().ok()? as f64),
+        help: "Virtual memory retained by the allocator." },
 ];
 
-pub(super) fn register(r: &mut Registrar) {
-    r.component("process").collector(ProcessCollector, &FAMILIES);
-    #[cfg(feature = "jemalloc")]
-    r.collector(heap::HeapCollector, &heap::FAMILIES);
+pub(super) fn described() -> impl Iterator<Item = Described> {
+    METRICS.iter().map(|&Collected { name, kind, help, .. }| Described {
+        row: Row { heading: "process", name, help },
+        kind,
+        labels: Vec::new(),
+    })
 }
 
 #[derive(Debug)]
-struct ProcessCollector;
+pub(super) struct ProcessCollector;
 
 impl Collector for ProcessCollector {
-    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
-        let Some(stat) = ProcessStat::read() else { return Ok(()) };
-        let values = [
-            Some(stat.cpu_seconds),
-            stat.resident_bytes,
-            Some(stat.virtual_bytes),
-            stat.open_fds,
-            stat.max_fds,
-            stat.start_time_seconds,
-            Some(stat.threads),
-        ];
-        for ((name, kind, help), value) in FAMILIES.iter().zip(values) {
-            let Some(value) = value else { continue };
-            let help = format!("{help}.");
-            if *kind == "counter" {
-                let metric = ConstCounter::new(value);
-                let base = name.strip_suffix("_total").unwrap_or(name);
-                metric.encode(encoder.encode_descriptor(base, &help, None, metric.metric_type())?)?;
-            } else {
-                let metric = Gauge::<f64, AtomicU64>::default();
-                metric.set(value);
-                metric.encode(encoder.encode_descriptor(name, &help, None, metric.metric_type())?)?;
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        // The allocator updates its statistics when an epoch begins.
+        #[cfg(feature = "jemalloc")]
+        let _ = epoch::advance();
+        let stat = ProcessStat::read();
+        for &Collected { name, kind, help, read } in METRICS {
+            let Some(value) = read(stat.as_ref()) else { continue };
+            let encoder = encoder.encode_descriptor(base_name(name, kind), help, None, kind)?;
+            match kind {
+                Counter => ConstCounter::new(value).encode(encoder)?,
+                _ => ConstGauge::new(value).encode(encoder)?,
             }
         }
         Ok(())
@@ -94,48 +117,6 @@ impl ProcessStat {
             start_time_seconds: started,
             threads: field(20)?,
         })
-    }
-}
-
-/// Memory statistics of the allocator.
-#[cfg(feature = "jemalloc")]
-mod heap {
-    use prometheus_client::collector::Collector;
-    use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
-    use prometheus_client::metrics::gauge::ConstGauge;
-    use tikv_jemalloc_ctl::{epoch, stats};
-
-    pub(super) const FAMILIES: [(&str, &str, &str); 4] = [
-        (
-            "flamestore_heap_allocated_bytes",
-            "Heap bytes allocated and not freed",
-            "Bytes the program asked for and has not freed",
-        ),
-        ("flamestore_heap_active_bytes", "Bytes in active heap pages", "Bytes of pages with something in them"),
-        ("flamestore_heap_resident_bytes", "Resident bytes of the allocator", "Bytes the allocator holds in memory"),
-        (
-            "flamestore_heap_retained_bytes",
-            "Virtual memory retained by the allocator",
-            "Bytes of address space kept for later",
-        ),
-    ];
-
-    #[derive(Debug)]
-    pub(super) struct HeapCollector;
-
-    impl Collector for HeapCollector {
-        fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
-            // The figures are of the last epoch; a new one begins now.
-            let _ = epoch::advance();
-            let values =
-                [stats::allocated::read(), stats::active::read(), stats::resident::read(), stats::retained::read()];
-            for ((name, _, help), value) in FAMILIES.iter().zip(values) {
-                let Ok(value) = value else { continue };
-                let metric = ConstGauge::new(value as u64);
-                metric.encode(encoder.encode_descriptor(name, &format!("{help}."), None, metric.metric_type())?)?;
-            }
-            Ok(())
-        }
     }
 }
 

@@ -2,16 +2,17 @@
 
 use std::fmt::Write;
 
-use super::{BuildInfo, Metrics};
+use super::Metrics;
+use super::declare::Described;
 
 const HEAD: &str = "\
 # Metrics
 
-Generated from the registry in `crates/telemetry`; do not edit by hand.
+Generated from the declarations in the code; do not edit by hand.
 
 `/metrics` serves Prometheus text, OpenMetrics or protobuf, by content negotiation. Histograms have classic buckets, and
 native buckets in protobuf. Names that begin with `flamestore_` are specific to Flamestore; the others are those of Grafana
-Pyroscope.
+Pyroscope. A process has the metrics of its roles, and those that all roles share.
 
 Cardinality is bounded. Tenants and profile names above the limits are counted as `other`:
 
@@ -20,22 +21,18 @@ Cardinality is bounded. Tenants and profile names above the limits are counted a
 - The 100 tenants whose blocks changed last, and every tenant with damaged or lost blocks, have gauges of their blocks.
 ";
 
-/// The page as Markdown, the same text for the same code.
-pub fn reference_markdown() -> String {
-    let metrics = Metrics::new(&BuildInfo { version: "", revision: "", branch: "", compiler: "" });
-    let mut out = String::from(HEAD);
-    let mut components: Vec<&str> = Vec::new();
-    for family in &metrics.described {
-        if !components.contains(&family.component) {
-            components.push(family.component);
+impl Metrics {
+    /// Returns the page with all registered metrics, as Markdown.
+    pub fn reference_markdown(&self) -> String {
+        let (mut out, registrar) = (String::from(HEAD), self.registrar.read());
+        let mut described: Vec<_> = registrar.described.iter().collect();
+        described.sort_by_key(|metric| metric.row.heading);
+        for metrics in described.chunk_by(|a, b| a.row.heading == b.row.heading) {
+            let _ = write!(out, "\n## {}\n\n| metric | type | labels | |\n|---|---|---|---|\n", metrics[0].row.heading);
+            for Described { row, kind, labels } in metrics {
+                let _ = writeln!(out, "| `{}` | {} | {} | {} |", row.name, kind.as_str(), labels.join(", "), row.help);
+            }
         }
+        out
     }
-    for component in components {
-        let _ = write!(out, "\n## {component}\n\n| metric | type | labels | |\n|---|---|---|---|\n");
-        for family in metrics.described.iter().filter(|f| f.component == component) {
-            let labels = family.labels.join(", ");
-            let _ = writeln!(out, "| `{}` | {} | {labels} | {}. |", family.name, family.kind, family.help);
-        }
-    }
-    out
 }

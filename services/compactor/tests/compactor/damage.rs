@@ -394,7 +394,7 @@ fn a_full_disk_skips_blocks_that_cannot_be_deleted() {
         let compactor = compactor(&world.dir, &clumsy, &world.clock, &world.events, &world.setup, engine, None);
         world.setup.disk.fill_up_to(0);
         compactor.make_room().await.unwrap_err();
-        assert_eq!(world.events.deleted.load(SeqCst), 1, "only the block that can be deleted");
+        assert_eq!(world.events.compactor().blocks_cleaned_total.get(), 1, "only the block that can be deleted");
         profiles(&world).await;
         let left = futures::future::join_all((0..2).map(|t| live(&world, t))).await.concat();
         assert_eq!(left.len(), 10, "queries skip the block that could not be deleted");
@@ -428,7 +428,7 @@ fn a_block_deleted_on_a_full_disk_during_its_merge_stays_deleted() {
         let merging = compactor(&world.dir, &slow, &world.clock, &world.events, &world.setup, engine, None);
         let mut first = Vec::new();
         let free_disk_space = async {
-            while world.events.compactions_started.load(SeqCst) == 0 {
+            while world.events.compactor().group_compaction_runs_started_total.get() == 0 {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
             first = futures::future::join_all((0..2).map(|t| live(&world, t))).await.concat();
@@ -461,16 +461,16 @@ fn disk_space_is_freed_while_a_merge_is_running() {
         let engine = world.process.as_ref().unwrap().0.clone();
         let merging = compactor(&world.dir, &stuck, &world.clock, &world.events, &world.setup, engine, None);
         let fills_and_empties = async {
-            while world.events.compactions_started.load(SeqCst) == 0 {
+            while world.events.compactor().group_compaction_runs_started_total.get() == 0 {
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
             world.setup.disk.fill_up_to(0);
-            while world.events.deleted.load(SeqCst) == 0 {
+            while world.events.compactor().blocks_cleaned_total.get() == 0 {
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
         };
         merging.run(fills_and_empties).await;
-        assert_eq!(world.events.compacted.load(SeqCst), 0);
+        assert_eq!(world.events.compactor().compactor_compactions_total.get(), 0);
     });
 }
 

@@ -1,7 +1,6 @@
 //! Tests the compaction of one large tenant.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
 use flamestore_compactor::CompactorConfig;
@@ -73,7 +72,7 @@ fn two_compactors_share_the_jobs_of_one_tenant() {
         let other = compactor(&world.dir, &world.bucket, &world.clock, &events, &world.setup, engine, Some("other"));
         // Both run in one task, so each takes a lease while the other waits for its first merge.
         futures::try_join!(world.compactor().compact_all(), other.compact_all()).unwrap();
-        let jobs = [&world.events, &events].map(|events| events.compactions_started.load(SeqCst));
+        let jobs = [&world.events, &events].map(|events| events.compactor().group_compaction_runs_started_total.get());
         assert!(jobs[0] > 0 && jobs[1] > 0 && jobs[0] + jobs[1] == HOURS, "{jobs:?}");
         assert_eq!(world.answers().await, before);
     });

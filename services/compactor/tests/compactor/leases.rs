@@ -52,8 +52,12 @@ fn two_compactors_do_each_job_only_once() {
             let elsewhere = another(&world, &world.bucket, &world.clock, "elsewhere");
             let (one, other) = futures::join!(world.compactor().compact_all(), elsewhere.compact_all());
             assert!(one.is_ok() && other.is_ok(), "round {round}: {one:?} {other:?}");
-            assert_eq!(world.events.compactions_started.load(SeqCst), JOBS, "round {round}: no work is done twice");
-            conflicts += world.events.lease_conflicts.load(SeqCst);
+            assert_eq!(
+                world.events.compactor().group_compaction_runs_started_total.get(),
+                JOBS,
+                "round {round}: no work is done twice"
+            );
+            conflicts += world.events.of_tenants(|metrics| &metrics.lease_conflicts_total);
             assert_eq!(world.answers().await, before);
             assert_compacted(&world).await;
         }
@@ -75,16 +79,20 @@ fn a_job_of_a_crashed_compactor_is_taken_over_after_its_lease_expires() {
         let elsewhere = another(&world, &dying, &world.clock, "elsewhere");
         elsewhere.compact_all().await.unwrap_err();
         drop(elsewhere);
-        assert_eq!((world.events.compactions_started.load(SeqCst), leases(&world).await), (2, 2));
+        assert_eq!((world.events.compactor().group_compaction_runs_started_total.get(), leases(&world).await), (2, 2));
 
         world.compactor().compact_all().await.unwrap();
-        assert_eq!(world.events.compactions_started.load(SeqCst), 2, "the lease is still valid");
+        assert_eq!(world.events.compactor().group_compaction_runs_started_total.get(), 2, "the lease is still valid");
         world.clock.advance(LEASE_FOR);
         world.compactor().compact_all().await.unwrap();
-        assert_eq!(world.events.compactions_started.load(SeqCst), 2, "the clock of the owner may be behind");
+        assert_eq!(
+            world.events.compactor().group_compaction_runs_started_total.get(),
+            2,
+            "the clock of the owner may be behind"
+        );
         world.clock.advance(SKEW + Duration::from_secs(1));
         world.compactor().compact_all().await.unwrap();
-        assert_eq!(world.events.compactions_started.load(SeqCst), 4);
+        assert_eq!(world.events.compactor().group_compaction_runs_started_total.get(), 4);
         assert_compacted(&world).await;
         assert_eq!(leases(&world).await, 4, "each job has a second term");
 
@@ -108,7 +116,7 @@ fn a_restarted_process_keeps_its_leases() {
         }
         assert!(live(&world, 0).await.len() + live(&world, 1).await.len() > 2, "the job was interrupted");
         world.compactor().compact_all().await.unwrap();
-        assert_eq!(world.events.lease_conflicts.load(SeqCst), 0);
+        assert_eq!(world.events.of_tenants(|metrics| &metrics.lease_conflicts_total), 0);
         assert_compacted(&world).await;
     });
 }
@@ -134,7 +142,7 @@ fn a_wrong_clock_only_causes_duplicate_work() {
                 elsewhere.compact_all().await.unwrap_err();
                 world.compactor().compact_all().await.unwrap();
                 assert_eq!(
-                    world.events.compactions_started.load(SeqCst),
+                    world.events.compactor().group_compaction_runs_started_total.get(),
                     2,
                     "a lease from a fast clock is valid for the normal duration"
                 );
@@ -146,7 +154,7 @@ fn a_wrong_clock_only_causes_duplicate_work() {
             }
             assert_eq!(leases(&world).await, 2);
             world.compactor().compact_all().await.unwrap();
-            assert_eq!(world.events.compactions_started.load(SeqCst), 4, "{ahead}");
+            assert_eq!(world.events.compactor().group_compaction_runs_started_total.get(), 4, "{ahead}");
             assert_eq!(world.answers().await, before);
             assert_compacted(&world).await;
         }
@@ -169,7 +177,7 @@ fn compaction_works_without_leases() {
                 another(&world, &bucket, &world.clock, name).compact_all().await.unwrap();
             }
             assert_compacted(&world).await;
-            let failed = world.events.leases_failed.load(SeqCst);
+            let failed = world.events.of_tenants(|metrics| &metrics.lease_failures_total);
             let lies = matches!(verdict, Verdict::StaleList | Verdict::FlipBit);
             assert_eq!(failed > 0, !lies, "{verdict:?}: {failed}");
         }

@@ -1,7 +1,6 @@
 //! Tests that blocks with missing objects are reported, are marked as lost after several cleanups, and can be restored.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
 use flamestore_admin::receipt::DeletionState;
@@ -275,7 +274,7 @@ fn a_damaged_block_is_released_after_its_files_were_replaced() {
         world.compactor().compact_all().await.unwrap();
         assert!(live(&world, 0).await.iter().all(|b| b.ulid != block.ulid), "the repaired block is compacted");
         world.check("repaired").await;
-        assert!(world.events.compacted.load(SeqCst) > 2);
+        assert!(world.events.compactor().compactor_compactions_total.get() > 2);
         world.crash().await;
         world.check("repaired, after a restart").await;
     });

@@ -131,7 +131,7 @@ fn copies_of_a_retry_are_merged_on_request_although_their_times_and_days_differ(
         }
         let mut blocks: Vec<_> = live(&world, 0).await.iter().map(|meta| (meta.level, meta.stats.profiles)).collect();
         blocks.sort_unstable();
-        assert_eq!((blocks, world.events.compacted.load(SeqCst)), (vec![(0, 1), (1, 2)], 1));
+        assert_eq!((blocks, world.events.compactor().compactor_compactions_total.get()), (vec![(0, 1), (1, 2)], 1));
     });
 }
 

@@ -258,70 +258,38 @@ fn answers_are_correct_after_any_order_of_steps_and_faults() {
         }
     });
     let count = |counter: &AtomicU64| counter.load(SeqCst);
-    println!(
-        "{} seeds: {} checks, {} compactions, {} failed, {} faults, {} crashes ({} with a log), {} blocks too old, {} deleted",
-        seeds.len(),
-        count(&events.checks),
-        count(&events.compacted),
-        count(&events.compactions_failed),
-        count(&events.faults),
-        count(&events.crashes),
-        count(&events.restarts_with_log),
-        count(&events.marked_old),
-        count(&events.deleted),
-    );
-    println!(
-        "{} snapshots damaged, {} indexes rebuilt from the blocks",
-        count(&events.damaged),
-        count(&events.rebuilt),
-    );
-    println!(
-        "{} blocks lost objects, {} of them were marked as lost and restored",
-        count(&events.missing_objects),
-        count(&events.given_up),
-    );
-    println!(
-        "in storms: {} starts, {} calls failed before and {} after their effect, {} throttled, {} delayed, {} half reads, \
-         {} flipped bits, {} listings out of date",
-        count(&events.starts_with_faults),
-        count(&events.failed_before),
-        count(&events.failed_after),
-        count(&events.throttled),
-        count(&events.delayed),
-        count(&events.partial_reads),
-        count(&events.flipped_bits),
-        count(&events.stale_lists),
-    );
     let mut corrupt = events.corrupt.lock().clone();
     // Missing objects are reported too, so ignore them.
     corrupt.retain(|fault| !fault.contains("/index/") && !fault.contains("not there"));
     assert_eq!(corrupt, Vec::<String>::new(), "no other object in the bucket is damaged");
     if one.is_none() {
-        for (what, counter) in [
-            ("compactions", &events.compacted),
-            ("failed compactions", &events.compactions_failed),
-            ("faults", &events.faults),
-            ("crashes", &events.crashes),
-            ("restarts with a log", &events.restarts_with_log),
-            ("blocks past retention", &events.marked_old),
-            ("deleted blocks", &events.deleted),
-            ("deletions on request", &events.deletions),
-            ("damaged snapshots", &events.damaged),
-            ("blocks that lost objects", &events.missing_objects),
-            ("blocks marked as lost", &events.given_up),
-            ("uses of the bucket by another process", &events.other_processes),
-            ("indexes rebuilt from the blocks", &events.rebuilt),
-            ("roll-ups", &events.rolled_up),
-            ("starts with injected faults", &events.starts_with_faults),
-            ("calls that failed before their effect", &events.failed_before),
-            ("lost responses", &events.failed_after),
-            ("calls that were throttled", &events.throttled),
-            ("delayed calls", &events.delayed),
-            ("truncated reads", &events.partial_reads),
-            ("flipped bits", &events.flipped_bits),
-            ("outdated listings", &events.stale_lists),
+        for (what, count) in [
+            ("checks", count(&events.checks)),
+            ("compactions", events.compactor().compactor_compactions_total.get()),
+            ("failed compactions", events.compactor().group_compactions_failures_total.get()),
+            ("faults", count(&events.faults)),
+            ("crashes", count(&events.crashes)),
+            ("restarts with a log", count(&events.restarts_with_log)),
+            ("blocks past retention", events.compactor().blocks_marked_for_deletion_total.with(["retention"]).get()),
+            ("deleted blocks", events.compactor().blocks_cleaned_total.get()),
+            ("deletions on request", count(&events.deletions)),
+            ("damaged snapshots", count(&events.damaged)),
+            ("blocks that lost objects", count(&events.missing_objects)),
+            ("blocks marked as lost", count(&events.given_up)),
+            ("uses of the bucket by another process", count(&events.other_processes)),
+            ("indexes rebuilt from the blocks", count(&events.rebuilt)),
+            ("roll-ups", count(&events.rolled_up)),
+            ("starts with injected faults", count(&events.starts_with_faults)),
+            ("calls that failed before their effect", count(&events.failed_before)),
+            ("lost responses", count(&events.failed_after)),
+            ("calls that were throttled", count(&events.throttled)),
+            ("delayed calls", count(&events.delayed)),
+            ("truncated reads", count(&events.partial_reads)),
+            ("flipped bits", count(&events.flipped_bits)),
+            ("outdated listings", count(&events.stale_lists)),
         ] {
-            assert!(count(counter) >= SEEDS / 10, "too few {what}: {}", count(counter));
+            println!("{count} {what}");
+            assert!(count >= SEEDS / 10, "too few {what}: {count}");
         }
     }
 }

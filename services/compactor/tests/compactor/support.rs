@@ -6,14 +6,12 @@ use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering::SeqCst};
 use std::time::Duration;
 
 use flamestore_admin::{Admin, AdminConfig, AdminObserver, AdminParts};
-use flamestore_block::{BlockCache, Meta};
+use flamestore_block::BlockCache;
 use flamestore_clock::{Clock, ManualClock, Rng, SeededRng};
 use flamestore_compaction::PlanConfig;
-use flamestore_compactor::lease::LeaseObserver;
-use flamestore_compactor::{Compactor, CompactorConfig, CompactorObserver, CompactorParts};
+use flamestore_compactor::{Compactor, CompactorConfig, CompactorMetrics, CompactorParts};
 use flamestore_contract::{Ingester, PushedProfile, Reader};
 use flamestore_engine::{Engine, EngineConfig};
-use flamestore_index::Why;
 use flamestore_limits::{Limits, Overrides};
 use flamestore_model::{
     Annotation, Fault, LabelQuery, Labels, LabelsWanted, ProfileId, ProfileType, Select, StoredSeries, TenantId,
@@ -23,6 +21,8 @@ use flamestore_objstore::{Bucket, BucketOperation, Faulty, Verdict};
 use flamestore_pprof::NormalizeOptions;
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
 use flamestore_scan::{ReadConfig, ReadContext};
+use flamestore_telemetry::metrics::{By, Counter};
+use flamestore_telemetry::{Metrics, Traces};
 use futures::{FutureExt, TryStreamExt};
 use parking_lot::Mutex;
 
@@ -38,13 +38,7 @@ pub(crate) const RETENTION_NANOS: i64 = 24 * HOUR;
 /// Counts of events over all seeds, to check that the simulation covers them.
 #[derive(Default)]
 pub(crate) struct EventCounts {
-    pub(crate) compacted: AtomicU64,
-    pub(crate) compactions_failed: AtomicU64,
-    pub(crate) marked_old: AtomicU64,
-    pub(crate) deleted: AtomicU64,
-    pub(crate) compactions_started: AtomicU64,
-    pub(crate) lease_conflicts: AtomicU64,
-    pub(crate) leases_failed: AtomicU64,
+    metrics: Arc<Metrics>,
     /// Number of bucket outages.
     pub(crate) faults: AtomicU64,
     /// Injected faults, by kind.
@@ -70,40 +64,20 @@ pub(crate) struct EventCounts {
     pub(crate) other_processes: AtomicU64,
     /// Number of indexes that were rebuilt from the blocks.
     pub(crate) rebuilt: AtomicU64,
+    /// Number of uploaded roll-ups of an hour.
     pub(crate) rolled_up: AtomicU64,
     pub(crate) checks: AtomicU64,
     pub(crate) corrupt: Mutex<Vec<String>>,
 }
 
-impl CompactorObserver for EventCounts {
-    fn compaction_started(&self) {
-        self.compactions_started.fetch_add(1, SeqCst);
+impl EventCounts {
+    pub(crate) fn compactor(&self) -> Arc<CompactorMetrics> {
+        self.metrics.get()
     }
-    fn compacted(&self, _: &TenantId, made: &Meta, _: Duration) {
-        self.compacted.fetch_add(1, SeqCst);
-        let rolled_up = made.files.iter().any(|f| f.path.starts_with("rollup_1h"));
-        self.rolled_up.fetch_add(u64::from(rolled_up), SeqCst);
-    }
-    fn compaction_failed(&self, _: &TenantId, _: &Fault) {
-        self.compactions_failed.fetch_add(1, SeqCst);
-    }
-    fn marked(&self, _: &TenantId, why: Why) {
-        self.marked_old.fetch_add(u64::from(why == Why::Retention), SeqCst);
-    }
-    fn deleted(&self, _: &TenantId) {
-        self.deleted.fetch_add(1, SeqCst);
-    }
-}
 
-impl LeaseObserver for EventCounts {
-    fn lease_conflict(&self, _: &TenantId) {
-        self.lease_conflicts.fetch_add(1, SeqCst);
-    }
-    fn lease_failed(&self, _: &TenantId, _: &Fault) {
-        self.leases_failed.fetch_add(1, SeqCst);
-    }
-    fn lease_damaged(&self, tenant: &TenantId, fault: &Fault) {
-        self.corrupt(tenant, fault);
+    /// The sum of a counter over the tenants of a test.
+    pub(crate) fn of_tenants(&self, counter: fn(&CompactorMetrics) -> &By<Counter, 1>) -> u64 {
+        (0..4).map(|n| counter(&self.compactor()).with([tenant_of(n).as_str()]).get()).sum()
     }
 }
 
@@ -230,8 +204,10 @@ impl World {
                 verdict
             }
         };
-        let (fault_injector, disk) = (injector.clone(), setup.disk.clone());
-        let rule = move |op: BucketOperation, path: &_| {
+        let (fault_injector, disk, counts) = (injector.clone(), setup.disk.clone(), events.clone());
+        let rule = move |op: BucketOperation, path: &object_store::path::Path| {
+            let is_upload = matches!(op, BucketOperation::Put | BucketOperation::PutCreate);
+            counts.rolled_up.fetch_add(u64::from(is_upload && path.as_ref().contains("/rollup_1h")), SeqCst);
             let verdict = match verdict(op) {
                 Verdict::Pass => disk.verdict(op, path),
                 verdict => verdict,
@@ -614,7 +590,8 @@ pub(crate) fn compactor(
             name,
             memory: flamestore_memory::Budget::unlimited(),
             disk: setup.disk.clone(),
-            observer: events.clone(),
+            metrics: events.metrics.clone(),
+            traces: Traces::off(),
         },
     )
 }

@@ -14,8 +14,6 @@ use flamestore_admin::{Admin, AdminConfig, AdminObserver, AdminParts};
 use flamestore_block::BlockCache;
 use flamestore_clock::{Clock, ManualClock, Rng, SeededRng};
 use flamestore_compaction::PlanConfig;
-use flamestore_compactor::CompactorObserver;
-use flamestore_compactor::lease::LeaseObserver;
 use flamestore_compactor::{Compactor, CompactorConfig, CompactorParts, FileSystem};
 use flamestore_contract::{Ingester, PushedProfile, Reader};
 use flamestore_engine::{Engine, EngineConfig};
@@ -75,8 +73,6 @@ struct World {
 struct Silent;
 
 impl AdminObserver for Silent {}
-impl CompactorObserver for Silent {}
-impl LeaseObserver for Silent {}
 
 impl World {
     async fn start(dir: &Path) -> World {
@@ -156,7 +152,8 @@ impl World {
             name,
             memory: flamestore_memory::Budget::unlimited(),
             disk: Arc::new(FileSystem),
-            observer: Arc::new(Silent),
+            metrics: Arc::default(),
+            traces: flamestore_telemetry::Traces::off(),
         };
         let compactor = Compactor::new(config, admin, parts);
         let tenant = TenantId::parse("anonymous").unwrap();

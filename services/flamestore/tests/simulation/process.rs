@@ -63,12 +63,14 @@ impl Process {
         let (machine, grpc) = (Machine::new(world, run), SocketAddr::from(([127, 0, 0, pod.host], 9095)));
         let gossip = world.gossip.node_with_clock(machine.clock.clone());
         let bucket = machine.bucket();
+        let mut shared = http::Extensions::new();
+        shared.insert::<Arc<dyn flamestore_wal::LogDisk>>(machine.clone());
         let host = Host {
             clock: machine.clock.clone(),
             rng: Arc::new(SeededRng::new(world.seed << 20 | run)),
             open_bucket: Box::new(move |_| Ok(bucket.clone())),
             network: Arc::new(Wire(machine.clone())),
-            disk: machine.clone(),
+            shared,
             gossip: (pod.target != SINGLE).then(|| gossip.clone() as _),
             traces: Traces::off(),
             grpc,

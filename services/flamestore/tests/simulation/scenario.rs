@@ -401,7 +401,7 @@ impl Scenario {
         self.pods
             .iter()
             .flat_map(|(_, process)| process)
-            .map(|process| process.context.metrics.wal.lost_total.get())
+            .map(|process| process.context.metrics.get::<flamestore_server::LossMetrics>().lost_total.get())
             .sum()
     }
 

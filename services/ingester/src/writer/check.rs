@@ -8,6 +8,7 @@ use flamestore_index::store::{Latest, Stamp};
 use flamestore_index::writers::{CHECK_INTERVAL, MAX_CHECK_INTERVAL};
 use flamestore_model::{Fault, TenantId};
 use flamestore_recovery::restore_bucket_id;
+use flamestore_server::LossMetrics;
 use parking_lot::Mutex;
 
 use super::{IndexWriter, LIST_INTERVAL, for_each};
@@ -106,7 +107,7 @@ impl IndexWriter {
         let list = async |tenant: TenantId| {
             self.list(&tenant).await?;
             if std::mem::take(&mut self.registration(&tenant).edit.lock().await.has_gone_back) {
-                self.context.metrics.wal.lost_total.inc();
+                self.context.metrics.get::<LossMetrics>().lost_total.inc();
                 tracing::error!(
                     %tenant,
                     "the index has gone back under this ingester, because the bucket was restored or emptied: the profiles of the \

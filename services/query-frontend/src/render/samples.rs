@@ -16,7 +16,7 @@ use flamestore_model::{Fault, FaultId, Kind};
 use futures::{StreamExt, stream};
 use tokio::sync::mpsc;
 
-use crate::frontend::{Frontend, max_exports};
+use crate::frontend::{Frontend, FrontendMetrics, max_exports};
 
 /// Rows are sent after this time even if their batch is not full, so that clients and proxies see progress.
 const MAX_BATCH_AGE: Duration = Duration::from_secs(1);
@@ -57,7 +57,7 @@ impl Frontend {
             sender: sender.clone(),
             sent_nanos: self.context.clock.monotonic_nanos(),
         };
-        let partial_responses = self.context.metrics.query.partial_responses_total.clone();
+        let partial_responses = self.context.metrics.get::<FrontendMetrics>().partial_responses_total.clone();
         tokio::spawn(async move {
             let ended = tokio::select! {
                 () = sender.closed() => return,

@@ -4,14 +4,15 @@
 //! so a run must be idempotent.
 
 use std::collections::BTreeSet;
-use std::panic::AssertUnwindSafe;
 use std::time::Duration;
 
 use flamestore_model::{Fault, TenantId};
 use flamestore_ring::{Ring, Role};
 use flamestore_server::Context;
-use futures::FutureExt;
-use tokio::time::{MissedTickBehavior, interval};
+use flamestore_tasks::{Periodic, catching_panic};
+use parking_lot::Mutex;
+
+use crate::metrics::RegressionMetrics;
 
 pub(crate) trait TenantJob: Sync {
     /// Names the job in logs and metrics, and is a part of its keys on the ring.
@@ -27,27 +28,22 @@ pub(crate) trait TenantJob: Sync {
 
 /// Runs rounds until the future is dropped. The first one starts after one interval. Tenants take turns.
 pub(crate) async fn run<J: TenantJob>(context: &Context, job: &J) {
-    let metrics = &context.metrics.regressions;
+    let metrics = &context.metrics.get::<RegressionMetrics>();
     let [succeeded, failed] = ["success", "failure"].map(|result| metrics.job_runs_total.with([J::NAME, result]));
-    let mut ticks = interval(job.interval());
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    ticks.tick().await;
-    let mut known = BTreeSet::new();
-    loop {
-        ticks.tick().await;
+    let known = Mutex::new(BTreeSet::new());
+    let round = || async {
         let started = context.clock.monotonic_nanos();
         match tenants(context).await {
-            Ok(found) => known = found,
+            Ok(found) => *known.lock() = found,
             Err(fault) => {
                 failed.inc();
                 tracing::warn!(task = J::NAME, %fault, "cannot list the tenants; the last list stays in use");
             }
         }
-        let owned = owned_by(&context.me().id, &context.cluster.ring(Role::QueryFrontend), J::NAME, &known);
+        let owned = owned_by(&context.me().id, &context.cluster.ring(Role::QueryFrontend), J::NAME, &known.lock());
         job.keep_only(&owned);
         for tenant in &owned {
-            let result = AssertUnwindSafe(job.run(tenant)).catch_unwind().await;
-            match result.unwrap_or_else(|_| Err(Fault::internal("a task panicked: this is a bug, see the log"))) {
+            match catching_panic(job.run(tenant)).await {
                 Ok(()) => succeeded.inc(),
                 Err(fault) => {
                     tracing::warn!(task = J::NAME, %tenant, %fault, "an evaluation failed; the next one will retry");
@@ -57,7 +53,8 @@ pub(crate) async fn run<J: TenantJob>(context: &Context, job: &J) {
         }
         metrics.job_round_seconds.with([J::NAME]).set(context.clock.since(started).as_secs_f64());
         metrics.job_last_round.with([J::NAME]).set(context.clock.now_millis() / 1000);
-    }
+    };
+    Periodic::every(job.interval()).after(job.interval()).run(round).await;
 }
 
 /// In a cluster, an ingester writes the index of a tenant before it acknowledges the first profile. A standalone process

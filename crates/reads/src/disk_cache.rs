@@ -1,21 +1,21 @@
 //! Removes deleted blocks from the disk cache, so that a deletion leaves no bytes in it.
 
 use flamestore_model::{Fault, TenantId};
+use flamestore_objstore::DiskCache;
+use flamestore_server::Context;
+use flamestore_tasks::Periodic;
 use futures::{StreamExt, TryStreamExt};
-
-use crate::context::Context;
 
 /// Number of tenants whose blocks are listed concurrently.
 const PARALLEL_TENANTS: usize = 16;
 
-pub(crate) async fn run(context: &Context) {
-    let Some(cache) = context.disk_cache.get() else { return std::future::pending().await };
-    loop {
+pub(crate) async fn clean_periodically(context: &Context, cache: &DiskCache) {
+    let clean = || async {
         if let Err(fault) = cache.retain_folders(block_folders(context)).await {
             tracing::warn!(%fault, "cannot remove deleted blocks from the disk cache; will retry");
         }
-        tokio::time::sleep(context.config.compactor.cleanup_interval).await;
-    }
+    };
+    Periodic::pausing(context.config.compactor.cleanup_interval).run(clean).await;
 }
 
 async fn block_folders(context: &Context) -> Result<Vec<String>, Fault> {
