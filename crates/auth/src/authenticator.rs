@@ -3,37 +3,25 @@
 use std::collections::HashMap;
 use std::fmt;
 use std::net::IpAddr;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use flamestore_clock::Clock;
 use parking_lot::Mutex;
 
 use crate::credentials::{Credential, Credentials};
 use crate::error::CredentialsError;
 use crate::jwt::{Jwt, invalid};
-use crate::key_cache::FetchKeys;
 use crate::passwords::{Attempt, Passwords};
 use crate::presented::{Authorization, Presented};
 use crate::principal::{AuthMethod, Principal};
 use crate::refusal::{AuthRefusal, RefusalReason};
 use crate::secret::{MAX_TOKEN_BYTES, Secret, Verifier, sha256};
 use crate::session::SealedCookie;
+use crate::settings::AuthSettings;
 
 /// A secret is revoked if its file is empty or absent for this long. A file that is being replaced is so for a moment.
 pub const REVOKE_AFTER: Duration = Duration::from_secs(5);
-
-pub struct AuthSettings {
-    /// The credentials file.
-    pub file: PathBuf,
-    /// A further key for session cookies. Sessions work across processes and restarts without it.
-    pub session_key_file: Option<PathBuf>,
-    pub multitenancy: bool,
-    pub clock: Arc<dyn Clock>,
-    pub fetch: FetchKeys,
-}
 
 /// Checks requests against the last valid content of the credentials file.
 pub struct Authenticator {

@@ -3,18 +3,16 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-use flamestore_model::TenantId;
 use flamestore_model::tenant::MAX_TENANT_BYTES;
 
-use crate::authenticator::AuthSettings;
-use crate::document::{self, CredentialEntry, Document, line_of};
+use crate::document::{self, CredentialEntry, Document, line_of, permission};
 use crate::error::{CredentialsError, fail};
 use crate::files::{Files, decode_text};
 use crate::issuer::Issuer;
-use crate::principal::{AuthMethod, Permission, Principal, TenantScope};
-use crate::role::AccessRole;
+use crate::principal::{AuthMethod, Permission, Principal};
 use crate::secret::{Secret, Sha256, Verifier};
 use crate::session::Sessions;
+use crate::settings::AuthSettings;
 
 const ANONYMOUS: &str = "anonymous";
 
@@ -182,37 +180,4 @@ fn certificate_name(written: &str) -> Result<String, CredentialsError> {
     } else {
         fail("`certificates` must have DNS names or URIs from the subject alternative names of certificates")
     }
-}
-
-/// Checks the keys `roles`, `tenants` and `all_tenants` of an entry.
-pub(crate) fn permission(
-    roles: &[String],
-    tenants: Option<&[String]>,
-    all_tenants: Option<bool>,
-    multitenancy: bool,
-) -> Result<Permission, CredentialsError> {
-    let roles = roles.iter().map(|role| role.parse()).collect::<Result<Vec<AccessRole>, _>>()?;
-    if roles.is_empty() {
-        return fail("`roles` is empty");
-    }
-    let listed: Result<Vec<_>, _> = tenants.unwrap_or_default().iter().map(|tenant| TenantId::parse(tenant)).collect();
-    let Ok(listed) = listed else {
-        return fail(format!("each of `tenants` must have 1 to {MAX_TENANT_BYTES} letters, digits or !-_.*'()"));
-    };
-    let tenants = match (all_tenants.unwrap_or(false), listed.is_empty()) {
-        (true, true) => TenantScope::All,
-        (true, false) => return fail("`tenants` and `all_tenants` exclude each other"),
-        (false, _) if !multitenancy && listed.iter().all(|t| *t == TenantId::anonymous()) => TenantScope::All,
-        (false, _) if !multitenancy => {
-            return fail(
-                "`tenants` would restrict nothing, because all data has one tenant: remove it, or set \
-                 multitenancy_enabled",
-            );
-        }
-        (false, true) if roles.iter().any(|role| role.has_tenants()) => {
-            return fail("multi-tenancy is enabled, so it needs `tenants` or `all_tenants: true`");
-        }
-        (false, _) => TenantScope::only(listed),
-    };
-    Ok(Permission { roles, tenants })
 }

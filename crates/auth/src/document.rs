@@ -1,10 +1,14 @@
 //! The syntax of the credentials file.
 
+use flamestore_model::TenantId;
+use flamestore_model::tenant::MAX_TENANT_BYTES;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_saphyr::{Error, Spanned};
 
-use crate::error::{CredentialsError, quoted_word};
+use crate::error::{CredentialsError, fail, quoted_word};
+use crate::principal::{Permission, TenantScope};
+use crate::role::AccessRole;
 
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -106,4 +110,37 @@ fn describe(error: &Error) -> String {
         Error::Budget { .. } => "the YAML is too large or too deeply nested".into(),
         _ => "invalid YAML: check indentation, brackets and quotes".into(),
     }
+}
+
+/// Checks the keys `roles`, `tenants` and `all_tenants` of an entry.
+pub(crate) fn permission(
+    roles: &[String],
+    tenants: Option<&[String]>,
+    all_tenants: Option<bool>,
+    multitenancy: bool,
+) -> Result<Permission, CredentialsError> {
+    let roles = roles.iter().map(|role| role.parse()).collect::<Result<Vec<AccessRole>, _>>()?;
+    if roles.is_empty() {
+        return fail("`roles` is empty");
+    }
+    let listed: Result<Vec<_>, _> = tenants.unwrap_or_default().iter().map(|tenant| TenantId::parse(tenant)).collect();
+    let Ok(listed) = listed else {
+        return fail(format!("each of `tenants` must have 1 to {MAX_TENANT_BYTES} letters, digits or !-_.*'()"));
+    };
+    let tenants = match (all_tenants.unwrap_or(false), listed.is_empty()) {
+        (true, true) => TenantScope::All,
+        (true, false) => return fail("`tenants` and `all_tenants` exclude each other"),
+        (false, _) if !multitenancy && listed.iter().all(|t| *t == TenantId::anonymous()) => TenantScope::All,
+        (false, _) if !multitenancy => {
+            return fail(
+                "`tenants` would restrict nothing, because all data has one tenant: remove it, or set \
+                 multitenancy_enabled",
+            );
+        }
+        (false, true) if roles.iter().any(|role| role.has_tenants()) => {
+            return fail("multi-tenancy is enabled, so it needs `tenants` or `all_tenants: true`");
+        }
+        (false, _) => TenantScope::only(listed),
+    };
+    Ok(Permission { roles, tenants })
 }

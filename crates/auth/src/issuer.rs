@@ -5,9 +5,7 @@ use std::sync::Arc;
 
 use http::Uri;
 
-use crate::authenticator::AuthSettings;
-use crate::credentials::permission;
-use crate::document::{GrantEntry, IssuerEntry, line_of};
+use crate::document::{GrantEntry, IssuerEntry, line_of, permission};
 use crate::error::{CredentialsError, fail};
 use crate::files::Files;
 use crate::jwk::{KeySet, Signed};
@@ -15,6 +13,7 @@ use crate::jwt::{Jwt, invalid};
 use crate::key_cache::KeyCache;
 use crate::principal::{AuthMethod, Permission, Principal};
 use crate::refusal::{AuthRefusal, RefusalReason};
+use crate::settings::AuthSettings;
 
 pub(crate) struct Issuer {
     /// The value of `iss`.

@@ -5,8 +5,8 @@ use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use crate::jwk::Scheme;
 use crate::refusal::{AuthRefusal, RefusalReason};
+use crate::scheme::Scheme;
 
 const MAX_JWT_BYTES: usize = 64 << 10;
 const MAX_SUBJECT_CHARS: usize = 255;

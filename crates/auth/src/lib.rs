@@ -19,10 +19,12 @@ mod presented;
 mod principal;
 mod refusal;
 mod role;
+mod scheme;
 mod secret;
 mod session;
+mod settings;
 
-pub use authenticator::{AuthSettings, Authenticator, REVOKE_AFTER};
+pub use authenticator::{Authenticator, REVOKE_AFTER};
 pub use edit::{NewCredential, NewSecret};
 pub use error::CredentialsError;
 pub use files::decode_text;
@@ -33,3 +35,4 @@ pub use refusal::{AuthRefusal, RefusalReason};
 pub use role::AccessRole;
 pub use secret::{new_token, parse_expiry, token_sha256};
 pub use session::SESSION_LIFETIME;
+pub use settings::AuthSettings;

@@ -19,6 +19,7 @@ mod naming;
 mod object;
 mod pages;
 mod pick;
+mod pieces;
 mod rollup;
 mod sampled;
 mod samples;
@@ -55,7 +56,8 @@ pub use verify::{BlockDamage, CHUNK_BYTES, MAX_PARALLEL_CHUNKS};
 
 use crate::meta::{DatasetMeta, Meta};
 use batches::{Keeps, batches, read_all};
-use pick::{Detail, Matching};
+use pick::Detail;
+use pieces::Matching;
 use symbols::StackNames;
 
 /// Loads something for each dataset of a batch.

@@ -8,7 +8,7 @@ use futures::{FutureExt, StreamExt, TryStreamExt};
 use crate::layout::{Resolution, Table};
 use crate::read::Block;
 use crate::read::cache::{CachedItem, Entry, Key};
-use crate::read::pick::Matching;
+use crate::read::pieces::Matching;
 
 /// Maximum number of rows of samples or symbols in a batch. Larger datasets are read alone.
 const BATCH_ROWS: u64 = 1 << 20;

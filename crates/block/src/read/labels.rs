@@ -5,7 +5,8 @@ use flamestore_model::{Fault, Filter, Label, LabelQuery, LabelSet, LabelsWanted,
 
 use crate::meta::DatasetMeta;
 use crate::read::batches::{Keeps, MAX_PARALLEL_BATCHES};
-use crate::read::pick::{Detail, Matching};
+use crate::read::pick::Detail;
+use crate::read::pieces::Matching;
 use crate::read::{Block, hidden};
 
 impl Block {

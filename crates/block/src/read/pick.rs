@@ -2,7 +2,6 @@
 
 use std::collections::VecDeque;
 use std::ops::Range;
-use std::sync::Arc;
 
 use flamestore_model::{Annotation, Fault, Filter, ProfileId, TimeRange};
 use flamestore_tasks::try_blocking;
@@ -12,8 +11,8 @@ use parquet::data_type::FixedLenByteArray;
 use crate::layout::Table;
 use crate::read::batches::{ROWS_PER_PROFILE, batches, read_all};
 use crate::read::object::united;
-use crate::read::rollup::joined;
-use crate::read::series::{SeriesRow, SeriesRows};
+use crate::read::pieces::{Matching, Piece, joined};
+use crate::read::series::SeriesRow;
 use crate::read::{Block, annotations, hidden};
 use crate::refusal::corrupt;
 
@@ -56,34 +55,11 @@ pub(crate) struct PickedProfile {
     pub(crate) annotations: Vec<Annotation>,
 }
 
-/// Consecutive profiles of one series, and their samples.
-#[derive(Debug, Clone)]
-pub(crate) struct Piece {
-    /// Index of the series in the series rows of the dataset.
-    pub(crate) row: usize,
-    pub(crate) profiles: Range<u64>,
-    pub(crate) samples: Range<u64>,
-}
-
 /// A piece of one query.
 struct Wanted {
     piece: Piece,
     /// The time ranges of its deleted profiles if each profile must be checked. `None` if all profiles match.
     deleted: Option<Vec<TimeRange>>,
-}
-
-/// The series of a dataset that may have matching profiles.
-pub(crate) struct Matching {
-    pub(crate) dataset: usize,
-    pub(crate) rows: Arc<SeriesRows>,
-    /// The profiles that are left to be read, in the order of their rows.
-    pub(crate) pieces: Vec<Piece>,
-}
-
-impl Matching {
-    pub(crate) fn profile_rows(&self) -> u64 {
-        self.pieces.iter().map(|piece| piece.profiles.end - piece.profiles.start).sum()
-    }
 }
 
 /// The series that one query selects in the datasets of a batch.

@@ -14,7 +14,7 @@ use crate::meta::DatasetRows;
 use crate::read::batches::contents;
 use crate::read::cache::{CachedItem, Entry};
 use crate::read::columns::Checked;
-use crate::read::pick::{Matching, Piece};
+use crate::read::pieces::{Matching, Piece, joined};
 use crate::read::series::SeriesRow;
 use crate::read::{Block, hidden};
 use crate::refusal::corrupt;
@@ -202,18 +202,6 @@ fn split(
         rest.samples.start = bucket.samples.end;
     }
     left.extend(Some(rest).filter(|piece| !piece.profiles.is_empty()));
-}
-
-/// Merges adjacent ranges. The input must be sorted.
-pub(crate) fn joined(ranges: impl IntoIterator<Item = Range<u64>>) -> Vec<Range<u64>> {
-    let mut out: Vec<Range<u64>> = Vec::new();
-    for range in ranges {
-        match out.last_mut() {
-            Some(last) if last.end == range.start => last.end = range.end,
-            _ => out.push(range),
-        }
-    }
-    out
 }
 
 const PATHS: [&str; 8] = [

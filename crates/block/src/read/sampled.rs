@@ -10,7 +10,8 @@ use futures::FutureExt;
 use crate::layout::Table;
 use crate::read::Block;
 use crate::read::batches::batches_of;
-use crate::read::pick::{Detail, Matching};
+use crate::read::pick::Detail;
+use crate::read::pieces::Matching;
 use crate::read::samples::{Ids, SampleBatch};
 use crate::refusal::corrupt;
 

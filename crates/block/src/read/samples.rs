@@ -9,7 +9,7 @@ use parquet::data_type::{FixedLenByteArray, FixedLenByteArrayType, Int32Type, In
 use crate::layout::Table;
 use crate::read::Block;
 use crate::read::columns::{Checked, Cursor, Decoded};
-use crate::read::rollup::joined;
+use crate::read::pieces::joined;
 use crate::refusal::corrupt;
 
 /// Number of rows that are fetched at once and kept compressed in memory.

@@ -15,7 +15,7 @@ use crate::layout::{SummaryTable, Table};
 use crate::meta::Meta;
 use crate::read::cache::{CachedItem, Entry, Key};
 use crate::read::columns::{Checked, Columns};
-use crate::read::rollup::joined;
+use crate::read::pieces::joined;
 use crate::read::{Block, BlockCache};
 use crate::refusal::corrupt;
 use crate::summary::{SummaryInfo, SummaryMeta, summary_folder};

@@ -13,8 +13,9 @@ use futures::FutureExt;
 use crate::layout::Table;
 use crate::read::Block;
 use crate::read::batches::{batches, read_all};
-use crate::read::pick::{Detail, Matching, Picked, Selected};
-use crate::read::rollup::{Totals, joined};
+use crate::read::pick::{Detail, Picked, Selected};
+use crate::read::pieces::{Matching, joined};
+use crate::read::rollup::Totals;
 use crate::read::samples::{Ids, SampleBatch};
 use crate::refusal::corrupt;
 

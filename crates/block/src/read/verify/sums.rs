@@ -10,7 +10,8 @@ use crate::layout::{Resolution, Table};
 use crate::meta::DatasetRows;
 use crate::read::Block;
 use crate::read::columns::Checked;
-use crate::read::rollup::{self, Bucket, joined};
+use crate::read::pieces::joined;
+use crate::read::rollup::{self, Bucket};
 use crate::refusal::corrupt;
 
 pub(super) const SUM_PATHS: [&str; 3] = ["rollup_row", "stacktrace_id", "value"];

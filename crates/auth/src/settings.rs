@@ -1,0 +1,18 @@
+//! The settings with which credentials are loaded.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use flamestore_clock::Clock;
+
+use crate::key_cache::FetchKeys;
+
+pub struct AuthSettings {
+    /// The credentials file.
+    pub file: PathBuf,
+    /// A further key for session cookies. Sessions work across processes and restarts without it.
+    pub session_key_file: Option<PathBuf>,
+    pub multitenancy: bool,
+    pub clock: Arc<dyn Clock>,
+    pub fetch: FetchKeys,
+}
