@@ -27,7 +27,7 @@ pub mod target;
 pub use config::Config;
 pub use endpoint::Endpoint;
 pub use load::{Env, LoadContext, Loaded, ReadFile, load};
-pub use reference::reference_markdown;
+pub use reference::{ignored_markdown, reference_markdown};
 pub use runtime::RuntimeFiles;
 pub use target::{Role, Targets};
 pub use userinfo::masked;

@@ -18,7 +18,21 @@ Values come from the defaults, then from the YAML file of `-config.file`, then f
 `${VAR:-default}`. An unknown key or flag stops the start and names the nearest one. Durations: `15s`, `1h30m`, `7d`.
 
 Keys marked *ours* exist only here; all others have the name and the meaning they have in Grafana Pyroscope. Keys marked
-*not used yet* are read and checked; the log names each that is set.
+*not used yet* are read and checked; the log names each that is set. Further keys of Pyroscope are
+[accepted without effect, or refused](config-ignored.md).
+";
+
+const IGNORED_HEAD: &str = "\
+# Keys of Pyroscope without effect
+
+Generated from the registry of keys in `crates/config`; do not edit by hand. [Configuration](config.md) has the other keys.
+
+## Accepted, without effect
+
+A working configuration of Pyroscope starts unchanged; each of these, when set, is named once in the log.
+
+| key | flag | why |
+|---|---|---|
 ";
 
 /// The page as Markdown, the same text for the same code.
@@ -42,7 +56,12 @@ pub fn reference_markdown() -> String {
             let _ = writeln!(out, "{}", row(key));
         }
     }
-    out.push_str("\n## Accepted, without effect\n\nA working configuration of Pyroscope starts unchanged; each of these, when set, is named once in the log.\n\n| key | flag | why |\n|---|---|---|\n");
+    out
+}
+
+/// The page of the keys without effect and of the refused ones.
+pub fn ignored_markdown() -> String {
+    let mut out = String::from(IGNORED_HEAD);
     for key in &registry().keys {
         if let KeyStatus::NoEffect(why) = key.status {
             let _ = writeln!(out, "| {} | {} | {why} |", code(key.path, ""), code(key.flag, "-"));

@@ -328,7 +328,7 @@ fn a_variable_that_is_not_put_in_is_told() {
 
 #[test]
 fn the_reference_names_every_key() {
-    let page = reference_markdown();
+    let page = reference_markdown() + &flamestore_config::ignored_markdown();
     for key in &flamestore_config::keys::registry().keys {
         assert!(key.path.is_empty() || page.contains(&format!("`{}`", key.path)), "{}", key.path);
         assert!(key.flag.is_empty() || page.contains(&format!("`-{}`", key.flag)), "{}", key.flag);

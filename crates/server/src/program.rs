@@ -87,10 +87,11 @@ fn failed(fault: &Fault) -> ExitCode {
 fn print_reference(page: &str, roles: &[RoleSpec]) -> ExitCode {
     let text = match page {
         "config" => flamestore_config::reference_markdown(),
+        "config-ignored" => flamestore_config::ignored_markdown(),
         "errors" => flamestore_rpc::errors::reference_markdown(),
         "metrics" => metrics::of_roles(roles).reference_markdown(),
         _ => {
-            eprintln!("flamestore: unknown reference page {page:?}: use config, errors or metrics");
+            eprintln!("flamestore: unknown reference page {page:?}: use config, config-ignored, errors or metrics");
             return ExitCode::FAILURE;
         }
     };

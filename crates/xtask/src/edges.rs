@@ -1,4 +1,4 @@
-//! Allowed dependencies between the crates of the workspace, checked against `cargo metadata`.
+//! The allowed dependencies between the crates of the workspace, and their picture in `docs/ARCHITECTURE.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -7,226 +7,109 @@ use serde_json::Value;
 
 use crate::shell::{Failure, output};
 
-/// Each crate with its allowed dependencies, from the bottom up. `docs/ARCHITECTURE.md` has the reasons.
-const ALLOWED: &[(&str, &[&str])] = &[
-    ("model", &[]),
-    ("clock", &[]),
-    ("codec", &[]),
-    ("memory", &["model"]),
-    // Storage. These crates do not know network protocols.
-    ("pprof", &["codec", "model"]),
-    ("symbols", &["model", "pprof"]),
-    ("symtab", &["codec", "model"]),
-    ("flamegraph", &["codec", "model", "pprof", "symbols"]),
-    ("report", &["model"]),
-    ("compare", &["flamegraph", "model", "report", "symbols"]),
-    ("detect", &["compare", "flamegraph", "model", "report"]),
-    ("formats", &["codec", "model", "pprof"]),
-    ("objstore", &["clock", "model"]),
-    ("wal", &["clock", "model"]),
-    ("head", &["flamegraph", "model", "pprof", "symbols"]),
-    ("block", &["clock", "flamegraph", "memory", "model", "objstore", "symbols"]),
-    ("index", &["block", "clock", "model", "objstore"]),
-    ("compaction", &["block", "index", "memory", "model", "symbols"]),
-    ("lease", &["block", "clock", "model", "objstore"]),
-    ("recovery", &["clock", "model", "objstore"]),
-    ("api", &["flamegraph", "memory", "model", "pprof"]),
-    ("query", &["api", "block", "clock", "flamegraph", "head", "memory", "model", "objstore", "symbols"]),
-    (
-        "engine",
-        &[
-            "api",
-            "block",
-            "clock",
-            "codec",
-            "compaction",
-            "head",
-            "index",
-            "memory",
-            "model",
-            "objstore",
-            "pprof",
-            "query",
-            "recovery",
-            "symbols",
-            "wal",
-        ],
-    ),
-    // Protocols. These crates do not know blocks.
-    ("proto", &[]),
-    ("auth", &["clock", "model"]),
-    ("limits", &["clock", "model"]),
-    // It reads through `api`, and knows no process.
-    ("analysis", &["api", "compare", "detect", "flamegraph", "limits", "model", "report"]),
-    ("config", &["limits", "model"]),
-    ("telemetry", &["clock", "codec", "model", "pprof"]),
-    ("trust", &["config", "model"]),
-    ("ring", &["clock", "config", "model", "trust"]),
-    // Opens the bucket of the configuration.
-    ("storage", &["config", "model", "objstore"]),
-    ("rpc", &["auth", "clock", "codec", "memory", "model", "proto"]),
-    ("service", &["clock", "config", "limits", "model", "rpc", "telemetry", "trust"]),
-    // These crates connect storage and protocols.
-    ("debuginfo", &["clock", "limits", "memory", "model", "objstore", "storage", "symtab"]),
-    ("import", &["codec", "model"]),
-    ("record", &["clock", "formats", "model", "pprof", "symtab"]),
-    ("ingest", &["api", "clock", "formats", "limits", "model", "pprof", "rpc"]),
-    (
-        "remote",
-        &[
-            "api",
-            "clock",
-            "flamegraph",
-            "formats",
-            "ingest",
-            "memory",
-            "model",
-            "pprof",
-            "proto",
-            "query",
-            "ring",
-            "rpc",
-            "symbols",
-            "telemetry",
-            "trust",
-        ],
-    ),
-    // The web UI consists of static files.
-    ("ui", &["rpc"]),
-    (
-        "server",
-        &[
-            "auth",
-            "block",
-            "clock",
-            "config",
-            "debuginfo",
-            "index",
-            "limits",
-            "memory",
-            "model",
-            "objstore",
-            "proto",
-            "query",
-            "recovery",
-            "remote",
-            "ring",
-            "rpc",
-            "service",
-            "storage",
-            "telemetry",
-            "trust",
-            "ui",
-            "wal",
-        ],
-    ),
-    (
-        "admin",
-        &[
-            "api",
-            "block",
-            "clock",
-            "compaction",
-            "config",
-            "index",
-            "limits",
-            "model",
-            "objstore",
-            "recovery",
-            "remote",
-            "rpc",
-            "server",
-        ],
-    ),
-    (
-        "findings",
-        &[
-            "analysis",
-            "auth",
-            "config",
-            "detect",
-            "limits",
-            "model",
-            "objstore",
-            "report",
-            "ring",
-            "rpc",
-            "server",
-            "storage",
-            "telemetry",
-        ],
-    ),
-    ("mcp", &["analysis", "api", "findings", "flamegraph", "limits", "model", "report", "rpc", "server"]),
-    // The command line is a client and does not use the services. `flamectl blocks` reads buckets directly.
-    (
-        "flamectl",
-        &[
-            "auth",
-            "block",
-            "clock",
-            "config",
-            "flamegraph",
-            "formats",
-            "import",
-            "index",
-            "model",
-            "objstore",
-            "pprof",
-            "proto",
-            "record",
-            "report",
-            "storage",
-            "symtab",
-            "trust",
-        ],
-    ),
+/// The layers, from the top. A crate may use those in lower lines. The columns are [`SIDES`].
+#[rustfmt::skip]
+const LAYERS: &[[&str; 3]] = &[
+    ["", "flamectl flamestore", ""],
+    ["", "compactor distributor ingester querier query-frontend store-gateway", ""],
+    ["", "mcp", ""],
+    ["", "admin findings reads", ""],
+    ["engine", "server", ""],
+    ["compaction", "analysis", "remote"],
+    ["index scan", "detect ingest", ""],
+    ["block head", "compare contract", "ring ui"],
+    ["debuginfo recovery", "bucket-config flamegraph record", "rpc trust"],
+    ["objstore", "config formats stacks telemetry", "auth"],
+    ["wal", "import limits memory pprof report symtab tasks", ""],
+    ["", "clock codec model", "proto"],
 ];
+/// Neither outer side may reach the other one.
+const SIDES: [&str; 3] = ["storage", "neither or both", "protocols"];
 
-/// A role may use the crates above, except those in its row. It may never use another role.
-const ROLES: &[(&str, &[&str])] = &[
-    ("distributor", &["block", "engine", "index", "objstore", "wal"]),
-    ("ingester", &["compaction"]),
-    ("querier", &["engine", "formats", "wal"]),
-    ("query-frontend", &["block", "engine", "wal"]),
-    ("store-gateway", &["engine", "index", "wal"]),
-    ("compactor", &["engine", "wal"]),
+/// Crates, and those that they must not reach, not even through others.
+const FORBIDDEN: &[(&str, &str)] = &[
+    ("model codec pprof formats stacks flamegraph compare detect report symtab import", "clock tasks memory"),
+    ("analysis contract ingest", "objstore rpc"),
+    ("server", "compaction head scan wal"),
+    ("distributor", "analysis compaction head scan wal"),
+    ("query-frontend", "engine head scan wal"),
+    ("querier store-gateway", "compaction engine wal"),
+    ("compactor", "analysis engine wal"),
+    ("ingester store-gateway", "analysis"),
+    ("flamectl", "rpc server"),
 ];
 
 /// Crates that may use all others.
-const FREE: &[&str] = &["bench-fill", "flamestore", "tests", "xtask"];
+const TOOLS: &[&str] = &["bench-fill", "tests", "xtask"];
+
+/// The crates of the workspace that each one uses outside of tests.
+type Edges = BTreeMap<String, BTreeSet<String>>;
 
 pub(crate) fn check() -> Result<(), Failure> {
     let text = output(Path::new("cargo"), &["metadata", "--format-version=1", "--no-deps"])?;
-    let metadata: Value = serde_json::from_str(&text).map_err(|e| Failure(e.to_string()))?;
-    let found = edges(&metadata);
-    let faults = faults(&found);
+    let faults = faults(&edges(&serde_json::from_str(&text)?));
     if faults.is_empty() { Ok(()) } else { Err(Failure(faults.join("\n"))) }
 }
 
-fn faults(found: &BTreeMap<String, BTreeSet<String>>) -> Vec<String> {
+/// Returns the layers as a table in Markdown.
+pub(crate) fn picture() -> String {
+    let row = |cells: [String; 3]| format!("| {} |\n", cells.join(" | "));
+    let cell = |names: &str| names.split_whitespace().map(|name| format!("`{name}`")).collect::<Vec<_>>().join(" ");
+    let layers: String = LAYERS.iter().map(|layer| row(layer.map(cell))).collect();
+    format!("{}|:-:|:-:|:-:|\n{layers}", row(SIDES.map(String::from)))
+}
+
+#[derive(Clone, Copy)]
+struct Place {
+    line: usize,
+    column: usize,
+}
+
+fn has(names: &str, name: &str) -> bool {
+    names.split_whitespace().any(|other| other == name)
+}
+
+fn place(name: &str) -> Option<Place> {
+    let mut layers = LAYERS.iter().enumerate();
+    layers.find_map(|(line, layer)| Some(Place { line, column: layer.iter().position(|names| has(names, name))? }))
+}
+
+fn faults(edges: &Edges) -> Vec<String> {
     let mut faults = Vec::new();
-    for (from, used) in found {
-        if FREE.contains(&from.as_str()) {
+    for (from, used) in edges.iter().filter(|(name, _)| !TOOLS.contains(&name.as_str())) {
+        let Some(own) = place(from) else {
+            faults.push(format!("{from} is in no layer of crates/xtask/src/edges.rs"));
             continue;
+        };
+        for to in used.iter().filter(|to| place(to).is_none_or(|other| other.line <= own.line)) {
+            faults.push(format!("{from} may not use {to}, which is in no lower layer"));
         }
-        if let Some((_, refused)) = ROLES.iter().find(|(name, _)| name == from) {
-            let is_refused =
-                |to: &&String| refused.contains(&to.as_str()) || ALLOWED.iter().all(|(name, _)| name != to);
-            faults.extend(used.iter().filter(is_refused).map(|to| format!("{from} may not use {to}")));
-            continue;
-        }
-        match ALLOWED.iter().find(|(name, _)| name == from) {
-            None => faults.push(format!("crate {from} has no row in crates/xtask/src/edges.rs: say what it may use")),
-            Some((_, allowed)) => faults.extend(
-                used.iter().filter(|to| !allowed.contains(&to.as_str())).map(|to| format!("{from} may not use {to}")),
-            ),
+        for (to, path) in reached(edges, from) {
+            let is_across = place(to).is_some_and(|other| other.column.abs_diff(own.column) == 2);
+            if is_across || FORBIDDEN.iter().any(|(users, forbidden)| has(users, from) && has(forbidden, to)) {
+                faults.push(format!("{from} may not depend on {to}: {path}"));
+            }
         }
     }
     faults
 }
 
-/// Our crates and what of ours each uses outside tests.
-fn edges(metadata: &Value) -> BTreeMap<String, BTreeSet<String>> {
+/// Returns the direct and indirect dependencies of a crate, each with a path to it.
+fn reached<'a>(edges: &'a Edges, from: &'a str) -> BTreeMap<&'a str, String> {
+    let (mut reached, mut next) = (BTreeMap::new(), vec![(from, from.to_owned())]);
+    while let Some((user, path)) = next.pop() {
+        for used in edges.get(user).into_iter().flatten() {
+            reached.entry(used.as_str()).or_insert_with(|| {
+                let path = format!("{path} -> {used}");
+                next.push((used, path.clone()));
+                path
+            });
+        }
+    }
+    reached
+}
+
+fn edges(metadata: &Value) -> Edges {
     let short = |name: &str| name.strip_prefix("flamestore-").unwrap_or(name).to_owned();
     let list = |v: &Value| v.as_array().cloned().unwrap_or_default();
     let packages = list(&metadata["packages"]);
@@ -250,28 +133,24 @@ fn edges(metadata: &Value) -> BTreeMap<String, BTreeSet<String>> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn an_upward_or_sideways_use_is_a_fault() {
-        let uses = |pairs: &[(&str, &[&str])]| {
-            pairs.iter().map(|(f, t)| (f.to_string(), t.iter().map(|s| s.to_string()).collect())).collect()
-        };
-        assert!(faults(&uses(&[("pprof", &["model"]), ("flamestore", &["engine", "rpc"])])).is_empty());
-        assert_eq!(faults(&uses(&[("pprof", &["engine"])])), ["pprof may not use engine"]);
-        assert_eq!(faults(&uses(&[("engine", &["rpc"])])), ["engine may not use rpc"]);
-        assert_eq!(
-            faults(&uses(&[("query-frontend", &["querier", "server"])])),
-            ["query-frontend may not use querier"]
-        );
-        assert_eq!(faults(&uses(&[("server", &["ingester"])])), ["server may not use ingester"]);
-        assert_eq!(faults(&uses(&[("newcomer", &[])])).len(), 1);
+    fn faults_of(uses: &[(&str, &str)]) -> Vec<String> {
+        faults(&uses.iter().map(|(from, to)| (from.to_string(), to.split(' ').map(String::from).collect())).collect())
     }
 
     #[test]
-    fn the_table_itself_has_no_circle() {
-        for (i, (name, allowed)) in ALLOWED.iter().enumerate() {
-            for used in *allowed {
-                assert!(ALLOWED[..i].iter().any(|(n, _)| n == used), "{name} uses {used}, which stands above it");
-            }
-        }
+    fn a_crate_may_use_only_lower_layers() {
+        assert_eq!(faults_of(&[("pprof", "model"), ("flamestore", "engine rpc"), ("tests", "flamestore")]), [""; 0]);
+        assert_eq!(faults_of(&[("head", "engine")]), ["head may not use engine, which is in no lower layer"]);
+        let roles = faults_of(&[("query-frontend", "querier server")]);
+        assert_eq!(roles, ["query-frontend may not use querier, which is in no lower layer"]);
+        assert_eq!(faults_of(&[("newcomer", "model")]), ["newcomer is in no layer of crates/xtask/src/edges.rs"]);
+    }
+
+    #[test]
+    fn an_indirect_dependency_is_reported_with_its_path() {
+        let faults = faults_of(&[("distributor", "admin"), ("admin", "compaction")]);
+        assert_eq!(faults, ["distributor may not depend on compaction: distributor -> admin -> compaction"]);
+        let faults = faults_of(&[("engine", "ingest"), ("ingest", "limits"), ("limits", "proto")]);
+        assert_eq!(faults, ["engine may not depend on proto: engine -> ingest -> limits -> proto"]);
     }
 }

@@ -27,7 +27,7 @@ cargo xtask build-tests   only build the programs and their tests
 cargo xtask upgrade-test REV
                           build a git revision, and move a cluster under load to it and back
 cargo xtask check         check format, lints, dependencies, rust-version, type names, docs/WALK.md and docs/reference
-cargo xtask references    generate docs/reference
+cargo xtask references    generate docs/reference, and the layers in docs/ARCHITECTURE.md
 cargo xtask bench SCENARIO [flags]
                           measure the release server under load (requires Go; scenarios: tests/bench/README.md)
 cargo xtask microbench [crate]
