@@ -13,7 +13,7 @@ use flamestore_clock::Clock;
 use flamestore_model::{Fault, FaultId};
 use flamestore_objstore::{Bucket, Put, is_disk_full};
 use flamestore_recovery::{CopyHeader, LogFolder, WriterRecord};
-use flamestore_tasks::blocking;
+use flamestore_tasks::try_blocking;
 use flamestore_wal::Tail;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
@@ -71,6 +71,7 @@ pub(crate) struct LogCopier {
     checked_nanos: AtomicU64,
     /// The last request to the bucket failed.
     has_failed: AtomicBool,
+    is_log_unreadable: AtomicBool,
     evicted: watch::Sender<Option<Evicted>>,
     wake_uploader: Notify,
     wake_deleter: Notify,
@@ -115,6 +116,7 @@ impl LogCopier {
             behind_since: Mutex::default(),
             checked_nanos: clock.monotonic_nanos().into(),
             has_failed: false.into(),
+            is_log_unreadable: false.into(),
             evicted: watch::Sender::new(None),
             wake_uploader: Notify::new(),
             wake_deleter: Notify::new(),
@@ -323,7 +325,13 @@ impl LogCopier {
             let mut object = vec![0; CopyHeader::BYTES];
             tail.read(&mut object, max_bytes).map(|excerpt| (excerpt, object, tail))
         };
-        let (excerpt, mut object, tail) = blocking(read).await??;
+        let read = try_blocking(read).await;
+        if !self.is_log_unreadable.swap(read.is_err(), Ordering::Relaxed)
+            && let Err(fault) = &read
+        {
+            tracing::error!(%fault, "cannot read the log to copy it; will retry");
+        }
+        let (excerpt, mut object, tail) = read?;
         let progress = *self.progress.lock();
         if excerpt.is_none() && (last.is_flushed() || progress.needed_lsn <= last.needed_lsn) {
             return Ok(None);
