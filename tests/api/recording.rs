@@ -6,7 +6,8 @@ use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::remote_write::{
     CPU_MATCHER, DELAYED, NO_DELAY, WriteReceiver, rule_metric, wait_until_recorded, write_to,
 };
-use flamestore_tests::{Client, Server, base64};
+use flamestore_tests::{Client, Server, base64, until};
+use regex::Regex;
 use serde_json::{Value, json};
 
 const UPSERT: &str = "settings.v1.RecordingRulesService/UpsertRecordingRule";
@@ -143,9 +144,18 @@ fn recording_rules_skip_windows_that_cannot_be_written() {
 
 #[test]
 fn recording_rules_without_remote_write_are_reported_once() {
-    let server = start(&[]);
-    server.client().call(UPSERT, &rule("all"));
-    server.wait_for_log("recording rules have no effect");
-    assert_eq!(server.log().matches("recording rules have no effect").count(), 1);
-    assert!(!Server::start(&[]).log().contains("recording rules have no effect"));
+    // The search for regressions measures the time: its fourth round comes after two intervals of the rules.
+    const TICKS: &str = "-regressions.evaluation-interval=1s";
+    const FOURTH_ROUND: &str =
+        r#"(?m)^flamestore_tenant_job_runs_total\{task="regressions",result="success"\} ([4-9]|\d\d+)$"#;
+    let (with_rules, without) = (start(&[TICKS.into()]), Server::start(&[TICKS]));
+    with_rules.client().call(UPSERT, &rule("all"));
+    let fourth_round = Regex::new(FOURTH_ROUND).unwrap();
+    for (server, reports) in [(with_rules, 1), (without, 0)] {
+        until("four rounds", || match server.client().get("/metrics")? {
+            metrics if fourth_round.is_match(&metrics) => Ok(()),
+            _ => Err("fewer rounds".to_owned()),
+        });
+        assert_eq!(server.log().matches("recording rules have no effect").count(), reports);
+    }
 }

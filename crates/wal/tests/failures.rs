@@ -61,9 +61,12 @@ async fn the_log_recovers_after_a_disk_error_without_the_failed_batch() {
         append(&wal, "refused").await.unwrap_err();
         fail::remove(point);
         fail::remove("wal-create");
-        while wal.ready().is_err() {
-            tokio::time::sleep(Duration::from_millis(1)).await;
-        }
+        let recovered = async {
+            while wal.ready().is_err() {
+                tokio::time::sleep(Duration::from_millis(1)).await;
+            }
+        };
+        tokio::time::timeout(Duration::from_secs(60), recovered).await.expect("the log recovers");
         append(&wal, "second").await.unwrap();
         drop(wal);
         let (wal, found) = open(dir.path(), NEVER);
