@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::session::Session;
 pub(crate) use history::version_label;
-pub use screen::{AnalyseRequest, RECENT_MS, RecheckRequest, ScreenOutcome, ScreenRequest, ScreenState, Sighting};
+pub use screen::{AnalyseRequest, Candidate, RECENT_MS, RecheckRequest, ScreenOutcome, ScreenRequest, ScreenState};
 pub use subjects::Subject;
 pub(crate) use subjects::{cpu_rank, types_by_service};
 

@@ -24,7 +24,7 @@ use crate::metadata::{BoundsRequest, CostRequest};
 use crate::missing_names::{MissingNames, MissingNamesRequest};
 use crate::quantities::{QuantitiesRequest, TreeQuantity, WeightedTree, WeightedTreeRequest};
 use crate::regressions::{
-    AnalyseRequest, DeploysRequest, ExamineRequest, RecheckRequest, ScreenOutcome, ScreenRequest, Sighting,
+    AnalyseRequest, Candidate, DeploysRequest, ExamineRequest, RecheckRequest, ScreenOutcome, ScreenRequest,
 };
 use crate::series::{SeriesRequest, TimelineRequest};
 use crate::session::Session;
@@ -101,7 +101,7 @@ requests! {
     Examine(ExamineRequest) -> RegressionReport = examine;
     Deploys(DeploysRequest) -> Vec<DeployMark> = deploys;
     Screen(ScreenRequest) -> Vec<ScreenOutcome> = screen;
-    Analyse(AnalyseRequest) -> Vec<Sighting> = analyse;
+    Analyse(AnalyseRequest) -> Vec<Candidate> = analyse;
     Recheck(RecheckRequest) -> Recheck = recheck;
 }
 

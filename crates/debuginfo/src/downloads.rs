@@ -26,11 +26,11 @@ const MAX_CONCURRENT: usize = 2;
 /// Number of build ids whose last attempt is remembered.
 const MAX_REMEMBERED: usize = 32_768;
 /// Time for which a miss is remembered. The debuginfod client of elfutils has the same default.
-const MISS_PAUSE: Duration = Duration::from_secs(600);
+const MISS_BACKOFF: Duration = Duration::from_secs(600);
 /// The pause after a failure doubles from the first value to the maximum for a server or a build id.
-const FIRST_FAILURE_PAUSE: Duration = Duration::from_secs(10);
-const MAX_SERVER_PAUSE: Duration = Duration::from_secs(600);
-const MAX_BUILD_PAUSE: Duration = Duration::from_secs(3600);
+const FIRST_FAILURE_BACKOFF: Duration = Duration::from_secs(10);
+const MAX_SERVER_BACKOFF: Duration = Duration::from_secs(600);
+const MAX_BUILD_BACKOFF: Duration = Duration::from_secs(3600);
 
 /// A debuginfod server. `Display` gives its address, without credentials.
 pub trait DebugFileServer: Display + Send + Sync {
@@ -61,20 +61,20 @@ pub struct Download {
 
 /// The time in which an attempt is not repeated.
 #[derive(Debug, Clone, Copy, Default)]
-struct Pause {
+struct Backoff {
     since_nanos: u64,
     length: Duration,
     failures: u32,
 }
 
-impl Pause {
+impl Backoff {
     fn is_over(&self, clock: &dyn Clock) -> bool {
         clock.since(self.since_nanos) >= self.length
     }
 
     fn after_failure(self, max: Duration, clock: &dyn Clock) -> Self {
-        let length = FIRST_FAILURE_PAUSE.saturating_mul(2_u32.saturating_pow(self.failures)).min(max);
-        Pause { since_nanos: clock.monotonic_nanos(), length, failures: self.failures.saturating_add(1) }
+        let length = FIRST_FAILURE_BACKOFF.saturating_mul(2_u32.saturating_pow(self.failures)).min(max);
+        Backoff { since_nanos: clock.monotonic_nanos(), length, failures: self.failures.saturating_add(1) }
     }
 }
 
@@ -84,8 +84,8 @@ pub(crate) struct Downloads {
     parts: Arc<DebuginfoParts>,
     uploads: Arc<Uploads>,
     /// One for each server.
-    server_pauses: Vec<Mutex<Pause>>,
-    build_pauses: Cache<Wanted, Pause>,
+    server_backoffs: Vec<Mutex<Backoff>>,
+    build_backoffs: Cache<Wanted, Backoff>,
     /// Waiting or running.
     queued: Mutex<HashSet<Wanted>>,
     running: Semaphore,
@@ -95,8 +95,8 @@ pub(crate) struct Downloads {
 impl Downloads {
     pub(crate) fn new(parts: Arc<DebuginfoParts>, uploads: Arc<Uploads>) -> Self {
         Downloads {
-            server_pauses: parts.servers.iter().map(|_| Mutex::default()).collect(),
-            build_pauses: Cache::new(MAX_REMEMBERED),
+            server_backoffs: parts.servers.iter().map(|_| Mutex::default()).collect(),
+            build_backoffs: Cache::new(MAX_REMEMBERED),
             queued: Mutex::default(),
             running: Semaphore::new(MAX_CONCURRENT),
             offer: Offer::of_debuginfod(Artifact::Debuginfo, String::new()),
@@ -118,30 +118,30 @@ impl Downloads {
             return;
         }
         let (wanted, mut queued) = ((tenant.clone(), build_id.clone()), self.queued.lock());
-        let pause = self.build_pauses.get(&wanted).unwrap_or_default();
-        if pause.is_over(clock) && queued.len() < MAX_QUEUED && queued.insert(wanted.clone()) {
-            runtime.spawn(self.clone().run(wanted, pause));
+        let backoff = self.build_backoffs.get(&wanted).unwrap_or_default();
+        if backoff.is_over(clock) && queued.len() < MAX_QUEUED && queued.insert(wanted.clone()) {
+            runtime.spawn(self.clone().run(wanted, backoff));
         }
     }
 
-    async fn run(self: Arc<Self>, wanted: Wanted, last: Pause) {
+    async fn run(self: Arc<Self>, wanted: Wanted, last: Backoff) {
         let _running = self.running.acquire().await;
         let ((tenant, build_id), clock) = (&wanted, &*self.parts.clock);
         let is_settled = self.download(tenant, build_id).await.unwrap_or_else(|fault| {
             tracing::warn!(%tenant, %build_id, %fault, "cannot store debug information from debuginfod");
             false
         });
-        let pause = match is_settled {
-            true => Pause { since_nanos: clock.monotonic_nanos(), length: MISS_PAUSE, failures: 0 },
-            false => last.after_failure(MAX_BUILD_PAUSE, clock),
+        let backoff = match is_settled {
+            true => Backoff { since_nanos: clock.monotonic_nanos(), length: MISS_BACKOFF, failures: 0 },
+            false => last.after_failure(MAX_BUILD_BACKOFF, clock),
         };
-        self.build_pauses.insert(wanted.clone(), pause);
+        self.build_backoffs.insert(wanted.clone(), backoff);
         self.queued.lock().remove(&wanted);
     }
 
     /// Returns false if a server that may have the file has not answered.
     async fn download(&self, tenant: &TenantId, build_id: &BuildId) -> Result<bool, Fault> {
-        let mut asked: Vec<_> = self.parts.servers.iter().zip(&self.server_pauses).collect();
+        let mut asked: Vec<_> = self.parts.servers.iter().zip(&self.server_backoffs).collect();
         let mut is_settled = Ok(true);
         // All servers are asked for the better file first.
         for artifact in [Artifact::Debuginfo, Artifact::Executable] {
@@ -149,10 +149,10 @@ impl Downloads {
             if !self.uploads.decide(tenant, build_id, &offer(String::new())).await?.should_upload() {
                 break;
             }
-            for (server, pause) in std::mem::take(&mut asked) {
-                match self.ask(&**server, pause, build_id, artifact).await {
+            for (server, backoff) in std::mem::take(&mut asked) {
+                match self.ask(&**server, backoff, build_id, artifact).await {
                     ServerAnswer::Failed(_) | ServerAnswer::Down(_) => is_settled = is_settled.and(Ok(false)),
-                    ServerAnswer::Missing => asked.push((server, pause)),
+                    ServerAnswer::Missing => asked.push((server, backoff)),
                     ServerAnswer::Found(Download { name, file }) => {
                         // The offer comes after the answer, so that a miss writes nothing. Only one process reads the body.
                         if !self.uploads.offer(tenant, build_id, offer(name)).await?.should_upload() {
@@ -178,11 +178,11 @@ impl Downloads {
     async fn ask(
         &self,
         server: &dyn DebugFileServer,
-        pause: &Mutex<Pause>,
+        backoff: &Mutex<Backoff>,
         build_id: &BuildId,
         artifact: Artifact,
     ) -> ServerAnswer {
-        let (clock, last) = (&*self.parts.clock, *pause.lock());
+        let (clock, last) = (&*self.parts.clock, *backoff.lock());
         if !last.is_over(clock) {
             return ServerAnswer::Down(Fault::unavailable("the server was down recently"));
         }
@@ -191,9 +191,9 @@ impl Downloads {
         let answer = answer.unwrap_or_else(|_| {
             ServerAnswer::Down(Fault::new(Kind::TimedOut, "no answer (debug_info.upload_timeout)"))
         });
-        *pause.lock() = match answer {
-            ServerAnswer::Down(_) => last.after_failure(MAX_SERVER_PAUSE, clock),
-            _ => Pause::default(),
+        *backoff.lock() = match answer {
+            ServerAnswer::Down(_) => last.after_failure(MAX_SERVER_BACKOFF, clock),
+            _ => Backoff::default(),
         };
         self.parts.observer.asked_server(match &answer {
             ServerAnswer::Found(_) => DownloadResult::Found,

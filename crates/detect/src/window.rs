@@ -5,7 +5,7 @@ use crate::grid::Grid;
 use crate::history::HistoryScope;
 use crate::{HOUR, MINUTE};
 
-/// A side is as short as gives this many samples, because drift grows with its length.
+/// Use the shortest window with this many samples, because drift grows with its length.
 const WANTED_SAMPLES: f64 = 100_000.0;
 const SHORTEST_SIDE: i64 = 30 * MINUTE;
 const LONGEST_SIDE: i64 = 4 * HOUR;

@@ -12,6 +12,7 @@ mod signal;
 use std::borrow::Cow;
 
 use flamestore_model::labels::names;
+use flamestore_model::labels::names::UNKNOWN_SERVICE;
 use flamestore_model::{Fault, FaultId, Kind};
 
 use crate::caps::DecodeLimits;
@@ -28,7 +29,6 @@ pub use signal::check_json;
 const MAX_ORIGIN_ATTRIBUTES: usize = 1 << 12;
 const SERVICE_NAME: &[u8] = b"service.name";
 const EXECUTABLE_NAME: &[u8] = b"process.executable.name";
-const UNKNOWN_SERVICE: &str = "unknown_service";
 
 /// The result of a request with valid tables. Invalid profiles do not affect the others.
 #[derive(Debug, Default)]

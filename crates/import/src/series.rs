@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use bytes::Bytes;
 use flamestore_model::Fault;
 use flamestore_model::labels::names;
+use flamestore_model::labels::names::UNKNOWN_SERVICE;
 
 use crate::blob::Blob;
 use crate::cursor::{Cursor, checked};
@@ -41,7 +42,7 @@ impl SourceSeries {
         let profile_type = [names::PROFILE_NAME, names::TYPE, names::UNIT, names::PERIOD_TYPE, names::PERIOD_UNIT];
         let profile_type = profile_type.map(|name| get(name).unwrap_or_default());
         let service = get(names::SERVICE_NAME).or_else(|| get(names::SERVICE_NAME_PRIVATE));
-        let service = service.unwrap_or_else(|| "unknown_service".into());
+        let service = service.unwrap_or_else(|| UNKNOWN_SERVICE.into());
         labels.retain(|(name, _)| {
             !DERIVED.contains(&name.as_str()) && ![names::SERVICE_NAME, names::DELTA].contains(&name.as_str())
         });

@@ -11,9 +11,6 @@ use flamestore_model::{Fault, FaultId, Fingerprint, Label, Labels, LabelsBuilder
 /// to the final labels, because processing a huge number of labels takes too long.
 pub const MAX_CLIENT_LABELS: usize = 1024;
 
-/// The service name of uploads that do not have one.
-pub const UNKNOWN_SERVICE: &str = "unknown_service";
-
 /// The series labels that a client sent. They have no duplicates, but a profile name and a service name. Sample labels
 /// and the tenant's rules are applied later.
 #[derive(Debug, Clone)]
@@ -86,7 +83,7 @@ pub fn of_series(pairs: &[(String, String)], limits: &Limits) -> Result<SeriesLa
         out.set(&name, value);
     }
     if !service_named {
-        out.set(names::SERVICE_NAME, UNKNOWN_SERVICE);
+        out.set(names::SERVICE_NAME, names::UNKNOWN_SERVICE);
     }
     if out.get(names::PROFILE_NAME).is_none() {
         return Err(Fault::of(

@@ -118,7 +118,7 @@ struct RequestState {
 
 impl fmt::Debug for RequestState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("OfRequest").field("parts", &self.reservations).finish_non_exhaustive()
+        f.debug_struct("RequestState").field("reservations", &self.reservations).finish_non_exhaustive()
     }
 }
 
@@ -266,7 +266,7 @@ impl RequestState {
             return Ok((self.reservation(Some(permit), bytes), None));
         }
         let waiting = async {
-            let reservation = self.reservation(self.acquire(pool, permits).await?, bytes);
+            let reservation = self.reserve(pool, bytes).await?;
             let large_permit =
                 if inline { None } else { Some(self.budget.large_permits.clone().acquire_owned().await.ok()?) };
             Some((reservation, large_permit))
@@ -274,20 +274,17 @@ impl RequestState {
         tokio::time::timeout(self.budget.max_wait, waiting).await.ok().flatten().ok_or_else(|| self.budget.full())
     }
 
-    /// Waits for memory. Returns `Some(None)` if the request may exceed the budget and needs no permit, and `None`
-    /// after a timeout.
-    async fn acquire(&self, pool: &Pool, permits: u32) -> Option<Option<OwnedSemaphorePermit>> {
-        if self.overdraft.lock().is_some() {
-            return Some(None);
-        }
-        let growing = self.reservations.load(Ordering::Relaxed) > 0;
-        match self.budget.overdraft.acquire(&pool.budget, permits, growing).await? {
-            Grant::Memory(permit) => Some(Some(permit)),
-            Grant::Overdraft(permit) => {
-                *self.overdraft.lock() = Some(permit);
-                Some(None)
+    /// Waits for memory. A request that may exceed the budget needs no permit.
+    async fn reserve(&self, pool: &Pool, bytes: usize) -> Option<DecodeReservation> {
+        let mut permit = None;
+        if self.overdraft.lock().is_none() {
+            let growing = self.reservations.load(Ordering::Relaxed) > 0;
+            match self.budget.overdraft.acquire(&pool.budget, pool.permits(bytes), growing).await? {
+                Grant::Memory(memory) => permit = Some(memory),
+                Grant::Overdraft(overdraft) => *self.overdraft.lock() = Some(overdraft),
             }
         }
+        Some(self.reservation(permit, bytes))
     }
 
     fn reservation(&self, permit: Option<OwnedSemaphorePermit>, bytes: usize) -> DecodeReservation {

@@ -20,6 +20,8 @@ pub mod names {
     pub const PERIOD_UNIT: &str = "__period_unit__";
     pub const SERVICE_NAME: &str = "service_name";
     pub const SERVICE_NAME_PRIVATE: &str = "__service_name__";
+    /// The service of a profile that names none.
+    pub const UNKNOWN_SERVICE: &str = "unknown_service";
     pub const SESSION_ID: &str = "__session_id__";
     pub const DELTA: &str = "__delta__";
     pub const ORDER: &str = "__order__";

@@ -230,7 +230,7 @@ impl Bucket {
         match self.send(|| self.store.head(path)).await {
             Ok(_) => Ok(Put::AlreadyExists),
             Err(Error::NotFound { .. }) => {
-                Err(refusal::again(key, "conflicts with another call for the same key").caused_by(e))
+                Err(refusal::retryable(key, "conflicts with another call for the same key").caused_by(e))
             }
             Err(e) => Err(refusal::of(e, "read the metadata of", key)),
         }

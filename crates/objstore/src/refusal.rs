@@ -10,7 +10,7 @@ use object_store::Error;
 const MAX_CAUSE_CHARS: usize = 200;
 
 /// The error for a response that may be correct after a retry.
-pub(crate) fn again(key: &str, what: &str) -> Fault {
+pub(crate) fn retryable(key: &str, what: &str) -> Fault {
     Fault::of(FaultId::BucketFailing, format!("bucket: {key:?} {what}; the call can be repeated"))
 }
 
@@ -37,13 +37,13 @@ pub(crate) fn of(error: Error, doing: &str, key: &str) -> Fault {
         }
         _ => (Kind::Unavailable, format!("the store failed ({}); the call can be repeated", cause(&error))),
     };
-    let said = format!("bucket: cannot {doing} {key:?}: {hint}");
+    let message = format!("bucket: cannot {doing} {key:?}: {hint}");
     let fault = match kind {
-        Kind::Unavailable => Fault::of(FaultId::BucketFailing, said),
+        Kind::Unavailable => Fault::of(FaultId::BucketFailing, message),
         _ if matches!(error, Error::PermissionDenied { .. } | Error::Unauthenticated { .. }) => {
-            Fault::of(FaultId::BucketDenied, said)
+            Fault::of(FaultId::BucketDenied, message)
         }
-        _ => Fault::new(kind, said),
+        _ => Fault::new(kind, message),
     };
     fault.caused_by(error)
 }

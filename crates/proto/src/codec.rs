@@ -58,6 +58,6 @@ impl<U: Message + Default> Decoder for MessageReader<U> {
 }
 
 /// The status for an undecodable message.
-pub fn undecodable(why: &DecodeError) -> Status {
+fn undecodable(why: &DecodeError) -> Status {
     Status::invalid_argument(format!("cannot decode the message: {why}"))
 }

@@ -24,10 +24,7 @@ async fn push(distributor: &Distributor, request: Request) -> Result<PushReceipt
     let tenant = Tenants::of(request.extensions())?.single()?.clone();
     let (limits, request_budget) = (distributor.overrides().of(&tenant), request_budget(request.extensions()));
     let body = read_body(request.into_body(), &limits, &tenant, distributor).await?;
-    let message = push_message::read(body, &request_budget).await.map_err(|status| match status.code() {
-        tonic::Code::Unavailable => Fault::unavailable(status.message().to_owned()),
-        _ => Fault::invalid(status.message().to_owned()),
-    })?;
+    let message = push_message::read(body, &request_budget).await?;
     let uploads = push_message::uploads(message, Arrival::Import, of_import);
     distributor.import(&tenant, uploads, &request_budget).await
 }

@@ -7,12 +7,9 @@ use flamestore_formats::{Arrival, Identity, RawProfile};
 use flamestore_memory::RequestBudget;
 use flamestore_model::{Fault, Kind};
 use flamestore_pprof::Spy;
-use flamestore_proto::codec::undecodable;
 use flamestore_proto::push::v1::PushRequest;
-use flamestore_rpc::to_status;
 use prost::Message;
 use prost::encoding::{DecodeContext, WireType, decode_key, decode_varint, skip_field};
-use tonic::Status;
 
 /// Maximum total number of series, labels, annotations and profiles of one push. Clients send a few hundred. Without a
 /// limit, empty objects, which have two bytes in the message, could use 50 times as much memory.
@@ -23,21 +20,20 @@ const OBJECT_BYTES: usize = 128;
 /// Decodes a message without copying the bytes of profiles.
 ///
 /// # Errors
-/// `InvalidArgument` if the message is malformed, `ResourceExhausted` if it has too many objects, and `Unavailable` if
+/// `Invalid` if the message is malformed, `TooLarge` if it has too many objects, and `Unavailable` if
 /// there is no free memory in time.
-pub(crate) async fn read(message: Bytes, request_budget: &RequestBudget) -> Result<PushRequest, Status> {
+pub(crate) async fn read(message: Bytes, request_budget: &RequestBudget) -> Result<PushRequest, Fault> {
     let count = objects(&message);
     if count > MAX_OBJECTS {
         let why = format!(
             "the push has more than {MAX_OBJECTS} series, labels, annotations and profiles in total: send several smaller ones"
         );
-        return Err(to_status(Fault::new(Kind::TooLarge, why)));
+        return Err(Fault::new(Kind::TooLarge, why));
     }
     let bytes = count * OBJECT_BYTES;
-    let (read, reservation) =
-        request_budget.work(bytes, move || (PushRequest::decode(message), bytes)).await.map_err(to_status)?;
+    let (read, reservation) = request_budget.work(bytes, move || (PushRequest::decode(message), bytes)).await?;
     request_budget.keep(reservation);
-    read.map_err(|e| undecodable(&e))
+    read.map_err(|e| Fault::invalid(format!("cannot decode the message: {e}")))
 }
 
 /// Returns one upload for each sample. `identity` gets its id. The annotations that clients send are ignored, because the
@@ -98,7 +94,6 @@ fn next<'a>(rest: &mut &'a [u8]) -> Option<(u32, &'a [u8])> {
 mod tests {
     use flamestore_proto::push::v1::{RawProfileSeries, RawSample};
     use flamestore_proto::types::v1::LabelPair;
-    use tonic::Code;
 
     use super::*;
 
@@ -120,15 +115,15 @@ mod tests {
         let many = read(push(1, MAX_OBJECTS / 2 - 2), &RequestBudget::default()).await;
         assert_eq!(many.unwrap().series.len(), 2, "the maximum is accepted");
         let refused = read(push(1, MAX_OBJECTS / 2 - 1), &RequestBudget::default()).await.unwrap_err();
-        assert_eq!(refused.code(), Code::ResourceExhausted);
-        assert!(refused.message().contains("send several smaller ones"), "{refused:?}");
+        assert_eq!(refused.kind, Kind::TooLarge);
+        assert!(refused.message.contains("send several smaller ones"), "{refused:?}");
     }
 
     #[tokio::test]
     async fn malformed_messages_are_refused() {
         for broken in [&b"\x0a\xff"[..], b"\x0a\x02\x0a\x09", b"\xff"] {
             let refused = read(Bytes::from_static(broken), &RequestBudget::default()).await.unwrap_err();
-            assert_eq!(refused.code(), Code::InvalidArgument, "{broken:?}");
+            assert_eq!(refused.kind, Kind::Invalid, "{broken:?}");
         }
     }
 }

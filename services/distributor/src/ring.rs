@@ -16,7 +16,7 @@ use flamestore_remote::{Outcome, Peers, no_member};
 use flamestore_ring::{Cluster, Member, Placement, Role};
 use futures::future::join_all;
 
-use crate::sick::SickIngesters;
+use crate::sick::{Rank, SickIngesters};
 
 /// Maximum number of ingesters that are tried for one profile.
 const MAX_TRIES: usize = 4;
@@ -61,7 +61,7 @@ impl IngesterRing {
     pub(crate) fn place(&self, tenant: &TenantId, service: &str, series: Fingerprint, upload: Upload) -> PlacedUpload {
         let placed = self.placement.place(tenant.as_str(), service, series.0, upload.profile.pprof.len());
         let mut owners: Vec<Arc<Member>> = placed.members().take(MAX_TRIES).cloned().collect();
-        if owners.iter().any(|member| self.sick.rank(member).is_some()) {
+        if owners.iter().any(|member| self.sick.rank(member) != Rank::Healthy) {
             owners = placed.members().cloned().collect();
             owners.sort_by_cached_key(|member| self.sick.rank(member));
             owners.truncate(MAX_TRIES);

@@ -24,6 +24,14 @@ struct Sickness {
     good_probes: u32,
 }
 
+/// The order in which ingesters are tried.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Rank {
+    Healthy,
+    Responding,
+    Unreachable,
+}
+
 impl SickIngesters {
     pub(crate) fn add(&self, member: &Member, is_unreachable: bool) {
         let mut sick = self.0.lock();
@@ -31,9 +39,12 @@ impl SickIngesters {
         sick.insert(member.id.clone(), Sickness { was_unreachable, good_probes: 0 });
     }
 
-    /// Smaller ranks are tried first: healthy ingesters, then those that respond, then the others.
-    pub(crate) fn rank(&self, member: &Member) -> Option<bool> {
-        self.0.lock().get(&member.id).map(|sickness| sickness.was_unreachable && sickness.good_probes == 0)
+    pub(crate) fn rank(&self, member: &Member) -> Rank {
+        match self.0.lock().get(&member.id) {
+            None => Rank::Healthy,
+            Some(Sickness { was_unreachable: true, good_probes: 0 }) => Rank::Unreachable,
+            Some(_) => Rank::Responding,
+        }
     }
 
     /// Probes the sick ingesters until the future is dropped.

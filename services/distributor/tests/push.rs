@@ -67,7 +67,7 @@ impl IngesterHandler for IngesterRole {
 
 struct Fixture {
     _role: Arc<IngesterRole>,
-    metrics: Arc<DistributorMetrics>,
+    metrics: Arc<Metrics>,
     distributor: Distributor,
     ingester: Arc<LimitedIngester>,
     clock: Arc<ManualClock>,
@@ -75,7 +75,7 @@ struct Fixture {
 
 fn fixture(max_profiles: usize, limits: Limits) -> Fixture {
     let ingester = Arc::new(LimitedIngester { max: max_profiles, services: Mutex::default() });
-    let (clock, metrics) = (ManualClock::at_nanos(NOW_NANOS), Metrics::default().get::<DistributorMetrics>());
+    let (clock, metrics) = (ManualClock::at_nanos(NOW_NANOS), Arc::new(Metrics::default()));
     let overrides = Arc::new(Overrides::new(limits));
     let rng = Arc::new(SeededRng::new(1));
     let role = Arc::new(IngesterRole(UploadStore {
@@ -94,7 +94,7 @@ fn fixture(max_profiles: usize, limits: Limits) -> Fixture {
         overrides,
         clock: clock.clone(),
         rng: Arc::new(SeededRng::new(1)),
-        metrics: metrics.clone(),
+        metrics: metrics.get(),
     });
     Fixture { _role: role, metrics, distributor, ingester, clock }
 }
@@ -165,7 +165,7 @@ async fn a_partly_stored_push_returns_no_retryable_fault() {
     assert!(fault.message.starts_with("2 other profiles of the push were stored, do not send them again: "), "{fault}");
     assert_eq!(fixture.services(), ["a", "b"]);
     assert_eq!(
-        fixture.metrics.profiles_created_total.with(["process_cpu"]).get(),
+        fixture.metrics.get::<DistributorMetrics>().profiles_created_total.with(["process_cpu"]).get(),
         2,
         "refused profiles are not counted"
     );
@@ -241,4 +241,20 @@ async fn large_profiles_are_decoded_on_another_thread() {
     let fault = push.await.unwrap_err();
     assert!(fault.message.starts_with("profile 1 of the push: "), "{fault}");
     assert_eq!(fixture.services(), ["a", "b"], "the order is kept");
+}
+
+#[tokio::test]
+async fn a_thousand_tenants_fit_into_a_scrape() {
+    let Fixture { _role, distributor, metrics, .. } = fixture(1000, Limits::default());
+    for tenant in (0..1000).map(|i| TenantId::parse(&format!("t{i}")).unwrap()) {
+        distributor.push(&tenant, vec![profile("checkout", 0)], &RequestBudget::default()).await.unwrap();
+    }
+    let text = String::from_utf8(metrics.expose(None).body).unwrap();
+    let values = |name: &str| -> Vec<f64> {
+        text.lines().filter_map(|line| line.strip_prefix(name)?.rsplit(' ').next()?.parse().ok()).collect()
+    };
+    assert!(text.lines().count() < 8500, "{} lines", text.lines().count());
+    let histograms = values("pyroscope_distributor_received_samples_count{");
+    assert_eq!((histograms.len(), histograms.iter().sum::<f64>()), (21, 1000.0));
+    assert_eq!(values("pyroscope_distributor_profiles_received_total{").iter().sum::<f64>(), 1000.0);
 }

@@ -301,7 +301,7 @@ impl Client {
         let mut text = Vec::new();
         // If the error response is incomplete, its first part is shown.
         let _ = body.into_with_config().limit(MAX_REFUSAL_BYTES).reader().read_to_end(&mut text);
-        let failure = refusal(parts.status, &text, self.login.as_ref());
+        let failure = Failure { status: Some(parts.status), ..refusal(parts.status, &text, self.login.as_ref()) };
         Err(Refused { failure, later: Later::of(parts.status, &parts.headers) })
     }
 

@@ -4,6 +4,8 @@ use std::fmt;
 use std::io;
 use std::process::ExitCode;
 
+use http::StatusCode;
+
 use crate::columns::escaped;
 
 /// Exit codes, which scripts can rely on.
@@ -49,11 +51,13 @@ pub(crate) struct Failure {
     pub(crate) exit: Exit,
     /// The message for the user. Empty if the output was closed.
     pub(crate) message: String,
+    /// Set if the server has answered with an error.
+    pub(crate) status: Option<StatusCode>,
 }
 
 impl Failure {
     pub(crate) fn new(exit: Exit, message: impl Into<String>) -> Self {
-        Failure { exit, message: message.into() }
+        Failure { exit, message: message.into(), status: None }
     }
 
     pub(crate) fn usage(message: impl fmt::Display) -> Self {

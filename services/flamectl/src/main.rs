@@ -111,7 +111,7 @@ fn read(client: &Client, run: impl FnOnce(&Client) -> Result<Exit, Failure>) -> 
     }
     match ended {
         Ok(_) => Err(Failure::new(Exit::Partial, PARTIAL)),
-        Err(Failure { exit: Exit::Nothing, message }) => {
+        Err(Failure { exit: Exit::Nothing, message, .. }) => {
             Err(Failure::new(Exit::Partial, format!("{message}; {PARTIAL}")))
         }
         failed => failed,

@@ -8,4 +8,5 @@ mod role;
 mod successor;
 mod writer;
 
+pub use metrics::WalMetrics;
 pub use role::ROLE;

@@ -50,7 +50,7 @@ metrics! {
 }
 
 metrics! {
-    pub(crate) struct WalMetrics("write-ahead log") {
+    pub struct WalMetrics("write-ahead log") {
         /// Duration of fdatasync.
         fsync_duration_seconds: Histogram = "flamestore_wal_fsync_duration_seconds", quick_seconds;
         /// Pushes that shared one fdatasync.

@@ -62,7 +62,7 @@ pub struct AnalyseRequest {
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Sighting {
+pub struct Candidate {
     /// It has no link.
     pub regression: Regression,
     pub detected: Detected,
@@ -144,23 +144,23 @@ impl Session {
         self.history(subject, &RegressionRequest::everything(until_ms - RECENT_MS, until_ms), 0).await
     }
 
-    pub(crate) async fn analyse(&self, request: AnalyseRequest) -> Result<Vec<Sighting>, Fault> {
+    pub(crate) async fn analyse(&self, request: AnalyseRequest) -> Result<Vec<Candidate>, Fault> {
         let AnalyseRequest { subject, from_ms, until_ms } = request;
         let history = self.history(&subject, &RegressionRequest::everything(from_ms, until_ms), BASELINE_MS).await?;
         let mut found = history.detect(from_ms, until_ms).await?.regressions;
         found.sort_by_key(|detected| Reverse(detected.since_ms));
-        let mut sightings: Vec<Sighting> = Vec::new();
+        let mut candidates: Vec<Candidate> = Vec::new();
         for detected in found.clone() {
             let regression = history.describe(&detected, &found).await?;
-            if sightings.iter().all(|later| later.regression.id != regression.id) {
+            if candidates.iter().all(|later| later.regression.id != regression.id) {
                 let recheck = match detected.ended_ms {
                     Some(_) => Recheck::Ended,
                     None => recheck(&history, history.measure(), &detected, until_ms).await?,
                 };
-                sightings.push(Sighting { regression, detected, recheck });
+                candidates.push(Candidate { regression, detected, recheck });
             }
         }
-        Ok(sightings)
+        Ok(candidates)
     }
 
     pub(crate) async fn recheck(&self, request: RecheckRequest) -> Result<Recheck, Fault> {

@@ -173,14 +173,14 @@ impl Block {
         let stats = &self.meta.stats;
         let sum = |table: Table| self.meta.datasets.iter().map(|d| d.rows.of(table).1).sum::<u64>();
         let bytes = self.meta.files.iter().map(|f| f.size).sum::<u64>();
-        for (name, said, counted) in [
+        for (name, declared, counted) in [
             ("series", stats.series, sum(Table::Series)),
             ("profiles", stats.profiles, sum(Table::Profiles)),
             ("samples", stats.samples, sum(Table::Samples)),
             ("bytes", stats.bytes, bytes),
         ] {
-            if said != counted {
-                let what = format_args!("its stats have {said} {name}, but there are {counted}");
+            if declared != counted {
+                let what = format_args!("its stats have {declared} {name}, but there are {counted}");
                 return Err(corrupt(&self.meta.key(META_FILE), what));
             }
         }
@@ -359,11 +359,11 @@ impl Checker {
             }
             self.seen.last = Some(key);
             let samples = u64::from(counts[i] as u32);
-            let its = self.first_sample..self.first_sample.saturating_add(samples);
+            let sample_rows = self.first_sample..self.first_sample.saturating_add(samples);
             for tally in &mut self.tallies {
-                tally.profile(row, u64::from(ids[i] as u32), times[i], &its, totals[i])?;
+                tally.profile(row, u64::from(ids[i] as u32), times[i], &sample_rows, totals[i])?;
             }
-            self.first_sample = its.end;
+            self.first_sample = sample_rows.end;
             self.seen.profiles += 1;
             self.seen.samples += samples;
             self.seen.total = self.seen.total.saturating_add(totals[i]);
@@ -383,8 +383,8 @@ impl Checker {
                 return Ok(());
             }
             let seen = std::mem::take(&mut self.seen);
-            let said = (series.profiles, series.samples, self.series_totals.get(self.at).copied());
-            if said != (seen.profiles, seen.samples, Some(seen.total)) {
+            let declared = (series.profiles, series.samples, self.series_totals.get(self.at).copied());
+            if declared != (seen.profiles, seen.samples, Some(seen.total)) {
                 let id = self.rows.series.0 + self.at as u64;
                 return Err(corrupt(
                     name,

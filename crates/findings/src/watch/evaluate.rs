@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_analysis::regressions::{
-    AnalyseRequest, RECENT_MS, RecheckRequest, RegressionRequest, ScreenOutcome, ScreenRequest, ScreenState, Sighting,
+    AnalyseRequest, Candidate, RECENT_MS, RecheckRequest, RegressionRequest, ScreenOutcome, ScreenRequest, ScreenState,
     Subject,
 };
 use flamestore_analysis::{Caller, Queriers};
@@ -169,8 +169,8 @@ impl<'a> Evaluation<'a> {
             for ((_, key, _), analysis) in wave.iter().zip(join_all(analyses).await) {
                 let Some(screened) = screens.get_mut(*key) else { continue };
                 match self.note(key, analysis).flatten() {
-                    Some(sightings) => {
-                        self.observations.push(Observation::Analysis(sightings));
+                    Some(candidates) => {
+                        self.observations.push(Observation::Analysis(candidates));
                         self.analysed.insert((*key).clone());
                         screened.analysed_ms = self.until_ms;
                     }
@@ -256,14 +256,14 @@ impl<'a> Evaluation<'a> {
     }
 
     /// Returns `None` if the data is partial.
-    async fn analyse(&self, reason: Due, subject: &Subject) -> Result<Option<Vec<Sighting>>, Fault> {
+    async fn analyse(&self, reason: Due, subject: &Subject) -> Result<Option<Vec<Candidate>>, Fault> {
         self.context.metrics.get::<RegressionMetrics>().analyses_total.with([reason.label()]).inc();
         let (caller, subject, until_ms) = (self.caller(), subject.clone(), self.until_ms);
-        let mut sightings = caller.run(AnalyseRequest { subject, from_ms: until_ms - ANALYSED_MS, until_ms }).await?;
-        for Sighting { regression, .. } in &mut sightings {
+        let mut candidates = caller.run(AnalyseRequest { subject, from_ms: until_ms - ANALYSED_MS, until_ms }).await?;
+        for Candidate { regression, .. } in &mut candidates {
             regression.link = link(&self.context.config.external_url, regression, &[]);
         }
-        Ok((!caller.report.is_partial()).then_some(sightings))
+        Ok((!caller.report.is_partial()).then_some(candidates))
     }
 
     async fn recheck(&self, subject: &Subject, tracked: &Tracked) -> Result<Option<Observation>, Fault> {

@@ -1,7 +1,7 @@
 //! The stored findings of a tenant, and the rules by which they open, resolve and expire.
 //! `docs/reference/findings-format.md` describes the format.
 
-use flamestore_analysis::regressions::Sighting;
+use flamestore_analysis::regressions::Candidate;
 use flamestore_detect::{Detected, Recheck};
 use flamestore_model::frame::{RuntimeWork, function_of};
 use flamestore_report::regressions::{Regression, RegressionKind, RegressionState};
@@ -52,7 +52,7 @@ fn with_group<'de, D: Deserializer<'de>>(stored: D) -> Result<Regression, D::Err
 #[derive(Debug)]
 pub(super) enum Observation {
     /// The regressions in one profile type of a service, with different ids.
-    Analysis(Vec<Sighting>),
+    Analysis(Vec<Candidate>),
     Rechecked {
         id: String,
         result: Recheck,
@@ -64,10 +64,10 @@ pub(super) enum Observation {
 }
 
 impl Tracked {
-    fn open(sighting: &Sighting, now_ms: i64) -> Self {
+    fn open(candidate: &Candidate, now_ms: i64) -> Self {
         Tracked {
-            regression: Regression { state: RegressionState::Open, ..sighting.regression.clone() },
-            detected: sighting.detected.clone(),
+            regression: Regression { state: RegressionState::Open, ..candidate.regression.clone() },
+            detected: candidate.detected.clone(),
             opened_at_ms: now_ms,
             confirmed_at_ms: now_ms,
             closed_at_ms: None,
@@ -101,8 +101,8 @@ impl Tracked {
         }
     }
 
-    fn update(&mut self, sighting: &Sighting, now_ms: i64) {
-        let (seen, state) = (&sighting.regression, self.regression.state);
+    fn update(&mut self, candidate: &Candidate, now_ms: i64) {
+        let (seen, state) = (&candidate.regression, self.regression.state);
         if let Some(ended_ms) = seen.ended_ms {
             // An earlier end belongs to an earlier occurrence.
             if ended_ms > self.regression.since_ms {
@@ -113,15 +113,15 @@ impl Tracked {
         let is_further_step = seen.kind == RegressionKind::Change
             && seen.since_ms > self.regression.since_ms
             && !starts_together(seen, &self.regression);
-        match (state, &sighting.recheck) {
+        match (state, &candidate.recheck) {
             (_, Recheck::Ended) => self.resolve(now_ms, now_ms),
-            (RegressionState::Resolved, Recheck::Holds) => *self = Tracked::open(sighting, now_ms),
+            (RegressionState::Resolved, Recheck::Holds) => *self = Tracked::open(candidate, now_ms),
             (RegressionState::Resolved, Recheck::Unknown) => {}
-            (RegressionState::Accepted, _) if is_further_step => *self = Tracked::open(sighting, now_ms),
+            (RegressionState::Accepted, _) if is_further_step => *self = Tracked::open(candidate, now_ms),
             // The first baseline stays, so that the finding lasts until both steps are undone.
             _ if is_further_step => self.confirmed_at_ms = now_ms,
             _ => {
-                (self.regression, self.detected) = (Regression { state, ..seen.clone() }, sighting.detected.clone());
+                (self.regression, self.detected) = (Regression { state, ..seen.clone() }, candidate.detected.clone());
                 self.confirmed_at_ms = now_ms;
             }
         }
@@ -174,7 +174,7 @@ impl Findings {
         self.tracked.iter_mut().for_each(|known| known.discard_future(now_ms));
         for observation in observations {
             match observation {
-                Observation::Analysis(all) => all.iter().for_each(|sighting| self.note(sighting, all, now_ms)),
+                Observation::Analysis(all) => all.iter().for_each(|candidate| self.note(candidate, all, now_ms)),
                 Observation::Rechecked { id, result } => match (self.find(id), result) {
                     (Some(known), Recheck::Holds) => known.confirmed_at_ms = progress(known.confirmed_at_ms, now_ms),
                     (Some(known), Recheck::Ended) => known.resolve(now_ms, now_ms),
@@ -197,21 +197,21 @@ impl Findings {
         self.tracked.iter_mut().find(|known| known.regression.id == id)
     }
 
-    fn note(&mut self, sighting: &Sighting, analysis: &[Sighting], now_ms: i64) {
-        let seen = &sighting.regression;
+    fn note(&mut self, candidate: &Candidate, analysis: &[Candidate], now_ms: i64) {
+        let seen = &candidate.regression;
         // A finding that the analysis has under another name takes that name.
         let is_replaced = |known: &Tracked| analysis.iter().all(|other| other.regression.id != known.regression.id);
         let position = self.tracked.iter().position(|known| known.regression.id == seen.id);
         let renamed = || self.tracked.iter().position(|it| is_same_regression(&it.regression, seen) && is_replaced(it));
         if let Some(at) = position.or_else(renamed) {
-            return self.tracked[at].update(sighting, now_ms);
+            return self.tracked[at].update(candidate, now_ms);
         }
-        if seen.ended_ms.is_some() || matches!(sighting.recheck, Recheck::Ended) {
+        if seen.ended_ms.is_some() || matches!(candidate.recheck, Recheck::Ended) {
             return;
         }
         // With more data, an analysis may name a caller or a callee for the same cause. That must not alert again.
         if !self.tracked.iter().any(|known| known.resembles(seen) && is_replaced(known)) && self.make_room(seen) {
-            self.tracked.push(Tracked::open(sighting, now_ms));
+            self.tracked.push(Tracked::open(candidate, now_ms));
         }
     }
 

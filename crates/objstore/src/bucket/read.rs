@@ -51,7 +51,7 @@ impl Bucket {
             self.note(|account| account.requested(1));
             let got = match self.read(&path, GetOptions::default()).await {
                 Ok((size, bytes)) if bytes.len() as u64 != size => {
-                    Err(refusal::again(key, "was received only in part"))
+                    Err(refusal::retryable(key, "was received only in part"))
                 }
                 Ok((_, bytes)) => Ok(bytes),
                 Err(e) => Err(refusal::of(e, "get", key)),
@@ -125,7 +125,7 @@ impl Bucket {
         let end = reads.iter().map(|r| r.end).max().unwrap_or(0);
         match self.store.head(path).await {
             Ok(meta) if meta.size < end => too_short(key, end),
-            Ok(_) => refusal::again(key, "was received only in part"),
+            Ok(_) => refusal::retryable(key, "was received only in part"),
             Err(e) => refusal::of(e, "read the metadata of", key),
         }
     }

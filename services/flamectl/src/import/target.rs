@@ -9,6 +9,7 @@ use flamestore_import::SourceSeries;
 use flamestore_model::TimeRange;
 use flamestore_proto::push::v1::{PushRequest, RawProfileSeries};
 use flamestore_proto::types::v1::{LabelNamesRequest, LabelNamesResponse, LabelPair};
+use http::StatusCode;
 use indicatif::ProgressBar;
 use prost::Message;
 use serde::Deserialize;
@@ -51,7 +52,7 @@ impl Target {
         let url = args.query_url.clone().unwrap_or_else(|| connection.url.clone());
         let (pushes, queries) = (Client::new(&of_tenant)?, Client::new(&Connection { url, ..of_tenant })?);
         let Times { tenant, kept_from_nanos, .. } =
-            get_times(&queries, "").map_err(|failure| match failure.message.contains("(404)") {
+            get_times(&queries, "").map_err(|failure| match failure.status == Some(StatusCode::NOT_FOUND) {
                 true => failure.at("an import needs version 0.3, and in a cluster the query-frontend at --query-url"),
                 false => failure,
             })?;
@@ -104,7 +105,11 @@ impl Target {
         let (mut pause, mut left) = (FIRST_PAUSE, self.retry_for);
         loop {
             let failure = match request() {
-                Err(failure) if failure.exit != Exit::Refused || failure.message.contains("(429)") => failure,
+                Err(failure)
+                    if failure.exit != Exit::Refused || failure.status == Some(StatusCode::TOO_MANY_REQUESTS) =>
+                {
+                    failure
+                }
                 ended => return ended,
             };
             let Some(rest) = left.checked_sub(pause) else { return Err(failure) };

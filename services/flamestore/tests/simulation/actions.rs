@@ -253,7 +253,7 @@ impl Scenario {
             self.load(Duration::from_secs(5), 2).await?;
             self.fill().await?;
         }
-        if process.context.metrics.get::<flamestore_server::LossMetrics>().takeovers_total.get() > 0 {
+        if process.context.metrics.get::<flamestore_ingester::WalMetrics>().takeovers_total.get() > 0 {
             return Err("a single process has taken over a running ingester".into());
         }
         if process.has_ended() {

@@ -7,7 +7,7 @@ pub(in crate::watch) const MINUTE: i64 = 60_000;
 const DAY: i64 = 1440 * MINUTE;
 
 /// A regression of the service `checkout` that starts after one hour and still lasts.
-fn sighting(function: &str, version: Option<&str>) -> Sighting {
+fn candidate(function: &str, version: Option<&str>) -> Candidate {
     let scope = json!({"fromMs": 0, "untilMs": 0, "version": null, "instance": null});
     let share = json!({"share": 0.1, "error": 0.01});
     let detected = json!({
@@ -29,17 +29,17 @@ fn sighting(function: &str, version: Option<&str>) -> Sighting {
         ..Regression::default()
     };
     let regression = Regression { group: group(&regression), ..regression };
-    Sighting { regression, detected: serde_json::from_value(detected).unwrap(), recheck: Recheck::Holds }
+    Candidate { regression, detected: serde_json::from_value(detected).unwrap(), recheck: Recheck::Holds }
 }
 
-fn encode(change: impl FnOnce(&mut Sighting)) -> Sighting {
-    let mut sighting = sighting("encode", Some("2"));
-    change(&mut sighting);
-    sighting
+fn encode(change: impl FnOnce(&mut Candidate)) -> Candidate {
+    let mut candidate = candidate("encode", Some("2"));
+    change(&mut candidate);
+    candidate
 }
 
-fn analyse(findings: &mut Findings, sightings: Vec<Sighting>, minute: i64) {
-    findings.apply(&[Observation::Analysis(sightings)], minute * MINUTE);
+fn analyse(findings: &mut Findings, candidates: Vec<Candidate>, minute: i64) {
+    findings.apply(&[Observation::Analysis(candidates)], minute * MINUTE);
 }
 
 fn recheck(findings: &mut Findings, result: Recheck, now_ms: i64) {
@@ -132,17 +132,17 @@ fn a_regression_that_has_ended_opens_no_finding() {
 #[test]
 fn another_name_for_a_cause_opens_no_finding_but_a_second_cause_does() {
     let mut findings = opened();
-    analyse(&mut findings, vec![sighting("marshal", Some("2"))], 75);
-    analyse(&mut findings, vec![sighting("encode", None)], 80);
+    analyse(&mut findings, vec![candidate("marshal", Some("2"))], 75);
+    analyse(&mut findings, vec![candidate("encode", None)], 80);
     assert_eq!(shown(&findings), ["encode@2 Open 70"]);
-    analyse(&mut findings, vec![encode(|_| ()), sighting("hash", Some("2"))], 85);
+    analyse(&mut findings, vec![encode(|_| ()), candidate("hash", Some("2"))], 85);
     assert_eq!(shown(&findings), ["encode@2 Open 70", "hash@2 Open 85"]);
 }
 
 #[test]
 fn an_accepted_finding_stays_silent_until_its_function_gets_worse_again() {
     let mut findings = Findings::default();
-    let mut step = sighting("encode", None);
+    let mut step = candidate("encode", None);
     analyse(&mut findings, vec![step.clone()], 70);
     findings.tracked[0].accept(Some("alice"), 72 * MINUTE);
     analyse(&mut findings, vec![step.clone()], 75);
@@ -159,7 +159,7 @@ fn an_accepted_finding_stays_silent_until_its_function_gets_worse_again() {
 #[test]
 fn only_the_most_expensive_findings_are_kept() {
     let with_cost = |cost: u32| {
-        let mut one = sighting(&format!("f{cost}"), None);
+        let mut one = candidate(&format!("f{cost}"), None);
         one.regression.cost = cost.into();
         one
     };
@@ -181,7 +181,7 @@ fn rechecks_in_quick_succession_need_no_write() {
 #[test]
 fn a_regression_of_the_next_version_is_another_one() {
     let is_same = |version: &str, minute: i64| {
-        let other = Regression { since_ms: minute * MINUTE, ..sighting("encode", Some(version)).regression };
+        let other = Regression { since_ms: minute * MINUTE, ..candidate("encode", Some(version)).regression };
         is_same_regression(&encode(|_| ()).regression, &other)
     };
     assert_eq!([is_same("2", 65), is_same("3", 88), is_same("2", 200)], [true, false, false]);
