@@ -1,5 +1,6 @@
 //! Runs the checks of `deploy/check` with an image of the tested programs.
 
+use std::fs::File;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
@@ -17,10 +18,16 @@ fn check(script: &str, args: &[&str]) {
     {
         return;
     }
+    // The images of unoptimised programs take gigabytes, so the checks take turns.
+    let turn = File::create(Path::new(env!("CARGO_TARGET_TMPDIR")).join("containers.lock")).expect("a file");
+    turn.lock().expect("the lock");
     let dir = tempfile::tempdir().expect("a directory");
     let out = dir.path().join("release");
     let mut dist = Command::new(built("flamestore-xtask"));
-    run(dist.args(["dist", "--binaries"]).arg(binary().with_file_name("")).arg("--out").arg(&out), LIMIT);
+    run(
+        dist.args(["dist", "--only", "image", "--binaries"]).arg(binary().with_file_name("")).arg("--out").arg(&out),
+        LIMIT,
+    );
     let mut check = Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy/check").join(script));
     run(check.arg(out.join("image")).args(args).env("PYTHON", tools::python()), LIMIT);
 }

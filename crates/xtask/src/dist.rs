@@ -24,16 +24,18 @@ const NOTICES: &str = "share/doc/flamestore/THIRD-PARTY-NOTICES";
 const BUILD_STAGE: &str = "--from=build ";
 const BUILD_FOLDER: &str = "/src/target/dist/image/";
 
-/// Flags: `--binaries DIR` uses compiled programs, `--out DIR` writes to another folder.
+/// Flags: `--binaries DIR` uses compiled programs, `--out DIR` writes to another folder, `--only image`
+/// leaves out the archive.
 pub(crate) fn dist(flags: &[&str]) -> Result<(), Failure> {
-    let (mut binaries, mut out) = (None, target_dir().join("dist"));
+    let (mut binaries, mut out, mut has_archive) = (None, target_dir().join("dist"), true);
     for pair in flags.chunks(2) {
         match pair {
             ["--binaries", dir] => binaries = Some(PathBuf::from(dir)),
             ["--out", dir] => out = PathBuf::from(dir),
+            ["--only", "image"] => has_archive = false,
             _ => {
                 return Err(Failure(format!(
-                    "the flags of dist are --binaries DIR and --out DIR, not {}",
+                    "the flags of dist are --binaries DIR, --out DIR and --only image, not {}",
                     pair.join(" ")
                 )));
             }
@@ -70,6 +72,9 @@ pub(crate) fn dist(flags: &[&str]) -> Result<(), Failure> {
     fill_tree(&tree, &binaries, &programs.names)?;
     write(&tree.join(NOTICES), &notices::collect(&programs.packages)?)?;
     fill_image(&out.join("image"), &tree)?;
+    if !has_archive {
+        return Ok(fs::remove_dir_all(&tree)?);
+    }
     let archive = format!("{name}.tar.gz");
     pack(&out, &name, &archive)?;
     fs::remove_dir_all(&tree)?;
@@ -193,7 +198,7 @@ fn fill_image(image: &Path, tree: &Path) -> Result<(), Failure> {
     let mut libraries = BTreeSet::new();
     for program in fs::read_dir(tree.join("bin"))? {
         let program = program?;
-        fs::copy(program.path(), bin.join(program.file_name()))?;
+        fs::hard_link(program.path(), bin.join(program.file_name()))?;
         libraries.extend(libraries_of(&output(Path::new("ldd"), &[&text(&program.path())])?));
     }
     for library in libraries {

@@ -35,7 +35,8 @@ cargo xtask microbench [crate]
 cargo xtask fuzz [secs]   run each fuzz target for some seconds (20)
 cargo xtask ui            build the web UI for the next build of flamestore (requires Node.js)
 cargo xtask ui-test       run lints, unit tests and browser tests of the UI (--screenshots also writes docs/ui)
-cargo xtask dist [flags]  write a release to target/dist: archive, image folder, checksums (--binaries DIR, --out DIR)
+cargo xtask dist [flags]  write a release to target/dist: archive, image folder, checksums
+                          (--binaries DIR, --out DIR, --only image)
 cargo xtask ci            run check and test
 ";
 
