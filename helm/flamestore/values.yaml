@@ -21,7 +21,7 @@ pyroscope:
     pullPolicy: IfNotPresent
   imagePullSecrets: []
 
-  # The configuration of Flamestore. docs/reference/config.md lists all keys; the defaults of the chart are in files/config.yaml.
+  # The configuration of Flamestore. docs/reference/config.md lists the keys; the defaults of the chart are in files/config.yaml.
   structuredConfig: {}
   # The same as text with template expressions. structuredConfig overrides it.
   config: ""

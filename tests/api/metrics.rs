@@ -19,13 +19,19 @@ fn connections_and_requests_are_counted() {
     let mut open = TcpStream::connect(server.http()).expect("a connection");
     let head = "POST /push.v1.PusherService/Push HTTP/1.1\r\nhost: x\r\ncontent-type: application/proto\r\ncontent-length: 9\r\n\r\n";
     open.write_all(head.as_bytes()).expect("an incomplete request");
+    let usage = r#"{tenant="anonymous",service_name="svc",profile_type="process_cpu:cpu:nanoseconds:cpu:nanoseconds"}"#;
     let wanted = [
         "pyroscope_inflight_requests{method=\"POST\",route=\"push_v1_pusherservice_push\"} 1",
         "pyroscope_distributor_parse_duration_seconds_count 1",
         "pyroscope_head_profiles_created_total{profile_name=\"process_cpu\"} 1",
         "pyroscope_head_received_sample_values_total{profile_name=\"process_cpu\"} 2",
         "pyroscope_head_ingested_sample_values_total{profile_name=\"process_cpu\"} 2",
+        &format!("flamestore_profile_value_total{usage} 70000000"),
+        &format!("flamestore_profile_value_profiles_total{usage} 1"),
     ];
+    let build = format!(r#"pyroscope_build_info{{version="{}",revision="#, env!("CARGO_PKG_VERSION"));
+    let metrics = server.client().get("/metrics").expect("metrics");
+    assert!(metrics.lines().any(|line| line.starts_with(&build) && line.contains(r#"goos="linux""#)), "{metrics}");
     until("the gauges", || {
         let metrics = server.client().get("/metrics").expect("metrics");
         let number = |name: &str| metrics.lines().find_map(|l| l.strip_prefix(name)?.trim().parse::<f64>().ok());

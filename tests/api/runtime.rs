@@ -78,7 +78,7 @@ fn an_invalid_file_does_not_replace_the_last_valid_one() {
     assert_eq!(names_per_series(&server, "two"), 9);
     assert_eq!(overridden("two", "max_label_names_per_series"), Some(9.0));
     server.wait_for_log("max_lable_name_length");
-    assert!(server.log().contains("the last good one stays in force"), "{}", server.log());
+    assert!(server.log().contains("the last valid version stays in use"), "{}", server.log());
 
     write(&path, BETTER);
     until_true("the restored valid file", || metric(&server, good) == Some(1.0));

@@ -275,7 +275,7 @@ impl Sources {
             datasets.push(Joined::of(service, parts, spill, memory));
         }
         let mut streams: Vec<&mut dyn DatasetStream> = datasets.iter_mut().map(|dataset| dataset as _).collect();
-        let (mut held, mut pause) = (memory.hold(0), pacing.pauses());
+        let (mut held, mut pause) = (memory.hold(0), pacing.blocking_pauses());
         write_streams(&mut streams, meta, Some(spill), &mut |bytes| {
             held.set(bytes);
             pause();

@@ -27,7 +27,7 @@ const MAX_CONCURRENT: usize = 2;
 const MAX_REMEMBERED: usize = 32_768;
 /// Time for which a miss is remembered. The debuginfod client of elfutils has the same default.
 const MISS_BACKOFF: Duration = Duration::from_secs(600);
-/// The pause after a failure doubles from the first value to the maximum for a server or a build id.
+/// The backoff after a failure doubles from the first value to the maximum for a server or a build id.
 const FIRST_FAILURE_BACKOFF: Duration = Duration::from_secs(10);
 const MAX_SERVER_BACKOFF: Duration = Duration::from_secs(600);
 const MAX_BUILD_BACKOFF: Duration = Duration::from_secs(3600);

@@ -284,7 +284,7 @@ pub(crate) fn write(
     let fixed_bytes = WRITER_BYTES + 2 * inputs.iter().map(|input| input.0.symbol_bytes()).max().unwrap_or(0);
     memory.set(fixed_bytes);
     let inputs: Vec<&dyn DatasetInput> = inputs.iter().map(|input| input as &dyn DatasetInput).collect();
-    let mut pause = pacing.pauses();
+    let mut pause = pacing.blocking_pauses();
     let written = write_block_counted(&inputs, block, |bytes| {
         memory.set(fixed_bytes + bytes);
         pause();

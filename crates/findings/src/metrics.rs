@@ -17,12 +17,6 @@ metrics! {
         analyses_total: Counter["reason"] = "flamestore_regression_analyses_total";
         /// Requests with alerts, by result (`success`, `failure`).
         alertmanager_requests_total: Counter["result"] = "flamestore_alertmanager_requests_total";
-        /// Evaluations of one tenant, by task (`regressions`, `recording_rules`) and result (`success`, `failure`).
-        job_runs_total: Counter["task", "result"] = "flamestore_tenant_job_runs_total";
-        /// Duration of the last evaluation of all tenants of this process.
-        job_round_seconds: GaugeF64["task"] = "flamestore_tenant_job_round_seconds";
-        /// End of the last evaluation of all tenants of this process.
-        job_last_round: Gauge["task"] = "flamestore_tenant_job_last_round_timestamp_seconds";
     }
 }
 
@@ -42,5 +36,16 @@ metrics! {
         /// Duration of remote write requests; the status code is 0 without a response.
         request_duration_seconds: Histogram["status_code"] =
             "pyroscope_metrics_exporter_client_request_duration_seconds", request_seconds;
+    }
+}
+
+metrics! {
+    pub struct JobMetrics("regressions") {
+        /// Evaluations of one tenant, by task (`regressions`, `recording_rules`) and result (`success`, `failure`).
+        job_runs_total: Counter["task", "result"] = "flamestore_tenant_job_runs_total";
+        /// Duration of the last evaluation of all tenants of this process.
+        job_round_seconds: GaugeF64["task"] = "flamestore_tenant_job_round_seconds";
+        /// End of the last evaluation of all tenants of this process.
+        job_last_round: Gauge["task"] = "flamestore_tenant_job_last_round_timestamp_seconds";
     }
 }

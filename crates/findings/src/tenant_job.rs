@@ -12,7 +12,7 @@ use flamestore_server::Context;
 use flamestore_tasks::{Periodic, catching_panic};
 use parking_lot::Mutex;
 
-use crate::metrics::RegressionMetrics;
+use crate::metrics::JobMetrics;
 
 pub(crate) trait TenantJob: Sync {
     /// Names the job in logs and metrics, and is a part of its keys on the ring.
@@ -28,7 +28,7 @@ pub(crate) trait TenantJob: Sync {
 
 /// Runs rounds until the future is dropped. The first one starts after one interval. Tenants take turns.
 pub(crate) async fn run<J: TenantJob>(context: &Context, job: &J) {
-    let metrics = &context.metrics.get::<RegressionMetrics>();
+    let metrics = &context.metrics.get::<JobMetrics>();
     let [succeeded, failed] = ["success", "failure"].map(|result| metrics.job_runs_total.with([J::NAME, result]));
     let known = Mutex::new(BTreeSet::new());
     let round = || async {

@@ -203,3 +203,30 @@ async fn a_read_is_hedged_on_silence_but_not_on_duration() {
         assert_eq!((reader.reads.load(Ordering::Relaxed), started.elapsed().as_secs()), (reads, seconds));
     }
 }
+
+#[tokio::test]
+async fn a_read_of_blocks_counts_until_it_is_dropped() {
+    struct Hanging;
+
+    #[async_trait]
+    impl flamestore_remote::StoreGatewayHandler for Hanging {
+        async fn read(
+            &self,
+            _: &TenantId,
+            _: &[flamestore_contract::BlockRef],
+            _: &[Query],
+            _: &AnswerSender,
+        ) -> Result<(), Fault> {
+            std::future::pending().await
+        }
+    }
+
+    let (local, gateway) = (&LocalRoles::new("gateway", Budget::unlimited()), Arc::new(Hanging));
+    local.store_gateway.set(gateway.clone());
+    let (tenant, scope) = (&TenantId::anonymous(), &Scope::Blocks(Default::default()));
+    let mut parts = flamestore_contract::produce(|out| async move { local.read(tenant, scope, &[], &out).await });
+    assert!(futures::poll!(futures::StreamExt::next(&mut parts)).is_pending());
+    assert_eq!(local.running_reads(), 1);
+    drop(parts);
+    assert_eq!(local.running_reads(), 0);
+}

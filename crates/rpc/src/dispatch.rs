@@ -99,7 +99,7 @@ impl ProcessService {
             let watch = self.watch(&request, internal::route(request.uri().path()));
             let answering = internal::answer(router.clone(), self.inner.body_budget.as_ref(), request);
             let answered = AssertUnwindSafe(answering).catch_unwind().await;
-            return watch.follow(answered.unwrap_or_else(|_| self.panicked(Protocol::Grpc)));
+            return watch.follow(answered.unwrap_or_else(|_| Self::panicked(Protocol::Grpc)));
         }
         let mut request = paths::normalised(request, self.inner.path_prefix.as_ref());
         let target = self.target(&request);
@@ -108,7 +108,7 @@ impl ProcessService {
         request.extensions_mut().insert(report.clone());
         let mut response = match AssertUnwindSafe(self.check(target, request)).catch_unwind().await {
             Ok(response) => response,
-            Err(_) => self.panicked(protocol),
+            Err(_) => Self::panicked(protocol),
         };
         report::add_headers(&report, response.headers_mut());
         // hyper would send the body of an error over HTTP/2, which clients treat as a protocol error.
@@ -138,8 +138,7 @@ impl ProcessService {
         Target { protocol, connect, access, reads, label, error_format, is_streamed }
     }
 
-    fn panicked(&self, protocol: Protocol) -> Response<Body> {
-        self.inner.observer.panicked();
+    fn panicked(protocol: Protocol) -> Response<Body> {
         match protocol {
             Protocol::Grpc | Protocol::GrpcWeb => to_status(Fault::internal(PANICKED)).into_http(),
             Protocol::Other => plain_response(Fault::internal(PANICKED)),

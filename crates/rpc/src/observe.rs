@@ -37,8 +37,6 @@ pub trait RequestObserver: Send + Sync + 'static {
     }
     /// Called exactly once for each `started`, even if the client disconnects.
     fn finished(&self, request: &ObservedRequest<'_>);
-    /// Called when a handler panicked. The client gets status 500.
-    fn panicked(&self) {}
 }
 
 /// Ignores all measurements.

@@ -156,11 +156,13 @@ impl Context {
         )
     }
 
-    /// Lets the writers of blocks pause while there is a running query for every second core. An ingester in a
-    /// process of its own has no queue, and sees queries as reads.
+    /// Lets the writers of blocks pause while there is a running query for every second core. A process without
+    /// a querier sees queries as reads.
     pub fn pacing(&self) -> Pacing {
         let (queue, local, cores) = (self.queue.clone(), self.peers.local.clone(), cores());
-        Pacing::new(move || 2 * queue.running().max(local.running_reads()) >= cores, self.clock.clone())
+        let has_queue = self.config.target.runs(Role::Querier);
+        let running = move || if has_queue { queue.running() } else { local.running_reads() };
+        Pacing::new(move || 2 * running() >= cores, self.clock.clone())
     }
 
     /// Opens the bucket at the first call. The process tests it at the start if a role has opened it.

@@ -10,7 +10,7 @@ use flamestore_telemetry::Metrics;
 use flamestore_telemetry::metrics::{gauge, metrics};
 
 use crate::memory::Memory;
-use crate::refusals::RefusalMetrics;
+use crate::refusals::AccessMetrics;
 use crate::reload::ReloadMetrics;
 use crate::role::RoleSpec;
 use crate::runtime::RuntimeMetrics;
@@ -49,7 +49,7 @@ metrics! {
 pub(crate) fn of_roles(roles: &[RoleSpec]) -> Metrics {
     let shared = [
         Metrics::add::<RequestMetrics>,
-        Metrics::add::<RefusalMetrics>,
+        Metrics::add::<AccessMetrics>,
         Metrics::add::<ReloadMetrics>,
         Metrics::add::<RuntimeMetrics>,
         Metrics::add::<QueueMetrics>,

@@ -18,7 +18,7 @@ const UNKNOWN: &str = "unknown";
 
 metrics! {
     /// The values of the label `credential` come from the credentials file, never from a request.
-    pub(crate) struct RefusalMetrics("auth") {
+    pub(crate) struct AccessMetrics("auth") {
         /// Admitted requests, by credential and the position of the secret in its list.
         requests_total: Counter["credential", "secret"] = "flamestore_auth_requests_total";
         /// Refused requests, by credential (`unknown` if it is not in the file), reason, and role of the route.
@@ -27,12 +27,12 @@ metrics! {
 }
 
 pub(crate) struct Refusals {
-    metrics: Arc<RefusalMetrics>,
+    metrics: Arc<AccessMetrics>,
     log: LogLimiter,
 }
 
 impl Refusals {
-    pub(crate) fn new(metrics: Arc<RefusalMetrics>, clock: Arc<dyn Clock>) -> Self {
+    pub(crate) fn new(metrics: Arc<AccessMetrics>, clock: Arc<dyn Clock>) -> Self {
         Refusals { metrics, log: LogLimiter { clock, lines: Mutex::default() } }
     }
 }

@@ -74,10 +74,11 @@ impl Runtime {
     fn apply(&self, texts: &[(String, String)]) -> Result<bool, Fault> {
         let Reload::Replaced { hash } = self.files.lock().apply(texts)? else { return Ok(false) };
         let (metrics, overrides) = (&self.metrics, &self.context.overrides);
+        let tenants = overrides.tenants();
         metrics.runtime_config_hash.clear();
         metrics.runtime_config_hash.with([&format!("{hash:016x}")]).set(1);
         metrics.overrides.clear();
-        for (tenant, limits) in &overrides.tenants() {
+        for (tenant, limits) in &tenants {
             let differing = limits.differing(overrides.defaults());
             for (name, value) in limits.numbers() {
                 if differing.iter().any(|(other, _)| *other == name) {
@@ -85,6 +86,7 @@ impl Runtime {
                 }
             }
         }
+        tracing::info!(hash = format!("{hash:016x}"), tenants = tenants.len(), "runtime configuration loaded");
         Ok(true)
     }
 }

@@ -40,7 +40,7 @@ impl Pacing {
     }
 
     /// Returns the function that one writer calls between its steps. It blocks the thread during a pause.
-    pub fn pauses(&self) -> impl FnMut() + '_ {
+    pub fn blocking_pauses(&self) -> impl FnMut() + '_ {
         let mut resumed_nanos = self.0.as_ref().map_or(0, |signals| signals.clock.monotonic_nanos());
         let mut allowed = Duration::ZERO;
         move || {
@@ -78,7 +78,7 @@ mod tests {
         let left = busy_steps.clone();
         let is_busy = move || left.fetch_update(Relaxed, Relaxed, |steps| steps.checked_sub(1)).is_ok();
         let pacing = Pacing::new(is_busy, clock.clone());
-        let mut pause = pacing.pauses();
+        let mut pause = pacing.blocking_pauses();
         let mut paused_steps = |worked_ms, busy| {
             clock.advance(Duration::from_millis(worked_ms));
             busy_steps.store(busy, Relaxed);
@@ -89,5 +89,15 @@ mod tests {
         assert_eq!(paused_steps(200, 3), 3);
         assert_eq!(paused_steps(0, 100), 7);
         assert_eq!(paused_steps(40, 100), 2);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_task_pauses_only_while_queries_run_and_time_is_allowed() {
+        let pacing = |is_busy| Pacing::new(move || is_busy, ManualClock::at_nanos(0));
+        let (began, mut allowed) = (tokio::time::Instant::now(), Duration::from_millis(52));
+        pacing(false).pause(&mut allowed).await;
+        assert_eq!(allowed.as_millis(), 52);
+        pacing(true).pause(&mut allowed).await;
+        assert_eq!((began.elapsed().as_millis(), allowed.as_millis()), (50, 2));
     }
 }

@@ -11,6 +11,7 @@ use std::backtrace::{Backtrace, BacktraceStatus};
 use std::fmt;
 use std::panic::PanicHookInfo;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::channel;
 use std::time::Duration;
 
@@ -125,7 +126,11 @@ fn dropped_notice(format: LogFormat, clock: &dyn Clock, lines: u64) -> String {
     line.finish() + "\n"
 }
 
+/// The number of panics since the start of the log.
+pub(crate) static PANICS: AtomicU64 = AtomicU64::new(0);
+
 fn log_panic(panic: &PanicHookInfo<'_>) {
+    PANICS.fetch_add(1, Ordering::Relaxed);
     let thread = std::thread::current();
     let thread = thread.name().unwrap_or("unnamed");
     let place = panic.location().map(ToString::to_string).unwrap_or_default();

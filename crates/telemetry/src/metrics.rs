@@ -17,7 +17,7 @@ use http::Extensions;
 use parking_lot::{Mutex, RwLock};
 
 pub use bounded::OTHER;
-pub use declare::{MetricSet, Registrar, Row};
+pub use declare::{MetricRow, MetricSet, Registrar};
 pub use family::{By, MAX_SERIES};
 pub use labels::{
     MAX_SERVICE_LABELS, MAX_TENANT_LABELS, MetricLabel, PROFILE_TYPE, SERVICE, TENANT, profile_name, route,

@@ -11,6 +11,8 @@ metrics! {
     struct Pushes("distributor") {
         /// Discarded samples.
         discarded: Counter["reason", TENANT] = "pyroscope_discarded_samples_total";
+        /// Profiles.
+        profiles: Counter[profile_name("profile_name")] = "pyroscope_profiles_total";
         /// Sum of values.
         value: Counter[TENANT, SERVICE] = "flamestore_profile_value_total";
         /// Size of a profile, in a histogram
@@ -144,11 +146,14 @@ fn a_flood_of_tenants_and_names_is_counted_in_a_bounded_number_of_series() {
         pushes.discarded.with(["rate_limited", &tenant]).inc();
         pushes.bytes.with(["process_cpu", &tenant]).observe(1.0);
         pushes.value.with([&format!("t{}", i % 7), &name]).inc();
+        pushes.profiles.with([&name]).inc();
     }
     for (name, series) in [
         ("pyroscope_discarded_samples_total{", MAX_TENANT_LABELS + 1),
         ("pyroscope_received_bytes_total_count{", 21),
         ("flamestore_profile_value_total{", MAX_SERIES + 1),
+        // `process_cpu` has one of the 64 places.
+        ("pyroscope_profiles_total{", 63 + 1),
     ] {
         let values = values(&m, name);
         assert_eq!((values.len(), values.iter().sum::<f64>()), (series, 1500.0), "{name}");

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use crate::shell::{Failure, root};
 
-/// The messages of `profile.proto`, which `pprof` has in decoded and `symbols` in interned form.
+/// The messages of `profile.proto`, which `pprof` has in decoded and `stacks` in interned form.
 const ALLOWED: &[&str] = &["Function", "Line", "Location", "Mapping"];
 const KINDS: &[&str] = &["struct ", "enum ", "trait ", "type ", "union "];
 

@@ -209,7 +209,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} has caught a panic"
-          description: "One request failed because of a bug. Please report the lines around it in the log."
+          description: "A request or a background task failed because of a bug. Please report the lines around it in the log."
           runbook: docs/operations/runbook.md#flamestorepanicked
       - alert: FlamestoreMembersUnhealthy
         expr: max by (name) (pyroscope_ring_members{job=~".*flamestore.*", state="Unhealthy"}) > 0

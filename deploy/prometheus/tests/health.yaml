@@ -406,7 +406,7 @@ tests:
               job: flamestore
             exp_annotations:
               summary: flamestore:4040 has caught a panic
-              description: One request failed because of a bug. Please report the lines around it in the log.
+              description: A request or a background task failed because of a bug. Please report the lines around it in the log.
               runbook: docs/operations/runbook.md#flamestorepanicked
 
   - name: FlamestoreMembersUnhealthy

@@ -63,7 +63,7 @@ impl Scrapers {
             return;
         }
         let Context { clock, rng, config, .. } = &*self.context;
-        let scratch_dir = config.pyroscopedb.data_path.join("scratch");
+        let scratch_dir = config.pyroscopedb.scratch_dir();
         let parts = RecorderParts::new(clock.clone(), rng.clone(), self.fetch(), scratch_dir);
         let start = |target: &Target| {
             let (service, source) = (target.service.clone(), target.source.to_string());

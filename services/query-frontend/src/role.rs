@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use flamestore_admin::Admin;
-use flamestore_findings::metrics::{RecordingMetrics, RegressionMetrics};
+use flamestore_findings::metrics::{JobMetrics, RecordingMetrics, RegressionMetrics};
 use flamestore_findings::rules::recorder::{Recorder, record};
 use flamestore_findings::watch::{self, Watch};
 use flamestore_memory::MemoryUse;
@@ -34,7 +34,12 @@ use crate::vcs::VcsRpc;
 pub const ROLE: RoleSpec = RoleSpec {
     role: Role::QueryFrontend,
     memory: &[MemoryUse::Queries],
-    metrics: &[Metrics::add::<FrontendMetrics>, Metrics::add::<RegressionMetrics>, Metrics::add::<RecordingMetrics>],
+    metrics: &[
+        Metrics::add::<FrontendMetrics>,
+        Metrics::add::<RegressionMetrics>,
+        Metrics::add::<RecordingMetrics>,
+        Metrics::add::<JobMetrics>,
+    ],
     needs: Some(Role::Querier),
     member_id: None,
     build: |context| Box::pin(async { Ok(Arc::new(FrontendRole::new(context)?) as _) }),

@@ -212,3 +212,15 @@ pub(crate) fn missing(absent: &str, given: &str) -> String {
     let flag = registry().by_path(absent).map_or("", |key| key.flag);
     format!("{absent} (flag -{flag}): must be set together with {given}")
 }
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn each_key_is_read_by_its_block_and_its_name() {
+        let is_named = |text: &str| include_str!("tls.rs").contains(&format!("\"{text}\""));
+        for key in super::keys::KEYS {
+            let (block, name) = key.path.rsplit_once('.').unwrap();
+            assert!(is_named(block) && is_named(name), "{} is never read", key.path);
+        }
+    }
+}

@@ -22,9 +22,6 @@ use super::{rules_document, with_provisioned};
 use crate::metrics::RecordingMetrics;
 use crate::tenant_job::{self, TenantJob};
 
-/// A process without remote write looks for configured rules at this period, because the limits are reloaded.
-const IDLE_CHECK_PERIOD: Duration = Duration::from_secs(60);
-
 /// Evaluates recording rules.
 pub struct Recorder {
     context: Arc<Context>,
@@ -75,11 +72,12 @@ pub async fn record(context: &Context, recorder: Option<&Recorder>) {
         tenant_job::run(context, recorder).await;
     }
     let Context { config, overrides, .. } = context;
+    // Rules can appear when the limits are reloaded.
     while !config.recording_rules_enabled
         && overrides.defaults().recording_rules.is_empty()
         && overrides.tenants().iter().all(|(_, limits)| limits.recording_rules.is_empty())
     {
-        tokio::time::sleep(IDLE_CHECK_PERIOD).await;
+        tokio::time::sleep(config.recording.interval).await;
     }
     tracing::warn!(
         "stored recording rules have no effect without remote write: \

@@ -373,11 +373,9 @@ async fn requests_are_measured_with_a_limited_number_of_labels() {
         "POST push_v1_pusherservice_push 200 in=0 out=2",
         "GET fail 429 in=0 out=",
         "GET other 404 in=0 out=19",
-        "panic",
         "POST push_v1_pusherservice_push 500 in=0 out=",
         "gRPC /push.v1.PusherService/Push success in=0 out=5",
         "gRPC /push.v1.PusherService/Push error in=0 out=0",
-        "panic",
         "POST push_v1_pusherservice_push 200 in=0 out=0",
     ];
     assert_eq!(lines.len(), want.len(), "{lines:?}");

@@ -113,10 +113,6 @@ impl RequestObserver for Seen {
         let line = format!("{} {} {} in={} out={}", r.method, r.route, r.status_code, r.bytes_in, r.bytes_out);
         self.0.lock().unwrap().push(line);
     }
-
-    fn panicked(&self) {
-        self.0.lock().unwrap().push("panic".into());
-    }
 }
 
 pub(crate) const CAP: usize = 1 << 20;

@@ -1,4 +1,4 @@
-//! Requests by route, connections and panics.
+//! Requests by route, and connections.
 
 use std::any::Any;
 
@@ -20,8 +20,6 @@ metrics! {
         inflight_requests: Gauge["method", route("route")] = "pyroscope_inflight_requests";
         /// Open connections.
         tcp_connections: Gauge["protocol"] = "pyroscope_tcp_connections";
-        /// Recovered panics; each indicates a bug.
-        panic_total: Counter = "pyroscope_panic_total";
         /// Query duration.
         query_duration_seconds: Histogram[route("method")] =
             "pyroscope_query_frontend_duration_seconds", request_seconds;
@@ -51,10 +49,6 @@ impl RequestObserver for RequestMetrics {
         if route.contains("querier") || route.contains("render") {
             self.query_duration_seconds.with([route]).observe(request.seconds);
         }
-    }
-
-    fn panicked(&self) {
-        self.panic_total.inc();
     }
 }
 

@@ -31,16 +31,24 @@ impl BoundedNames {
     }
 
     pub(super) fn admit(&self, name: &str) -> Arc<str> {
-        if let Some((known, last_use)) = self.seen.read().get_key_value(name) {
-            last_use.store(self.now.load(Relaxed), Relaxed);
+        let (seen, now) = (self.seen.read(), self.now.load(Relaxed));
+        if let Some((known, last_use)) = seen.get_key_value(name) {
+            // A store at each use would pass the cache line from core to core.
+            if last_use.load(Relaxed) != now {
+                last_use.store(now, Relaxed);
+            }
             return Arc::clone(known);
         }
+        if seen.len() >= self.max.load(Relaxed) {
+            return Arc::clone(&self.other);
+        }
+        drop(seen);
         let mut seen = self.seen.write();
         if seen.len() >= self.max.load(Relaxed) && !seen.contains_key(name) {
             return Arc::clone(&self.other);
         }
         let name: Arc<str> = name.into();
-        seen.insert(Arc::clone(&name), self.now.load(Relaxed).into());
+        seen.insert(Arc::clone(&name), now.into());
         name
     }
 

@@ -47,7 +47,8 @@ macro_rules! declare_metrics {
             fn register(registrar: &mut $crate::metrics::Registrar) -> Self {
                 $set {$(
                     $field: {
-                        let row = $crate::metrics::Row { heading: $heading, name: $name, help: concat!($($help),+) };
+                        let help = concat!($($help),+);
+                        let row = $crate::metrics::MetricRow { heading: $heading, name: $name, help };
                         let create = $crate::declare_metrics!(@create $type $($buckets)?);
                         $crate::declare_metrics!(@register registrar row create $($($label),+)?)
                     },
@@ -72,7 +73,7 @@ pub trait MetricSet: Send + Sync + 'static {
 
 /// The texts of a metric.
 #[derive(Debug, Clone, Copy)]
-pub struct Row {
+pub struct MetricRow {
     pub heading: &'static str,
     pub name: &'static str,
     pub help: &'static str,
@@ -80,7 +81,7 @@ pub struct Row {
 
 /// A metric as the reference page shows it.
 pub(super) struct Described {
-    pub(super) row: Row,
+    pub(super) row: MetricRow,
     pub(super) kind: MetricType,
     pub(super) labels: Vec<&'static str>,
 }
@@ -100,14 +101,14 @@ impl Default for Registrar {
 }
 
 impl Registrar {
-    pub fn single<M>(&mut self, row: Row, metric: M) -> M
+    pub fn single<M>(&mut self, row: MetricRow, metric: M) -> M
     where
         M: EncodeMetric + Clone + Debug + Send + Sync + 'static,
     {
         self.add(row, Vec::new(), metric)
     }
 
-    pub fn family<M, const N: usize>(&mut self, row: Row, labels: [MetricLabel; N], create: fn() -> M) -> By<M, N>
+    pub fn family<M, const N: usize>(&mut self, row: MetricRow, labels: [MetricLabel; N], create: fn() -> M) -> By<M, N>
     where
         M: EncodeMetric + TypedMetric + Clone + Debug + Send + Sync + 'static,
     {
@@ -115,11 +116,11 @@ impl Registrar {
         self.values.bound(labels, series)
     }
 
-    fn add<M>(&mut self, row: Row, labels: Vec<&'static str>, metric: M) -> M
+    fn add<M>(&mut self, row: MetricRow, labels: Vec<&'static str>, metric: M) -> M
     where
         M: EncodeMetric + Clone + Debug + Send + Sync + 'static,
     {
-        let (row, kind) = (Row { help: row.help.trim(), ..row }, metric.metric_type());
+        let (row, kind) = (MetricRow { help: row.help.trim(), ..row }, metric.metric_type());
         debug_assert!(self.described.iter().all(|other| other.row.name != row.name), "{} is declared twice", row.name);
         // The registry adds the full stop.
         self.registry.register(base_name(row.name, kind), row.help.trim_end_matches('.'), metric.clone());

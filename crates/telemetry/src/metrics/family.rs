@@ -23,6 +23,7 @@ pub struct By<M, const N: usize> {
     bounds: [Option<Arc<BoundedNames>>; N],
     series: Series<M, N>,
     count: Arc<AtomicUsize>,
+    max_series: usize,
     forgets: Option<Arc<Forgets<N>>>,
 }
 
@@ -36,7 +37,11 @@ struct Forgets<const N: usize> {
 
 impl<M: Clone, const N: usize> By<M, N> {
     pub(super) fn new(names: [&'static str; N], bounds: [Option<Arc<BoundedNames>>; N], series: Series<M, N>) -> Self {
-        By { names, bounds, series, count: Arc::default(), forgets: None }
+        By { names, bounds, series, count: Arc::default(), max_series: MAX_SERIES, forgets: None }
+    }
+
+    pub(super) fn without_max_series(self) -> Self {
+        By { max_series: usize::MAX, ..self }
     }
 
     /// Removes the series of tenants when they are idle.
@@ -54,10 +59,10 @@ impl<M: Clone, const N: usize> By<M, N> {
             return metric;
         }
         // Two threads may count one set twice: the bound only gets tighter.
-        if self.count.fetch_add(1, Ordering::Relaxed) < MAX_SERIES {
+        if self.count.fetch_add(1, Ordering::Relaxed) < self.max_series {
             return self.create(pairs);
         }
-        self.count.store(MAX_SERIES, Ordering::Relaxed);
+        self.count.store(self.max_series, Ordering::Relaxed);
         self.create(self.pairs(values, true))
     }
 

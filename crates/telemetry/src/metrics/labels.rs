@@ -107,6 +107,10 @@ impl LabelValues {
             Bound::Routes => self.routes.clone(),
         };
         let family = By::new(labels.map(|label| label.name), labels.map(|label| label.bound.map(values)), series);
+        // Routes, methods and status codes are few, and an alert must see the first error of each route.
+        if labels.iter().any(|label| label.bound == Some(Bound::Routes)) {
+            return family.without_max_series();
+        }
         if matches!(M::TYPE, MetricType::Gauge) || labels.iter().all(|label| label.bound != Some(Bound::Tenants)) {
             return family;
         }

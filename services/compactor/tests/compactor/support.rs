@@ -206,12 +206,12 @@ impl World {
         };
         let (fault_injector, disk, counts) = (injector.clone(), setup.disk.clone(), events.clone());
         let rule = move |op: BucketOperation, path: &object_store::path::Path| {
-            let is_upload = matches!(op, BucketOperation::Put | BucketOperation::PutCreate);
-            counts.rolled_up.fetch_add(u64::from(is_upload && path.as_ref().contains("/rollup_1h")), SeqCst);
             let verdict = match verdict(op) {
                 Verdict::Pass => disk.verdict(op, path),
                 verdict => verdict,
             };
+            let is_stored = matches!(op, BucketOperation::Put | BucketOperation::PutCreate) && verdict == Verdict::Pass;
+            counts.rolled_up.fetch_add(u64::from(is_stored && path.as_ref().contains("/rollup_1h")), SeqCst);
             // Successful reads are not traced, because concurrent reads have no fixed order.
             if matches!(op, BucketOperation::Get | BucketOperation::GetRange) && verdict == Verdict::Pass {
                 return verdict;
