@@ -2,6 +2,7 @@
 
 use std::ffi::OsStr;
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
 use flamestore_tests::run::signal;
@@ -133,6 +134,28 @@ os.execv(sys.argv[1], [sys.argv[1], '1'])";
     let (total, functions) = written(&dir);
     assert!((total - account).abs() < account / 10, "{total} of {account}");
     assert!(functions.contains("half"), "{functions}");
+}
+
+#[test]
+#[ignore = "needs perf and a C++ compiler"]
+fn a_native_program_counts_while_the_profiler_of_its_predecessor_ends() {
+    let dir = tempdir().unwrap();
+    if !has_perf() {
+        return;
+    }
+    // On a busy machine, py-spy can be as slow.
+    let slow = dir.path().join("py-spy");
+    fs::write(&slow, "#!/bin/sh\ntrap '' INT\nexec sleep 3\n").unwrap();
+    fs::set_permissions(&slow, PermissionsExt::from_mode(0o755)).unwrap();
+    let path = format!("{}:{}", dir.path().display(), std::env::var("PATH").unwrap());
+    let script = "import os, sys, time; time.sleep(0.5); os.execv(sys.argv[1], [sys.argv[1], '2'])";
+    let mut flamectl = record(&dir, &["-o", "out", "--interval=1s", "--"]);
+    flamectl.env("PATH", path).arg(tools::python()).args(["-c", script]).arg(native(&dir, WHOLE));
+    let mut running = Running::program(&mut flamectl);
+    let account: i64 = running.line().parse().unwrap();
+    assert!(running.wait().success(), "{}", running.errors());
+    let (total, _) = written(&dir);
+    assert!((total - account).abs() < account / 4, "{total} of {account}");
 }
 
 fn java() -> Option<TempDir> {

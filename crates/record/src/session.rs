@@ -67,13 +67,14 @@ impl Session {
     fn keep_recording(&mut self, mut attaching: Option<Sender<()>>) {
         let clock = self.recording.parts.clock.clone();
         let (started, mut wait, mut was_ignored) = (clock.monotonic_nanos(), TICK, false);
-        let claim = self.claims.as_ref().filter(|_| !self.runtime.uses_perf()).map(|claims| claims.claim(self.process));
+        let mut claim =
+            self.claims.as_ref().filter(|_| !self.runtime.uses_perf()).map(|claims| claims.claim(self.process));
         loop {
             let attempt = clock.monotonic_nanos();
             self.is_new &= self.process.age().is_some_and(|age| age < MAX_START_UP);
             let profiler = self.start(&mut was_ignored);
             drop(attaching.take());
-            let failure = profiler.and_then(|mut profiler| self.record(&mut *profiler, claim.as_ref())).err();
+            let failure = profiler.and_then(|mut profiler| self.record(&mut *profiler, &mut claim)).err();
             if clock.since(attempt) > MAX_WAIT {
                 wait = TICK;
             }
@@ -100,7 +101,7 @@ impl Session {
     }
 
     /// Submits profiles until the profiler, the process or the session ends.
-    fn record(&mut self, profiler: &mut dyn Profiler, claim: Option<&Claim>) -> Result<(), Problem> {
+    fn record(&mut self, profiler: &mut dyn Profiler, claim: &mut Option<Claim>) -> Result<(), Problem> {
         let recording = self.recording.clone();
         let (clock, target) = (&recording.parts.clock, &recording.target);
         let (host, mut version) = (process::host_name(), Version::default());
@@ -108,13 +109,14 @@ impl Session {
         let (mut start_nanos, mut started, mut has_reported) = (clock.now_nanos(), clock.monotonic_nanos(), false);
         // The first profile of a new process covers its whole life.
         let age_nanos = self.process.age().and_then(|age| i64::try_from(age.as_nanos()).ok());
-        let new_nanos = self.process.stat().map(|stat| stat.cpu_nanos() - claim.map_or(0, |claim| claim.earlier_nanos));
+        let new_nanos =
+            self.process.stat().map(|stat| stat.cpu_nanos() - claim.as_ref().map_or(0, |claim| claim.earlier_nanos));
         let mut start_up = age_nanos.zip(new_nanos.map(|nanos| nanos.max(0))).filter(|_| self.is_new);
         loop {
             let is_last = loop {
                 version.update(self.process);
                 let is_last = self.stop.wait(TICK) || !self.process.is_alive() || self.has_left_runtime(&version);
-                claim.inspect(|claim| claim.update());
+                claim.as_ref().inspect(|claim| claim.update());
                 if !profiler.is_running() || is_last || clock.since(started) >= target.interval {
                     break is_last;
                 }
@@ -125,6 +127,8 @@ impl Session {
                 }
             };
             let (end_nanos, ended) = (clock.now_nanos(), clock.monotonic_nanos());
+            // A profiler can take a second to end, in which the process may already run a native program.
+            drop(claim.take_if(|_| is_last));
             let Taken { profiles, problems } = profiler.take(is_last)?;
             let (earlier_nanos, start_up_nanos) = start_up.take().unwrap_or_default();
             self.is_new = false;
