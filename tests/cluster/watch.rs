@@ -72,13 +72,14 @@ fn await_evaluation(client: &Client) {
     until("an evaluation", || is(1, metric(client, RUNS).map(|runs| i64::from(runs >= before + 2))));
 }
 
-/// Returns a server that has opened a finding for the profiles of [`push_deploy`].
-fn server_with_finding(end: i64) -> (Server, Value) {
+/// Returns a server that has opened a finding for the profiles of [`push_deploy`]. The evaluation starts after them,
+/// because a screen does not read profiles that arrive for a time that it has passed.
+fn server_with_finding(end: i64, flags: &[String]) -> (Server, Value) {
     let mut server = Server::start(&["-regressions.enabled=false"]);
     push_deploy(&server.client(), end);
     assert_eq!(current(&server.client()), Ok(json!({"enabled": false, "evaluatedAtMs": null, "regressions": []})));
     server.stop();
-    server.set_flags(vec![EVERY_SECOND.into()]);
+    server.set_flags([&[EVERY_SECOND.into()], flags].concat());
     server.start_again();
     let finding = only_finding(&server.client(), "open");
     assert_eq!((&finding["function"], &finding["version"]), (&json!("encode"), &json!("2")));
@@ -88,7 +89,7 @@ fn server_with_finding(end: i64) -> (Server, Value) {
 #[test]
 fn a_finding_survives_a_restart_and_partial_data_and_resolves_after_a_rollback() {
     let end = now();
-    let (mut server, finding) = server_with_finding(end);
+    let (mut server, finding) = server_with_finding(end, &[]);
     server.kill();
     let tables: Vec<_> =
         files(&server.bucket()).into_iter().filter(|path| path.extension().is_some_and(|e| e == "parquet")).collect();
@@ -119,7 +120,7 @@ fn a_finding_survives_a_restart_and_partial_data_and_resolves_after_a_rollback()
 
 #[test]
 fn a_finding_can_be_accepted_and_is_deleted_with_its_profiles() {
-    let (server, finding) = server_with_finding(now());
+    let (server, finding) = server_with_finding(now(), &[]);
     let client = server.client();
     for (body, status) in [
         (json!({}), 400),
@@ -202,8 +203,7 @@ fn alerts_have_the_tenant_header_that_the_alertmanager_of_mimir_needs() {
     let routes = axum::Router::new().route("/alertmanager/api/v2/alerts", axum::routing::post(take));
     runtime.spawn(axum::serve(listener, routes).into_future());
     let flags = [format!("-regressions.alertmanager-urls={url}"), format!("-outbound.headers={url} X-Scope-OrgID=ops")];
-    let server = Server::start(&[EVERY_SECOND, &flags[0], &flags[1]]);
-    push_deploy(&server.client(), now());
+    let _server = server_with_finding(now(), &flags);
     let (headers, alerts) = until("an alert", || received.try_recv().map_err(|e| e.to_string()));
     assert!(headers["x-scope-orgid"] == "ops" && alerts.contains("ProfileRegression"), "{headers:?} {alerts}");
 }
