@@ -4,7 +4,7 @@ use flamestore_tasks::QueueObserver;
 use flamestore_telemetry::metrics::{gauge, metrics};
 
 metrics! {
-    pub(crate) struct QueueMetrics("querier") {
+    pub(crate) struct QueueMetrics("server") {
         /// Queries in progress.
         in_progress: Gauge = "pyroscope_query_frontend_queries_in_progress";
         /// Queries waiting in the queue.
