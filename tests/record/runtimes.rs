@@ -154,8 +154,9 @@ fn a_native_program_counts_while_the_profiler_of_its_predecessor_ends() {
     let mut running = Running::program(&mut flamectl);
     let account: i64 = running.line().parse().unwrap();
     assert!(running.wait().success(), "{}", running.errors());
-    let (total, _) = written(&dir);
+    let (total, functions) = written(&dir);
     assert!((total - account).abs() < account / 4, "{total} of {account}");
+    assert!(functions.contains("half"), "{functions}");
 }
 
 fn java() -> Option<TempDir> {

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use crate::account::Account;
 use crate::problem::{Problem, Reason};
-use crate::process::Process;
+use crate::process::{Process, Runtime};
 use crate::session::{Profiler, Taken};
 use crate::stacks::{Location, Stacks};
 use crate::target::ProfileKind;
@@ -55,7 +55,9 @@ impl Profiler for PySpy {
         tool.interrupt();
         tool.end();
         let mut samples = samples.join().unwrap_or_default();
-        if samples.is_empty() && has_failed && self.process.is_alive() {
+        // py-spy also fails if the process has executed another program.
+        let has_left = self.process.runtime().is_ok_and(|runtime| runtime != Runtime::Python);
+        if samples.is_empty() && has_failed && self.process.is_alive() && !has_left {
             return Err(failure(&tool.messages(), self.process.pid));
         }
         self.account.settle(&mut samples, 0);
