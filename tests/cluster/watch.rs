@@ -73,7 +73,7 @@ fn await_evaluation(client: &Client) {
 }
 
 /// Returns a server that has opened a finding for the profiles of [`push_deploy`]. The evaluation starts after them,
-/// because a screen does not read profiles that arrive for a time that it has passed.
+/// because the screen skips profiles older than its last round.
 fn server_with_finding(end: i64, flags: &[String]) -> (Server, Value) {
     let mut server = Server::start(&["-regressions.enabled=false"]);
     push_deploy(&server.client(), end);

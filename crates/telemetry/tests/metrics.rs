@@ -1,8 +1,10 @@
 //! Tests the exposition and the bounds of labels.
 
+use flamestore_clock::ManualClock;
 use flamestore_telemetry::Metrics;
+use flamestore_telemetry::logging::{self, LogFormat};
 use flamestore_telemetry::metrics::{
-    MAX_SERIES, MAX_SERVICE_LABELS, MAX_TENANT_LABELS, SERVICE, TENANT, metrics, profile_name,
+    MAX_SERIES, MAX_SERVICE_LABELS, MAX_TENANT_LABELS, SERVICE, TENANT, metrics, profile_name, route,
 };
 use prometheus_client::encoding::prometheus_protobuf::prometheus_data_model::MetricFamily;
 use prost::Message;
@@ -13,6 +15,8 @@ metrics! {
         discarded: Counter["reason", TENANT] = "pyroscope_discarded_samples_total";
         /// Profiles.
         profiles: Counter[profile_name("profile_name")] = "pyroscope_profiles_total";
+        /// Requests.
+        requests: Counter[route("route"), "status"] = "pyroscope_requests_total";
         /// Sum of values.
         value: Counter[TENANT, SERVICE] = "flamestore_profile_value_total";
         /// Size of a profile, in a histogram
@@ -179,4 +183,22 @@ fn series_of_idle_tenants_are_removed_and_make_room() {
 
     m.forget_idle_tenants(1049 * HOUR);
     assert_eq!(["early", "late"].map(counter), [None, Some(2.0)]);
+}
+
+#[test]
+fn a_route_keeps_its_label_however_many_series_there_are() {
+    let m = Metrics::default();
+    for i in 0..2 * MAX_SERIES {
+        m.get::<Pushes>().requests.with([&format!("r{}", i % 100), &(200 + i / 100).to_string()]).inc();
+    }
+    assert_eq!(values(&m, "pyroscope_requests_total{route=\"r").len(), 2 * MAX_SERIES);
+}
+
+#[test]
+fn a_panic_of_any_thread_is_counted() {
+    let _log = logging::init("error", LogFormat::parse("logfmt").unwrap(), ManualClock::at_nanos(0)).unwrap();
+    let m = Metrics::default();
+    assert_eq!(values(&m, "pyroscope_panic_total "), [0.0]);
+    std::thread::spawn(|| panic!("a bug")).join().unwrap_err();
+    assert_eq!(values(&m, "pyroscope_panic_total "), [1.0]);
 }

@@ -9,7 +9,7 @@ use prometheus_client::metrics::family::Family;
 
 use super::bounded::{BoundedNames, OTHER};
 
-/// Maximum number of label sets of one family. In further ones, bounded labels are `other`.
+/// Maximum number of label sets of a family without routes. In further ones, bounded labels are `other`.
 pub const MAX_SERIES: usize = 1000;
 
 pub(super) type Pairs<const N: usize> = [(&'static str, Arc<str>); N];
@@ -54,8 +54,7 @@ impl<M: Clone, const N: usize> By<M, N> {
     pub fn with(&self, values: [&str; N]) -> M {
         let _keeps = self.forgets.as_ref().map(|forgets| forgets.removal.read());
         let pairs = self.pairs(values, false);
-        let known = self.series.get(&pairs).map(|metric| metric.clone());
-        if let Some(metric) = known {
+        if let Some(metric) = self.existing(&pairs) {
             return metric;
         }
         // Two threads may count one set twice: the bound only gets tighter.
@@ -63,7 +62,12 @@ impl<M: Clone, const N: usize> By<M, N> {
             return self.create(pairs);
         }
         self.count.store(self.max_series, Ordering::Relaxed);
-        self.create(self.pairs(values, true))
+        let overflow = self.pairs(values, true);
+        self.existing(&overflow).unwrap_or_else(|| self.create(overflow))
+    }
+
+    fn existing(&self, pairs: &Pairs<N>) -> Option<M> {
+        self.series.get(pairs).map(|metric| metric.clone())
     }
 
     fn create(&self, pairs: Pairs<N>) -> M {
