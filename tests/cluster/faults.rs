@@ -1,6 +1,7 @@
 //! Upgrades, kills and suspends every process of a cluster under load.
 
 use std::path::PathBuf;
+use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -10,6 +11,7 @@ use flamestore_tests::history::Past;
 use flamestore_tests::kinds::{self, Kind};
 use flamestore_tests::load::Load;
 use flamestore_tests::member::Member;
+use flamestore_tests::run::run;
 use flamestore_tests::server::binary;
 use flamestore_tests::stores::S3;
 use flamestore_tests::{Client, Server, until};
@@ -36,6 +38,10 @@ const FLAGS: [&str; 6] = [
     "-distributor.ingestion-rate-limit-mb=1000",
     "-distributor.ingestion-burst-size-mb=1000",
 ];
+
+/// Version 0.1 has no route for the other kinds of request, or ignores their parameters.
+const KINDS_OF_0_1: [&str; 9] =
+    ["series", "label values", "flame graph", "functions", "time series", "averages", "heatmap", "diff", "render"];
 
 struct Cluster {
     members: Vec<Member>,
@@ -73,7 +79,8 @@ fn every_profile_counts_once_during_upgrades_and_faults() {
     let Some(store) = S3::start() else { return };
     let mut cluster =
         Cluster::start(&store, |name, role, flags, others| Member::start_as(other.clone(), name, role, flags, others));
-    cluster.fix_answers();
+    let version = run(Command::new(&other).arg("-version"), Duration::from_secs(60));
+    cluster.fix_answers(|kind| !version.contains("version 0.1.") || KINDS_OF_0_1.contains(&kind.name));
     for (what, program) in [("an upgrade", binary()), ("a downgrade", other)] {
         cluster.restart_each(what, |server| {
             server.stop();
@@ -99,14 +106,14 @@ impl Cluster {
         Cluster { members, load: Load::new(), fixed: Arc::default() }
     }
 
-    /// Stores a history, and notes the answer to a request of each kind.
-    fn fix_answers(&mut self) {
+    /// Stores a history, and notes the answer to a request of each kind that the cluster knows.
+    fn fix_answers(&mut self, is_known: impl Fn(&Kind) -> bool) {
         let (past, distributor, frontend) =
             (Past::start(), &self.clients("distributor")[0], &self.clients("query-frontend")[0]);
         kinds::push_older(&past, distributor);
         kinds::push_newer(&past, distributor);
         let answered = |kind: Kind| (kind.clone(), until(kind.name, || kind.ask(frontend)));
-        self.fixed = kinds::all(&past).into_iter().map(answered).collect();
+        self.fixed = kinds::all(&past).into_iter().filter(is_known).map(answered).collect();
     }
 
     /// Repeats the fixed requests until `stop` is set. They may fail or be partial, but not differ.
