@@ -39,6 +39,15 @@ const FORBIDDEN: &[(&str, &str)] = &[
     ("flamectl", "rpc server"),
 ];
 
+/// Crates, and those that they may reach only through others.
+const ONLY_INDIRECT: &[(&str, &str)] = &[
+    ("distributor", "block index objstore"),
+    ("query-frontend", "block"),
+    ("ingester", "compaction"),
+    ("querier", "formats"),
+    ("store-gateway", "index"),
+];
+
 /// Crates that may use all others.
 const TOOLS: &[&str] = &["bench-fill", "tests", "xtask"];
 
@@ -69,6 +78,10 @@ fn has(names: &str, name: &str) -> bool {
     names.split_whitespace().any(|other| other == name)
 }
 
+fn lists(rules: &[(&str, &str)], from: &str, to: &str) -> bool {
+    rules.iter().any(|(users, used)| has(users, from) && has(used, to))
+}
+
 fn place(name: &str) -> Option<Place> {
     let mut layers = LAYERS.iter().enumerate();
     layers.find_map(|(line, layer)| Some(Place { line, column: layer.iter().position(|names| has(names, name))? }))
@@ -84,9 +97,12 @@ fn faults(edges: &Edges) -> Vec<String> {
         for to in used.iter().filter(|to| place(to).is_none_or(|other| other.line <= own.line)) {
             faults.push(format!("{from} may not use {to}, which is in no lower layer"));
         }
+        for to in used.iter().filter(|to| lists(ONLY_INDIRECT, from, to)) {
+            faults.push(format!("{from} may use {to} only through another crate"));
+        }
         for (to, path) in reached(edges, from) {
             let is_across = place(to).is_some_and(|other| other.column.abs_diff(own.column) == 2);
-            if is_across || FORBIDDEN.iter().any(|(users, forbidden)| has(users, from) && has(forbidden, to)) {
+            if is_across || lists(FORBIDDEN, from, to) {
                 faults.push(format!("{from} may not depend on {to}: {path}"));
             }
         }
@@ -144,6 +160,12 @@ mod tests {
         let roles = faults_of(&[("query-frontend", "querier server")]);
         assert_eq!(roles, ["query-frontend may not use querier, which is in no lower layer"]);
         assert_eq!(faults_of(&[("newcomer", "model")]), ["newcomer is in no layer of crates/xtask/src/edges.rs"]);
+    }
+
+    #[test]
+    fn some_crates_may_be_used_only_through_others() {
+        assert_eq!(faults_of(&[("distributor", "admin"), ("admin", "index")]), [""; 0]);
+        assert_eq!(faults_of(&[("distributor", "index")]), ["distributor may use index only through another crate"]);
     }
 
     #[test]
