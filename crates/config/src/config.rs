@@ -127,9 +127,11 @@ fn external_url(text: String) -> Result<String, String> {
 }
 
 fn origin_patterns(texts: Vec<String>) -> Result<Vec<String>, String> {
-    match texts.iter().find(|text| !is_origin_pattern(text)) {
-        Some(text) => Err(format!("{text:?} is not an origin such as https://portal.example.org")),
-        None => Ok(texts),
+    let wrong: Vec<_> = texts.iter().filter(|text| !is_origin_pattern(text)).map(|text| format!("{text:?}")).collect();
+    match wrong.len() {
+        0 => Ok(texts),
+        1 => Err(format!("{} is not an origin such as https://portal.example.org", wrong[0])),
+        _ => Err(format!("{} are not origins such as https://portal.example.org", wrong.join(", "))),
     }
 }
 

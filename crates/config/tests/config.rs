@@ -254,6 +254,7 @@ fn mistakes_are_told_with_their_place_and_the_nearest_name() {
         ("server: {http_tls_config: {cert_file: a.pem}}\n", "server.http_tls_config.key_file"),
         ("memberlist: {tls_enabled: true}\n", "set cluster.secret_file"),
         ("compactor: {cleanup_interval: 0}\n", "compactor.cleanup_interval: must be longer than 0"),
+        ("ui: {frame_ancestors: [a.org, 'https://b.org', c.org]}\n", "\"a.org\", \"c.org\" are not origins"),
         ("target: distributer\n", "-modules lists them"),
         ("limits: {reject_older_than: 5}\n", "duration"),
         ("a: [\n", "not valid YAML"),
