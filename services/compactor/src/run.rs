@@ -27,6 +27,9 @@ use crate::idle::{CHECK_EVERY, Idle};
 use crate::lease::Leases;
 use crate::metrics::{BlocksByTenant, CompactorMetrics, TenantTotals};
 
+/// A shorter interval of compactions or cleanups would keep a core busy.
+const MIN_INTERVAL: Duration = Duration::from_millis(10);
+
 /// The dependencies of a [`Compactor`].
 pub struct CompactorParts {
     /// The name of the process. In a standalone process it is also the name of the store.
@@ -107,10 +110,10 @@ impl Compactor {
         }
         self.clear_folder().await;
         self.clear_unfinished().await;
-        let (mut compact, mut round) = (interval(self.config.compaction_interval.max(Duration::from_millis(10))), 0);
+        let (mut compact, mut round) = (interval(self.config.compaction_interval.max(MIN_INTERVAL)), 0);
         compact.set_missed_tick_behavior(MissedTickBehavior::Delay);
         // Errors have been reported, and the next round retries.
-        let cleanups = Periodic::every(self.config.admin.cleanup_interval).run(|| {
+        let cleanups = Periodic::every(self.config.admin.cleanup_interval.max(MIN_INTERVAL)).run(|| {
             let checks = round % CHECK_EVERY == 0;
             round += 1;
             async move { drop(self.clean_changed(checks).await) }

@@ -257,4 +257,6 @@ async fn a_thousand_tenants_fit_into_a_scrape() {
     let histograms = values("pyroscope_distributor_received_samples_count{");
     assert_eq!((histograms.len(), histograms.iter().sum::<f64>()), (21, 1000.0));
     assert_eq!(values("pyroscope_distributor_profiles_received_total{").iter().sum::<f64>(), 1000.0);
+    let bytes = values("pyroscope_distributor_received_decompressed_bytes_sum{").iter().sum::<f64>();
+    assert_eq!(bytes, 1000.0 * profile("checkout", 0).pprof.len() as f64);
 }

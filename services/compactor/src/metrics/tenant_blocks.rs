@@ -218,6 +218,22 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_blocks_of_a_thousand_tenants_fit_into_a_scrape() {
+        let metrics = Metrics::default();
+        let blocks = BlocksByTenant::new(metrics.get());
+        for i in 0..1000 {
+            let by_level = vec![(0, 2), (1, 1), (2, 0), (3, 0)];
+            blocks.set(&format!("t{i}"), TenantTotals { by_level, ..TenantTotals::default() });
+        }
+        blocks.choose();
+        let text = String::from_utf8(metrics.expose(None).body).unwrap();
+        assert!(text.lines().count() < 1500, "{} lines", text.lines().count());
+        let counts =
+            text.lines().filter_map(|line| line.strip_prefix("pyroscope_bucket_blocks_count{")?.split_once("} "));
+        assert_eq!(counts.map(|(_, count)| count.parse::<u32>().unwrap()).sum::<u32>(), 3000);
+    }
+
+    #[test]
     fn damaged_blocks_are_shown_by_tenant_however_many_tenants_there_are() {
         let metrics = Metrics::default();
         let blocks = BlocksByTenant::new(metrics.get());
