@@ -1,7 +1,6 @@
 //! The dependencies that all roles of a process share.
 
 use std::net::SocketAddr;
-use std::num::NonZero;
 use std::sync::{Arc, OnceLock};
 
 use flamestore_auth::Authenticator;
@@ -24,7 +23,7 @@ use parking_lot::Mutex;
 use crate::credentials;
 use crate::debuginfod::Debuginfod;
 use crate::membership::Membership;
-use crate::memory::{self, Memory};
+use crate::memory::{self, Memory, cores};
 use crate::metrics::{self, BucketRecorder, DebuginfoMetrics, QueueMetrics};
 use crate::outbound::Outbound;
 use crate::role::RoleSpec;
@@ -203,8 +202,4 @@ impl Context {
         };
         Debuginfo::new(config, parts)
     }
-}
-
-fn cores() -> usize {
-    std::thread::available_parallelism().map_or(1, NonZero::get)
 }

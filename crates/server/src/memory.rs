@@ -61,12 +61,15 @@ fn heads_bytes(max_head_bytes: usize) -> usize {
     max_head_bytes.saturating_mul(SMALL_HEADS_FACTOR).min(large)
 }
 
+pub(crate) fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}
+
 /// Lowers the configured limits so that they fit into the memory limit of the process together, and logs the result.
 pub(crate) fn fit(config: &mut Config, used: &[MemoryUse]) -> Memory {
     let limit = Limit::find(config.memory_limit);
     let limit_bytes = limit.bytes.and_then(|bytes| usize::try_from(bytes).ok()).unwrap_or(usize::MAX);
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    let (configured, parts) = fit_within(config, limit_bytes, cores, used);
+    let (configured, parts) = fit_within(config, limit_bytes, cores(), used);
     tracing::info!(
         limit_bytes = limit.bytes,
         limit_from = %limit.source,

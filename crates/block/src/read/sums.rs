@@ -7,7 +7,7 @@ use std::sync::Arc;
 use flamestore_model::{Fault, Filter, StackFilter};
 use flamestore_stacks::Symbols;
 use flamestore_stacks::wanted::wanted;
-use flamestore_tasks::try_blocking;
+use flamestore_tasks::blocking;
 use futures::FutureExt;
 
 use crate::layout::Table;
@@ -181,7 +181,7 @@ impl Block {
             let nodes = wanted(&names.strings, &names.fn_tree.parent, &names.fn_tree.name, &filter);
             names.stacks.fn_node.iter().map(|node| nodes[*node as usize]).collect()
         };
-        try_blocking(move || Ok(names.into_iter().map(evaluate).collect())).await
+        blocking(move || names.into_iter().map(evaluate).collect()).await
     }
 
     /// Returns the sums of the matching samples of each picked profile of all datasets.

@@ -11,7 +11,7 @@ use flamestore_stacks::{
     FRAME_RULES, FnTree, Function, Line, Location, Mapping, Reinterned, StackTree, Strings, Symbols,
     may_differ_by_process, reintern, sum_by_id,
 };
-use flamestore_tasks::try_blocking;
+use flamestore_tasks::{blocking, try_blocking};
 use foldhash::fast::RandomState;
 use futures::FutureExt;
 use hashbrown::HashMap;
@@ -96,7 +96,7 @@ impl Block {
                     None => Entry::Names(Arc::new(names), sources),
                 }
             };
-            try_blocking(move || Ok(shared.into_iter().zip(names).map(entry).collect())).await
+            blocking(move || shared.into_iter().zip(names).map(entry).collect()).await
         };
         contents(self.cached_symbols(datasets, item, |missing| Box::pin(load(missing))).await?, |entry| match entry {
             Entry::Names(names, _) => Some(StackNames::Own(names)),
@@ -224,7 +224,7 @@ impl Block {
             && tables.has_table()
         {
             if let Some((named, sources)) = naming.name(stored.clone()).await {
-                return try_blocking(move || Ok((convert(named.into()), sources))).await;
+                return blocking(move || (convert(named.into()), sources)).await;
             }
             tables = UsedTables::failed();
         }
