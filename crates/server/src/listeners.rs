@@ -158,9 +158,9 @@ impl Listeners {
     /// # Errors
     /// `Unavailable` if a port cannot be bound.
     pub async fn bind(config: ListenerConfig) -> Result<Self, Fault> {
-        let http = bind(config.http, "HTTP")?;
+        let http = bind(config.http, "server.http_listen_port")?;
         let grpc = match config.grpc {
-            Some(address) => Some(bind(address, "gRPC")?),
+            Some(address) => Some(bind(address, "server.grpc_listen_port")?),
             None => None,
         };
         let mut extra = Vec::new();

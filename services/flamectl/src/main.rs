@@ -118,5 +118,5 @@ fn read(client: &Client, run: impl FnOnce(&Client) -> Result<Exit, Failure>) -> 
     }
 }
 
-const PARTIAL: &str = "the answer is partial: an ingester is down, a block cannot be read (see `flamectl blocks list`), or only \
-     summaries of this time remain";
+const PARTIAL: &str = "the answer is partial: an ingester or the bucket is down, a block cannot be read (see \
+     `flamectl blocks list`), or only summaries of this time remain";
