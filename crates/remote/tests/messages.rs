@@ -3,12 +3,13 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use prost_types::field_descriptor_proto::Label;
 use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto};
 
 const FILE: &str = "flamestore/internal/v1/store.proto";
+const GOLDEN: &str = "tests/golden/messages";
 
 /// Describes the interface with one line for each method, field and enum value.
 fn definitions(file: &FileDescriptorProto) -> BTreeSet<String> {
@@ -49,13 +50,26 @@ fn describe(field: &FieldDescriptorProto) -> String {
     format!("{} = {}: {repeated}{kind} {}", field.name(), field.number(), field.type_name()).trim_end().to_owned()
 }
 
+fn in_repository(path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)
+}
+
+fn current() -> BTreeSet<String> {
+    let files = protox::compile([FILE], [in_repository("proto")]).unwrap();
+    definitions(files.file.iter().find(|file| file.name() == FILE).unwrap())
+}
+
+#[test]
+#[ignore = "writes to tests/golden at a release"]
+fn write_the_definitions_of_this_version() {
+    let text: String = current().into_iter().map(|definition| definition + "\n").collect();
+    fs::write(in_repository(GOLDEN).join(concat!(env!("CARGO_PKG_VERSION"), ".txt")), text).unwrap();
+}
+
 #[test]
 fn definitions_of_earlier_versions_are_unchanged() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let files = protox::compile([FILE], [root.join("proto")]).unwrap();
-    let current = definitions(files.file.iter().find(|file| file.name() == FILE).unwrap());
-    let mut versions = 0;
-    for version in fs::read_dir(root.join("tests/golden/messages")).unwrap() {
+    let (current, mut versions) = (current(), 0);
+    for version in fs::read_dir(in_repository(GOLDEN)).unwrap() {
         let path = version.unwrap().path();
         let text = fs::read_to_string(&path).unwrap();
         let changed: Vec<&str> = text.lines().filter(|definition| !current.contains(*definition)).collect();
