@@ -20,8 +20,8 @@ const BASE: &str = "<base href=\"./\" />";
 /// The page of a binary that was built without the UI.
 const UNBUILT: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><base href=\"./\" /><title>Flamestore</title>\
     <h1>Flamestore</h1>\
-    <p>The server runs. Its web UI is not in this binary: install Node.js and npm, and repeat <code>cargo xtask run</code>, or \
-    <code>cargo install</code> with <code>--force</code>.</p>\
+    <p>The server runs. Its web UI is not in this binary: install Node.js (20.19, or 22.12 and later) and npm, and repeat \
+    <code>cargo xtask run</code>, or <code>cargo install</code> with <code>--force</code>.</p>\
     <p>Grafana's Pyroscope data source, <code>flamectl</code> and the API work without it. About the server:</p>\
     <ul><li><a href=\"ready\">ready</a><li><a href=\"metrics\">metrics</a><li><a href=\"config\">config</a>\
     <li><a href=\"api/v1/status/buildinfo\">build</a></ul></html>";

@@ -35,7 +35,7 @@ pub(super) fn refusal(status: StatusCode, body: &[u8], login: Option<&Login>) ->
     Failure::new(exit, format!("the server {verb} ({}): {words}{advice}", status.as_u16()))
 }
 
-/// Names the options that can resolve a 401, a 403 or an unknown path.
+/// Returns the remedy for a 401, a 403 or an unknown path.
 fn advice(status: StatusCode, words: &str, login: Option<&Login>) -> Option<String> {
     // Servers also answer 401 to a missing or invalid tenant.
     let words = words.to_ascii_lowercase();
@@ -48,7 +48,7 @@ fn advice(status: StatusCode, words: &str, login: Option<&Login>) -> Option<Stri
         (StatusCode::UNAUTHORIZED, Some(login)) => format!("check {}", login.source),
         (StatusCode::FORBIDDEN, _) => "use another credential or --tenant, or ask the operator for access".to_owned(),
         (StatusCode::NOT_FOUND, _) if words == "404 page not found" => {
-            "check --url or FLAMESTORE_URL, and the version of the server".to_owned()
+            "check the URL and the version of the server".to_owned()
         }
         _ => return None,
     })
@@ -87,7 +87,7 @@ mod tests {
     #[test]
     fn an_unknown_path_points_to_the_url() {
         let message = refusal(StatusCode::NOT_FOUND, b"404 page not found\n", None).message;
-        assert!(message.contains("404 page not found; check --url"), "{message}");
+        assert!(message.contains("404 page not found; check the URL"), "{message}");
     }
 
     #[test]

@@ -47,7 +47,8 @@ async fn read(frontend: &Frontend, caller: &Caller, query: Option<String>) -> Re
     times.series =
         frontend.compute(caller, async |session| session.times(profiles, ContentId::is_imported).await).await?;
     if caller.report.is_partial() {
-        let message = "an ingester is down or a block cannot be read, so the stored profiles are not known";
+        let message =
+            "an ingester or the bucket is down, or a block cannot be read, so the stored profiles are not known";
         return Err(Fault::of(FaultId::PartialResult, message));
     }
     Ok(times)
