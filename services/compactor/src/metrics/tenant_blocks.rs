@@ -217,6 +217,12 @@ mod tests {
 
     use super::*;
 
+    /// Returns the rest of each line of a scrape that starts with `prefix`.
+    fn scraped(metrics: &Metrics, prefix: &str) -> Vec<String> {
+        let text = String::from_utf8(metrics.expose(None).body).unwrap();
+        text.lines().filter_map(|line| line.strip_prefix(prefix)).map(str::to_owned).collect()
+    }
+
     #[test]
     fn the_blocks_of_a_thousand_tenants_fit_into_a_scrape() {
         let metrics = Metrics::default();
@@ -226,21 +232,17 @@ mod tests {
             blocks.set(&format!("t{i}"), TenantTotals { by_level, ..TenantTotals::default() });
         }
         blocks.choose();
-        let text = String::from_utf8(metrics.expose(None).body).unwrap();
-        assert!(text.lines().count() < 1500, "{} lines", text.lines().count());
-        let counts =
-            text.lines().filter_map(|line| line.strip_prefix("pyroscope_bucket_blocks_count{")?.split_once("} "));
-        assert_eq!(counts.map(|(_, count)| count.parse::<u32>().unwrap()).sum::<u32>(), 3000);
+        let lines = scraped(&metrics, "").len();
+        assert!(lines < 1500, "{lines} lines");
+        let count = |line: &String| line.split_once("} ").unwrap().1.parse::<u32>().unwrap();
+        assert_eq!(scraped(&metrics, "pyroscope_bucket_blocks_count{").iter().map(count).sum::<u32>(), 3000);
     }
 
     #[test]
     fn damaged_blocks_are_shown_by_tenant_however_many_tenants_there_are() {
         let metrics = Metrics::default();
         let blocks = BlocksByTenant::new(metrics.get());
-        let lines = |name: &str| -> Vec<String> {
-            let text = String::from_utf8(metrics.expose(None).body).unwrap();
-            text.lines().filter_map(|line| line.strip_prefix(name)).map(str::to_owned).collect()
-        };
+        let lines = |name: &str| scraped(&metrics, name);
         for i in 0..2 * MAX_TENANTS {
             blocks.set(&format!("t{i}"), TenantTotals { marked: 1, ..TenantTotals::default() });
         }

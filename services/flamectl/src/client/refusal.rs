@@ -87,7 +87,10 @@ mod tests {
     #[test]
     fn an_unknown_path_points_to_the_url() {
         let message = refusal(StatusCode::NOT_FOUND, b"404 page not found\n", None).message;
-        assert!(message.contains("404 page not found; check the URL"), "{message}");
+        assert_eq!(
+            message,
+            "the server refused (404): 404 page not found; check the URL and the version of the server"
+        );
     }
 
     #[test]
