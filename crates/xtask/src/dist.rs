@@ -46,6 +46,8 @@ pub(crate) fn dist(flags: &[&str]) -> Result<(), Failure> {
         Some(dir) => dir,
         None => {
             ui::build()?;
+            // With other compiler flags, Cargo would overwrite the build of `cargo xtask run`.
+            let build_dir = text(&target_dir().join("dist-build"));
             let flags = format!("build.rustflags = {:?}", without_paths()?);
             // Environment variables override this setting.
             let revision = format!("env.FLAMESTORE_REVISION = {:?}", revision());
@@ -53,14 +55,9 @@ pub(crate) fn dist(flags: &[&str]) -> Result<(), Failure> {
             let settings = settings.into_iter().chain(page_size(std::env::consts::ARCH));
             let settings = settings.flat_map(|setting| ["--config", setting]);
             let packages = programs.packages.iter().flat_map(|name| ["--package", name]);
-            cargo(
-                &["build", "--profile=release-lto", "--locked"]
-                    .into_iter()
-                    .chain(settings)
-                    .chain(packages)
-                    .collect::<Vec<_>>(),
-            )?;
-            target_dir().join("release-lto")
+            let build = ["build", "--release", "--locked", "--target-dir", &build_dir];
+            cargo(&build.into_iter().chain(settings).chain(packages).collect::<Vec<_>>())?;
+            Path::new(&build_dir).join("release")
         }
     };
     if out.exists() {
@@ -277,16 +274,5 @@ mod tests {
     fn help_lines_stay_text_in_the_man_page() {
         let page = man_page(".TH x\n-target=all \\ 'y'");
         assert!(page.contains("\n\\&.TH x\n\\&\\-target=all \\e 'y'\n"), "{page}");
-    }
-
-    #[test]
-    fn a_release_optimises_every_package_fully() {
-        let manifest = std::fs::read_to_string(root().join("Cargo.toml")).unwrap();
-        let levels = |profile: &str| -> Vec<(&str, &str)> {
-            let section = manifest.split_once(&format!("[profile.{profile}.package]\n")).unwrap().1;
-            section.lines().map_while(|line| line.split_once(".opt-level = ")).collect()
-        };
-        let lowered: Vec<_> = levels("release").into_iter().map(|(name, _)| (name, "3")).collect();
-        assert_eq!(levels("release-lto"), lowered);
     }
 }
