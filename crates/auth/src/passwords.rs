@@ -7,7 +7,7 @@ use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
 use std::sync::Arc;
 
-use flamestore_tasks::blocking;
+use flamestore_tasks::{blocking, cores};
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 use ring::hmac;
@@ -71,9 +71,8 @@ struct Lane {
 
 impl Passwords {
     pub(crate) fn new() -> Result<Arc<Self>, CredentialsError> {
-        let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let verify = |password: &[u8], hash: &str| bcrypt::verify(password, hash).unwrap_or(false);
-        Self::with((cores / 2).clamp(1, MAX_RUNNING), Box::new(verify))
+        Self::with((cores() / 2).clamp(1, MAX_RUNNING), Box::new(verify))
     }
 
     fn with(running: usize, verify: Verify) -> Result<Arc<Self>, CredentialsError> {

@@ -7,7 +7,7 @@ use flamestore_index::writers::PARALLEL_TENANTS;
 use flamestore_index::{Index, Snapshot};
 use flamestore_model::{Fault, TenantId};
 use flamestore_recovery::RecentIds;
-use flamestore_tasks::blocking;
+use flamestore_tasks::{blocking, cores};
 use futures::{StreamExt, TryFutureExt, TryStreamExt};
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::Notify;
@@ -62,9 +62,8 @@ impl Engine {
             flushed.elsewhere = self.recovery.others.find_logged(&name, &newest_ids).await;
         }
         let budget = memory.part("heads", config.max_memory_bytes);
-        let threads = std::thread::available_parallelism().map_or(1, |n| n.get());
         let replay =
-            Replay::new(records, flushed.clone(), cuts.clone(), budget.clone(), config.max_replay_head_bytes, threads);
+            Replay::new(records, flushed.clone(), cuts.clone(), budget.clone(), config.max_replay_head_bytes, cores());
         let max_new_ids = if self.recovery.process.is_standalone { 0 } else { config.max_recent_ids };
         // A placeholder: it is replaced after the replay, before the first push.
         let current = Epoch::new(0, wal.next_lsn(), budget.clone());

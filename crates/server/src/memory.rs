@@ -2,6 +2,7 @@
 
 use flamestore_config::Config;
 use flamestore_memory::{Budget, Limit, MemorySplit, MemoryUse, split};
+use flamestore_tasks::cores;
 
 /// Memory for heads as a multiple of `ingester.max_head_bytes`, if there is little of it. New heads grow while older ones
 /// are written as blocks, and running pushes and the block writer need as much again.
@@ -59,10 +60,6 @@ fn max_head_bytes(heads_bytes: usize) -> usize {
 fn heads_bytes(max_head_bytes: usize) -> usize {
     let large = max_head_bytes.div_ceil(2).saturating_mul(3).saturating_add(BESIDE_HEADS_BYTES);
     max_head_bytes.saturating_mul(SMALL_HEADS_FACTOR).min(large)
-}
-
-pub(crate) fn cores() -> usize {
-    std::thread::available_parallelism().map_or(1, usize::from)
 }
 
 /// Lowers the configured limits so that they fit into the memory limit of the process together, and logs the result.

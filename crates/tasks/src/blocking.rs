@@ -17,6 +17,11 @@ pub async fn try_blocking<T: Send + 'static>(
     blocking(work).await?
 }
 
+/// Returns the number of cores that the process may use, at least 1.
+pub fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}
+
 pub(crate) fn panicked() -> Fault {
     Fault::internal("a task panicked: this is a bug, see the log")
 }

@@ -6,7 +6,7 @@ mod pacing;
 mod periodic;
 mod queue;
 
-pub use blocking::{blocking, try_blocking};
+pub use blocking::{blocking, cores, try_blocking};
 pub use pacing::Pacing;
 pub use periodic::{Periodic, catching_panic};
 pub use queue::{QueryPermit, QueryQueue, QueueObserver};
