@@ -14,9 +14,12 @@ fn unsupported_variables_cause_a_warning_and_the_server_starts() {
     let receiver = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = receiver.local_addr().unwrap();
     let (http, https) = (format!("http://{address}"), format!("https://{address}"));
-    for variables in [[(ENDPOINT, https.as_str()), (PROTOCOL, "grpc")], [(ENDPOINT, &http), (PROTOCOL, "thrift")]] {
-        let log = Server::start_with(&[], &variables).log();
-        assert!(log.contains("tracing is off"), "{variables:?}: {log}");
+    for (url, protocol, cause) in [
+        (&https, "grpc", "needs the protocol http/protobuf"),
+        (&http, "thrift", "the protocol is grpc or http/protobuf"),
+    ] {
+        let log = Server::start_with(&[], &[(ENDPOINT, url), (PROTOCOL, protocol)]).log();
+        assert!(log.contains("tracing is off") && log.contains(cause), "{protocol}: {log}");
     }
 }
 

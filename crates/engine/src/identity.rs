@@ -34,7 +34,10 @@ pub fn load_or_make(dir: &Path, rng: &dyn Rng, process: &str) -> Result<String, 
                 "" => random,
                 process => format!("{}-{}", sanitized(process), &random[random.len() - RANDOM_DIGITS..]),
             };
-            std::fs::create_dir_all(dir).map_err(failed)?;
+            std::fs::create_dir_all(dir).map_err(|e| {
+                let advice = "choose a writable one with -pyroscopedb.data-path";
+                Fault::unavailable(format!("cannot create the data folder {}: {advice}", dir.display())).caused_by(e)
+            })?;
             small_file::replace(dir, FILE, name.as_bytes())?;
             return Ok(name);
         }
@@ -70,6 +73,15 @@ mod tests {
         assert_eq!(load_or_make(dir.path(), &SeededRng::new(2), "host").unwrap(), name);
         std::fs::write(dir.path().join(FILE), "").unwrap();
         assert!(load_or_make(dir.path(), &SeededRng::new(3), "").unwrap_err().message.contains("restore it"));
+    }
+
+    #[test]
+    fn the_error_for_a_folder_that_cannot_be_created_names_the_flag() {
+        let dir = tempfile::tempdir().unwrap();
+        // Permissions would not stop root.
+        std::os::unix::fs::symlink("missing", dir.path().join("data")).unwrap();
+        let fault = load_or_make(&dir.path().join("data"), &SeededRng::new(1), "").unwrap_err();
+        assert!(fault.message.ends_with("data: choose a writable one with -pyroscopedb.data-path"), "{fault}");
     }
 
     #[test]

@@ -152,7 +152,11 @@ fn exporter(settings: &TraceSettings, env: &impl Fn(&str) -> Option<String>) -> 
     }
     let set = |name: &str| env(name).filter(|value| !value.is_empty());
     let protocol = set("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL").or_else(|| set("OTEL_EXPORTER_OTLP_PROTOCOL"));
+    let endpoint = set("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT").or_else(|| set("OTEL_EXPORTER_OTLP_ENDPOINT"));
     match protocol.as_deref() {
+        Some("grpc") if endpoint.is_some_and(|url| url.starts_with("https:")) => {
+            Err("an https:// endpoint needs the protocol http/protobuf, not grpc".to_owned())
+        }
         Some("grpc") => builder.with_tonic().build().map_err(|e| e.to_string()),
         // HTTP receivers accept protobuf on the same port as JSON.
         None | Some("http/protobuf" | "http/json") => {
