@@ -55,6 +55,18 @@ fn every_output_format_shows_the_profile() {
 }
 
 #[test]
+fn a_table_that_the_memory_limit_truncated_has_a_warning() {
+    let server = Server::start(&["-querier.max-query-bytes=10000"]);
+    push(&server, "small", STACKS);
+    push(&server, "large", &(0..400).map(|n| format!("main;work_{n} 1\n")).collect::<String>());
+    for form in ["table", "json"] {
+        let [small, large] = ["small", "large"].map(|service| run(&server, &["query", service, "--sums", "-o", form]));
+        assert_eq!((small.code, small.err.as_str()), (Some(0), ""));
+        assert!(large.text().contains("other") && large.err.contains("querier.max_query_bytes"), "{large:?}");
+    }
+}
+
+#[test]
 fn the_output_can_be_written_to_a_file() {
     let server = started();
     let dir = tempfile::tempdir().unwrap();
