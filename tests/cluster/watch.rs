@@ -183,15 +183,27 @@ fn a_tenant_without_blocks_is_evaluated() {
     assert!(!server.bucket().join("new/blocks").exists());
 }
 
-#[test]
-fn stored_findings_of_version_1_can_be_read() {
+fn finding_in_sample(name: &str) -> Value {
     let server = Server::start(&[]);
     let settings = server.bucket().join("anonymous/settings");
     fs::create_dir_all(&settings).unwrap();
-    let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("golden/findings/1.json");
+    let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("golden/findings").join(name);
     fs::copy(sample, settings.join("regressions.00000000000000000001.json")).unwrap();
-    let finding = only_finding(&server.client(), "accepted");
+    only_finding(&server.client(), "accepted")
+}
+
+#[test]
+fn stored_findings_of_version_1_can_be_read() {
+    let finding = finding_in_sample("1.json");
     assert_eq!((&finding["function"], finding["group"].as_str().map(str::len)), (&json!("encode"), Some(16)));
+}
+
+#[test]
+fn stored_findings_keep_the_fields_that_version_0_3_adds() {
+    let finding = finding_in_sample("1-with-groups.json");
+    let added = ["group", "caller", "runtimeWork", "allocations", "effects"].map(|field| &finding[field]);
+    let effects = json!([{ "work": "preemption", "cost": 0.02 }]);
+    assert_eq!(json!(added), json!(["ce97ec503e2c8314", "main.handle", "garbage-collection", 0.3, effects]));
 }
 
 #[test]
