@@ -15,6 +15,7 @@ mod footer;
 mod hidden;
 mod inside;
 mod labels;
+mod local;
 mod naming;
 mod object;
 mod pages;

@@ -108,7 +108,9 @@ impl Config {
             problems.push("recording_rules.max_catch_up: must be at least recording_rules.evaluation_interval".into());
         }
         if cluster.secret_file.is_none() && cluster.secret_mode != SecretMode::Require {
-            problems.push(missing("cluster.secret_file", "cluster.secret_mode"));
+            problems.push(
+                "cluster.secret_file (flag -cluster.secret-file): must be set together with cluster.secret_mode".into(),
+            );
         }
         problems.extend(storage.missing_key().map(|path| format!("{path}: must be set for this backend")));
         problems

@@ -16,9 +16,9 @@ use parquet::data_type::{
 use parquet::file::reader::SerializedPageReader;
 
 use crate::read::footer::{Footer, PageIndex};
+use crate::read::local::Local;
 use crate::read::object::{Fetched, Sparse};
 use crate::read::pages::counted;
-use crate::read::source::Local;
 use crate::refusal::{corrupt, unreadable};
 
 /// Page indexes by row group.

@@ -4,7 +4,6 @@
 //! folder. Reading then needs no network, and memory for one page of each column. A page that has rows of the next
 //! dataset stays in memory for it.
 
-mod local;
 mod profiles;
 mod rows;
 mod symbols;
@@ -24,10 +23,10 @@ pub use symbols::{FnNodeReader, FunctionReader, LocationReader, StackReader};
 use crate::layout::Table;
 use crate::meta::{DatasetRows, Meta};
 use crate::read::columns::Checked;
+use crate::read::local::Local;
 use crate::read::{Block, Hidden};
 use crate::refusal::corrupt;
 use crate::write::FileContent;
-pub(crate) use local::Local;
 
 /// Files up to this size stay in memory.
 const MAX_HELD_FILE_BYTES: u64 = 64 << 10;

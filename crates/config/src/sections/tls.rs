@@ -5,7 +5,6 @@ mod keys;
 use std::path::PathBuf;
 
 use crate::key::Key;
-use crate::keys::registry;
 use crate::setting::{Secret, Section};
 use crate::values::ConfigValues;
 
@@ -208,8 +207,8 @@ fn path(block: &str, name: &str) -> String {
     format!("{block}.{name}")
 }
 
-pub(crate) fn missing(absent: &str, given: &str) -> String {
-    let flag = registry().by_path(absent).map_or("", |key| key.flag);
+fn missing(absent: &str, given: &str) -> String {
+    let flag = keys::KEYS.iter().find(|key| key.path == absent).map_or("", |key| key.flag);
     format!("{absent} (flag -{flag}): must be set together with {given}")
 }
 
