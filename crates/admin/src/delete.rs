@@ -283,11 +283,13 @@ impl Admin {
         Ok(listed.map(|d| copies.receipt(d, snapshot)).collect())
     }
 
-    /// Returns the time at which the next finished request can be removed, if there is any. Returns `None` if a request
-    /// is not finished.
-    pub fn next_expiry(&self, tenant: &TenantId, snapshot: &Snapshot) -> Option<Option<i64>> {
-        let all_done = snapshot.deletions.iter().all(|d| DeletionState::of(d, snapshot) == DeletionState::Done);
-        all_done.then(|| snapshot.deletions.iter().map(|d| self.expires_ms(tenant, d)).min())
+    pub fn has_unfinished_request(snapshot: &Snapshot) -> bool {
+        snapshot.deletions.iter().any(|d| DeletionState::of(d, snapshot) != DeletionState::Done)
+    }
+
+    /// Returns the time at which the next request can be removed, once it is finished.
+    pub fn next_expiry(&self, tenant: &TenantId, snapshot: &Snapshot) -> Option<i64> {
+        snapshot.deletions.iter().map(|d| self.expires_ms(tenant, d)).min()
     }
 
     /// Returns the finished requests that can be removed from the index.

@@ -9,6 +9,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
+use flamestore_admin::Admin;
 use flamestore_block::{Meta, Origin, Ulid};
 use flamestore_compaction::next_due;
 use flamestore_index::View;
@@ -133,14 +134,14 @@ impl Compactor {
             && missing.is_empty()
             && returned.is_empty()
             && removed.is_empty());
-        if !is_sound || has_loose_ends || view.unlisted > 0 {
+        if !is_sound || has_loose_ends || view.unlisted > 0 || Admin::has_unfinished_request(snapshot) {
             return None;
         }
         let now_ms = self.clock.now_millis();
         let after = |from_ms: i64, delay: Duration| {
             from_ms.saturating_add(i64::try_from(delay.as_millis()).unwrap_or(i64::MAX))
         };
-        let receipts = self.admin.next_expiry(tenant, snapshot)?;
+        let receipts = self.admin.next_expiry(tenant, snapshot);
         let dead = snapshot.dead.iter().map(|dead| after(dead.marked_ms, self.config.admin.deletion_delay)).min();
         let leases = has_leases.then(|| after(now_ms, SWEEP_AFTER));
         let trim = Some(after(snapshot.written_ms, KEEP_SNAPSHOTS_FOR))
