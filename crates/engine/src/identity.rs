@@ -34,11 +34,12 @@ pub fn load_or_make(dir: &Path, rng: &dyn Rng, process: &str) -> Result<String, 
                 "" => random,
                 process => format!("{}-{}", sanitized(process), &random[random.len() - RANDOM_DIGITS..]),
             };
-            std::fs::create_dir_all(dir).map_err(|e| {
-                let advice = "choose a writable one with -pyroscopedb.data-path";
-                Fault::unavailable(format!("cannot create the data folder {}: {advice}", dir.display())).caused_by(e)
+            let written = std::fs::create_dir_all(dir).map_err(failed);
+            written.and_then(|()| small_file::replace(dir, FILE, name.as_bytes())).map_err(|mut fault| {
+                let advice = "check its owner and the disk, or choose another with -pyroscopedb.data-path";
+                fault.message = format!("cannot write to the data folder {}: {advice}", dir.display()).into();
+                fault
             })?;
-            small_file::replace(dir, FILE, name.as_bytes())?;
             return Ok(name);
         }
         Err(e) => return Err(failed(e)),
@@ -76,12 +77,15 @@ mod tests {
     }
 
     #[test]
-    fn the_error_for_a_folder_that_cannot_be_created_names_the_flag() {
+    fn the_error_for_an_unwritable_folder_names_the_flag() {
         let dir = tempfile::tempdir().unwrap();
         // Permissions would not stop root.
-        std::os::unix::fs::symlink("missing", dir.path().join("data")).unwrap();
-        let fault = load_or_make(&dir.path().join("data"), &SeededRng::new(1), "").unwrap_err();
-        assert!(fault.message.ends_with("data: choose a writable one with -pyroscopedb.data-path"), "{fault}");
+        std::os::unix::fs::symlink("missing", dir.path().join("new")).unwrap();
+        std::fs::create_dir_all(dir.path().join("existing/ingester-id.draft")).unwrap();
+        for folder in ["new", "existing"] {
+            let fault = load_or_make(&dir.path().join(folder), &SeededRng::new(1), "").unwrap_err();
+            assert!(fault.message.ends_with("choose another with -pyroscopedb.data-path"), "{fault}");
+        }
     }
 
     #[test]
