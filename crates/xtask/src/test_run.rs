@@ -2,7 +2,7 @@
 //!
 //! | attribute | the test runs |
 //! |---|---|
-//! | none | always; it needs only Rust, a C compiler and make |
+//! | none | always; it needs only Rust, a C compiler, make and binutils |
 //! | `#[ignore = "needs …"]` | with `--all` |
 //! | `#[ignore = "…"]` | if its full name is given |
 //!
