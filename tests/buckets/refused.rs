@@ -1,5 +1,7 @@
 //! Tests that the server rejects object stores without the necessary guarantees or permissions.
 
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 use std::time::Duration;
 
@@ -9,8 +11,16 @@ use flamestore_tests::ports::ReservedPort;
 use flamestore_tests::server::binary;
 use flamestore_tests::stores::emulator::Right;
 use flamestore_tests::stores::{BUCKET, Emulator, StoreFaults};
+use flamestore_tests::tools;
 
 use super::promises::wait;
+
+const LOOPBACK: [&str; 4] = [
+    "-server.http-listen-address=127.0.0.1",
+    "-server.grpc-listen-address=127.0.0.1",
+    "-server.http-listen-port=0",
+    "-server.grpc-listen-port=0",
+];
 
 /// Runs the self-test on a store with simulated faults. Returns the error, and its message with all causes.
 fn refused(faults: StoreFaults) -> (Fault, String) {
@@ -66,14 +76,30 @@ fn a_missing_bucket_is_reported() {
 }
 
 #[test]
+#[ignore = "needs root and setpriv"]
+fn a_read_only_storage_directory_ends_the_start_without_retries() {
+    let obey_permissions = ["--bounding-set=-dac_override", "--inh-caps=-dac_override"];
+    if !tools::have("root and setpriv", "setpriv", &[&obey_permissions[..], &["true"]].concat()) {
+        return;
+    }
+    let dir = tempfile::tempdir().expect("a directory");
+    fs::create_dir(dir.path().join("bucket")).expect("a directory");
+    fs::set_permissions(dir.path().join("bucket"), fs::Permissions::from_mode(0o555)).expect("permissions");
+    let mut command = Command::new("setpriv");
+    command.args(obey_permissions).arg(binary()).current_dir(dir.path()).args(LOOPBACK);
+    let ran = command.arg("-storage.filesystem.dir=bucket").output().expect("it runs");
+    let log = String::from_utf8_lossy(&ran.stderr);
+    assert!(log.contains("cannot write to the storage directory bucket") && !log.contains("trying again"), "{log}");
+    assert_eq!(ran.status.code(), Some(1));
+}
+
+#[test]
 fn the_server_exits_with_an_error_without_secrets() {
     let server = Emulator::start(StoreFaults { ignores_conditions: true, ..StoreFaults::default() });
     let dir = tempfile::tempdir().expect("a directory");
     let run = |flags: &[String]| {
         let mut command = Command::new(binary());
-        command.args(["-server.http-listen-address=127.0.0.1", "-server.grpc-listen-address=127.0.0.1"]);
-        command.arg("-server.http-listen-port=0").arg("-server.grpc-listen-port=0");
-        command.arg(format!("-pyroscopedb.data-path={}", dir.path().display()));
+        command.args(LOOPBACK).arg(format!("-pyroscopedb.data-path={}", dir.path().display()));
         let ran = command.args(flags).output().expect("it runs");
         assert!(!ran.status.success());
         String::from_utf8_lossy(&ran.stderr).into_owned()

@@ -34,4 +34,4 @@ pub use disk_cache::{DiskCache, Immutable, Sound};
 pub use environment::Environment;
 pub use faulty::{Faulty, Verdict};
 pub use observe::{BucketCall, BucketObserver, BucketOperation};
-pub use refusal::is_disk_full;
+pub use refusal::{is_disk_full, is_read_only};

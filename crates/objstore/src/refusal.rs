@@ -74,8 +74,16 @@ fn causes<'a>(error: &'a (dyn StdError + 'static)) -> impl Iterator<Item = &'a (
 
 /// Returns whether a local bucket failed because the disk is full or the quota is exceeded.
 pub fn is_disk_full(fault: &Fault) -> bool {
-    let is_full = |e: &io::Error| matches!(e.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded);
-    causes(fault).any(|e| e.downcast_ref::<io::Error>().is_some_and(is_full))
+    has_io_cause(fault, [io::ErrorKind::StorageFull, io::ErrorKind::QuotaExceeded])
+}
+
+/// Returns whether a local bucket failed because of the permissions of its directory or a read-only mount.
+pub fn is_read_only(fault: &Fault) -> bool {
+    has_io_cause(fault, [io::ErrorKind::PermissionDenied, io::ErrorKind::ReadOnlyFilesystem])
+}
+
+fn has_io_cause(fault: &Fault, kinds: [io::ErrorKind; 2]) -> bool {
+    causes(fault).any(|e| e.downcast_ref::<io::Error>().is_some_and(|e| kinds.contains(&e.kind())))
 }
 
 #[cfg(test)]
@@ -90,9 +98,10 @@ mod tests {
     fn a_fault_has_the_root_cause() {
         let full = of(generic(io::Error::from_raw_os_error(28)), "put", "a/b");
         assert!(full.message.contains("\"a/b\"") && full.message.contains("No space left on device"), "{full}");
-        assert!(is_disk_full(&full) && is_disk_full(&Fault::unavailable("x").caused_by(full)));
+        assert!(!is_read_only(&full) && is_disk_full(&full) && is_disk_full(&Fault::unavailable("x").caused_by(full)));
         let denied = of(generic(io::Error::from_raw_os_error(13)), "put", "a/b");
         assert!(denied.message.contains("Permission denied") && !is_disk_full(&denied), "{denied}");
+        assert!(is_read_only(&denied));
     }
 
     #[test]

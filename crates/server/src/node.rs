@@ -170,6 +170,14 @@ async fn test_bucket(context: &Context) -> Result<(), Fault> {
                 tracing::error!(%fault, "the bucket is full: queries work, and new profiles stay in the log");
                 return Ok(());
             }
+            Err(fault) if !bucket.is_remote() && flamestore_objstore::is_read_only(&fault) => {
+                let dir = context.config.storage.filesystem_dir.join(&context.config.storage.prefix);
+                let dir = dir.display();
+                let advice = "check its owner, or choose another with -storage.filesystem.dir";
+                return Err(
+                    Fault::invalid(format!("cannot write to the storage directory {dir}: {advice}")).caused_by(fault)
+                );
+            }
             Err(fault) if fault.kind == Kind::Unavailable && context.clock.since(started) < BUCKET_WAIT => {
                 tracing::warn!(%fault, "the bucket does not answer: trying again");
                 tokio::time::sleep(BUCKET_PAUSE).await;
