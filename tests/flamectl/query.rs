@@ -59,10 +59,21 @@ fn a_table_that_the_memory_limit_truncated_has_a_warning() {
     let server = Server::start(&["-querier.max-query-bytes=10000"]);
     push(&server, "small", STACKS);
     push(&server, "large", &(0..400).map(|n| format!("main;work_{n} 1\n")).collect::<String>());
-    for form in ["table", "json"] {
-        let [small, large] = ["small", "large"].map(|service| run(&server, &["query", service, "--sums", "-o", form]));
-        assert_eq!((small.code, small.err.as_str()), (Some(0), ""));
-        assert!(large.text().contains("other") && large.err.contains("querier.max_query_bytes"), "{large:?}");
+    let commands: [&[&str]; 5] = [
+        &["query", "SERVICE"],
+        &["query", "SERVICE", "-o", "json"],
+        &["calls", "SERVICE", "main"],
+        &["diff", "small", "SERVICE", "--left-from", "now-2h", "-o", "sums"],
+        &["watch", "SERVICE", "--count", "1"],
+    ];
+    for command in commands {
+        let warns = |service: &str| {
+            let args = Vec::from_iter(command.iter().map(|arg| if *arg == "SERVICE" { service } else { arg }));
+            let ran = run(&server, &args);
+            assert_eq!(ran.code, Some(0), "{ran:?}");
+            ran.err.contains("querier.max_query_bytes")
+        };
+        assert_eq!((warns("small"), warns("large")), (false, true), "{command:?}");
     }
 }
 

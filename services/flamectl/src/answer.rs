@@ -20,7 +20,7 @@ pub(crate) struct Stacks {
     pub(crate) quantity: Option<Quantity>,
 }
 
-/// Functions with exact values, and their query.
+/// A table of functions, and their query.
 #[derive(Debug)]
 pub(crate) struct Functions {
     pub(crate) selection: Selection,

@@ -148,7 +148,9 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     let compared = if needs_sums {
         let sums =
             |side: &Selection, name: &str| query::functions(client, side, Weights::Equal).map_err(|e| e.at(name));
-        Compared::of(sums(&left, "left")?, sums(&right, "right")?)
+        let (left, right) = (sums(&left, "left")?, sums(&right, "right")?);
+        [&left, &right].into_iter().for_each(query::note_truncation);
+        Compared::of(left, right)
     } else {
         Compared { left, right, changes: Changes::default() }
     };

@@ -58,7 +58,7 @@ impl Selection {
         Measure::of(&self.profile_type.sample_unit)
     }
 
-    /// Returns all functions with exact values.
+    /// Returns all functions with their values.
     ///
     /// If the server does not support function tables or limits their size, computes the table from the complete stacks.
     pub(crate) fn functions(&self, client: &Client, wanted: Weights) -> Result<Functions, Failure> {

@@ -71,7 +71,7 @@ pub(crate) fn run(client: &Client, args: &Watch, color: ColorChoice) -> Result<E
         match look(client, &wanted, args) {
             Ok(answer) => {
                 table::write(&mut screen, &answer, args.limit, paint)?;
-                found = Some(answer.quantity);
+                found = Some(answer);
             }
             // Temporary errors are shown and retried; errors in the query end the command.
             Err(failure) if is_passing(failure.exit) => writeln!(screen, "{}", paint.bad(&failure.to_string()))?,
@@ -85,8 +85,9 @@ pub(crate) fn run(client: &Client, args: &Watch, color: ColorChoice) -> Result<E
         }
         out.write_all(&screen)?;
         out.finish()?;
-        if let Some(quantity) = found {
-            query::note_sums(args.weights(), quantity);
+        if let Some(answer) = found {
+            query::note_sums(args.weights(), answer.quantity);
+            query::note_truncation(&answer);
         }
         shown += 1;
         if args.count.is_some_and(|count| shown >= count) {

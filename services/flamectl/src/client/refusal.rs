@@ -48,7 +48,7 @@ fn advice(status: StatusCode, words: &str, login: Option<&Login>) -> Option<Stri
         (StatusCode::UNAUTHORIZED, Some(login)) => format!("check {}", login.source),
         (StatusCode::FORBIDDEN, _) => "use another credential or --tenant, or ask the operator for access".to_owned(),
         (StatusCode::NOT_FOUND, _) if words == "404 page not found" => {
-            "check the URL and the version of the server".to_owned()
+            "check the URL and the version of the server; in a cluster, push to a distributor and query a query-frontend".to_owned()
         }
         _ => return None,
     })
@@ -89,7 +89,8 @@ mod tests {
         let message = refusal(StatusCode::NOT_FOUND, b"404 page not found\n", None).message;
         assert_eq!(
             message,
-            "the server refused (404): 404 page not found; check the URL and the version of the server"
+            "the server refused (404): 404 page not found; check the URL and the version of the server; in a cluster, \
+             push to a distributor and query a query-frontend"
         );
     }
 
