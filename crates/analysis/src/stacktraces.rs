@@ -23,7 +23,7 @@ pub const MAX_PPROF_MESSAGE_BYTES: usize = 128 << 20;
 pub enum MergeForm {
     Flamegraph,
     Tree,
-    /// A table of all functions with exact values. `max_nodes` limits the rows.
+    /// A table of all functions. `max_nodes` limits the rows, but changes no value.
     Functions,
     /// The callers and callees of a function. `max_nodes` limits each of the two trees.
     Sandwich(String),
