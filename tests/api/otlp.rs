@@ -8,7 +8,7 @@ use flamestore_clock::{Clock, SystemClock};
 use flamestore_proto::codec::Codec;
 use flamestore_proto::opentelemetry::proto::collector::profiles::v1development as collector;
 use flamestore_tests::client::Client;
-use flamestore_tests::server::{Server, binary};
+use flamestore_tests::server::{LOOPBACK, Server, binary};
 use http::uri::PathAndQuery;
 use prost::Message;
 use prost_reflect::{DescriptorPool, DynamicMessage};
@@ -127,8 +127,7 @@ fn errors_name_the_key_of_a_port_in_use() {
     let dir = tempfile::tempdir().unwrap();
     let address = taken.local_addr().unwrap();
     let ended = Command::new(binary())
-        .args(["-server.http-listen-address=127.0.0.1", "-server.http-listen-port=0"])
-        .args(["-server.grpc-listen-address=127.0.0.1", "-server.grpc-listen-port=0"])
+        .args(LOOPBACK)
         .arg(format!("-storage.filesystem.dir={}", dir.path().join("bucket").display()))
         .arg(format!("-pyroscopedb.data-path={}", dir.path().join("local").display()))
         .arg(format!("-distributor.otlp-grpc-endpoint={address}"))

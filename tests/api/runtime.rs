@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use flamestore_tests::server::binary;
+use flamestore_tests::server::{LOOPBACK, binary};
 use flamestore_tests::{Server, until};
 use serde_json::Value;
 
@@ -93,8 +93,7 @@ fn an_invalid_file_prevents_the_start() {
     let path = dir.path().join("runtime.yaml");
     write(&path, BAD);
     let ended = Command::new(binary())
-        .args(["-server.http-listen-address=127.0.0.1", "-server.http-listen-port=0"])
-        .args(["-server.grpc-listen-address=127.0.0.1", "-server.grpc-listen-port=0"])
+        .args(LOOPBACK)
         .arg(format!("-storage.filesystem.dir={}", dir.path().join("bucket").display()))
         .arg(format!("-pyroscopedb.data-path={}", dir.path().join("local").display()))
         .arg(format!("-runtime-config.file={}", path.display()))

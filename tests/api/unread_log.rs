@@ -6,7 +6,7 @@ use std::process::{Child, ChildStderr, Command, Stdio};
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::client::Client;
 use flamestore_tests::run::signal;
-use flamestore_tests::server::binary;
+use flamestore_tests::server::{LOOPBACK, binary};
 use flamestore_tests::until;
 use tempfile::TempDir;
 
@@ -25,12 +25,8 @@ impl ServerWithUnreadLog {
     fn start() -> Self {
         let dir = tempfile::tempdir().expect("a directory");
         let mut child = Command::new(binary())
-            .args(["-server.http-listen-address=127.0.0.1", "-server.http-listen-port=0", "-log.level=debug"])
-            .args([
-                "-server.grpc-listen-address=127.0.0.1",
-                "-server.grpc-listen-port=0",
-                "-storage.backend=filesystem",
-            ])
+            .args(LOOPBACK)
+            .args(["-log.level=debug", "-storage.backend=filesystem"])
             .arg(format!("-storage.filesystem.dir={}", dir.path().join("bucket").display()))
             .arg(format!("-pyroscopedb.data-path={}", dir.path().join("local").display()))
             .stdin(Stdio::null())

@@ -8,19 +8,12 @@ use std::time::Duration;
 use flamestore_model::{Fault, Kind};
 use flamestore_objstore::{gcs, s3, self_test};
 use flamestore_tests::ports::ReservedPort;
-use flamestore_tests::server::binary;
+use flamestore_tests::server::{LOOPBACK, binary};
 use flamestore_tests::stores::emulator::Right;
 use flamestore_tests::stores::{BUCKET, Emulator, StoreFaults};
 use flamestore_tests::tools;
 
 use super::promises::wait;
-
-const LOOPBACK: [&str; 4] = [
-    "-server.http-listen-address=127.0.0.1",
-    "-server.grpc-listen-address=127.0.0.1",
-    "-server.http-listen-port=0",
-    "-server.grpc-listen-port=0",
-];
 
 /// Runs the self-test on a store with simulated faults. Returns the error, and its message with all causes.
 fn refused(faults: StoreFaults) -> (Fault, String) {

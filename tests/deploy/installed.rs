@@ -7,6 +7,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use flamestore_tests::run::run;
+use flamestore_tests::server::LOOPBACK;
 use flamestore_tests::until;
 
 const LIMIT: Duration = Duration::from_secs(600);
@@ -32,8 +33,7 @@ impl Installed {
     pub(super) fn spawn(command: &mut Command, log: &Path) -> (Installed, String) {
         let log_file = fs::File::create(log).unwrap();
         let child = command
-            .args(["-server.http-listen-address=127.0.0.1", "-server.http-listen-port=0"])
-            .args(["-server.grpc-listen-address=127.0.0.1", "-server.grpc-listen-port=0"])
+            .args(LOOPBACK)
             .stdin(Stdio::null())
             .stdout(log_file.try_clone().unwrap())
             .stderr(log_file)

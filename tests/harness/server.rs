@@ -15,6 +15,14 @@ use crate::client::Client;
 use crate::run::signal;
 use crate::until;
 
+/// Flags that make a server listen on free loopback ports.
+pub const LOOPBACK: [&str; 4] = [
+    "-server.http-listen-address=127.0.0.1",
+    "-server.http-listen-port=0",
+    "-server.grpc-listen-address=127.0.0.1",
+    "-server.grpc-listen-port=0",
+];
+
 /// Time limit for a server to report its address and to be ready: two minutes, for busy machines.
 const START_TRIES: u32 = 2400;
 const START_PAUSE: Duration = Duration::from_millis(50);
@@ -246,8 +254,8 @@ fn command(program: &Path, group: Option<&MemoryGroup>) -> Command {
 fn spawn(mut command: Command, dir: &Path, flags: &[String], environment: &[(String, String)], start: u32) -> Child {
     let log = File::create(log_path(dir, start)).expect("a log file");
     command
-        .args(["-server.http-listen-address=127.0.0.1", "-server.http-listen-port=0"])
-        .args(["-server.grpc-listen-address=127.0.0.1", "-server.grpc-listen-port=0", "-storage.backend=filesystem"])
+        .args(LOOPBACK)
+        .arg("-storage.backend=filesystem")
         .arg(format!("-storage.filesystem.dir={}", dir.join("bucket").display()))
         .arg(format!("-pyroscopedb.data-path={}", dir.join("local").display()))
         .args(flags)
