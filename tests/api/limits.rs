@@ -38,10 +38,10 @@ fn goldens() -> Vec<Golden> {
 
 /// Limits that do not change a response, with the reason or the test for them.
 const WITHOUT_ANSWER: [(&str, &str); 17] = [
-    ("debug_info_retention_period", "crates/debuginfo: unused files expire"),
+    ("debug_info_retention_period", "crates/storage/debuginfo: unused files expire"),
     ("max_debug_info_files", "debuginfo.rs: needs an ELF file"),
     ("max_debug_info_size_bytes", "debuginfo.rs: needs an ELF file"),
-    ("max_debug_info_storage_bytes", "crates/debuginfo: needs an ELF file"),
+    ("max_debug_info_storage_bytes", "crates/storage/debuginfo: needs an ELF file"),
     ("version_labels", "regressions.rs: findings name the version"),
     ("summary_retention_period", "services/compactor: summaries outlast their profiles"),
     ("compactor_partial_block_deletion_delay", "retention.rs: incomplete uploads are deleted at this age"),
@@ -49,7 +49,7 @@ const WITHOUT_ANSWER: [(&str, &str); 17] = [
     ("fail_partial_queries", "cluster/partial.rs: needs an absent ingester"),
     ("max_query_parallelism", "has no effect yet, see the configuration reference"),
     ("max_recording_rule_series", "recording.rs: windows with more series are not written"),
-    ("own_code", "crates/model: a prefix makes a library own code"),
+    ("own_code", "crates/base/model: a prefix makes a library own code"),
     ("price_core_month", "flamectl/top.rs: costs are money"),
     ("price_currency", "flamectl/top.rs: costs are money"),
     ("price_gib_month", "flamectl/top.rs: costs are money"),

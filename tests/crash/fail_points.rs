@@ -66,7 +66,7 @@ fn acknowledged_profiles_count_once_after_a_kill_at_every_fail_point() {
 
 #[test]
 fn all_fail_points_are_tested() {
-    let crates = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates");
+    let crates = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/storage");
     let mut found = BTreeSet::new();
     for source in ["wal/src", "engine/src"].into_iter().flat_map(|dir| files(&crates.join(dir))) {
         let text = std::fs::read_to_string(source).expect("source");

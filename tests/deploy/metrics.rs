@@ -16,7 +16,8 @@ pub(super) fn reference() -> String {
 
 /// Returns the code of all files that mention metrics, without tests, comments and whitespace.
 fn product_code() -> String {
-    let packages = ["crates", "services"].into_iter().flat_map(|top| fs::read_dir(checkout(top)).unwrap());
+    let groups = fs::read_dir(checkout("crates")).unwrap().map(|group| group.unwrap().path());
+    let packages = groups.chain([checkout("services")]).flat_map(|group| fs::read_dir(group).unwrap());
     let sources = packages.flat_map(|package| files(&package.unwrap().path().join("src")));
     let mut code = String::new();
     for source in sources.filter(|path| path.extension().is_some_and(|end| end == "rs")) {

@@ -97,7 +97,7 @@ fn documented_commands_succeed() {
     let at = |name: &str| home.path().join(name).display().to_string();
     let config = format!("storage: {{filesystem: {{dir: {}}}}}\n", server.bucket().display());
     std::fs::write(at("flamestore.yaml"), config).expect("a file");
-    let jfr = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/formats/tests/fixtures/jfr/jdk-17.jfr.gz");
+    let jfr = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/profiles/formats/tests/fixtures/jfr/jdk-17.jfr.gz");
     std::fs::copy(jfr, at("app.jfr")).expect("a recording");
     std::fs::write(at("node.cpuprofile"), CPU_PROFILE).expect("a profile");
     std::fs::write(at("jeprof.out.heap"), HEAP_PROFILE).expect("a profile");

@@ -2,7 +2,7 @@
 #![no_main]
 
 // Records are private to the engine, which has their property tests.
-#[path = "../../crates/engine/src/record.rs"]
+#[path = "../../crates/storage/engine/src/record.rs"]
 mod record;
 mod targets;
 

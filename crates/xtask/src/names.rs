@@ -13,8 +13,12 @@ const KINDS: &[&str] = &["struct ", "enum ", "trait ", "type ", "union "];
 pub(crate) fn check() -> Result<(), Failure> {
     let root = root();
     let mut files = Vec::new();
-    for folder in ["crates", "services"] {
-        for package in fs::read_dir(root.join(folder))? {
+    let mut groups = vec![root.join("services")];
+    for group in fs::read_dir(root.join("crates"))? {
+        groups.push(group?.path());
+    }
+    for group in groups {
+        for package in fs::read_dir(group)? {
             collect(&package?.path().join("src"), &mut files)?;
         }
     }

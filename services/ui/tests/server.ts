@@ -18,7 +18,7 @@ const START_TRIES = 4800;
 const PROGRAMS = join(process.env.CARGO_TARGET_DIR ?? join(ROOT, 'target'), 'debug');
 
 /** Of real JVMs, by async-profiler. */
-export const RECORDINGS = join(ROOT, 'crates/formats/tests/fixtures/jfr');
+export const RECORDINGS = join(ROOT, 'crates/profiles/formats/tests/fixtures/jfr');
 
 export const CPU = 'process_cpu:cpu:nanoseconds:cpu:nanoseconds';
 

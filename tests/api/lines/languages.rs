@@ -43,7 +43,7 @@ fn lines_in_the_names_of_folded_text_are_found_by_function_and_by_frame() {
 #[test]
 fn a_jfr_recording_has_lines_in_the_file_of_the_class() {
     let server = Server::start(&[]);
-    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/formats/tests/fixtures/jfr");
+    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/profiles/formats/tests/fixtures/jfr");
     push(&server.client(), "java{}", "jfr", &gunzip(&fs::read(fixtures.join("jdk-17.jfr.gz")).unwrap()));
     let build = &lines(&server.client(), "java", "Work.spin")["builds"][0];
     assert_eq!(build["files"][0]["file"], "Work.java", "{build}");

@@ -91,7 +91,7 @@ const KNOWN: Record<string, Known> = {
   'exceptions:samples': { group: 'Errors', title: 'Exceptions', description: 'Exceptions thrown' },
 };
 
-/** The sample types that the server treats as levels (`QuantityKind::of` in `crates/flamegraph`). */
+/** The sample types that the server treats as levels (`QuantityKind::of` in `crates/profiles/flamegraph`). */
 const LEVELS = /^(inuse_|goroutine|live_|heap-live-|(live|space|objects|threads?|threadcreate)$)/;
 
 /** The name of a profile decides only if the sample type does not: agents send wall-clock time as `process_cpu`, too. */
