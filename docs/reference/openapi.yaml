@@ -136,7 +136,7 @@ paths:
       operationId: spans
       tags: [query]
       summary: List the most expensive spans, or find a trace, span or profile
-      description: "[requests.md](../operations/requests.md) describes the parameters and the fields."
+      description: "[requests.md](../using/requests.md) describes the parameters and the fields."
       parameters:
         - { name: query, in: query, schema: { type: string }, example: "cpu{}" }
         - { $ref: "#/components/parameters/from" }
@@ -172,7 +172,7 @@ paths:
       operationId: costs
       tags: [query]
       summary: List the most expensive functions, libraries, services or label values
-      description: "[costs.md](../operations/costs.md) describes the parameters and the fields."
+      description: "[costs.md](../using/costs.md) describes the parameters and the fields."
       parameters:
         - { name: query, in: query, schema: { type: string }, example: "cpu{}", description: "By default, the CPU time of all services." }
         - { $ref: "#/components/parameters/from" }
@@ -257,7 +257,7 @@ paths:
       operationId: mcp
       tags: [query]
       summary: Call the tools for coding agents, in the Model Context Protocol
-      description: "[agents.md](../operations/agents.md) lists the tools."
+      description: "[agents.md](../using/agents.md) lists the tools."
       requestBody:
         required: true
         content:
@@ -275,7 +275,7 @@ paths:
       operationId: regressions
       tags: [query]
       summary: List the functions that got slower in a time range
-      description: "[regressions.md](../operations/regressions.md#api) describes the fields."
+      description: "[regressions.md](../using/regressions.md#api) describes the fields."
       parameters:
         - { $ref: "#/components/parameters/services" }
         - { $ref: "#/components/parameters/from" }

@@ -101,7 +101,7 @@ fn the_tools_are_read_only_and_refuse_what_they_do_not_declare() {
         names,
         ["services", "regressions", "top_functions", "compare", "callers_callees", "lines", "series", "costs", "spans"]
     );
-    let manual = include_str!("../../docs/operations/agents.md");
+    let manual = include_str!("../../docs/using/agents.md");
     for (tool, name) in tools.iter().zip(names) {
         assert_eq!(tool["annotations"]["readOnlyHint"], true);
         has(&result(&client, name, &json!({"servce": "a"}), true), &["has no parameter \"servce\": use", "until"]);

@@ -121,7 +121,7 @@ fn a_collector_with_the_configuration_of_the_manual_forwards_profiles() {
         return;
     }
     let server = Server::start(&[]);
-    let manual = snippet("docs/operations/send-profiles.md", "OpenTelemetry Collector");
+    let manual = snippet("docs/using/send-profiles.md", "OpenTelemetry Collector");
     let collector = start_collector(&manual, &server, &[]);
     check_forwarded(&server.client(), &export(collector.addr(), "compat.collector"));
 }

@@ -123,7 +123,7 @@ fn check_collector(secured: &Secured) {
     if !tools::have("go", "go", &["version"]) {
         return;
     }
-    let manual = snippet("docs/operations/send-profiles.md", "The Collector with a credential");
+    let manual = snippet("docs/using/send-profiles.md", "The Collector with a credential");
     let manual = replaced(&manual, &[("ca.pem", &secured.ca.path.display().to_string())]);
     let start = |config: &str, exporter: &str| {
         let config = replaced(config, &[("[otlp_http]", &format!("[{exporter}]"))]);

@@ -1,4 +1,4 @@
-//! Runs the commands of the README and of `docs/operations`.
+//! Runs the commands of the README and of the guides.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -58,12 +58,12 @@ fn examples(path: &Path) -> Vec<Example> {
 
 fn pages() -> Vec<PathBuf> {
     let top = super::root();
-    let mut pages = files(&top.join("docs/operations"));
+    let mut pages = [files(&top.join("docs/using")), files(&top.join("docs/operations"))].concat();
     pages.retain(|page| page.extension().is_some_and(|e| e == "md"));
     // Its commands need a server with credentials. `deploy::credentials` runs them.
     pages.retain(|page| !page.ends_with("security.md"));
     // The commands of retention.md remove the profiles that the other pages use.
-    pages.sort_by_key(|page| (page.ends_with("retention.md"), page.clone()));
+    pages.sort_by_key(|page| (page.ends_with("retention.md"), page.file_name().map(ToOwned::to_owned)));
     pages.insert(0, top.join("README.md"));
     pages
 }

@@ -3,7 +3,7 @@
 
 use super::{read, replaced, snippet};
 
-pub(super) const PAGE: &str = "docs/operations/send-profiles.md";
+pub(super) const PAGE: &str = "docs/using/send-profiles.md";
 const ADDRESS: &str = "\"http://localhost:4040\"";
 
 fn without_spaces(code: &str) -> String {

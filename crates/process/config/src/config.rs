@@ -23,7 +23,7 @@ section! {
         recording_rules_enabled: bool = "false",
             active("tenant_settings.recording_rules.enabled", "tenant-settings.recording-rules.enabled");
         /// Processes and /debug/pprof URLs that each distributor profiles, as
-        /// [a list](../operations/record.md#in-the-server).
+        /// [a list](../using/record.md#in-the-server).
         scrape_profiles: Value = "", ours("pyroscope.scrape_profiles", "");
         /// How long to keep serving on shutdown after /ready starts to fail, so that load balancers can react.
         shutdown_delay: Duration = "0s", active("shutdown_delay", "shutdown-delay");

@@ -1,4 +1,4 @@
-//! Handles `/api/v1/lines`: the cost of each source line of a function, for each build. See docs/operations/lines.md.
+//! Handles `/api/v1/lines`: the cost of each source line of a function, for each build. See docs/using/lines.md.
 
 mod builds;
 mod paths;

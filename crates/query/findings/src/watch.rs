@@ -1,5 +1,5 @@
 //! Looks for regressions continuously, keeps the findings of each tenant in the bucket, and reports them to Alertmanager
-//! and as metrics. `docs/operations/regressions.md` describes the behaviour.
+//! and as metrics. `docs/using/regressions.md` describes the behaviour.
 
 mod alerts;
 mod evaluate;
