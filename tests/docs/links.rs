@@ -57,3 +57,17 @@ fn the_index_lists_every_page() {
     let missing: Vec<_> = pages("docs").filter(|page| !is_listed(page)).collect();
     assert!(missing.is_empty(), "docs/README.md lacks {missing:#?}");
 }
+
+#[test]
+fn addresses_that_releases_name_still_exist() {
+    let list = read("tests/docs/released-addresses.txt");
+    let addresses: Vec<&str> = list.lines().filter(|line| !line.starts_with('#')).collect();
+    assert!(addresses.len() > 30, "{addresses:?}");
+    let exists = |address: &str| {
+        let (file, anchor) = address.split_once('#').unwrap_or((address, ""));
+        let page = root().join("docs").join(file);
+        page.exists() && (anchor.is_empty() || has_heading(&page, anchor))
+    };
+    let missing: Vec<&str> = addresses.into_iter().filter(|address| !exists(address)).collect();
+    assert!(missing.is_empty(), "released files link to {missing:#?}");
+}
