@@ -6,10 +6,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.3.0
+    helm.sh/chart: flamestore-0.4.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -41,10 +41,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.3.0
+    helm.sh/chart: flamestore-0.4.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
 spec:
@@ -63,10 +63,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.3.0
+    helm.sh/chart: flamestore-0.4.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
 automountServiceAccountToken: false
 
@@ -79,10 +79,10 @@ metadata:
   name: profiles-flamestore-auth-file
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.3.0
+    helm.sh/chart: flamestore-0.4.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
 data:
   credentials.yaml: Y3JlZGVudGlhbHM6Ci0gYWxsX3RlbmFudHM6IHRydWUKICBuYW1lOiBhZG1pbgogIHJvbGVzOgogIC0gYWRtaW4KICBzZWNyZXRzOgogIC0gZmlsZTogYWRtaW4KLSBuYW1lOiBncmFmYW5hCiAgcm9sZXM6CiAgLSByZWFkZXIKICBzZWNyZXRzOgogIC0gZmlsZTogZ3JhZmFuYQogIHRlbmFudHM6CiAgLSB0ZWFtLWEKICAtIHRlYW0tYgotIG5hbWU6IG1vbml0b3IKICByb2xlczoKICAtIG1vbml0b3IKICBzZWNyZXRzOgogIC0gZmlsZTogbW9uaXRvcgotIG5hbWU6IHRlYW0tYwogIHJvbGVzOgogIC0gd3JpdGVyCiAgc2VjcmV0czoKICAtIHNoYTI1NjogN2Y0N2M5MzU3MmNlNzVmNDBiMzJiMWIyNTViNTg0MTIzMmQzNDgyZjY3NGJmOTIyNzZmOWM1Y2Y3NjY5NzcxZQogIHRlbmFudHM6CiAgLSB0ZWFtLWMKLSBuYW1lOiB3cml0ZXIKICByb2xlczoKICAtIHdyaXRlcgogIHNlY3JldHM6CiAgLSBmaWxlOiB3cml0ZXIKICB0ZW5hbnRzOgogIC0gdGVhbS1hCiAgLSB0ZWFtLWIKaXNzdWVyczoKLSBhdWRpZW5jZXM6CiAgLSBncmFmYW5hCiAgZ3JhbnRzOgogIC0gYWxsX3RlbmFudHM6IHRydWUKICAgIGNsYWltOiBncm91cHMKICAgIGhhczogcGVyZm9ybWFuY2UKICAgIHJvbGVzOgogICAgLSByZWFkZXIKICBpc3N1ZXI6IGh0dHBzOi8vbG9naW4uZXhhbXBsZS5jb20KICBrZXlzOiBodHRwczovL2xvZ2luLmV4YW1wbGUuY29tL2tleXM=
@@ -95,10 +95,10 @@ metadata:
   name: profiles-flamestore-config
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.3.0
+    helm.sh/chart: flamestore-0.4.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
 data:
   config.yaml: |
@@ -121,10 +121,10 @@ metadata:
   name: profiles-flamestore-overrides
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.3.0
+    helm.sh/chart: flamestore-0.4.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
 data:
   overrides.yaml: |
@@ -138,10 +138,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.3.0
+    helm.sh/chart: flamestore-0.4.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
 spec:
@@ -162,10 +162,10 @@ metadata:
   name: profiles-flamestore-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.3.0
+    helm.sh/chart: flamestore-0.4.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
     # Prometheus finds each pod by the other Service.
@@ -192,10 +192,10 @@ metadata:
   name: profiles-flamestore-memberlist
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.3.0
+    helm.sh/chart: flamestore-0.4.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
     prometheus.io/service-monitor: "false"
 spec:
@@ -219,10 +219,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.3.0
+    helm.sh/chart: flamestore-0.4.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
 spec:
@@ -261,7 +261,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: flamestore
-          image: flamestore:0.3.0
+          image: flamestore:0.4.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -402,10 +402,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.3.0
+    helm.sh/chart: flamestore-0.4.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
   annotations:
     nginx.ingress.kubernetes.io/backend-protocol: HTTPS
@@ -436,10 +436,10 @@ metadata:
   name: profiles-flamestore-ca
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.3.0
+    helm.sh/chart: flamestore-0.4.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   isCA: true
@@ -461,10 +461,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.3.0
+    helm.sh/chart: flamestore-0.4.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   secretName: profiles-flamestore-tls
@@ -490,10 +490,10 @@ metadata:
   name: profiles-flamestore-self-signed
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.3.0
+    helm.sh/chart: flamestore-0.4.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   selfSigned: {}
@@ -505,10 +505,10 @@ metadata:
   name: profiles-flamestore-ca
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.3.0
+    helm.sh/chart: flamestore-0.4.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   ca:
@@ -521,10 +521,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.3.0
+    helm.sh/chart: flamestore-0.4.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   selector:
@@ -590,7 +590,7 @@ spec:
       type: RuntimeDefault
   initContainers:
     - name: push
-      image: flamestore:0.3.0
+      image: flamestore:0.4.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -618,7 +618,7 @@ spec:
           mountPath: /tls
   containers:
     - name: query
-      image: flamestore:0.3.0
+      image: flamestore:0.4.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
