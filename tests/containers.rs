@@ -4,8 +4,8 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use flamestore_tests::programs::{all_built, built};
 use flamestore_tests::run::run;
-use flamestore_tests::server::{binary, built};
 use flamestore_tests::tools;
 
 const LIMIT: Duration = Duration::from_secs(1200);
@@ -24,7 +24,7 @@ fn the_image_the_compose_files_and_the_chart_store_and_return_profiles() {
     let dir = tempfile::tempdir().expect("a directory");
     let out = dir.path().join("release");
     let mut dist = Command::new(built("flamestore-xtask"));
-    dist.args(["dist", "--only", "image", "--binaries"]).arg(binary().with_file_name(""));
+    dist.args(["dist", "--only", "image", "--binaries"]).arg(all_built());
     run(dist.arg("--out").arg(&out), LIMIT);
     for (script, part) in [("image", None), ("compose", None), ("chart", Some("roles"))] {
         let mut check = Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy/check").join(script));

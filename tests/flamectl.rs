@@ -4,7 +4,7 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 use flamestore_tests::Server;
-use flamestore_tests::server::built;
+use flamestore_tests::programs::built;
 use serde_json::Value;
 
 mod blocks;

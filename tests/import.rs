@@ -12,8 +12,8 @@ use std::sync::Arc;
 use flamestore_clock::{Clock, Rng, SeededRng, SystemClock};
 use flamestore_pprof::encode::PprofWriter;
 use flamestore_tests::client::CPU;
+use flamestore_tests::programs::built;
 use flamestore_tests::run::signal;
-use flamestore_tests::server::built;
 use flamestore_tests::{Client, Server, files, until};
 use serde_json::{Value, json};
 

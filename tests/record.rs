@@ -12,7 +12,7 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::client::Flame;
-use flamestore_tests::server::built;
+use flamestore_tests::programs::built;
 use flamestore_tests::{Server, tools, until};
 use serde_json::{Value, json};
 use tempfile::TempDir;

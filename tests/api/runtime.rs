@@ -4,7 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use flamestore_tests::server::{LOOPBACK, binary};
+use flamestore_tests::programs::binary;
+use flamestore_tests::server::LOOPBACK;
 use flamestore_tests::{Server, until};
 use serde_json::Value;
 

@@ -5,8 +5,9 @@ use std::process::{Child, ChildStderr, Command, Stdio};
 
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::client::Client;
+use flamestore_tests::programs::binary;
 use flamestore_tests::run::signal;
-use flamestore_tests::server::{LOOPBACK, binary};
+use flamestore_tests::server::LOOPBACK;
 use flamestore_tests::until;
 use tempfile::TempDir;
 

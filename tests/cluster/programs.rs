@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use flamestore_tests::member::{Member, shared_directory};
-use flamestore_tests::server::built;
+use flamestore_tests::programs::built;
 use flamestore_tests::{files, folded, until};
 use serde_json::json;
 

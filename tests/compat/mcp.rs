@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use flamestore_tests::server::built;
+use flamestore_tests::programs::built;
 use flamestore_tests::{Server, tools};
 
 use super::{number, sources, work};

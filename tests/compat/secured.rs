@@ -6,9 +6,9 @@ use std::process::{Child, Command, Stdio};
 
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::client::CPU;
+use flamestore_tests::programs::built;
 use flamestore_tests::run::run;
 use flamestore_tests::secured::{Secured, refusals, token};
-use flamestore_tests::server::built;
 use flamestore_tests::{Client, tools, until};
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;

@@ -1,5 +1,4 @@
-//! Kills the server at each step of the log and the flush. Requires a server built with `--features
-//! flamestore/failpoints`, like in `cargo xtask test`.
+//! Kills the server at each step of the log and the flush. Only builds with debug assertions have fail points.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -37,7 +36,7 @@ fn acknowledged_profiles_count_once_after_a_kill_at_every_fail_point() {
         let load = Load::new();
         let running = load.run(&[server.client()]);
         let reached = format!("halted at fail point {point}");
-        until(&format!("{point} (is the server built with --features flamestore/failpoints?)"), || {
+        until(&format!("{point} (is the server built with debug assertions?)"), || {
             let log = server.log();
             if log.contains(&reached) { Ok(()) } else { Err(log) }
         });

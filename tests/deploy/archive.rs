@@ -5,8 +5,8 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use flamestore_tests::programs::{all_built, built};
 use flamestore_tests::run::run;
-use flamestore_tests::server::{binary, built};
 
 use super::installed::check_installation;
 
@@ -19,7 +19,7 @@ fn the_archive_works_outside_of_the_repository() {
     let (out, home) = (dir.path().join("dist"), dir.path().join("usr"));
     fs::create_dir(&home).unwrap();
     let mut dist = Command::new(built("flamestore-xtask"));
-    dist.args(["dist", "--binaries"]).arg(binary().parent().unwrap()).arg("--out").arg(&out);
+    dist.args(["dist", "--binaries"]).arg(all_built()).arg("--out").arg(&out);
     let said = run(dist.env("SOURCE_DATE_EPOCH", "1700000000"), LIMIT);
     run(Command::new("sha256sum").args(["--check", "SHA256SUMS"]).current_dir(&out), LIMIT);
     check_image(&out.join("image"));

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use flamestore_tests::certificates::TestCa;
 use flamestore_tests::member::{Member, shared_directory};
+use flamestore_tests::programs::{binary, built};
 use flamestore_tests::run::run;
-use flamestore_tests::server::{binary, built};
 use flamestore_tests::{Client, Server, until};
 use serde_json::{Value, json};
 

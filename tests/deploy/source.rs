@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use flamestore_tests::programs::{binary, built};
 use flamestore_tests::run::{fetch, run};
-use flamestore_tests::server::{binary, built};
 
 use super::checkout;
 use super::installed::check_installation;

@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use flamestore_tests::server::binary;
+use flamestore_tests::programs::binary;
 use flamestore_tests::{Client, files, until};
 use tempfile::TempDir;
 

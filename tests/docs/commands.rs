@@ -5,8 +5,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use flamestore_clock::{Clock, SystemClock};
+use flamestore_tests::programs::built;
 use flamestore_tests::run::run;
-use flamestore_tests::server::built;
 use flamestore_tests::{Server, files};
 
 const LIMIT: Duration = Duration::from_secs(300);

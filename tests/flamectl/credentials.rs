@@ -7,7 +7,7 @@ use std::process::Command;
 use flamestore_tests::Server;
 use flamestore_tests::certificates::TestCa;
 use flamestore_tests::ports::ReservedPort;
-use flamestore_tests::server::built;
+use flamestore_tests::programs::built;
 
 use crate::flamectl::fake::{answer, serve};
 use crate::flamectl::{Ran, run, run_at};

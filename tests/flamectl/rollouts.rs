@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 use flamestore_tests::Server;
 use flamestore_tests::history::{CALLER, CAUSE, END, FLAGS, Past, SLOWER, USUAL};
-use flamestore_tests::server::built;
+use flamestore_tests::programs::built;
 
 use crate::flamectl::fleet::words;
 use crate::flamectl::run;

@@ -13,6 +13,7 @@ pub mod load;
 pub mod member;
 pub mod ports;
 pub mod preload;
+pub mod programs;
 pub mod prometheus;
 pub mod protobuf;
 pub mod raw;

@@ -6,7 +6,8 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use crate::server::{Server, binary, built};
+use crate::programs::{binary, built};
+use crate::server::Server;
 
 /// A process with one or more roles.
 pub struct Member {

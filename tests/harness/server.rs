@@ -12,6 +12,7 @@ use ureq::tls::TlsConfig;
 
 use crate::cgroup::MemoryGroup;
 use crate::client::Client;
+use crate::programs::binary;
 use crate::run::signal;
 use crate::until;
 
@@ -265,17 +266,4 @@ fn spawn(mut command: Command, dir: &Path, flags: &[String], environment: &[(Str
         .stderr(log)
         .spawn()
         .expect("the server starts")
-}
-
-/// Returns the path of `target/debug/flamestore`.
-pub fn binary() -> PathBuf {
-    built("flamestore")
-}
-
-/// Returns the path of a program of this workspace in `target/debug`.
-pub fn built(name: &str) -> PathBuf {
-    let test = std::env::current_exe().expect("the path of the test program");
-    let binary = test.parent().and_then(Path::parent).expect("target/debug").join(name);
-    assert!(binary.exists(), "{} is missing: run `cargo xtask test`, which builds it first", binary.display());
-    binary
 }

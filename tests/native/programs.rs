@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use flamestore_tests::programs::binary;
 use flamestore_tests::run::run;
-use flamestore_tests::server::binary;
 
 use crate::compat::built;
 

@@ -6,8 +6,8 @@ use std::process::Command;
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_pprof::{Line, Profile, decode};
 use flamestore_tests::client::CPU;
+use flamestore_tests::programs::built;
 use flamestore_tests::protobuf::{field, number};
-use flamestore_tests::server::built;
 use flamestore_tests::{Client, until};
 
 use super::agents::{Agent, PERIOD_NANOS};

@@ -1,6 +1,6 @@
 //! Tests DuckDB with a directory and with an S3 server.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use flamestore_tests::stores::{BUCKET, S3};
 use flamestore_tests::tools;
@@ -9,10 +9,10 @@ use serde_json::json;
 use super::lived::lived;
 use super::{answer, document, python};
 
-/// Returns the folder with the packages of `tests/requirements-httpfs.txt`: DuckDB and its S3 extension.
+/// Returns the folder with the packages of `tests/requirements-httpfs.txt`: DuckDB and its S3 extension. `.ci/env`
+/// names it.
 fn httpfs() -> PathBuf {
-    let set = std::env::var_os("FLAMESTORE_TEST_HTTPFS").map(PathBuf::from);
-    set.unwrap_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/tools/duckdb-httpfs"))
+    std::env::var_os("FLAMESTORE_TEST_HTTPFS").unwrap_or_default().into()
 }
 
 #[test]

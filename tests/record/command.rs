@@ -8,8 +8,8 @@ use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::thread;
 
 use flamestore_tests::Server;
+use flamestore_tests::programs::built;
 use flamestore_tests::run::signal;
-use flamestore_tests::server::built;
 use tempfile::tempdir;
 
 use super::{Running, WHOLE, cpu, has_perf, label_values, native, record, written};

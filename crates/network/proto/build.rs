@@ -4,6 +4,7 @@ use std::error::Error;
 use std::path::{Path, PathBuf};
 
 use prost::Message;
+use prost_types::FileDescriptorSet;
 
 fn main() -> Result<(), Box<dyn Error>> {
     let root = PathBuf::from(std::env::var("CARGO_MANIFEST_DIR")?).join("../../../proto");
@@ -19,19 +20,21 @@ fn main() -> Result<(), Box<dyn Error>> {
         file.source_code_info = None;
     }
     // Clients are told nothing of calls between the processes of a cluster.
-    let public = descriptors.file.iter().filter(|file| !file.package().starts_with("flamestore.internal")).cloned();
-    let public = prost_types::FileDescriptorSet { file: public.collect() };
-    std::fs::write(out.join("descriptors.bin"), public.encode_to_vec())?;
+    let (internal, public): (Vec<_>, Vec<_>) =
+        descriptors.file.iter().cloned().partition(|file| file.package().starts_with("flamestore.internal"));
+    let internal = FileDescriptorSet { file: internal };
+    std::fs::write(out.join("descriptors.bin"), FileDescriptorSet { file: public }.encode_to_vec())?;
+    std::fs::write(out.join("internal-descriptors.bin"), internal.encode_to_vec())?;
 
-    let mut internal = String::new();
-    for file in descriptors.file.iter().filter(|file| !public.file.contains(file)) {
+    let mut methods = String::new();
+    for file in &internal.file {
         for service in &file.service {
-            internal.extend(
+            methods.extend(
                 service.method.iter().map(|m| format!("/{}.{}/{}\n", file.package(), service.name(), m.name())),
             );
         }
     }
-    std::fs::write(out.join("internal-methods.txt"), internal)?;
+    std::fs::write(out.join("internal-methods.txt"), methods)?;
 
     tonic_prost_build::configure()
         .bytes(".")

@@ -13,7 +13,7 @@ const LAYERS: &[[&str; 3]] = &[
     ["", "flamectl flamestore", ""],
     ["", "compactor distributor ingester querier query-frontend store-gateway", ""],
     ["", "mcp", ""],
-    ["", "admin findings reads", ""],
+    ["", "admin findings reads request-codec", ""],
     ["engine", "server", ""],
     ["compaction", "analysis", "remote"],
     ["index scan", "detect ingest", ""],
@@ -22,6 +22,7 @@ const LAYERS: &[[&str; 3]] = &[
     ["objstore", "config formats stacks telemetry", "auth"],
     ["wal", "import limits memory pprof report symtab tasks", ""],
     ["", "clock codec model", "proto"],
+    ["", "workspace-hack", ""],
 ];
 /// Neither outer side may reach the other one.
 const SIDES: [&str; 3] = ["storage", "neither or both", "protocols"];

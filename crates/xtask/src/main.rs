@@ -1,8 +1,10 @@
 //! `cargo xtask`: the commands for development.
 
 mod bench;
+mod dependency_cache;
 mod dist;
 mod edges;
+mod features;
 mod fuzz;
 mod names;
 mod notices;
@@ -15,18 +17,26 @@ mod ui;
 mod upgrade;
 mod walk;
 
+use std::path::Path;
 use std::process::ExitCode;
 
-use shell::{Failure, cargo, root};
+use shell::{Failure, Profile, cargo, root};
 
 const USAGE: &str = "\
-cargo xtask run [flags]   build and start flamestore on port 4040, data in ./data (flags go to flamestore)
+cargo xtask run [flags]   build flamestore and flamectl, and start the server on port 4040 with its data in ./data
+                          (flags go to the server)
+cargo xtask run --dev [flags]
+                          the same with the unoptimised programs of the tests, which are rebuilt in seconds
 cargo xtask test [names]  run the tests that need only Rust, a C compiler and make (names: parts of test names)
-cargo xtask test --all    also run those with SDKs, object stores, containers and long faults (tools: .ci/install)
+    -p CRATE              build and run only the tests of one crate; `-p tests` has those of the real programs
+    --all                 also run the tests with SDKs, object stores and other tools (see .ci/install)
+    --long                run only the tests that build images or take minutes
+    --skip NAME           leave out the tests with this part in their names
 cargo xtask build-tests   only build the programs and their tests
 cargo xtask upgrade-test REV
                           build a git revision, and move a cluster under load to it and back
-cargo xtask check         check format, lints, dependencies, rust-version, type names, docs/WALK.md and docs/reference
+cargo xtask check         check format, dependencies, features, rust-version, type names, docs/WALK.md, lints and
+                          docs/reference
 cargo xtask references    generate docs/reference, and the layers in docs/ARCHITECTURE.md
 cargo xtask bench SCENARIO [flags]
                           measure the release server under load (requires Go; scenarios: tests/bench/README.md)
@@ -37,6 +47,8 @@ cargo xtask ui            build the web UI for the next build of flamestore (req
 cargo xtask ui-test       run lints, unit tests and browser tests of the UI (--screenshots also writes docs/ui)
 cargo xtask dist [flags]  write a release to target/dist: archive, image folder, checksums
                           (--binaries DIR, --out DIR, --only image)
+cargo xtask cache save|restore DIR
+                          copy the compiled dependencies of the tests to a folder, or back
 cargo xtask ci            run check and test
 ";
 
@@ -44,9 +56,10 @@ fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     let done = match words.as_slice() {
-        ["run", flags @ ..] => run(flags),
+        ["run", "--dev", flags @ ..] => run(Profile::Dev, flags),
+        ["run", flags @ ..] => run(Profile::Release, flags),
         ["test", args @ ..] => test_run::run(args),
-        ["build-tests"] => shell::build_for_tests().map(drop),
+        ["build-tests"] => test_run::build(None).map(drop),
         ["upgrade-test", revision] => upgrade::test(revision),
         ["check"] => check(),
         ["references"] => references::write(),
@@ -58,6 +71,8 @@ fn main() -> ExitCode {
             Ok(seconds) => fuzz::run(seconds),
             Err(_) => Err(Failure(format!("{seconds:?} is not a number of seconds"))),
         },
+        ["cache", "save", folder] => dependency_cache::save(Path::new(folder)),
+        ["cache", "restore", folder] => dependency_cache::restore(Path::new(folder)),
         ["ci"] => check().and_then(|()| test_run::run(&[])),
         ["dist", flags @ ..] => dist::dist(flags),
         ["ui"] => ui::build(),
@@ -76,23 +91,24 @@ fn main() -> ExitCode {
     }
 }
 
-fn run(flags: &[&str]) -> Result<(), Failure> {
+fn run(profile: Profile, flags: &[&str]) -> Result<(), Failure> {
     ui::build_if_possible()?;
-    eprintln!("xtask: building flamestore (the first time takes some minutes)");
-    cargo(&["build", "--release", "--package", "flamestore"])?;
+    eprintln!("xtask: building flamestore and flamectl (the first time takes some minutes)");
+    let programs = shell::build_programs(profile)?;
     let data = root().join("data");
     let bucket = format!("-storage.filesystem.dir={}", data.join("bucket").display());
     let local = format!("-pyroscopedb.data-path={}", data.join("local").display());
-    let binary = shell::target_dir().join("release/flamestore");
+    eprintln!("xtask: the command line is {}", programs.join("flamectl").display());
     eprintln!("xtask: http://localhost:4040, data in {}", data.display());
     let mut all: Vec<&str> = vec!["-target=all", "-storage.backend=filesystem", &bucket, &local];
     all.extend(flags);
-    shell::run(&binary, &all)
+    shell::run(&programs.join("flamestore"), &all)
 }
 
 fn check() -> Result<(), Failure> {
     cargo(&["fmt", "--all", "--check"])?;
     edges::check()?;
+    features::check()?;
     rust_version::check()?;
     names::check()?;
     walk::check()?;

@@ -12,6 +12,19 @@ pub(crate) fn third_party() -> Result<Vec<Value>, Failure> {
     Ok(packages.filter(|package| !package["source"].is_null()).cloned().collect())
 }
 
+/// Returns the names of the packages of the workspace.
+pub(crate) fn members() -> Result<Vec<String>, Failure> {
+    let args = ["metadata", "--format-version=1", "--no-deps"];
+    let metadata: Value = serde_json::from_str(&stdout(cargo_command().args(args))?)?;
+    let packages = metadata["packages"].as_array().into_iter().flatten();
+    Ok(packages.map(|package| field(package, "name").to_owned()).collect())
+}
+
+/// Whether a name starts like those of the packages of the workspace, in every revision.
+pub(crate) fn is_own_package(name: &str) -> bool {
+    name.starts_with("flamestore") || name.starts_with("flamectl")
+}
+
 /// Returns a string field of a package, or an empty string.
 pub(crate) fn field<'a>(package: &'a Value, name: &str) -> &'a str {
     package[name].as_str().unwrap_or_default()

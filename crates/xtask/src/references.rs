@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::edges;
-use crate::shell::{Failure, build_for_tests, output, root, target_dir};
+use crate::shell::{Failure, Profile, build_programs, output, root};
 
 /// Each page with the program and the argument that generate it.
 const PAGES: &[(&str, &str, &str)] = &[
@@ -33,10 +33,10 @@ pub(crate) fn write() -> Result<(), Failure> {
 
 /// Returns the path and the text of each page.
 fn pages() -> Result<Vec<(String, String)>, Failure> {
-    build_for_tests()?;
+    let programs = build_programs(Profile::Dev)?;
     let mut pages = vec![(ARCHITECTURE.to_owned(), architecture()?)];
     for (page, program, argument) in PAGES {
-        let text = output(&target_dir().join("debug").join(program), &[argument])?;
+        let text = output(&programs.join(program), &[argument])?;
         pages.push((format!("docs/reference/{page}.md"), text));
     }
     Ok(pages)

@@ -3,10 +3,14 @@
 use std::ffi::OsStr;
 use std::fmt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
-/// Arguments of every build for tests. With other ones, Cargo selects other features and builds dependencies again.
-pub(crate) const TEST_BUILD: &[&str] = &["--workspace", "--features", "flamestore/failpoints"];
+/// A profile of Cargo. Tests use `Dev`.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Profile {
+    Dev,
+    Release,
+}
 
 /// An error message for the developer.
 #[derive(Debug)]
@@ -66,10 +70,14 @@ pub(crate) fn cargo(args: &[&str]) -> Result<(), Failure> {
     finish(cargo_command().args(args))
 }
 
-/// Builds the programs and the tests. Returns the JSON messages of Cargo.
-pub(crate) fn build_for_tests() -> Result<String, Failure> {
-    let build = ["build", "--bins", "--tests", "--message-format=json-render-diagnostics"];
-    stdout(cargo_command().args(build).args(TEST_BUILD).stderr(Stdio::inherit()))
+/// Builds the server and flamectl. Returns their folder.
+pub(crate) fn build_programs(profile: Profile) -> Result<PathBuf, Failure> {
+    let (name, folder) = match profile {
+        Profile::Dev => ("dev", "debug"),
+        Profile::Release => ("release", "release"),
+    };
+    cargo(&["build", "--profile", name, "--package", "flamestore", "--package", "flamectl"])?;
+    Ok(target_dir().join(folder))
 }
 
 pub(crate) fn run(program: &Path, args: &[&str]) -> Result<(), Failure> {

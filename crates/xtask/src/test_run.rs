@@ -4,6 +4,7 @@
 //! |---|---|
 //! | none | always; it needs only Rust, a C compiler, make and binutils |
 //! | `#[ignore = "needs …"]` | with `--all` |
+//! | `#[ignore = "long: …"]` | with `--long` |
 //! | `#[ignore = "…"]` | if its full name is given |
 //!
 //! A test that cannot run on a machine prints `skipped: REASON`. If `CI` is set, this fails the run.
@@ -11,61 +12,62 @@
 mod list;
 mod process;
 mod report;
+mod selection;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::Instant;
 
-pub(crate) use list::{Test, Tier, all_tests};
+pub(crate) use list::{Suite, Test, Tier, build};
 use process::Outcome;
+use selection::Selection;
 
-use crate::shell::{Failure, TEST_BUILD, cargo};
+use crate::shell::{Failure, cargo};
 
-/// Arguments: `--all`, and parts of test names.
+/// Tells the tests of the real programs which programs are up to date. They build the others.
+const BUILT_PROGRAMS: &str = "FLAMESTORE_BUILT_PROGRAMS";
+
 pub(crate) fn run(args: &[&str]) -> Result<(), Failure> {
-    let (flags, filters): (Vec<&str>, Vec<&str>) = args.iter().partition(|arg| arg.starts_with('-'));
-    let all = match flags[..] {
-        [] => false,
-        ["--all"] => true,
-        _ => return Err(Failure(format!("the only flag of test is --all, not {}", flags.join(" ")))),
-    };
-    let tests = all_tests()?;
-    let (selected, left_out) = select(&tests, all, &filters);
-    let has_examples = all && filters.is_empty();
-    let examples = if has_examples { cargo(&[&["test", "--doc", "--quiet"], TEST_BUILD].concat()) } else { Ok(()) };
+    let selection = Selection::parse(args)?;
+    let suite = build(selection.only_crate)?;
+    let (selected, left_out) = selection.split(&suite.tests);
+    let examples =
+        if selection.has_doc_examples() { cargo(&["test", "--doc", "--quiet", "--workspace"]) } else { Ok(()) };
 
     let cores = thread::available_parallelism().map_or(1, usize::from);
     let (quick, heavy): (Vec<&Test>, Vec<&Test>) = selected.iter().partition(|test| test.tier == Tier::Quick);
+    let programs = suite.programs.join(" ");
+    let environment = [(BUILT_PROGRAMS, programs.as_str())];
     // Many quick tests wait for a timer or the disk. The others run compilers and whole clusters.
-    let mut outcomes = run_concurrently("quick", &quick, 2 * cores);
-    outcomes.extend(run_concurrently("other", &heavy, cores));
+    let mut outcomes = run_concurrently("quick", &quick, 2 * cores, &environment);
+    outcomes.extend(run_concurrently("other", &heavy, cores, &environment));
     print!("{}", report::summary(&outcomes, &left_out));
     report::verdict(&outcomes, std::env::var_os("CI").is_some()).and(examples)
 }
 
-/// Runs one test with additional environment variables. A skip is a failure.
-pub(crate) fn run_one(test: &Test, environment: &[(&str, &str)]) -> Result<(), Failure> {
-    let outcome = process::run(test, environment);
+/// Runs the test with this name, with additional environment variables. A skip is a failure.
+pub(crate) fn run_one(suite: &Suite, name: &str, environment: &[(&str, &str)]) -> Result<(), Failure> {
+    let test = suite.tests.iter().find(|test| test.name == name);
+    let outcome = process::run(test.ok_or_else(|| Failure(format!("{name} does not exist")))?, environment);
     print!("{}{}", outcome.output, report::line(&outcome));
     report::verdict(&[outcome], true)
 }
 
-/// Returns the tests to run, and the tests that match the filters but belong to another tier.
-fn select<'a>(tests: &'a [Test], all: bool, filters: &[&str]) -> (Vec<&'a Test>, Vec<&'a Test>) {
-    let matches = |test: &&Test| filters.is_empty() || filters.iter().any(|part| test.to_string().contains(part));
-    tests.iter().filter(matches).partition(|test| match test.tier {
-        Tier::Quick => true,
-        Tier::Full if all => true,
-        Tier::Full | Tier::Manual(_) => filters.contains(&test.name.as_str()),
-    })
-}
-
 #[expect(clippy::disallowed_methods, reason = "the time is only printed")]
-fn run_concurrently<'a>(tier: &str, tests: &[&'a Test], workers: usize) -> Vec<Outcome<'a>> {
-    let (next, started) = (AtomicUsize::new(0), Instant::now());
+fn run_concurrently<'a>(
+    tier: &str,
+    tests: &[&'a Test],
+    workers: usize,
+    environment: &[(&str, &str)],
+) -> Vec<Outcome<'a>> {
+    if tests.is_empty() {
+        return Vec::new();
+    }
+    let next = AtomicUsize::new(0);
+    let started = Instant::now();
     let work = || -> Vec<Outcome<'a>> {
         std::iter::from_fn(|| tests.get(next.fetch_add(1, Ordering::Relaxed)))
-            .map(|test| process::run(test, &[]))
+            .map(|test| process::run(test, environment))
             .inspect(|outcome| print!("{}", report::line(outcome)))
             .collect()
     };
@@ -83,18 +85,5 @@ mod tests {
 
     pub(super) fn test(name: &str, tier: Tier) -> Test {
         Test { program: Default::default(), name: name.into(), tier }
-    }
-
-    #[test]
-    fn manual_tests_run_only_by_their_full_name() {
-        let manual = Tier::Manual("writes files".into());
-        let tests = [test("a::quick", Tier::Quick), test("b::full", Tier::Full), test("b::manual", manual)];
-        let selected = |all, filters: &[&str]| -> Vec<&str> {
-            select(&tests, all, filters).0.iter().map(|test| test.name.as_str()).collect()
-        };
-        assert_eq!(selected(false, &[]), ["a::quick"]);
-        assert_eq!(selected(true, &[]), ["a::quick", "b::full"]);
-        assert_eq!(selected(true, &["b::"]), ["b::full"]);
-        assert_eq!(selected(false, &["b::full", "b::manual"]), ["b::full", "b::manual"]);
     }
 }

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, SystemTime};
 
-use crate::shell::{self, Failure, root};
+use crate::shell::{self, Failure, Profile, root};
 
 pub(crate) const DIR: &str = "services/ui";
 const SOURCES: &[&str] = &["web", "scripts", "package-lock.json", "tsconfig.json", "vite.config.ts"];
@@ -50,7 +50,7 @@ pub(crate) fn test(flags: &[&str]) -> Result<(), Failure> {
     npm(&["run", "lint"])?;
     npm(&["run", "unit"])?;
     build()?;
-    shell::build_for_tests()?;
+    shell::build_programs(Profile::Dev)?;
     npm(&["run", script])
 }
 

@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use flamestore_analysis::{AnyRequest, QueryLimits, Session};
-use flamestore_contract::{Answer, Reader, pack, unpack};
+use flamestore_analysis::Session;
+use flamestore_contract::{Answer, Reader};
 use flamestore_memory::MemoryUse;
 use flamestore_model::Fault;
 use flamestore_reads::{ReadMetrics, SharedReads};
 use flamestore_remote::RequestHandler;
+use flamestore_request_codec::{decode_request, encode_response};
 use flamestore_ring::Role;
 use flamestore_server::{Component, Context, RoleSpec};
 use flamestore_telemetry::Metrics;
@@ -55,10 +56,10 @@ impl Component for Querier {
 #[async_trait]
 impl RequestHandler for Querier {
     async fn run(&self, request: Bytes) -> Result<Answer<Bytes>, Fault> {
-        let (limits, request): (QueryLimits, AnyRequest) = unpack(&request)?;
+        let (limits, request) = decode_request(&request)?;
         let answer = Session::new(self.reader.clone(), Arc::new(limits), self.max_bytes).answer(request).await?;
         let (response, rest) = answer.split();
-        let encoded = pack(&response)?;
+        let encoded = encode_response(&response)?;
         Ok(rest.map(|()| encoded.into()))
     }
 }

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use bytes::Bytes;
 use flamestore_analysis::{AnyRequest, AnyResponse, Caller, Queriers, QueryLimits, Session};
-use flamestore_contract::{Answer, MISSING_BUCKET, MISSING_PROFILES, pack, unpack};
+use flamestore_contract::{Answer, MISSING_BUCKET, MISSING_PROFILES};
 use flamestore_memory::TenantSlots;
 use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_remote::{RunOutput, STREAMS_SINCE, can_try_another, no_member};
+use flamestore_request_codec::{decode_response, encode_request};
 use flamestore_ring::{Member, Role};
 use flamestore_rpc::{Capabilities, Tenants};
 use flamestore_server::Context;
@@ -142,12 +143,12 @@ impl Frontend {
             let session = Session::new(peers.local.querier.get()?, limits.clone(), config.querier.max_query_bytes);
             return session.answer(request.clone()).await;
         }
-        let encoded = Bytes::from(pack(&(limits, request))?);
+        let encoded = Bytes::from(encode_request(limits, request)?);
         let RunOutput { answer, memory: _memory } = peers.of(querier).run(&tenants, encoded).await?;
         let (encoded, rest) = answer.split();
         let response = match encoded.len() {
-            ..=SMALL_RESPONSE_BYTES => unpack(&encoded)?,
-            _ => blocking(move || unpack(&encoded)).await??,
+            ..=SMALL_RESPONSE_BYTES => decode_response(&encoded)?,
+            _ => blocking(move || decode_response(&encoded)).await??,
         };
         Ok(rest.map(|()| response))
     }

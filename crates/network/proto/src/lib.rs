@@ -9,6 +9,9 @@ include!(concat!(env!("OUT_DIR"), "/packages.rs"));
 /// An encoded `google.protobuf.FileDescriptorSet` of every file in `proto/` and what they import.
 pub const DESCRIPTOR_SET: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));
 
+/// The same for the calls between processes, which [`DESCRIPTOR_SET`] leaves out.
+pub const INTERNAL_DESCRIPTOR_SET: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/internal-descriptors.bin"));
+
 /// The paths of the calls between processes, one in each line.
 pub const INTERNAL_METHODS: &str = include_str!(concat!(env!("OUT_DIR"), "/internal-methods.txt"));
 

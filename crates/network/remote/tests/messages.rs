@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use prost::Message;
 use prost_types::field_descriptor_proto::Label;
-use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto};
+use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto, FileDescriptorSet};
 
 const FILE: &str = "flamestore/internal/v1/store.proto";
 const GOLDEN: &str = "tests/golden/messages";
@@ -55,7 +56,7 @@ fn in_repository(path: &str) -> PathBuf {
 }
 
 fn current() -> BTreeSet<String> {
-    let files = protox::compile([FILE], [in_repository("proto")]).unwrap();
+    let files = FileDescriptorSet::decode(flamestore_proto::INTERNAL_DESCRIPTOR_SET).unwrap();
     definitions(files.file.iter().find(|file| file.name() == FILE).unwrap())
 }
 

@@ -7,7 +7,7 @@ mod credentials;
 pub mod debuginfo;
 mod debuginfod;
 mod forget;
-#[cfg(feature = "failpoints")]
+#[cfg(debug_assertions)]
 mod halt;
 pub mod listeners;
 mod membership;
@@ -40,7 +40,4 @@ pub use metrics::{DamageMetrics, LossMetrics};
 pub use node::Node;
 pub use program::main;
 pub use role::{Component, Endpoints, RoleSpec};
-#[cfg(not(feature = "jemalloc"))]
-pub use std::alloc::System as Allocator;
-#[cfg(feature = "jemalloc")]
 pub use tikv_jemallocator::Jemalloc as Allocator;

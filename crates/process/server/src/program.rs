@@ -55,9 +55,9 @@ fn serve(config: Config, roles: &[RoleSpec]) -> Result<(), Fault> {
     let clock = Arc::new(SystemClock::default());
     let _log = logging::init(&config.server.log_level, LogFormat::parse(&config.server.log_format)?, clock.clone())?;
     flamestore_telemetry::allocator::return_freed_memory(Limit::find(config.memory_limit).bytes);
-    #[cfg(feature = "failpoints")]
+    #[cfg(debug_assertions)]
     let _failpoints = fail::FailScenario::setup();
-    #[cfg(feature = "failpoints")]
+    #[cfg(debug_assertions)]
     crate::halt::arm()?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .thread_stack_size(THREAD_STACK_BYTES)

@@ -18,7 +18,7 @@ use std::time::Duration;
 use flamestore_clock::Clock;
 use flamestore_model::Fault;
 use tracing::{Event, Level, Subscriber};
-use tracing_subscriber::filter::Targets;
+use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields, FormattedFields, MakeWriter};
 use tracing_subscriber::layer::SubscriberExt;
@@ -55,7 +55,7 @@ impl LogFormat {
 }
 
 /// Libraries with verbose logs, which are logged from `warn` upwards.
-const QUIET: [&str; 17] = [
+const QUIET: [&str; 16] = [
     "h2",
     "hickory_net",
     "hickory_proto",
@@ -69,7 +69,6 @@ const QUIET: [&str; 17] = [
     "opentelemetry_sdk",
     "pprof",
     "rmcp",
-    "rustls",
     "tonic",
     "tower",
     "opentelemetry-otlp",
@@ -164,6 +163,8 @@ where
     };
     let quiet = level.min(Level::WARN);
     let filter = Targets::new().with_default(level).with_targets(QUIET.map(|target| (target, quiet)));
+    // Any client can make rustls warn with each connection. The listeners log failed handshakes themselves.
+    let filter = filter.with_target("rustls", LevelFilter::OFF);
     let lines = Lines { format, clock };
     let layer = tracing_subscriber::fmt::layer().fmt_fields(SpanFields(format)).event_format(lines).with_writer(writer);
     Ok(tracing_subscriber::registry().with(filter).with(layer))

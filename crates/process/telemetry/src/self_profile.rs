@@ -1,7 +1,6 @@
 //! Profiles of this process itself, as gzipped pprof: what `/debug/pprof/profile` and `/debug/pprof/heap` answer.
 
 mod cpu;
-#[cfg(feature = "jemalloc")]
 mod heap;
 mod writer;
 
@@ -50,10 +49,7 @@ impl SelfProfiler {
     /// `Unimplemented` when the process was built or started without heap profiling.
     pub fn heap(&self) -> Result<Vec<u8>, Fault> {
         let _turn = self.permit()?;
-        #[cfg(feature = "jemalloc")]
-        return heap::take(&self.scratch, self.clock.now_nanos());
-        #[cfg(not(feature = "jemalloc"))]
-        Err(Fault::new(Kind::Unimplemented, "heap profiles need a build with the feature jemalloc"))
+        heap::take(&self.scratch, self.clock.now_nanos())
     }
 
     /// The `pprof` crate needs a file in the temporary directory of the process. The image has no such directory and

@@ -13,7 +13,7 @@ use flamestore_analysis::totals::TotalsRequest;
 use flamestore_analysis::{QuerierRequest, QueryLimits, Session};
 use flamestore_block::BlockCache;
 use flamestore_clock::{ManualClock, Rng, SeededRng};
-use flamestore_contract::{AnswerSender, Ingester, PushedProfile, Query, Reader, pack, unpack};
+use flamestore_contract::{AnswerSender, Ingester, PushedProfile, Query, Reader};
 use flamestore_engine::{Engine, EngineConfig, EngineParts, SilentEngineObserver};
 use flamestore_limits::Limits;
 use flamestore_memory::Budget;
@@ -21,6 +21,7 @@ use flamestore_model::{Fault, Labels, ProfileId, ProfileType, Selector, StoredSe
 use flamestore_objstore::Bucket;
 use flamestore_pprof::encode::PprofWriter;
 use flamestore_report::RowKind;
+use flamestore_request_codec::{decode_request, decode_response, encode_request, encode_response};
 use flamestore_scan::{ReadConfig, ReadContext};
 use flamestore_wal::SilentWalObserver;
 use tempfile::TempDir;
@@ -113,9 +114,9 @@ impl Store {
     /// Returns the response and the number of reads. Both messages are encoded as between processes.
     async fn run<R: QuerierRequest>(self: &Arc<Self>, request: R) -> (R::Response, usize) {
         let limits = QueryLimits::new([(&TenantId::anonymous(), &Limits::default())], END_MS * 1_000_000);
-        let (limits, request) = unpack(&pack(&(limits, request.into())).unwrap()).unwrap();
+        let (limits, request) = decode_request(&encode_request(&limits, &request.into()).unwrap()).unwrap();
         let answer = Session::new(self.clone(), Arc::new(limits), 64 << 20).answer(request).await.unwrap();
-        let response = R::response(unpack(&pack(&answer.value).unwrap()).unwrap()).unwrap();
+        let response = R::response(decode_response(&encode_response(&answer.value).unwrap()).unwrap()).unwrap();
         (response, self.reads.swap(0, Ordering::Relaxed))
     }
 }

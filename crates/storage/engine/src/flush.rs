@@ -11,7 +11,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use fail::fail_point;
 use flamestore_block::{
     Block, BlockMeta, DatasetInput, ProfileInput, SeriesInput, Written, upload, write_block_counted,
 };
@@ -193,7 +192,8 @@ impl Store {
     ) -> Result<Option<FlushedBlock>, Fault> {
         let started = self.clock.monotonic_nanos();
         let Some(heads) = epoch.get(tenant) else { return Ok(None) };
-        fail_point!("engine-before-block", |_| Err(Fault::unavailable("injected")));
+        #[cfg(debug_assertions)]
+        fail::fail_point!("engine-before-block", |_| Err(Fault::unavailable("injected")));
         let block = BlockMeta {
             ulid: self.block_of(epoch, tenant),
             tenant: tenant.clone(),
@@ -214,9 +214,11 @@ impl Store {
             self.swap(epoch, tenant, None);
             return Ok(None);
         };
-        fail_point!("engine-before-upload", |_| Err(Fault::unavailable("injected")));
+        #[cfg(debug_assertions)]
+        fail::fail_point!("engine-before-upload", |_| Err(Fault::unavailable("injected")));
         let committed = upload(&self.bucket, tenant, &written).await?;
-        fail_point!("engine-after-commit", |_| Err(Fault::unavailable("injected")));
+        #[cfg(debug_assertions)]
+        fail::fail_point!("engine-after-commit", |_| Err(Fault::unavailable("injected")));
         let meta = committed.meta;
         let took = self.clock.since(started);
         let covers = meta.max_time_nanos.saturating_sub(meta.min_time_nanos);
@@ -231,7 +233,8 @@ impl Store {
         let block = Block::open(self.bucket.clone(), tenant.clone(), Arc::new(meta), self.reads.cache.clone())?;
         self.swap(epoch, tenant, Some(Arc::new(block)));
         self.observer.flushed(tenant, &flushed);
-        fail_point!("engine-after-swap", |_| Err(Fault::unavailable("injected")));
+        #[cfg(debug_assertions)]
+        fail::fail_point!("engine-after-swap", |_| Err(Fault::unavailable("injected")));
         Ok(Some(flushed))
     }
 }

@@ -291,12 +291,15 @@ impl Store {
             (epochs().map(|e| e.first_lsn).min().unwrap_or(0), epochs().map(|e| e.number).min().unwrap_or(0))
         };
         self.copier.iter().for_each(|copier| copier.flushed(flushed_below, needed));
+        #[cfg(debug_assertions)]
         fail::fail_point!("engine-before-trim", |_| Err(Fault::unavailable("injected")));
         let marked = self.mark(flushed_below);
+        #[cfg(debug_assertions)]
         fail::fail_point!("engine-after-mark", |_| Err(Fault::unavailable("injected")));
         // Trim even if marking failed: on a full disk, the marks can only be written after the trim has freed space.
         self.wal.trim(needed)?;
         marked.or_else(|_| self.mark(flushed_below))?;
+        #[cfg(debug_assertions)]
         fail::fail_point!("engine-after-trim", |_| Err(Fault::unavailable("injected")));
         Ok(())
     }

@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use fail::fail_point;
 use flamestore_model::{Fault, FaultId};
 
 use crate::layout::{HEADER_BYTES, Header, RECORD_HEADER_BYTES, RecordHeader};
@@ -117,12 +116,15 @@ impl Writer {
         self.shared.next_lsn.store(self.next_lsn, Ordering::Release);
 
         let started = self.shared.clock.monotonic_nanos();
-        fail_point!("wal-before-write", |_| Err(io::Error::other("injected")));
+        #[cfg(debug_assertions)]
+        fail::fail_point!("wal-before-write", |_| Err(io::Error::other("injected")));
         write_all(&mut segment.file, &mut slices)?;
-        fail_point!("wal-after-write", |_| Err(io::Error::other("injected")));
+        #[cfg(debug_assertions)]
+        fail::fail_point!("wal-after-write", |_| Err(io::Error::other("injected")));
         let written = self.shared.clock.monotonic_nanos();
         self.shared.disk.sync(&segment.file)?;
-        fail_point!("wal-after-sync", |_| Err(io::Error::other("injected")));
+        #[cfg(debug_assertions)]
+        fail::fail_point!("wal-after-sync", |_| Err(io::Error::other("injected")));
         let synced = self.shared.clock.monotonic_nanos();
 
         segment.bytes += bytes;
@@ -144,7 +146,8 @@ impl Writer {
     fn create(&self) -> io::Result<OpenSegment> {
         let header = Header { salt: self.shared.rng.next_u64(), first_lsn: self.next_lsn, synced_lsn: self.synced_lsn };
         let path: PathBuf = self.shared.dir.join(file_name(self.next_lsn));
-        fail_point!("wal-create", |_| Err(io::Error::other("injected")));
+        #[cfg(debug_assertions)]
+        fail::fail_point!("wal-create", |_| Err(io::Error::other("injected")));
         // An existing file with this name has no acknowledged records: opening the log has checked that, and a failed
         // attempt writes none.
         let write = || -> io::Result<File> {

@@ -2,15 +2,23 @@
 
 use std::fmt;
 use std::path::{Path, PathBuf};
+use std::process::Stdio;
 
 use serde_json::Value;
 
-use crate::shell::{Failure, build_for_tests, output};
+use crate::packages::is_own_package;
+use crate::shell::{Failure, cargo_command, output, stdout};
+
+/// The package with the tests of the real programs.
+const PROGRAM_TESTS: &str = "flamestore-tests";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Tier {
     Quick,
-    Full,
+    /// Needs more than Rust.
+    Tools,
+    /// Builds images, or takes minutes.
+    Long,
     /// Holds the reason of `#[ignore]`.
     Manual(String),
 }
@@ -36,23 +44,56 @@ impl fmt::Display for Test {
     }
 }
 
-/// Returns the tests of the workspace: those of `tests`, then `services`, then `crates`, so that slow ones start first.
-pub(crate) fn all_tests() -> Result<Vec<Test>, Failure> {
-    let mut programs: Vec<Program> = build_for_tests()?.lines().filter_map(test_program).collect();
-    programs.sort_by(|a, b| (&b.package, &b.path).cmp(&(&a.package, &a.path)));
-    let mut tests = Vec::new();
-    for program in programs {
-        tests.extend(tests_of(&program)?);
-    }
-    Ok(tests)
+/// The result of a build.
+#[derive(Debug)]
+pub(crate) struct Suite {
+    /// Those of `tests` come first, then `services`, then `crates`, so that slow ones start early.
+    pub(crate) tests: Vec<Test>,
+    /// The names of the programs that were built with the tests, such as `flamectl`.
+    pub(crate) programs: Vec<String>,
 }
 
-/// Returns the test program that a JSON message of Cargo announces.
-fn test_program(message: &str) -> Option<Program> {
-    let message: Value = serde_json::from_str(message).ok()?;
+/// Builds and lists the tests of one crate, or of the workspace.
+pub(crate) fn build(only_crate: Option<&str>) -> Result<Suite, Failure> {
+    let mut cargo = cargo_command();
+    cargo.args(["build", "--message-format=json-render-diagnostics"]).stderr(Stdio::inherit());
+    match only_crate.map(package_name).as_deref() {
+        None => cargo.args(["--workspace", "--bins", "--tests"]),
+        // Nearly all of these tests start the server. A test that needs another program builds it.
+        Some(PROGRAM_TESTS) => {
+            cargo.args(["--package", PROGRAM_TESTS, "--test", "all", "--package", "flamestore", "--bin", "flamestore"])
+        }
+        Some(package) => cargo.args(["--package", package, "--tests"]),
+    };
+    let mut test_programs = Vec::new();
+    let mut programs = Vec::new();
+    for line in stdout(&mut cargo)?.lines() {
+        let message: Value = serde_json::from_str(line).unwrap_or_default();
+        let Some(program) = executable(&message) else { continue };
+        if message["profile"]["test"] == true {
+            test_programs.push(program);
+        } else {
+            programs.extend(message["target"]["name"].as_str().map(str::to_owned));
+        }
+    }
+    test_programs.sort_by(|a, b| (&b.package, &b.path).cmp(&(&a.package, &a.path)));
+    let mut tests = Vec::new();
+    for program in test_programs {
+        tests.extend(tests_of(&program)?);
+    }
+    Ok(Suite { tests, programs })
+}
+
+/// Accepts the name of a crate with or without the prefix of its package.
+fn package_name(name: &str) -> String {
+    if is_own_package(name) { name.to_owned() } else { format!("flamestore-{name}") }
+}
+
+/// Returns the executable that a JSON message of Cargo announces.
+fn executable(message: &Value) -> Option<Program> {
     let path = message["executable"].as_str()?.into();
     let package = Path::new(message["manifest_path"].as_str()?).parent()?.into();
-    (message["profile"]["test"] == true).then_some(Program { path, package })
+    Some(Program { path, package })
 }
 
 fn tests_of(program: &Program) -> Result<Vec<Test>, Failure> {
@@ -76,7 +117,11 @@ fn names(list: &str) -> impl Iterator<Item = &str> {
 
 fn tier(output: &str) -> Option<Tier> {
     let (_, reason) = output.lines().find_map(|line| line.split_once(" ... ignored, "))?;
-    Some(if reason.starts_with("needs ") { Tier::Full } else { Tier::Manual(reason.to_owned()) })
+    Some(match reason.split_once(' ') {
+        Some(("needs", _)) => Tier::Tools,
+        Some(("long:", _)) => Tier::Long,
+        _ => Tier::Manual(reason.to_owned()),
+    })
 }
 
 #[cfg(test)]
@@ -85,8 +130,15 @@ mod tests {
 
     #[test]
     fn the_reason_of_an_ignored_test_selects_its_tier() {
-        assert_eq!(tier("running 1 test\ntest a ... ignored, needs Go\n"), Some(Tier::Full));
+        assert_eq!(tier("running 1 test\ntest a ... ignored, needs Go\n"), Some(Tier::Tools));
+        assert_eq!(tier("test a ... ignored, long: builds an image\n"), Some(Tier::Long));
         assert_eq!(tier("test a ... ignored, writes files\n"), Some(Tier::Manual("writes files".into())));
         assert_eq!(tier("test a ... ignored\n"), None);
+    }
+
+    #[test]
+    fn the_prefix_of_a_package_is_optional() {
+        let names = ["block", "flamestore-block", "flamestore", "flamectl"].map(package_name);
+        assert_eq!(names, ["flamestore-block", "flamestore-block", "flamestore", "flamectl"]);
     }
 }

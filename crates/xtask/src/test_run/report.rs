@@ -31,9 +31,11 @@ pub(super) fn summary(outcomes: &[Outcome], left_out: &[&Test]) -> String {
             text += &format!("runs only by name: {}: {reason}\n", test.name);
         }
     }
-    let full = left_out.iter().filter(|test| test.tier == Tier::Full).count();
-    if full > 0 {
-        text += &format!("{full} more tests run with --all\n");
+    for (tier, flag) in [(Tier::Tools, "--all"), (Tier::Long, "--long")] {
+        let count = left_out.iter().filter(|test| test.tier == tier).count();
+        if count > 0 {
+            text += &format!("{count} more tests run with {flag}\n");
+        }
     }
     text += &(skipped.concat() + &failed.concat());
     let (skipped, failed) = (skipped.len(), failed.len());
@@ -64,7 +66,7 @@ mod tests {
 
     #[test]
     fn skips_are_listed_and_fail_in_ci() {
-        let test = test("sdk", Tier::Full);
+        let test = test("sdk", Tier::Tools);
         let outcomes = [outcome(&test, Status::Passed), outcome(&test, Status::Skipped("go is missing".into()))];
         let text = summary(&outcomes, &[]);
         assert!(text.contains("sdk: go is missing\n") && text.ends_with("1 passed; 0 failed; 1 skipped\n"), "{text}");

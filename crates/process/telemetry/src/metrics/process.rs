@@ -8,7 +8,6 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType::{self, Counter, Gauge};
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
-#[cfg(feature = "jemalloc")]
 use tikv_jemalloc_ctl::{epoch, stats};
 
 use super::declare::{Described, MetricRow, base_name};
@@ -44,16 +43,12 @@ const METRICS: &[Collected] = &[
         help: "Panics in requests and in background work; each indicates a bug." },
     Collected { name: "flamestore_log_dropped_lines_total", kind: Counter, read: |_| Some(dropped_lines() as f64),
         help: "Log lines dropped because standard error was not read in time." },
-    #[cfg(feature = "jemalloc")]
     Collected { name: "flamestore_heap_allocated_bytes", kind: Gauge, read: |_| Some(stats::allocated::read().ok()? as f64),
         help: "Heap bytes allocated and not freed." },
-    #[cfg(feature = "jemalloc")]
     Collected { name: "flamestore_heap_active_bytes", kind: Gauge, read: |_| Some(stats::active::read().ok()? as f64),
         help: "Bytes in active heap pages." },
-    #[cfg(feature = "jemalloc")]
     Collected { name: "flamestore_heap_resident_bytes", kind: Gauge, read: |_| Some(stats::resident::read().ok()? as f64),
         help: "Resident bytes of the allocator." },
-    #[cfg(feature = "jemalloc")]
     Collected { name: "flamestore_heap_retained_bytes", kind: Gauge, read: |_| Some(stats::retained::read().ok()? as f64),
         help: "Virtual memory retained by the allocator." },
 ];
@@ -72,7 +67,6 @@ pub(super) struct ProcessCollector;
 impl Collector for ProcessCollector {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         // The allocator updates its statistics when an epoch begins.
-        #[cfg(feature = "jemalloc")]
         let _ = epoch::advance();
         let stat = ProcessStat::read();
         for &Collected { name, kind, help, read } in METRICS {

@@ -1,19 +1,39 @@
 //! Spans of a request that passes two processes.
 
 use std::convert::Infallible;
+use std::sync::Arc;
 
 use axum::body::Body;
 use http::{Request, Response, StatusCode};
 use opentelemetry::trace::{SpanId, SpanKind, Status};
-use opentelemetry_sdk::trace::{InMemorySpanExporter, SdkTracerProvider, SpanData};
+use opentelemetry_sdk::error::OTelSdkResult;
+use opentelemetry_sdk::trace::{SdkTracerProvider, SpanData, SpanExporter};
+use parking_lot::Mutex;
 use tower::{Layer, Service, ServiceExt, service_fn};
 
 use super::*;
 
 const PARENT: &str = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 
-fn recorded() -> (Traces, InMemorySpanExporter) {
-    let spans = InMemorySpanExporter::default();
+/// Keeps the exported spans. The exporter of the SDK needs its feature `testing`, which a release would then have too.
+#[derive(Debug, Clone, Default)]
+struct Exported(Arc<Mutex<Vec<SpanData>>>);
+
+impl Exported {
+    fn finished(&self) -> Vec<SpanData> {
+        self.0.lock().clone()
+    }
+}
+
+impl SpanExporter for Exported {
+    async fn export(&self, batch: Vec<SpanData>) -> OTelSdkResult {
+        self.0.lock().extend(batch);
+        Ok(())
+    }
+}
+
+fn recorded() -> (Traces, Exported) {
+    let spans = Exported::default();
     (Traces::through(SdkTracerProvider::builder().with_simple_exporter(spans.clone()).build()), spans)
 }
 
@@ -55,7 +75,7 @@ fn find(spans: &[SpanData], kind: SpanKind) -> &SpanData {
 async fn spans_of_both_processes_hang_together() {
     let ((front, front_spans), (back, back_spans)) = (recorded(), recorded());
     read(call_through(&front, &back, "/push.v1.PusherService/Push").await).await;
-    let (front, back) = (front_spans.get_finished_spans().unwrap(), back_spans.get_finished_spans().unwrap());
+    let (front, back) = (front_spans.finished(), back_spans.finished());
     assert_eq!((front.len(), back.len()), (2, 1));
     let (outer, call, inner) = (find(&front, SpanKind::Server), find(&front, SpanKind::Client), &back[0]);
     assert_eq!(outer.parent_span_id, SpanId::from_hex("b7ad6b7169203331").unwrap());
@@ -73,24 +93,24 @@ async fn errors_are_marked_and_unknown_paths_make_no_names() {
     read(call_through(&front, &back, "/broken").await).await;
     read(call_through(&front, &back, "/nowhere").await).await;
     read(call_through(&front, &back, "/ready").await).await;
-    let back = back_spans.get_finished_spans().unwrap();
+    let back = back_spans.finished();
     assert_eq!(back.iter().map(|span| &*span.name).collect::<Vec<_>>(), ["POST /broken", "POST"]);
     assert!(matches!(back[0].status, Status::Error { .. }) && back[1].status == Status::Unset);
-    assert!(front_spans.get_finished_spans().unwrap().iter().all(|span| span.end_time >= span.start_time));
+    assert!(front_spans.finished().iter().all(|span| span.end_time >= span.start_time));
 }
 
 #[tokio::test]
 async fn the_span_ends_with_the_body_or_when_the_caller_goes_away() {
     let (traces, spans) = recorded();
     let response = call_through(&Traces::off(), &traces, "/x").await;
-    assert!(spans.get_finished_spans().unwrap().is_empty());
+    assert!(spans.finished().is_empty());
     drop(response);
-    assert_eq!(spans.get_finished_spans().unwrap().len(), 1);
+    assert_eq!(spans.finished().len(), 1);
 
     let mut never =
         traces.server().layer(service_fn(|_: Request<Body>| std::future::pending::<Result<_, Infallible>>()));
     drop(never.call(Request::new(Body::empty())));
-    assert_eq!(spans.get_finished_spans().unwrap().len(), 2);
+    assert_eq!(spans.finished().len(), 2);
 }
 
 #[tokio::test]

@@ -1,0 +1,1 @@
+//! This crate has no code. Its manifest selects the features of dependencies.

@@ -1,0 +1,111 @@
+//! Reads the arguments of `cargo xtask test`, and selects the tests that they name.
+
+use super::{Test, Tier};
+use crate::shell::Failure;
+
+#[derive(Debug, Default)]
+pub(super) struct Selection<'a> {
+    pub(super) only_crate: Option<&'a str>,
+    all: bool,
+    long: bool,
+    /// Parts of test names. If there are any, a test must contain one.
+    names: Vec<&'a str>,
+    skipped_names: Vec<&'a str>,
+}
+
+impl<'a> Selection<'a> {
+    pub(super) fn parse(args: &[&'a str]) -> Result<Self, Failure> {
+        let mut selection = Selection::default();
+        let mut args = args.iter().copied();
+        while let Some(arg) = args.next() {
+            let missing = || Failure(format!("{arg} needs a value"));
+            match arg {
+                "--all" => selection.all = true,
+                "--long" => selection.long = true,
+                "--skip" => selection.skipped_names.push(args.next().ok_or_else(missing)?),
+                "-p" | "--package" if selection.only_crate.is_some() => {
+                    return Err(Failure(format!("{arg} can name only one crate")));
+                }
+                "-p" | "--package" => selection.only_crate = Some(args.next().ok_or_else(missing)?),
+                _ if arg.starts_with('-') => {
+                    return Err(Failure(format!(
+                        "the flags of test are -p CRATE, --all, --long and --skip NAME, not {arg}"
+                    )));
+                }
+                _ => selection.names.push(arg),
+            }
+        }
+        Ok(selection)
+    }
+
+    /// Whether the examples in doc comments run too.
+    pub(super) fn has_doc_examples(&self) -> bool {
+        self.all && self.names.is_empty() && self.only_crate.is_none()
+    }
+
+    /// Returns the tests to run, and the tests that match the names but belong to another tier.
+    pub(super) fn split<'t>(&self, tests: &'t [Test]) -> (Vec<&'t Test>, Vec<&'t Test>) {
+        let matching = tests.iter().filter(|test| self.matches(&test.to_string()));
+        matching.partition(|test| self.includes(&test.tier) || self.names.contains(&test.name.as_str()))
+    }
+
+    fn matches(&self, name: &str) -> bool {
+        let is_named = self.names.is_empty() || self.names.iter().any(|part| name.contains(part));
+        is_named && !self.skipped_names.iter().any(|part| name.contains(part))
+    }
+
+    fn includes(&self, tier: &Tier) -> bool {
+        match tier {
+            Tier::Quick => self.all || !self.long,
+            Tier::Tools => self.all,
+            Tier::Long => self.long,
+            Tier::Manual(_) => false,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::test;
+    use super::*;
+
+    fn selected(args: &[&str]) -> Vec<String> {
+        let tests = [
+            test("a::quick", Tier::Quick),
+            test("b::tools", Tier::Tools),
+            test("b::long", Tier::Long),
+            test("b::manual", Tier::Manual("writes files".into())),
+        ];
+        let (selected, _) = Selection::parse(args).unwrap().split(&tests);
+        selected.iter().map(|test| test.name.clone()).collect()
+    }
+
+    #[test]
+    fn flags_select_the_tiers() {
+        assert_eq!(selected(&[]), ["a::quick"]);
+        assert_eq!(selected(&["--all"]), ["a::quick", "b::tools"]);
+        assert_eq!(selected(&["--long"]), ["b::long"]);
+        assert_eq!(selected(&["--all", "--long"]), ["a::quick", "b::tools", "b::long"]);
+    }
+
+    #[test]
+    fn a_test_of_another_tier_runs_only_by_its_full_name() {
+        assert_eq!(selected(&["--all", "b::"]), ["b::tools"]);
+        assert_eq!(selected(&["b::tools", "b::manual"]), ["b::tools", "b::manual"]);
+    }
+
+    #[test]
+    fn values_of_flags_are_not_names() {
+        assert_eq!(selected(&["--all", "--skip", "a::"]), ["b::tools"]);
+        assert_eq!(selected(&["-p", "block"]), ["a::quick"]);
+        assert_eq!(Selection::parse(&["quick", "-p", "block"]).unwrap().only_crate, Some("block"));
+    }
+
+    #[test]
+    fn wrong_flags_are_refused() {
+        let message = |args: &[&str]| Selection::parse(args).unwrap_err().0;
+        assert_eq!(message(&["-p"]), "-p needs a value");
+        assert_eq!(message(&["-p", "block", "-p", "head"]), "-p can name only one crate");
+        assert!(message(&["--release"]).ends_with("not --release"));
+    }
+}
