@@ -4,12 +4,16 @@ on:
   push:
     branches: [main]
   pull_request:
+  # The nightly run also has the tests that build images or take minutes.
+  schedule:
+    - cron: "47 2 * * *"
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: test-${{ github.ref }}
+  group: test-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
@@ -52,3 +56,6 @@ jobs:
           init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
+        if: github.event_name == 'push' || github.event_name == 'pull_request'
+      - run: .ci/run full
+        if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
