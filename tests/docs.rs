@@ -5,6 +5,7 @@ mod links;
 mod messages;
 mod openapi;
 mod snippets;
+mod tutorial;
 
 use std::path::{Path, PathBuf};
 
