@@ -1,10 +1,11 @@
 //! Tests that the release archive works without the repository.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use flamestore_tests::files;
 use flamestore_tests::programs::{all_built, built};
 use flamestore_tests::run::run;
 
@@ -30,16 +31,44 @@ fn the_archive_works_outside_of_the_repository() {
         assert!(fs::metadata(home.join(file)).is_ok_and(|f| f.len() > 100), "{file}");
     }
     let notices = fs::read_to_string(home.join("share/doc/flamestore/THIRD-PARTY-NOTICES")).unwrap();
-    for text in ["tokio", "memberlist", "preact", "Permission is hereby granted"] {
+    for text in ["tokio", "memberlist", "Permission is hereby granted"] {
         assert!(notices.contains(text), "the notices lack {text}");
     }
+    let has_ui = repository().join("services/ui/dist/index.html").exists();
+    assert_eq!(notices.contains("preact"), has_ui, "the notices name the packages of the UI if it is built");
     for role in ["distributor", "ingester", "querier", "query-frontend", "store-gateway", "compactor"] {
         let said = run(Command::new(home.join(format!("bin/flamestore-{role}"))).arg("-version").env_clear(), LIMIT);
         assert!(said.contains(env!("CARGO_PKG_VERSION")), "{role}: {said}");
         assert!(out.join(format!("image/root/usr/bin/flamestore-{role}")).exists(), "{role}");
     }
 
+    check_manual(&home.join("share/doc/flamestore"));
     check_installation(&home, &home.join("share/doc/flamestore/flamestore.yaml"));
+}
+
+fn repository() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
+}
+
+/// Checks that the archive has the manual, and that every link in it leads to a file of the archive.
+fn check_manual(manual: &Path) {
+    for file in ["docs/using/tutorial.md", "docs/using/shop.py", "docs/flame-graph.png", "helm/flamestore/README.md"] {
+        assert!(manual.join(file).is_file(), "the archive lacks {file}");
+    }
+    let readme = fs::read_to_string(manual.join("README.md")).unwrap();
+    assert_eq!(readme, fs::read_to_string(repository().join("README.md")).unwrap(), "the README has lost a link");
+
+    let mut broken = Vec::new();
+    for page in files(manual).iter().filter(|file| file.extension().is_some_and(|extension| extension == "md")) {
+        let prose: String = fs::read_to_string(page).unwrap().split("```").step_by(2).collect();
+        let links = prose.split("](").skip(1).chain(prose.split("src=\"").skip(1));
+        for target in links.filter_map(|link| link.split([')', '#', '"']).next()) {
+            if !target.contains(':') && !page.with_file_name(target).exists() {
+                broken.push(format!("{}: {target}", page.display()));
+            }
+        }
+    }
+    assert!(broken.is_empty(), "{broken:#?}");
 }
 
 /// Checks that the folder of the image has all files that the Dockerfile copies and the programs need.

@@ -1,12 +1,12 @@
 //! `cargo xtask dist`: writes a release to `target/dist`.
 //!
-//! It consists of an archive with stripped programs, man pages and completions, a folder to build an image without a
-//! compiler, and checksums. The same sources, compiler and `SOURCE_DATE_EPOCH` produce the same bytes.
+//! It consists of an archive with stripped programs, man pages, completions and the manual, a folder to build an image
+//! without a compiler, and checksums. The same sources, compiler and `SOURCE_DATE_EPOCH` produce the same bytes.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use crate::shell::{Failure, cargo, output, root, run, target_dir};
 use crate::{notices, ui};
@@ -67,11 +67,12 @@ pub(crate) fn dist(flags: &[&str]) -> Result<(), Failure> {
     let name = format!("flamestore-{}-{}-linux", env!("CARGO_PKG_VERSION"), std::env::consts::ARCH);
     let tree = out.join(&name);
     fill_tree(&tree, &binaries, &programs.names)?;
-    write(&tree.join(NOTICES), &notices::collect(&programs.packages)?)?;
+    write(&tree.join(NOTICES), notices::collect(&programs.packages)?)?;
     fill_image(&out.join("image"), &tree)?;
     if !has_archive {
         return Ok(fs::remove_dir_all(&tree)?);
     }
+    copy_manual(&root(), &tree.join("share/doc/flamestore"))?;
     let archive = format!("{name}.tar.gz");
     pack(&out, &name, &archive)?;
     fs::remove_dir_all(&tree)?;
@@ -156,17 +157,109 @@ fn fill_tree(tree: &Path, binaries: &Path, programs: &[String]) -> Result<(), Fa
     output(&flamectl, &["man", "--dir", &text(&man)])?;
     fs::write(man.join("flamestore.1"), man_page(&output(&tree.join("bin/flamestore"), &["-help"])?))?;
     for (shell, path) in COMPLETIONS {
-        write(&tree.join(path), &output(&flamectl, &["completions", shell])?)?;
+        write(&tree.join(path), output(&flamectl, &["completions", shell])?)?;
     }
     for (from, to) in [
         ("LICENSE", "share/doc/flamestore/LICENSE"),
-        ("README.md", "share/doc/flamestore/README.md"),
         ("deploy/systemd/flamestore.service", "lib/systemd/system/flamestore.service"),
         ("deploy/systemd/flamestore.yaml", "share/doc/flamestore/flamestore.yaml"),
     ] {
-        write(&tree.join(to), &fs::read_to_string(root().join(from))?)?;
+        write(&tree.join(to), fs::read_to_string(root().join(from))?)?;
     }
     Ok(())
+}
+
+/// Copies the README, and the pages and pictures that its links lead to, directly or through other pages. They keep
+/// their paths, so the links between them work.
+fn copy_manual(repository: &Path, to: &Path) -> Result<(), Failure> {
+    let mut copied = BTreeSet::new();
+    let mut pending = vec![PathBuf::from("README.md")];
+    while let Some(path) = pending.pop() {
+        if !copied.insert(path.clone()) {
+            continue;
+        }
+        let source = repository.join(&path);
+        if source.is_dir() {
+            for entry in fs::read_dir(&source)? {
+                pending.push(path.join(entry?.file_name()));
+            }
+        } else if is_page(&path) {
+            let page = for_archive(&fs::read_to_string(&source)?, |target| {
+                let linked = resolve(&path, target);
+                // The build context of the image lacks some folders, such as that of the Helm chart.
+                if is_in_manual(&linked) && repository.join(&linked).exists() {
+                    pending.push(linked);
+                    return None;
+                }
+                Some(linked)
+            });
+            write(&to.join(&path), page)?;
+        } else {
+            write(&to.join(&path), fs::read(&source)?)?;
+        }
+    }
+    Ok(())
+}
+
+fn is_page(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension == "md")
+}
+
+fn is_in_manual(path: &Path) -> bool {
+    is_page(path) || path.starts_with("docs") || path == Path::new("LICENSE")
+}
+
+/// Returns the path in the repository of the file that a relative link of a page leads to.
+fn resolve(page: &Path, target: &str) -> PathBuf {
+    let mut path = page.parent().map(Path::to_owned).unwrap_or_default();
+    for component in Path::new(target).components() {
+        match component {
+            Component::ParentDir => _ = path.pop(),
+            Component::Normal(name) => path.push(name),
+            _ => {}
+        }
+    }
+    path
+}
+
+/// Returns a page without the links that would be broken in the archive. `left_out` gets the file of each relative
+/// link and picture. If it returns a path, the link is replaced by its text and that path.
+fn for_archive(page: &str, mut left_out: impl FnMut(&str) -> Option<PathBuf>) -> String {
+    let mut result = String::new();
+    for (index, part) in page.split("```").enumerate() {
+        if index > 0 {
+            result.push_str("```");
+        }
+        let is_code = index % 2 == 1;
+        if is_code {
+            result.push_str(part);
+            continue;
+        }
+        for picture in part.split("<img src=\"").skip(1) {
+            if let Some(file) = picture.split('"').next().and_then(linked_file) {
+                left_out(file);
+            }
+        }
+        let mut rest = part;
+        while let Some((before, link)) = rest.split_once("](")
+            && let Some((target, after)) = link.split_once(')')
+        {
+            match (linked_file(target).and_then(&mut left_out), before.rsplit_once('[')) {
+                (Some(path), Some((before, text))) => {
+                    result.push_str(&format!("{before}{text} (`{}` in the repository)", path.display()));
+                }
+                _ => result.push_str(&format!("{before}]({target})")),
+            }
+            rest = after;
+        }
+        result.push_str(rest);
+    }
+    result
+}
+
+/// Returns the target of a link without its anchor. Returns `None` for a URL and for a link within the page.
+fn linked_file(target: &str) -> Option<&str> {
+    target.split('#').next().filter(|file| !file.is_empty() && !file.contains(':'))
 }
 
 /// Formats the help text of the server as a man page.
@@ -204,21 +297,21 @@ fn fill_image(image: &Path, tree: &Path) -> Result<(), Failure> {
         fs::copy(&library, to)?;
     }
     for file in ["share/doc/flamestore/LICENSE", NOTICES] {
-        write(&files.join("usr").join(file), &fs::read_to_string(tree.join(file))?)?;
+        write(&files.join("usr").join(file), fs::read_to_string(tree.join(file))?)?;
     }
     // Compose files and charts for Grafana Pyroscope use this entry point.
     symlink("flamestore", bin.join("pyroscope"))?;
     let certificates = CERTIFICATES.iter().find(|path| Path::new(path).exists());
     let certificates = certificates.ok_or_else(|| Failure("no CA certificates: install ca-certificates".into()))?;
-    write(&files.join("etc/ssl/certs/ca-certificates.crt"), &fs::read_to_string(certificates)?)?;
+    write(&files.join("etc/ssl/certs/ca-certificates.crt"), fs::read_to_string(certificates)?)?;
     write(&files.join("etc/passwd"), "flamestore:x:10001:10001::/data:/sbin/nologin\n")?;
     write(&files.join("etc/group"), "flamestore:x:10001:\n")?;
     write(&files.join("etc/nsswitch.conf"), "hosts: files dns\n")?;
-    write(&files.join("etc/pyroscope/config.yaml"), &fs::read_to_string(root().join("deploy/docker/config.yaml"))?)?;
+    write(&files.join("etc/pyroscope/config.yaml"), fs::read_to_string(root().join("deploy/docker/config.yaml"))?)?;
     fs::create_dir_all(image.join("data"))?;
     let dockerfile = fs::read_to_string(root().join("deploy/docker/Dockerfile"))?;
     let last = dockerfile.rfind("FROM scratch").ok_or_else(|| Failure("the Dockerfile has no last stage".into()))?;
-    write(&image.join("Dockerfile"), &dockerfile[last..].replace(BUILD_STAGE, "").replace(BUILD_FOLDER, ""))
+    write(&image.join("Dockerfile"), dockerfile[last..].replace(BUILD_STAGE, "").replace(BUILD_FOLDER, ""))
 }
 
 /// Returns the paths in the output of `ldd`: `libc.so.6 => /lib/libc.so.6 (0x…)`, and the loader without an arrow.
@@ -239,7 +332,7 @@ fn pack(out: &Path, name: &str, archive: &str) -> Result<(), Failure> {
     run(Path::new("tar"), &[&same[..], &[&time], &packed].concat())
 }
 
-fn write(path: &Path, content: &str) -> Result<(), Failure> {
+fn write(path: &Path, content: impl AsRef<[u8]>) -> Result<(), Failure> {
     if let Some(folder) = path.parent() {
         fs::create_dir_all(folder)?;
     }
@@ -268,6 +361,37 @@ mod tests {
     fn builds_for_arm64_run_with_pages_of_up_to_64_kib() {
         assert_eq!(page_size("aarch64"), Some("env.JEMALLOC_SYS_WITH_LG_PAGE = \"16\""));
         assert_eq!(page_size("x86_64"), None);
+    }
+
+    #[test]
+    fn the_manual_has_the_linked_pages_and_pictures_and_no_link_to_other_files() {
+        let repository = tempfile::tempdir().unwrap();
+        let guide = "[back](../README.md#top), [here](#top), [web](https://example.org), [reasons](adr/)\n\
+                     <img src=\"small.png\">\n```\n[code](none.rs)\n```\n";
+        for (path, content) in [
+            ("README.md", "![picture](docs/large.png) [guide](docs/guide.md)"),
+            ("docs/guide.md", guide),
+            ("docs/adr/1.md", "See [`main`](../../src/main.rs) and [the\nchart](../../helm/README.md#values)."),
+            ("docs/large.png", "large"),
+            ("docs/small.png", "small"),
+            ("docs/unlinked.md", ""),
+            ("src/main.rs", ""),
+        ] {
+            write(&repository.path().join(path), content).unwrap();
+        }
+        let manual = tempfile::tempdir().unwrap();
+        copy_manual(repository.path(), manual.path()).unwrap();
+
+        let read = |path: &str| fs::read_to_string(manual.path().join(path)).ok();
+        assert_eq!(read("docs/guide.md").unwrap(), guide);
+        assert_eq!(
+            read("docs/adr/1.md").unwrap(),
+            "See `main` (`src/main.rs` in the repository) and the\nchart (`helm/README.md` in the repository)."
+        );
+        assert_eq!(read("docs/large.png").unwrap(), "large");
+        assert_eq!(read("docs/small.png").unwrap(), "small");
+        assert_eq!(read("docs/unlinked.md"), None);
+        assert_eq!(read("src/main.rs"), None);
     }
 
     #[test]
