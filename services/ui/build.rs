@@ -5,6 +5,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::SystemTime;
 use std::{env, fs, io};
 
 /// Cargo creates this file at the top of its own git checkouts.
@@ -19,8 +20,11 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         }
         copy.join("dist")
     } else {
-        // A missing directory would count as changed at each build.
-        fs::create_dir_all("dist")?;
+        // A missing folder would count as changed at each build, and one with the current time at the next build.
+        if !Path::new("dist").exists() {
+            fs::create_dir_all("dist")?;
+            fs::File::open("dist")?.set_modified(SystemTime::UNIX_EPOCH)?;
+        }
         println!("cargo::rerun-if-changed=dist");
         PathBuf::from("dist")
     };
