@@ -23,6 +23,7 @@ mod quantities;
 mod query;
 mod regressions;
 mod rollouts;
+mod short_types;
 mod spans;
 mod top;
 

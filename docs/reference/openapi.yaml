@@ -1526,6 +1526,14 @@ components:
         heatmap: { type: "null" }
         leftTicks: { type: integer, format: int64 }
         rightTicks: { type: integer, format: int64 }
+        leftOut:
+          description: The other profile types that a short type in the query means. Absent if there are none.
+          type: array
+          items:
+            type: object
+            properties:
+              profileType: { type: string }
+              services: { type: array, items: { type: string } }
     Flamebearer:
       type: object
       description: >-

@@ -5,6 +5,7 @@ use std::io::{Cursor, Read};
 use flamestore_flamegraph::{FunctionTable, FunctionTableRow, Tree, TreeMerger};
 use flamestore_model::ProfileType;
 use flamestore_model::measure::Measure;
+use flamestore_model::short_types::{ChosenType, UncountedServices};
 use flamestore_pprof::{Location, Profile};
 use flamestore_proto::querier::v1 as wire;
 use flamestore_proto::querier::v1::{
@@ -47,11 +48,22 @@ pub(crate) struct Selection {
 }
 
 impl Selection {
-    /// Creates a selection. Queries the server to resolve a short profile type.
+    /// Creates a selection. Queries the server to resolve a short profile type, and warns if it means several.
     pub(crate) fn of(client: &Client, wanted: Wanted, range: Range) -> Result<Selection, Failure> {
+        let (selection, left_out) = Selection::without_warning(client, wanted, range)?;
+        profile_type::note_left_out(&left_out);
+        Ok(selection)
+    }
+
+    /// Like [`Selection::of`], but returns the profile types that the selection lacks.
+    pub(crate) fn without_warning(
+        client: &Client,
+        wanted: Wanted,
+        range: Range,
+    ) -> Result<(Selection, Vec<UncountedServices>), Failure> {
         let word = wanted.type_word.as_deref();
-        let profile_type = profile_type::resolve(client, word, &wanted.labels, range)?;
-        Ok(Selection { profile_type, labels: wanted.labels, range, samples: SampleFilter::default() })
+        let ChosenType { profile_type, left_out } = profile_type::resolve(client, word, &wanted.labels, range)?;
+        Ok((Selection { profile_type, labels: wanted.labels, range, samples: SampleFilter::default() }, left_out))
     }
 
     pub(crate) fn measure(&self) -> Measure {

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use flamestore_model::query_text::{self, QueryText, TypeWanted};
+use flamestore_model::TypeWanted;
+use flamestore_model::query_text::{self, QueryText};
 
 use crate::failure::Failure;
 

@@ -88,7 +88,7 @@ pub(crate) fn run(client: &Client, args: &Top) -> Result<Exit, Failure> {
         eprintln!("flamectl: the range is rounded to hours with summaries; --exact reads the requested one");
     }
     for left_out in &report.left_out {
-        eprintln!("flamectl: warning: {}", plain(&left_out.sentence()));
+        eprintln!("flamectl: warning: {}", plain(&left_out.not_added()));
     }
     let mut out = Output::open(None)?;
     match args.output {

@@ -5,6 +5,7 @@ use std::thread;
 use std::time::Duration;
 
 use clap::{Args, ColorChoice};
+use flamestore_model::short_types::UncountedServices;
 
 use crate::answer::Functions;
 use crate::client::Client;
@@ -69,9 +70,9 @@ pub(crate) fn run(client: &Client, args: &Watch, color: ColorChoice) -> Result<E
         let mut screen: Vec<u8> = Vec::new();
         let mut found = None;
         match look(client, &wanted, args) {
-            Ok(answer) => {
+            Ok((answer, left_out)) => {
                 table::write(&mut screen, &answer, args.limit, paint)?;
-                found = Some(answer);
+                found = Some((answer, left_out));
             }
             // Temporary errors are shown and retried; errors in the query end the command.
             Err(failure) if is_passing(failure.exit) => writeln!(screen, "{}", paint.bad(&failure.to_string()))?,
@@ -85,7 +86,8 @@ pub(crate) fn run(client: &Client, args: &Watch, color: ColorChoice) -> Result<E
         }
         out.write_all(&screen)?;
         out.finish()?;
-        if let Some(answer) = found {
+        if let Some((answer, left_out)) = found {
+            profile_type::note_left_out(&left_out);
             query::note_sums(args.weights(), answer.quantity);
             query::note_truncation(&answer);
         }
@@ -97,12 +99,12 @@ pub(crate) fn run(client: &Client, args: &Watch, color: ColorChoice) -> Result<E
     }
 }
 
-fn look(client: &Client, wanted: &Wanted, args: &Watch) -> Result<Functions, Failure> {
+fn look(client: &Client, wanted: &Wanted, args: &Watch) -> Result<(Functions, Vec<UncountedServices>), Failure> {
     let now_ms = times::now_nanos() / NANOS_PER_MILLI;
     let until_now = Range { from_ms: now_ms, until_ms: now_ms };
     let range = Range { from_ms: until_now.back_by(args.window).from_ms, until_ms: now_ms };
-    let selection = Selection::of(client, wanted.clone(), range.back_by(wanted.back))?;
-    query::functions(client, &selection, args.weights())
+    let (selection, left_out) = Selection::without_warning(client, wanted.clone(), range.back_by(wanted.back))?;
+    Ok((query::functions(client, &selection, args.weights())?, left_out))
 }
 
 fn is_passing(exit: Exit) -> bool {

@@ -14,6 +14,7 @@ use flamestore_analysis::series::TimelineRequest;
 use flamestore_flamegraph::series::{Aggregation, Grid, Series, SeriesOptions};
 use flamestore_flamegraph::timeline::{Timeline, render_step_seconds};
 use flamestore_flamegraph::{Diff, Flamegraph};
+use flamestore_model::short_types::{ChosenType, StoredTypes, UncountedServices};
 use flamestore_model::{Fault, ProfileType, QueryText, Select, TimeRange, TypeWanted, Unit};
 use serde::Serialize;
 
@@ -55,6 +56,15 @@ pub struct Rendered {
     left_ticks: Option<i64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     right_ticks: Option<i64>,
+    /// The other profile types that a short type in the query means.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    left_out: Vec<UncountedServices>,
+}
+
+/// A query whose profile type is resolved.
+pub(crate) struct Resolved {
+    pub(crate) merge: MergeRequest,
+    pub(crate) left_out: Vec<UncountedServices>,
 }
 
 #[derive(Debug, Serialize)]
@@ -90,14 +100,14 @@ struct TimelineJson {
 
 /// Handles `/pyroscope/render` with a JSON response.
 pub(crate) async fn render(caller: &Caller, request: RenderRequest) -> Result<Rendered, Fault> {
-    let merge = merge_request(caller, &request.selection, MergeForm::Flamegraph).await?;
-    flamegraph_with_timeline(caller, merge, request.group_by, request.aggregation).await
+    let query = merge_request(caller, &request.selection, MergeForm::Flamegraph).await?;
+    flamegraph_with_timeline(caller, query, request.group_by, request.aggregation).await
 }
 
 /// Returns a flame graph and its timeline.
 pub(crate) async fn flamegraph_with_timeline(
     caller: &Caller,
-    merge: MergeRequest,
+    Resolved { merge, left_out }: Resolved,
     group_by: Option<String>,
     aggregation: Aggregation,
 ) -> Result<Rendered, Fault> {
@@ -133,6 +143,7 @@ pub(crate) async fn flamegraph_with_timeline(
         heatmap: None,
         left_ticks: None,
         right_ticks: None,
+        left_out,
     })
 }
 
@@ -144,11 +155,10 @@ pub(crate) async fn render_diff(caller: &Caller, left: Selection, right: Selecti
 }
 
 /// Compares two selections. Fails if their profile types differ.
-pub(crate) async fn render_comparison(
-    caller: &Caller,
-    left: MergeRequest,
-    right: MergeRequest,
-) -> Result<Rendered, Fault> {
+pub(crate) async fn render_comparison(caller: &Caller, left: Resolved, right: Resolved) -> Result<Rendered, Fault> {
+    let left_out = UncountedServices::merged(left.left_out, right.left_out);
+    let left = left.merge;
+    let right = right.merge;
     let profile_type = left.wanted.profile_type.clone();
     if profile_type != right.wanted.profile_type {
         return Err(Fault::invalid(format!(
@@ -160,11 +170,12 @@ pub(crate) async fn render_comparison(
     let DiffAnswer::Flamegraph(diff) = caller.run(request).await? else {
         return Err(Fault::internal("the diff has another format than the requested flame graph"));
     };
-    Ok(Rendered::double(diff, Metadata::of(&profile_type.sample_type, &profile_type.sample_unit, "double")))
+    let metadata = Metadata::of(&profile_type.sample_type, &profile_type.sample_unit, "double");
+    Ok(Rendered { left_out, ..Rendered::double(diff, metadata) })
 }
 
 /// Parses the query text. If it has a short profile type, resolves it with the types of the matching series.
-async fn merge_request(caller: &Caller, selection: &Selection, form: MergeForm) -> Result<MergeRequest, Fault> {
+async fn merge_request(caller: &Caller, selection: &Selection, form: MergeForm) -> Result<Resolved, Fault> {
     resolved(caller, QueryText::parse(&selection.query)?, selection, form).await
 }
 
@@ -175,7 +186,7 @@ pub(crate) async fn resolved(
     mut query: QueryText,
     selection: &Selection,
     form: MergeForm,
-) -> Result<MergeRequest, Fault> {
+) -> Result<Resolved, Fault> {
     let range = range_of(caller, &query, selection)?;
     let mut stored = stored_types(caller, &query, range).await?;
     if stored.is_empty()
@@ -186,8 +197,8 @@ pub(crate) async fn resolved(
             query = other;
         }
     }
-    let profile_type = query.profile_type.among(&stored)?;
-    Ok(selection.merge_of(query, profile_type, form))
+    let ChosenType { profile_type, left_out } = query.profile_type.choose(&stored)?;
+    Ok(Resolved { merge: selection.merge_of(query, profile_type, form), left_out })
 }
 
 /// Returns the range of a query, moved back by its offset.
@@ -201,7 +212,7 @@ pub(crate) async fn type_of(
     query: &QueryText,
     range: Option<TimeRange>,
 ) -> Result<ProfileType, Fault> {
-    query.profile_type.among(&stored_types(caller, query, range).await?)
+    query.profile_type.among(&stored_types(caller, query, range).await?.all())
 }
 
 /// Returns the profile types of the matching series if they are needed to resolve the type of the query.
@@ -209,12 +220,12 @@ pub(crate) async fn stored_types(
     caller: &Caller,
     query: &QueryText,
     range: Option<TimeRange>,
-) -> Result<Vec<ProfileType>, Fault> {
+) -> Result<StoredTypes, Fault> {
     let (TypeWanted::Short(_) | TypeWanted::Unsaid, Some(range)) = (&query.profile_type, range) else {
-        return Ok(Vec::new());
+        return Ok(StoredTypes::default());
     };
     let select = Select { selector: query.selector.clone(), ..Select::everything(range) };
-    caller.profile_types(select).await
+    Ok(StoredTypes::of(&caller.label_sets(select, &StoredTypes::labels()).await?))
 }
 
 impl Selection {
@@ -236,6 +247,7 @@ impl Rendered {
             heatmap: None,
             left_ticks: None,
             right_ticks: None,
+            left_out: Vec::new(),
         }
     }
 
@@ -250,6 +262,7 @@ impl Rendered {
             timeline: None,
             groups: None,
             heatmap: None,
+            left_out: Vec::new(),
         }
     }
 }

@@ -3,18 +3,19 @@
 use flamestore_analysis::Caller;
 use flamestore_analysis::stacktraces::{MergeForm, MergeRequest};
 use flamestore_flamegraph::series::Aggregation;
+use flamestore_model::short_types::StoredTypes;
 use flamestore_model::{Fault, ProfileType, QueryText, Question, TypeWanted};
 use serde_json::{Value, json};
 
 use crate::render::{
-    Rendered, Selection, flamegraph_with_timeline, range_of, render_comparison, resolved, stored_types,
+    Rendered, Resolved, Selection, flamegraph_with_timeline, range_of, render_comparison, resolved, stored_types,
 };
 
 /// Runs a text query. The response has the format of `/pyroscope/render`, or of `/pyroscope/render-diff` for a
 /// comparison.
 pub(crate) async fn run_text_query(caller: &Caller, selection: &Selection) -> Result<Rendered, Fault> {
     match sides(caller, Question::parse(&selection.query)?, selection).await? {
-        (merge, None) => flamegraph_with_timeline(caller, merge, None, Aggregation::Sum).await,
+        (only, None) => flamegraph_with_timeline(caller, only, None, Aggregation::Sum).await,
         (left, Some(right)) => render_comparison(caller, left, right).await,
     }
 }
@@ -25,13 +26,17 @@ pub(crate) async fn explain(caller: &Caller, selection: &Selection) -> Result<Va
     let (Question::One(first) | Question::Versus(first, _)) = &question;
     let names_type = first.profile_type != TypeWanted::Unsaid;
     let (left, right) = sides(caller, question, selection).await?;
-    let side = |MergeRequest { wanted, offset_ms, .. }: MergeRequest| {
-        json!({
-            "profileType": wanted.profile_type.to_string(),
+    let side = |Resolved { merge, left_out }: Resolved| {
+        let mut side = json!({
+            "profileType": merge.wanted.profile_type.to_string(),
             "namesType": names_type,
-            "selector": wanted.selector.to_string(),
-            "offsetMs": offset_ms,
-        })
+            "selector": merge.wanted.selector.to_string(),
+            "offsetMs": merge.offset_ms,
+        });
+        if !left_out.is_empty() {
+            side["leftOut"] = json!(left_out);
+        }
+        side
     };
     let sides: Vec<Value> = [left].into_iter().chain(right).map(side).collect();
     Ok(json!({ "sides": sides }))
@@ -41,13 +46,20 @@ async fn sides(
     caller: &Caller,
     question: Question,
     selection: &Selection,
-) -> Result<(MergeRequest, Option<MergeRequest>), Fault> {
+) -> Result<(Resolved, Option<Resolved>), Fault> {
     match question {
         Question::One(query) => Ok((resolved(caller, query, selection, MergeForm::Flamegraph).await?, None)),
         Question::Versus(left, right) => {
-            let profile_type = type_of_both(caller, &left, &right, selection).await?;
-            let side = |query| selection.merge_of(query, profile_type.clone(), MergeForm::Flamegraph);
-            Ok((side(left), Some(side(right))))
+            let left_range = range_of(caller, &left, selection)?;
+            let right_range = range_of(caller, &right, selection)?;
+            let (of_left, of_right) =
+                tokio::try_join!(stored_types(caller, &left, left_range), stored_types(caller, &right, right_range))?;
+            let profile_type = type_of_both((&left.profile_type, &of_left), (&right.profile_type, &of_right))?;
+            let side = |query: QueryText, stored: &StoredTypes| Resolved {
+                left_out: query.profile_type.left_out(stored, &profile_type),
+                merge: selection.merge_of(query, profile_type.clone(), MergeForm::Flamegraph),
+            };
+            Ok((side(left, &of_left), Some(side(right, &of_right))))
         }
     }
 }
@@ -59,30 +71,23 @@ pub(crate) async fn single_selection(
     form: MergeForm,
 ) -> Result<MergeRequest, Fault> {
     match Question::parse(&selection.query)? {
-        Question::One(query) => resolved(caller, query, selection, form).await,
+        Question::One(query) => Ok(resolved(caller, query, selection, form).await?.merge),
         Question::Versus(..) => Err(Fault::invalid("a comparison requires format=json of /api/v1/query")),
     }
 }
 
 /// Resolves a short type name for both sides of a comparison. If several stored types match, chooses one that both
 /// sides have. If one side has no data, chooses the type of the other side.
-async fn type_of_both(
-    caller: &Caller,
-    left: &QueryText,
-    right: &QueryText,
-    selection: &Selection,
+fn type_of_both(
+    (left, of_left): (&TypeWanted, &StoredTypes),
+    (right, of_right): (&TypeWanted, &StoredTypes),
 ) -> Result<ProfileType, Fault> {
-    let left_range = range_of(caller, left, selection)?;
-    let right_range = range_of(caller, right, selection)?;
-    let (of_left, of_right) =
-        tokio::try_join!(stored_types(caller, left, left_range), stored_types(caller, right, right_range))?;
-    let common: Vec<ProfileType> = if of_left.is_empty() || of_right.is_empty() {
-        [&of_left[..], &of_right[..]].concat()
-    } else {
-        of_left.iter().filter(|t| of_right.contains(t)).cloned().collect()
-    };
-    let (of_this, of_other) = (left.profile_type.among(&common)?, right.profile_type.among(&common)?);
-    let alone = [left.profile_type.among(&of_left)?, right.profile_type.among(&of_right)?];
+    let of_left = of_left.all();
+    let of_right = of_right.all();
+    let common = if of_left.is_empty() || of_right.is_empty() { &of_left | &of_right } else { &of_left & &of_right };
+    let of_this = left.among(&common)?;
+    let of_other = right.among(&common)?;
+    let alone = [left.among(&of_left)?, right.among(&of_right)?];
     let one_sided = !common.contains(&of_this) && alone[0] != alone[1] && !of_left.is_empty() && !of_right.is_empty();
     if of_this != of_other || one_sided {
         return Err(Fault::invalid(format!(

@@ -1,5 +1,7 @@
 //! Formats and parses values with units, such as `1.21 s`, `3.4 MiB` and `12.3 k`.
 
+use std::mem::discriminant;
+
 use crate::profile_type::QuantityKind;
 use crate::{ProfileType, Unit};
 
@@ -156,6 +158,17 @@ impl Gauge {
 
     pub fn of_type(profile_type: &ProfileType) -> Gauge {
         Gauge::of(profile_type, QuantityKind::of(profile_type) == QuantityKind::Rate)
+    }
+
+    /// Whether values of both can be added after a change of their scale.
+    pub fn has_dimension_of(self, other: Gauge) -> bool {
+        match (self, other) {
+            (Gauge::Cores(_), Gauge::Cores(_)) => true,
+            (Gauge::Level(a), Gauge::Level(b)) | (Gauge::Rate(a), Gauge::Rate(b)) => {
+                discriminant(&a) == discriminant(&b)
+            }
+            _ => false,
+        }
     }
 
     /// Formats a level, or an amount for each second.

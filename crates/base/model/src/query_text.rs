@@ -12,12 +12,11 @@
 mod offset;
 mod scan;
 
-use serde::{Deserialize, Serialize};
-
 use crate::fault::{Fault, FaultId};
 use crate::labels::names;
 use crate::profile_type::ProfileType;
 use crate::selector::{MatchOp, Matcher, Selector};
+use crate::short_types::{TypeWanted, id_pattern, known_word};
 use scan::outside_quotes;
 
 pub use offset::{MAX_OFFSET_MS, parse_offset_ms};
@@ -41,16 +40,6 @@ pub struct QueryText {
     pub selector: Selector,
     /// Offset into the past, in milliseconds; at most [`MAX_OFFSET_MS`].
     pub offset_ms: i64,
-}
-
-/// The profile type of a text query.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum TypeWanted {
-    Exact(ProfileType),
-    /// A short word (`cpu`, `inuse_space`, …) that must be looked up among the types there are.
-    Short(String),
-    /// Nothing was said: CPU.
-    Unsaid,
 }
 
 impl Question {
@@ -93,89 +82,6 @@ fn bounded(text: &str) -> Result<&str, Fault> {
     Ok(text)
 }
 
-/// The short type of texts that name none.
-const DEFAULT_TYPE: &str = "cpu";
-
-/// The word, the type it means where nothing is stored, and its spellings as (name, sample type).
-type Short = (&'static str, &'static str, &'static [(&'static str, &'static str)]);
-
-/// Short words, the profile type they mean when nothing is stored yet, and by which names the kinds of client store it.
-const SHORT_TYPES: &[Short] = &[
-    (
-        "cpu",
-        "process_cpu:cpu:nanoseconds:cpu:nanoseconds",
-        &[("process_cpu", "cpu"), ("process_cpu", "samples"), ("wall", "cpu")],
-    ),
-    ("wall", "wall:wall:nanoseconds:wall:nanoseconds", &[("wall", "wall")]),
-    ("inuse_objects", "memory:inuse_objects:count:space:bytes", &[("memory", "inuse_objects"), ("memory", "objects")]),
-    (
-        "alloc_objects",
-        "memory:alloc_objects:count:space:bytes",
-        &[("memory", "alloc_objects"), ("memory", "alloc_in_new_tlab_objects")],
-    ),
-    ("inuse_space", "memory:inuse_space:bytes:space:bytes", &[("memory", "inuse_space"), ("memory", "space")]),
-    (
-        "alloc_space",
-        "memory:alloc_space:bytes:space:bytes",
-        &[("memory", "alloc_space"), ("memory", "alloc_in_new_tlab_bytes"), ("memory", "alloc_sample_bytes")],
-    ),
-    (
-        "memory",
-        "memory:inuse_space:bytes:space:bytes",
-        &[
-            ("memory", "inuse_space"),
-            ("memory", "space"),
-            ("memory", "alloc_space"),
-            ("memory", "alloc_in_new_tlab_bytes"),
-            ("memory", "alloc_sample_bytes"),
-        ],
-    ),
-    (
-        "goroutines",
-        "goroutines:goroutine:count:goroutine:count",
-        &[("goroutines", "goroutine"), ("goroutine", "goroutine"), ("goroutine", "goroutines")],
-    ),
-    ("mutex", "mutex:delay:nanoseconds:contentions:count", &[("mutex", "delay"), ("mutex", "contentions")]),
-    ("block", "block:delay:nanoseconds:contentions:count", &[("block", "delay"), ("block", "contentions")]),
-];
-
-/// The other type names of older servers.
-const OLDER_TYPES: &[Short] = &[
-    ("mutex_count", "mutex:contentions:count:contentions:count", &[("mutex", "contentions")]),
-    ("mutex_duration", "mutex:delay:nanoseconds:contentions:count", &[("mutex", "delay")]),
-    ("block_count", "block:contentions:count:contentions:count", &[("block", "contentions")]),
-    ("block_duration", "block:delay:nanoseconds:contentions:count", &[("block", "delay")]),
-    // Text with these names is stored as `block`, and monitors of Java as `mutex`.
-    ("lock_count", "block:contentions:count::", &[("mutex", "contentions"), ("block", "contentions")]),
-    ("lock_duration", "block:delay:nanoseconds::", &[("mutex", "delay"), ("block", "delay")]),
-    (
-        "alloc_in_new_tlab_objects",
-        "memory:alloc_in_new_tlab_objects:count:space:bytes",
-        &[("memory", "alloc_in_new_tlab_objects")],
-    ),
-    (
-        "alloc_in_new_tlab_bytes",
-        "memory:alloc_in_new_tlab_bytes:bytes:space:bytes",
-        &[("memory", "alloc_in_new_tlab_bytes")],
-    ),
-    (
-        "alloc_outside_tlab_objects",
-        "memory:alloc_outside_tlab_objects:count:space:bytes",
-        &[("memory", "alloc_outside_tlab_objects")],
-    ),
-    (
-        "alloc_outside_tlab_bytes",
-        "memory:alloc_outside_tlab_bytes:bytes:space:bytes",
-        &[("memory", "alloc_outside_tlab_bytes")],
-    ),
-    ("live", "memory:live:count:objects:count", &[("memory", "live")]),
-    ("exceptions", "exceptions:samples:count::", &[("exceptions", "samples"), ("exception", "exception")]),
-];
-
-/// Other words for short types: the names of Go's profiles, and Java's timer.
-const SYNONYMS: [(&str, &str); 4] =
-    [("goroutine", "goroutines"), ("heap", "memory"), ("allocs", "alloc_space"), ("itimer", "cpu")];
-
 impl QueryText {
     /// Reads one selection.
     ///
@@ -197,7 +103,7 @@ impl QueryText {
         }
         let mut query = Self::inside(rest)?;
         // Older servers have the service and the type in one name: `checkout.cpu{…}`.
-        if let Some((service, word)) = head.rsplit_once('.').filter(|(_, word)| short(word).is_ok()) {
+        if let Some((service, word)) = head.rsplit_once('.').filter(|(_, word)| known_word(word).is_ok()) {
             query.selector.matchers.push(Matcher::equal(names::SERVICE_NAME, service));
             head = word;
         }
@@ -240,9 +146,7 @@ impl QueryText {
             TypeWanted::Unsaid => query.selector,
             TypeWanted::Exact(id) => query.selector.and(Matcher::equal(names::PROFILE_TYPE, id.to_string())),
             TypeWanted::Short(word) => {
-                let (_, _, spellings) = short(&word)?;
-                let types: String = spellings.iter().map(|(name, kind)| format!("|{name}:{kind}")).collect();
-                query.selector.and(Matcher::new(names::PROFILE_TYPE, MatchOp::Regex, format!("({word}{types}):.*"))?)
+                query.selector.and(Matcher::new(names::PROFILE_TYPE, MatchOp::Regex, id_pattern(&word)?)?)
             }
         })
     }
@@ -303,39 +207,8 @@ impl QueryText {
     }
 }
 
-impl TypeWanted {
-    /// The type meant, given the types that are stored for what is selected: the first spelling of the word among them.
-    /// Of several, the usual type wins, and then one with a period.
-    pub fn among(&self, stored: &[ProfileType]) -> Result<ProfileType, Fault> {
-        let word = match self {
-            TypeWanted::Exact(t) => return Ok(t.clone()),
-            TypeWanted::Short(word) => word,
-            TypeWanted::Unsaid => DEFAULT_TYPE,
-        };
-        let (_, default, spellings) = short(word)?;
-        for (name, sample_type) in *spellings {
-            let meant = stored.iter().filter(|t| t.name == *name && t.sample_type == *sample_type);
-            if let Some(t) = meant.min_by_key(|t| (t.to_string() != *default, t.period_type.is_empty())) {
-                return Ok(t.clone());
-            }
-        }
-        ProfileType::parse(default)
-    }
-}
-
 fn known_short(word: &str) -> Result<String, Fault> {
-    short(word).map(|(w, ..)| (*w).to_owned())
-}
-
-fn short(word: &str) -> Result<&'static Short, Fault> {
-    let word = SYNONYMS.iter().find(|(synonym, _)| *synonym == word).map_or(word, |(_, word)| word);
-    SHORT_TYPES.iter().chain(OLDER_TYPES).find(|(w, ..)| *w == word).ok_or_else(|| {
-        let words: Vec<_> = SHORT_TYPES.iter().map(|(w, ..)| *w).collect();
-        Fault::invalid(format!(
-            "query must contain a profile-type selection: {word:?} is neither a full type id nor one of {}",
-            words.join(", ")
-        ))
-    })
+    known_word(word).map(str::to_owned)
 }
 
 /// `{a}{b}` as `{a}` and `{b}`.
@@ -497,24 +370,5 @@ mod tests {
         for bad in ["a vs", "vs a", "a vs b vs c", "a vs {", r#"{type="nope"} vs a"#] {
             assert!(Question::parse(bad).is_err(), "{bad}");
         }
-    }
-
-    #[test]
-    fn a_word_prefers_the_usual_type_to_an_odd_one() {
-        let ids =
-            ["::", ":cpu:microseconds", ":cpu:nanoseconds"].map(|end| format!("process_cpu:cpu:nanoseconds{end}"));
-        let stored = ids.each_ref().map(|id| ProfileType::parse(id).unwrap());
-        assert_eq!([3, 2].map(|n| TypeWanted::Unsaid.among(&stored[..n]).unwrap()), [2, 1].map(|n| stored[n].clone()));
-    }
-
-    #[test]
-    fn a_word_means_the_first_spelling_that_is_stored() {
-        let stored: Vec<ProfileType> = ["process_cpu:samples:count::", "memory:alloc_space:bytes:space:bytes"]
-            .map(|id| ProfileType::parse(id).unwrap())
-            .into();
-        let id = |wanted: &TypeWanted| wanted.among(&stored).unwrap().to_string();
-        assert_eq!(id(&TypeWanted::Unsaid), "process_cpu:samples:count::");
-        assert_eq!(id(&TypeWanted::Short("memory".into())), "memory:alloc_space:bytes:space:bytes");
-        assert_eq!(id(&TypeWanted::Short("wall".into())), "wall:wall:nanoseconds:wall:nanoseconds");
     }
 }

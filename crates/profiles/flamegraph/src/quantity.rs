@@ -22,6 +22,7 @@ use flamestore_model::{Annotation, ProfileId};
 use serde::{Deserialize, Serialize};
 
 use crate::group::LabelList;
+pub use extent::CoveredTime;
 pub use loads::{loads, summary_range};
 pub use sum::{BYTES_PER_POINT, QuantitySum, read_range};
 pub use weights::{TreePart, TreePlan};

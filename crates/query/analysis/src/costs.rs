@@ -3,24 +3,19 @@
 //! The rate or level of each service comes from its quantities. Its frames share that by their sums.
 
 mod frames;
+mod parts;
 mod round;
 mod table;
 mod types;
 
-use flamestore_contract::Query;
-use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::measure::Gauge;
-use flamestore_model::{Fault, Matcher, QueryText, Select, Selector, TimeRange, TreeQuery, TypeWanted};
+use flamestore_model::{Fault, QueryText, Selector, TimeRange, TypeWanted};
 use flamestore_report::costs::{CostReport, CostRow, RowCost};
-use flamestore_report::wording::cost_unit;
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
-use crate::quantities::{finished, quantity_query, without_end};
-use crate::select::CheckedSelect;
 use crate::session::Session;
-use frames::Parts;
+use parts::{Part, Parts};
 use table::Table;
 
 /// Maximum number of services, or of their parts by a label, whose stacks are read for a range.
@@ -72,15 +67,6 @@ impl CostsRequest {
     }
 }
 
-/// The profiles of one service with one value of the label.
-struct Part {
-    service: String,
-    value: String,
-    query: TreeQuery,
-    /// The integral of its rate or level over the seconds.
-    amount: f64,
-}
-
 impl Session {
     pub(crate) async fn costs(&self, request: CostsRequest) -> Result<CostReport, Fault> {
         let mut table = Table::new(request.rows.clone(), self.limits.own_code.clone(), self.max_bytes);
@@ -121,52 +107,6 @@ impl Session {
         .await
     }
 
-    /// Returns a report without costs, and the parts of each profile type.
-    async fn cost_parts(
-        &self,
-        request: &CostsRequest,
-        range: Option<TimeRange>,
-        unit: Option<&str>,
-    ) -> Result<(CostReport, Vec<Parts>), Fault> {
-        let wider = range.and_then(|range| {
-            let (from_ms, until_ms) = (range.from_nanos / 1_000_000 - MAX_PROFILE_MS, range.to_nanos / 1_000_000);
-            self.limits.moved_back(TimeRange::from_millis(from_ms, until_ms), 0)
-        });
-        let (report, types) = self.types_to_add(request, wider.map(without_end), unit).await?;
-        let Some((range, wider)) = range.zip(wider) else { return Ok((report, Vec::new())) };
-        let group_by: Vec<String> = [SERVICE_NAME].into_iter().chain(request.rows.label()).map(str::to_owned).collect();
-        let options = QuantityOptions { group_by: group_by.clone(), ..QuantityOptions::default() };
-        let select = |profile_type| CheckedSelect::new(profile_type, request.selector.clone());
-        let query = |it| Query::Quantities(quantity_query(&select(it), range, Some(range), options.clone()));
-        let queries: Vec<Query> = types.keys().cloned().map(query).collect();
-        let (mut sums, mut all, mut summaries) = (self.read_all(&queries), Vec::new(), Vec::new());
-        for (profile_type, services) in types {
-            let (scale, _) = cost_unit(Gauge::of_type(&profile_type));
-            let quantities = finished(sums.next().await?).await?;
-            let mut parts = Vec::new();
-            summaries.push(quantities.total.summary);
-            for group in quantities.groups {
-                let value = |name: &String| group.labels.iter().find(|it| it.0 == *name).map(|it| it.1.clone());
-                let values: Vec<String> = group_by.iter().map(|name| value(name).unwrap_or_default()).collect();
-                let starts = if group.summary.profiles > 0 { range } else { wider };
-                let mut query = select(profile_type.clone()).over(without_end(starts));
-                query.select.selector.matchers.extend(group_by.iter().zip(&values).map(|(a, b)| Matcher::equal(a, b)));
-                let amount = group.summary.mean * group.summary.covered_seconds * scale;
-                if services.contains(&values[0]) && amount > 0.0 {
-                    parts.push(Part {
-                        service: values[0].clone(),
-                        value: values[values.len() - 1].clone(),
-                        query,
-                        amount,
-                    });
-                }
-            }
-            all.push((select(profile_type).over(without_end(range)).select, parts));
-        }
-        let seconds = covered_seconds(summaries);
-        Ok((report, all.into_iter().map(|(select, parts): (Select, _)| Parts { select, parts, seconds }).collect()))
-    }
-
     async fn add_parts(&self, mut table: Table, types: Vec<Parts>) -> Result<Table, Fault> {
         let count: usize = types.iter().map(|of_type| of_type.parts.len()).sum();
         if count > MAX_MERGES && table.choice.needs_frames() {
@@ -186,18 +126,6 @@ impl Session {
         }
         Ok(table)
     }
-}
-
-/// Returns the time in which any profile type has data. A type is assumed to have none in the gaps of an earlier one.
-fn covered_seconds(mut summaries: Vec<Summary>) -> f64 {
-    summaries.retain(|summary| summary.covered_seconds > 0.0);
-    summaries.sort_by_key(|summary| summary.first_ms);
-    let (mut seconds, mut until_ms) = (0.0_f64, i64::MIN);
-    for Summary { first_ms, last_ms, covered_seconds, .. } in summaries {
-        let later = (last_ms - first_ms.max(until_ms)).max(0) as f64 / (last_ms - first_ms).max(1) as f64;
-        (seconds, until_ms) = (covered_seconds.max(seconds + later * covered_seconds), until_ms.max(last_ms));
-    }
-    seconds
 }
 
 impl RowChoice {

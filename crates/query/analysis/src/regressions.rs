@@ -19,7 +19,6 @@ use crate::session::Session;
 pub(crate) use history::version_label;
 pub use screen::{AnalyseRequest, Candidate, RECENT_MS, RecheckRequest, ScreenOutcome, ScreenRequest, ScreenState};
 pub use subjects::Subject;
-pub(crate) use subjects::{cpu_rank, types_by_service};
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct RegressionRequest {

@@ -4,6 +4,7 @@ use flamestore_analysis::compare::CompareRequest;
 use flamestore_analysis::search::Search;
 use flamestore_analysis::stacktraces::MergeRequest;
 use flamestore_model::measure::{gaps, instances};
+use flamestore_model::short_types::UncountedServices;
 use flamestore_model::{Fault, Matcher};
 use flamestore_report::{Conclusion, Report, Row, RowKind, SideSummary, Warning};
 
@@ -61,6 +62,7 @@ impl Toolbox {
             describe("Before", &left, report.left),
             describe("After", &right, report.right),
         ];
+        notes.extend(right.left_out.iter().map(UncountedServices::not_shown));
         if filter.is_none() {
             notes.push("Functions that changed within noise or through a listed one need name_filter.".to_owned());
         }

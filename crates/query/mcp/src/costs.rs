@@ -2,8 +2,9 @@
 
 use flamestore_analysis::costs::{CostsRequest, RowChoice};
 use flamestore_model::query_text::parse_offset_ms;
-use flamestore_model::{Fault, ProfileType, QueryText, TypeWanted};
-use flamestore_report::costs::{CostRow, UncountedServices};
+use flamestore_model::short_types::UncountedServices;
+use flamestore_model::{Fault, QueryText, TypeWanted};
+use flamestore_report::costs::CostRow;
 
 use crate::arguments::Arguments;
 use crate::links::pair;
@@ -23,10 +24,7 @@ impl Toolbox {
         let mut link = [vec![pair("costs", by), pair("filter", &selector)], period.link_parameters()].concat();
         let shown = [("function", "function"), ("library", "library"), ("profile_type", "show")];
         link.extend(shown.iter().filter_map(|(name, in_link)| Some(pair(in_link, arguments.get(name)?))));
-        let profile_type = match arguments.get("profile_type") {
-            Some(id) if id.contains(':') => TypeWanted::Exact(ProfileType::parse(id)?),
-            word => word.map_or(TypeWanted::Unsaid, |word| TypeWanted::Short(word.to_owned())),
-        };
+        let profile_type = TypeWanted::parse(arguments.get("profile_type"))?;
         let [function, library] = ["function", "library"].map(|name| arguments.get(name).map(str::to_owned));
         let request = CostsRequest {
             compare_ms: arguments
@@ -60,7 +58,7 @@ impl Toolbox {
         };
         let mut notes = vec![format!("Total: {} on average {period}.", report.show(report.total))];
         notes.extend(report.rounded_ms.map(|_| ROUNDED.to_owned()));
-        notes.extend(report.left_out.iter().map(UncountedServices::sentence));
+        notes.extend(report.left_out.iter().map(UncountedServices::not_added));
         let same = period.fixed_in(arguments.only(&["service", "labels", "profile_type"]));
         let costs =
             period.fixed_in(arguments.only(&["service", "labels", "profile_type", "rounding"])).with("by", "service");

@@ -7,6 +7,7 @@ use flamestore_analysis::select::CheckedSelect;
 use flamestore_flamegraph::quantity::Summary;
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::measure::{Gauge, gaps, instances};
+use flamestore_model::short_types::{ChosenType, StoredTypes, UncountedServices};
 use flamestore_model::time_text::{parse_parameter, rfc3339};
 use flamestore_model::{
     AnyId, Fault, FrameFilter, FramePatterns, LabelSet, Matcher, ProfileType, Select, Selector, StackFilter, TypeWanted,
@@ -61,6 +62,8 @@ impl std::fmt::Display for Period {
 #[derive(Debug, Clone)]
 pub(crate) struct Scope {
     pub(crate) wanted: CheckedSelect,
+    /// The other types that the arguments mean.
+    pub(crate) left_out: Vec<UncountedServices>,
     pub(crate) period: Period,
     pub(crate) id: Option<AnyId>,
     /// The arguments that select the same profiles in a later call.
@@ -78,7 +81,7 @@ impl Scope {
         if self.id.is_some() { Gauge::of(profile_type, false) } else { Gauge::of_type(profile_type) }
     }
 
-    /// Returns two sentences: the selection, and its cost.
+    /// Returns sentences about the selection, its cost, and the types that it lacks.
     pub(crate) fn notes(&self, summary: &Summary) -> Vec<String> {
         let (mean, each) = (self.gauge().show(summary.mean), self.gauge().show(summary.per_instance));
         let (count, gaps) = (instances(summary.instances), gaps(summary.coverage));
@@ -87,7 +90,9 @@ impl Scope {
             Some(id) => format!("{} in the {} {id}", self.gauge().show(summary.sum), id.kind()),
             None => format!("{mean} on average ({count} with {each} each){gaps}"),
         };
-        vec![format!("Profiles: {} {}", self.query(), self.period), format!("Total{stacks}: {total}.")]
+        let mut notes = vec![format!("Profiles: {} {}", self.query(), self.period), format!("Total{stacks}: {total}.")];
+        notes.extend(self.left_out.iter().map(UncountedServices::not_shown));
+        notes
     }
 
     pub(crate) fn link_parameters(&self) -> Vec<(String, String)> {
@@ -170,7 +175,9 @@ impl Toolbox {
     pub(crate) async fn scope(&self, arguments: &Arguments, period: Period) -> Result<Scope, Fault> {
         let (mut selector, labels) = (selector(arguments)?, self.version_labels());
         let version = arguments.get("version");
-        let mut sets = self.stored(&selector, period, version.map(|_| labels.clone()).unwrap_or_default()).await?;
+        let mut read = version.map(|_| labels.clone()).unwrap_or_default();
+        read.push(SERVICE_NAME.to_owned());
+        let mut sets = self.stored(&selector, period, read).await?;
         if let Some(version) = version {
             let Some(label) = labels.iter().find(|label| values(&sets, label).contains(version)) else {
                 let known: Vec<&str> = labels.iter().flat_map(|label| values(&sets, label)).collect();
@@ -184,12 +191,13 @@ impl Toolbox {
             sets.retain(|set| value(set, label) == Some(version));
             selector.matchers.push(Matcher::equal(label.as_str(), version));
         }
-        let wanted = CheckedSelect::new(profile_type(arguments, &sets)?, selector);
+        let ChosenType { profile_type, left_out } = choose_type(arguments, &sets)?;
+        let wanted = CheckedSelect::new(profile_type, selector);
         let mut wanted = CheckedSelect { stacks: stack_filter(arguments)?, ..wanted };
         let id = arguments.get("id").map(AnyId::readings).transpose()?.map(|readings| readings[0]);
         id.into_iter().for_each(|id| wanted.add_id(id));
         let kept = arguments.only(&["service", "profile_type", "version", "labels", "stacks_with", "stacks_without"]);
-        Ok(Scope { wanted, period, id, arguments: period.fixed_in(kept) })
+        Ok(Scope { wanted, left_out, period, id, arguments: period.fixed_in(kept) })
     }
 
     /// Merges the stacks of a scope. The tree is not empty.
@@ -239,14 +247,16 @@ pub(crate) fn profile_types(sets: &[LabelSet]) -> Vec<ProfileType> {
     values(sets, PROFILE_TYPE).into_iter().filter_map(|id| ProfileType::parse(id).ok()).collect()
 }
 
-/// Finds the stored type for a full id, a short word or a sample type. The default is CPU, or else the first type.
-pub(crate) fn profile_type(arguments: &Arguments, sets: &[LabelSet]) -> Result<ProfileType, Fault> {
-    let (stored, asked) = (profile_types(sets), arguments.get("profile_type"));
-    let short = asked.map_or(TypeWanted::Unsaid, |word| TypeWanted::Short(word.to_owned())).among(&stored);
-    let is_named =
-        |stored: &&ProfileType| asked.is_none_or(|word| stored.sample_type == word || stored.to_string() == word);
-    let found = short.ok().filter(|short| stored.contains(short)).or_else(|| stored.iter().find(is_named).cloned());
-    found.ok_or_else(|| {
+/// Finds the stored type for a full id or a word. The default is CPU or wall time. If there is none, or if several
+/// types have the word as their sample type, it is the first one.
+pub(crate) fn choose_type(arguments: &Arguments, sets: &[LabelSet]) -> Result<ChosenType, Fault> {
+    let asked = arguments.get("profile_type");
+    let stored = StoredTypes::of(sets);
+    let all = stored.all();
+    let chosen = TypeWanted::parse(asked).and_then(|wanted| wanted.choose(&stored));
+    let first = all.iter().find(|one| asked.is_none_or(|word| one.sample_type == word));
+    let first = first.map(|first| ChosenType { profile_type: first.clone(), left_out: Vec::new() });
+    chosen.ok().filter(|chosen| all.contains(&chosen.profile_type)).or(first).ok_or_else(|| {
         let known = names::list(values(sets, PROFILE_TYPE), MAX_LISTED_TYPES);
         Fault::invalid(format!("no profile has the type {}: use {known}", names::quoted(asked.unwrap_or_default())))
     })

@@ -6,6 +6,7 @@ use flamestore_analysis::search::Search;
 use flamestore_analysis::select::CheckedSelect;
 use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
 use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::short_types::ChosenType;
 use flamestore_model::{Fault, LabelSet};
 
 use crate::arguments::Arguments;
@@ -34,9 +35,10 @@ impl Toolbox {
         let (selector, period) = (scope::selector(arguments)?, self.period(arguments, HOUR_MS)?);
         let version_labels = self.version_labels();
         let sets = self.stored(&selector, period, [&version_labels[..], &[SERVICE_NAME.to_owned()]].concat()).await?;
-        let wanted = CheckedSelect::new(scope::profile_type(arguments, &sets)?, selector);
+        let ChosenType { profile_type, left_out } = scope::choose_type(arguments, &sets)?;
+        let wanted = CheckedSelect::new(profile_type, selector);
         let kept = period.fixed_in(arguments.only(&["labels", "profile_type"]));
-        let scope = Scope { wanted, period, id: None, arguments: kept };
+        let scope = Scope { wanted, left_out, period, id: None, arguments: kept };
         let options = QuantityOptions { group_by: vec![SERVICE_NAME.to_owned()], ..QuantityOptions::default() };
         let quantities = self.quantities(&scope, options).await?;
 

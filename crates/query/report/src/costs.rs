@@ -2,6 +2,7 @@
 
 use flamestore_model::frame::CodeKind;
 use flamestore_model::measure::{Measure, number};
+use flamestore_model::short_types::UncountedServices;
 use serde::{Deserialize, Serialize};
 
 use crate::regressions::BYTES;
@@ -39,13 +40,6 @@ pub struct Price {
     pub currency: String,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct UncountedServices {
-    pub profile_type: String,
-    pub services: Vec<String>,
-}
-
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct CostRow {
     /// Empty for frames without a known library, and for series without the label.
@@ -81,14 +75,6 @@ impl CostReport {
     pub fn change(&self, row: &CostRow) -> String {
         let change = row.earlier.map(|earlier| row.cost.total - earlier.total);
         change.map_or("-".to_owned(), |it| format!("{}{}", if it < 0.0 { '-' } else { '+' }, self.show(it.abs())))
-    }
-}
-
-impl UncountedServices {
-    pub fn sentence(&self) -> String {
-        let more = self.services.len().checked_sub(4).map_or(String::new(), |more| format!(" and {} more", more + 1));
-        let services = self.services[..self.services.len().min(3)].join(", ");
-        format!("Left out, because it cannot be added: {} of {services}{more}.", self.profile_type)
     }
 }
 

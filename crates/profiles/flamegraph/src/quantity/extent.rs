@@ -58,6 +58,26 @@ pub(super) fn unite(extents: &mut Vec<Extent>) {
     });
 }
 
+/// The time in which a selection has data.
+#[derive(Debug, Clone, Default)]
+pub struct CoveredTime(Vec<Extent>);
+
+impl CoveredTime {
+    pub(super) fn of(mut extents: Vec<Extent>) -> Self {
+        unite(&mut extents);
+        CoveredTime(extents)
+    }
+
+    pub fn add(&mut self, other: &CoveredTime) {
+        self.0.extend(&other.0);
+        unite(&mut self.0);
+    }
+
+    pub fn seconds(&self) -> f64 {
+        self.0.iter().map(|extent| extent.seconds()).sum()
+    }
+}
+
 /// A range in steps of equal length. The last step ends with the range.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(super) struct Steps {

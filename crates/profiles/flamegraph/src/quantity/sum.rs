@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use flamestore_model::{Annotation, Fault, SeriesPoints, TimeRange};
 use serde::{Deserialize, Serialize};
 
-use super::extent::{Extent, MILLISECOND, SECOND, Steps};
+use super::extent::{CoveredTime, Extent, MILLISECOND, SECOND, Steps};
 use super::instances::{Part, Service, by_service};
 use super::readings::{self, Reading, Tick};
 use super::totals::{Presence, Totals};
@@ -263,6 +263,16 @@ impl QuantitySum {
     /// [`QuantitySum::with_weights`].
     pub fn tree_plan(&self) -> TreePlan {
         self.weights.as_ref().map(Weights::plan).unwrap_or_default()
+    }
+
+    /// Returns the time with data for each value of a label of [`QuantityOptions::group_by`].
+    pub fn covered_by(&self, label: &str) -> BTreeMap<String, CoveredTime> {
+        let mut extents = BTreeMap::<&str, Vec<Extent>>::new();
+        for (labels, number) in &self.numbers {
+            let value = labels.iter().find(|(name, _)| name == label).map_or("", |(_, value)| value);
+            extents.entry(value).or_default().extend(self.groups[*number].covered());
+        }
+        extents.into_iter().map(|(value, extents)| (value.to_owned(), CoveredTime::of(extents))).collect()
     }
 
     pub fn finish(self) -> Quantities {

@@ -65,6 +65,10 @@ impl Totals {
         self.cells.iter().any(|cell| cell.profiled > 0.0)
     }
 
+    pub(super) fn covered(&self) -> &[Extent] {
+        &self.covered
+    }
+
     pub(super) fn amount(&self) -> f64 {
         self.cells.iter().map(|cell| cell.amount).sum()
     }

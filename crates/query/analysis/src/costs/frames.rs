@@ -7,12 +7,12 @@ use flamestore_contract::{FoundSummary, Query};
 use flamestore_flamegraph::ProfileMerge;
 use flamestore_flamegraph::summary::{CodeTable, Section};
 use flamestore_model::frame::function_of;
-use flamestore_model::{Fault, Select, TimeRange};
+use flamestore_model::{Fault, TimeRange};
 use flamestore_tasks::blocking;
 use foldhash::HashMap;
 use futures::StreamExt;
 
-use super::Part;
+use super::parts::{Part, Parts};
 use super::table::Table;
 use crate::session::{Session, with_visible_series};
 use crate::summaries::plan::{Content, Needs, Piece, Plan, Skipped};
@@ -20,14 +20,6 @@ use crate::summaries::plan::{Content, Needs, Piece, Plan, Skipped};
 /// The rows of a table are fetched in parts of about this size, and this many parts concurrently.
 const ROWS_PER_READ: u64 = 128 << 10;
 const PARALLEL_READS: usize = 16;
-
-/// The parts of one profile type.
-pub(super) struct Parts {
-    pub(super) select: Select,
-    pub(super) parts: Vec<Part>,
-    /// The seconds that have data.
-    pub(super) seconds: f64,
-}
 
 /// A section of a summary, and the part to which it belongs.
 #[derive(Clone)]

@@ -1,7 +1,5 @@
 //! Rounds the range of many services to hours with summaries. Its ends would need the samples of each service.
 
-use std::collections::BTreeSet;
-
 use flamestore_model::{Fault, TimeRange};
 
 use super::CostsRequest;
@@ -35,8 +33,7 @@ impl Session {
         // If a fleet has just started or stopped, one of the ranges does not stand for the other.
         for [from_ms, until_ms] in [[request.from_ms, request.until_ms], rounded] {
             let range = self.limits.moved_back(TimeRange::from_millis(from_ms, until_ms), request.offset_ms);
-            let (_, types) = self.types_to_add(request, range.map(without_end), None).await?;
-            if types.values().map(BTreeSet::len).sum::<usize>() <= MAX_EXACT_SERVICES {
+            if self.candidates(request, range, None).await?.services() <= MAX_EXACT_SERVICES {
                 return Ok(None);
             }
         }

@@ -1,68 +1,120 @@
-//! Chooses the profile type of each service, so that their costs have one unit and none counts twice.
+//! Chooses the profile types of each service, so that their costs have one unit and no work counts twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use flamestore_model::labels::names;
+use flamestore_flamegraph::quantity::CoveredTime;
 use flamestore_model::measure::Gauge;
-use flamestore_model::{Fault, LabelQuery, LabelsWanted, ProfileType, Select, TimeRange, TypeWanted};
-use flamestore_report::costs::{CostReport, UncountedServices};
+use flamestore_model::short_types::{StoredTypes, UncountedServices};
+use flamestore_model::{Fault, ProfileType, TypeWanted};
 use flamestore_report::regressions::CORES;
 use flamestore_report::wording::cost_unit;
 
-use super::CostsRequest;
-use crate::regressions::{cpu_rank, types_by_service};
-use crate::session::Session;
+/// The share of a service's time in which two of its profilers may both count. They overlap during a rollout.
+const MAX_OVERLAP: f64 = 0.01;
 
-type ServicesByType = BTreeMap<ProfileType, BTreeSet<String>>;
+/// The types of a selection that measure what is wanted.
+pub(super) struct Candidates {
+    pub(super) unit: String,
+    /// For each service, the types of each of its profilers, the best first.
+    profilers: BTreeMap<String, Vec<Vec<ProfileType>>>,
+    /// The services whose types have another unit.
+    in_other_unit: Vec<(ProfileType, String)>,
+}
 
-impl Session {
-    /// Returns a report with the unit and the types, and the services to read in each type. `unit` is given for a second range.
-    pub(super) async fn types_to_add(
-        &self,
-        request: &CostsRequest,
-        range: Option<TimeRange>,
-        unit: Option<&str>,
-    ) -> Result<(CostReport, ServicesByType), Fault> {
-        let select =
-            Select { selector: request.selector.clone(), ..Select::everything(range.unwrap_or(TimeRange::EMPTY)) };
-        let wanted = LabelsWanted::Of([names::SERVICE_NAME, names::PROFILE_TYPE].map(str::to_owned).into());
-        let series = self.labels(LabelQuery { select, wanted }).await?;
-        let (stored, wanted) = (types_by_service(&series), &request.profile_type);
-        let is_cpu = *wanted == TypeWanted::Unsaid || *wanted == TypeWanted::Short("cpu".to_owned());
-        let unit_of = |profile_type: &ProfileType| cost_unit(Gauge::of_type(profile_type)).1;
-        let usual = wanted.among(&Vec::from_iter(BTreeSet::from_iter(stored.values().flatten().cloned())))?;
-        let unit = unit.unwrap_or(if is_cpu { CORES } else { unit_of(&usual) });
+/// The profiles that count.
+#[derive(Debug, Default)]
+pub(super) struct Counted {
+    pub(super) services_by_type: BTreeMap<ProfileType, BTreeSet<String>>,
+    /// The time in which any of them has data.
+    pub(super) time: CoveredTime,
+    pub(super) left_out: Vec<UncountedServices>,
+}
 
-        let (mut added, mut left_out) = (ServicesByType::new(), ServicesByType::new());
-        for (service, types) in stored {
-            let mut candidates = Vec::from_iter(types);
-            if is_cpu {
-                candidates.retain(|one| cpu_rank(one).is_some());
-                candidates.sort_by_key(cpu_rank);
-            } else {
-                let meant = wanted.among(&candidates)?;
-                candidates.retain(|one| (&one.name, &one.sample_type) == (&meant.name, &meant.sample_type));
-                candidates.retain(|one| !matches!(wanted, TypeWanted::Exact(id) if id != one));
-            }
-            // Beside a time, the count of its samples and the wall time say nothing more.
-            if candidates.iter().any(|one| unit_of(one) == unit) {
-                candidates.retain(|one| unit_of(one) == unit);
-            } else {
-                candidates.truncate(1);
-            }
-            for (place, one) in candidates.into_iter().enumerate() {
-                let list = if place == 0 && unit_of(&one) == unit { &mut added } else { &mut left_out };
-                list.entry(one).or_default().insert(service.to_owned());
+/// One profiler of a service.
+struct Profiler<'a> {
+    parts: &'a [ProfileType],
+    time: CoveredTime,
+}
+
+fn unit_of(profile_type: &ProfileType) -> &'static str {
+    cost_unit(Gauge::of_type(profile_type)).1
+}
+
+impl Candidates {
+    /// `unit` is given for a second range.
+    pub(super) fn new(wanted: &TypeWanted, stored: &StoredTypes, unit: Option<&str>) -> Result<Self, Fault> {
+        let best = wanted.among(&stored.all())?;
+        let unit = unit.unwrap_or(if wanted.is_cpu() { CORES } else { unit_of(&best) });
+        let mut candidates =
+            Candidates { unit: unit.to_owned(), profilers: BTreeMap::new(), in_other_unit: Vec::new() };
+        for (service, types) in stored.by_service() {
+            let profilers = wanted.by_profiler(types);
+            match profilers.iter().flatten().next() {
+                Some(first) if unit_of(first) == unit => {
+                    candidates.profilers.insert(service.to_owned(), profilers);
+                }
+                Some(first) => candidates.in_other_unit.push((first.clone(), service.to_owned())),
+                None => {}
             }
         }
-        let left_out = left_out.into_iter().map(|(profile_type, services)| UncountedServices {
-            profile_type: profile_type.to_string(),
-            services: Vec::from_iter(services),
-        });
-        let profile_types = added.keys().map(ToString::to_string).collect();
-        Ok((
-            CostReport { unit: unit.to_owned(), profile_types, left_out: left_out.collect(), ..CostReport::default() },
-            added,
-        ))
+        Ok(candidates)
     }
+
+    /// The number of services that have a cost.
+    pub(super) fn services(&self) -> usize {
+        self.profilers.len()
+    }
+
+    pub(super) fn types(&self) -> BTreeSet<&ProfileType> {
+        self.profilers.values().flatten().flatten().collect()
+    }
+
+    /// Counts the first profiler of each service, and each further one that ran at other times. `times` has the time
+    /// with data of each type and service.
+    pub(super) fn counted(&self, times: &BTreeMap<&ProfileType, &BTreeMap<String, CoveredTime>>) -> Counted {
+        let mut counted = Counted::default();
+        let mut left_out: Vec<_> = self.in_other_unit.iter().map(|(one, service)| (one.clone(), &**service)).collect();
+        for (service, profilers) in &self.profilers {
+            let mut taken = CoveredTime::default();
+            for Profiler { parts, time } in in_order(profilers, |part| times.get(part)?.get(service)) {
+                if runs_beside(&time, &taken) {
+                    left_out.extend(parts.iter().map(|part| (part.clone(), &**service)));
+                    continue;
+                }
+                taken.add(&time);
+                for part in parts {
+                    counted.services_by_type.entry(part.clone()).or_default().insert(service.clone());
+                }
+            }
+            counted.time.add(&taken);
+        }
+        Counted { left_out: UncountedServices::by_type(left_out), ..counted }
+    }
+}
+
+/// Returns the profilers that have data, the best first. One that ran for less than half as long as another comes
+/// last, so that a short recording does not displace continuous data.
+fn in_order<'a, 't>(
+    profilers: &'a [Vec<ProfileType>],
+    time_of: impl Fn(&ProfileType) -> Option<&'t CoveredTime>,
+) -> Vec<Profiler<'a>> {
+    let mut found = Vec::new();
+    for parts in profilers {
+        let mut time = CoveredTime::default();
+        parts.iter().filter_map(&time_of).for_each(|of_part| time.add(of_part));
+        if time.seconds() > 0.0 {
+            found.push(Profiler { parts, time });
+        }
+    }
+    let longest = found.iter().map(|profiler| profiler.time.seconds()).fold(0.0, f64::max);
+    found.sort_by_key(|profiler| profiler.time.seconds() < longest / 2.0);
+    found
+}
+
+/// Whether a profiler would count work again that the time `taken` has.
+fn runs_beside(own: &CoveredTime, taken: &CoveredTime) -> bool {
+    let mut both = taken.clone();
+    both.add(own);
+    let overlap = own.seconds() + taken.seconds() - both.seconds();
+    overlap > MAX_OVERLAP * both.seconds() || overlap > own.seconds() / 2.0
 }

@@ -11,13 +11,14 @@ use flamestore_flamegraph::Tree;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
 use flamestore_model::frame::{CodeKind, OwnCode, function_of};
 use flamestore_model::labels::names;
+use flamestore_model::short_types::StoredTypes;
 use flamestore_model::{
     Fault, Kind, LabelQuery, LabelSet, LabelsWanted, Matcher, Select, Selector, SeriesPoints, TimeRange, TreeQuery,
     TypeWanted, Unit,
 };
 use flamestore_tasks::blocking;
 
-use super::subjects::{is_about_type, types_by_service, value};
+use super::subjects::{is_about_type, value};
 use super::{RegressionRequest, Subject};
 use crate::instances::{instance_label, splits_processes};
 use crate::metadata::BoundsRequest;
@@ -172,9 +173,9 @@ impl StoredHistory<'_> {
     async fn read_allocator(&self, collections: &Detected) -> Result<Option<Allocator>, Fault> {
         let range = self.readable(&collections.regressed).unwrap_or(TimeRange::EMPTY);
         let select = Select { selector: self.selector.clone(), ..Select::everything(range) };
-        let wanted = LabelsWanted::Of([names::SERVICE_NAME, names::PROFILE_TYPE].map(str::to_owned).into());
+        let wanted = LabelsWanted::Of(StoredTypes::labels());
         let series = self.session.labels(LabelQuery { select, wanted }).await?;
-        let stored: Vec<_> = types_by_service(&series).into_values().flatten().collect();
+        let stored = StoredTypes::of(&series).all();
         let profile_type = TypeWanted::Short("alloc_space".to_owned()).among(&stored)?;
         if !stored.contains(&profile_type) {
             return Ok(None);

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_model::labels::names;
 use flamestore_model::measure::{Gauge, Measure};
+use flamestore_model::short_types::{StoredTypes, cpu_rank};
 use flamestore_model::{Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, Select};
 use flamestore_report::regressions::{CheckStatus, ServiceCheck};
 use serde::{Deserialize, Serialize};
@@ -32,9 +33,10 @@ impl Caller {
     pub async fn subjects(&self, request: &RegressionRequest) -> Result<Vec<Subject>, Fault> {
         let series = self.service_series(request, MAX_PROFILE_MS, &[]).await?;
         let names_type = request.selector.matchers.iter().any(is_about_type);
-        let subjects = types_by_service(&series).into_iter().flat_map(|(service, stored)| {
-            let usual = usual_types(&stored);
-            let chosen = if usual.is_empty() && names_type { stored.into_iter().collect() } else { usual };
+        let all = StoredTypes::of(&series);
+        let subjects = all.by_service().flat_map(|(service, stored)| {
+            let usual = usual_types(stored);
+            let chosen = if usual.is_empty() && names_type { stored.iter().cloned().collect() } else { usual };
             chosen.into_iter().map(move |profile_type| Subject { service: service.to_owned(), profile_type })
         });
         Ok(subjects.collect())
@@ -58,9 +60,10 @@ impl Caller {
             let of_service = versions.entry(value(set, names::SERVICE_NAME).unwrap_or_default()).or_default();
             of_service.insert(labels.iter().map(|label| value(set, label)).collect());
         }
-        let changed = types_by_service(&series).into_iter().filter(|(service, _)| versions[service].len() > 1);
-        let subject = |(service, stored): (&str, BTreeSet<ProfileType>)| {
-            let profile_type = usual_types(&stored).into_iter().chain(stored).next()?;
+        let all = StoredTypes::of(&series);
+        let changed = all.by_service().filter(|(service, _)| versions[service].len() > 1);
+        let subject = |(service, stored): (&str, &BTreeSet<ProfileType>)| {
+            let profile_type = usual_types(stored).into_iter().chain(stored.iter().cloned()).next()?;
             Some(Subject { service: service.to_owned(), profile_type })
         };
         Ok(changed.filter_map(subject).collect())
@@ -91,28 +94,6 @@ pub(super) fn is_about_type(matcher: &Matcher) -> bool {
 
 pub(super) fn value<'a>(set: &'a LabelSet, name: &str) -> Option<&'a str> {
     set.iter().find(|label| &*label.name == name).map(|label| &*label.value)
-}
-
-pub(crate) fn types_by_service(series: &[LabelSet]) -> BTreeMap<&str, BTreeSet<ProfileType>> {
-    let mut found: BTreeMap<&str, BTreeSet<ProfileType>> = BTreeMap::new();
-    for set in series {
-        let profile_type = value(set, names::PROFILE_TYPE).and_then(|id| ProfileType::parse(id).ok());
-        if let (Some(service), Some(profile_type)) = (value(set, names::SERVICE_NAME), profile_type) {
-            found.entry(service).or_default().insert(profile_type);
-        }
-    }
-    found
-}
-
-/// Returns how well a type stands for the CPU time of a service. 0 is best.
-pub(crate) fn cpu_rank(one: &ProfileType) -> Option<u8> {
-    match (Gauge::of_type(one), one.name.as_str(), one.sample_type.as_str()) {
-        (Gauge::Cores(_), "process_cpu", "cpu") => Some(0),
-        (Gauge::Cores(_), ..) => Some(1),
-        (Gauge::Rate(Measure::Count), "process_cpu", "samples") if one.period_type != "wall" => Some(2),
-        (Gauge::Rate(Measure::Time(_)), _, "wall") => Some(3),
-        _ => None,
-    }
 }
 
 /// Returns at most one type for CPU and one for memory in use. Further ones would repeat their findings.

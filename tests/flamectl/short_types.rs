@@ -1,0 +1,161 @@
+//! Tests that the API, costs, MCP and flamectl give a word such as `cpu` the same meaning, and name what they lack.
+
+use std::ops::Range;
+
+use flamestore_pprof::encode::PprofWriter;
+use flamestore_tests::base64;
+use serde_json::{Value, json};
+
+use crate::api::mcp::{call, has};
+use crate::flamectl::fleet::{Fleet, words};
+
+const GO_CPU: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
+const NODE_CPU: &str = "wall:cpu:nanoseconds:wall:nanoseconds";
+const IN_TLAB: &str = "memory:alloc_in_new_tlab_bytes:bytes:space:bytes";
+const OUTSIDE_TLAB: &str = "memory:alloc_outside_tlab_bytes:bytes:space:bytes";
+const CORE: i64 = 1_000_000_000;
+
+/// Pushes a profile for each minute, in which one function has a constant rate.
+fn push(fleet: &Fleet, service: &str, profile_type: &str, minutes: Range<i64>, function: &str, per_second: i64) {
+    let id: Vec<&str> = profile_type.split(':').collect();
+    let profile = |minute: i64| {
+        let mut writer = PprofWriter::new();
+        writer.sample_type(id[1], id[2]);
+        writer.period(id[3], id[4], 1);
+        writer.time_nanos(fleet.time(minute) * 1_000_000_000);
+        writer.duration_nanos(60_000_000_000);
+        let name = writer.string(function);
+        let function = writer.function(name, name, 0, 1);
+        let location = writer.location(0, 0, &[(function, 1)], false);
+        writer.sample(&[location], &[60 * per_second], &[]);
+        json!({ "rawProfile": base64(&writer.finish()) })
+    };
+    let labels = json!([{ "name": "__name__", "value": id[0] }, { "name": "service_name", "value": service }]);
+    let body = json!({ "series": [{ "labels": labels, "samples": Vec::from_iter(minutes.map(profile)) }] });
+    let path = "/push.v1.PusherService/Push";
+    let (status, text) =
+        fleet.server.client().post(path, "application/json", &[], body.to_string().as_bytes()).unwrap();
+    assert_eq!(status, 200, "{text}");
+}
+
+fn get(fleet: &Fleet, path: &str, query: &str, minutes: Range<i64>) -> Value {
+    let query: String = form_urlencoded::byte_serialize(query.as_bytes()).collect();
+    let url = format!("{path}query={query}&from={}&until={}", fleet.time(minutes.start), fleet.time(minutes.end));
+    let (status, text) = fleet.server.client().try_get(&url).unwrap();
+    assert_eq!(status, 200, "{text}");
+    serde_json::from_str(&text).unwrap()
+}
+
+/// Returns the cost of each function in hundredths, and the types that are left out.
+fn costs(fleet: &Fleet, query: &str, minutes: Range<i64>) -> (Value, Value) {
+    let report = get(fleet, "/api/v1/costs?by=function&", query, minutes);
+    let row = |row: &Value| json!([row["name"], (row["total"].as_f64().unwrap() * 100.0).round() as i64]);
+    (report["rows"].as_array().unwrap().iter().map(row).collect(), report["leftOut"].clone())
+}
+
+fn left_out(profile_type: &str, service: &str) -> Value {
+    json!([{ "profileType": profile_type, "services": [service] }])
+}
+
+#[test]
+fn costs_add_the_parts_of_one_profiler_but_not_a_second_profiler() {
+    let fleet = Fleet::start();
+    push(&fleet, "jvm", IN_TLAB, 0..10, "small", 80);
+    push(&fleet, "jvm", OUTSIDE_TLAB, 2..10, "large", 1000);
+    let expected = json!([["large", 80_000], ["small", 8000]]);
+    assert_eq!(costs(&fleet, "alloc_space{}", 0..10), (expected.clone(), json!([])));
+
+    let sampled = "memory:alloc_sample_bytes:bytes:space:bytes";
+    push(&fleet, "jvm", sampled, 0..10, "both", 880);
+    assert_eq!(costs(&fleet, "alloc_space{}", 0..10), (expected, left_out(sampled, "jvm")));
+}
+
+#[test]
+fn costs_follow_a_change_of_the_profiler() {
+    let fleet = Fleet::start();
+    push(&fleet, "moved", GO_CPU, 0..10, "work", 4 * CORE);
+    push(&fleet, "moved", NODE_CPU, 10..50, "work", 4 * CORE);
+    assert_eq!(costs(&fleet, "moved", 0..50), (json!([["work", 400]]), json!([])));
+    push(&fleet, "moved", GO_CPU, 50..60, "work", 4 * CORE);
+    assert_eq!(costs(&fleet, "moved", 0..60), (json!([["work", 400]]), json!([])));
+
+    // Both run for one of 110 minutes: 111 minutes of 4 cores.
+    push(&fleet, "rollout", GO_CPU, 0..11, "work", 4 * CORE);
+    push(&fleet, "rollout", NODE_CPU, 10..110, "work", 4 * CORE);
+    assert_eq!(costs(&fleet, "rollout", 0..110), (json!([["work", 404]]), json!([])));
+}
+
+#[test]
+fn of_two_profilers_that_run_together_one_counts_and_the_other_is_named() {
+    let fleet = Fleet::start();
+    push(&fleet, "both", GO_CPU, 0..20, "preferred", 4 * CORE);
+    push(&fleet, "both", NODE_CPU, 0..30, "other", 4 * CORE);
+    assert_eq!(costs(&fleet, "both", 0..30), (json!([["preferred", 400]]), left_out(NODE_CPU, "both")));
+
+    push(&fleet, "recorded", GO_CPU, 7..8, "short", 4 * CORE);
+    push(&fleet, "recorded", NODE_CPU, 0..110, "continuous", 4 * CORE);
+    for minutes in [0..15, 0..110] {
+        assert_eq!(costs(&fleet, "recorded", minutes), (json!([["continuous", 400]]), left_out(GO_CPU, "recorded")));
+    }
+}
+
+#[test]
+fn jobs_of_two_runtimes_that_take_turns_never_cost_more_than_one_of_them() {
+    let fleet = Fleet::start();
+    for first in [0, 50] {
+        push(&fleet, "export", GO_CPU, first..first + 10, "export", CORE);
+        push(&fleet, "render", NODE_CPU, first + 25..first + 35, "render", CORE);
+    }
+    assert_eq!(costs(&fleet, "cpu{}", 0..100), (json!([["export", 50], ["render", 50]]), json!([])));
+}
+
+#[test]
+fn an_answer_with_one_type_names_the_others() {
+    let fleet = Fleet::start();
+    push(&fleet, "shop", GO_CPU, 0..10, "sell", CORE);
+    push(&fleet, "web", NODE_CPU, 0..10, "serve", 3 * CORE);
+    let note = format!("Not included, because it is another profile type: {NODE_CPU} of web.");
+
+    let graph = get(&fleet, "/api/v1/query?", "cpu{}", 0..10);
+    assert_eq!(graph["flamebearer"]["numTicks"], 600 * CORE);
+    assert_eq!(graph["leftOut"], left_out(NODE_CPU, "web"));
+    assert_eq!(get(&fleet, "/api/v1/query?", "cpu{} vs shop", 0..10)["leftOut"], left_out(NODE_CPU, "web"));
+    assert_eq!(get(&fleet, "/api/v1/query/parse?", "cpu{}", 0..10)["sides"][0]["leftOut"], left_out(NODE_CPU, "web"));
+    assert_eq!(get(&fleet, "/api/v1/query?", "web", 0..10)["leftOut"], Value::Null);
+
+    let ran = fleet.run(0..10, &["query", r#"{service_name=~".+"}"#]);
+    assert!(words(&ran).contains("sell") && ran.err.contains(&note), "{ran:?}");
+
+    let range = json!({ "from": fleet.time(0).to_string(), "until": fleet.time(10).to_string() });
+    for tool in ["top_functions", "services"] {
+        has(&call(&fleet.server.client(), tool, range.clone()), &["1.00 cores", &note]);
+    }
+}
+
+#[test]
+fn every_client_finds_the_types_of_other_runtimes() {
+    let fleet = Fleet::start();
+    for (service, profile_type, word) in [
+        ("dotnet", "memory:alloc_size:bytes:space:bytes", "alloc_space"),
+        ("locks", "lock:lock_time:nanoseconds:cpu:nanoseconds", "lock_duration"),
+        ("recorded", "memory:alloc_sample_bytes:bytes:space:bytes", "memory"),
+        ("otlp", "itimer:itimer:ns:itimer:ns", "cpu"),
+    ] {
+        push(&fleet, service, profile_type, 0..1, "work", 1000);
+        let query = format!("{word}{{service={service:?}}}");
+        assert_eq!(get(&fleet, "/api/v1/query?", &query, 0..1)["flamebearer"]["numTicks"], 60_000, "{query}");
+        assert_eq!(get(&fleet, "/api/v1/costs?", &query, 0..1)["profileTypes"], json!([profile_type]));
+        let ran = fleet.run(0..1, &["query", service, "--type", word, "-o", "collapsed"]);
+        assert_eq!(words(&ran), "work 60000\n", "{ran:?}");
+    }
+}
+
+#[test]
+fn a_service_with_only_wall_time_needs_no_type() {
+    let fleet = Fleet::start();
+    push(&fleet, "web", "wall:wall:nanoseconds:wall:nanoseconds", 0..1, "serve", CORE);
+    push(&fleet, "web", "memory:inuse_space:bytes:inuse_space:bytes", 0..1, "cache", 1);
+    assert_eq!(get(&fleet, "/api/v1/query?", "web", 0..1)["metadata"]["name"], "wall");
+    let ran = fleet.run(0..1, &["query", "web", "-o", "collapsed"]);
+    assert_eq!(words(&ran), format!("serve {}\n", 60 * CORE), "{ran:?}");
+}
