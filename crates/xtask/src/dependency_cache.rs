@@ -32,15 +32,22 @@ pub(crate) fn save(cache: &Path) -> Result<(), Failure> {
     Ok(fs::write(cache.join(STAMP), settings)?)
 }
 
-/// Adds the cached dependencies to `target/debug`. A cache of other settings is not used, so that it never grows.
+/// Copies the cached dependencies to a new `target/debug`, if they are of the same settings.
 pub(crate) fn restore(cache: &Path) -> Result<(), Failure> {
+    let target = target_dir().join("debug");
+    // Compiled crates work only with the very files of the dependencies that they were compiled with.
+    let units = names(&target.join(".fingerprint"))?;
+    if units.iter().any(|unit| is_own_package(unit) && !unit.starts_with(env!("CARGO_PKG_NAME"))) {
+        eprintln!("xtask: {} is in use, so the cache is not needed", target.display());
+        return Ok(());
+    }
     let cache = std::path::absolute(cache)?.join(FOLDER);
     let settings = settings_hash()?;
     if !fs::read_to_string(cache.join(STAMP)).is_ok_and(|known| known == settings) {
         eprintln!("xtask: {} has no dependencies for this compiler and this Cargo.lock", cache.display());
         return Ok(());
     }
-    copy(&cache, &target_dir().join("debug"))
+    copy(&cache, &target)
 }
 
 fn settings_hash() -> Result<String, Failure> {

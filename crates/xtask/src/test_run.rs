@@ -3,7 +3,7 @@
 //! | attribute | the test runs |
 //! |---|---|
 //! | none | always; it needs only Rust, a C compiler, make and binutils |
-//! | `#[ignore = "needs …"]` | with `--all` |
+//! | `#[ignore = "needs …"]` | with `--all`; it needs other tools, or more time than a quick test |
 //! | `#[ignore = "long: …"]` | with `--long` |
 //! | `#[ignore = "…"]` | if its full name is given |
 //!

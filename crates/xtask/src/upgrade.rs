@@ -36,10 +36,10 @@ fn build(commit: &str) -> Result<PathBuf, Failure> {
     finish(command("git").args(["archive", commit, "--output"]).arg(&archive))?;
     finish(command("tar").arg("-xf").arg(&archive).current_dir(&source))?;
     // Cargo gives the packages of both revisions the same file names, so they cannot share a target directory.
+    // It uses the copies only if the revision has the same features and profile, which those up to 0.3.0 have not.
     dependency_cache::copy(&target_dir().join("debug"), &target.join("debug"))?;
     let mut cargo = cargo_command();
-    // Up to 0.3.0, only these arguments select about the features with which the copies were compiled.
-    cargo.args(["build", "--locked", "--workspace", "--bin", "flamestore", "--examples"]);
+    cargo.args(["build", "--locked", "--package", "flamestore"]);
     cargo.env("CARGO_TARGET_DIR", &target).env("CARGO_BUILD_BUILD_DIR", &target);
     finish(cargo.env("FLAMESTORE_REVISION", commit).current_dir(&source))?;
     fs::rename(target.join("debug/flamestore"), &program)?;

@@ -55,19 +55,18 @@ pub(crate) struct Suite {
 
 /// Builds and lists the tests of one crate, or of the workspace.
 pub(crate) fn build(only_crate: Option<&str>) -> Result<Suite, Failure> {
-    let mut cargo = cargo_command();
-    cargo.args(["build", "--message-format=json-render-diagnostics"]).stderr(Stdio::inherit());
-    match only_crate.map(package_name).as_deref() {
-        None => cargo.args(["--workspace", "--bins", "--tests"]),
-        // Nearly all of these tests start the server. A test that needs another program builds it.
-        Some(PROGRAM_TESTS) => {
-            cargo.args(["--package", PROGRAM_TESTS, "--test", "all", "--package", "flamestore", "--bin", "flamestore"])
-        }
-        Some(package) => cargo.args(["--package", package, "--tests"]),
+    let package = only_crate.map(package_name);
+    let mut messages = match &package {
+        None => cargo_build(&["--workspace", "--bins", "--tests"])?,
+        Some(package) => cargo_build(&["--package", package, "--tests"])?,
     };
+    // Nearly all of these tests start the server. A test that needs another program builds it.
+    if package.as_deref() == Some(PROGRAM_TESTS) {
+        messages += &cargo_build(&["--package", "flamestore"])?;
+    }
     let mut test_programs = Vec::new();
     let mut programs = Vec::new();
-    for line in stdout(&mut cargo)?.lines() {
+    for line in messages.lines() {
         let message: Value = serde_json::from_str(line).unwrap_or_default();
         let Some(program) = executable(&message) else { continue };
         if message["profile"]["test"] == true {
@@ -82,6 +81,12 @@ pub(crate) fn build(only_crate: Option<&str>) -> Result<Suite, Failure> {
         tests.extend(tests_of(&program)?);
     }
     Ok(Suite { tests, programs })
+}
+
+/// Returns the JSON messages of Cargo.
+fn cargo_build(args: &[&str]) -> Result<String, Failure> {
+    let mut cargo = cargo_command();
+    stdout(cargo.args(["build", "--message-format=json-render-diagnostics"]).args(args).stderr(Stdio::inherit()))
 }
 
 /// Accepts the name of a crate with or without the prefix of its package.
