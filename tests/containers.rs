@@ -12,7 +12,7 @@ const LIMIT: Duration = Duration::from_secs(1200);
 
 /// The checks share one test, because the images of unoptimised programs take gigabytes. Several at once can fill a disk.
 #[test]
-#[ignore = "needs root, Podman, Prometheus, Helm and Python"]
+#[ignore = "long: builds images; needs root, Podman, Prometheus, Helm and Python"]
 fn the_image_the_compose_files_and_the_chart_store_and_return_profiles() {
     let programs = ["podman", "podman-compose", "buildah", "versitygw", "prometheus", "helm", "jq", "curl"];
     if !programs.iter().all(|program| tools::have(program, program, &["--help"]))

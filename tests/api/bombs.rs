@@ -44,7 +44,7 @@ fn bombs() -> [Bomb; 6] {
 }
 
 #[test]
-#[ignore = "needs a long run"]
+#[ignore = "needs more time than a quick test"]
 fn decompression_bombs_use_limited_memory_and_other_pushes_succeed() {
     let flags = [
         "-ingester.max-head-bytes=67108864",

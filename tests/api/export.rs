@@ -72,7 +72,7 @@ fn by_stack(profile: &Profile) -> BTreeMap<Vec<String>, i64> {
 }
 
 #[test]
-#[ignore = "needs a long run"]
+#[ignore = "needs more time than a quick test"]
 fn a_large_export_is_streamed() {
     let fast = ["-distributor.ingestion-rate-limit-mb=1000", "-distributor.ingestion-burst-size-mb=1000"];
     let server = Server::start(&fast);

@@ -30,7 +30,7 @@ pub(super) fn workload(url: &str) -> Option<Command> {
 }
 
 #[test]
-#[ignore = "needs minutes to build the SDK"]
+#[ignore = "needs a build of the SDK"]
 fn the_rust_sdk_sends_cpu_and_tags() {
     let server = Server::start(&[]);
     let Some(mut command) = workload(server.client().url()) else { return };

@@ -17,7 +17,7 @@ const MAX_KILLS: usize = 500;
 const LOAD_MS: std::ops::Range<u64> = 20..400;
 
 #[test]
-#[ignore = "needs a long run"]
+#[ignore = "needs more time than a quick test"]
 fn acknowledged_profiles_count_once_after_every_kill() {
     let seed = SystemClock::default().now_nanos() as u64;
     println!("seed {seed}");

@@ -28,19 +28,19 @@ const HEATMAP_TYPE: &str = "HEATMAP_QUERY_TYPE_INDIVIDUAL";
 const LATEST_KILL_MS: usize = 3000;
 
 #[test]
-#[ignore = "needs a long run"]
+#[ignore = "needs more time than a quick test"]
 fn a_container_of_128_mib_is_never_killed() {
     run_all(128);
 }
 
 #[test]
-#[ignore = "needs a long run"]
+#[ignore = "long: repeats the test of 128 MiB"]
 fn a_container_of_256_mib_is_never_killed() {
     run_all(256);
 }
 
 #[test]
-#[ignore = "needs a long run"]
+#[ignore = "long: repeats the test of 128 MiB"]
 fn a_container_of_512_mib_is_never_killed() {
     run_all(512);
 }

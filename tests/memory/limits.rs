@@ -82,7 +82,7 @@ fn now() -> i64 {
 }
 
 #[test]
-#[ignore = "needs a long run"]
+#[ignore = "needs more time than a quick test"]
 fn pushes_queries_and_a_restart_stay_within_the_limit() {
     for mib in [128, 256, 512] {
         let limit = format!("-memory-limit={}", mib * MIB);
@@ -105,7 +105,7 @@ fn pushes_queries_and_a_restart_stay_within_the_limit() {
 }
 
 #[test]
-#[ignore = "needs a long run"]
+#[ignore = "needs more time than a quick test"]
 fn a_log_larger_than_the_memory_can_be_replayed() {
     // Without flushes, all profiles are only in the log.
     let without_flushes = ["-ingester.max-head-bytes=2000000000", "-self-profiling.disable-push=true"];

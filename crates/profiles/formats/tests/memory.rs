@@ -431,7 +431,7 @@ fn pprofs() -> Vec<(&'static str, Vec<u8>)> {
 }
 
 #[test]
-#[ignore = "needs a long run"]
+#[ignore = "needs more time than a quick test"]
 fn malicious_uploads_need_limited_memory() {
     let mut results = Vec::new();
     let mut check = |format: &str, what: &str, body: Vec<u8>, decode: &dyn Fn(&Bytes)| {

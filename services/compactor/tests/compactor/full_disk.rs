@@ -240,7 +240,7 @@ async fn simulate(seed: u64, seen: &Seen) {
 }
 
 #[test]
-#[ignore = "needs a long run"]
+#[ignore = "long: fills the disk at each step"]
 fn a_full_disk_at_any_step_loses_only_the_oldest_blocks() {
     let seen = Seen::default();
     let one = std::env::var("FLAMESTORE_SIM_SEED").ok().and_then(|s| s.parse::<u64>().ok());

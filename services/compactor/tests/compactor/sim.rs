@@ -240,7 +240,7 @@ fn simulations_are_deterministic() {
 }
 
 #[test]
-#[ignore = "needs a long run"]
+#[ignore = "long: takes minutes"]
 fn answers_are_correct_after_any_order_of_steps_and_faults() {
     let events = Arc::new(EventCounts::default());
     let one = std::env::var("FLAMESTORE_SIM_SEED").ok().and_then(|s| s.parse::<u64>().ok());

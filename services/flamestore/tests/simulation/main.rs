@@ -99,7 +99,7 @@ fn a_wrong_clock_neither_restores_nor_loses_profiles() {
 }
 
 #[test]
-#[ignore = "needs minutes"]
+#[ignore = "long: takes minutes"]
 fn many_seeds_keep_the_promises() {
     let text = std::env::var("FLAMESTORE_SEEDS").unwrap_or_else(|_| "3..103".into());
     let number = |text: &str| text.parse::<u64>().expect("FLAMESTORE_SEEDS is a number or a range such as 0..100");
