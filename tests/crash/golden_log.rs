@@ -2,7 +2,7 @@
 //!
 //! `tests/golden/logs` has a folder for each generation of the log format. It contains the data folder of a server that
 //! was killed before it wrote a block, and the recorded query results. `FLAMESTORE_GENERATION=<name> cargo test -p
-//! flamestore-tests write_a_log -- --ignored` writes a new generation after `cargo xtask test` has built the programs.
+//! flamestore-tests write_a_log -- --ignored` writes a new generation.
 //! `tests/golden/recovery` has the bucket of such a server with a copy of its log, which `write_a_copy` writes.
 //! Existing generations are never changed.
 

@@ -2,8 +2,7 @@
 //!
 //! `tests/golden/buckets` has a folder for each generation of the formats of blocks and indexes. It contains a bucket
 //! and the recorded query results. `FLAMESTORE_GENERATION=<name> cargo test -p flamestore-tests write_a_generation --
-//! --ignored` writes a new generation after `cargo xtask test` has built the programs. Existing generations are never
-//! changed.
+//! --ignored` writes a new generation. Existing generations are never changed.
 
 use std::path::Path;
 
