@@ -42,6 +42,7 @@ enum ProfileKind {
     MonitorEnter,
     ThreadPark,
     Live,
+    LiveBytes,
     Malloc,
     MethodTrace,
     MethodCalls,
@@ -83,6 +84,7 @@ impl ProfileKind {
                 ("block", &[("contentions", "count"), ("delay", "nanoseconds")], ("block", "count"))
             }
             ProfileKind::Live => ("memory", &[("live", "count")], ("objects", "count")),
+            ProfileKind::LiveBytes => ("memory", &[("inuse_space", "bytes")], ("space", "bytes")),
             ProfileKind::MethodTrace => ("method", &[("calls", "count"), ("duration", "nanoseconds")], ("", "")),
             ProfileKind::MethodCalls => ("method", &[("calls", "count")], ("", "")),
             ProfileKind::PerfEvents => ("perf", &[("events", "count")], ("", "")),
@@ -104,8 +106,8 @@ enum Event {
     Amount(ProfileKind, Slot),
     /// Counts one, and its duration in ticks.
     Lasting(ProfileKind),
-    /// Counts one.
-    Single(ProfileKind),
+    /// Counts one, and its size as another profile type.
+    LiveObject,
 }
 
 impl Event {
@@ -122,7 +124,7 @@ impl Event {
             "jdk.JavaMonitorEnter" | "profiler.NativeLock" => Event::Lasting(ProfileKind::MonitorEnter),
             "jdk.MethodTrace" => Event::Lasting(ProfileKind::MethodTrace),
             "jdk.ThreadPark" => Event::Lasting(ProfileKind::ThreadPark),
-            "profiler.LiveObject" => Event::Single(ProfileKind::Live),
+            "profiler.LiveObject" => Event::LiveObject,
             _ => return None,
         })
     }
@@ -243,7 +245,10 @@ impl<'c> Recording<'c> {
                 let time = cache.chunk.nanos(record.number(Slot::Duration));
                 self.count(profile_kind, [1, time], cache, record)?
             }
-            Event::Single(profile_kind) => self.count(profile_kind, [1, 0], cache, record)?,
+            Event::LiveObject => {
+                self.count(ProfileKind::LiveBytes, [record.number(Slot::AllocationSize), 0], cache, record)?;
+                self.count(ProfileKind::Live, [1, 0], cache, record)?
+            }
         };
         notes.samples_dropped += u64::from(!has_stack);
         Ok(())
