@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{SAMPLE, Sender, as_saved, cpu_total, values};
+use super::{CPU, SAMPLE, Sender, as_saved, cpu_total, values};
 
 #[test]
 fn folded_stacks_can_have_any_encoding_and_other_lines() {
@@ -114,6 +114,18 @@ fn speedscope_files_with_several_threads_are_one_profile() {
         sender.push_accepted(&format!("name={how}"), &body);
         assert_eq!(sender.totals(how), cpu_total(50_000_000), "{how}");
     }
+}
+
+#[test]
+fn the_threads_of_a_speedscope_file_are_one_instance() {
+    let sender = Sender::start();
+    let from = sender.now - 100;
+    sender.push_accepted(&format!("name=pool&from={from}&until={}", from + 10), threads(4).as_bytes());
+    let request = json!({"profileTypeID": CPU, "labelSelector": "{}", "groupBy": ["profile_name"],
+        "start": from * 1000, "end": (from + 10) * 1000});
+    let answer = sender.client.call("querier.v1.QuerierService/SelectQuantities", &request);
+    assert_eq!(answer["total"]["summary"]["instances"].as_f64(), Some(1.0), "{answer}");
+    assert_eq!(sender.client.merged(CPU, r#"{profile_name="Thread 2"}"#, from, sender.now).total, 50_000_000);
 }
 
 #[test]

@@ -26,8 +26,8 @@ pub struct Value {
     /// Empty if the file does not contain the type of its values.
     pub name: String,
     pub unit: String,
-    /// Positions of this value: the index of a profile, and one of its columns. There are several positions if each
-    /// thread is a separate profile.
+    /// Positions of this value: the index of a profile, and one of its columns. There are several positions if the
+    /// file has several profiles with this value.
     pub columns: Vec<(usize, usize)>,
 }
 

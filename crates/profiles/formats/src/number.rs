@@ -1,9 +1,11 @@
-//! Numbers in JSON files, which some programs write as strings or with a fraction of zero.
+//! Values in JSON files. Some programs write numbers as strings or with a fraction of zero.
 
+use std::borrow::Cow;
 use std::fmt;
 
 use serde::Deserialize;
 use serde::de::{Deserializer, Error, Unexpected, Visitor};
+use serde_json::value::RawValue;
 
 /// A number. Some versions of dotnet-trace write numbers as strings.
 #[derive(Debug, Clone, Copy, Default)]
@@ -55,3 +57,16 @@ impl<'de> Deserialize<'de> for Number {
         deserializer.deserialize_any(NumberOrText)
     }
 }
+
+/// Reads an optional field that does not affect values, such as the file of a frame. Invalid values count as missing.
+pub(crate) fn or_missing<'de, D, T>(deserializer: D) -> Result<T, D::Error>
+where
+    D: Deserializer<'de>,
+    T: Deserialize<'de> + Default,
+{
+    Ok(serde_json::from_str(<&RawValue>::deserialize(deserializer)?.get()).unwrap_or_default())
+}
+
+/// A text that is borrowed unless it has escapes.
+#[derive(Deserialize, Default)]
+pub(crate) struct Text<'a>(#[serde(borrow)] pub(crate) Cow<'a, str>);

@@ -6,13 +6,15 @@
 
 mod sampling;
 
+use std::borrow::Cow;
+
 use flamestore_model::Fault;
 
 use crate::caps::DecodeLimits;
 use crate::ingest::{Lasted, PERF_EVENT, Upload};
 use crate::ingested::{Ingested, Notes};
 use crate::perf_script::sampling::{Quantity, Sampling};
-use crate::stacks::{NodeId, Stacks};
+use crate::stacks::{NodeId, StackFrame, Stacks};
 use crate::suffix::{self, TreeType};
 
 /// Maximum number of event types of one recording. Usual recordings have a few.
@@ -87,7 +89,7 @@ fn events<W: Fn(Option<i64>) -> i64>(
     values: impl Fn(&str) -> W,
 ) -> Result<Vec<Event<W>>, Fault> {
     let mut events: Vec<Event<W>> = Vec::new();
-    let mut open: Option<Sample> = None;
+    let mut open: Option<Sample<'_>> = None;
     for (number, line) in text.lines().enumerate().filter(|(_, line)| !line.starts_with('#')) {
         if line.trim().is_empty() {
             close(&mut events, open.take());
@@ -99,7 +101,7 @@ fn events<W: Fn(Option<i64>) -> i64>(
         {
             sample.lacks_addresses |= sample.frames.is_empty() && frame(line).is_none();
             match if sample.lacks_addresses { frame_without_address(line) } else { frame(line) } {
-                Some(name) => sample.frames.push(name),
+                Some(frame) => sample.frames.push(frame),
                 None => notes.lines_without_count += u64::from(!is_source_line(line)),
             }
             continue;
@@ -157,12 +159,18 @@ fn ends_in_a_frame(text: &str) -> bool {
     last.starts_with([' ', '\t']) && !has_binary(last) && !is_source_line(last) && has_binary(before)
 }
 
-struct Sample {
+struct Frame<'a> {
+    name: Cow<'a, str>,
+    /// Empty if it is unknown, or if the name has it.
+    binary: &'a str,
+}
+
+struct Sample<'a> {
     event: usize,
     value: i64,
     command: String,
     /// Frames, the leaf first.
-    frames: Vec<String>,
+    frames: Vec<Frame<'a>>,
     /// Whether the frame was on the line of the event, so that no further frames follow.
     is_whole: bool,
     /// Whether `-F` left the addresses out.
@@ -170,12 +178,14 @@ struct Sample {
 }
 
 /// Adds a sample, with its command as the root frame.
-fn close<W>(events: &mut [Event<W>], sample: Option<Sample>) {
+fn close<W>(events: &mut [Event<W>], sample: Option<Sample<'_>>) {
     let Some(sample) = sample else { return };
     let Some(Event { stacks, .. }) = events.get_mut(sample.event) else { return };
     let mut callers: Vec<NodeId> = Vec::with_capacity(sample.frames.len() + 1);
-    for name in std::iter::once(&sample.command).chain(sample.frames.iter().rev()) {
-        let node = stacks.under(&callers, name.as_bytes());
+    let command = Frame { name: sample.command.into(), binary: "" };
+    for Frame { name, binary } in std::iter::once(&command).chain(sample.frames.iter().rev()) {
+        let source = stacks.source("", binary, 0);
+        let node = stacks.under(&callers, StackFrame { name: name.as_bytes(), source });
         callers.push(node);
     }
     if let Some(leaf) = callers.last() {
@@ -263,25 +273,34 @@ fn is_source_line(line: &str) -> bool {
     line.trim().rsplit_once(':').is_some_and(|(_, number)| number.bytes().all(|b| b.is_ascii_digit()))
 }
 
-/// Returns the symbol of a line `address symbol+0xoffset (binary)`, or `binary+0xaddress` if there is no symbol.
-fn frame(line: &str) -> Option<String> {
+/// Reads a line `address symbol+0xoffset (binary)`. A frame without a symbol is named `binary+0xaddress`.
+fn frame(line: &str) -> Option<Frame<'_>> {
     let (address, rest) = line.trim().split_once(char::is_whitespace)?;
     let address = address.trim_start_matches("0x");
     if address.is_empty() || !address.bytes().all(|c| c.is_ascii_hexdigit()) {
         return None;
     }
     let (symbol, binary) = symbol_and_binary(rest);
-    match symbol {
-        "" => Some(format!("{}+0x{address}", if binary.is_empty() { "unknown" } else { binary })),
-        symbol => Some(symbol.to_owned()),
-    }
+    let unnamed = || format!("{}+0x{address}", file_name(binary).unwrap_or("unknown"));
+    Some(named(symbol, binary).unwrap_or_else(|| Frame { name: unnamed().into(), binary: "" }))
 }
 
-/// Returns the symbol of a line `symbol (binary)`, as printed without the address, or the binary if there is no symbol.
-fn frame_without_address(line: &str) -> Option<String> {
+/// Reads a line `symbol (binary)`, as printed without the address. A frame without a symbol is named after its binary.
+fn frame_without_address(line: &str) -> Option<Frame<'_>> {
     let (symbol, binary) = symbol_and_binary(line);
-    let name = [symbol, binary, "[unknown]"].into_iter().find(|name| !name.is_empty());
-    name.filter(|_| !is_source_line(line)).map(str::to_owned)
+    let unnamed = Frame { name: file_name(binary).unwrap_or("[unknown]").into(), binary: "" };
+    (!is_source_line(line)).then(|| named(symbol, binary).unwrap_or(unnamed))
+}
+
+/// Returns `None` if there is no symbol.
+fn named<'a>(symbol: &'a str, binary: &'a str) -> Option<Frame<'a>> {
+    // The symbols of a JIT compiler come from files whose names differ for each process.
+    let is_binary = binary != "[unknown]" && !binary.ends_with(".map") && !binary.contains("/jitted-");
+    (!symbol.is_empty()).then_some(Frame { name: symbol.into(), binary: if is_binary { binary } else { "" } })
+}
+
+fn file_name(path: &str) -> Option<&str> {
+    path.rsplit('/').next().filter(|name| !name.is_empty())
 }
 
 /// Splits `symbol+0xoffset (/path/to/binary)`. Unknown parts are empty.
@@ -293,7 +312,7 @@ fn symbol_and_binary(text: &str) -> (&str, &str) {
     };
     let symbol = without_offset(symbol.trim_end());
     let binary = without_offset(binary.strip_suffix(" (deleted)").unwrap_or(binary));
-    (if symbol == "[unknown]" { "" } else { symbol }, binary.rsplit('/').next().unwrap_or_default())
+    (if symbol == "[unknown]" { "" } else { symbol }, binary)
 }
 
 /// The position of the bracket that the last character closes, if a space precedes it. Names and paths may have brackets
@@ -369,6 +388,17 @@ my server 12688 [003] 6544039.0: cycles:u:
     }
 
     #[test]
+    fn named_frames_keep_their_binaries() {
+        let text = "node 1 1.5: 7 cpu-clock:\n\t1 vfs_read ([kernel.kallsyms])\n\t2 read+0x4 (/lib/libc.so.6)\n\
+                    \t3 Builtin:Call (/tmp/perf-1.map)\n\t4 [unknown] (/bin/node)\n";
+        let ingested = crate::testing::ingest_text("svc", "perf", text).unwrap();
+        assert_eq!(
+            crate::testing::sources(&ingested.profiles[0]),
+            ["node||0|", "node+0x4||0|", "Builtin:Call||0|", "read||0|/lib/libc.so.6", "vfs_read||0|[kernel.kallsyms]"]
+        );
+    }
+
+    #[test]
     fn a_frame_may_be_on_the_line_of_the_event() {
         let text = "          server 12746  1540.466059:   10101010 cpu-clock:ppp:            401136 parse+0x51 (/usr/bin/server)\n\
                     \x20         server 12746  1540.476161:   10101010 cpu-clock:ppp:            402210 render+0x19 (/usr/bin/server)\n";
@@ -404,7 +434,7 @@ my server 12688 [003] 6544039.0: cycles:u:
             ("401136 (/usr/bin/server)", "server+0x401136"),
             ("401136 f", "f"),
         ] {
-            assert_eq!(frame(line).as_deref(), Some(name), "{line}");
+            assert_eq!(frame(line).unwrap().name, name, "{line}");
         }
         let text = "server 12 15.4: cycles: \n\t parse(int, int)\n\t [unknown]\n  main.c:3\n\t main (/bin/server)\n\n";
         assert_eq!(events(text).unwrap(), [expected("cycles", &[("server;main;[unknown];parse(int, int)", 1)])]);

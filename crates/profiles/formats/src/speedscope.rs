@@ -1,8 +1,7 @@
 //! Decodes speedscope files with sampled and evented profiles (<https://www.speedscope.app/file-format-schema.json>).
 //!
 //! The file contains the unit of weights and times: CPU time, wall time or bytes. The unit `none` means sample counts.
-//! Their meaning depends on the sample rate of the request and the type in the application name. Only the names of
-//! frames are kept.
+//! Their meaning depends on the sample rate of the request and the type in the application name.
 
 mod file;
 
@@ -14,15 +13,14 @@ use crate::folded::Fraction;
 use crate::ingest::{Lasted, Upload};
 use crate::ingested::{Ingested, Notes};
 use crate::speedscope::file::{EventKind, File, Frame, Profile};
-use crate::stacks::{NodeId, Stacks};
+use crate::stacks::{NodeId, StackFrame, Stacks, is_over_limit};
 use crate::suffix::{self, TreeType};
 
 /// The required part of the URL in `$schema`. Some programs write different prefixes and suffixes.
 const SCHEMA: &str = "speedscope.app/file-format-schema.json";
-/// The label that distinguishes the profiles of a file.
-const PROFILE_NAME: &str = "profile_name";
 
-/// Reads a file. Profiles with the same name, kind, unit and start are merged.
+/// Reads a file. Its profiles are threads, so those of one type are stored as one profile, which counts as one instance.
+/// If that would exceed the limits of a profile, each thread is stored alone.
 ///
 /// Errors: `Unprocessable` if the file is not valid speedscope or is inconsistent.
 pub(crate) fn read(upload: &Upload<'_>, body: &[u8], out: &mut Ingested) -> Result<(), Fault> {
@@ -35,6 +33,28 @@ pub(crate) fn read(upload: &Upload<'_>, body: &[u8], out: &mut Ingested) -> Resu
             file.schema
         )));
     }
+    // Profiles with one name must be adjacent to become one thread.
+    let mut order: Vec<usize> = (0..file.profiles.len()).collect();
+    order.sort_by_key(|index| file.profiles[*index].name.as_deref());
+    let mut converted = convert(upload, &file, &order, Threads::Together);
+    if order.len() > 1 && converted.as_ref().is_err_and(is_over_limit) {
+        converted = convert(upload, &file, &order, Threads::Apart);
+    }
+    let Ingested { profiles, notes } = converted?;
+    out.profiles.extend(profiles);
+    out.notes.add(&notes);
+    Ok(())
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Threads {
+    Together,
+    Apart,
+}
+
+/// Converts the profiles of a file in the order of these indexes.
+fn convert(upload: &Upload<'_>, file: &File<'_>, order: &[usize], threads: Threads) -> Result<Ingested, Fault> {
+    let mut out = Ingested::default();
     let mut merged: BTreeMap<Key<'_>, (&str, TreeType, Stacks)> = BTreeMap::new();
     let exporter = file.exporter.as_deref().unwrap_or_default();
     // dotnet-trace samples all threads, also those that wait in native code. A weight of rbspy is the time since the sample
@@ -44,7 +64,8 @@ pub(crate) fn read(upload: &Upload<'_>, body: &[u8], out: &mut Ingested) -> Resu
     // Beside bytes, as in the files of memray, counts are allocations.
     let has_bytes = file.profiles.iter().any(|profile| matches!(Unit::parse(&profile.unit), Ok(Unit::Bytes(_))));
     let (mut unfolded, mut longest_nanos) = (0usize, 0);
-    for (index, profile) in file.profiles.iter().enumerate() {
+    for index in order {
+        let profile = &file.profiles[*index];
         let of_profile = |fault: Fault| fault.at(format_args!("speedscope: profile {index}"));
         let mut unit = Unit::parse(&profile.unit).map_err(of_profile)?;
         if exporter.starts_with("rbspy") {
@@ -63,14 +84,14 @@ pub(crate) fn read(upload: &Upload<'_>, body: &[u8], out: &mut Ingested) -> Resu
         if let Unit::Time(nanos) = unit {
             longest_nanos = longest_nanos.max((length(profile) * nanos).round() as i64);
         }
+        let thread = profile.name.as_deref().unwrap_or_default();
         let key = Key {
-            start_nanos: (profile.start_value.0 * unit.factor(tree_type)).round() as i64,
-            name: profile.name.as_deref().unwrap_or_default(),
-            kind: &profile.kind,
-            unit: &profile.unit,
+            thread: (threads == Threads::Apart).then_some(thread),
+            profile_type: [tree_type.name, tree_type.sample_type, tree_type.sample_unit],
         };
         let (.., stacks) = merged.entry(key).or_insert_with(|| (service, tree_type, Stacks::new(&upload.caps, 1)));
         let before = stacks.bytes();
+        stacks.start_thread(thread);
         count(profile, &file.shared.frames, unit.factor(tree_type), stacks, &mut out.notes).map_err(of_profile)?;
         // Profiles share the frames of the file, so a small file can expand to a large result.
         unfolded += stacks.bytes() - before;
@@ -82,12 +103,11 @@ pub(crate) fn read(upload: &Upload<'_>, body: &[u8], out: &mut Ingested) -> Resu
             ));
         }
     }
-    for (key, (service, tree_type, stacks)) in merged {
-        let mut labels = upload.labels_with_service(tree_type.name, service);
-        labels.push((PROFILE_NAME.to_owned(), key.name.to_owned()));
-        upload.push_tree(&stacks, tree_type, labels, Lasted::AtLeast(longest_nanos), out)?;
+    for (service, tree_type, stacks) in merged.into_values() {
+        let labels = upload.labels_with_service(tree_type.name, service);
+        upload.push_tree(&stacks, tree_type, labels, Lasted::AtLeast(longest_nanos), &mut out)?;
     }
-    Ok(())
+    Ok(out)
 }
 
 /// Returns the time that a profile covers, in its unit. `endValue` of sampled profiles is not reliable: rbspy writes the
@@ -114,10 +134,8 @@ fn unit_of_rbspy(profile: &Profile<'_>, declared: Unit) -> Result<Unit, Fault> {
 /// The key by which profiles are merged and sorted.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Key<'a> {
-    start_nanos: i64,
-    name: &'a str,
-    kind: &'a str,
-    unit: &'a str,
+    thread: Option<&'a str>,
+    profile_type: [&'static str; 3],
 }
 
 /// The unit of the numbers in a file.
@@ -196,21 +214,21 @@ fn count_samples(
         return Err(Fault::unprocessable(format!("there are {samples} samples and {weights} weights")));
     }
     let mut fraction = Fraction::default();
-    let mut names = Vec::new();
+    let mut stack = Vec::new();
     for (sample, weight) in profile.samples.iter().zip(&profile.weights) {
         if weight.0 < 0.0 {
             return Err(Fault::unprocessable(format!("a weight is negative: {}", weight.0)));
         }
-        names.clear();
+        stack.clear();
         for frame in sample {
-            names.push(name(frames, *frame)?.as_bytes());
+            stack.push(stack_frame(frames, *frame, stacks)?);
         }
         if sample.is_empty() {
             notes.samples_dropped += u64::from(weight.0 > 0.0);
             continue;
         }
         let value = fraction.whole(weight.0 * scale);
-        let node = stacks.stack(names.iter().copied());
+        let node = stacks.stack(stack.iter().copied());
         stacks.add(node, value);
     }
     Ok(())
@@ -239,7 +257,8 @@ fn count_events(
         last = at;
         match event.kind {
             EventKind::Open => {
-                let node = stacks.under(&callers, name(frames, frame)?.as_bytes());
+                let opened = stack_frame(frames, frame, stacks)?;
+                let node = stacks.under(&callers, opened);
                 open.push(frame);
                 callers.push(node);
             }
@@ -264,9 +283,11 @@ fn count_events(
     Ok(())
 }
 
-fn name<'f>(frames: &'f [Frame<'_>], index: u32) -> Result<&'f str, Fault> {
+fn stack_frame<'f>(frames: &'f [Frame<'_>], index: u32, stacks: &mut Stacks) -> Result<StackFrame<'f>, Fault> {
     match frames.get(index as usize) {
-        Some(frame) => Ok(&frame.name),
+        Some(Frame { name, file, line }) => {
+            Ok(StackFrame { name: name.as_bytes(), source: stacks.source(&file.0, "", line.0) })
+        }
         None => Err(Fault::unprocessable(format!("frame {index} is used, but the file has {} frames", frames.len()))),
     }
 }
@@ -276,7 +297,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::testing::{duration, folded, ingest_text};
+    use crate::testing::{duration, folded, ingest_text, sources, sum};
 
     /// Reads a file with the frames a, b and c and these profiles. Returns the types with their stacks.
     fn read(app: &str, profiles: &str) -> Result<Vec<String>, Fault> {
@@ -365,6 +386,34 @@ mod tests {
             let ingested = ingest_text("svc", "speedscope", &file).unwrap();
             assert_eq!(duration(&ingested.profiles[0]), seconds * 1_000_000_000);
         }
+    }
+
+    #[test]
+    fn frames_keep_their_files_and_lines_unless_these_are_invalid() {
+        let frames = r#"[{"name": "run", "file": "C:\\a.py", "line": 3}, {"name": "run", "file": "b.py", "line": "4"},
+            {"name": "x", "file": null, "line": -1}, {"name": "y", "file": [7], "line": null}]"#;
+        let profile = r#"{"type": "sampled", "unit": "none", "samples": [[0, 1, 2, 3]], "weights": [1]}"#;
+        let file = format!(r#"{{"shared": {{"frames": {frames}}}, "profiles": [{profile}]}}"#);
+        let ingested = ingest_text("svc", "speedscope", &file).unwrap();
+        assert_eq!(sources(&ingested.profiles[0]), [r"run|C:\a.py|3|", "run|b.py|4|", "x||0|", "y||0|"]);
+    }
+
+    #[test]
+    fn a_file_above_the_limit_of_samples_loses_its_lines_and_then_has_a_profile_for_each_thread() {
+        let read = |count: usize, name: fn(usize) -> usize| {
+            let frame = |n| serde_json::json!({"name": name(n).to_string(), "file": "a.py", "line": n + 1});
+            let thread = |name| {
+                let samples = Vec::from_iter((0..count).map(|n| [n]));
+                serde_json::json!({"type": "sampled", "name": name, "unit": "nanoseconds", "samples": samples, "weights": vec![1; count]})
+            };
+            let frames = Vec::from_iter((0..count).map(frame));
+            let file = serde_json::json!({"shared": {"frames": frames}, "profiles": [thread("a"), thread("b")]});
+            let profiles = ingest_text("svc", "speedscope", &file.to_string()).unwrap().profiles;
+            (Vec::from_iter(profiles.iter().map(sum)), sources(&profiles[0]).remove(0))
+        };
+        assert_eq!(read(8000, |_| 0), (vec![16_000], "0|a.py|1|".to_owned()));
+        assert_eq!(read(8001, |_| 0), (vec![16_002], "0|a.py|0|".to_owned()));
+        assert_eq!(read(8001, |n| n), (vec![8001, 8001], "0|a.py|1|".to_owned()));
     }
 
     #[test]

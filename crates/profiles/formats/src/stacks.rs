@@ -3,17 +3,19 @@
 //! This code is performance-critical: [`Stacks::child`] is called for each frame of a folded line. `benches/formats.rs`
 //! measures it.
 
+mod pprof;
+
 use std::hash::BuildHasher;
 
-use bytes::Bytes;
-use flamestore_model::labels::names;
-use flamestore_model::{Fault, FaultId};
 use flamestore_pprof::CUT_FRAME;
-use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
+use hashbrown::HashMap;
 use hashbrown::hash_table::{Entry, HashTable};
 
-use crate::caps::{DecodeLimits, or_unlimited, profile_too_large};
-use crate::suffix::TreeType;
+use crate::caps::{DecodeLimits, or_unlimited};
+pub(crate) use crate::stacks::pprof::{PprofHead, is_over_limit};
+
+/// Approximate memory of a path without its text.
+const PATH_BYTES: usize = 32;
 
 /// A node of the tree, which stands for the stack from the root to this node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -21,6 +23,26 @@ pub(crate) struct NodeId(u32);
 
 impl NodeId {
     pub(crate) const ROOT: NodeId = NodeId(0);
+}
+
+/// The place of a frame in its program, from [`Stacks::source`]. Paths are numbered from 1, and 0 means unknown.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
+pub(crate) struct Source {
+    file: u32,
+    binary: u32,
+    line: u32,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct StackFrame<'a> {
+    pub(crate) name: &'a [u8],
+    pub(crate) source: Source,
+}
+
+impl<'a> From<&'a [u8]> for StackFrame<'a> {
+    fn from(name: &'a [u8]) -> Self {
+        StackFrame { name, source: Source::default() }
+    }
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -31,13 +53,19 @@ struct Node {
     value: i64,
 }
 
-/// Values by stack. Each name is stored once, and each distinct prefix has one node. Both stop growing at
+/// Values by stack. Each frame is stored once, and each distinct prefix has one node. Both stop growing at
 /// [`DecodeLimits::max_profile_bytes`], because the pprof would be at least that large.
 pub(crate) struct Stacks {
     text: Vec<u8>,
     /// The end of each name in `text`. A name starts at the end of the previous one.
     ends: Vec<u32>,
+    /// The source of each frame, up to the last one that has one.
+    sources: Vec<Source>,
     by_name: HashTable<u32>,
+    paths: HashMap<Box<str>, u32, foldhash::fast::RandomState>,
+    path_bytes: usize,
+    /// The root of each thread with its name, sorted. Stacks below [`NodeId::ROOT`] have no thread.
+    threads: Vec<(NodeId, Box<str>)>,
     nodes: Vec<Node>,
     by_edge: HashTable<u32>,
     hasher: foldhash::fast::FixedState,
@@ -54,7 +82,11 @@ impl Stacks {
         Stacks {
             text: Vec::new(),
             ends: Vec::new(),
+            sources: Vec::new(),
             by_name: HashTable::new(),
+            paths: HashMap::default(),
+            path_bytes: 0,
+            threads: Vec::new(),
             nodes: vec![Node::default()],
             by_edge: HashTable::new(),
             hasher: foldhash::fast::FixedState::default(),
@@ -69,20 +101,51 @@ impl Stacks {
         self.factor
     }
 
+    /// Returns the source of a frame. Empty paths and the line 0 are unknown. So are paths beyond the size limit.
+    pub(crate) fn source(&mut self, file: &str, binary: &str, line: u32) -> Source {
+        Source { file: self.path(file), binary: self.path(binary), line }
+    }
+
+    fn path(&mut self, path: &str) -> u32 {
+        if let Some(id) = self.paths.get(path) {
+            return *id;
+        }
+        if path.is_empty() || self.path_bytes + PATH_BYTES + path.len() > self.max_bytes {
+            return 0;
+        }
+        self.path_bytes += PATH_BYTES + path.len();
+        let id = self.paths.len() as u32 + 1;
+        self.paths.insert(path.into(), id);
+        id
+    }
+
+    /// Gives the following stacks to a thread. Their samples get its name as the label `profile_name`.
+    pub(crate) fn start_thread(&mut self, name: &str) {
+        if self.threads.last().is_none_or(|(_, last)| **last != *name) {
+            self.threads.push((NodeId(self.nodes.len() as u32), name.into()));
+            self.nodes.push(Node::default());
+        }
+    }
+
+    fn root(&self) -> NodeId {
+        self.threads.last().map_or(NodeId::ROOT, |(root, _)| *root)
+    }
+
     /// Returns the node of a frame below its callers, which start with the root. If the stack exceeds the depth limit,
     /// the root side is kept and [`CUT_FRAME`] replaces the other callers.
-    pub(crate) fn under(&mut self, callers: &[NodeId], name: &[u8]) -> NodeId {
-        let last = callers.last().copied().unwrap_or(NodeId::ROOT);
+    pub(crate) fn under<'f>(&mut self, callers: &[NodeId], frame: impl Into<StackFrame<'f>>) -> NodeId {
+        let last = callers.last().copied().unwrap_or(self.root());
         if callers.len() < self.max_depth {
-            return self.child(last, name);
+            return self.child(last, frame);
         }
         let kept = self.max_depth.saturating_sub(2).checked_sub(1).and_then(|last| callers.get(last));
-        self.behind_cut(kept.copied().unwrap_or(NodeId::ROOT), name)
+        self.behind_cut(kept.copied().unwrap_or(self.root()), frame)
     }
 
     /// Returns the node of a stack that starts with the root. It is truncated like in [`Stacks::under`].
-    pub(crate) fn stack<'f>(&mut self, frames: impl ExactSizeIterator<Item = &'f [u8]>) -> NodeId {
-        let (depth, mut node) = (frames.len(), NodeId::ROOT);
+    pub(crate) fn stack<'f>(&mut self, frames: impl ExactSizeIterator<Item = impl Into<StackFrame<'f>>>) -> NodeId {
+        let depth = frames.len();
+        let mut node = self.root();
         let kept = if depth > self.max_depth { self.max_depth.saturating_sub(2) } else { depth };
         for (at, frame) in frames.enumerate() {
             if at < kept {
@@ -95,18 +158,18 @@ impl Stacks {
     }
 
     /// Returns the node of a leaf if the frames between it and `above` were removed.
-    fn behind_cut(&mut self, above: NodeId, leaf: &[u8]) -> NodeId {
+    fn behind_cut<'f>(&mut self, above: NodeId, leaf: impl Into<StackFrame<'f>>) -> NodeId {
         let cut = if self.max_depth >= 2 { self.child(above, CUT_FRAME.as_bytes()) } else { above };
         self.child(cut, leaf)
     }
 
     /// Returns the node of a frame that `parent` calls. If this exceeds the depth limit, returns the deepest node.
-    pub(crate) fn child(&mut self, parent: NodeId, name: &[u8]) -> NodeId {
+    pub(crate) fn child<'f>(&mut self, parent: NodeId, frame: impl Into<StackFrame<'f>>) -> NodeId {
         let depth = self.node(parent.0).depth;
         if depth as usize >= self.max_depth {
             return parent;
         }
-        let Some(frame) = self.frame(name) else { return parent };
+        let Some(frame) = self.frame(frame.into()) else { return parent };
         let (hasher, nodes, max_nodes) = (&self.hasher, &mut self.nodes, self.max_bytes);
         let hash = hasher.hash_one((parent.0, frame));
         let edge = |nodes: &[Node], id: u32| nodes.get(id as usize).map_or((0, 0), |n| (n.parent, n.frame));
@@ -130,13 +193,16 @@ impl Stacks {
         }
     }
 
-    /// Returns the index of a name, or `None` if the size limit for names is reached.
-    fn frame(&mut self, name: &[u8]) -> Option<u32> {
-        let (hasher, text, ends) = (&self.hasher, &mut self.text, &mut self.ends);
+    /// Returns the index of a frame, or `None` if the size limit for names is reached.
+    fn frame(&mut self, StackFrame { name, source }: StackFrame<'_>) -> Option<u32> {
+        let Stacks { hasher, text, ends, sources, .. } = self;
+        let hash = |name: &[u8], source: Source| {
+            hasher.hash_one(name) ^ if source == Source::default() { 0 } else { hasher.hash_one(source) }
+        };
         let found = self.by_name.entry(
-            hasher.hash_one(name),
-            |id| name_of(text, ends, *id) == name,
-            |id| hasher.hash_one(name_of(text, ends, *id)),
+            hash(name, source),
+            |id| name_of(text, ends, *id) == name && source_of(sources, *id) == source,
+            |id| hash(name_of(text, ends, *id), source_of(sources, *id)),
         );
         match found {
             Entry::Occupied(known) => Some(*known.get()),
@@ -149,51 +215,18 @@ impl Stacks {
                 new.insert(id);
                 text.extend_from_slice(name);
                 ends.push(text.len() as u32);
+                if source != Source::default() {
+                    sources.resize(id as usize, Source::default());
+                    sources.push(source);
+                }
                 Some(id)
             }
         }
     }
 
-    /// Returns the pprof of all stacks with a value, or `None` if there are none.
-    ///
-    /// Errors: `Invalid` if it exceeds the limit for samples or bytes.
-    pub(crate) fn to_pprof(&self, head: &PprofHead<'_>, caps: &DecodeLimits) -> Result<Option<Bytes>, Fault> {
-        let (samples, depths) =
-            self.valued().fold((0usize, 0usize), |(n, d), (id, _)| (n + 1, d + self.node(id.0).depth as usize));
-        if samples == 0 && !self.is_full {
-            return Ok(None);
-        }
-        if samples > or_unlimited(caps.max_samples) {
-            return Err(too_many_samples(samples, caps));
-        }
-        // Each frame of a stack takes at least one byte.
-        if self.is_full || depths > self.max_bytes {
-            return Err(profile_too_large(caps));
-        }
-        let mut w = PprofWriter::new();
-        w.sample_type(head.tree_type.sample_type, head.tree_type.sample_unit);
-        let (period_type, period_unit) = head.tree_type.period_type;
-        if !period_type.is_empty() {
-            w.period(period_type, period_unit, head.tree_type.period);
-        }
-        w.time_nanos(head.time_nanos);
-        w.duration_nanos(head.duration_nanos);
-        let location = |id| w.frame(&String::from_utf8_lossy(name_of(&self.text, &self.ends, id)));
-        let locations: Vec<u64> = (0..self.ends.len() as u32).map(location).collect();
-        let span = head.span_id.map(|text| EncodedLabel::Text { key: names::PROFILE_ID, text });
-        let mut stack = Vec::new();
-        for (node, value) in self.valued() {
-            stack.clear();
-            stack.extend(self.leaf_first(node).filter_map(|frame| locations.get(frame as usize)));
-            w.sample(&stack, &[value], span.as_slice());
-        }
-        let pprof = w.finish();
-        if pprof.len() > self.max_bytes { Err(profile_too_large(caps)) } else { Ok(Some(pprof.into())) }
-    }
-
     /// Returns the approximate memory in bytes.
     pub(crate) fn bytes(&self) -> usize {
-        self.text.len() + std::mem::size_of::<Node>() * self.nodes.len()
+        self.text.len() + self.path_bytes + std::mem::size_of::<Node>() * self.nodes.len()
     }
 
     /// Returns whether the size limit is reached, so that reading more input is useless.
@@ -206,7 +239,7 @@ impl Stacks {
         self.add(node, samples.saturating_mul(self.factor));
     }
 
-    /// Adds a value to a stack. Values of the root are ignored, because it has no frames.
+    /// Adds a value to a stack. Values of a root are ignored, because it has no frames.
     pub(crate) fn add(&mut self, node: NodeId, value: i64) {
         if let Some(node) = self.nodes.get_mut(node.0 as usize) {
             node.value = node.value.saturating_add(value);
@@ -229,22 +262,16 @@ impl Stacks {
 
     /// Returns stacks with a value in order of first occurrence.
     fn valued(&self) -> impl Iterator<Item = (NodeId, i64)> {
-        self.nodes.iter().enumerate().skip(1).filter(|(_, n)| n.value > 0).map(|(i, n)| (NodeId(i as u32), n.value))
+        self.nodes
+            .iter()
+            .enumerate()
+            .filter(|(_, n)| n.depth > 0 && n.value > 0)
+            .map(|(i, n)| (NodeId(i as u32), n.value))
     }
 }
 
-/// The metadata of a pprof.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct PprofHead<'a> {
-    pub(crate) tree_type: TreeType,
-    /// The span id of all samples, in hex.
-    pub(crate) span_id: Option<&'a str>,
-    pub(crate) time_nanos: i64,
-    pub(crate) duration_nanos: i64,
-}
-
-fn too_many_samples(samples: usize, caps: &DecodeLimits) -> Fault {
-    Fault::over(FaultId::TooManySamples, format_args!("the profile has {samples} samples"), caps.max_samples)
+fn source_of(sources: &[Source], id: u32) -> Source {
+    sources.get(id as usize).copied().unwrap_or_default()
 }
 
 fn name_of<'t>(text: &'t [u8], ends: &[u32], id: u32) -> &'t [u8] {

@@ -78,3 +78,15 @@ pub(crate) fn sum(profile: &RawProfile) -> i64 {
 pub(crate) fn duration(profile: &RawProfile) -> i64 {
     flamestore_pprof::decode(&profile.pprof, 0).unwrap().duration_nanos
 }
+
+/// Formats the locations of a profile as `name|file|line|binary`.
+pub(crate) fn sources(profile: &RawProfile) -> Vec<String> {
+    let p = flamestore_pprof::decode(&profile.pprof, 0).unwrap();
+    let text = |location: &flamestore_pprof::Location| {
+        let line = p.lines[location.first_line as usize];
+        let function = p.functions[line.function as usize];
+        let binary = p.mappings.get(location.mapping as usize).map_or("", |mapping| p.str(mapping.filename));
+        format!("{}|{}|{}|{binary}", p.str(function.name), p.str(function.filename), line.line)
+    };
+    p.locations.iter().map(text).collect()
+}

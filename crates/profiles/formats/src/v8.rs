@@ -6,8 +6,6 @@
 
 mod nested;
 
-use std::borrow::Cow;
-
 use flamestore_model::Fault;
 use hashbrown::HashMap;
 use serde::Deserialize;
@@ -17,8 +15,8 @@ use crate::caps::DecodeLimits;
 use crate::folded::Fraction;
 use crate::ingest::Lasted;
 use crate::ingested::Notes;
-use crate::number::{Index, Number};
-use crate::stacks::{NodeId, Stacks};
+use crate::number::{Index, Number, Text, or_missing};
+use crate::stacks::{NodeId, StackFrame, Stacks};
 use crate::v8::nested::NestedNode;
 
 const NANOS_PER_MICRO: f64 = 1e3;
@@ -84,15 +82,20 @@ struct CpuNode<'a> {
 #[serde(rename_all = "camelCase")]
 struct CallFrame<'a> {
     #[serde(borrow, default)]
-    function_name: Option<Name<'a>>,
+    function_name: Option<Text<'a>>,
+    /// The script. Empty for built-in functions.
+    #[serde(borrow, default, deserialize_with = "or_missing")]
+    url: Text<'a>,
 }
-
-#[derive(Deserialize)]
-struct Name<'a>(#[serde(borrow)] Cow<'a, str>);
 
 impl CallFrame<'_> {
     fn name(&self) -> &str {
         self.function_name.as_ref().map(|name| &*name.0).filter(|name| !name.is_empty()).unwrap_or(ANONYMOUS)
+    }
+
+    fn stack_frame(&self, stacks: &mut Stacks) -> StackFrame<'_> {
+        let file = self.url.0.strip_prefix("file://").unwrap_or(&self.url.0);
+        StackFrame { name: self.name().as_bytes(), source: stacks.source(file, "", 0) }
     }
 }
 
@@ -126,7 +129,7 @@ impl<'a> CpuProfile<'a> {
             .into_iter()
             .map(|node| CpuNode {
                 id: node.id,
-                call_frame: CallFrame { function_name: Some(Name(node.name)) },
+                call_frame: node.call_frame,
                 hit_count: node.hit_count,
                 self_time: node.self_time,
                 children: Vec::new(),
@@ -265,18 +268,18 @@ pub(crate) fn read_cpu(
                     "cpuprofile: a stack has more than {MAX_DEPTH} frames, or calls itself in a circle"
                 )));
             }
-            frames.push(node.call_frame.name());
+            frames.push(node.call_frame.stack_frame(&mut stacks));
             next = callers.get(at).copied().flatten();
         }
         // Samples of the root itself keep it as their only frame.
         if frames.len() > 1 {
-            frames.pop_if(|root| *root == ROOT);
+            frames.pop_if(|root| root.name == ROOT.as_bytes());
         }
-        if frames == [IDLE] && !options.keeps_idle {
+        if matches!(frames[..], [only] if only.name == IDLE.as_bytes()) && !options.keeps_idle {
             notes.idle_millis = notes.idle_millis.saturating_add((value as f64 / NANOS_PER_MILLI).ceil() as u64);
             continue;
         }
-        let node = stacks.stack(frames.iter().rev().map(|frame| frame.as_bytes()));
+        let node = stacks.stack(frames.iter().rev().copied());
         stacks.add(node, value);
     }
     Ok((stacks, lasted))
@@ -293,15 +296,16 @@ pub(crate) fn read_heap(body: &[u8], caps: &DecodeLimits) -> Result<Stacks, Faul
     let profile: HeapProfile<'_> =
         serde_json::from_slice(without_answer(body)).map_err(|e| wrong("heapprofile", &e))?;
     let nodes = nested::nodes(profile.head).map_err(|fault| fault.at("heapprofile"))?;
-    let has_root = nodes.first().is_some_and(|root| root.name == ROOT);
+    let has_root = nodes.first().is_some_and(|root| root.call_frame.name() == ROOT);
     let mut stacks = Stacks::new(caps, 1);
     let mut callers: Vec<NodeId> = Vec::new();
-    for NestedNode { name, bytes, depth, .. } in &nodes {
+    for NestedNode { call_frame, bytes, depth, .. } in &nodes {
         let is_root = *depth == 0 && has_root;
         callers.truncate(depth.saturating_sub(usize::from(has_root)));
         let bytes = bytes.0.max(0.0).round() as i64;
         if !is_root || bytes > 0 {
-            let own = stacks.under(&callers, name.as_bytes());
+            let frame = call_frame.stack_frame(&mut stacks);
+            let own = stacks.under(&callers, frame);
             stacks.add(own, bytes);
             if !is_root {
                 callers.push(own);
@@ -332,6 +336,18 @@ mod tests {
 
     fn cpu(rest: &str) -> Vec<(String, i64)> {
         read(&format!("{{{},{rest}}}", nodes()))
+    }
+
+    #[test]
+    fn frames_keep_their_scripts() {
+        let frame = |url: &str| format!(r#""callFrame":{{"functionName":"run","url":"{url}"}}"#);
+        let [own, timers] = ["file:///app/a.js", "node:timers"].map(frame);
+        let cpu = format!(r#"{{"nodes":[{{"id":1,{timers},"children":[2]}},{{"id":2,{own},"hitCount":1}}]}}"#);
+        let heap = format!(r#"{{"head":{{{timers},"children":[{{{own},"selfSize":8}}]}}}}"#);
+        for (format, file) in [("cpuprofile", cpu), ("heapprofile", heap)] {
+            let ingested = crate::testing::ingest_text("svc", format, &file).unwrap();
+            assert_eq!(crate::testing::sources(&ingested.profiles[0]), ["run|node:timers|0|", "run|/app/a.js|0|"]);
+        }
     }
 
     type Folded = Vec<(String, i64)>;

@@ -7,7 +7,7 @@ use std::fmt;
 use serde::Deserialize;
 use serde::de::{DeserializeSeed, Deserializer, Error, SeqAccess, Visitor};
 
-use crate::number::{Index, Number};
+use crate::number::{Index, Number, Text, or_missing};
 
 /// Maximum number of profiles of one file. In practice, each thread is a profile.
 pub(super) const MAX_PROFILES: usize = 10_000;
@@ -35,6 +35,10 @@ pub(super) struct Shared<'a> {
 pub(super) struct Frame<'a> {
     #[serde(borrow)]
     pub(super) name: Cow<'a, str>,
+    #[serde(borrow, default, deserialize_with = "or_missing")]
+    pub(super) file: Text<'a>,
+    #[serde(default, deserialize_with = "or_missing")]
+    pub(super) line: Index,
 }
 
 #[derive(Deserialize)]
@@ -45,8 +49,6 @@ pub(super) struct Profile<'a> {
     pub(super) name: Option<Cow<'a, str>>,
     #[serde(borrow, default)]
     pub(super) unit: Cow<'a, str>,
-    #[serde(rename = "startValue", default)]
-    pub(super) start_value: Number,
     #[serde(rename = "endValue", default)]
     pub(super) end_value: Number,
     #[serde(default)]

@@ -3,21 +3,19 @@
 //! V8 records stacks of up to 255 frames, but the JSON parser accepts only 128 levels. So each node is parsed without
 //! its children, and these are parsed later.
 
-use std::borrow::Cow;
-
 use flamestore_model::Fault;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use crate::number::{Index, Number};
-use crate::v8::{ANONYMOUS, CallFrame, MAX_DEPTH, Name};
+use crate::number::{Index, Number, Text, or_missing};
+use crate::v8::{CallFrame, MAX_DEPTH};
 
 /// Maximum number of bytes to scan. A node is scanned once for each of its callers.
 const MAX_SCANNED_BYTES: usize = 1 << 31;
 
 /// A node of a CPU profile or a heap profile.
 pub(super) struct NestedNode<'a> {
-    pub(super) name: Cow<'a, str>,
+    pub(super) call_frame: CallFrame<'a>,
     pub(super) id: Index,
     pub(super) hit_count: Number,
     /// Milliseconds, in the oldest CPU profiles.
@@ -34,9 +32,11 @@ pub(super) struct NestedNode<'a> {
 struct JsonNode<'a> {
     #[serde(borrow, default)]
     call_frame: Option<CallFrame<'a>>,
-    /// Older versions write this instead of `callFrame`.
+    /// Older versions write this and `url` instead of `callFrame`.
     #[serde(borrow, default)]
-    function_name: Option<Name<'a>>,
+    function_name: Option<Text<'a>>,
+    #[serde(borrow, default, deserialize_with = "or_missing")]
+    url: Text<'a>,
     #[serde(default)]
     id: Index,
     #[serde(default, alias = "selfSamplesCount")]
@@ -64,15 +64,14 @@ pub(super) fn nodes(head: &RawValue) -> Result<Vec<NestedNode<'_>>, Fault> {
         }
         let node: JsonNode<'_> =
             serde_json::from_str(json.get()).map_err(|e| Fault::unprocessable(format!("a node is invalid: {e}")))?;
-        let name = match (node.call_frame, node.function_name) {
-            (Some(CallFrame { function_name }), _) => function_name,
-            (None, Some(name)) => Some(name),
+        let call_frame = match (node.call_frame, node.function_name) {
+            (Some(call_frame), _) => call_frame,
+            (None, Some(name)) => CallFrame { function_name: Some(name), url: node.url },
             (None, None) => return Err(Fault::unprocessable("a node has neither callFrame nor functionName")),
         };
-        let name = name.map(|Name(name)| name).filter(|name| !name.is_empty());
         open.extend(node.children.into_iter().rev().map(|child| (child, Some(nodes.len()))));
         nodes.push(NestedNode {
-            name: name.unwrap_or(Cow::Borrowed(ANONYMOUS)),
+            call_frame,
             id: node.id,
             hit_count: node.hit_count,
             self_time: node.self_time,
