@@ -34,6 +34,10 @@ fn lines_in_the_names_of_folded_text_are_found_by_function_and_by_frame() {
             assert_eq!((&build["total"], &build["files"][0]["file"]), (&json!(7), &json!(file)));
         }
     }
+    let anonymous = "./a.js:(anonymous:L#3:C#9):3 2\n./a.js:(anonymous:L#8:C#1):8 5\n./b.js:(anonymous:L#4:C#1):4 1\n";
+    push(&client, "closures.alloc_objects{}", "folded", anonymous.as_bytes());
+    let report = lines(&client, "alloc_objects{service=\"closures\"}", "./a.js:(anonymous)");
+    assert_eq!(rows(&report["builds"][0]), [[3, 2, 2], [8, 5, 5]]);
     push(&client, "plain.cpu{}", "folded", b"main;work 3\n");
     let report = lines(&client, "plain", "work");
     assert_eq!((&report["hasLines"], &report["builds"][0]["self"]), (&json!(false), &json!(30_000_000)));

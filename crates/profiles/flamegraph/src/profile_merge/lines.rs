@@ -134,7 +134,8 @@ fn position<'a>(
     asked: Option<NamedPosition<'_>>,
 ) -> Option<Position<'a>> {
     let (name, file) = (tables.strings.get(function.name), tables.strings.get(function.filename));
-    if !name.contains(asked.map_or(asked_name, |asked| asked.function)) {
+    // The frames of `(anonymous)` can have their line before the closing bracket.
+    if !name.contains(asked.map_or(asked_name, |asked| asked.function).trim_end_matches(')')) {
         return None;
     }
     let named = NamedPosition::parse(name);

@@ -84,8 +84,9 @@ async fn totals(
 /// Restricts a query to the stacks with a function. Returns `None` if its filter has no room for another pattern.
 fn containing(mut query: TreeQuery, function: &str) -> Option<TreeQuery> {
     let mut patterns = query.stacks.frames.patterns().clone();
-    // A name can have a position before or after the function.
-    patterns.include_regex.push(format!("(^| - |:){}($| \\(| - |:)", regex::escape(without_position(function))));
+    // A name can have a position before or after the function, or before the closing bracket of `(anonymous)`.
+    let name = regex::escape(without_position(function).trim_end_matches(')'));
+    patterns.include_regex.push(format!("(^| - |:){name}\\)*($| \\(| - |:)"));
     query.stacks.frames = FrameFilter::new(patterns).ok()?;
     Some(query)
 }
