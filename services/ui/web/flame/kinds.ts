@@ -16,6 +16,19 @@ export type KindOf = (frame: string) => Kind | undefined;
 
 export const isKind = (text: string): text is Kind => Object.hasOwn(KINDS, text);
 
+/** A graph has one name for functions of several files. It gets the kind that has the largest total among them. */
+export function kindsByName(functions: readonly { name: string; kind: string; total: number }[]): Map<string, Kind> {
+  const totals = new Map<string, number>();
+  const kinds = new Map<string, Kind>();
+  for (const { name, kind, total } of functions) {
+    if (!isKind(kind)) continue;
+    const sum = (totals.get(`${kind} ${name}`) ?? 0) + total;
+    totals.set(`${kind} ${name}`, sum);
+    if (sum > (totals.get(`${kinds.get(name)} ${name}`) ?? -1)) kinds.set(name, kind);
+  }
+  return kinds;
+}
+
 /** The self value of each kind. */
 export function selfByKind({ names, name, self }: FlameGraph, kindOf: KindOf): Map<Kind, number> {
   const kinds = names.map((one) => (one === TRUNCATED ? undefined : kindOf(one)));

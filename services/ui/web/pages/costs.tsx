@@ -25,7 +25,7 @@ const GROUPS = [
 ] as const;
 
 /** The next step from a row: to the services that use it, to the functions of a library in one, and to the flame graph. */
-function addressOf({ name }: Cost, by: string, choice: Choice, [from, until]: number[]): string | undefined {
+function addressOf({ name, library }: Cost, by: string, choice: Choice, [from, until]: number[]): string | undefined {
   const { params } = location.value;
   // The range of fewer services is not rounded, and would have other profiles.
   const time = from && until ? { from: String(from), until: String(until) } : {};
@@ -38,8 +38,9 @@ function addressOf({ name }: Cost, by: string, choice: Choice, [from, until]: nu
     return costs({ costs: 'service', filter: filter(withLabel(choice, by, '=', name)) });
   if (!name) return undefined;
   if (by === 'library') return costs({ costs: choice.service ? 'function' : 'service', library: name });
-  if (by === 'function')
-    return choice.service ? explore(choice.service, name) : costs({ costs: 'service', function: name });
+  if (by === 'function' && choice.service) return explore(choice.service, name);
+  // A name of Python does not tell its library, and other libraries have functions with the same name.
+  if (by === 'function') return costs({ costs: 'service', function: name, ...(library && { library }) });
   if (params.has('function') || !params.has('library')) return explore(name, params.get('function'));
   return costs({ costs: 'function', filter: filter({ ...choice, service: name }) });
 }

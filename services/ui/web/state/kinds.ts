@@ -1,9 +1,9 @@
 import { useRef } from 'preact/hooks';
 import { missing } from '../api/client';
-import { loadCosts } from '../api/costs';
+import { type Cost, loadCosts } from '../api/costs';
 import { lookup, type Selection } from '../api/querier';
 import { type FlameGraph, TRUNCATED } from '../flame/graph';
-import { isKind, type Kind, type KindOf } from '../flame/kinds';
+import { type KindOf, kindsByName } from '../flame/kinds';
 import { functionOf } from '../flame/names';
 import { useLoad } from './load';
 import { client, tenant } from './session';
@@ -11,7 +11,7 @@ import { client, tenant } from './session';
 const MOST_FUNCTIONS = 10_000;
 const NOT_YET: KindOf = () => undefined;
 
-async function loadKinds({ type, selector, range }: Selection, signal: AbortSignal): Promise<[string, Kind][]> {
+async function loadFunctions({ type, selector, range }: Selection, signal: AbortSignal): Promise<Cost[]> {
   const { start, end } = lookup(range);
   const question = new URLSearchParams({
     query: type + selector,
@@ -22,8 +22,7 @@ async function loadKinds({ type, selector, range }: Selection, signal: AbortSign
     limit: String(MOST_FUNCTIONS),
     round: 'true',
   });
-  const { rows } = await loadCosts(client, question, signal);
-  return rows.flatMap(({ name, kind }): [string, Kind][] => (isKind(kind) ? [[name, kind]] : []));
+  return (await loadCosts(client, question, signal)).rows;
 }
 
 /**
@@ -41,7 +40,7 @@ export function useKinds(selections: readonly Selection[], graph: FlameGraph | u
       const known = latest.current?.subject === subject ? latest.current : undefined;
       if (known && graph?.names.every((name) => name === TRUNCATED || known.asked.has(name) || known.kindOf(name)))
         return known.kindOf;
-      const kinds = new Map((await Promise.all(selections.map((one) => loadKinds(one, signal)))).flat());
+      const kinds = kindsByName((await Promise.all(selections.map((one) => loadFunctions(one, signal)))).flat());
       const kindOf: KindOf = (frame) => kinds.get(frame) ?? kinds.get(functionOf(frame));
       if (!missing.has(signal)) latest.current = { subject, kindOf, asked: new Set(graph?.names) };
       return kindOf;
