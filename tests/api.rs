@@ -11,6 +11,7 @@ mod federation;
 mod frames;
 mod functions;
 mod grafana;
+mod kinds;
 mod label_values;
 mod large;
 mod limits;

@@ -55,6 +55,7 @@ fn filtered_queries_are_equal_before_and_after_a_restart() {
         (json!({"includeRegex": ["^json\\."]}), 5),
         (json!({"include": ["serve"], "include_regex": ["^json\\."]}), 5),
         (json!({"excludeRegex": ["ma.n"]}), 13),
+        (json!({"include": ["json.Encode[go.shape.int] (inline)", "json.Encode"]}), 5),
         (json!({"include": ["nowhere"]}), 0),
     ];
     for round in ["in memory", "in a block"] {

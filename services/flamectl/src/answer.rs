@@ -2,7 +2,7 @@
 
 use flamestore_flamegraph::tree::OTHER;
 use flamestore_flamegraph::{FunctionTable, Tree};
-use flamestore_model::frame::{function_of, without_position};
+use flamestore_model::frame::{function_of, selecting_name, without_position};
 
 use crate::columns::plain;
 use crate::failure::Failure;
@@ -45,6 +45,10 @@ impl Functions {
         let (names, lower) = (self.table.rows.iter().map(|row| row.name.as_str()), text.to_lowercase());
         if names.clone().any(|name| name == text || function_of(name) == text) {
             return Ok(text.to_owned());
+        }
+        let selecting = selecting_name(text);
+        if names.clone().any(|name| name == selecting) {
+            return Ok(selecting.into_owned());
         }
         let found: Vec<&str> = names.filter(|name| name.to_lowercase().contains(&lower)).collect();
         match found[..] {

@@ -6,7 +6,7 @@ use regex::{RegexSet, RegexSetBuilder};
 use serde::{Deserialize, Serialize};
 
 use crate::fault::Fault;
-use crate::frame::names_of;
+use crate::frame::{names_of, selecting_name};
 use crate::re2;
 use crate::selector::MAX_REGEX_BYTES;
 
@@ -79,6 +79,9 @@ impl FrameFilter {
     /// `Invalid`: too many or too long patterns, or one that is no regular expression.
     pub fn new(mut patterns: FramePatterns) -> Result<Self, Fault> {
         let FramePatterns { include, exclude, include_regex, exclude_regex } = &mut patterns;
+        for name in include.iter_mut().chain(exclude.iter_mut()) {
+            *name = selecting_name(name).into_owned();
+        }
         let (mut count, mut bytes) = (0, 0);
         for list in [&mut *include, &mut *exclude, &mut *include_regex, &mut *exclude_regex] {
             list.retain(|pattern| !pattern.is_empty());

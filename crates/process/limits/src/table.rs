@@ -160,8 +160,8 @@ limits! {
     /// Labels that name the version of a service, separated by commas. The search for regressions uses the first one
     /// that changes.
     version_labels: Vec<String> = VERSION_LABELS.map(str::to_owned).into(), Some("regressions.version-labels"), ENFORCED;
-    /// Prefixes of the libraries that are own code, separated by commas, such as `github.com/acme` or `org.acme`. Needed
-    /// only where a profile does not tell them from dependencies.
+    /// Prefixes of the libraries that are own code, separated by commas, such as `github.com/acme` or `org.acme`. A prefix
+    /// after `-` excludes, and the longest prefix decides. Needed only where the inference of own code is wrong.
     own_code: Vec<String> = Vec::new(), Some("querier.own-code"), ENFORCED;
     /// Price of one core for a month, by which costs are also shown as money. 0 = no price.
     price_core_month: f64 = 0.0, Some("querier.price-core-month"), ENFORCED;

@@ -35,8 +35,8 @@ impl<'a> Ownership<'a> {
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Place {
-    /// The nearest own code above most of the growth, unless the function is own code itself. If nothing tells the
-    /// libraries, it is the direct caller.
+    /// The nearest own code above most of the growth, unless the function is own code itself. If there is none, and the
+    /// library of the function or of its direct caller is unknown, it is that caller.
     pub(crate) caller: Option<String>,
     /// Set if most of the growth is work of the runtime.
     pub(crate) work: Option<RuntimeWork>,
@@ -62,7 +62,8 @@ impl Place {
                 let work = work.or(own_work);
                 let share = |values: &[i64]| sign * values[node as usize] as f64 / totals[0] as f64;
                 if !is_inside && frame == &**name {
-                    let direct = Some(tree.name_of(parent)).filter(|_| parent != 0 && itself.is_none());
+                    let is_unknown = |direct: &&str| itself.is_none() || ownership.is_own(direct).is_none();
+                    let direct = (parent != 0).then(|| tree.name_of(parent)).filter(is_unknown);
                     *callers.entry(caller.or(direct)).or_default() += share(&totals);
                 }
                 let is_inside = is_inside || frame == &**name;

@@ -30,8 +30,15 @@ const HOURS: i64 = 27;
 const SERVICES: u64 = 4;
 const INTERVAL_MS: i64 = 2 * MINUTE_MS;
 const MEMORY: &str = "memory:inuse_space:bytes:space:bytes";
-const FUNCTIONS: [&str; 5] =
-    ["main.run", "encoding/json.Marshal", "github.com/acme/db.Get[int]", "github.com/acme/db.Get[bool]", "runtime.gc"];
+const FUNCTIONS: [&str; 7] = [
+    "main.run",
+    "encoding/json.Marshal",
+    "github.com/acme/db.Get[int]",
+    "github.com/acme/db.Get[bool]",
+    "runtime.gc",
+    "com/acme/shop/Cart.add",
+    "org/rare/pdf/Page.draw",
+];
 
 /// A reader that knows no summaries.
 struct Samples(Arc<Engine>);
@@ -59,7 +66,7 @@ fn profile(world: &World, service: u64, pod: u64, time_ms: i64, profile_type: &s
     writer.time_nanos(time_nanos);
     writer.duration_nanos(INTERVAL_MS * 1_000_000);
     for _ in 0..3 {
-        let frames = [0; 3].map(|_| writer.frame(FUNCTIONS[world.below(5) as usize]));
+        let frames = [0; 3].map(|_| writer.frame(FUNCTIONS[world.below(FUNCTIONS.len() as u64) as usize]));
         writer.sample(&frames, &[(1 + world.below(50) as i64) * 1_000_000_000], &[]);
     }
     let team = if service == 0 { pod } else { service } % 2;

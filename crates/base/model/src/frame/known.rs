@@ -8,27 +8,49 @@ pub(super) const GO_STANDARD: &str = "archive bufio bytes cmp compress container
     encoding errors expvar flag fmt go hash html image index internal io iter log maps math mime net os path plugin \
     reflect regexp slices sort strconv strings sync syscall testing text time unicode unique unsafe vendor weak";
 
-pub(super) const PYTHON_STANDARD: &str = "_collections_abc _strptime _weakrefset abc argparse ast asyncio base64 bisect \
-    calendar codecs collections concurrent configparser contextlib contextvars copy copyreg csv ctypes dataclasses \
-    datetime decimal difflib email encodings enum fnmatch fractions functools genericpath gettext glob gzip hashlib \
-    heapq hmac html http importlib inspect io ipaddress json linecache locale logging mimetypes multiprocessing \
-    numbers operator os pathlib pickle posixpath pprint queue random re runpy secrets selectors shutil signal socket \
-    socketserver sqlite3 sre_compile sre_parse ssl statistics string subprocess tarfile tempfile textwrap threading \
-    tokenize traceback typing urllib uuid warnings weakref wsgiref xml zipfile zoneinfo";
+pub(super) const PYTHON_STANDARD: &str = "_collections_abc _compression _markupbase _py_abc _pydatetime _pydecimal _pyio \
+    _strptime _threading_local _weakrefset abc argparse ast asyncio base64 bdb bisect bz2 cProfile calendar cgi codecs \
+    collections colorsys compression concurrent configparser contextlib contextvars copy copyreg csv ctypes dataclasses \
+    datetime dbm decimal difflib dis doctest email encodings enum filecmp fileinput fnmatch fractions ftplib functools \
+    genericpath getopt getpass gettext glob graphlib gzip hashlib heapq hmac html http imaplib importlib inspect io \
+    ipaddress json keyword linecache locale logging lzma mailbox mimetypes multiprocessing netrc ntpath numbers opcode \
+    operator optparse os pathlib pdb pickle pkgutil platform plistlib posixpath pprint pstats pydoc queue quopri random \
+    re reprlib runpy sched secrets selectors shelve shlex shutil signal site smtplib socket socketserver sqlite3 \
+    sre_compile sre_parse ssl stat statistics string struct subprocess sysconfig tarfile tempfile textwrap threading \
+    timeit tokenize tomllib traceback tracemalloc types typing unittest urllib uuid warnings weakref wsgiref xml xmlrpc \
+    zipfile zipimport zoneinfo";
 
 /// These lists are used only if a frame has no path that shows where its code was installed.
-pub(super) const PYTHON_COMMON: &str = "aiohttp anyio asgiref attr boto3 botocore celery click cryptography dateutil \
-    django fastapi flask gevent google grpc gunicorn h11 httpcore httpx jinja2 jsonschema jwt kombu markdown markupsafe \
-    marshmallow numpy opentelemetry pandas prometheus_client psycopg psycopg2 pydantic pymongo redis requests \
-    rest_framework scipy sentry_sdk sklearn sqlalchemy starlette torch tornado urllib3 uvicorn werkzeug yaml";
+pub(super) const PYTHON_COMMON: &str = "PIL aiohttp aiosqlite alembic anyio asgiref asyncpg attr attrs billiard boto3 \
+    botocore bs4 celery charset_normalizer click cryptography cv2 dateutil django elasticsearch fastapi flask gevent \
+    google greenlet grpc gunicorn h11 h2 httpcore httptools httpx idna jinja2 jsonschema jwt kombu lxml markdown \
+    markupsafe marshmallow matplotlib numpy opentelemetry pandas prometheus_client psycopg psycopg2 pyarrow pydantic \
+    pydantic_core pygments pymongo pymysql pyroscope pytz redis requests rest_framework scipy sentry_sdk six sklearn \
+    sniffio sqlalchemy starlette structlog tensorflow torch tornado transformers twisted typing_extensions urllib3 \
+    uvicorn uvloop websockets werkzeug yaml";
+
+/// The outermost constants of methods.
+pub(super) const RUBY_STANDARD: &str = "Array BasicObject BigDecimal Class Comparable CSV Date Digest Dir Enumerable \
+    Enumerator ERB File Float Gem Hash Integer IO JSON Kernel Logger Marshal Math Module Monitor Net Numeric OpenSSL Proc \
+    Process Psych Range Regexp Set Socket String StringIO Struct Symbol Thread Time Timeout URI Zlib";
+
+pub(super) const RUBY_COMMON: &str = "AbstractController ActionController ActionDispatch ActionView ActiveJob ActiveModel \
+    ActiveRecord ActiveSupport Arel Bootsnap Bundler Concurrent Faraday GraphQL I18n Mysql2 Nokogiri PG Puma Rack Rails \
+    Redis Sequel Sidekiq Sinatra Unicorn Warden Zeitwerk";
+
+pub(super) const PHP_COMMON: &str = "Aws Cake Carbon Composer Doctrine Drupal GuzzleHttp Illuminate Laminas Laravel League \
+    Livewire Magento Monolog Nette PHPUnit Predis Psr Slim Swoole Symfony Twig yii";
 
 pub(super) const JVM_STANDARD: &str = "clojure com.sun groovy java javax jdk kotlin scala sun";
 
-pub(super) const JVM_COMMON: &str = "akka ch.qos com.amazonaws com.fasterxml com.github com.google com.mongodb com.mysql \
-    com.squareup com.zaxxer io.grpc io.ktor io.lettuce io.micrometer io.micronaut io.netty io.opentelemetry \
-    io.prometheus io.pyroscope io.quarkus io.undertow io.vertx jakarta kotlinx net.bytebuddy okhttp3 okio one.profiler \
-    org.apache org.bouncycastle org.eclipse org.glassfish org.hibernate org.jboss org.jsoup org.postgresql \
-    org.slf4j org.springframework org.yaml reactor redis.clients software.amazon";
+/// Frameworks and template engines can have a larger total than own code, so the inference of own packages needs them here.
+pub(super) const JVM_COMMON: &str = "akka cats ch.qos com.amazonaws com.fasterxml com.github com.google com.hazelcast \
+    com.mongodb com.mysql com.newrelic com.rabbitmq com.squareup com.zaxxer datadog freemarker graphql io.dropwizard \
+    io.grpc io.helidon io.javalin io.ktor io.lettuce io.micrometer io.micronaut io.netty io.opentelemetry io.prometheus \
+    io.pyroscope io.quarkus io.reactivex io.smallrye io.temporal io.undertow io.vertx jakarta kotlinx net.bytebuddy \
+    okhttp3 okio one.profiler org.apache org.aspectj org.bouncycastle org.eclipse org.glassfish org.hibernate org.http4s \
+    org.jboss org.jsoup org.junit org.postgresql org.quartz org.slf4j org.springframework org.thymeleaf org.wildfly \
+    org.xnio org.yaml picocli reactor redis.clients software.amazon zio";
 
 /// These organisations have many libraries.
 pub(super) const JVM_GROUPS: &str = "com.fasterxml com.github com.google com.squareup org.apache org.eclipse";
@@ -44,11 +66,22 @@ pub(super) const NATIVE_COMMON: &str = "Eigen absl actix_http actix_web axum boo
     regex_automata reqwest rocksdb rustls serde serde_json spdlog sqlx tokio tonic tower tracing";
 
 /// Binaries, without their version and extension.
-pub(super) const STANDARD_BINARIES: &str = "ld ld-linux-aarch ld-linux-x ld-musl-aarch ld-musl-x libc libc++ libdl \
-    libgcc_s libm libpthread librt libstdc++";
+pub(super) const STANDARD_BINARIES: &str = "ld ld-linux ld-linux-aarch ld-linux-x ld-musl-aarch ld-musl-x libc libc++ \
+    libc++abi libdl libgcc_s libm libmvec libnss_dns libnss_files libpthread libresolv librt libstdc++ libutil";
 
-pub(super) const RUNTIME_BINARIES: &str =
-    "[vdso] java libclrjit libcoreclr libjava libjvm libnode libpython libruby linux-vdso node python ruby";
+pub(super) const RUNTIME_BINARIES: &str = "[vdso] dotnet java libclrjit libcoreclr libjava libjimage libjli libjvm libnio \
+    libnode libphp libpython libruby linux-vdso node opcache php php-fpm python ruby";
+
+/// The names, and their starts, that tell the C library if a frame has no binary.
+pub(super) const LIBC_STARTS: &str = "_IO_ __GI_ __clone __futex_ __libc_ __lll_ __memchr __memcmp __memcpy __memmove \
+    __memset __pthread_ __strchr __strcmp __strlen _dl_ _int_free _int_malloc pthread_";
+
+pub(super) const LIBC_FUNCTIONS: &str =
+    "calloc cfree clone3 epoll_wait malloc memcmp memcpy memmove memset realloc start_thread";
+
+pub(super) fn has_start_of(list: &str, name: &str) -> bool {
+    list.split(' ').any(|start| name.starts_with(start))
+}
 
 pub(super) fn has(list: &str, name: &str) -> bool {
     list.split(' ').any(|known| known == name)
@@ -68,7 +101,7 @@ const ENTRIES: [(RuntimeWork, &str); 3] = [
     (
         RuntimeWork::GarbageCollection,
         "runtime.gc,runtime.bgsweep,runtime.bgscavenge,runtime.deduct,runtime.sweepone,runtime._GC,runtime.wbBufFlush,\
-         gcWriteBarrier,(garbage collector),Garbage Collection,\
+         gcWriteBarrier,(garbage collector),Garbage Collection,(garbage collection),(marking),(sweeping),\
          v8::internal::Heap::Collect,gc_collect_main,ConcurrentGCThread::,GangWorker::,G1Evacuate,G1CM,G1Batched,G1FullGC,VM_G1Collect,\
          VM_GenCollect,VM_ParallelGC,VM_SerialCollect,WKS::gc_heap,SVR::gc_heap",
     ),

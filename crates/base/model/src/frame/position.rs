@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 /// The extensions that mark a file in a name without a line.
-const SOURCES: [&str; 11] = ["py", "pyx", "rb", "erb", "rake", "js", "mjs", "cjs", "jsx", "ts", "tsx"];
+const SOURCES: [&str; 12] = ["py", "pyx", "rb", "erb", "rake", "php", "js", "mjs", "cjs", "jsx", "ts", "tsx"];
 /// Newer SDKs for Node.js write the line and the column after this.
 const ANONYMOUS: &str = ":(anonymous:L#";
 

@@ -2,16 +2,26 @@
 
 use std::collections::BTreeMap;
 
-use flamestore_model::frame::Frame;
+use flamestore_model::frame::{CodeKind, Frame, OwnCode};
 use hashbrown::HashMap;
 
 use crate::profile_merge::ProfileMerge;
 use crate::profile_merge::marks::{CodeCost, Mark};
 
 impl ProfileMerge {
+    /// Returns the total of each library whose frames look like own code, for [`OwnCode::foreign`].
+    pub fn own_totals(&self, own: OwnCode<'_>) -> Vec<(String, f64)> {
+        let costs = self.cost_by(|frame| {
+            let origin = frame.origin(own);
+            (origin.kind == CodeKind::Own).then_some(origin.library)
+        });
+        costs.into_iter().map(|(library, cost)| (library, cost.total as f64)).collect()
+    }
+
     /// Returns the cost of each group that has one. A stack counts once for a group. Frames without a group count for none.
     pub fn cost_by<G: Ord>(&self, mut group_of: impl FnMut(Frame<'_>) -> Option<G>) -> Vec<(G, CodeCost)> {
         let (tables, mut groups) = (&self.tables, BTreeMap::new());
+        let is_in_jvm = tables.functions.iter().any(|function| Frame::reveals_jvm(tables.strings.get(function.name)));
         let mut key_of = |frame: Frame<'_>| {
             let new_key = groups.len();
             group_of(frame).map(|group| *groups.entry(group).or_insert(new_key))
@@ -20,14 +30,15 @@ impl ProfileMerge {
         for (location, row) in (0..).zip(&tables.locations) {
             let binary = tables.binary_path(row.mapping);
             if tables.lines_of(location).is_empty() {
-                let key = key_of(Frame { name: &tables.unsymbolized_name(location), file: "", binary });
+                let key = key_of(Frame { name: &tables.unsymbolized_name(location), file: "", binary, is_in_jvm });
                 marks.extend(key.map(|key| Mark { location, key, is_leaf: true }));
             }
             for (depth, line) in tables.lines_of(location).iter().enumerate() {
                 let function = &tables.functions[line.function as usize];
                 let [name, file] = [function.name, function.filename].map(|id| tables.strings.get(id));
-                let key =
-                    keys.entry((line.function, row.mapping)).or_insert_with(|| key_of(Frame { name, file, binary }));
+                let key = keys
+                    .entry((line.function, row.mapping))
+                    .or_insert_with(|| key_of(Frame { name, file, binary, is_in_jvm }));
                 marks.extend(key.map(|key| Mark { location, key, is_leaf: depth == 0 }));
             }
         }

@@ -36,11 +36,7 @@ type Batch = (Arc<Piece>, Vec<Stored>);
 impl Session {
     pub(super) async fn add_frames(&self, table: Table, parts: Parts) -> Result<Table, Fault> {
         let (choice, parts, mut skipped) = (&table.choice, Arc::new(parts), Skipped::default());
-        let code = if choice.by == "function" || choice.function.is_some() {
-            CodeTable::Functions
-        } else {
-            CodeTable::Libraries
-        };
+        let code = choice.code();
         // Summaries have no lines, and a part can have profiles of several tenants.
         let has_line = choice.function.as_ref().is_some_and(|function| function_of(function) != **function);
         if let ([tenant], false) = (&self.limits.tenants[..], has_line) {
@@ -51,7 +47,13 @@ impl Session {
             while let Some(plan) = self.plan(tenant, &needs, &mut skipped, &part_of).await? {
                 let stored = stored_sections(&plan, &parts, choice.label(), code);
                 let (table, scales) = self.add_samples(table.clone(), &parts, Some((&plan, &stored))).await?;
-                if let Some(table) = add_stored(table, &parts, code, stored, scales.into(), &mut skipped).await? {
+                let scales: Arc<[f64]> = scales.into();
+                let mut added = add_stored(table, &parts, code, stored, scales.clone(), &mut skipped).await?;
+                if let Some(table) = added.take_if(|table| code == CodeTable::Functions && table.needs_libraries()) {
+                    let stored = stored_sections(&plan, &parts, choice.label(), CodeTable::Libraries);
+                    added = add_stored(table, &parts, CodeTable::Libraries, stored, scales, &mut skipped).await?;
+                }
+                if let Some(table) = added {
                     self.note(tenant, &plan.answer())?;
                     return Ok(table);
                 }
@@ -142,7 +144,7 @@ async fn add_stored(
             let (mut last, mut ambiguous) = (None, BTreeSet::new());
             decode(&mut |at, row| {
                 let Stored { section, part, fraction } = &stored[at];
-                let counts = table.add_code(row, &all.parts[*part].value, scales[*part] * fraction)?;
+                let counts = table.add_code(code, row, &all.parts[*part], scales[*part] * fraction)?;
                 if counts && needs_one && last.replace(at) == Some(at) {
                     ambiguous.insert(section.service.to_string());
                 }

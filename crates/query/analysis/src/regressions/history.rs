@@ -17,6 +17,7 @@ use flamestore_model::{
     TypeWanted, Unit,
 };
 use flamestore_tasks::blocking;
+use foldhash::HashSet;
 
 use super::subjects::{is_about_type, value};
 use super::{RegressionRequest, Subject};
@@ -155,11 +156,15 @@ impl StoredHistory<'_> {
         let profile = self.session.read(query).await?.profile()?.value;
         let (prefixes, service) = (self.session.limits.own_code.clone(), self.subject.service.clone());
         blocking(move || {
+            let own = OwnCode { prefixes: &prefixes, service: &service };
+            let totals = profile.own_totals(own);
+            let foreign = own.foreign(&Vec::from_iter(totals.iter().map(|(library, total)| (&**library, *total))));
+            let foreign: HashSet<&str> = foreign.into_iter().collect();
             let functions = profile.cost_by(|frame| {
-                let origin = (!frame.file.is_empty())
-                    .then(|| frame.origin(OwnCode { prefixes: &prefixes, service: &service }))?;
-                (!origin.library.is_empty())
-                    .then(|| (function_of(frame.name).into_owned(), origin.kind == CodeKind::Own))
+                let origin = frame.origin(own);
+                let is_foreign = foreign.contains(&*origin.library);
+                let tells_more = is_foreign || (!frame.file.is_empty() && !origin.library.is_empty());
+                tells_more.then(|| (function_of(frame.name).into_owned(), origin.kind == CodeKind::Own && !is_foreign))
             });
             let mut owners = BTreeMap::new();
             for ((name, is_own), _) in functions {

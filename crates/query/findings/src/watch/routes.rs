@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
-use flamestore_model::frame::{function_of, names_of};
+use flamestore_model::frame::{function_of, names_of, selecting_name};
 use flamestore_model::{Fault, Kind, TenantId};
 use flamestore_objstore::document::{EditLocks, WriteLimit};
 use flamestore_report::regressions::{Regression, RegressionState};
@@ -105,7 +105,10 @@ impl Acceptance {
         let wanted = [&self.id, &self.service, &self.profile_type];
         let found = [&finding.id, &finding.service, &finding.profile_type];
         finding.state != RegressionState::Resolved
-            && self.function.as_ref().is_none_or(|name| names_of(&finding.function).contains(&function_of(name)))
+            && self
+                .function
+                .as_ref()
+                .is_none_or(|name| names_of(&finding.function).contains(&function_of(&selecting_name(name))))
             && wanted.into_iter().zip(found).all(|(wanted, found)| wanted.as_ref().is_none_or(|value| value == found))
     }
 
