@@ -68,9 +68,8 @@ impl CoveredTime {
         CoveredTime(extents)
     }
 
-    pub fn add(&mut self, other: &CoveredTime) {
-        self.0.extend(&other.0);
-        unite(&mut self.0);
+    pub fn union<'a>(all: impl IntoIterator<Item = &'a CoveredTime>) -> Self {
+        CoveredTime::of(all.into_iter().flat_map(|one| one.0.iter().copied()).collect())
     }
 
     pub fn seconds(&self) -> f64 {

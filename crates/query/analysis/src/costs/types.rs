@@ -22,7 +22,6 @@ pub(super) struct Candidates {
 }
 
 /// The profiles that count.
-#[derive(Debug, Default)]
 pub(super) struct Counted {
     pub(super) services_by_type: BTreeMap<ProfileType, BTreeSet<String>>,
     /// The time in which any of them has data.
@@ -72,8 +71,9 @@ impl Candidates {
     /// Counts the first profiler of each service, and each further one that ran at other times. `times` has the time
     /// with data of each type and service.
     pub(super) fn counted(&self, times: &BTreeMap<&ProfileType, &BTreeMap<String, CoveredTime>>) -> Counted {
-        let mut counted = Counted::default();
+        let mut services_by_type = BTreeMap::<ProfileType, BTreeSet<String>>::new();
         let mut left_out: Vec<_> = self.in_other_unit.iter().map(|(one, service)| (one.clone(), &**service)).collect();
+        let mut of_services = Vec::new();
         for (service, profilers) in &self.profilers {
             let mut taken = CoveredTime::default();
             for Profiler { parts, time } in in_order(profilers, |part| times.get(part)?.get(service)) {
@@ -81,14 +81,18 @@ impl Candidates {
                     left_out.extend(parts.iter().map(|part| (part.clone(), &**service)));
                     continue;
                 }
-                taken.add(&time);
+                taken = CoveredTime::union([&taken, &time]);
                 for part in parts {
-                    counted.services_by_type.entry(part.clone()).or_default().insert(service.clone());
+                    services_by_type.entry(part.clone()).or_default().insert(service.clone());
                 }
             }
-            counted.time.add(&taken);
+            of_services.push(taken);
         }
-        Counted { left_out: UncountedServices::by_type(left_out), ..counted }
+        Counted {
+            services_by_type,
+            time: CoveredTime::union(&of_services),
+            left_out: UncountedServices::by_type(left_out),
+        }
     }
 }
 
@@ -100,8 +104,7 @@ fn in_order<'a, 't>(
 ) -> Vec<Profiler<'a>> {
     let mut found = Vec::new();
     for parts in profilers {
-        let mut time = CoveredTime::default();
-        parts.iter().filter_map(&time_of).for_each(|of_part| time.add(of_part));
+        let time = CoveredTime::union(parts.iter().filter_map(&time_of));
         if time.seconds() > 0.0 {
             found.push(Profiler { parts, time });
         }
@@ -113,8 +116,7 @@ fn in_order<'a, 't>(
 
 /// Whether a profiler would count work again that the time `taken` has.
 fn runs_beside(own: &CoveredTime, taken: &CoveredTime) -> bool {
-    let mut both = taken.clone();
-    both.add(own);
+    let both = CoveredTime::union([own, taken]);
     let overlap = own.seconds() + taken.seconds() - both.seconds();
     overlap > MAX_OVERLAP * both.seconds() || overlap > own.seconds() / 2.0
 }
