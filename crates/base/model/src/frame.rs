@@ -14,16 +14,16 @@ pub use origin::{CodeKind, CodeOrigin, Frame};
 pub use own::{OwnCode, may_be_foreign};
 pub use position::{NamedPosition, function_of, java_file, unnamed_binary, without_position};
 
-/// Returns the names that select a frame: its own, that of its function with and without the file, that without
-/// generic arguments, and that without the signature too.
-pub fn names_of(frame: &str) -> [Cow<'_, str>; 5] {
+/// Returns the names that select a frame: its own with and without a mark for inlining, that of its function with and
+/// without the file, that without generic arguments, and that without the signature too.
+pub fn names_of(frame: &str) -> [Cow<'_, str>; 6] {
     let short = without_position(frame);
     let plain = without_generics(short);
     let bare = match &plain {
         Cow::Borrowed(plain) => Cow::Borrowed(without_signature(plain)),
         Cow::Owned(plain) => Cow::Owned(without_signature(plain).to_owned()),
     };
-    [frame.into(), function_of(frame), short.into(), plain, bare]
+    [frame.into(), without_inline_mark(frame).into(), function_of(frame), short.into(), plain, bare]
 }
 
 /// Converts a name that a user gives to one of the [names](names_of) of its frames.

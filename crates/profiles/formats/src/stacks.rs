@@ -25,6 +25,9 @@ impl NodeId {
     pub(crate) const ROOT: NodeId = NodeId(0);
 }
 
+/// A longer path counts as unknown, because it is hashed for each use of its frame.
+const MAX_PATH_BYTES: usize = 1024;
+
 /// The place of a frame in its program, from [`Stacks::source`]. Paths are numbered from 1, and 0 means unknown.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Source {
@@ -107,10 +110,13 @@ impl Stacks {
     }
 
     fn path(&mut self, path: &str) -> u32 {
+        if path.is_empty() || path.len() > MAX_PATH_BYTES {
+            return 0;
+        }
         if let Some(id) = self.paths.get(path) {
             return *id;
         }
-        if path.is_empty() || self.path_bytes + PATH_BYTES + path.len() > self.max_bytes {
+        if self.path_bytes + PATH_BYTES + path.len() > self.max_bytes {
             return 0;
         }
         self.path_bytes += PATH_BYTES + path.len();

@@ -59,6 +59,9 @@ fn listed(name: &str, standard: &str, common: &str) -> CodeKind {
         .map_or(Own, |it| it.1)
 }
 
+/// The hosts whose Go modules have an owner and a name.
+const CODE_HOSTS: &str = "bitbucket.org codeberg.org github.com gitlab.com";
+
 impl Frame<'_> {
     /// Returns whether a name is in the package that every Java program uses.
     pub fn reveals_jvm(name: &str) -> bool {
@@ -74,7 +77,8 @@ impl Frame<'_> {
         let mut parts = library.split('/').skip(1);
         let is_service = match self.file {
             "" => parts.any(|part| part == own.service),
-            file => file.ends_with(".go") && parts.last() == Some(own.service),
+            // Well-known libraries with a domain of their own have names such as `k8s.io/api`.
+            file => file.ends_with(".go") && has(CODE_HOSTS, leading(&library, 1)) && parts.last() == Some(own.service),
         };
         let kind = own.configured(&library, if is_service && kind == Dependency { Own } else { kind });
         CodeOrigin { library, kind }
@@ -373,7 +377,7 @@ fn go(name: &str, file: &str) -> CodeOrigin {
     } else if has(known::GO_STANDARD, top) {
         origin(&package, StandardLibrary)
     } else if top.contains('.') {
-        let count = if has("bitbucket.org codeberg.org github.com gitlab.com golang.org", top) { 3 } else { 2 };
+        let count = if has(CODE_HOSTS, top) || top == "golang.org" { 3 } else { 2 };
         let is_installed = file.is_empty() || file.contains("@v") || file.contains("vendor/");
         origin(leading(&package, count), if is_installed { Dependency } else { Own })
     } else {
@@ -479,6 +483,7 @@ mod tests {
         parse.part.0||/usr/lib/libxml2.so.2.9|libxml2.so|dependency
         libz.so.1+0x1f2|||libz.so|dependency
         _PyEval_EvalFrameDefault||/usr/bin/python3.11|python3.11|runtime
+        k8s.io/checkout/v1.Get|/go/pkg/mod/k8s.io/checkout@v0.31.0/v1/get.go||k8s.io/checkout|dependency
         github.com/acme/checkout/db.Get|/go/pkg/mod/github.com/acme/checkout@v1.2.0/db/db.go||github.com/acme/checkout|own code
         int java.lang.String.hashCode()|String.java||java.lang|standard library
         byte[] java.util.Arrays.copyOf(byte[], int)|||java.util|standard library

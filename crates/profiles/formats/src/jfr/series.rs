@@ -459,6 +459,9 @@ impl<'c> Recording<'c> {
     ) -> Result<(), Fault> {
         let duration_nanos = upload.duration_nanos(Lasted::Exactly(self.covered_nanos()));
         let mut built = 0usize;
+        // Profiles with equal labels get their ids by their order. Version 0.3 has no bytes of live objects, so they come
+        // last, and a retry across the upgrade keeps the ids of the others.
+        self.series.sort_by_key(|series| series.profile_kind == ProfileKind::LiveBytes);
         for series in std::mem::take(&mut self.series).into_iter().filter(|series| !series.samples.is_empty()) {
             let mut labels = upload.labels_with_service(series.profile_kind.shape().name, &upload.name.app);
             if !series.event.is_empty() {

@@ -25,7 +25,7 @@ pub(crate) struct PprofHead<'a> {
     pub(crate) duration_nanos: i64,
 }
 
-/// Returns whether [`Stacks::to_pprof`] can succeed with fewer stacks.
+/// Returns whether a fault is that of the limit of samples or of bytes.
 pub(crate) fn is_over_limit(fault: &Fault) -> bool {
     [FaultId::TooManySamples, FaultId::ProfileTooLarge].contains(&fault.id)
 }
