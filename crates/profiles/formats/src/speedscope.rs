@@ -5,7 +5,8 @@
 
 mod file;
 
-use std::collections::BTreeMap;
+use std::collections::hash_map::Entry;
+use std::collections::{BTreeMap, HashMap};
 
 use flamestore_model::{Fault, FaultId, Kind};
 
@@ -214,21 +215,23 @@ fn count_samples(
         return Err(Fault::unprocessable(format!("there are {samples} samples and {weights} weights")));
     }
     let mut fraction = Fraction::default();
-    let mut stack = Vec::new();
+    // One sample can have a million frames, so they are not collected.
+    let mut known = HashMap::<u32, StackFrame<'_>, foldhash::fast::RandomState>::default();
     for (sample, weight) in profile.samples.iter().zip(&profile.weights) {
         if weight.0 < 0.0 {
             return Err(Fault::unprocessable(format!("a weight is negative: {}", weight.0)));
         }
-        stack.clear();
-        for frame in sample {
-            stack.push(stack_frame(frames, *frame, stacks)?);
+        for index in sample {
+            if let Entry::Vacant(entry) = known.entry(*index) {
+                entry.insert(stack_frame(frames, *index, stacks)?);
+            }
         }
         if sample.is_empty() {
             notes.samples_dropped += u64::from(weight.0 > 0.0);
             continue;
         }
         let value = fraction.whole(weight.0 * scale);
-        let node = stacks.stack(stack.iter().copied());
+        let node = stacks.stack(sample.iter().map(|index| known[index]));
         stacks.add(node, value);
     }
     Ok(())
