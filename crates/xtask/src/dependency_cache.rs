@@ -14,7 +14,7 @@ use crate::shell::{Failure, command, finish, output, root, target_dir};
 /// If one of these files changes, some of the cached packages are no longer needed.
 const SETTINGS: [&str; 4] = ["Cargo.lock", "Cargo.toml", ".cargo/config.toml", ".cargo/jemalloc.mk"];
 /// The subfolder of the cache folder that this module owns.
-const FOLDER: &str = "dependencies";
+const FOLDER: &str = "flamestore-dependencies";
 /// Holds the hash of the settings. It is written last, so a cache without it is incomplete.
 const STAMP: &str = "settings.hash";
 
@@ -29,7 +29,9 @@ pub(crate) fn save(cache: &Path) -> Result<(), Failure> {
         fs::remove_dir_all(&cache)?;
     }
     copy(&target_dir().join("debug"), &cache)?;
-    Ok(fs::write(cache.join(STAMP), settings)?)
+    fs::write(cache.join(STAMP), settings)?;
+    eprintln!("xtask: saved the compiled dependencies to {}", cache.display());
+    Ok(())
 }
 
 /// Copies the cached dependencies to a new `target/debug`, if they are of the same settings.
@@ -44,7 +46,7 @@ pub(crate) fn restore(cache: &Path) -> Result<(), Failure> {
     let cache = std::path::absolute(cache)?.join(FOLDER);
     let settings = settings_hash()?;
     if !fs::read_to_string(cache.join(STAMP)).is_ok_and(|known| known == settings) {
-        eprintln!("xtask: {} has no dependencies for this compiler and this Cargo.lock", cache.display());
+        eprintln!("xtask: {} is missing, or is of another compiler or other settings", cache.display());
         return Ok(());
     }
     copy(&cache, &target)

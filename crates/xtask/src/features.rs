@@ -36,16 +36,25 @@ fn units(selection: &[&str], edges: &str) -> Result<BTreeSet<String>, Failure> {
 }
 
 fn fault(package: &str, units: &BTreeSet<String>, expected: &BTreeSet<String>) -> Option<String> {
-    let others: Vec<&str> = units.difference(expected).map(String::as_str).collect();
-    if others.is_empty() {
-        return None;
+    let mut lines = String::new();
+    for unit in units.difference(expected) {
+        let (name, has) = name_and_features(unit);
+        let in_workspace = expected.iter().map(|unit| name_and_features(unit)).filter(|other| other.0 == name);
+        let in_workspace: BTreeSet<&str> = in_workspace.flat_map(|(_, features)| features).collect();
+        lines += &format!("  {name} lacks {}\n", Vec::from_iter(&in_workspace - &has).join(", "));
     }
-    Some(format!(
-        "these dependencies of {package} have more features in the workspace:\n  {}\n\
-         Run `cargo hakari generate`. A crate that uses no other crate of the workspace must depend on \
-         flamestore-workspace-hack.",
-        others.join("\n  ")
-    ))
+    (!lines.is_empty()).then(|| {
+        format!(
+            "a build of {package} has other features than one of the workspace:\n{lines}\
+             Add them to crates/workspace-hack/Cargo.toml, or run `cargo hakari generate` (cargo install cargo-hakari).\n\
+             A crate that uses no other crate of the workspace must depend on flamestore-workspace-hack."
+        )
+    })
+}
+
+fn name_and_features(unit: &str) -> (&str, BTreeSet<&str>) {
+    let (name, features) = unit.trim_end_matches(']').rsplit_once(" [").unwrap_or((unit, ""));
+    (name, features.split_terminator(',').collect())
 }
 
 #[cfg(test)]
@@ -61,9 +70,6 @@ mod tests {
         let workspace = set(&["libc v0.2.1 [default,std]", "snap v1.1.0 []"]);
         assert_eq!(fault("model", &set(&["snap v1.1.0 []"]), &workspace), None);
         let message = fault("model", &set(&["libc v0.2.1 [std]", "snap v1.1.0 []"]), &workspace).unwrap();
-        assert!(
-            message.contains("of model have more features in the workspace:\n  libc v0.2.1 [std]\nRun"),
-            "{message}"
-        );
+        assert!(message.contains("of the workspace:\n  libc v0.2.1 lacks default\nAdd them"), "{message}");
     }
 }

@@ -36,7 +36,7 @@ impl From<serde_json::Error> for Failure {
 
 /// Returns the top folder of the repository.
 pub(crate) fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").components().collect()
+    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("xtask is in crates/xtask").to_owned()
 }
 
 pub(crate) fn target_dir() -> PathBuf {

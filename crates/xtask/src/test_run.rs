@@ -30,6 +30,7 @@ const BUILT_PROGRAMS: &str = "FLAMESTORE_BUILT_PROGRAMS";
 pub(crate) fn run(args: &[&str]) -> Result<(), Failure> {
     let selection = Selection::parse(args)?;
     let suite = build(selection.only_crate)?;
+    selection.check_names(&suite.tests)?;
     let (selected, left_out) = selection.split(&suite.tests);
     let examples =
         if selection.has_doc_examples() { cargo(&["test", "--doc", "--quiet", "--workspace"]) } else { Ok(()) };

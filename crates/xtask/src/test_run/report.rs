@@ -39,7 +39,8 @@ pub(super) fn summary(outcomes: &[Outcome], left_out: &[&Test]) -> String {
     }
     text += &(skipped.concat() + &failed.concat());
     let (skipped, failed) = (skipped.len(), failed.len());
-    let (passed, result) = (outcomes.len() - skipped - failed, if failed == 0 { "ok" } else { "FAILED" });
+    let (passed, result) =
+        (outcomes.len() - skipped - failed, if failed == 0 && !outcomes.is_empty() { "ok" } else { "FAILED" });
     text + &format!("test result: {result}. {passed} passed; {failed} failed; {skipped} skipped\n")
 }
 

@@ -18,15 +18,18 @@ impl<'a> Selection<'a> {
         let mut selection = Selection::default();
         let mut args = args.iter().copied();
         while let Some(arg) = args.next() {
-            let missing = || Failure(format!("{arg} needs a value"));
+            let mut value = || {
+                let value = args.next().filter(|value| !value.starts_with('-'));
+                value.ok_or_else(|| Failure(format!("{arg} needs a value")))
+            };
             match arg {
                 "--all" => selection.all = true,
                 "--long" => selection.long = true,
-                "--skip" => selection.skipped_names.push(args.next().ok_or_else(missing)?),
+                "--skip" => selection.skipped_names.push(value()?),
                 "-p" | "--package" if selection.only_crate.is_some() => {
                     return Err(Failure(format!("{arg} can name only one crate")));
                 }
-                "-p" | "--package" => selection.only_crate = Some(args.next().ok_or_else(missing)?),
+                "-p" | "--package" => selection.only_crate = Some(value()?),
                 _ if arg.starts_with('-') => {
                     return Err(Failure(format!(
                         "the flags of test are -p CRATE, --all, --long and --skip NAME, not {arg}"
@@ -41,6 +44,15 @@ impl<'a> Selection<'a> {
     /// Whether the examples in doc comments run too.
     pub(super) fn has_doc_examples(&self) -> bool {
         self.all && self.names.is_empty() && self.only_crate.is_none()
+    }
+
+    /// Fails if a name is in no test, because a renamed test would otherwise drop out of a run unnoticed.
+    pub(super) fn check_names(&self, tests: &[Test]) -> Result<(), Failure> {
+        let is_found = |part: &str| tests.iter().any(|test| test.to_string().contains(part));
+        match self.names.iter().find(|part| !is_found(part)) {
+            Some(part) => Err(Failure(format!("none of the {} tests has {part:?} in its name", tests.len()))),
+            None => Ok(()),
+        }
     }
 
     /// Returns the tests to run, and the tests that match the names but belong to another tier.
@@ -102,9 +114,18 @@ mod tests {
     }
 
     #[test]
+    fn each_name_must_be_in_a_test() {
+        let tests = [test("a::quick", Tier::Quick)];
+        let check = |args: &[&str]| Selection::parse(args).unwrap().check_names(&tests).map_err(|failure| failure.0);
+        assert_eq!(check(&["quick"]), Ok(()));
+        assert_eq!(check(&["quick", "gone"]), Err("none of the 1 tests has \"gone\" in its name".to_owned()));
+    }
+
+    #[test]
     fn wrong_flags_are_refused() {
         let message = |args: &[&str]| Selection::parse(args).unwrap_err().0;
         assert_eq!(message(&["-p"]), "-p needs a value");
+        assert_eq!(message(&["--skip", "--long"]), "--skip needs a value");
         assert_eq!(message(&["-p", "block", "-p", "head"]), "-p can name only one crate");
         assert!(message(&["--release"]).ends_with("not --release"));
     }
