@@ -51,7 +51,7 @@ struct Cluster {
 }
 
 #[test]
-#[ignore = "needs versitygw"]
+#[ignore = "long: takes minutes; needs versitygw"]
 fn every_profile_counts_once_while_processes_are_stopped_killed_and_suspended() {
     let Some(store) = S3::start() else { return };
     let mut cluster = Cluster::start(&store, Member::start);

@@ -48,7 +48,7 @@ fn another_ingester_takes_over_from_one_whose_disk_is_lost() {
 }
 
 #[test]
-#[ignore = "needs versitygw"]
+#[ignore = "long: waits for over a minute; needs versitygw"]
 fn an_ingester_of_a_silent_zone_is_taken_over_and_joins_again() {
     let Some(store) = S3::start() else { return };
     let mut silent = 0;

@@ -11,7 +11,7 @@ use flamestore_clock::{Clock, Rng, SeededRng, SystemClock};
 use flamestore_tests::client::Flame;
 use flamestore_tests::run::signal;
 use flamestore_tests::server::Server;
-use flamestore_tests::{tools, until};
+use flamestore_tests::{files, tools, until};
 use serde_json::json;
 
 const DISK_MIB: u64 = 16;
@@ -94,6 +94,12 @@ fn the_oldest_blocks_are_deleted_if_the_disk_is_full() {
     assert!(sent > DISK_MIB << 20, "the load must be larger than the disk");
     server.wait_for_log("the disk is nearly full");
     assert_eq!(client.get("/ready").expect("ready").trim(), "ready");
+    // The flushes can be far behind the pushes.
+    until("a short log", || {
+        let size = |file: &PathBuf| file.metadata().map_or(0, |metadata| metadata.len());
+        let bytes: u64 = files(&disk.0.join("local")).iter().map(size).sum();
+        if bytes < 1 << 20 { Ok(()) } else { Err(format!("{bytes} bytes")) }
+    });
     let newest = format!("push{}", PUSHES - 1);
     assert!(holds(&server, start, &newest), "the newest push must be stored");
     assert!(!holds(&server, start, "push0"), "the oldest push must be deleted");
