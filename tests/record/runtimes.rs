@@ -96,6 +96,23 @@ fn node_has_its_split_and_its_time_and_leaves_no_file() {
     }
 }
 
+/// The first profile converts the symbols of Node.js, which takes longer than the rest of the program.
+#[test]
+#[ignore = "needs perf and Node.js"]
+fn a_program_that_ends_while_a_profile_is_named_keeps_its_last_samples() {
+    if !has_perf() || !tools::have("node", "node", &["--version"]) {
+        return;
+    }
+    let server = Server::start(&[]);
+    let dir = tempdir().unwrap();
+    let mut flamectl = record(&dir, &["--url", server.client().url(), "--service", "split", "--interval=1s", "--"]);
+    let mut running = Running::program(flamectl.arg("node").arg(source("split.js")).arg("1.5"));
+    let account: f64 = running.line().parse().unwrap();
+    assert!(running.wait().success(), "{}", running.errors());
+    let flame = cpu(&server, r#"{service_name="split"}"#);
+    assert!((flame.total as f64 / account - 1.0).abs() < 0.2, "{account}: {}", flame.total);
+}
+
 fn has_py_spy() -> bool {
     tools::have("py-spy", "py-spy", &["--version"])
 }

@@ -147,7 +147,8 @@ impl Session {
                 recording.submit(kind, &stacks, &labels);
             }
             self.report(true, problems);
-            if is_last || !profiler.is_running() {
+            // Naming the addresses of a large program takes seconds. If it has ended meanwhile, its last samples remain.
+            if is_last || (!profiler.is_running() && self.process.is_alive()) {
                 return Ok(());
             }
             (start_nanos, started, has_reported) = (end_nanos, ended, true);
