@@ -82,6 +82,7 @@ fn the_oldest_blocks_are_deleted_if_the_disk_is_full() {
     for push in 0..PUSHES {
         let stacks = stacks(push, &rng);
         sent += stacks.len() as u64;
+        wait_for_flushes(&disk);
         // While the disk is full, pushes fail, but a retry succeeds.
         until("a successful push", || {
             let (status, text) = client.push_folded("full", start, &stacks).expect("an answer");
@@ -94,12 +95,6 @@ fn the_oldest_blocks_are_deleted_if_the_disk_is_full() {
     assert!(sent > DISK_MIB << 20, "the load must be larger than the disk");
     server.wait_for_log("the disk is nearly full");
     assert_eq!(client.get("/ready").expect("ready").trim(), "ready");
-    // The flushes can be far behind the pushes.
-    until("a short log", || {
-        let size = |file: &PathBuf| file.metadata().map_or(0, |metadata| metadata.len());
-        let bytes: u64 = files(&disk.0.join("local")).iter().map(size).sum();
-        if bytes < 1 << 20 { Ok(()) } else { Err(format!("{bytes} bytes")) }
-    });
     let newest = format!("push{}", PUSHES - 1);
     assert!(holds(&server, start, &newest), "the newest push must be stored");
     assert!(!holds(&server, start, "push0"), "the oldest push must be deleted");
@@ -107,6 +102,16 @@ fn the_oldest_blocks_are_deleted_if_the_disk_is_full() {
     server.kill();
     server.start_again();
     assert!(holds(&server, start, &newest), "after a restart");
+}
+
+/// Waits until the log has less than an eighth of the disk. Unoptimised flushes are slower than pushes, and the blocks
+/// are to fill the disk.
+fn wait_for_flushes(disk: &SmallDisk) {
+    until("a short log", || {
+        let size = |file: &PathBuf| file.metadata().map_or(0, |metadata| metadata.len());
+        let bytes: u64 = files(&disk.0.join("local")).iter().map(size).sum();
+        if bytes < (DISK_MIB << 20) / 8 { Ok(()) } else { Err(format!("{bytes} bytes")) }
+    });
 }
 
 /// Returns the folders of the blocks on the disk.
