@@ -30,6 +30,7 @@ var scenarios = []scenario{
 	{"regressions", "CPU of the search for regressions, against that of the pushes", declareRegressions},
 	{"rollout", "the time until a slower version is reported, in real time", declareRollout},
 	{"symbols", "the conversion of debug information, and queries with addresses against names", declareSymbols},
+	{"truth", "CPU time of real applications: by the kernel, by their SDKs, and as the server shows it", declareTruth},
 }
 
 func main() {
