@@ -187,8 +187,8 @@ fn a_constant_load_reads_the_same_in_a_cluster_with_split_queries() {
 
 #[test]
 fn a_range_that_exceeds_the_memory_of_a_query_is_read_in_windows() {
-    // The 150 profiles of the range need 17 KB, and the 65 around a window less than the limit.
-    let server = Server::start(&["-querier.max-query-bytes=12000", "-validation.reject-older-than=0s"]);
+    // The 150 profiles of the range need 13 KB, and the 90 around a window less than the limit.
+    let server = Server::start(&["-querier.max-query-bytes=11000", "-validation.reject-older-than=0s"]);
     let scene = Scene::of(&server);
     scene.cpu("pod=a", [-4500, 0], 30, "main", 2);
     let total = &scene.ask(CPU, [-4500, 0], json!({"step": 100}))["total"];

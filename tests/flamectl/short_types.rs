@@ -11,6 +11,7 @@ use crate::flamectl::fleet::{Fleet, words};
 
 const GO_CPU: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
 const NODE_CPU: &str = "wall:cpu:nanoseconds:wall:nanoseconds";
+const WALL: &str = "wall:wall:nanoseconds:wall:nanoseconds";
 const IN_TLAB: &str = "memory:alloc_in_new_tlab_bytes:bytes:space:bytes";
 const OUTSIDE_TLAB: &str = "memory:alloc_outside_tlab_bytes:bytes:space:bytes";
 const CORE: i64 = 1_000_000_000;
@@ -86,11 +87,11 @@ fn costs_follow_a_change_of_the_profiler() {
 }
 
 #[test]
-fn of_two_profilers_that_run_together_one_counts_and_the_other_is_named() {
+fn of_two_profilers_that_run_together_the_second_counts_only_where_it_ran_alone() {
     let fleet = Fleet::start();
     push(&fleet, "both", GO_CPU, 0..20, "preferred", 4 * CORE);
     push(&fleet, "both", NODE_CPU, 0..30, "other", 4 * CORE);
-    assert_eq!(costs(&fleet, "both", 0..30), (json!([["preferred", 400]]), left_out(NODE_CPU, "both")));
+    assert_eq!(costs(&fleet, "both", 0..30), (json!([["preferred", 267], ["other", 133]]), left_out(NODE_CPU, "both")));
 
     push(&fleet, "recorded", GO_CPU, 7..8, "short", 4 * CORE);
     push(&fleet, "recorded", NODE_CPU, 0..110, "continuous", 4 * CORE);
@@ -100,36 +101,55 @@ fn of_two_profilers_that_run_together_one_counts_and_the_other_is_named() {
 }
 
 #[test]
-fn jobs_of_two_runtimes_that_take_turns_never_cost_more_than_one_of_them() {
+fn jobs_of_two_runtimes_that_take_turns_cost_their_share_of_the_range() {
     let fleet = Fleet::start();
     for first in [0, 50] {
         push(&fleet, "export", GO_CPU, first..first + 10, "export", CORE);
         push(&fleet, "render", NODE_CPU, first + 25..first + 35, "render", CORE);
     }
-    assert_eq!(costs(&fleet, "cpu{}", 0..100), (json!([["export", 50], ["render", 50]]), json!([])));
+    assert_eq!(costs(&fleet, "cpu{}", 0..100), (json!([["export", 20], ["render", 20]]), json!([])));
 }
 
 #[test]
-fn an_answer_with_one_type_names_the_others() {
+fn every_client_adds_the_types_of_a_word_and_names_those_that_it_cannot_add() {
     let fleet = Fleet::start();
     push(&fleet, "shop", GO_CPU, 0..10, "sell", CORE);
     push(&fleet, "web", NODE_CPU, 0..10, "serve", 3 * CORE);
-    let note = format!("Not included, because it is another profile type: {NODE_CPU} of web.");
+    push(&fleet, "waits", WALL, 0..10, "sleep", CORE);
+    let note = format!("Left out, because it cannot be added: {WALL} of waits.");
 
     let graph = get(&fleet, "/api/v1/query?", "cpu{}", 0..10);
-    assert_eq!(graph["flamebearer"]["numTicks"], 600 * CORE);
-    assert_eq!(graph["leftOut"], left_out(NODE_CPU, "web"));
-    assert_eq!(get(&fleet, "/api/v1/query?", "cpu{} vs shop", 0..10)["leftOut"], left_out(NODE_CPU, "web"));
-    assert_eq!(get(&fleet, "/api/v1/query/parse?", "cpu{}", 0..10)["sides"][0]["leftOut"], left_out(NODE_CPU, "web"));
+    assert_eq!((&graph["flamebearer"]["numTicks"], &graph["leftOut"]), (&json!(2400 * CORE), &left_out(WALL, "waits")));
+    let versus = get(&fleet, "/api/v1/query?", "cpu{} vs shop", 0..10);
+    assert_eq!((&versus["leftTicks"], &versus["rightTicks"]), (&json!(2400 * CORE), &json!(600 * CORE)));
+    let side = &get(&fleet, "/api/v1/query/parse?", "cpu{}", 0..10)["sides"][0];
+    assert_eq!((&side["shortType"], &side["profileTypes"]), (&json!("cpu"), &json!([GO_CPU, NODE_CPU])));
     assert_eq!(get(&fleet, "/api/v1/query?", "web", 0..10)["leftOut"], Value::Null);
 
     let ran = fleet.run(0..10, &["query", r#"{service_name=~".+"}"#]);
-    assert!(words(&ran).contains("sell") && ran.err.contains(&note), "{ran:?}");
+    assert!(["mean 4.00 cores", "sell", "serve"].iter().all(|text| words(&ran).contains(text)), "{ran:?}");
+    assert!(ran.err.contains(&note), "{ran:?}");
 
     let range = json!({ "from": fleet.time(0).to_string(), "until": fleet.time(10).to_string() });
     for tool in ["top_functions", "services"] {
-        has(&call(&fleet.server.client(), tool, range.clone()), &["1.00 cores", &note]);
+        has(&call(&fleet.server.client(), tool, range.clone()), &["4.00 cores", "3.00 cores", "1.00 cores", &note]);
     }
+}
+
+#[test]
+fn the_parts_of_one_profiler_are_one_instance() {
+    let fleet = Fleet::start();
+    push(&fleet, "jvm", IN_TLAB, 0..10, "small", 80);
+    push(&fleet, "jvm", OUTSIDE_TLAB, 0..10, "large", 800);
+    let request = json!({
+        "profileTypeID": "alloc_space", "labelSelector": "{}", "weighted": true,
+        "start": fleet.time(0) * 1000, "end": fleet.time(10) * 1000,
+    });
+    let answer = fleet.server.client().call("querier.v1.QuerierService/SelectMergeStacktraces", &request);
+    let summary =
+        ["mean", "perInstance", "instances"].map(|name| answer["quantity"]["summary"][name].as_f64().unwrap().round());
+    assert_eq!(summary, [880.0, 880.0, 1.0]);
+    assert_eq!(answer["flamegraph"]["total"], (880 * 600).to_string());
 }
 
 #[test]
@@ -153,7 +173,7 @@ fn every_client_finds_the_types_of_other_runtimes() {
 #[test]
 fn a_service_with_only_wall_time_needs_no_type() {
     let fleet = Fleet::start();
-    push(&fleet, "web", "wall:wall:nanoseconds:wall:nanoseconds", 0..1, "serve", CORE);
+    push(&fleet, "web", WALL, 0..1, "serve", CORE);
     push(&fleet, "web", "memory:inuse_space:bytes:inuse_space:bytes", 0..1, "cache", 1);
     assert_eq!(get(&fleet, "/api/v1/query?", "web", 0..1)["metadata"]["name"], "wall");
     let ran = fleet.run(0..1, &["query", "web", "-o", "collapsed"]);

@@ -12,6 +12,7 @@ const PAGES: &[(&str, &str, &str)] = &[
     ("errors", "flamestore", "-reference=errors"),
     ("flamectl", "flamectl", "reference"),
     ("metrics", "flamestore", "-reference=metrics"),
+    ("senders", "flamestore", "-reference=senders"),
 ];
 const ARCHITECTURE: &str = "docs/ARCHITECTURE.md";
 /// The picture of the layers is the paragraph after this line.

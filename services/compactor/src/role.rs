@@ -20,8 +20,8 @@ use crate::debug_info::SweepMetrics;
 use crate::metrics::{CompactorMetrics, TenantGauges};
 use crate::{Compactor, CompactorConfig, CompactorParts, FileSystem, debug_info};
 
-/// The first protocol whose members read version 3 of the index.
-const BRIEF_INDEX_SINCE: u32 = 4;
+/// The first protocol whose members read version 3 of the index and version 2 of summaries.
+const FORMATS_SINCE: u32 = 5;
 /// Time after its start in which a process may not know all members.
 const GOSSIP_TIME: Duration = Duration::from_secs(60);
 
@@ -40,7 +40,7 @@ fn build(context: &Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
         (context.cluster.clone(), context.is_standalone, context.clock.monotonic_nanos());
     let is_upgraded = move || {
         let knows_members = is_standalone || cluster.clock().since(started) >= GOSSIP_TIME;
-        knows_members && cluster.members().iter().all(|member| member.protocol >= BRIEF_INDEX_SINCE)
+        knows_members && cluster.members().iter().all(|member| member.protocol >= FORMATS_SINCE)
     };
     let parts = CompactorParts {
         name: context.me().id,

@@ -9,6 +9,7 @@ use flamestore_block::summary::{ListedSummary, Period, SUMMARY_VERSION, SummaryI
 use flamestore_block::ulid::block_id;
 use flamestore_block::{Block, Ulid};
 use flamestore_index::{Index, Snapshot, View, hidden};
+use flamestore_model::selector::visible_series;
 use flamestore_model::{Fault, Kind, TenantId, TimeRange};
 use flamestore_scan::SummaryJob;
 use futures::{StreamExt, TryStreamExt};
@@ -52,7 +53,7 @@ impl Compactor {
     pub(crate) async fn summarise(&self, index: &Index, mut view: View) -> Result<(), Fault> {
         let (ages, started, mut last) =
             (self.ages(index.tenant(), &view.snapshot), self.clock.monotonic_nanos(), Ok(()));
-        // Version 0.2 drops the list of summaries whenever it changes the index.
+        // Older versions would drop these summaries, or write them again in their own format.
         if self.days(&view.snapshot, ages).is_empty() || !(self.parts.is_upgraded)() {
             return Ok(());
         }
@@ -137,12 +138,12 @@ impl Compactor {
             let (info, hours) =
                 (new_info(base, Period::Day, from_nanos, self.clock.now_nanos()), day.hours.into_values());
             let earlier: Vec<ListedSummary> = hours.flatten().collect();
-            let job = SummaryJob { info, earlier: earlier.clone(), blocks: None };
+            let job = SummaryJob::of_summaries(info, earlier.clone());
             last = self.write_summary(tenant, job).await.map(|info| update.written.push(info));
             // A damaged hour is written again from its samples. Without them, its intact files are all that is left.
             let is_damaged = last.as_ref().is_err_and(Fault::is_data_loss);
             for hour in earlier.into_iter().filter(|hour| is_damaged && !ages.is_final(hour.info.window())) {
-                let copy = SummaryJob { info: hour.info.clone(), earlier: vec![hour.clone()], blocks: None };
+                let copy = SummaryJob::of_summaries(hour.info.clone(), vec![hour.clone()]);
                 if Box::pin(self.parts.reads.summarise(tenant, copy)).await.is_err_and(|fault| fault.is_data_loss()) {
                     update.dropped.push(hour.info);
                 }
@@ -162,9 +163,7 @@ impl Compactor {
     ) -> Result<SummaryInfo, Fault> {
         let info = new_info(base, Period::Hour, from_nanos, self.clock.now_nanos());
         if ages.is_final(info.window()) {
-            return self
-                .write_summary(tenant, SummaryJob { info, earlier: Vec::from_iter(earlier), blocks: None })
-                .await;
+            return self.write_summary(tenant, SummaryJob::of_summaries(info, Vec::from_iter(earlier))).await;
         }
         let (hidden, inputs) = (&hidden(base), info.inputs());
         let open = |ulid: Ulid| async move {
@@ -176,14 +175,20 @@ impl Compactor {
         };
         let blocks = futures::stream::iter(blocks_in(base, inputs)).map(open);
         let blocks = Some(blocks.buffered(self.config.admin.max_parallel_metas.max(1)).try_collect::<Vec<_>>().await?);
+        let visible = visible_series(self.admin.parts.overrides.of(tenant).include_stripped_profiles);
         if let Some(earlier) = earlier.filter(|earlier| earlier.info.is_valid()) {
-            let job = SummaryJob { info: info.clone(), earlier: vec![earlier], blocks: blocks.clone() };
+            let job = SummaryJob {
+                info: info.clone(),
+                earlier: vec![earlier],
+                blocks: blocks.clone(),
+                visible: visible.clone(),
+            };
             match self.write_summary(tenant, job).await {
                 Err(fault) if fault.is_data_loss() => {}
                 written => return written,
             }
         }
-        self.write_summary(tenant, SummaryJob { info, earlier: Vec::new(), blocks }).await
+        self.write_summary(tenant, SummaryJob { info, earlier: Vec::new(), blocks, visible }).await
     }
 
     async fn write_summary(&self, tenant: &TenantId, job: SummaryJob) -> Result<SummaryInfo, Fault> {

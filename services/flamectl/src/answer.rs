@@ -153,6 +153,7 @@ pub(crate) mod tests {
         let range = Range { from_ms: 1_795_000_000_000, until_ms: 1_795_003_600_000 };
         Stacks {
             selection: Selection {
+                short_type: None,
                 profile_type,
                 labels: r#"{service_name="checkout"}"#.into(),
                 range,

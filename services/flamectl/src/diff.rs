@@ -278,7 +278,14 @@ pub(crate) mod tests {
             unit_seconds: Some(1e-9),
         };
         let comparison = comparer.finish(setting);
-        let side = |Amount { sum, cost, .. }| SideSummary { sum, value: cost, cost, instances: 1.0, coverage: 1.0 };
+        let side = |Amount { sum, cost, .. }| SideSummary {
+            sum,
+            value: cost,
+            cost,
+            instances: 1.0,
+            coverage: 1.0,
+            estimated: false,
+        };
         let (rows, matched) = comparison.rows(None, 100);
         Report {
             profile_type: functions().selection.profile_type.to_string(),

@@ -5,7 +5,7 @@ use std::io::{Cursor, Read};
 use flamestore_flamegraph::{FunctionTable, FunctionTableRow, Tree, TreeMerger};
 use flamestore_model::ProfileType;
 use flamestore_model::measure::Measure;
-use flamestore_model::short_types::{ChosenType, UncountedServices};
+use flamestore_model::short_types::UncountedServices;
 use flamestore_pprof::{Location, Profile};
 use flamestore_proto::querier::v1 as wire;
 use flamestore_proto::querier::v1::{
@@ -17,7 +17,7 @@ use prost::Message;
 use crate::answer::{Functions, Stacks};
 use crate::client::Client;
 use crate::failure::{Exit, Failure};
-use crate::profile_type;
+use crate::profile_type::{self, ResolvedType};
 use crate::progress;
 use crate::quantity::Quantity;
 use crate::sample_filter::SampleFilter;
@@ -41,6 +41,8 @@ pub(crate) enum Weights {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Selection {
     pub(crate) profile_type: ProfileType,
+    /// The word that selects the profiles, if the server adds up several types for it.
+    pub(crate) short_type: Option<String>,
     /// A selector in braces.
     pub(crate) labels: String,
     pub(crate) range: Range,
@@ -62,8 +64,17 @@ impl Selection {
         range: Range,
     ) -> Result<(Selection, Vec<UncountedServices>), Failure> {
         let word = wanted.type_word.as_deref();
-        let ChosenType { profile_type, left_out } = profile_type::resolve(client, word, &wanted.labels, range)?;
-        Ok((Selection { profile_type, labels: wanted.labels, range, samples: SampleFilter::default() }, left_out))
+        let ResolvedType { profile_type, short_type, left_out } =
+            profile_type::resolve(client, word, &wanted.labels, range)?;
+        Ok((
+            Selection { profile_type, short_type, labels: wanted.labels, range, samples: SampleFilter::default() },
+            left_out,
+        ))
+    }
+
+    /// The type as requests name it.
+    pub(crate) fn type_id(&self) -> String {
+        self.short_type.clone().unwrap_or_else(|| self.profile_type.to_string())
     }
 
     pub(crate) fn measure(&self) -> Measure {
@@ -155,7 +166,7 @@ impl Selection {
     /// Streams all samples as Arrow IPC.
     pub(crate) fn samples(&self, client: &Client) -> Result<impl Read, Failure> {
         let parameters = form_urlencoded::Serializer::new(String::new())
-            .append_pair("query", &format!("{}{}", self.profile_type, self.labels))
+            .append_pair("query", &format!("{}{}", self.type_id(), self.labels))
             .append_pair("from", &self.range.from_ms.to_string())
             .append_pair("until", &self.range.until_ms.to_string())
             .finish();
@@ -164,7 +175,7 @@ impl Selection {
 
     fn profile_request(&self) -> SelectMergeProfileRequest {
         SelectMergeProfileRequest {
-            profile_type_id: self.profile_type.to_string(),
+            profile_type_id: self.type_id(),
             label_selector: self.labels.clone(),
             start: self.range.from_ms,
             end: self.range.until_ms,
@@ -178,7 +189,7 @@ impl Selection {
     /// Returns the selection as requests in JSON have it.
     pub(crate) fn json(&self) -> serde_json::Value {
         serde_json::json!({
-            "profileTypeID": self.profile_type.to_string(), "labelSelector": self.labels,
+            "profileTypeID": self.type_id(), "labelSelector": self.labels,
             "start": self.range.from_ms, "end": self.range.until_ms,
         })
     }
@@ -219,7 +230,7 @@ impl Selection {
 
     fn request(&self, format: ProfileFormat) -> SelectMergeStacktracesRequest {
         SelectMergeStacktracesRequest {
-            profile_type_id: self.profile_type.to_string(),
+            profile_type_id: self.type_id(),
             label_selector: self.labels.clone(),
             start: self.range.from_ms,
             end: self.range.until_ms,

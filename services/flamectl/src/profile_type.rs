@@ -1,9 +1,11 @@
 //! Resolves a word such as `cpu` to a stored profile type, by the rules that the server uses.
 
 use flamestore_model::labels::names;
+use flamestore_model::senders::USUAL_DURATION_MS;
 use flamestore_model::short_types::{ChosenType, StoredTypes, UncountedServices};
 use flamestore_model::{ProfileType, TypeWanted};
 use flamestore_proto::querier::v1::{SeriesRequest, SeriesResponse};
+use serde::Deserialize;
 
 use crate::client::Client;
 use crate::columns::plain;
@@ -15,31 +17,75 @@ use crate::times::Range;
 pub(crate) const HELP: &str = "Profile type: a word such as cpu, wall, alloc_space, memory or goroutine, or a complete \
                                type from `flamectl types`. Default: cpu, then wall, then the only stored type";
 
-/// The longest usual duration of a profile, in milliseconds.
-const MAX_PROFILE_MS: i64 = 300_000;
+/// The meaning of a word for a selection.
+pub(crate) struct ResolvedType {
+    pub(crate) profile_type: ProfileType,
+    /// The word to send instead of the type, if the server adds up several types for it.
+    pub(crate) short_type: Option<String>,
+    pub(crate) left_out: Vec<UncountedServices>,
+}
+
+/// A side in the response of `/api/v1/query/parse`.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct ParsedSide {
+    short_type: Option<String>,
+    #[serde(default)]
+    left_out: Vec<UncountedServices>,
+}
+
+#[derive(Deserialize)]
+struct Parsed {
+    sides: [ParsedSide; 1],
+}
 
 /// Resolves a word to one of the profile types that are stored for a selector. Returns a full id unchanged.
-pub(crate) fn resolve(client: &Client, word: Option<&str>, labels: &str, range: Range) -> Result<ChosenType, Failure> {
+pub(crate) fn resolve(
+    client: &Client,
+    word: Option<&str>,
+    labels: &str,
+    range: Range,
+) -> Result<ResolvedType, Failure> {
     let wanted = TypeWanted::parse(word).map_err(Failure::usage)?;
     if let TypeWanted::Exact(profile_type) = wanted {
-        return Ok(ChosenType { profile_type, left_out: Vec::new() });
+        return Ok(ResolvedType { profile_type, short_type: None, left_out: Vec::new() });
     }
     let mut stored = stored(client, labels, range)?;
     if stored.is_empty() {
-        // A short range can lie within a profile that starts before it.
-        let before = Range { from_ms: range.from_ms.saturating_sub(MAX_PROFILE_MS).max(1), until_ms: range.from_ms };
-        stored = self::stored(client, labels, before).unwrap_or_default();
+        // A short range can lie within a profile.
+        let from_ms = range.from_ms.saturating_sub(USUAL_DURATION_MS).max(1);
+        let around = Range { from_ms, until_ms: range.until_ms.saturating_add(USUAL_DURATION_MS) };
+        stored = self::stored(client, labels, around).unwrap_or_default();
     }
     if stored.is_empty() {
         return Err(shown::nothing(client, labels, range));
     }
-    choose(&wanted, &stored)
+    let ChosenType { profile_type, left_out, .. } = choose(&wanted, &stored)?;
+    let mut resolved = ResolvedType { profile_type, short_type: None, left_out };
+    // Whether the further types can be added depends on the times of their profiles. Other servers cannot add them.
+    if !resolved.left_out.is_empty()
+        && let Some(ParsedSide { short_type: Some(word), left_out }) = parsed(client, word, labels, range)
+    {
+        resolved.short_type = Some(word);
+        resolved.left_out = left_out;
+    }
+    Ok(resolved)
+}
+
+fn parsed(client: &Client, word: Option<&str>, labels: &str, range: Range) -> Option<ParsedSide> {
+    let parameters = form_urlencoded::Serializer::new(String::new())
+        .append_pair("query", &format!("{}{labels}", word.unwrap_or_default()))
+        .append_pair("from", &range.from_ms.to_string())
+        .append_pair("until", &range.until_ms.to_string())
+        .finish();
+    let response = client.get(&format!("/api/v1/query/parse?{parameters}")).ok()?;
+    serde_json::from_str(&response).ok().map(|Parsed { sides: [side] }| side)
 }
 
 /// Warns of the other types that a word means.
 pub(crate) fn note_left_out(left_out: &[UncountedServices]) {
     for one in left_out {
-        eprintln!("flamectl: warning: {}", plain(&one.not_shown()));
+        eprintln!("flamectl: warning: {}", plain(&one.note()));
     }
 }
 
@@ -68,7 +114,7 @@ fn choose(wanted: &TypeWanted, stored: &StoredTypes) -> Result<ChosenType, Failu
     let word = match (wanted, all.first()) {
         (TypeWanted::Short(word), _) => word,
         (_, Some(only)) if all.len() == 1 => {
-            return Ok(ChosenType { profile_type: only.clone(), left_out: Vec::new() });
+            return Ok(ChosenType::only(only.clone()));
         }
         _ => "cpu",
     };

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use flamestore_model::ProfileType;
-use flamestore_model::measure::{Gauge, Measure, gaps, instances};
+use flamestore_model::measure::{Gauge, Measure, estimate, gaps, instances, percent};
 use flamestore_proto::querier::v1::{QuantityKind, TreeQuantity};
 
 /// A larger error of the weights is mentioned.
@@ -13,25 +13,34 @@ const MAX_WEIGHT_ERROR: f64 = 0.02;
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Quantity {
     pub(crate) is_rate: bool,
-    /// The mean of all instances together, over the time with data.
+    /// The mean of all instances together, over the time in which any of them ran.
     pub(crate) mean: f64,
     pub(crate) per_instance: f64,
     pub(crate) instances: f64,
     pub(crate) coverage: f64,
-    pub(crate) sum: f64,
+    /// The rate or level, times seconds.
+    pub(crate) amount: f64,
+    pub(crate) measured_amount: f64,
+    pub(crate) range_mean: f64,
+    pub(crate) is_short_run: bool,
     pub(crate) weight_error: f64,
 }
 
 impl Quantity {
     pub(crate) fn of(wire: TreeQuantity) -> Quantity {
         let summary = wire.summary.unwrap_or_default();
+        // Servers up to version 0.3 send no amounts.
+        let has_amounts = summary.range_seconds > 0.0;
         Quantity {
             is_rate: wire.kind() == QuantityKind::Rate,
             mean: summary.mean,
             per_instance: summary.per_instance,
             instances: summary.instances,
             coverage: summary.coverage,
-            sum: summary.sum,
+            amount: if has_amounts { summary.amount } else { summary.sum },
+            measured_amount: if has_amounts { summary.measured_amount } else { summary.sum },
+            range_mean: if has_amounts { summary.range_mean } else { summary.mean },
+            is_short_run: summary.is_short_run,
             weight_error: wire.weight_error,
         }
     }
@@ -53,6 +62,10 @@ pub(crate) struct Values<'a> {
 impl Values<'_> {
     pub(crate) fn show(&self, value: i64) -> String {
         match self.quantity {
+            Some(quantity) if quantity.is_short_run => {
+                let share = percent(value, self.whole) / 100.0;
+                Measure::of(&self.profile_type.sample_unit).show_mean(share * quantity.amount)
+            }
             Some(quantity) => Gauge::of(self.profile_type, quantity.is_rate).show(quantity.part(value, self.whole)),
             None => Measure::of(&self.profile_type.sample_unit).show(value),
         }
@@ -76,8 +89,13 @@ impl Values<'_> {
         if quantity.weight_error > MAX_WEIGHT_ERROR {
             let _ = write!(text, ", up to {:.0}% in wrong functions", quantity.weight_error * 100.0);
         }
+        let measure = Measure::of(&self.profile_type.sample_unit);
+        let measured_share = if quantity.amount > 0.0 { quantity.measured_amount / quantity.amount } else { 1.0 };
         if quantity.is_rate {
-            let _ = write!(text, ", total {}", Measure::of(&self.profile_type.sample_unit).show(quantity.sum as i64));
+            let _ = write!(text, ", total {}", measure.show(quantity.amount.round() as i64));
+            text += &estimate(measured_share, || measure.show(quantity.measured_amount.round() as i64));
+        } else {
+            text += &estimate(measured_share, || gauge.show(measured_share * quantity.mean));
         }
         text
     }

@@ -88,14 +88,17 @@ pub(crate) fn run(client: &Client, args: &Top) -> Result<Exit, Failure> {
         eprintln!("flamectl: the range is rounded to hours with summaries; --exact reads the requested one");
     }
     for left_out in &report.left_out {
-        eprintln!("flamectl: warning: {}", plain(&left_out.not_added()));
+        eprintln!("flamectl: warning: {}", plain(&left_out.note()));
     }
     let mut out = Output::open(None)?;
     match args.output {
         Form::Json => write_json(&mut out, &response)?,
         Form::Table if report.rows.is_empty() => {}
         Form::Table => {
-            writeln!(out, "{} from {range}", report.show(report.total))?;
+            writeln!(out, "{} from {range}", report.show_total())?;
+            if let Some(note) = report.short_data_note((range.until_ms - range.from_ms) as f64 / 1e3) {
+                eprintln!("flamectl: {note}");
+            }
             let rows: Vec<_> = report.rows.iter().map(|row| cells(&report, row)).collect();
             columns::write(&mut out, ["SELF", "SELF%", "TOTAL", "CHANGE", "KIND", &args.by.to_uppercase()], &rows)?;
         }
@@ -121,12 +124,12 @@ pub(crate) fn fetch<T: DeserializeOwned>(client: &Client, path: &str) -> Result<
 }
 
 fn cells(report: &CostReport, row: &CostRow) -> [String; 6] {
-    let name = if row.name.is_empty() { "(unknown)" } else { &row.name };
+    let name = if row.name.is_empty() { "(unknown)".to_owned() } else { row.full_name() };
     let library = row.library.as_ref().filter(|library| !name.contains(&**library));
     [
-        report.show(row.cost.own),
+        report.show_of(row, row.cost.own),
         format!("{:.1}%", 100.0 * row.cost.own / report.total.max(f64::MIN_POSITIVE)),
-        report.show(row.cost.total),
+        report.show_of(row, row.cost.total),
         report.change(row),
         row.kind.map_or("-", |kind| kind.words()).to_owned(),
         library.map_or(name.to_owned(), |library| format!("{name}  ({library})")),

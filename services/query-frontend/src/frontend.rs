@@ -8,7 +8,7 @@ use flamestore_analysis::{AnyRequest, AnyResponse, Caller, Queriers, QueryLimits
 use flamestore_contract::{Answer, MISSING_BUCKET, MISSING_PROFILES};
 use flamestore_memory::TenantSlots;
 use flamestore_model::{Fault, FaultId, TenantId};
-use flamestore_remote::{RunOutput, STREAMS_SINCE, can_try_another, no_member};
+use flamestore_remote::{AMOUNTS_SINCE, RunOutput, can_try_another, no_member};
 use flamestore_request_codec::{decode_response, encode_request};
 use flamestore_ring::{Member, Role};
 use flamestore_rpc::{Capabilities, Tenants};
@@ -101,9 +101,9 @@ impl Frontend {
         answer
     }
 
-    /// Whether a querier runs a version that knows only single queries.
+    /// Whether a querier runs a version that would not understand a request, or answer it by other rules.
     fn has_older_querier(&self) -> bool {
-        self.context.cluster.ring(Role::Querier).members().any(|member| member.protocol < STREAMS_SINCE)
+        self.context.cluster.ring(Role::Querier).members().any(|member| member.protocol < AMOUNTS_SINCE)
     }
 
     /// Tries further queriers while one fails for a reason of its own, or cannot read the bucket.

@@ -14,6 +14,7 @@ use flamestore_analysis::series::TimelineRequest;
 use flamestore_flamegraph::series::{Aggregation, Grid, Series, SeriesOptions};
 use flamestore_flamegraph::timeline::{Timeline, render_step_seconds};
 use flamestore_flamegraph::{Diff, Flamegraph};
+use flamestore_model::senders::USUAL_DURATION_MS;
 use flamestore_model::short_types::{ChosenType, StoredTypes, UncountedServices};
 use flamestore_model::{Fault, ProfileType, QueryText, Select, TimeRange, TypeWanted, Unit};
 use serde::Serialize;
@@ -197,8 +198,8 @@ pub(crate) async fn resolved(
             query = other;
         }
     }
-    let ChosenType { profile_type, left_out } = query.profile_type.choose(&stored)?;
-    Ok(Resolved { merge: selection.merge_of(query, profile_type, form), left_out })
+    let chosen = query.profile_type.choose(&stored)?;
+    selection.resolved_as(caller, query, chosen, form).await
 }
 
 /// Returns the range of a query, moved back by its offset.
@@ -224,14 +225,28 @@ pub(crate) async fn stored_types(
     let (TypeWanted::Short(_) | TypeWanted::Unsaid, Some(range)) = (&query.profile_type, range) else {
         return Ok(StoredTypes::default());
     };
-    let select = Select { selector: query.selector.clone(), ..Select::everything(range) };
+    let select = Select { selector: query.selector.clone(), ..Select::everything(range.widened(USUAL_DURATION_MS)) };
     Ok(StoredTypes::of(&caller.label_sets(select, &StoredTypes::labels()).await?))
 }
 
 impl Selection {
-    pub(crate) fn merge_of(&self, query: QueryText, profile_type: ProfileType, form: MergeForm) -> MergeRequest {
-        let merge = MergeRequest::new(CheckedSelect::new(profile_type, query.selector), self.from_ms, self.until_ms);
-        MergeRequest { offset_ms: query.offset_ms, max_nodes: self.max_nodes, form, ..merge }
+    /// Adds the further types of the query to a chosen one.
+    pub(crate) async fn resolved_as(
+        &self,
+        caller: &Caller,
+        query: QueryText,
+        chosen: ChosenType,
+        form: MergeForm,
+    ) -> Result<Resolved, Fault> {
+        let range = range_of(caller, &query, self)?;
+        let ChosenType { profile_type, parts, left_out } =
+            caller.with_further_types(chosen, &query.profile_type, &query.selector, range).await?;
+        let wanted = CheckedSelect { type_parts: parts, ..CheckedSelect::new(profile_type, query.selector) };
+        let merge = MergeRequest::new(wanted, self.from_ms, self.until_ms);
+        Ok(Resolved {
+            merge: MergeRequest { offset_ms: query.offset_ms, max_nodes: self.max_nodes, form, ..merge },
+            left_out,
+        })
     }
 }
 

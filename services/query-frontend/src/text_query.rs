@@ -1,9 +1,11 @@
 //! Handles `/api/v1/query` and `/api/v1/query/parse`: text queries for a flame graph or a comparison.
 
+use std::collections::BTreeSet;
+
 use flamestore_analysis::Caller;
 use flamestore_analysis::stacktraces::{MergeForm, MergeRequest};
 use flamestore_flamegraph::series::Aggregation;
-use flamestore_model::short_types::StoredTypes;
+use flamestore_model::short_types::{ChosenType, StoredTypes};
 use flamestore_model::{Fault, ProfileType, QueryText, Question, TypeWanted};
 use serde_json::{Value, json};
 
@@ -25,6 +27,7 @@ pub(crate) async fn explain(caller: &Caller, selection: &Selection) -> Result<Va
     let question = Question::parse(&selection.query)?;
     let (Question::One(first) | Question::Versus(first, _)) = &question;
     let names_type = first.profile_type != TypeWanted::Unsaid;
+    let word = first.profile_type.word();
     let (left, right) = sides(caller, question, selection).await?;
     let side = |Resolved { merge, left_out }: Resolved| {
         let mut side = json!({
@@ -33,6 +36,11 @@ pub(crate) async fn explain(caller: &Caller, selection: &Selection) -> Result<Va
             "selector": merge.wanted.selector.to_string(),
             "offsetMs": merge.offset_ms,
         });
+        if !merge.wanted.type_parts.is_empty() {
+            let types = merge.wanted.type_parts.iter().map(|part| part.profile_type.to_string());
+            side["profileTypes"] = json!(types.collect::<BTreeSet<_>>());
+            side["shortType"] = json!(word);
+        }
         if !left_out.is_empty() {
             side["leftOut"] = json!(left_out);
         }
@@ -55,11 +63,12 @@ async fn sides(
             let (of_left, of_right) =
                 tokio::try_join!(stored_types(caller, &left, left_range), stored_types(caller, &right, right_range))?;
             let profile_type = type_of_both((&left.profile_type, &of_left), (&right.profile_type, &of_right))?;
-            let side = |query: QueryText, stored: &StoredTypes| Resolved {
-                left_out: query.profile_type.left_out(stored, &profile_type),
-                merge: selection.merge_of(query, profile_type.clone(), MergeForm::Flamegraph),
+            let side = |query: QueryText, stored: &StoredTypes| {
+                let left_out = query.profile_type.left_out(stored, &profile_type);
+                let chosen = ChosenType { left_out, ..ChosenType::only(profile_type.clone()) };
+                selection.resolved_as(caller, query, chosen, MergeForm::Flamegraph)
             };
-            Ok((side(left, &of_left), Some(side(right, &of_right))))
+            Ok((side(left, &of_left).await?, Some(side(right, &of_right).await?)))
         }
     }
 }

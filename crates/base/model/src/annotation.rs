@@ -24,6 +24,13 @@ impl Annotation {
         Annotation { key: key.into(), value: value.into() }
     }
 
+    /// Returns the share of the profiles that sampling has kept, if this annotation is [`SAMPLED`].
+    pub fn kept_share(&self) -> Option<f64> {
+        let (_, rest) = self.value.rsplit_once("\"probability\":").filter(|_| &*self.key == SAMPLED)?;
+        let share: f64 = rest.split([',', '}']).next()?.trim().parse().ok()?;
+        (share > 0.0 && share <= 1.0).then_some(share)
+    }
+
     /// Bytes of text held.
     pub fn text_bytes(&self) -> usize {
         self.key.len() + self.value.len()

@@ -25,6 +25,9 @@ const EXACT_BELOW: f64 = 10_000.0;
 /// A range with less coverage has gaps. The newest seconds of a range that ends now are always missing.
 const MIN_COVERAGE: f64 = 0.9;
 
+/// A smaller estimated part does not show in three digits.
+const MIN_MEASURED: f64 = 0.999;
+
 /// Units of amounts on the command line, with their dimension and size in seconds or bytes.
 const WRITTEN: &[(&str, Measure, f64)] = &[
     ("ns", Measure::Time(1.0), 1e-9),
@@ -202,6 +205,16 @@ pub fn gaps(coverage: f64) -> String {
         percent if percent < 1.0 => ", data for less than 1% of the range".to_owned(),
         percent => format!(", data for {percent:.0}% of the range"),
     }
+}
+
+/// Returns a clause with the measured part of an estimate, and nothing if all of it was measured.
+pub fn estimate(measured_share: f64, show_measured: impl FnOnce() -> String) -> String {
+    if is_estimate(measured_share) { format!(", estimated from {} measured", show_measured()) } else { String::new() }
+}
+
+/// Returns whether a value of which this share was measured must be marked as an estimate.
+pub fn is_estimate(measured_share: f64) -> bool {
+    measured_share < MIN_MEASURED
 }
 
 #[cfg(test)]

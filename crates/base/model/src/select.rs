@@ -12,6 +12,7 @@ use crate::labels::{Label, Labels};
 use crate::packed_labels::LabelsRef;
 use crate::profile_type::ProfileType;
 use crate::selector::Selector;
+use crate::short_types::TypePart;
 use crate::stacks::StackFilter;
 use crate::time::TimeRange;
 
@@ -28,6 +29,10 @@ pub struct Select {
     pub span_ids: Vec<u64>,
     /// Only samples that carry one of these traces.
     pub trace_ids: Vec<u128>,
+    /// If there are any, they take the place of `profile_type`, which then only tells the unit. A request reads each of them
+    /// as a query of its own, so readers never see them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub type_parts: Vec<TypePart>,
 }
 
 impl Select {
@@ -39,6 +44,7 @@ impl Select {
             profile_ids: Vec::new(),
             span_ids: Vec::new(),
             trace_ids: Vec::new(),
+            type_parts: Vec::new(),
         }
     }
 
@@ -137,6 +143,10 @@ pub enum LabelsWanted {
 
 /// Labels that some series has, by name.
 pub type LabelSet = Vec<Label>;
+
+pub fn value_of<'a>(set: &'a LabelSet, name: &str) -> Option<&'a str> {
+    set.iter().find(|label| &*label.name == name).map(|label| &*label.value)
+}
 
 impl LabelsWanted {
     /// Calls `found` with the requested labels of some series. Sets can be repeated.

@@ -96,6 +96,31 @@ impl Matcher {
         Matcher { op: MatchOp::NotEqual, ..Matcher::equal(name, value) }
     }
 
+    /// Matches these values and no others. Fails if they are too many for a regular expression.
+    pub fn any_of<'a>(name: impl Into<String>, values: impl IntoIterator<Item = &'a str>) -> Result<Self, Fault> {
+        let escaped = |value: &str| {
+            let mut pattern = String::with_capacity(value.len());
+            for c in value.chars() {
+                pattern.extend(r"\.+*?()|[]{}^$".contains(c).then_some('\\'));
+                pattern.push(c);
+            }
+            pattern
+        };
+        Matcher::new(name, MatchOp::Regex, values.into_iter().map(escaped).collect::<Vec<_>>().join("|"))
+    }
+
+    /// Matches exactly the values that this one does not.
+    #[must_use]
+    pub fn negated(self) -> Self {
+        let op = match self.op {
+            MatchOp::Equal => MatchOp::NotEqual,
+            MatchOp::NotEqual => MatchOp::Equal,
+            MatchOp::Regex => MatchOp::NotRegex,
+            MatchOp::NotRegex => MatchOp::Regex,
+        };
+        Matcher { op, ..self }
+    }
+
     pub fn matches_value(&self, value: &str) -> bool {
         match (self.op, &self.regex) {
             (MatchOp::Equal, _) => value == self.value,
@@ -200,6 +225,11 @@ impl Selector {
     pub fn admits(&self, name: &str, value: &str) -> bool {
         self.matchers.iter().filter(|m| m.name == name).all(|m| m.matches_value(value))
     }
+}
+
+/// Selects the series that queries of a tenant see. Profiles that sampling has stripped are hidden unless its limits say so.
+pub fn visible_series(includes_stripped: bool) -> Selector {
+    Selector { matchers: Vec::from_iter((!includes_stripped).then(|| Matcher::not_equal(names::SAMPLED, "true"))) }
 }
 
 fn bounded(regexes: usize) -> Result<(), String> {

@@ -14,7 +14,9 @@ use crate::fault::Fault;
 use crate::labels::names;
 use crate::measure::Gauge;
 use crate::profile_type::ProfileType;
-use crate::select::LabelSet;
+use crate::select::{LabelSet, value_of};
+use crate::selector::Selector;
+use crate::time::TimeRange;
 use table::{CPU, ShortType};
 
 pub use table::cpu_rank;
@@ -36,12 +38,39 @@ pub enum TypeWanted {
 #[derive(Debug, Clone, Default)]
 pub struct StoredTypes(BTreeMap<String, BTreeSet<ProfileType>>);
 
-/// The type that an answer shows, if it can have only one.
-#[derive(Debug, Clone, PartialEq)]
+/// The meaning of a word for a selection.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ChosenType {
+    /// The best of the types. It gives the name and the unit of the answer.
     pub profile_type: ProfileType,
+    /// The profiles that are added up. Empty if these are all profiles of `profile_type`, and no others.
+    pub parts: Vec<TypePart>,
     /// The other types that the word means.
     pub left_out: Vec<UncountedServices>,
+}
+
+/// The profiles of one type that count for a word.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct TypePart {
+    pub profile_type: ProfileType,
+    /// Conditions for the name of the service.
+    pub services: Selector,
+    pub range: TimeRange,
+    /// Another part has the same processes, so this one adds no instances.
+    pub shares_instances: bool,
+}
+
+impl TypePart {
+    /// All profiles of a type.
+    pub fn whole(profile_type: ProfileType) -> Self {
+        TypePart { profile_type, services: Selector::default(), range: TimeRange::ALL, shares_instances: false }
+    }
+}
+
+impl ChosenType {
+    pub fn only(profile_type: ProfileType) -> Self {
+        ChosenType { profile_type, parts: Vec::new(), left_out: Vec::new() }
+    }
 }
 
 /// A profile type that an answer lacks, with the services that have it.
@@ -61,7 +90,7 @@ impl StoredTypes {
     pub fn of(series: &[LabelSet]) -> Self {
         let mut stored = StoredTypes::default();
         for set in series {
-            let value = |name: &str| set.iter().find(|label| &*label.name == name).map_or("", |label| &*label.value);
+            let value = |name: &str| value_of(set, name).unwrap_or_default();
             stored.add(value(names::SERVICE_NAME), value(names::PROFILE_TYPE));
         }
         stored
@@ -98,9 +127,14 @@ impl TypeWanted {
         })
     }
 
+    /// The short type, in its usual spelling.
+    pub fn word(&self) -> Option<&'static str> {
+        self.short_type().map(|short| short.word)
+    }
+
     /// Whether CPU time is wanted.
     pub fn is_cpu(&self) -> bool {
-        self.short_type().is_some_and(|short| short.word == CPU)
+        self.word() == Some(CPU)
     }
 
     /// Returns the meant types of one service. Each inner list has the parts that one profiler stores, and the best
@@ -147,11 +181,12 @@ impl TypeWanted {
         }
     }
 
-    /// Chooses one type for a selection, and names what the answer then lacks.
+    /// Chooses one type for a selection, and names what the answer then lacks. Whether further types can be added depends
+    /// on the times of their profiles, so a querier decides that.
     pub fn choose(&self, stored: &StoredTypes) -> Result<ChosenType, Fault> {
         let profile_type = self.among(&stored.all())?;
         let left_out = self.left_out(stored, &profile_type);
-        Ok(ChosenType { profile_type, left_out })
+        Ok(ChosenType { left_out, ..ChosenType::only(profile_type) })
     }
 
     /// Returns the meant types other than `shown`.
@@ -171,6 +206,11 @@ impl TypeWanted {
             TypeWanted::Unsaid => table::find(CPU).ok(),
         }
     }
+}
+
+/// Returns the type that a short type means if nothing is stored. `None` for any other text.
+pub fn usual_type(word: &str) -> Option<ProfileType> {
+    ProfileType::parse(table::find(word).ok()?.usual).ok()
 }
 
 /// Returns the usual spelling of a short type.
@@ -220,14 +260,8 @@ impl UncountedServices {
         all
     }
 
-    /// The note of costs.
-    pub fn not_added(&self) -> String {
+    pub fn note(&self) -> String {
         format!("Left out, because it cannot be added: {self}.")
-    }
-
-    /// The note of an answer that has only one type.
-    pub fn not_shown(&self) -> String {
-        format!("Not included, because it is another profile type: {self}.")
     }
 }
 

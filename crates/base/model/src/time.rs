@@ -13,6 +13,8 @@ impl TimeRange {
     /// A range without any time.
     pub const EMPTY: TimeRange = TimeRange { from_nanos: 0, to_nanos: -1 };
 
+    pub const ALL: TimeRange = TimeRange { from_nanos: i64::MIN, to_nanos: i64::MAX };
+
     pub fn is_empty(&self) -> bool {
         self.from_nanos > self.to_nanos
     }
@@ -32,6 +34,18 @@ impl TimeRange {
     #[must_use]
     pub fn span(self, other: TimeRange) -> Self {
         TimeRange { from_nanos: self.from_nanos.min(other.from_nanos), to_nanos: self.to_nanos.max(other.to_nanos) }
+    }
+
+    /// The same with `ms` milliseconds more at both ends.
+    #[must_use]
+    pub fn widened(self, ms: i64) -> Self {
+        self.moved_back(ms).span(self.moved_back(-ms))
+    }
+
+    /// The time that both have. It can be empty.
+    #[must_use]
+    pub fn cut(self, other: TimeRange) -> Self {
+        TimeRange { from_nanos: self.from_nanos.max(other.from_nanos), to_nanos: self.to_nanos.min(other.to_nanos) }
     }
 
     pub fn contains(&self, time_nanos: i64) -> bool {

@@ -142,6 +142,7 @@ fn select(query: &wire::Query) -> Result<Select, Fault> {
             .map(|id| fixed(id, "a profile id").map(ProfileId))
             .collect::<Result<_, _>>()?,
         span_ids: query.span_ids.clone(),
+        type_parts: Vec::new(),
         trace_ids: query
             .trace_ids
             .iter()
@@ -225,6 +226,7 @@ mod tests {
             profile_ids: vec![ProfileId([7; 16])],
             span_ids: vec![u64::MAX, 1],
             trace_ids: vec![u128::MAX, 1],
+            type_parts: Vec::new(),
         };
         let patterns =
             FramePatterns { include: vec!["f".into()], exclude_regex: vec!["g.*".into()], ..Default::default() };

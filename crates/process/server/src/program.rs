@@ -90,8 +90,10 @@ fn print_reference(page: &str, roles: &[RoleSpec]) -> ExitCode {
         "config-ignored" => flamestore_config::ignored_markdown(),
         "errors" => flamestore_rpc::errors::reference_markdown(),
         "metrics" => metrics::of_roles(roles).reference_markdown(),
+        "senders" => flamestore_model::senders::reference(),
         _ => {
-            eprintln!("flamestore: unknown reference page {page:?}: use config, config-ignored, errors or metrics");
+            let pages = "config, config-ignored, errors, metrics or senders";
+            eprintln!("flamestore: unknown reference page {page:?}: use {pages}");
             return ExitCode::FAILURE;
         }
     };

@@ -3,16 +3,17 @@
 //! The steps, for each service:
 //!
 //! 1. [`instances`] finds the series that belong to one process.
-//! 2. [`readings`] turns each profile into a value, and the time for which the value holds.
-//! 3. [`gaps`] extends readings over time in which their instance is alive but has no profile.
+//! 2. [`readings`] gives each profile its place in time. [`schedule`] finds the interval where a profile does not tell it.
+//! 3. [`presence`] finds the time in which an instance ran, or lacks data. That changes no amount.
 //! 4. [`sum`] integrates the readings over the steps of a range, and [`weights`] plans a flame graph with the same
 //!    weights. [`mod@loads`] integrates them for a summary instead.
 
 mod extent;
-mod gaps;
 mod instances;
 mod loads;
+mod presence;
 mod readings;
+mod schedule;
 mod sum;
 mod totals;
 mod weights;
@@ -23,9 +24,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::group::LabelList;
 pub use extent::CoveredTime;
-pub use loads::{loads, summary_range};
-pub use sum::{BYTES_PER_POINT, QuantitySum, read_range};
-pub use weights::{TreePart, TreePlan};
+pub use loads::{WindowLoad, window_load};
+pub use readings::{is_needed, near_range, needs_schedule, read_range};
+pub use sum::{BYTES_PER_POINT, QuantitySum};
+pub use weights::{TreePart, TreePlan, tolerated_error};
+
+/// Data of at most this length is a short run, if its range is more than twice as long.
+const SHORT_RUN_MS: i64 = 60_000;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct QuantityOptions {
@@ -50,6 +55,31 @@ pub struct Quantities {
     pub total_groups: usize,
     /// The groups that are not listed, together.
     pub rest: Option<QuantitySeries>,
+    /// The duration of the longest profile. The newest data can be this much delayed.
+    #[serde(default)]
+    pub longest_profile_ms: i64,
+}
+
+impl Quantities {
+    /// Sets the length of time over which [`Summary::range_mean`] is taken.
+    pub fn set_range_seconds(&mut self, seconds: f64) {
+        self.each_series().for_each(|series| series.summary.range_seconds = seconds);
+    }
+
+    /// Removes the newest points for which some instances have yet to send. They would look like a drop of the load.
+    pub fn drop_unfinished_points(&mut self, step_ms: i64, complete_until_ms: i64) {
+        for QuantitySeries { points, summary, .. } in self.each_series().filter(|series| !series.points.is_empty()) {
+            let complete = points.partition_point(|point| point.time_ms.saturating_add(step_ms) <= complete_until_ms);
+            let Some(usual) = points[..complete].last().map(|point| point.instances) else { continue };
+            let finished = points.iter().rposition(|point| point.instances >= 0.99 * usual).unwrap_or(0);
+            points.truncate(finished + 1);
+            summary.describe_steps(points);
+        }
+    }
+
+    fn each_series(&mut self) -> impl Iterator<Item = &mut QuantitySeries> {
+        [&mut self.total].into_iter().chain(&mut self.groups).chain(&mut self.rest)
+    }
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -64,7 +94,7 @@ pub struct QuantitySeries {
 pub struct QuantityPoint {
     /// The start of the step.
     pub time_ms: i64,
-    /// The mean of all instances together, over the part of the step that has data.
+    /// The mean of all instances together, over the part of the step in which any of them ran.
     pub value: f64,
     /// The mean number of instances in that time.
     pub instances: f64,
@@ -84,17 +114,26 @@ pub struct StepExemplar {
 
 /// The quantities of a whole range. All are 0 if it has no data.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Summary {
-    /// The mean of all instances together, over the time with data.
+    /// The rate or level, times seconds. Amounts add up over groups and over time.
+    pub amount: f64,
+    /// The part of `amount` that is no estimate.
+    pub measured_amount: f64,
+    /// The length of the range, from the first data of the tenant to the newest that can have arrived.
+    pub range_seconds: f64,
+    /// Whether the data is so short for its range that people should read the amount, and no rate.
+    pub is_short_run: bool,
+    /// The mean of all instances together, over the time in which any of them ran.
     pub mean: f64,
     pub per_instance: f64,
-    /// The mean number of instances, over the time with data.
+    /// The mean number of instances in that time.
     pub instances: f64,
-    /// The part of the range that has data, from 0 to 1. The gaps of single instances reduce it in proportion.
+    /// The part of the range that has data or is idle time, from 0 to 1. The gaps of single instances reduce it in proportion.
     pub coverage: f64,
-    /// The time in which any instance has data.
+    /// The time in which any instance ran.
     pub covered_seconds: f64,
-    /// The time with data, summed over the instances.
+    /// The same, summed over the instances.
     pub profiled_seconds: f64,
     /// The part of the whole selection, from 0 to 1.
     pub share: f64,
@@ -110,4 +149,30 @@ pub struct Summary {
     pub highest: f64,
     /// The standard deviation of the values of the steps.
     pub deviation: f64,
+}
+
+impl Summary {
+    /// The mean over the whole range. These means add up over groups.
+    pub fn range_mean(&self) -> f64 {
+        totals::ratio(self.amount, self.range_seconds)
+    }
+
+    /// The part of the amount that was measured, from 0 to 1.
+    pub fn measured_share(&self) -> f64 {
+        if self.amount > 0.0 { self.measured_amount / self.amount } else { 1.0 }
+    }
+
+    fn describe_steps(&mut self, points: &[QuantityPoint]) {
+        let count = points.len() as f64;
+        let mean = totals::ratio(points.iter().map(|point| point.value).sum(), count);
+        let squares = points.iter().map(|point| (point.value - mean).powi(2)).sum();
+        self.highest = points.iter().map(|point| point.value).fold(0.0, f64::max);
+        self.deviation = totals::ratio(squares, count).sqrt();
+    }
+}
+
+/// Returns whether data from `first_ms` to `last_ms` is a short run within a range.
+pub fn is_short_run(first_ms: i64, last_ms: i64, range_seconds: f64) -> bool {
+    let length_ms = last_ms.saturating_sub(first_ms);
+    (1..=SHORT_RUN_MS).contains(&length_ms) && range_seconds * 1e3 > 2.0 * length_ms as f64
 }

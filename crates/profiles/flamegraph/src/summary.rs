@@ -19,6 +19,8 @@ pub struct Section {
     pub times: Option<TimeRange>,
     /// The sum of all samples.
     pub total: i64,
+    /// The amount that its functions share.
+    pub amount: f64,
     pub has_annotations: bool,
     /// The lookup tables on which the names of native code depend, as text.
     pub symbol_tables: Arc<str>,
@@ -42,7 +44,8 @@ impl Section {
     }
 }
 
-/// The integrals of a service over a time without a gap, within one minute or hour.
+/// The integrals of a service over a time without a gap, within one minute or hour. A row without a length only counts a
+/// profile whose time is the end of the data.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct LoadRow {
     pub from_nanos: i64,
@@ -50,9 +53,11 @@ pub struct LoadRow {
     pub until_nanos: i64,
     /// The rate or level, times seconds.
     pub amount: f64,
-    /// The seconds in which instances were alive, summed over the instances.
+    /// The part of `amount` that is no estimate.
+    pub measured_amount: f64,
+    /// `profiled_seconds`, and the seconds in which instances lack data.
     pub instance_seconds: f64,
-    /// The part of those for which they have profiles.
+    /// The seconds in which instances ran, summed over the instances.
     pub profiled_seconds: f64,
     /// The sum and the number of the profiles that start in this time.
     pub total: i64,
@@ -66,6 +71,7 @@ impl LoadRow {
         let Some(last) = loads.last_mut().filter(continues) else { return loads.push(self) };
         last.until_nanos = self.until_nanos;
         last.amount += self.amount;
+        last.measured_amount += self.measured_amount;
         last.instance_seconds += self.instance_seconds;
         last.profiled_seconds += self.profiled_seconds;
         last.total = last.total.saturating_add(self.total);
@@ -84,8 +90,26 @@ pub enum CodeTable {
 pub struct CodeRow<'a> {
     /// Empty for a library.
     pub function: &'a str,
+    /// Empty unless [only the file](flamestore_model::frame::Frame::file_beside_name) tells the function from its namesakes.
+    pub file: &'a str,
     pub library: &'a str,
     /// The kind without the limit `own_code`.
     pub kind: CodeKind,
+    /// The plain sums of the profiles whose time is in the window.
     pub cost: CodeCost,
+    pub amount: CodeAmount,
+}
+
+/// The parts of the amount of a section in the stacks that end in some code, and in those that contain it.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub struct CodeAmount {
+    pub own: f64,
+    pub total: f64,
+}
+
+impl CodeAmount {
+    /// `weight` is the amount of a stored value of 1.
+    pub fn of(cost: CodeCost, weight: f64) -> Self {
+        CodeAmount { own: cost.self_value as f64 * weight, total: cost.total as f64 * weight }
+    }
 }

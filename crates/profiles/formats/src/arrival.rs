@@ -53,6 +53,13 @@ impl Arrival {
         }
     }
 
+    /// Returns whether the request shows that the time of a profile is its start, and not its end. The times of a request can
+    /// be whole seconds, so those of a short one show nothing.
+    pub fn starts_at(self, time_nanos: i64) -> bool {
+        let Arrival::Ingest { from_nanos, duration_nanos } = self else { return false };
+        duration_nanos > 2 * NANOS_PER_SECOND && time_nanos.saturating_sub(from_nanos) < duration_nanos / 2
+    }
+
     /// Returns the time of a profile, and the reason if it is not the time in the file. The arguments are the time in
     /// the file and the current time, in nanoseconds since the epoch.
     ///

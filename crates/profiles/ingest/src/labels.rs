@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use flamestore_limits::Limits;
 use flamestore_limits::relabel::relabel;
 use flamestore_model::labels::{is_legacy_name, names};
+use flamestore_model::senders::{self, Timing};
 use flamestore_model::{Fault, FaultId, Fingerprint, Label, Labels, LabelsBuilder};
 
 /// Maximum number of labels of a series that a client may send. It is checked before the tenant's limit, which applies
@@ -19,6 +20,15 @@ pub struct SeriesLabels(LabelsBuilder);
 impl SeriesLabels {
     pub fn get(&self, name: &str) -> Option<&str> {
         self.0.get(name)
+    }
+
+    /// Marks an upload whose time is its start, if the table of senders expects the end.
+    pub(crate) fn mark_time_as_start(&mut self, period_type: &str) {
+        let mut labels = self.0.clone();
+        labels.set(names::PERIOD_TYPE, period_type);
+        if Timing::of(&labels.build()).time_is_end(true) {
+            self.0.set(senders::TIME_LABEL, senders::START);
+        }
     }
 
     pub fn text_bytes(&self) -> usize {

@@ -45,7 +45,7 @@ impl Preparer<'_> {
     pub(crate) async fn prepare(&self, upload: Upload, report: &mut ProfileReport) -> Result<PreparedProfile, Fault> {
         let Upload { profile: mut upload, reception, mut annotations, content_id, .. } = upload;
         let limits = self.limits;
-        let UploadLabels { labels, groups } = UploadLabels::of(&upload, limits)?;
+        let UploadLabels { mut labels, groups } = UploadLabels::of(&upload, limits)?;
         let (profile, parse_nanos, decoding) = match upload.decoded.take() {
             Some(decoded) => (*decoded, None, DecodeReservation::default()),
             None => self.decode(upload.pprof.clone()).await?,
@@ -62,6 +62,9 @@ impl Preparer<'_> {
         }
         let (time_nanos, repair) = upload.arrival.time_nanos(profile.time_nanos, reception.nanos);
         report.time_repair = repair;
+        if upload.arrival.starts_at(time_nanos) {
+            labels.mark_time_as_start(profile.str(profile.period_type.kind));
+        }
         let content_id = content_id.filter(|content| !content.needs_clock || repair.is_none());
         report.is_idempotent = content_id.is_some();
         check_window(if is_imported { time_nanos.max(reception.nanos) } else { time_nanos }, reception.nanos, limits)?;

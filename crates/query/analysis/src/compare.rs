@@ -5,6 +5,7 @@ mod parts;
 use flamestore_compare::{Comparer, Setting, Side};
 use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::{QuantityKind, Summary};
+use flamestore_model::measure::is_estimate;
 use flamestore_model::{Fault, Unit};
 use flamestore_report::{Amount, Report, RowKind, SideSummary, Warning};
 use flamestore_tasks::blocking;
@@ -108,6 +109,7 @@ fn report(comparer: Comparer, sums: [f64; 2], sides: [Parts; 2], request: &Compa
         cost: side.per_instance,
         instances: side.instances,
         coverage: side.coverage,
+        estimated: is_estimate(side.measured_share()),
     };
     Report {
         profile_type: profile_type.to_string(),

@@ -1,16 +1,15 @@
 //! Handles `/api/v1/costs`: the rates or levels of functions, libraries, services or label values, over many services.
 //!
-//! The rate or level of each service comes from its quantities. Its frames share that by their sums.
+//! The cost of each service is its amount, divided by the known part of the range. Its frames share that by their amounts.
 
 mod frames;
 mod parts;
 mod round;
 mod table;
-mod types;
 
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, QueryText, Selector, TimeRange, TypeWanted};
-use flamestore_report::costs::{CostReport, CostRow, RowCost};
+use flamestore_model::{Fault, QuantityKind, QueryText, Selector, TimeRange, TypeWanted};
+use flamestore_report::costs::{CostReport, CostRow};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
@@ -20,8 +19,6 @@ use table::Table;
 
 /// Maximum number of services, or of their parts by a label, whose stacks are read for a range.
 const MAX_MERGES: usize = 5_000;
-/// A short range can lie within a profile that starts this long before it.
-const MAX_PROFILE_MS: i64 = 600_000;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct CostsRequest {
@@ -34,6 +31,9 @@ pub struct CostsRequest {
     pub compare_ms: Option<i64>,
     /// Whether the range of many services may be rounded to hours with summaries.
     pub rounds: bool,
+    /// The client has named no range, so costs are means from the first data of the selection to its last.
+    #[serde(default)]
+    pub fits_range_to_data: bool,
     pub rows: RowChoice,
     pub sorts_by_total: bool,
     pub limit: usize,
@@ -46,12 +46,15 @@ pub struct RowChoice {
     pub by: String,
     pub function: Option<String>,
     pub library: Option<String>,
+    /// The file that tells the function from its namesakes.
+    #[serde(default)]
+    pub file: Option<String>,
 }
 
 impl CostsRequest {
     /// Asks for the hundred functions with the largest self values.
     pub fn new(QueryText { profile_type, selector, offset_ms }: QueryText, from_ms: i64, until_ms: i64) -> Self {
-        let rows = RowChoice { by: "function".to_owned(), function: None, library: None };
+        let rows = RowChoice { by: "function".to_owned(), function: None, library: None, file: None };
         CostsRequest {
             profile_type,
             selector,
@@ -60,6 +63,7 @@ impl CostsRequest {
             offset_ms,
             compare_ms: None,
             rounds: false,
+            fits_range_to_data: false,
             rows,
             sorts_by_total: false,
             limit: 100,
@@ -84,9 +88,8 @@ impl Session {
                 profiles_from_ms = Some(self.limits.profiles_from_ms());
             }
             let unit = reports.first().map(|first: &CostReport| &*first.unit);
-            let (mut report, types) = self.cost_parts(&request, range, unit).await?;
-            let costs = types.iter().flat_map(|of_type| of_type.parts.iter().map(|part| part.amount / of_type.seconds));
-            (report.total, table.side) = (costs.fold(0.0, |sum, cost| sum + cost), side);
+            let (report, types) = self.cost_parts(&request, range, unit).await?;
+            table.side = side;
             table = self.add_parts(table, types).await?;
             reports.push(report);
         }
@@ -94,11 +97,11 @@ impl Session {
         let mut report = CostReport { earlier_total, profiles_from_ms, rounded_ms, ..reports.swap_remove(0) };
         report.price = self.limits.prices.get(&report.unit).cloned();
         blocking(move || {
-            report.rows = table.into_rows(request.compare_ms.is_some());
+            report.rows = table.into_rows(&request);
             let rank = |row: &CostRow| if request.sorts_by_total { row.cost.total } else { row.cost.own };
             report.rows.sort_unstable_by(|a, b| {
                 let by_cost = rank(b).total_cmp(&rank(a)).then(b.cost.total.total_cmp(&a.cost.total));
-                by_cost.then_with(|| (&a.name, &a.library).cmp(&(&b.name, &b.library)))
+                by_cost.then_with(|| (&a.name, &a.library, &a.file).cmp(&(&b.name, &b.library, &b.file)))
             });
             report.matched = report.rows.len();
             report.rows.truncate(request.limit);
@@ -115,13 +118,13 @@ impl Session {
             )));
         }
         for of_type in types {
+            table.kind = QuantityKind::of(&of_type.wanted.profile_type);
             if table.choice.needs_frames() {
                 table = Box::pin(self.add_frames(table, of_type)).await?;
                 continue;
             }
-            for Part { value, amount, .. } in &of_type.parts {
-                let cost = amount / of_type.seconds;
-                table.add(value, "", None, RowCost { own: cost, total: cost })?;
+            for part in &of_type.parts {
+                table.add_whole(part)?;
             }
         }
         Ok(table)

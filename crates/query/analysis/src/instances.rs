@@ -4,22 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_flamegraph::quantity::Quantities;
 use flamestore_model::LabelSet;
+use flamestore_model::senders::{PROCESS_LABELS, THREAD_LABELS};
 
 /// Maximum number of values of a label that may name instances.
 const MAX_VALUES: usize = 10_000;
-/// The usual labels that name an instance, the most specific first.
-const INSTANCE_LABELS: [&str; 10] = [
-    "pod",
-    "k8s.pod.name",
-    "k8s_pod_name",
-    "service.instance.id",
-    "service_instance_id",
-    "instance",
-    "__session_id__",
-    "hostname",
-    "host.name",
-    "host",
-];
 /// The values of a label are no instances if their profiled times add up to more than this multiple of the selection's.
 const MAX_OVERLAP: f64 = 1.2;
 
@@ -31,9 +19,9 @@ pub(crate) fn instance_label(series: &[LabelSet], except: &[String]) -> Option<S
         values.entry(&label.name).or_default().insert(&label.value);
     }
     values.retain(|name, values| (2..=MAX_VALUES).contains(&values.len()) && !except.iter().any(|other| other == name));
-    let public = values.iter().filter(|(name, _)| !name.starts_with("__"));
+    let public = values.iter().filter(|(name, _)| !name.starts_with("__") && !THREAD_LABELS.contains(name));
     let with_most_values = public.max_by_key(|(_, values)| values.len()).map(|(name, _)| *name);
-    INSTANCE_LABELS.into_iter().find(|name| values.contains_key(name)).or(with_most_values).map(str::to_owned)
+    PROCESS_LABELS.into_iter().find(|name| values.contains_key(name)).or(with_most_values).map(str::to_owned)
 }
 
 /// Whether the label of the groups divides the samples of each process, so that the groups are no instances.

@@ -10,6 +10,7 @@ pub mod costs;
 pub mod diff;
 pub mod heatmap;
 mod instances;
+mod known_time;
 mod limits;
 pub mod lines;
 pub mod metadata;
@@ -26,6 +27,7 @@ pub mod stacktraces;
 mod summaries;
 pub mod times;
 pub mod totals;
+pub mod types;
 
 pub use caller::{Caller, Queriers};
 pub use limits::QueryLimits;

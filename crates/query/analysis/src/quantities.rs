@@ -7,6 +7,7 @@ use flamestore_model::{Fault, TimeRange};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
+use crate::known_time::DataTimes;
 use crate::limits::QueryLimits;
 use crate::select::CheckedSelect;
 use crate::session::Session;
@@ -91,7 +92,14 @@ pub(crate) async fn finished(answer: Answer<QueryResult>) -> Result<Quantities, 
 impl Session {
     /// Handles `SelectQuantities`.
     pub(crate) async fn quantities(&self, request: QuantitiesRequest) -> Result<Quantities, Fault> {
-        finished(self.read(Query::Quantities(request.query(&self.limits)?)).await?).await
+        let query = request.query(&self.limits)?;
+        let (window, step_ms) = (query.steps.window, query.steps.options.step_ms);
+        let mut quantities = finished(self.read(Query::Quantities(query)).await?).await?;
+        if let Some(data) = DataTimes::of(&quantities) {
+            quantities.set_range_seconds(self.known_seconds(window, data).await?);
+            quantities.drop_unfinished_points(step_ms.unwrap_or(0), data.complete_until_ms(self.limits.now_ms));
+        }
+        Ok(quantities)
     }
 
     pub(crate) async fn weighted_tree(&self, request: WeightedTreeRequest) -> Result<WeightedTree, Fault> {
@@ -102,7 +110,11 @@ impl Session {
         let mut query = quantity_query(wanted, range, Some(range), QuantityOptions::default());
         query.steps.has_weights = true;
         let sum = self.read(Query::Quantities(query)).await?.quantities()?.value;
-        let (plan, summary) = blocking(move || (sum.tree_plan(), sum.finish().total.summary)).await?;
+        let (plan, quantities) = blocking(move || (sum.tree_plan(), sum.finish())).await?;
+        let mut summary = quantities.total.summary;
+        if let Some(data) = DataTimes::of(&quantities) {
+            summary.range_seconds = self.known_seconds(without_end(range), data).await?;
+        }
 
         let mut queries = Vec::new();
         for part in &plan.parts {
@@ -113,7 +125,7 @@ impl Session {
         let (mut trees, mut merger) = (self.read_all(&queries), Merger::new(self.max_bytes));
         for part in &plan.parts {
             let mut tree = trees.next().await?.tree()?.value;
-            part.weigh(&mut tree);
+            plan.weigh(part, &mut tree);
             merger = merger.add(QueryResult::Tree(tree)).await?;
         }
         let tree = Answer::whole(merger.finish(&Query::Tree(wanted.over(range)))).tree()?.value;

@@ -6,6 +6,7 @@ use flamestore_flamegraph::Flamegraph;
 use flamestore_flamegraph::heatmap::Heatmap;
 use flamestore_flamegraph::quantity::Quantities;
 use flamestore_flamegraph::series::Series;
+use flamestore_model::short_types::ChosenType;
 use flamestore_model::{Fault, LabelQuery, LabelSet, QueryCost, TimeRange};
 use flamestore_report::Report;
 use flamestore_report::costs::CostReport;
@@ -19,6 +20,7 @@ use crate::compare::CompareRequest;
 use crate::costs::CostsRequest;
 use crate::diff::{DiffAnswer, DiffRequest};
 use crate::heatmap::HeatmapRequest;
+use crate::limits::QueryLimits;
 use crate::lines::{LineReport, LinesRequest};
 use crate::metadata::{BoundsRequest, CostRequest};
 use crate::missing_names::{MissingNames, MissingNamesRequest};
@@ -26,11 +28,13 @@ use crate::quantities::{QuantitiesRequest, TreeQuantity, WeightedTree, WeightedT
 use crate::regressions::{
     AnalyseRequest, Candidate, DeploysRequest, ExamineRequest, RecheckRequest, ScreenOutcome, ScreenRequest,
 };
+use crate::select::CheckedSelect;
 use crate::series::{SeriesRequest, TimelineRequest};
 use crate::session::Session;
 use crate::spans::SpansRequest;
 use crate::stacktraces::{MergeAnswer, MergeForm, MergeRequest, PprofRequest, WeightedRequest};
 use crate::totals::{TotalsRequest, WindowTotals};
+use crate::types::TypesRequest;
 
 /// A request with the type of its response.
 pub trait QuerierRequest: Into<AnyRequest> + Send {
@@ -83,6 +87,7 @@ requests! {
     Labels(LabelQuery) -> Vec<LabelSet> = labels;
     Bounds(BoundsRequest) -> Option<TimeRange> = bounds;
     Cost(CostRequest) -> (QueryCost, u64) = cost;
+    Types(TypesRequest) -> ChosenType = types;
     Stacks(MergeRequest) -> MergeAnswer = stacks;
     WeightedStacks(WeightedRequest) -> (MergeAnswer, TreeQuantity) = weighted_stacks;
     WeightedTree(WeightedTreeRequest) -> WeightedTree = weighted_tree;
@@ -106,6 +111,31 @@ requests! {
 }
 
 impl AnyRequest {
+    /// Returns the selections that a client can send with a short type, each with its range.
+    pub(crate) fn selections(&mut self, limits: &QueryLimits) -> Vec<(&mut CheckedSelect, Option<TimeRange>)> {
+        // The request itself reports an invalid range.
+        let checked = |start_ms, end_ms| limits.checked(start_ms, end_ms).ok().flatten();
+        let merges = match self {
+            AnyRequest::Stacks(merge) => vec![&mut **merge],
+            AnyRequest::WeightedStacks(request) => vec![&mut request.0],
+            AnyRequest::Pprof(request) => vec![&mut request.0],
+            AnyRequest::Diff(request) => vec![&mut request.left, &mut request.right],
+            AnyRequest::Compare(request) => vec![&mut request.left, &mut request.right],
+            AnyRequest::Series(it) => return vec![(&mut it.wanted, checked(it.start_ms, it.end_ms))],
+            AnyRequest::Quantities(it) => return vec![(&mut it.wanted, checked(it.start_ms, it.end_ms))],
+            AnyRequest::Heatmap(it) => return vec![(&mut it.wanted, checked(it.start_ms, it.end_ms))],
+            AnyRequest::Lines(it) => return vec![(&mut it.wanted, it.range)],
+            AnyRequest::MissingNames(it) => return vec![(&mut it.wanted, it.range)],
+            _ => Vec::new(),
+        };
+        let mut selections = Vec::new();
+        for merge in merges {
+            let range = merge.range(limits).ok().flatten();
+            selections.push((&mut merge.wanted, range));
+        }
+        selections
+    }
+
     /// Whether the response can be many times as large as the merged data that it is made of.
     pub fn expands(&self) -> bool {
         matches!(self, AnyRequest::Pprof(_))

@@ -1,5 +1,6 @@
 //! Validates the selection fields of a request.
 
+use flamestore_model::short_types::{TypePart, usual_type};
 use flamestore_model::{AnyId, Fault, ProfileId, ProfileType, Select, Selector, StackFilter, TimeRange, TreeQuery};
 use serde::{Deserialize, Serialize};
 
@@ -23,8 +24,11 @@ impl SelectFields<'_> {
         if !self.span_ids.is_empty() && !self.trace_ids.is_empty() {
             return Err(Fault::invalid("span_selector and trace_id_selector cannot be combined: send one of them"));
         }
+        let usual = usual_type(self.profile_type_id);
         Ok(CheckedSelect {
-            profile_type: ProfileType::parse(self.profile_type_id)?,
+            word: usual.is_some().then(|| self.profile_type_id.to_owned()),
+            profile_type: usual.map_or_else(|| ProfileType::parse(self.profile_type_id), Ok)?,
+            type_parts: Vec::new(),
             selector: Selector::parse(self.label_selector)?,
             profile_ids: ids("profile_id_selector", "a UUID", self.profile_ids, ProfileId::parse)?,
             span_ids: ids("span_selector", "16 hex digits", self.span_ids, |s| hex(s, 16).map(|v| v as u64))?,
@@ -38,6 +42,12 @@ impl SelectFields<'_> {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct CheckedSelect {
     pub profile_type: ProfileType,
+    /// A short type. The session of the request replaces it with `profile_type` and `type_parts`.
+    #[serde(default)]
+    pub word: Option<String>,
+    /// See [`Select::type_parts`].
+    #[serde(default)]
+    pub type_parts: Vec<TypePart>,
     pub selector: Selector,
     pub profile_ids: Vec<ProfileId>,
     pub span_ids: Vec<u64>,
@@ -48,8 +58,16 @@ pub struct CheckedSelect {
 impl CheckedSelect {
     /// Selects whole profiles.
     pub fn new(profile_type: ProfileType, selector: Selector) -> Self {
-        let (profile_ids, span_ids, trace_ids, stacks) = Default::default();
-        CheckedSelect { profile_type, selector, profile_ids, span_ids, trace_ids, stacks }
+        CheckedSelect {
+            profile_type,
+            word: None,
+            type_parts: Vec::new(),
+            selector,
+            profile_ids: Vec::new(),
+            span_ids: Vec::new(),
+            trace_ids: Vec::new(),
+            stacks: StackFilter::default(),
+        }
     }
 
     /// Narrows the selection to the samples of an id.
@@ -78,6 +96,7 @@ impl CheckedSelect {
                 profile_ids: self.profile_ids.clone(),
                 span_ids: self.span_ids.clone(),
                 trace_ids: self.trace_ids.clone(),
+                type_parts: self.type_parts.clone(),
             },
             stacks: self.stacks.clone(),
         }

@@ -5,11 +5,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use flamestore_contract::{
-    Answer, AnswerPart, AnswerSender, AnswerStream, FoundSummary, MISSING_PROFILES, MergeLimits, Query, QueryResult,
-    Reader, combine, produce, whole,
+    Answer, AnswerPart, AnswerSender, AnswerStream, FoundSummary, MISSING_PROFILES, MergeLimits, QuantityQuery, Query,
+    QueryResult, Reader, combine, produce, whole,
 };
-use flamestore_model::labels::names;
-use flamestore_model::{Fault, FaultId, Matcher, QueryReport, Select, TenantId, TimeRange};
+use flamestore_model::selector::visible_series;
+use flamestore_model::short_types::TypePart;
+use flamestore_model::{Fault, FaultId, QueryReport, Select, TenantId, TimeRange};
 use flamestore_tasks::blocking;
 use futures::{StreamExt, TryStreamExt};
 
@@ -21,8 +22,6 @@ use crate::summaries::plan::{is_day, profiles_from};
 const MAX_FAN_OUT: usize = 16;
 /// The same limit for queries whose answers may each use the whole memory limit of a query.
 const MAX_MERGES: usize = 4;
-/// Value of the label `__sampled__` of stripped profiles, which have totals but no stack traces.
-const STRIPPED: &str = "true";
 
 pub struct Session {
     pub(crate) reader: Arc<dyn Reader>,
@@ -46,7 +45,8 @@ impl Session {
         Session { reader, limits, max_bytes, report: QueryReport::default(), is_partial: AtomicBool::new(false) }
     }
 
-    pub async fn answer(self, request: AnyRequest) -> Result<Answer<AnyResponse>, Fault> {
+    pub async fn answer(self, mut request: AnyRequest) -> Result<Answer<AnyResponse>, Fault> {
+        Box::pin(self.resolve_words(request.selections(&self.limits))).await?;
         let response = self.respond(request).await?;
         Ok(self.finish(response))
     }
@@ -127,18 +127,48 @@ impl Session {
         }
         read.iter_mut().filter_map(Query::select_mut).for_each(|select| with_visible_series(select, tenant));
         let parts = produce(|out| async move {
-            // Consecutive queries of samples stay in one read.
-            let mut first = 0;
-            for (at, query) in read.iter().enumerate() {
-                if let Some(answer) = self.summarised(tenant, query).await? {
-                    self.read_samples(tenant, &read[first..at], &out).await?;
-                    out.send(AnswerPart::last(answer)).await;
-                    first = at + 1;
+            for queries in read.chunk_by(|a, b| type_parts(a).is_empty() && type_parts(b).is_empty()) {
+                match type_parts(&queries[0]) {
+                    [] => self.read_stored(tenant, queries, &out).await?,
+                    _ => Box::pin(self.read_types(tenant, &queries[0], &out)).await?,
                 }
             }
-            self.read_samples(tenant, &read[first..], &out).await
+            Ok(())
         });
         parts.map(move |part| part.and_then(|part| self.note(tenant, &part.answer).map(|()| part))).boxed()
+    }
+
+    /// Adds up the answers for the parts of the types of a query.
+    async fn read_types(&self, tenant: &TenantLimits, query: &Query, out: &AnswerSender) -> Result<(), Fault> {
+        let mut sources = Vec::new();
+        for part in type_parts(query) {
+            let queries = [of_part(query, part)];
+            if !has_range(&queries[0]) {
+                continue;
+            }
+            let answers = produce(|out| async move { self.read_stored(tenant, &queries, &out).await });
+            let count_instances_once = move |mut found: AnswerPart| {
+                if let (Some(QueryResult::Quantities(sum)), true) = (&mut found.answer.value, part.shares_instances) {
+                    sum.forget_instances();
+                }
+                found
+            };
+            sources.push(answers.map_ok(count_instances_once).boxed());
+        }
+        combine(slice::from_ref(query), sources, MergeLimits { max_bytes: self.max_bytes, parallel: 1 }, out).await
+    }
+
+    /// Reads summaries where they help, and samples otherwise. Consecutive queries of samples stay in one read.
+    async fn read_stored(&self, tenant: &TenantLimits, queries: &[Query], out: &AnswerSender) -> Result<(), Fault> {
+        let mut first = 0;
+        for (at, query) in queries.iter().enumerate() {
+            if let Some(answer) = self.summarised(tenant, query).await? {
+                self.read_samples(tenant, &queries[first..at], out).await?;
+                out.send(AnswerPart::last(answer)).await;
+                first = at + 1;
+            }
+        }
+        self.read_samples(tenant, &queries[first..], out).await
     }
 
     /// Hides expired profiles, which are deleted only with their whole block. The answers are partial if summaries show that
@@ -212,9 +242,31 @@ fn has_range(query: &Query) -> bool {
 
 /// Hides stripped profiles if the tenant's limits exclude them.
 pub(crate) fn with_visible_series(select: &mut Select, tenant: &TenantLimits) {
-    if !tenant.includes_stripped {
-        select.selector.matchers.push(Matcher::not_equal(names::SAMPLED, STRIPPED));
+    select.selector.matchers.extend(visible_series(tenant.includes_stripped).matchers);
+}
+
+fn type_parts(query: &Query) -> &[TypePart] {
+    query.select().map_or(&[], |select| &select.type_parts)
+}
+
+/// Restricts a query to one part of its types.
+fn of_part(query: &Query, part: &TypePart) -> Query {
+    let mut query = query.clone();
+    // Quantities read around their window.
+    let range = match &mut query {
+        Query::Quantities(QuantityQuery { steps, .. }) => {
+            steps.window = steps.window.cut(part.range);
+            if steps.window.is_empty() { TimeRange::EMPTY } else { TimeRange::ALL }
+        }
+        _ => part.range,
+    };
+    if let Some(select) = query.select_mut() {
+        select.type_parts.clear();
+        select.profile_type = Some(part.profile_type.clone());
+        select.selector.matchers.extend(part.services.matchers.iter().cloned());
+        select.range = select.range.cut(range);
     }
+    query
 }
 
 fn kept(query: &Query, tenant: &TenantLimits) -> Query {

@@ -109,8 +109,8 @@ impl Session {
         skipped: &mut Skipped,
     ) -> Result<Option<QuantitySum>, Fault> {
         let read = |piece: Arc<Piece>| async move {
-            let rows = piece.sections().map(|(section, _)| section.load.clone()).collect();
-            (piece.files.loads(rows).await, piece)
+            let sections = piece.sections().map(|(section, _)| section.clone()).collect();
+            (piece.files.loads(sections).await, piece)
         };
         let mut reads = futures::stream::iter(plan.pieces.clone()).map(read).buffered(PARALLEL_LOADS);
         let mut sum = query.empty_sum(self.max_bytes);

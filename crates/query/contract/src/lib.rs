@@ -8,6 +8,7 @@ pub mod scope;
 mod stream;
 mod summary;
 mod sums;
+mod timed_points;
 pub mod write;
 
 pub use merge::{MergeLimits, Merger, combine, whole};
@@ -17,4 +18,5 @@ pub use scope::{BlockRef, DeletedProfiles, Scope, Unlisted, UnreadableBlock};
 pub use stream::{AnswerPart, AnswerSender, AnswerStream, next_part, produce};
 pub use summary::{CodeDecoder, FoundSummary, LoadDecoder, SharedLabels, SummaryFiles};
 pub use sums::{QuantityQuery, QuantitySteps, SeriesQuery};
+pub use timed_points::timed_points;
 pub use write::{Health, Ingester, Lookup, Presence, Pushed, PushedProfile};

@@ -1,7 +1,6 @@
 //! The interface to the summaries of a tenant, which answer some queries without samples.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 use std::sync::Arc;
 
 use async_trait::async_trait;
@@ -27,15 +26,15 @@ pub struct FoundSummary {
     pub files: Option<Arc<dyn SummaryFiles>>,
 }
 
-/// Decodes fetched rows. It calls its argument with each row and the index of its range, and blocks.
+/// Decodes fetched rows. It calls its argument with each row and the index of its section, and blocks.
 pub type CodeDecoder =
     Box<dyn FnOnce(&mut dyn FnMut(usize, CodeRow<'_>) -> Result<(), Fault>) -> Result<(), Fault> + Send>;
 
-/// The same for the load, with all rows of a range at once.
+/// The same for the load, with all rows of a section at once.
 pub type LoadDecoder =
     Box<dyn FnOnce(&mut dyn FnMut(usize, &[LoadRow]) -> Result<(), Fault>) -> Result<(), Fault> + Send>;
 
-/// Ranges of rows must be ascending.
+/// The sections of one call must be in their stored order.
 #[async_trait]
 pub trait SummaryFiles: Send + Sync {
     /// Returns the sections, sorted by profile type and service.
@@ -44,9 +43,9 @@ pub trait SummaryFiles: Send + Sync {
     /// Prepares reads of a table of code, or else of the load.
     async fn open_ahead(&self, code: Option<CodeTable>);
 
-    async fn loads(&self, rows: Vec<Range<u64>>) -> Result<LoadDecoder, Fault>;
+    async fn loads(&self, sections: Vec<Section>) -> Result<LoadDecoder, Fault>;
 
-    async fn code(&self, table: CodeTable, rows: Vec<Range<u64>>) -> Result<CodeDecoder, Fault>;
+    async fn code(&self, table: CodeTable, sections: Vec<Section>) -> Result<CodeDecoder, Fault>;
 
     /// Returns whether the native code of a section would get the same names now.
     async fn has_current_names(&self, section: &Section) -> bool;

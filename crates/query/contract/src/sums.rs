@@ -11,9 +11,9 @@ use flamestore_tasks::blocking;
 use futures::TryStreamExt;
 use serde::{Deserialize, Serialize};
 
-use crate::merge::whole;
-use crate::read::{Answer, Query, QueryResult, Reader};
-use crate::stream::{AnswerPart, AnswerSender, AnswerStream, produce};
+use crate::read::{Answer, QueryResult, Reader};
+use crate::stream::{AnswerPart, AnswerSender, AnswerStream};
+use crate::timed_points::timed_points;
 
 /// Shorter windows are not divided, because most of their profiles are those around them.
 const MIN_DIVIDED_NANOS: i64 = 300_000_000_000;
@@ -31,7 +31,7 @@ pub struct QuantityQuery {
     /// The profiles in and around the window. It is timed, and has all labels.
     pub points: TreeQuery,
     pub steps: QuantitySteps,
-    /// Further profiles that count. A reader needs all profiles of a service to know its intervals and gaps, so it gets
+    /// Further profiles that count. A reader needs all profiles of an instance to know its intervals and gaps, so it gets
     /// those that other readers have.
     pub more: Arc<[SeriesPoints]>,
 }
@@ -110,15 +110,16 @@ impl QuantityQuery {
         let (mut sum, mut merged) = (self.empty_sum(max_bytes), Answer::whole(()));
         let mut windows = vec![self.steps.window];
         while let Some(window) = windows.pop() {
-            let (mut query, around) = (self.points.clone(), read_range(window));
-            let range = &mut query.select.range;
-            (range.from_nanos, range.to_nanos) =
-                (range.from_nanos.max(around.from_nanos), range.to_nanos.min(around.to_nanos));
-            let found = self.points_of(reader, tenant, query.clone(), max_bytes).await;
+            let mut query = self.points.clone();
+            query.select.range = query.select.range.cut(read_range(window));
+            let mut found = timed_points(reader, tenant, &query, window, max_bytes).await;
+            if let Ok(found) = &mut found {
+                found.value.extend(self.more.iter().filter_map(|series| series.within(query.select.range)));
+            }
             match found.and_then(|found| sum.check(&found.value).map(|()| found)) {
                 Ok(found) => {
-                    let points = merged.add(found);
-                    sum = blocking(move || sum.add(window, &points).map(|()| sum)).await??;
+                    let (points, selector) = (merged.add(found), query.select.selector);
+                    sum = blocking(move || sum.add(window, &points, &selector).map(|()| sum)).await??;
                 }
                 Err(fault) if fault.id == FaultId::MergeTooLarge && length(window) >= MIN_DIVIDED_NANOS => {
                     let cost = merged.add(reader.cost(tenant, &query.select, true).await?);
@@ -129,21 +130,6 @@ impl QuantityQuery {
             }
         }
         Ok(merged.map(|()| QueryResult::Quantities(Box::new(sum))))
-    }
-
-    async fn points_of(
-        &self,
-        reader: &dyn Reader,
-        tenant: &TenantId,
-        query: TreeQuery,
-        max_bytes: usize,
-    ) -> Result<Answer<Vec<SeriesPoints>>, Fault> {
-        let range = query.select.range;
-        let queries = &[Query::Points(query)];
-        let mut parts = produce(|out| async move { reader.read(tenant, queries, &out).await });
-        let mut found = whole(&queries[0], &mut parts, max_bytes).await?.points()?;
-        found.value.extend(self.more.iter().filter_map(|series| series.within(range)));
-        Ok(found)
     }
 }
 

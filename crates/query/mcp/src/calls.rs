@@ -29,7 +29,7 @@ impl Toolbox {
             let sandwich = Sandwich::of(&tree, function, MAX_NODES);
             // A stack with recursion counts once for each call.
             let of_calls = sandwich.callees.0.first().map_or(0, |root| root.total);
-            let show = |value: i64| scope.gauge().show(value as f64 * quantity.scale);
+            let show = |value: i64| scope.show(&quantity.summary, fraction(value, tree.total()));
             let table = |half: &Half, column: &str, noun: &'static str| {
                 let mut calls: Vec<_> = half.0.iter().skip(1).filter(|node| node.parent == 0).collect();
                 calls.sort_by_key(|node| (node.truncated, Reverse(node.total)));
@@ -39,7 +39,11 @@ impl Toolbox {
                     (share(node), vec![percentage(share(node)), show(node.total), arguments.shown(name)])
                 };
                 Table {
-                    header: header(&["share", if scope.id.is_some() { "sum" } else { "mean" }, column]),
+                    header: header(&[
+                        "share",
+                        if scope.id.is_some() || quantity.summary.is_short_run { "sum" } else { "mean" },
+                        column,
+                    ]),
                     rows: calls.iter().take(arguments.max_rows()).map(row).collect(),
                     all: (calls.len(), calls.iter().map(share).sum()),
                     words: (noun, "the function"),

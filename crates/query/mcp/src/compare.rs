@@ -54,7 +54,13 @@ impl Toolbox {
         };
         let describe = |name: &str, scope: &Scope, side: SideSummary| {
             let (cost, count) = (scope.gauge().show(side.cost), instances(side.instances));
-            format!("{name}: {count} with {cost} each{}, {}, {}", gaps(side.coverage), scope.period, scope.query())
+            let estimated = if side.estimated { " (estimated)" } else { "" };
+            format!(
+                "{name}: {count} with {cost} each{estimated}{}, {}, {}",
+                gaps(side.coverage),
+                scope.period,
+                scope.query()
+            )
         };
         let mut notes = vec![
             verdict(&report),
@@ -62,7 +68,7 @@ impl Toolbox {
             describe("Before", &left, report.left),
             describe("After", &right, report.right),
         ];
-        notes.extend(right.left_out.iter().map(UncountedServices::not_shown));
+        notes.extend(right.left_out.iter().map(UncountedServices::note));
         if filter.is_none() {
             notes.push("Functions that changed within noise or through a listed one need name_filter.".to_owned());
         }
@@ -82,7 +88,7 @@ impl Toolbox {
     /// The baseline is like the other side, except for what the arguments say. If only one side has a version and both
     /// have the same time, the other side gets all other versions.
     async fn baseline(&self, arguments: &Arguments, right: &mut Scope) -> Result<Scope, Fault> {
-        let mut own = right.arguments.clone().with("profile_type", right.wanted.profile_type.to_string());
+        let mut own = right.arguments.clone().with("profile_type", right.type_name());
         let (version, labels) = (arguments.get("baseline_version"), arguments.get("baseline_labels"));
         for (name, value) in [("version", version), ("labels", labels)] {
             if let Some(value) = value {

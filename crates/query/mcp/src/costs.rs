@@ -33,7 +33,7 @@ impl Toolbox {
                 .transpose()
                 .map_err(|fault| fault.at("compare"))?,
             rounds: arguments.get("rounding") != Some("none"),
-            rows: RowChoice { by: by.to_owned(), function, library },
+            rows: RowChoice { by: by.to_owned(), function, library, file: None },
             sorts_by_total: arguments.get("sort_by") == Some("total"),
             limit: arguments.max_rows(),
             ..CostsRequest::new(QueryText { profile_type, selector, offset_ms: 0 }, period.from_ms, period.until_ms)
@@ -43,9 +43,9 @@ impl Toolbox {
 
         let share = |cost: f64| if report.total > 0.0 { cost / report.total } else { 0.0 };
         let row = |row: &CostRow| {
-            let costs = [row.cost.own, row.cost.total].map(|cost| [percentage(share(cost)), report.show(cost)]);
+            let costs = [row.cost.own, row.cost.total].map(|cost| [percentage(share(cost)), report.show_of(row, cost)]);
             let kind = row.kind.map_or("-", |kind| kind.words()).to_owned();
-            let name = if row.name.is_empty() { "(unknown)".to_owned() } else { arguments.shown(&row.name) };
+            let name = if row.name.is_empty() { "(unknown)".to_owned() } else { arguments.shown(&row.full_name()) };
             (share(row.cost.own), [costs.as_flattened(), &[report.change(row), kind, name]].concat())
         };
         let rows: Vec<_> = report.rows.iter().map(row).collect();
@@ -56,9 +56,11 @@ impl Toolbox {
             rows,
             words: ("rows", "the total as their self value"),
         };
-        let mut notes = vec![format!("Total: {} on average {period}.", report.show(report.total))];
+        let on_average = if report.is_short_run { "" } else { " on average" };
+        let mut notes = vec![format!("Total: {}{on_average} {period}.", report.show_total())];
+        notes.extend(report.short_data_note((period.until_ms - period.from_ms) as f64 / 1e3));
         notes.extend(report.rounded_ms.map(|_| ROUNDED.to_owned()));
-        notes.extend(report.left_out.iter().map(UncountedServices::not_added));
+        notes.extend(report.left_out.iter().map(UncountedServices::note));
         let same = period.fixed_in(arguments.only(&["service", "labels", "profile_type"]));
         let costs =
             period.fixed_in(arguments.only(&["service", "labels", "profile_type", "rounding"])).with("by", "service");

@@ -39,7 +39,7 @@ impl Toolbox {
                 return Err(Fault::invalid(format!("no function matches {}; {near}", names::quoted(filter))));
             };
             let share = |value| fraction(value, functions.total);
-            let cells = |value| [percentage(share(value)), scope.gauge().show(value as f64 * quantity.scale)];
+            let cells = |value| [percentage(share(value)), scope.show(&quantity.summary, share(value))];
             let row = |row: &&FunctionTableRow| {
                 let name = [arguments.shown(&row.name)];
                 (share(row.self_value), [&cells(row.self_value)[..], &cells(row.total), &name].concat())

@@ -29,7 +29,7 @@ impl Toolbox {
         let report = self.caller.run(LinesRequest { wanted, range, function: function.clone() }).await?;
 
         let share = |value: i64| fraction(value, report.total);
-        let cells = |value: i64| [percentage(share(value)), scope.gauge().show(share(value) * quantity.summary.mean)];
+        let cells = |value: i64| [percentage(share(value)), scope.show(&quantity.summary, share(value))];
         let build_row = |(number, build): (usize, &Build)| {
             let facts = [&build.service, &build.version, &build.git_ref].into_iter().chain(build.build_ids.first());
             let facts = names::list(facts.map(String::as_str).filter(|fact| !fact.is_empty()), 4);

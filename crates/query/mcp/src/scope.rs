@@ -6,11 +6,13 @@ use flamestore_analysis::quantities::{WeightedTree, WeightedTreeRequest};
 use flamestore_analysis::select::CheckedSelect;
 use flamestore_flamegraph::quantity::Summary;
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
-use flamestore_model::measure::{Gauge, gaps, instances};
+use flamestore_model::measure::{Gauge, estimate, gaps, instances, is_estimate};
+use flamestore_model::senders::USUAL_DURATION_MS;
 use flamestore_model::short_types::{ChosenType, StoredTypes, UncountedServices};
 use flamestore_model::time_text::{parse_parameter, rfc3339};
 use flamestore_model::{
-    AnyId, Fault, FrameFilter, FramePatterns, LabelSet, Matcher, ProfileType, Select, Selector, StackFilter, TypeWanted,
+    AnyId, Fault, FrameFilter, FramePatterns, LabelSet, Matcher, ProfileType, Select, Selector, StackFilter,
+    TypeWanted, value_of,
 };
 
 use crate::arguments::Arguments;
@@ -18,8 +20,6 @@ use crate::links::pair;
 use crate::{Toolbox, names};
 
 pub(crate) const HOUR_MS: i64 = 3_600_000;
-/// The longest usual duration of a profile. A short range can lie within a profile that starts before it.
-const MAX_PROFILE_MS: i64 = 300_000;
 const MAX_LISTED_TYPES: usize = 12;
 
 /// A time range whose end is excluded.
@@ -72,26 +72,50 @@ pub(crate) struct Scope {
 
 impl Scope {
     pub(crate) fn query(&self) -> String {
-        format!("{}{}", self.wanted.profile_type, self.wanted.selector)
+        format!("{}{}", self.type_name(), self.wanted.selector)
     }
 
-    /// One request has an amount, and no rate.
+    /// The short type if several types are added up, and otherwise the id of the type.
+    pub(crate) fn type_name(&self) -> String {
+        let CheckedSelect { profile_type, type_parts, .. } = &self.wanted;
+        let word = TypeWanted::parse(self.arguments.get("profile_type")).ok().and_then(|wanted| wanted.word());
+        word.filter(|_| !type_parts.is_empty()).map_or_else(|| profile_type.to_string(), str::to_owned)
+    }
+
     pub(crate) fn gauge(&self) -> Gauge {
-        let profile_type = &self.wanted.profile_type;
-        if self.id.is_some() { Gauge::of(profile_type, false) } else { Gauge::of_type(profile_type) }
+        Gauge::of_type(&self.wanted.profile_type)
+    }
+
+    /// Formats a share of a selection. One request and a short run have an amount, and no rate.
+    pub(crate) fn show(&self, summary: &Summary, share: f64) -> String {
+        let amounts = Gauge::of(&self.wanted.profile_type, false);
+        match self.id {
+            Some(_) => amounts.show(share * summary.sum),
+            None if summary.is_short_run => amounts.show(share * summary.amount),
+            None => self.gauge().show(share * summary.mean),
+        }
+    }
+
+    /// Formats the row of a list, whose rows add up. An estimate has a tilde.
+    pub(crate) fn show_in_list(&self, summary: &Summary) -> String {
+        let shown =
+            if summary.is_short_run { self.show(summary, 1.0) } else { self.gauge().show(summary.range_mean()) };
+        if is_estimate(summary.measured_share()) { format!("~{shown}") } else { shown }
     }
 
     /// Returns sentences about the selection, its cost, and the types that it lacks.
     pub(crate) fn notes(&self, summary: &Summary) -> Vec<String> {
-        let (mean, each) = (self.gauge().show(summary.mean), self.gauge().show(summary.per_instance));
+        let (whole, each) = (self.show(summary, 1.0), self.gauge().show(summary.per_instance));
         let (count, gaps) = (instances(summary.instances), gaps(summary.coverage));
+        let estimate = estimate(summary.measured_share(), || self.show(summary, summary.measured_share()));
         let stacks = if self.wanted.stacks.wants_all() { "" } else { " of the selected stacks" };
         let total = match self.id {
-            Some(id) => format!("{} in the {} {id}", self.gauge().show(summary.sum), id.kind()),
-            None => format!("{mean} on average ({count} with {each} each){gaps}"),
+            Some(id) => format!("{whole} in the {} {id}", id.kind()),
+            None if summary.is_short_run => format!("{whole} in one short run{estimate}"),
+            None => format!("{whole} on average ({count} with {each} each){estimate}{gaps}"),
         };
         let mut notes = vec![format!("Profiles: {} {}", self.query(), self.period), format!("Total{stacks}: {total}.")];
-        notes.extend(self.left_out.iter().map(UncountedServices::not_shown));
+        notes.extend(self.left_out.iter().map(UncountedServices::note));
         notes
     }
 
@@ -119,13 +143,12 @@ impl Toolbox {
     }
 
     pub(crate) fn select(&self, selector: &Selector, period: Period) -> Result<Select, Fault> {
-        let Some(mut range) = self.caller.limits.checked(period.from_ms, period.until_ms)? else {
+        let Some(range) = self.caller.limits.checked(period.from_ms, period.until_ms)? else {
             return Err(Fault::invalid(format!(
                 "the range {period} is older than the server returns: use a later one"
             )));
         };
-        range.from_nanos = range.from_nanos.saturating_sub(MAX_PROFILE_MS * 1_000_000);
-        Ok(Select { selector: selector.clone(), ..Select::everything(range) })
+        Ok(Select { selector: selector.clone(), ..Select::everything(range.widened(USUAL_DURATION_MS)) })
     }
 
     pub(crate) fn version_labels(&self) -> Vec<String> {
@@ -188,11 +211,10 @@ impl Toolbox {
                 let version = names::quoted(version);
                 return Err(Fault::invalid(format!("no profile has the version {version} {period}; {advice}")));
             };
-            sets.retain(|set| value(set, label) == Some(version));
+            sets.retain(|set| value_of(set, label) == Some(version));
             selector.matchers.push(Matcher::equal(label.as_str(), version));
         }
-        let ChosenType { profile_type, left_out } = choose_type(arguments, &sets)?;
-        let wanted = CheckedSelect::new(profile_type, selector);
+        let (wanted, left_out) = self.select_types(arguments, &sets, selector, period).await?;
         let mut wanted = CheckedSelect { stacks: stack_filter(arguments)?, ..wanted };
         let id = arguments.get("id").map(AnyId::readings).transpose()?.map(|readings| readings[0]);
         id.into_iter().for_each(|id| wanted.add_id(id));
@@ -200,11 +222,27 @@ impl Toolbox {
         Ok(Scope { wanted, left_out, period, id, arguments: period.fixed_in(kept) })
     }
 
+    /// Selects the types that `profile_type` means. Also returns those that cannot be added.
+    pub(crate) async fn select_types(
+        &self,
+        arguments: &Arguments,
+        sets: &[LabelSet],
+        selector: Selector,
+        period: Period,
+    ) -> Result<(CheckedSelect, Vec<UncountedServices>), Fault> {
+        let chosen = choose_type(arguments, sets)?;
+        let wanted = TypeWanted::parse(arguments.get("profile_type"))?;
+        let range = self.caller.limits.checked(period.from_ms, period.until_ms)?;
+        let ChosenType { profile_type, parts, left_out } =
+            self.caller.with_further_types(chosen, &wanted, &selector, range).await?;
+        Ok((CheckedSelect { type_parts: parts, ..CheckedSelect::new(profile_type, selector) }, left_out))
+    }
+
     /// Merges the stacks of a scope. The tree is not empty.
     pub(crate) async fn stacks(&self, scope: &Scope) -> Result<WeightedTree, Fault> {
         let Period { from_ms, until_ms } = scope.period;
         let range = self.caller.limits.checked(from_ms, until_ms)?;
-        let mut stacks = self.caller.run(WeightedTreeRequest { wanted: scope.wanted.clone(), range }).await?;
+        let stacks = self.caller.run(WeightedTreeRequest { wanted: scope.wanted.clone(), range }).await?;
         if stacks.tree.total() == 0 {
             let advice = if scope.id.is_some() {
                 "call spans with this id"
@@ -214,9 +252,6 @@ impl Toolbox {
                 "change stacks_with or stacks_without"
             };
             return Err(Fault::invalid(format!("there are no such stacks {}: {advice}", scope.period)));
-        }
-        if scope.id.is_some() {
-            stacks.quantity.scale = stacks.quantity.summary.sum / stacks.tree.total() as f64;
         }
         Ok(stacks)
     }
@@ -231,12 +266,8 @@ pub(crate) fn selector(arguments: &Arguments) -> Result<Selector, Fault> {
     Ok(Selector { matchers: service.into_iter().chain(labels.matchers).collect() })
 }
 
-pub(crate) fn value<'a>(set: &'a LabelSet, name: &str) -> Option<&'a str> {
-    set.iter().find(|label| &*label.name == name).map(|label| &*label.value)
-}
-
 pub(crate) fn values<'a>(sets: &'a [LabelSet], name: &str) -> BTreeSet<&'a str> {
-    sets.iter().filter_map(|set| value(set, name)).collect()
+    sets.iter().filter_map(|set| value_of(set, name)).collect()
 }
 
 pub(crate) fn public_labels(names: &[String]) -> Vec<&str> {
@@ -249,13 +280,13 @@ pub(crate) fn profile_types(sets: &[LabelSet]) -> Vec<ProfileType> {
 
 /// Finds the stored type for a full id or a word. The default is CPU or wall time. If there is none, or if several
 /// types have the word as their sample type, it is the first one.
-pub(crate) fn choose_type(arguments: &Arguments, sets: &[LabelSet]) -> Result<ChosenType, Fault> {
+fn choose_type(arguments: &Arguments, sets: &[LabelSet]) -> Result<ChosenType, Fault> {
     let asked = arguments.get("profile_type");
     let stored = StoredTypes::of(sets);
     let all = stored.all();
     let chosen = TypeWanted::parse(asked).and_then(|wanted| wanted.choose(&stored));
     let first = all.iter().find(|one| asked.is_none_or(|word| one.sample_type == word));
-    let first = first.map(|first| ChosenType { profile_type: first.clone(), left_out: Vec::new() });
+    let first = first.map(|first| ChosenType::only(first.clone()));
     chosen.ok().filter(|chosen| all.contains(&chosen.profile_type)).or(first).ok_or_else(|| {
         let known = names::list(values(sets, PROFILE_TYPE), MAX_LISTED_TYPES);
         Fault::invalid(format!("no profile has the type {}: use {known}", names::quoted(asked.unwrap_or_default())))

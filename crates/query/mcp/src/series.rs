@@ -92,7 +92,7 @@ fn groups(scope: &Scope, found: &Quantities, label: &str, arguments: &Arguments)
         let cells = vec![
             format!("#{}", index + 1),
             percentage(summary.share),
-            scope.gauge().show(summary.mean),
+            scope.show_in_list(&summary),
             scope.gauge().show(summary.per_instance),
             rfc3339(summary.first_ms),
             rfc3339(summary.last_ms),

@@ -3,11 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_analysis::search::Search;
-use flamestore_analysis::select::CheckedSelect;
 use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::short_types::ChosenType;
-use flamestore_model::{Fault, LabelSet};
+use flamestore_model::{Fault, LabelSet, value_of};
 
 use crate::arguments::Arguments;
 use crate::page::{Page, Table, header, percentage};
@@ -17,6 +15,8 @@ use crate::{Toolbox, names};
 
 const MAX_LISTED_TYPES: usize = 8;
 const MAX_LISTED_VERSIONS: usize = 3;
+/// If the services ran for a smaller part of the range, the mean of that time differs from the sum of the rows.
+const MIN_RUNNING: f64 = 0.95;
 
 #[derive(Default)]
 struct Service {
@@ -35,8 +35,7 @@ impl Toolbox {
         let (selector, period) = (scope::selector(arguments)?, self.period(arguments, HOUR_MS)?);
         let version_labels = self.version_labels();
         let sets = self.stored(&selector, period, [&version_labels[..], &[SERVICE_NAME.to_owned()]].concat()).await?;
-        let ChosenType { profile_type, left_out } = scope::choose_type(arguments, &sets)?;
-        let wanted = CheckedSelect::new(profile_type, selector);
+        let (wanted, left_out) = self.select_types(arguments, &sets, selector, period).await?;
         let kept = period.fixed_in(arguments.only(&["labels", "profile_type"]));
         let scope = Scope { wanted, left_out, period, id: None, arguments: kept };
         let options = QuantityOptions { group_by: vec![SERVICE_NAME.to_owned()], ..QuantityOptions::default() };
@@ -44,7 +43,7 @@ impl Toolbox {
 
         let mut services = BTreeMap::<String, Service>::new();
         for set in sets {
-            let name = scope::value(&set, SERVICE_NAME).unwrap_or_default().to_owned();
+            let name = value_of(&set, SERVICE_NAME).unwrap_or_default().to_owned();
             services.entry(name).or_default().sets.push(set);
         }
         for group in &quantities.groups {
@@ -62,7 +61,7 @@ impl Toolbox {
         };
 
         let row = |(name, service): &(&String, &Service)| {
-            let cost = |s: Summary| [percentage(s.share), scope.gauge().show(s.mean), format!("{:.1}", s.instances)];
+            let cost = |s: Summary| [percentage(s.share), scope.show_in_list(&s), format!("{:.1}", s.instances)];
             let mut cells = service.summary.map_or_else(|| header(&["-"; 3]), |summary| cost(summary).into());
             let types = scope::profile_types(&service.sets);
             let types: BTreeSet<&str> = types.iter().map(|stored| stored.sample_type.as_str()).collect();
@@ -78,8 +77,13 @@ impl Toolbox {
             all: (found.len(), found.iter().map(|(_, service)| service.share()).sum()),
             words: ("services", "the total"),
         };
+        let total = quantities.total.summary;
+        let mut notes = scope.notes(&total);
+        if total.covered_seconds < MIN_RUNNING * total.range_seconds && !total.is_short_run {
+            notes.push(format!("Rows are means over the whole range, and add up to {}.", scope.show_in_list(&total)));
+        }
         Ok(Page {
-            notes: scope.notes(&quantities.total.summary),
+            notes,
             tables: vec![table],
             next: (Tool::TopFunctions, scope.arguments.clone().with("service", first.as_str())),
             link: self.links.to("", scope.link_parameters()),

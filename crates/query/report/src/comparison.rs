@@ -51,6 +51,9 @@ pub struct SideSummary {
     pub cost: f64,
     pub instances: f64,
     pub coverage: f64,
+    /// Some of its profiles stand for more than they have measured.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub estimated: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

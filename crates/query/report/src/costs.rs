@@ -13,6 +13,15 @@ pub struct CostReport {
     pub unit: String,
     /// The cost of the whole selection.
     pub total: f64,
+    /// The part of `total` that was measured, if some of it is an estimate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub measured_total: Option<f64>,
+    /// The length of time over which the costs are means. A cost times this is its amount.
+    #[serde(default)]
+    pub seconds: f64,
+    /// The data is so short for the range that people should read amounts.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_short_run: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier_total: Option<f64>,
     /// Only summaries remain before this time, in Unix milliseconds. Absent if the range starts later.
@@ -41,12 +50,16 @@ pub struct Price {
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct CostRow {
     /// Empty for frames without a known library, and for series without the label.
     pub name: String,
     /// The library of a function.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub library: Option<String>,
+    /// The file of a function whose name does not tell it from its namesakes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file: Option<String>,
     /// The kind of a function or a library.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kind: Option<CodeKind>,
@@ -54,6 +67,19 @@ pub struct CostRow {
     pub cost: RowCost,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier: Option<RowCost>,
+    /// Some of its profiles stand for more than they have measured.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_estimate: bool,
+    /// All its data is one short run.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_short_run: bool,
+}
+
+impl CostRow {
+    /// The name, with the file if it has one.
+    pub fn full_name(&self) -> String {
+        self.file.as_ref().map_or_else(|| self.name.clone(), |file| format!("{} ({file})", self.name))
+    }
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
@@ -69,6 +95,40 @@ impl CostReport {
         let money = |price: &Price| format!("{:.2} {}", value * price.per_month, price.currency);
         let money = self.price.as_ref().map(|price| format!(" ({}/month)", money(price).trim_end()));
         amount(value, &self.unit) + &money.unwrap_or_default()
+    }
+
+    /// Formats the self or total cost of a row. An estimate has a tilde, and a short run is an amount.
+    pub fn show_of(&self, row: &CostRow, value: f64) -> String {
+        let shown = if row.is_short_run { self.show_amount(value) } else { self.show(value) };
+        if row.is_estimate { format!("~{shown}") } else { shown }
+    }
+
+    /// Formats the cost of the whole selection, with its measured part if it is an estimate.
+    pub fn show_total(&self) -> String {
+        let show = |value| if self.is_short_run { self.show_amount(value) } else { self.show(value) };
+        let run = if self.is_short_run { " in one short run" } else { "" };
+        let measured =
+            self.measured_total.map(|it| format!(", estimated from {} measured (~ marks estimates)", show(it)));
+        format!("{}{run}{}", show(self.total), measured.unwrap_or_default())
+    }
+
+    /// Returns a sentence if the costs are means over a small part of the range.
+    pub fn short_data_note(&self, range_seconds: f64) -> Option<String> {
+        let length = Measure::Time(1.0).show_mean(self.seconds);
+        let is_short = self.seconds > 0.0 && self.seconds < range_seconds / 2.0 && !self.is_short_run;
+        is_short.then(|| {
+            format!("Costs are means over {length}, because the tenant has no data for the rest of the range.")
+        })
+    }
+
+    /// Formats the amount of a rate.
+    fn show_amount(&self, rate: f64) -> String {
+        let measure = match &*self.unit {
+            "bytes/s" => Measure::BYTES,
+            "count/s" => Measure::Count,
+            _ => Measure::Time(1.0),
+        };
+        measure.show_mean(rate * self.seconds)
     }
 
     /// Formats the change of the total of a row since the earlier range.

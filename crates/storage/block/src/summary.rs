@@ -11,7 +11,7 @@ use flamestore_model::{Fault, TenantId, TimeRange};
 use flamestore_objstore::{Bucket, sealed};
 use serde::{Deserialize, Serialize};
 
-pub use flamestore_flamegraph::quantity::summary_range;
+pub use flamestore_flamegraph::quantity::read_range as summary_range;
 pub use write::{CodeSums, SectionInput, SummaryWriter, WrittenSummary};
 
 use crate::meta::{FileMeta, META_FILE};
@@ -19,7 +19,7 @@ use crate::read::Hidden;
 use crate::ulid::Ulid;
 
 /// Raise it when the files or the definitions of frames and quantities change. Summaries are then written again.
-pub const SUMMARY_VERSION: u32 = 1;
+pub const SUMMARY_VERSION: u32 = 2;
 
 /// The length of a window. Windows start at its multiples since the Unix epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

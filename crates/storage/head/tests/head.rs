@@ -274,6 +274,7 @@ prop_compose! {
             profile_ids: ids.into_iter().map(id).collect(),
             span_ids,
             trace_ids,
+            type_parts: Vec::new(),
         };
         TreeQuery { stacks, ..TreeQuery::whole(select) }
     }

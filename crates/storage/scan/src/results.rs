@@ -225,7 +225,7 @@ pub(crate) fn canonical_query(kind: &str, query: &TreeQuery) -> Option<String> {
     if query.uncached {
         return None;
     }
-    let Select { profile_type, selector, range: _, profile_ids, span_ids, trace_ids } = &query.select;
+    let Select { profile_type, selector, range: _, profile_ids, span_ids, trace_ids, type_parts: _ } = &query.select;
     let mut matchers: Vec<String> = selector.matchers.iter().map(ToString::to_string).collect();
     matchers.sort_unstable();
     matchers.dedup();

@@ -3,7 +3,6 @@
 mod build;
 mod sums;
 
-use std::ops::Range;
 use std::sync::Arc;
 
 use async_trait::async_trait;
@@ -117,14 +116,14 @@ impl SummaryFiles for StoredSummary {
         }
     }
 
-    async fn loads(&self, rows: Vec<Range<u64>>) -> Result<LoadDecoder, Fault> {
-        let encoded = self.reported(self.open().await?.loads(rows).await)?;
+    async fn loads(&self, sections: Vec<Section>) -> Result<LoadDecoder, Fault> {
+        let encoded = self.reported(self.open().await?.loads(sections).await)?;
         let report = self.reporter();
         Ok(Box::new(move |found| encoded.decode(found).inspect_err(report)))
     }
 
-    async fn code(&self, table: CodeTable, rows: Vec<Range<u64>>) -> Result<CodeDecoder, Fault> {
-        let encoded = self.reported(self.open().await?.code(table, rows).await)?;
+    async fn code(&self, table: CodeTable, sections: Vec<Section>) -> Result<CodeDecoder, Fault> {
+        let encoded = self.reported(self.open().await?.code(table, sections).await)?;
         let report = self.reporter();
         Ok(Box::new(move |found| encoded.decode(found).inspect_err(report)))
     }

@@ -1,6 +1,7 @@
 //! Tests of the compactor with a real store and a bucket with injected faults.
 
 mod clock_jumps;
+mod conservation;
 mod damage;
 mod deletions;
 mod disk;

@@ -23,13 +23,13 @@ use serde_json::{Value, json};
 
 use crate::support::{START_NANOS, TYPE, World, runtime, tenant_of};
 
-const START_MS: i64 = START_NANOS / 1_000_000;
-const MINUTE_MS: i64 = 60_000;
-const HOUR_MS: i64 = 60 * MINUTE_MS;
+pub(crate) const START_MS: i64 = START_NANOS / 1_000_000;
+pub(crate) const MINUTE_MS: i64 = 60_000;
+pub(crate) const HOUR_MS: i64 = 60 * MINUTE_MS;
 const HOURS: i64 = 27;
 const SERVICES: u64 = 4;
 const INTERVAL_MS: i64 = 2 * MINUTE_MS;
-const MEMORY: &str = "memory:inuse_space:bytes:space:bytes";
+pub(crate) const MEMORY: &str = "memory:inuse_space:bytes:space:bytes";
 const FUNCTIONS: [&str; 7] = [
     "main.run",
     "encoding/json.Marshal",
@@ -50,7 +50,7 @@ impl Reader for Samples {
     }
 }
 
-fn set_limits(world: &World, retention: &str) {
+pub(crate) fn set_limits(world: &World, retention: &str) {
     let mut limits = Limits::default();
     let values = [("retention_period", json!(retention)), ("summary_retention_period", json!("100d"))];
     for (name, value) in values.into_iter().chain([("own_code", json!("github.com/acme"))]) {
@@ -88,7 +88,7 @@ fn profile(world: &World, service: u64, pod: u64, time_ms: i64, profile_type: &s
     }
 }
 
-async fn push(world: &World, profiles: Vec<PushedProfile>) {
+pub(crate) async fn push(world: &World, profiles: Vec<PushedProfile>) {
     world
         .engine()
         .push(&tenant_of(0), profiles)
@@ -98,7 +98,7 @@ async fn push(world: &World, profiles: Vec<PushedProfile>) {
 }
 
 /// Runs a compaction and a cleanup.
-async fn maintain(world: &World) {
+pub(crate) async fn maintain(world: &World) {
     world.compactor().compact_all().await.unwrap();
     world.compactor().clean_all().await.unwrap();
 }
@@ -127,7 +127,7 @@ async fn filled(seed: u64) -> World {
     world
 }
 
-async fn run(world: &World, request: impl Into<AnyRequest>, uses_summaries: bool) -> Answer<Value> {
+pub(crate) async fn run(world: &World, request: impl Into<AnyRequest>, uses_summaries: bool) -> Answer<Value> {
     let (engine, tenant) = (world.process.as_ref().unwrap().0.clone(), tenant_of(0));
     let reader: Arc<dyn Reader> = if uses_summaries { engine } else { Arc::new(Samples(engine)) };
     let limits = world.compactor().admin.parts.overrides.of(&tenant);
@@ -136,13 +136,18 @@ async fn run(world: &World, request: impl Into<AnyRequest>, uses_summaries: bool
     answer.map(|response| serde_json::to_value(response).unwrap())
 }
 
-fn costs(selector: &str, from_ms: i64, until_ms: i64) -> CostsRequest {
+pub(crate) fn costs(selector: &str, from_ms: i64, until_ms: i64) -> CostsRequest {
     let query =
         QueryText { profile_type: TypeWanted::Unsaid, selector: Selector::parse(selector).unwrap(), offset_ms: 0 };
     CostsRequest::new(query, from_ms, until_ms)
 }
 
-fn quantities(profile_type: &str, selector: &str, range: [i64; 2], options: QuantityOptions) -> QuantitiesRequest {
+pub(crate) fn quantities(
+    profile_type: &str,
+    selector: &str,
+    range: [i64; 2],
+    options: QuantityOptions,
+) -> QuantitiesRequest {
     let wanted = CheckedSelect::new(ProfileType::parse(profile_type).unwrap(), Selector::parse(selector).unwrap());
     QuantitiesRequest { wanted, start_ms: range[0], end_ms: range[1], options }
 }
@@ -177,14 +182,14 @@ fn random_request(world: &World) -> AnyRequest {
             let some = |name: &str| (!name.is_empty()).then(|| name.to_owned());
             let by = pick(&["function", "library", "service", "team"]).to_owned();
             let function = some(pick(&["", "", "runtime.gc", "github.com/acme/db.Get"]));
-            let rows = RowChoice { by, function, library: some(pick(&["", "", "github.com/acme/db"])) };
+            let rows = RowChoice { by, function, library: some(pick(&["", "", "github.com/acme/db"])), file: None };
             CostsRequest { rows, ..costs(selector, from_ms, until_ms) }.into()
         }
     }
 }
 
 /// Numbers may differ by rounding. Rows have a name, because that can change their order.
-fn assert_same(a: &Value, b: &Value, context: &str) {
+pub(crate) fn assert_same(a: &Value, b: &Value, context: &str) {
     match (a, b) {
         (Value::Number(a), Value::Number(b)) if a.is_f64() => {
             let (a, b) = (a.as_f64().unwrap(), b.as_f64().unwrap());
@@ -279,7 +284,7 @@ fn costs_of_more_than_a_hundred_services_can_be_rounded_to_the_newest_summaries(
         let rounded_ms = async |request| run(&world, request, true).await.value["Costs"].get("roundedMs").cloned();
         let moved = CostsRequest { offset_ms: 50 * MINUTE_MS, ..asked.clone() };
         assert_eq!(rounded_ms(moved).await, Some(json!([at(110), at(170)])));
-        let by_service = RowChoice { by: "service".to_owned(), function: None, library: None };
+        let by_service = RowChoice { by: "service".to_owned(), function: None, library: None, file: None };
         for exact in [
             CostsRequest { rounds: false, ..asked.clone() },
             CostsRequest { from_ms: at(145), ..asked.clone() },
@@ -400,7 +405,7 @@ fn summaries_outlast_their_profiles_but_not_a_deletion() {
         world.clock.advance(Duration::from_secs(3600));
         maintain(&world).await;
         maintain(&world).await;
-        let rows = RowChoice { by: "service".into(), function: None, library: None };
+        let rows = RowChoice { by: "service".into(), function: None, library: None, file: None };
         let answer = run(&world, CostsRequest { rows, ..costs("{}", day[0], day[1]) }, true).await;
         let mut names: Vec<_> =
             answer.value["Costs"]["rows"].as_array().unwrap().iter().map(|row| &row["name"]).collect();

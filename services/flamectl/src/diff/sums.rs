@@ -14,7 +14,7 @@ pub(crate) fn write(out: &mut dyn Write, compared: &Compared, limit: usize, pain
     let (measure, changes) = (compared.measure(), &compared.changes);
     let (left, right) = (&compared.left, &compared.right);
     let whole = changes.whole;
-    writeln!(out, "{}", plain(&right.profile_type.to_string()))?;
+    writeln!(out, "{}", plain(&right.type_id()))?;
     writeln!(out, "left  {} {}, total {}", plain(&left.labels), left.range, measure.show(whole.left))?;
     writeln!(
         out,

@@ -27,12 +27,13 @@ pub(crate) fn write(
 ) -> io::Result<()> {
     let report = &report.clone().at_right_load();
     let gauge = Gauge::of(&right.profile_type, report.quantity == QuantityKind::Rate);
-    writeln!(out, "{}", plain(&right.profile_type.to_string()))?;
+    writeln!(out, "{}", plain(&right.type_id()))?;
     for (name, selection, side) in [("left ", left, report.left), ("right", right, report.right)] {
         let (cost, instances, gaps) = (gauge.show(side.cost), instances(side.instances), gaps(side.coverage));
+        let estimated = if side.estimated { " (estimated)" } else { "" };
         writeln!(
             out,
-            "{name} {} {}, {cost} per instance, {instances}{gaps}",
+            "{name} {} {}, {cost} per instance{estimated}, {instances}{gaps}",
             plain(&selection.labels),
             selection.range
         )?;

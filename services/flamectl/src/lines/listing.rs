@@ -26,7 +26,7 @@ impl Listing<'_> {
         source: impl Fn(&SourceFile) -> Result<LocalFile, String>,
     ) -> io::Result<()> {
         let Listing { report, paint, .. } = *self;
-        writeln!(out, "{} {}", selection.profile_type, selection.labels)?;
+        writeln!(out, "{} {}", selection.type_id(), selection.labels)?;
         writeln!(out, "{}, total {}", selection.range, self.show(report.total))?;
         for build in &report.builds {
             writeln!(out, "\n{}", paint.head(&plain(&self.title(build))))?;

@@ -41,6 +41,9 @@ pub(crate) fn write(out: &mut dyn Write, answer: &Functions, means: Option<&Func
             "perInstance": quantity.per_instance,
             "instances": quantity.instances,
             "coverage": quantity.coverage,
+            "amount": quantity.amount,
+            "measuredAmount": quantity.measured_amount,
+            "rangeMean": quantity.range_mean,
         });
     }
     serde_json::to_writer_pretty(&mut *out, &object)?;

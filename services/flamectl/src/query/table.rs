@@ -12,7 +12,7 @@ use crate::paint::Paint;
 pub(crate) fn write(out: &mut dyn Write, answer: &Functions, limit: usize, paint: Paint) -> io::Result<()> {
     let (Functions { selection, table, .. }, values) = (answer, answer.values());
     let (whole, width) = (table.total, values.width());
-    writeln!(out, "{}", plain(&format!("{} {}{}", selection.profile_type, selection.labels, selection.samples)))?;
+    writeln!(out, "{}", plain(&format!("{} {}{}", selection.type_id(), selection.labels, selection.samples)))?;
     writeln!(out, "{}, {}, {} functions", selection.range, values.summary(), table.functions)?;
     writeln!(out)?;
     let head = format!("{:>width$} {:>7} {:>width$} {:>7}  {}", "SELF", "SELF %", "TOTAL", "TOTAL %", "FUNCTION");

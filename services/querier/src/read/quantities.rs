@@ -1,20 +1,27 @@
 //! Computes rates and levels where the blocks are.
 //!
-//! The interval and the gaps of an instance follow from all profiles of its service, so one process must see them all. The
+//! The interval and the gaps of an instance follow from all its profiles, so one process must see them all. The
 //! store-gateway of a service reads its blocks of the whole range, gets the last minutes from the ingesters with the query,
 //! and returns the sums of the steps.
 
 use std::collections::BTreeMap;
 
 use flamestore_contract::{
-    Answer, AnswerPart, AnswerSender, QuantityQuery, Query, QueryResult, combine, produce, whole,
+    Answer, AnswerPart, AnswerSender, QuantityQuery, Query, QueryResult, combine, produce, timed_points,
 };
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, FaultId, SeriesPoints, TenantId};
+use flamestore_remote::AMOUNTS_SINCE;
+use flamestore_ring::Role;
 use flamestore_tasks::blocking;
+use futures::{StreamExt, TryStreamExt, stream};
 
 use super::gateways::{Division, Shares};
+use super::ingesters::Ingesters;
 use super::sources::Sources;
+
+/// Number of queries whose points are read from the ingesters concurrently.
+const PARALLEL_READS: usize = 4;
 
 impl Sources<'_> {
     /// All queries must be for quantities.
@@ -32,7 +39,8 @@ impl Sources<'_> {
         // Reading samples costs far more than sending points, so a few services over a long range are spread by time.
         let is_better_by_time = sums.iter().any(|query| query.points.reads_samples())
             && self.shares(tenant, queries, Division::ServicesAndTime).await?.shares.len() > shares.len();
-        if is_better_by_time || (layout.is_none() && !shares.is_empty()) {
+        let has_older = self.shared.cluster.ring(Role::StoreGateway).members().any(|it| it.protocol < AMOUNTS_SINCE);
+        if is_better_by_time || has_older || (layout.is_none() && !shares.is_empty()) {
             return self.sum_here(tenant, &sums, out).await;
         }
         let recent = match self.recent_points(tenant, &sums).await {
@@ -80,16 +88,13 @@ impl Sources<'_> {
         tenant: &TenantId,
         sums: &[&QuantityQuery],
     ) -> Result<Vec<Answer<Vec<SeriesPoints>>>, Fault> {
-        let queries: &Vec<Query> = &sums.iter().map(|query| Query::Points(query.points.clone())).collect();
-        let mut parts =
-            produce(
-                |out| async move { combine(queries, self.ingesters(tenant, queries), self.merge_limits(), &out).await },
-            );
-        let mut found = Vec::with_capacity(queries.len());
-        for query in queries {
-            found.push(whole(query, &mut parts, self.shared.max_merge_bytes / queries.len()).await?.points()?);
+        let ingesters = Ingesters(Sources { ..*self });
+        let max_bytes = self.shared.max_merge_bytes / sums.len();
+        let mut reads = Vec::with_capacity(sums.len());
+        for query in sums {
+            reads.push(timed_points(&ingesters, tenant, &query.points, query.steps.window, max_bytes));
         }
-        Ok(found)
+        stream::iter(reads).buffered(PARALLEL_READS).try_collect().await
     }
 
     async fn sum_points(
@@ -101,8 +106,9 @@ impl Sources<'_> {
         for (query, answer) in sums.iter().zip(each) {
             let ((points, rest), mut result) = (answer.split(), None);
             if !points.is_empty() {
-                let (mut sum, window) = (query.empty_sum(self.shared.max_merge_bytes), query.steps.window);
-                let sum = blocking(move || sum.add(window, &points).map(|()| sum)).await??;
+                let mut sum = query.empty_sum(self.shared.max_merge_bytes);
+                let (window, selector) = (query.steps.window, query.points.select.selector.clone());
+                let sum = blocking(move || sum.add(window, &points, &selector).map(|()| sum)).await??;
                 result = Some(QueryResult::Quantities(Box::new(sum)));
             }
             out.send(AnswerPart { answer: rest.map(|()| result), is_last: true, memory: None }).await;

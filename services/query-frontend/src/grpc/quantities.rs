@@ -84,6 +84,11 @@ fn point(point: QuantityPoint) -> wire::QuantityPoint {
 
 fn summary(summary: Summary) -> wire::QuantitySummary {
     wire::QuantitySummary {
+        amount: summary.amount,
+        measured_amount: summary.measured_amount,
+        range_mean: summary.range_mean(),
+        range_seconds: summary.range_seconds,
+        is_short_run: summary.is_short_run,
         mean: summary.mean,
         per_instance: summary.per_instance,
         instances: summary.instances,

@@ -14,7 +14,7 @@ pub(super) async fn costs(FromCaller(caller): FromCaller, RawQuery(query): RawQu
 }
 
 fn request(query: Option<String>, now_ms: i64) -> Result<CostsRequest, Fault> {
-    let known = ["query", "from", "until", "by", "function", "library", "compare", "round", "sort", "limit"];
+    let known = ["query", "from", "until", "by", "function", "library", "file", "compare", "round", "sort", "limit"];
     let parameters = Parameters::read(query, &known)?;
     let query: QueryText = match Question::parse(parameters.get("query").unwrap_or("{}"))? {
         Question::One(query) => query,
@@ -22,7 +22,7 @@ fn request(query: Option<String>, now_ms: i64) -> Result<CostsRequest, Fault> {
     };
     let (from_ms, until_ms) = parameters.range_ms("from", "until", now_ms)?;
     let usual = CostsRequest::new(query, from_ms, until_ms);
-    let [by, function, library] = ["by", "function", "library"].map(|name| parameters.get(name).map(str::to_owned));
+    let text = |name| parameters.get(name).map(str::to_owned);
     Ok(CostsRequest {
         compare_ms: parameters.get("compare").map(parse_offset_ms).transpose().map_err(|fault| fault.at("compare"))?,
         rounds: match parameters.word("round").as_deref() {
@@ -30,7 +30,13 @@ fn request(query: Option<String>, now_ms: i64) -> Result<CostsRequest, Fault> {
             Some("true") => true,
             Some(other) => return Err(Fault::invalid(format!("round is {other:?}: use true or false"))),
         },
-        rows: RowChoice { by: by.unwrap_or_else(|| usual.rows.by.clone()), function, library },
+        fits_range_to_data: text("from").is_none() && text("until").is_none(),
+        rows: RowChoice {
+            by: text("by").unwrap_or_else(|| usual.rows.by.clone()),
+            function: text("function"),
+            library: text("library"),
+            file: text("file"),
+        },
         sorts_by_total: match parameters.word("sort").as_deref() {
             None | Some("self") => false,
             Some("total") => true,

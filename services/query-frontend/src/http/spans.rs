@@ -7,7 +7,7 @@ use flamestore_analysis::spans::SpansRequest;
 use flamestore_model::{AnyId, Fault, QueryText, Question, Select, TimeRange, TypeWanted};
 
 use super::{FromCaller, Parameters, json, refused};
-use crate::render::type_of;
+use crate::render::stored_types;
 
 pub(super) async fn spans(FromCaller(caller): FromCaller, RawQuery(query): RawQuery) -> Response {
     let answer = async { json(&caller.run(request(&caller, query).await?).await?) };
@@ -24,8 +24,13 @@ async fn request(caller: &Caller, query: Option<String>) -> Result<SpansRequest,
     let (from_ms, until_ms) = parameters.range_ms("from", "until", caller.limits.now_ms)?;
     let range = caller.limits.checked(from_ms, until_ms)?.and_then(|it| caller.limits.moved_back(it, query.offset_ms));
     let has_all_types = !readings.is_empty() && query.profile_type == TypeWanted::Unsaid;
-    let profile_type = if has_all_types { None } else { Some(type_of(caller, &query, range).await?) };
-    let select =
-        Select { profile_type, selector: query.selector, ..Select::everything(range.unwrap_or(TimeRange::EMPTY)) };
+    let mut select =
+        Select { selector: query.selector.clone(), ..Select::everything(range.unwrap_or(TimeRange::EMPTY)) };
+    if !has_all_types {
+        let chosen = query.profile_type.choose(&stored_types(caller, &query, range).await?)?;
+        let chosen = caller.with_further_types(chosen, &query.profile_type, &query.selector, range).await?;
+        select.profile_type = Some(chosen.profile_type);
+        select.type_parts = chosen.parts;
+    }
     Ok(SpansRequest { select, readings, limit: parameters.limit()? })
 }

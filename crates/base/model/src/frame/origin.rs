@@ -68,6 +68,13 @@ impl Frame<'_> {
         name.starts_with("java/lang/") || name.starts_with("java.lang.") || name.contains(" java.lang.")
     }
 
+    /// Returns the name of the file if only that tells the function from its namesakes, and otherwise the empty string.
+    pub fn file_beside_name(&self) -> &str {
+        let file = self.file.rsplit(['/', '\\']).next().unwrap_or_default();
+        let has_bare_names = [".py", ".rb"].iter().any(|extension| file.ends_with(extension));
+        if has_bare_names && !self.name.contains(file) { file } else { "" }
+    }
+
     /// Returns what the frame alone tells. [`OwnCode::foreign`] can find that its library is not own code after all.
     pub fn origin(&self, own: OwnCode<'_>) -> CodeOrigin {
         let found = self.by_language();

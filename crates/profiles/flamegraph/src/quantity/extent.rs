@@ -72,6 +72,11 @@ impl CoveredTime {
         CoveredTime::of(all.into_iter().flat_map(|one| one.0.iter().copied()).collect())
     }
 
+    /// The time from the start of the data to its end.
+    pub fn span(&self) -> Option<TimeRange> {
+        Some(TimeRange { from_nanos: self.0.first()?.from, to_nanos: self.0.last()?.until - 1 })
+    }
+
     pub fn seconds(&self) -> f64 {
         self.0.iter().map(|extent| extent.seconds()).sum()
     }

@@ -1,8 +1,9 @@
 //! Finds the instances of a service. Sample labels split the profile of one process into several series, so series that
-//! share a profile are one instance.
+//! share a profile are one instance. So are series that differ only in their thread.
 
 use flamestore_model::labels::names;
-use flamestore_model::{Labels, Point, SeriesPoints};
+use flamestore_model::senders::THREAD_LABELS;
+use flamestore_model::{Labels, Point, Selector, SeriesPoints};
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 
@@ -26,8 +27,12 @@ impl Part<'_> {
 /// The profiles of one service.
 pub(super) struct Service<'a> {
     pub(super) series: Vec<&'a Labels>,
-    /// Sorted by instance, time and profile id.
+    /// The selected profiles, sorted by instance, time and profile id.
     pub(super) parts: Vec<Part<'a>>,
+    /// The instances and times of the other profiles, sorted.
+    pub(super) unselected: Vec<(u32, i64)>,
+    /// By series and time: the share of such profiles that sampling has kept.
+    pub(super) kept_shares: HashMap<(u32, i64), f64, RandomState>,
 }
 
 /// Divides series by service, in the order of the names.
@@ -39,9 +44,10 @@ pub(super) fn by_service(all: &[SeriesPoints]) -> Vec<Vec<&SeriesPoints>> {
 
 impl<'a> Service<'a> {
     /// A series may occur several times, each time with other profiles.
-    pub(super) fn of(found: &[&'a SeriesPoints]) -> Self {
+    pub(super) fn of(found: &[&'a SeriesPoints], selector: &Selector) -> Self {
         let mut numbers: HashMap<&Labels, u32, RandomState> = HashMap::default();
         let mut series = Vec::new();
+        let mut kept_shares = HashMap::default();
         let mut parts = Vec::with_capacity(found.iter().map(|one| one.points.len()).sum());
         for one in found {
             let number = *numbers.entry(&one.labels).or_insert_with(|| {
@@ -50,6 +56,9 @@ impl<'a> Service<'a> {
             });
             let part = |point: &'a Point| Part { time: point.time_nanos, point, series: number, instance: number };
             parts.extend(one.points.iter().map(part));
+            for note in &one.notes {
+                kept_shares.extend(note.annotation.kept_share().map(|share| ((number, note.time_nanos), share)));
+            }
         }
         parts.sort_by(|a, b| a.time.cmp(&b.time).then_with(|| a.point.profile_id.cmp(&b.point.profile_id)));
 
@@ -57,20 +66,32 @@ impl<'a> Service<'a> {
         for pair in parts.windows(2).filter(|pair| pair[0].is_same_profile(&pair[1])) {
             sets.join(pair[0].series, pair[1].series);
         }
-        // Sampling rules put some profiles of a process into a series with one more label.
-        for (number, labels) in (0u32..).zip(&series).filter(|(_, labels)| labels.get(names::SAMPLED).is_some()) {
-            let mut plain = labels.to_builder();
-            plain.remove(names::SAMPLED);
-            if let Some(other) = numbers.get(&plain.build()) {
-                sets.join(number, *other);
-            }
+        let mut processes: HashMap<Labels, u32, RandomState> = HashMap::default();
+        for (number, labels) in (0u32..).zip(&series) {
+            let Some(process) = without_threads(labels) else { continue };
+            let known = numbers.get(&process).copied();
+            sets.join(number, known.unwrap_or_else(|| *processes.entry(process).or_insert(number)));
         }
         for part in &mut parts {
             part.instance = sets.find(part.series);
         }
         parts.sort_by_key(|part| part.instance);
-        Service { series, parts }
+
+        let is_selected: Vec<bool> = series.iter().map(|labels| selector.matches(*labels)).collect();
+        let unselected = parts.extract_if(.., |part| !is_selected[part.series as usize]);
+        let unselected = unselected.map(|part| (part.instance, part.time)).collect();
+        Service { series, parts, unselected, kept_shares }
     }
+}
+
+/// Removes the labels of threads, and the one for profiles that sampling has stripped. `None` if there are none.
+fn without_threads(labels: &Labels) -> Option<Labels> {
+    let is_within_process = |name: &str| name == names::SAMPLED || THREAD_LABELS.contains(&name);
+    labels.iter().any(|label| is_within_process(&label.name)).then(|| {
+        let mut process = labels.to_builder();
+        process.retain(|label| !is_within_process(&label.name));
+        process.build()
+    })
 }
 
 /// Union-find: the parent of each element.

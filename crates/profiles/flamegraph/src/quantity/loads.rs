@@ -1,80 +1,105 @@
 //! Integrates the readings of a service over buckets of time, for a summary.
 
-use flamestore_model::{SeriesPoints, TimeRange};
+use flamestore_model::{Labels, Selector, SeriesPoints, TimeRange};
 
-use super::extent::{Extent, SECOND};
+use super::extent::Extent;
 use super::instances::Service;
-use super::sum::read_range;
-use super::{QuantityKind, gaps, readings};
+use super::weights::{TreePlan, Weights, tolerated_error};
+use super::{QuantityKind, presence, readings};
 use crate::summary::LoadRow;
 
-/// The longest interval between profiles that a summary recognises: an hour, with some delay.
-const MAX_INTERVAL: i64 = 3_720 * SECOND;
-
-/// The range of the profiles that [`loads`] needs. Long intervals are recognised from earlier profiles alone, so that a
-/// window can be summed soon after its end.
-pub fn summary_range(window: TimeRange) -> TimeRange {
-    let end = TimeRange { from_nanos: window.to_nanos, ..window };
-    TimeRange { from_nanos: window.from_nanos.saturating_sub(3 * MAX_INTERVAL), to_nanos: read_range(end).to_nanos }
+/// One profile type of a service in the window of a summary.
+pub struct WindowLoad {
+    /// Sorted by time.
+    pub rows: Vec<LoadRow>,
+    /// The series of the instances that ran in the window.
+    pub series: Vec<Labels>,
+    /// The merges that divide the amount among the stacks.
+    pub plan: TreePlan,
 }
 
-/// Returns the loads in a window, sorted. `series` has all timed points of one service in [`summary_range`].
-pub fn loads(kind: QuantityKind, window: TimeRange, bucket_nanos: i64, series: &[&SeriesPoints]) -> Vec<LoadRow> {
-    let service = Service::of(series);
-    // Two profiles are no schedule, even if a third one would be outside of the range.
-    let always = Extent { from: i64::MIN, until: i64::MAX };
-    let mut instances = readings::of_service(&service, kind, always, MAX_INTERVAL);
-    let mut pieces = Vec::new();
-    for Extent { mut from, until } in Extent::of(window).within(&gaps::fill(&mut instances)) {
-        while from < until {
-            let end = until.min(from - from.rem_euclid(bucket_nanos) + bucket_nanos);
-            pieces.push(Extent { from, until: end });
-            from = end;
+/// `series` has all timed points of one service in the [`read_range`](super::read_range) of the window.
+pub fn window_load(kind: QuantityKind, window: TimeRange, bucket_nanos: i64, series: &[&SeriesPoints]) -> WindowLoad {
+    let tolerated = tolerated_error(window, window);
+    let window = Extent::of(window);
+    let service = Service::of(series, &Selector::default());
+    let instances = readings::of_service(&service, kind);
+    let presences = presence::within(window, &instances);
+    let mut rows = Rows::new(&presence::covered(&presences), bucket_nanos);
+    let mut is_present = vec![false; service.series.len()];
+    for (instance, presence) in instances.iter().zip(&presences) {
+        for (extent, count) in &presence.running {
+            rows.spread(*extent, |row, seconds| {
+                row.profiled_seconds += count * seconds;
+                row.instance_seconds += count * seconds;
+            });
+        }
+        for gap in &presence.missing {
+            rows.spread(*gap, |row, seconds| row.instance_seconds += seconds);
+        }
+        let mut has_profile = false;
+        for reading in &instance.readings {
+            let total = reading.total();
+            rows.spread(reading.extent, |row, seconds| {
+                let amount = total as f64 * reading.factor * seconds;
+                row.amount += amount;
+                row.measured_amount += amount * reading.measured_share;
+            });
+            if window.contains(reading.time()) {
+                rows.count(reading.time(), total);
+                has_profile = true;
+            }
+        }
+        if has_profile || !presence.running.is_empty() {
+            let parts = instance.readings.iter().flat_map(|reading| reading.parts);
+            parts.for_each(|part| is_present[part.series as usize] = true);
         }
     }
-    let empty = |piece: &Extent| LoadRow { from_nanos: piece.from, until_nanos: piece.until, ..LoadRow::default() };
-    let mut loads: Vec<LoadRow> = pieces.iter().map(empty).collect();
-    for reading in instances.iter().flatten() {
-        let total = reading.parts.iter().map(|part| part.point.total).fold(0, i64::saturating_add);
-        let first = pieces.partition_point(|piece| piece.until <= reading.held.from);
-        for (piece, load) in pieces[first..].iter().zip(&mut loads[first..]) {
-            let Some(held) = piece.cut(reading.held) else { break };
-            load.amount += total as f64 * reading.factor * held.seconds();
-            load.instance_seconds += reading.instances * held.seconds();
-            load.profiled_seconds += reading.instances * piece.cut(reading.measured).map_or(0.0, Extent::seconds);
-            if piece.contains(reading.measured.from) {
-                (load.total, load.profiles) = (load.total.saturating_add(total), load.profiles + 1);
+    let mut weights = Weights::new(window);
+    weights.add(window, &service.series, instances.iter().flat_map(|instance| &instance.readings));
+    let present = service.series.iter().zip(is_present).filter(|(_, is_present)| *is_present);
+    WindowLoad {
+        rows: rows.0,
+        series: present.map(|(labels, _)| (*labels).clone()).collect(),
+        plan: weights.plan(Some(tolerated)),
+    }
+}
+
+/// Sorted by time.
+struct Rows(Vec<LoadRow>);
+
+impl Rows {
+    /// Divides the covered time at the ends of buckets.
+    fn new(covered: &[Extent], bucket_nanos: i64) -> Self {
+        let mut rows = Vec::new();
+        for Extent { mut from, until } in covered.iter().copied() {
+            while from < until {
+                let end = until.min(from - from.rem_euclid(bucket_nanos) + bucket_nanos);
+                rows.push(LoadRow { from_nanos: from, until_nanos: end, ..LoadRow::default() });
+                from = end;
+            }
+        }
+        Rows(rows)
+    }
+
+    /// Calls `add` with each row that an extent overlaps, and the seconds of the overlap.
+    fn spread(&mut self, extent: Extent, mut add: impl FnMut(&mut LoadRow, f64)) {
+        let first = self.0.partition_point(|row| row.until_nanos <= extent.from);
+        for row in self.0[first..].iter_mut().take_while(|row| row.from_nanos < extent.until) {
+            if let Some(overlap) = extent.cut(Extent { from: row.from_nanos, until: row.until_nanos }) {
+                add(row, overlap.seconds());
             }
         }
     }
-    loads
-}
 
-#[cfg(test)]
-mod tests {
-    use flamestore_model::{Labels, Point, ProfileId};
-
-    use super::*;
-
-    const HOUR: i64 = 3600 * SECOND;
-
-    /// Returns the amount of the fourth hour, for profiles of 6 s with the value 6 in some hours.
-    fn amount(hours: &[i64]) -> f64 {
-        let point = |hour: &i64| {
-            let profile_id = ProfileId::v7(*hour as u64, 0);
-            Point { time_nanos: hour * HOUR, duration_nanos: 6 * SECOND, total: 6, profile_id }
-        };
-        let series = SeriesPoints {
-            labels: Labels::from_pairs([("a", "b")]),
-            points: hours.iter().map(point).collect(),
-            notes: vec![],
-        };
-        let window = TimeRange { from_nanos: 3 * HOUR, to_nanos: 4 * HOUR - 1 };
-        loads(QuantityKind::Rate, window, HOUR, &[&series]).iter().map(|load| load.amount).sum::<f64>().round()
-    }
-
-    #[test]
-    fn an_hourly_profile_holds_for_an_hour_but_two_profiles_are_no_schedule() {
-        assert_eq!([amount(&[0, 1, 2, 3]), amount(&[3, 4]), amount(&[2, 3])], [3600.0, 6.0, 6.0]);
+    /// Counts a profile. Its time can be the end of the covered time; it then gets a row without a length.
+    fn count(&mut self, time: i64, total: i64) {
+        let at = self.0.partition_point(|row| row.from_nanos < time && row.until_nanos <= time);
+        if self.0.get(at).is_none_or(|row| row.from_nanos > time) {
+            self.0.insert(at, LoadRow { from_nanos: time, until_nanos: time, ..LoadRow::default() });
+        }
+        let row = &mut self.0[at];
+        row.total = row.total.saturating_add(total);
+        row.profiles += 1;
     }
 }

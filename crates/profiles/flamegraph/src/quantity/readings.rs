@@ -1,219 +1,215 @@
 //! Turns each profile into a reading: a rate or a level, and the time for which it holds.
 //!
-//! A reading holds until the next profile of its instance, unless that one is overdue. Whether it is overdue depends
-//! only on the profiles nearby, so that the result is the same for every range and after a change of the interval.
+//! A profile stands for its duration, and its amount is its value. There is one exception, which is marked as an estimate:
+//! the sender is known to pause, or sampling has dropped other profiles.
+
+use flamestore_model::labels::names;
+use flamestore_model::senders::Timing;
+use flamestore_model::{Point, SeriesPoints, TimeRange};
 
 use super::QuantityKind;
 use super::extent::{Extent, SECOND};
 use super::instances::{Part, Service};
+use super::presence::MAX_GAP;
+use super::schedule::{MAX_INTERVAL, NEIGHBOURHOOD, Schedule};
 
-/// The interval of a service in which no instance has two profiles or a duration. Most clients have it by default.
+/// The length of a profile that has neither a duration nor neighbours. Most clients have it by default.
 const DEFAULT_INTERVAL: i64 = 15 * SECOND;
-/// Number of profiles on each side from which the usual interval is taken.
-const NEIGHBOURS: usize = 4;
-/// A long distance between profiles is normal if `MIN_RECURRENCES` others are within `RECURRENCE_WINDOW` on both sides.
-/// Processes that send with equal labels have such distances.
-const MIN_RECURRENCES: usize = 4;
-const RECURRENCE_WINDOW: i64 = 120 * SECOND;
-/// Maximum number of profiles that are searched on each side for that.
-const MAX_SEARCHED: usize = 256;
+/// A query looks for profiles that start up to this long before its range: an hour, with some delay.
+const LONGEST_PROFILE: i64 = 3_720 * SECOND;
+/// A longer duration is a mistake of the sender, such as a missing start time, and counts as none.
+const MAX_DURATION: i64 = 86_400 * SECOND;
+
+/// The range of the profiles that a window depends on.
+pub fn read_range(window: TimeRange) -> TimeRange {
+    TimeRange { from_nanos: window.from_nanos.saturating_sub(LONGEST_PROFILE), ..near_range(window) }
+}
+
+/// The part of [`read_range`] in which profiles of any length matter. They show the intervals and gaps of their instances.
+pub fn near_range(window: TimeRange) -> TimeRange {
+    TimeRange {
+        from_nanos: window.from_nanos.saturating_sub(MAX_GAP + NEIGHBOURHOOD),
+        to_nanos: window.to_nanos.saturating_add(MAX_GAP),
+    }
+}
+
+/// Returns whether a profile in [`read_range`] matters. `near` is the [`near_range`] of the window.
+pub fn is_needed(point: &Point, near: TimeRange) -> bool {
+    point.time_nanos.saturating_add(point.duration_nanos.max(0)) >= near.from_nanos
+}
+
+/// Returns whether the readings of a series depend on the times of all profiles of its instance, selected or not.
+pub fn needs_schedule(series: &SeriesPoints) -> bool {
+    let timing = Timing::of(&series.labels);
+    timing.interval_nanos.is_none() && (timing.pauses || series.points.iter().any(|point| duration(point).is_none()))
+}
+
+fn duration(point: &Point) -> Option<i64> {
+    Some(point.duration_nanos).filter(|nanos| (1..=MAX_DURATION).contains(nanos))
+}
 
 /// One profile of an instance.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Reading<'a> {
     pub(super) parts: &'a [Part<'a>],
     /// The time that the profile stands for. Never empty.
-    pub(super) measured: Extent,
-    /// The same, with the gaps that it fills.
-    pub(super) held: Extent,
+    pub(super) extent: Extent,
     /// A stored value times this factor is the rate or the level.
     pub(super) factor: f64,
-    /// The number of instances that it counts as. Simultaneous snapshots of one instance share a count of 1.
-    pub(super) instances: f64,
+    /// The part of its amount that is no estimate.
+    pub(super) measured_share: f64,
+    /// The number of instances that it counts as. The threads of a process share a count of 1.
+    pub(super) instances: f32,
+    /// Sampling has dropped other profiles of the instance.
+    pub(super) is_sampled: bool,
 }
 
-/// The profiles of an instance that start at the same time.
-pub(super) struct Tick<'a> {
-    time: i64,
-    /// The longest duration. 0 if there is none.
-    duration: i64,
-    parts: &'a [Part<'a>],
+impl Reading<'_> {
+    /// The stored time of the profile.
+    pub(super) fn time(&self) -> i64 {
+        self.parts[0].time
+    }
+
+    pub(super) fn total(&self) -> i64 {
+        self.parts.iter().map(|part| part.point.total).fold(0, i64::saturating_add)
+    }
 }
 
-/// Returns the readings of each instance, sorted by time. Profiles that are more than `max_interval` apart are never
-/// consecutive. The service has all its profiles that start in `read`.
-pub(super) fn of_service<'a>(
+/// A process, or several with equal labels.
+pub(super) struct Instance<'a> {
+    pub(super) kind: QuantityKind,
+    pub(super) timing: Timing,
+    /// Sorted by their start.
+    pub(super) readings: Vec<Reading<'a>>,
+}
+
+pub(super) fn of_service<'a>(service: &'a Service<'a>, kind: QuantityKind) -> Vec<Instance<'a>> {
+    let instances = service.parts.chunk_by(|a, b| a.instance == b.instance);
+    instances.map(|parts| Profiles::new(service, parts, kind).into_instance()).collect()
+}
+
+/// Returns the end of the time in which the process of a reading ran: the start of the reading that continues it, or else
+/// its own end. Clocks and uploads have some jitter, so a reading continues another one if it starts within half a length
+/// of its end.
+pub(super) fn continued_until(readings: &[Reading<'_>], at: usize) -> i64 {
+    let Extent { until, .. } = readings[at].extent;
+    let later = &readings[at + 1..];
+    // Usually the next reading is the first that starts after the end.
+    let first_after = match later {
+        [next, ..] if next.extent.from >= until => 0,
+        _ => later.partition_point(|other| other.extent.from < until),
+    };
+    let candidates = later.iter().skip(first_after.saturating_sub(1)).take(2).map(|other| other.extent.from);
+    let tolerance = (readings[at].extent.nanos() / 2).min(MAX_INTERVAL / 2).unsigned_abs();
+    candidates.filter(|from| from.abs_diff(until) < tolerance).min_by_key(|from| from.abs_diff(until)).unwrap_or(until)
+}
+
+/// The profiles of one instance.
+struct Profiles<'a> {
     service: &'a Service<'a>,
+    parts: &'a [Part<'a>],
     kind: QuantityKind,
-    read: Extent,
-    max_interval: i64,
-) -> Vec<Vec<Reading<'a>>> {
-    let schedule = |parts| Schedule::new(ticks(parts), read, max_interval);
-    let schedules: Vec<Schedule<'a>> = service.parts.chunk_by(|a, b| a.instance == b.instance).map(schedule).collect();
-    // An instance with a single profile probably has the interval of the others.
-    let intervals = schedules.iter().filter_map(|schedule| schedule.usual_distance(0));
-    let of_others = median(&mut intervals.collect::<Vec<_>>());
-    let readings = |schedule: Schedule<'a>| {
-        let mut readings = Vec::with_capacity(schedule.ticks.len());
-        for (at, tick) in schedule.ticks.iter().enumerate() {
-            let nanos = match kind {
-                QuantityKind::Rate if tick.duration > 0 => schedule.length_with_duration(at),
-                _ => {
-                    let own = (tick.duration > 0).then_some(tick.duration.min(max_interval));
-                    schedule.length_without_duration(at, of_others.or(own).unwrap_or(DEFAULT_INTERVAL))
-                }
-            };
-            readings.extend(tick.readings(kind, nanos));
-        }
-        readings
-    };
-    schedules.into_iter().map(readings).filter(|readings| !readings.is_empty()).collect()
+    timing: Timing,
+    schedule: Schedule,
+    /// The times of the profiles that sampling has stripped of their stacks, sorted.
+    stripped: Vec<i64>,
 }
 
-fn ticks<'a>(instance: &'a [Part<'a>]) -> Vec<Tick<'a>> {
-    let tick = |parts: &'a [Part<'a>]| {
-        let duration = parts.iter().map(|part| part.point.duration_nanos).fold(0, i64::max);
-        Tick { time: parts[0].time, duration, parts }
-    };
-    let mut ticks = Vec::with_capacity(instance.len());
-    ticks.extend(instance.chunk_by(|a, b| a.time == b.time).map(tick));
-    ticks
-}
-
-impl<'a> Tick<'a> {
-    /// `nanos` is the time that the longest profile stands for.
-    fn readings(&self, kind: QuantityKind, nanos: i64) -> impl Iterator<Item = Reading<'a>> {
-        let (from, longest, all) = (self.time, self.duration, self.parts);
-        let profiles = move || all.chunk_by(Part::is_same_profile);
-        let share = if kind == QuantityKind::Level { 1.0 / profiles().count() as f64 } else { 1.0 };
-        let per_second = |nanos: i64| SECOND as f64 / nanos as f64;
-        profiles().filter_map(move |parts| {
-            let (nanos, factor, instances) = match (kind, parts[0].point.duration_nanos) {
-                (QuantityKind::Level, _) => (nanos, share, share),
-                (QuantityKind::Rate, ..=0) => (nanos, per_second(nanos), 1.0),
-                (QuantityKind::Rate, duration) => {
-                    (if duration == longest { nanos } else { duration }, per_second(duration), 1.0)
-                }
-            };
-            let measured = Extent { from, until: from.saturating_add(nanos) };
-            (measured.nanos() > 0).then_some(Reading { parts, measured, held: measured, factor, instances })
-        })
-    }
-}
-
-/// The times at which an instance was profiled.
-struct Schedule<'a> {
-    ticks: Vec<Tick<'a>>,
-    shortest_pause: i64,
-    read: Extent,
-    max_interval: i64,
-}
-
-impl<'a> Schedule<'a> {
-    fn new(ticks: Vec<Tick<'a>>, read: Extent, max_interval: i64) -> Self {
-        let schedule = Schedule { ticks, shortest_pause: 0, read, max_interval };
-        let shortest_pause = (0..schedule.ticks.len()).filter_map(|at| schedule.pause(at)).fold(i64::MAX, i64::min);
-        Schedule { shortest_pause, ..schedule }
+impl<'a> Profiles<'a> {
+    fn new(service: &'a Service<'a>, parts: &'a [Part<'a>], kind: QuantityKind) -> Self {
+        let Part { instance, series, .. } = parts[0];
+        let first_unselected = service.unselected.partition_point(|(other, _)| *other < instance);
+        let unselected = service.unselected[first_unselected..].iter().take_while(|(other, _)| *other == instance);
+        let schedule = Schedule::new(parts.iter().map(|part| part.time).chain(unselected.map(|(_, time)| *time)));
+        let is_stripped = |part: &&Part<'_>| service.series[part.series as usize].get(names::SAMPLED).is_some();
+        let may_be_stripped = if service.kept_shares.is_empty() { &[] } else { parts };
+        let stripped = may_be_stripped.iter().filter(is_stripped).map(|part| part.time).collect();
+        Profiles { service, parts, kind, timing: Timing::of(service.series[series as usize]), schedule, stripped }
     }
 
-    /// The time from the start of a profile to the start of the next one.
-    fn distance(&self, at: usize) -> Option<i64> {
-        Some(self.ticks.get(at + 1)?.time.saturating_sub(self.ticks[at].time))
-    }
-
-    /// The time from the end of a profile to the start of the next one. It is negative if they overlap.
-    fn pause(&self, at: usize) -> Option<i64> {
-        Some(self.distance(at)?.saturating_sub(self.ticks[at].duration))
-    }
-
-    /// Fills `found` with the values of the profiles around `at` that are at most the maximum interval.
-    fn nearby<'f>(&self, at: usize, found: &'f mut Nearby, value: impl Fn(usize) -> Option<i64>) -> &'f mut [i64] {
-        let values = (at.saturating_sub(NEIGHBOURS)..=at + NEIGHBOURS).filter_map(value);
-        let mut count = 0;
-        for value in values.filter(|value| *value <= self.max_interval) {
-            found[count] = value;
-            count += 1;
+    fn into_instance(self) -> Instance<'a> {
+        let mut readings = Vec::with_capacity(self.parts.len());
+        for simultaneous in self.parts.chunk_by(|a, b| a.time == b.time) {
+            let instances = share_of_instance(simultaneous);
+            let profiles = simultaneous.chunk_by(Part::is_same_profile);
+            readings.extend(profiles.filter_map(|parts| self.reading(parts, instances)));
         }
-        &mut found[..count]
-    }
-
-    fn usual_distance(&self, at: usize) -> Option<i64> {
-        median(self.nearby(at, &mut Nearby::default(), |at| self.distance(at)))
-    }
-
-    /// The time that a profile with a duration stands for. It includes the pause of a profiler that runs only for a
-    /// part of each interval.
-    fn length_with_duration(&self, at: usize) -> i64 {
-        let duration = self.ticks[at].duration;
-        let mut found = Nearby::default();
-        // Profiles that overlap so much are those of several processes with equal labels.
-        let overlaps = |pause: &i64| *pause <= -duration / 2;
-        if overlaps(&self.shortest_pause) && self.nearby(at, &mut found, |at| self.pause(at)).iter().any(overlaps) {
-            return duration;
-        }
-        // This is the usual case, and needs no median.
-        if let Some(distance) = self.distance(at).filter(|distance| is_on_time(*distance, duration)) {
-            return distance;
-        }
-        let pauses = self.nearby(at, &mut found, |at| self.pause(at));
-        let pause = median(pauses).unwrap_or(0).max(0);
-        let interval = duration.saturating_add(pause);
-        let alike = pauses.iter().filter(|other| other.abs_diff(pause) <= (interval / 10).unsigned_abs()).count();
-        // Two profiles alone are no schedule, and pauses between bursts of profiles are idle time.
-        let is_regular = (alike >= 2 || self.may_continue(interval))
-            && alike * 2 > pauses.len()
-            && pauses.iter().all(|other| *other >= pause.saturating_sub(interval / 4));
-        let usual = if is_regular { interval } else { duration };
-        self.distance(at).filter(|distance| is_on_time(*distance, usual)).unwrap_or(usual)
-    }
-
-    /// Whether the profile before the first one, or that after the last one, would not have been read.
-    fn may_continue(&self, interval: i64) -> bool {
-        let (first, last) = (self.ticks[0].time, self.ticks[self.ticks.len() - 1].time);
-        !self.read.contains(first.saturating_sub(interval)) || !self.read.contains(last.saturating_add(interval))
-    }
-
-    /// The time that a snapshot, or a profile without a duration, stands for.
-    fn length_without_duration(&self, at: usize, default: i64) -> i64 {
-        let usual = self.usual_distance(at).unwrap_or(default);
-        match self.distance(at) {
-            Some(distance) if is_on_time(distance, usual) || self.recurs(at, distance) => distance,
-            _ => {
-                let long = |other: usize| {
-                    self.distance(other)
-                        .filter(|distance| !is_on_time(*distance, usual) && self.recurs(other, *distance))
-                };
-                self.before(at).find_map(long).unwrap_or(usual)
+        readings.sort_by_key(|reading| reading.extent.from);
+        if self.kind == QuantityKind::Level {
+            for at in 0..readings.len() {
+                readings[at].extent.until = continued_until(&readings, at);
             }
         }
+        Instance { kind: self.kind, timing: self.timing, readings }
     }
 
-    /// Whether other profiles nearby are followed by about the same distance, or a longer one.
-    fn recurs(&self, at: usize, distance: i64) -> bool {
-        let after = (at + 1..self.ticks.len()).take(MAX_SEARCHED).take_while(|other| self.is_near(at, *other));
-        let others = self.before(at).chain(after).filter_map(|other| self.distance(other));
-        others.filter(|other| is_on_time(distance, *other)).take(MIN_RECURRENCES).count() == MIN_RECURRENCES
+    fn reading(&self, parts: &'a [Part<'a>], instances: f32) -> Option<Reading<'a>> {
+        let Part { time, point, .. } = parts[0];
+        let duration = duration(point);
+        let kept_share = self.kept_share(&parts[0]);
+        let length = self.length(time, duration);
+        let (from, length, factor, measured_share) = match self.kind {
+            QuantityKind::Rate => {
+                let measured = duration.unwrap_or(length);
+                let is_end = self.timing.time_is_end(duration.is_some());
+                let from = if is_end { time.saturating_sub(measured.min(MAX_INTERVAL)) } else { time };
+                let factor = SECOND as f64 / measured as f64 / kept_share;
+                (from, length, factor, kept_share * measured as f64 / length as f64)
+            }
+            QuantityKind::Level if kept_share < 1.0 => {
+                let held = self.until_next(time).unwrap_or(length).max(length);
+                (time, held, 1.0, length as f64 / held as f64)
+            }
+            QuantityKind::Level => (time, length, 1.0, 1.0),
+        };
+        let extent = Extent { from, until: from.saturating_add(length) };
+        (extent.nanos() > 0).then_some(Reading {
+            parts,
+            extent,
+            factor,
+            measured_share,
+            instances,
+            is_sampled: kept_share < 1.0,
+        })
     }
 
-    /// The profiles shortly before `at`, the nearest first.
-    fn before(&self, at: usize) -> impl Iterator<Item = usize> {
-        (0..at).rev().take(MAX_SEARCHED).take_while(move |other| self.is_near(at, *other))
+    /// The length of time that a profile stands for.
+    fn length(&self, time: i64, duration: Option<i64>) -> i64 {
+        let declared = self.timing.interval_nanos.map(|nanos| nanos.min(LONGEST_PROFILE));
+        let Some(duration) = duration else {
+            let until_next = || self.until_next(time).filter(|_| self.kind == QuantityKind::Level);
+            let rare = || until_next().filter(|nanos| *nanos > MAX_INTERVAL);
+            return declared.or_else(|| self.schedule.usual_interval(time)).or_else(rare).unwrap_or(DEFAULT_INTERVAL);
+        };
+        let scraped = || self.timing.pauses.then(|| self.schedule.fixed_interval(time)).flatten();
+        declared.or_else(scraped).unwrap_or(duration).max(duration)
     }
 
-    fn is_near(&self, a: usize, b: usize) -> bool {
-        self.ticks[a].time.abs_diff(self.ticks[b].time) <= RECURRENCE_WINDOW.unsigned_abs()
+    fn until_next(&self, time: i64) -> Option<i64> {
+        Some(self.schedule.after(time)?.saturating_sub(time)).filter(|nanos| *nanos <= MAX_GAP)
+    }
+
+    /// The share of the profiles that sampling has kept. It is 1 if the selection has the others too, without their stacks.
+    fn kept_share(&self, part: &Part<'_>) -> f64 {
+        if self.service.kept_shares.is_empty() {
+            return 1.0;
+        }
+        let first_near = self.stripped.partition_point(|time| *time < part.time.saturating_sub(NEIGHBOURHOOD));
+        let has_others =
+            self.stripped.get(first_near).is_some_and(|time| time.abs_diff(part.time) <= NEIGHBOURHOOD as u64);
+        self.service.kept_shares.get(&(part.series, part.time)).filter(|_| !has_others).copied().unwrap_or(1.0)
     }
 }
 
-type Nearby = [i64; 2 * NEIGHBOURS + 1];
-
-/// Whether a profile is late by at most half of the interval.
-fn is_on_time(distance: i64, interval: i64) -> bool {
-    distance <= interval.saturating_add(interval / 2)
-}
-
-/// The lower median.
-fn median(values: &mut [i64]) -> Option<i64> {
-    values.sort_unstable();
-    values.get(values.len().checked_sub(1)? / 2).copied()
+/// Profiles of one instance at one time are processes with equal labels if they are in one series, and otherwise threads.
+/// Returns the number of instances that each counts as.
+fn share_of_instance(simultaneous: &[Part<'_>]) -> f32 {
+    let profiles = simultaneous.chunk_by(Part::is_same_profile).count();
+    if profiles == 1 {
+        return 1.0;
+    }
+    let mut series: Vec<u32> = simultaneous.iter().map(|part| part.series).collect();
+    series.sort_unstable();
+    let processes = series.chunk_by(|a, b| a == b).map(<[u32]>::len).max().unwrap_or(1);
+    processes.min(profiles) as f32 / profiles as f32
 }

@@ -2,40 +2,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use flamestore_model::{Annotation, Fault, SeriesPoints, TimeRange};
+use flamestore_model::{Annotation, Fault, Selector, SeriesPoints, TimeRange};
 use serde::{Deserialize, Serialize};
 
-use super::extent::{CoveredTime, Extent, MILLISECOND, SECOND, Steps};
+use super::extent::{CoveredTime, Extent, MILLISECOND, Steps};
 use super::instances::{Part, Service, by_service};
-use super::readings::{self, Reading, Tick};
-use super::totals::{Presence, Totals};
+use super::presence::{self, Presence};
+use super::readings::{self, Reading};
+use super::totals::Totals;
 use super::weights::{TreePlan, Weights};
-use super::{Quantities, QuantityKind, QuantityOptions, QuantitySeries, StepExemplar, gaps};
+use super::{Quantities, QuantityKind, QuantityOptions, QuantitySeries, StepExemplar};
 use crate::budget;
 use crate::group::{LabelList, key_of};
 use crate::series::annotate;
 use crate::summary::LoadRow;
 
-/// The longest interval between profiles that every window recognises: five minutes, with some delay.
-const MAX_INTERVAL: i64 = 310 * SECOND;
-/// Long windows recognise intervals up to this fraction of their length.
-const WINDOW_FRACTION: i64 = 32;
-/// Memory for each point of the service that is being added: its part, its reading, and its place in a schedule.
-pub const BYTES_PER_POINT: usize = size_of::<Part<'_>>() + size_of::<Tick<'_>>() + size_of::<Reading<'_>>();
-
-fn max_interval(window: Extent) -> i64 {
-    MAX_INTERVAL.max(window.nanos() / WINDOW_FRACTION)
-}
-
-/// The range of the profiles that [`QuantitySum::add`] needs for a window. Those outside of the window reach into it, or
-/// show the intervals and gaps of their instances.
-pub fn read_range(window: TimeRange) -> TimeRange {
-    let interval = max_interval(Extent::of(window));
-    TimeRange {
-        from_nanos: window.from_nanos.saturating_sub(3 * interval),
-        to_nanos: window.to_nanos.saturating_add(2 * interval),
-    }
-}
+/// Memory for each point of the service that is being added: its part, its reading, and its time in a schedule.
+pub const BYTES_PER_POINT: usize = size_of::<Part<'_>>() + size_of::<Reading<'_>>() + size_of::<i64>();
 
 /// Computes the quantities of a range. The range can be added in several windows, and sums of different services or
 /// tenants can be merged.
@@ -54,6 +37,9 @@ pub struct QuantitySum {
     bytes: usize,
     annotations: BTreeMap<usize, BTreeSet<Annotation>>,
     weights: Option<Weights>,
+    /// The duration of the longest profile in the range.
+    #[serde(default)]
+    longest_nanos: i64,
 }
 
 impl QuantitySum {
@@ -61,8 +47,19 @@ impl QuantitySum {
     pub fn new(kind: QuantityKind, range: TimeRange, options: QuantityOptions, max_bytes: usize) -> Self {
         let steps = Steps::new(Extent::of(range), options.step_ms);
         let total = Totals::new(steps, options.exemplars);
-        let (numbers, groups, annotations) = Default::default();
-        QuantitySum { kind, steps, options, max_bytes, total, numbers, groups, bytes: 0, annotations, weights: None }
+        QuantitySum {
+            kind,
+            steps,
+            options,
+            max_bytes,
+            total,
+            numbers: BTreeMap::new(),
+            groups: Vec::new(),
+            bytes: 0,
+            annotations: BTreeMap::new(),
+            weights: None,
+            longest_nanos: 0,
+        }
     }
 
     /// Also collects what [`QuantitySum::tree_plan`] needs.
@@ -81,33 +78,32 @@ impl QuantitySum {
         })
     }
 
-    /// Adds a window of the range. `series` has all timed points of one tenant in [`read_range`], with all labels.
+    /// Adds a window of the range. `series` has all timed points of one tenant in [`read_range`](super::read_range), with
+    /// all labels. Series that `selector` does not match only show the [schedule](super::needs_schedule) of their instances.
     ///
     /// # Errors
     /// The groups need more memory than allowed.
-    pub fn add(&mut self, window: TimeRange, series: &[SeriesPoints]) -> Result<(), Fault> {
-        let (read, max_interval) = (Extent::of(read_range(window)), max_interval(Extent::of(window)));
+    pub fn add(&mut self, window: TimeRange, series: &[SeriesPoints], selector: &Selector) -> Result<(), Fault> {
         let Some(window) = Extent::of(window).cut(self.steps.range) else { return Ok(()) };
         for found in by_service(series) {
-            let service = Service::of(&found);
-            let mut instances = readings::of_service(&service, self.kind, read, max_interval);
-            let covered = gaps::fill(&mut instances);
+            let service = Service::of(&found, selector);
+            let instances = readings::of_service(&service, self.kind);
             if let Some(weights) = &mut self.weights {
-                weights.add(window, &service.series, instances.iter().flatten(), &covered);
+                weights.add(window, &service.series, instances.iter().flat_map(|instance| &instance.readings));
                 budget::within(weights.bytes(), self.max_bytes)?;
             }
-            let covered: Vec<Extent> = window.within(&covered).collect();
             let mut group_of = vec![None; service.series.len()];
-            for readings in &instances {
-                let presence = presence(readings, &covered);
-                if !presence.alive.is_empty() {
-                    let groups = self.groups_of(readings, &service, &mut group_of)?;
+            for (instance, presence) in instances.iter().zip(presence::within(window, &instances)) {
+                let has_profile = || instance.readings.iter().any(|reading| window.contains(reading.time()));
+                if !presence.running.is_empty() || has_profile() {
+                    let groups = self.groups_of(&instance.readings, &service, &mut group_of)?;
                     self.add_instance(&presence, &groups)?;
-                    self.add_readings(readings, &group_of, window, &covered);
+                    self.add_readings(&instance.readings, &group_of, window);
                 }
             }
         }
-        for note in series.iter().flat_map(|one| &one.notes).filter(|note| window.contains(note.time_nanos)) {
+        let series = series.iter().filter(|one| !one.notes.is_empty() && selector.matches(&one.labels));
+        for note in series.flat_map(|one| &one.notes).filter(|note| window.contains(note.time_nanos)) {
             annotate(self.annotations.entry(self.steps.index_of(note.time_nanos)).or_default(), &note.annotation);
         }
         Ok(())
@@ -123,7 +119,7 @@ impl QuantitySum {
         // Most loads are much shorter than a step.
         let (mut joined, mut step) = (Vec::new(), None::<Extent>);
         for load in loads {
-            let fits = step.is_some_and(|step| step.covers(Extent { from: load.from_nanos, until: load.until_nanos }));
+            let fits = step.is_some_and(|step| step.contains(load.from_nanos) && load.until_nanos <= step.until);
             load.append_to(&mut joined, fits);
             if !fits {
                 step = window
@@ -146,7 +142,7 @@ impl QuantitySum {
     }
 
     /// Returns the groups of an instance, and enters the group of each of its series. A series that has no profile in the
-    /// range belongs to no group.
+    /// range belongs to no group, unless the instance is idle for the whole range.
     fn groups_of(
         &mut self,
         readings: &[Reading<'_>],
@@ -158,7 +154,9 @@ impl QuantitySum {
             return Ok(found);
         }
         let range = self.steps.range;
-        for part in readings.iter().filter(|reading| reading.held.cut(range).is_some()).flat_map(|r| r.parts) {
+        let is_in_range = |reading: &Reading<'_>| reading.extent.cut(range).is_some() || range.contains(reading.time());
+        let is_idle = !readings.iter().any(is_in_range);
+        for part in readings.iter().filter(|reading| is_idle || is_in_range(reading)).flat_map(|r| r.parts) {
             let series = part.series as usize;
             if group_of[series].is_none() {
                 let group = self.group(key_of(service.series[series], &self.options.group_by))?;
@@ -195,30 +193,29 @@ impl QuantitySum {
         Ok(())
     }
 
-    fn add_readings(
-        &mut self,
-        readings: &[Reading<'_>],
-        group_of: &[Option<usize>],
-        window: Extent,
-        covered: &[Extent],
-    ) {
+    fn add_readings(&mut self, readings: &[Reading<'_>], group_of: &[Option<usize>], window: Extent) {
         let (mut by_group, mut overlaps) = (Vec::new(), Vec::new());
-        // The step in which the last reading has ended, and a covered part of it. Most readings are within that.
+        // The step in which the last reading has ended. Most readings are within that.
         let mut last = None::<(usize, Extent)>;
-        for reading in readings.iter().filter(|reading| reading.held.cut(window).is_some()) {
+        for reading in readings {
             let Part { time, point, .. } = reading.parts[0];
             overlaps.clear();
-            if let Some((step, _)) = last.filter(|(_, extent)| extent.covers(reading.held)) {
-                overlaps.push((step, reading.held.seconds()));
-            } else if let Some(end) = reading.held.within(covered).last().map(|extent| extent.until - 1) {
-                reading.held.within(covered).for_each(|extent| overlaps.extend(self.steps.overlaps(extent)));
-                let (step, extent) = self.steps.around(end);
-                last = Extent { from: end, ..extent }.within(covered).next().map(|extent| (step, extent));
+            match (reading.extent.cut(window), last) {
+                (Some(extent), Some((step, around))) if around.covers(extent) => {
+                    overlaps.push((step, extent.seconds()))
+                }
+                (Some(extent), _) => {
+                    overlaps.extend(self.steps.overlaps(extent));
+                    last = Some(self.steps.around(extent.until - 1));
+                }
+                (None, _) if window.contains(time) => {}
+                (None, _) => continue,
             }
+            self.longest_nanos = self.longest_nanos.max(reading.extent.nanos());
             let add = |to: &mut Totals, total: i64| {
                 let profile =
                     StepExemplar { profile_id: point.profile_id, time_ms: time.div_euclid(MILLISECOND), total };
-                to.add(&overlaps, total as f64 * reading.factor, profile);
+                to.add(&overlaps, total as f64 * reading.factor, reading.measured_share, profile);
                 if window.contains(time) {
                     to.count(total);
                 }
@@ -228,7 +225,7 @@ impl QuantitySum {
                 group_of[part.series as usize].into_iter().for_each(|group| add(&mut self.groups[group], point.total));
                 continue;
             }
-            add(&mut self.total, reading.parts.iter().map(|part| part.point.total).fold(0, i64::saturating_add));
+            add(&mut self.total, reading.total());
             by_group.clear();
             by_group.extend(reading.parts.iter().filter_map(|p| Some((group_of[p.series as usize]?, p.point.total))));
             by_group.sort_unstable();
@@ -245,6 +242,7 @@ impl QuantitySum {
     pub fn merge(&mut self, other: QuantitySum, max_bytes: usize) -> Result<(), Fault> {
         self.max_bytes = max_bytes;
         self.total.merge(&other.total);
+        self.longest_nanos = self.longest_nanos.max(other.longest_nanos);
         for (labels, number) in other.numbers {
             let (group, more) = (self.group(labels)?, other.groups.get(number));
             self.groups[group].merge(more.ok_or_else(|| Fault::corrupt("a sum of quantities lacks a group"))?);
@@ -262,7 +260,17 @@ impl QuantitySum {
     /// The reads for a flame graph with the weights of the added profiles. It has no parts without
     /// [`QuantitySum::with_weights`].
     pub fn tree_plan(&self) -> TreePlan {
-        self.weights.as_ref().map(Weights::plan).unwrap_or_default()
+        self.weights.as_ref().map(|weights| weights.plan(None)).unwrap_or_default()
+    }
+
+    /// The same for each combination of the values of some labels.
+    pub fn tree_plans_by(&self, labels: &[String], tolerated_error: f64) -> BTreeMap<LabelList, TreePlan> {
+        self.weights.as_ref().map(|weights| weights.plans_by(labels, tolerated_error)).unwrap_or_default()
+    }
+
+    /// Keeps only the amounts, for a sum that is merged with another one of the same instances.
+    pub fn forget_instances(&mut self) {
+        self.groups.iter_mut().chain([&mut self.total]).for_each(Totals::forget_instances);
     }
 
     /// Returns the time with data for each value of a label of [`QuantityOptions::group_by`].
@@ -276,7 +284,7 @@ impl QuantitySum {
     }
 
     pub fn finish(self) -> Quantities {
-        let QuantitySum { kind, steps, options, total, numbers, groups, mut annotations, .. } = self;
+        let QuantitySum { kind, steps, options, total, numbers, groups, mut annotations, longest_nanos, .. } = self;
         let (whole, has_steps) = (total.amount(), options.step_ms.is_some());
         let mut groups: Vec<Option<Totals>> = groups.into_iter().map(Some).collect();
         let take = |(labels, number): (LabelList, usize)| {
@@ -292,33 +300,19 @@ impl QuantitySum {
             let mut rest = Totals::new(steps, false);
             groups.drain(options.limit..).for_each(|(_, _, group)| rest.merge(&group));
             rest.limit_to(&total);
-            rest.finish(whole, has_steps)
+            rest.finish(kind, whole, has_steps)
         });
         let listed = |(at, (_, labels, totals)): (usize, (f32, LabelList, Totals))| {
-            let QuantitySeries { summary, points, .. } = totals.finish(whole, has_steps);
+            let QuantitySeries { summary, points, .. } = totals.finish(kind, whole, has_steps);
             let has_points = options.points_limit == 0 || at < options.points_limit;
             QuantitySeries { labels, summary, points: if has_points { points } else { Vec::new() } }
         };
         let groups = groups.into_iter().enumerate().map(listed).collect();
-        let mut total = total.finish(whole, has_steps);
+        let mut total = total.finish(kind, whole, has_steps);
         for point in &mut total.points {
             let step = steps.index_of(point.time_ms.saturating_mul(MILLISECOND));
             point.annotations.extend(annotations.remove(&step).unwrap_or_default());
         }
-        Quantities { kind, total, groups, total_groups, rest }
+        Quantities { kind, total, groups, total_groups, rest, longest_profile_ms: longest_nanos / MILLISECOND }
     }
-}
-
-fn presence(readings: &[Reading<'_>], covered: &[Extent]) -> Presence {
-    let joined = |extent_of: fn(&Reading<'_>) -> Extent| {
-        let continues =
-            |a: &Reading<'_>, b: &Reading<'_>| extent_of(a).until == extent_of(b).from && a.instances == b.instances;
-        let parts = |run: &[Reading<'_>]| {
-            let (whole, instances) =
-                (Extent { from: extent_of(&run[0]).from, ..extent_of(&run[run.len() - 1]) }, run[0].instances);
-            whole.within(covered).map(move |extent| (extent, instances))
-        };
-        readings.chunk_by(continues).flat_map(parts).collect()
-    };
-    Presence { alive: joined(|reading| reading.held), profiled: joined(|reading| reading.measured) }
 }

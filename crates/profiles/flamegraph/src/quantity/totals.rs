@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::extent::{Extent, MILLISECOND, Steps, unite};
-use super::{QuantityPoint, QuantitySeries, StepExemplar, Summary};
+use super::presence::Presence;
+use super::{QuantityKind, QuantityPoint, QuantitySeries, StepExemplar, Summary, is_short_run};
 use crate::summary::LoadRow;
 
 /// The integrals of one step.
@@ -12,9 +13,9 @@ use crate::summary::LoadRow;
 struct Cell {
     /// The rate or level, times seconds.
     amount: f64,
-    /// The seconds in which instances were alive, summed over the instances.
+    /// `profiled`, and the seconds in which instances lack data while others of their service have some.
     alive: f64,
-    /// The part of `alive` for which they have profiles.
+    /// The seconds in which instances ran, summed over the instances.
     profiled: f64,
 }
 
@@ -31,21 +32,17 @@ impl From<[f64; 3]> for Cell {
     }
 }
 
-/// The times of one instance within a range. Each extent has a number of instances.
-#[derive(Debug, Default)]
-pub(super) struct Presence {
-    pub(super) alive: Vec<(Extent, f64)>,
-    pub(super) profiled: Vec<(Extent, f64)>,
-}
-
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Totals {
     steps: Steps,
     cells: Vec<Cell>,
     /// The exemplar of each step with its amount. Empty if none are requested.
     exemplars: Vec<Option<(f64, StepExemplar)>>,
-    /// The time in which any instance is alive.
+    /// The time in which any instance ran.
     covered: Vec<Extent>,
+    /// The part of the amounts that was not measured.
+    #[serde(default)]
+    estimated: f64,
     sum: f64,
     profiles: u64,
 }
@@ -54,7 +51,7 @@ impl Totals {
     pub(super) fn new(steps: Steps, exemplars: bool) -> Self {
         let exemplars = if exemplars { vec![None; steps.count()] } else { Vec::new() };
         let cells = vec![Cell::default(); steps.count()];
-        Totals { steps, cells, exemplars, covered: Vec::new(), sum: 0.0, profiles: 0 }
+        Totals { steps, cells, exemplars, covered: Vec::new(), estimated: 0.0, sum: 0.0, profiles: 0 }
     }
 
     pub(super) fn bytes(&self) -> usize {
@@ -62,7 +59,7 @@ impl Totals {
     }
 
     pub(super) fn has_data(&self) -> bool {
-        self.cells.iter().any(|cell| cell.profiled > 0.0)
+        !self.covered.is_empty()
     }
 
     pub(super) fn covered(&self) -> &[Extent] {
@@ -80,10 +77,11 @@ impl Totals {
     }
 
     /// Adds a rate or level that holds for some seconds of some steps.
-    pub(super) fn add(&mut self, overlaps: &[(usize, f64)], value: f64, profile: StepExemplar) {
+    pub(super) fn add(&mut self, overlaps: &[(usize, f64)], value: f64, measured_share: f64, profile: StepExemplar) {
         for &(step, seconds) in overlaps {
             let amount = value * seconds;
             self.cells[step].amount += amount;
+            self.estimated += amount * (1.0 - measured_share);
             self.offer_exemplar(step, amount, profile);
         }
     }
@@ -96,29 +94,34 @@ impl Totals {
         }
     }
 
+    /// The presence must be within the range.
     pub(super) fn add_instance(&mut self, presence: &Presence) {
-        for (extent, instances) in &presence.alive {
-            self.steps.overlaps(*extent).for_each(|(step, seconds)| self.cells[step].alive += instances * seconds);
+        for (extent, instances) in &presence.running {
+            for (step, seconds) in self.steps.overlaps(*extent) {
+                self.cells[step].profiled += instances * seconds;
+                self.cells[step].alive += instances * seconds;
+            }
             self.cover(*extent);
         }
-        for (extent, instances) in &presence.profiled {
-            self.steps.overlaps(*extent).for_each(|(step, seconds)| self.cells[step].profiled += instances * seconds);
+        for (step, seconds) in presence.missing.iter().flat_map(|extent| self.steps.overlaps(*extent)) {
+            self.cells[step].alive += seconds;
         }
     }
 
     pub(super) fn add_loads(&mut self, window: Extent, loads: &[LoadRow]) {
         for load in loads {
             let whole = Extent { from: load.from_nanos, until: load.until_nanos };
+            if window.contains(whole.from) {
+                self.sum += load.total as f64;
+                self.profiles += load.profiles;
+            }
             let Some(extent) = whole.cut(window) else { continue };
             for (step, seconds) in self.steps.overlaps(extent) {
                 let (cell, share) = (&mut self.cells[step], seconds / whole.seconds());
                 cell.amount += load.amount * share;
                 cell.alive += load.instance_seconds * share;
                 cell.profiled += load.profiled_seconds * share;
-            }
-            if window.contains(whole.from) {
-                self.sum += load.total as f64;
-                self.profiles += load.profiles;
+                self.estimated += (load.amount - load.measured_amount) * share;
             }
             self.cover(extent);
         }
@@ -147,8 +150,15 @@ impl Totals {
             self.offer_exemplar(step, amount, profile);
         }
         other.covered.iter().for_each(|extent| self.cover(*extent));
+        self.estimated += other.estimated;
         self.sum += other.sum;
         self.profiles += other.profiles;
+    }
+
+    /// Keeps the amounts and the covered time, because other totals count the same instances.
+    pub(super) fn forget_instances(&mut self) {
+        self.cells.iter_mut().for_each(|cell| *cell = Cell { amount: cell.amount, ..Cell::default() });
+        self.profiles = 0;
     }
 
     /// Limits the counts of merged groups to those of `all`, because an instance can be in several groups.
@@ -161,30 +171,39 @@ impl Totals {
     }
 
     /// Returns the series without labels. `whole_amount` is the amount of the whole selection.
-    pub(super) fn finish(mut self, whole_amount: f64, has_steps: bool) -> QuantitySeries {
+    pub(super) fn finish(mut self, kind: QuantityKind, whole_amount: f64, has_steps: bool) -> QuantitySeries {
         unite(&mut self.covered);
         let (Some(first), Some(last)) = (self.covered.first(), self.covered.last()) else {
             return QuantitySeries::default();
         };
         let points = if has_steps { self.points() } else { Vec::new() };
-        let (amount, covered_seconds) = (self.amount(), self.covered.iter().map(|extent| extent.seconds()).sum());
-        let alive = self.cells.iter().map(|cell| cell.alive).sum();
+        let amount = self.amount();
+        let covered_seconds = self.covered.iter().map(|extent| extent.seconds()).sum();
+        let alive: f64 = self.cells.iter().map(|cell| cell.alive).sum();
         let profiled_seconds = self.cells.iter().map(|cell| cell.profiled).sum();
-        let summary = Summary {
+        let range_seconds = self.steps.range.seconds();
+        let with_data = if alive > 0.0 { profiled_seconds / alive } else { 1.0 };
+        let first_ms = first.from.div_euclid(MILLISECOND);
+        let last_ms = last.until.div_euclid(MILLISECOND);
+        let mut summary = Summary {
+            amount,
+            measured_amount: (amount - self.estimated).max(0.0),
+            range_seconds,
+            is_short_run: kind == QuantityKind::Rate && is_short_run(first_ms, last_ms, range_seconds),
             mean: ratio(amount, covered_seconds),
-            per_instance: ratio(amount, alive),
-            instances: ratio(alive, covered_seconds),
-            coverage: (ratio(covered_seconds, self.steps.range.seconds()) * ratio(profiled_seconds, alive)).min(1.0),
+            per_instance: ratio(amount, profiled_seconds),
+            instances: ratio(profiled_seconds, covered_seconds),
+            coverage: ratio(covered_seconds, range_seconds).min(with_data).min(1.0),
             covered_seconds,
             profiled_seconds,
             share: ratio(amount, whole_amount),
             sum: self.sum,
             profiles: self.profiles,
-            first_ms: first.from.div_euclid(MILLISECOND),
-            last_ms: last.until.div_euclid(MILLISECOND),
-            highest: points.iter().map(|point| point.value).fold(0.0, f64::max),
-            deviation: deviation(&points),
+            first_ms,
+            last_ms,
+            ..Summary::default()
         };
+        summary.describe_steps(&points);
         QuantitySeries { labels: Vec::new(), summary, points }
     }
 
@@ -196,21 +215,15 @@ impl Totals {
         let point = |(step, cell): (usize, &Cell)| QuantityPoint {
             time_ms: self.steps.start_of(step).div_euclid(MILLISECOND),
             value: ratio(cell.amount, covered[step]),
-            instances: ratio(cell.alive, covered[step]),
+            instances: ratio(cell.profiled, covered[step]),
             annotations: Vec::new(),
             exemplar: self.exemplars.get(step).copied().flatten().map(|(_, exemplar)| exemplar),
         };
-        self.cells.iter().enumerate().filter(|(_, cell)| cell.profiled > 0.0).map(point).collect()
+        self.cells.iter().enumerate().filter(|(step, _)| covered[*step] > 0.0).map(point).collect()
     }
 }
 
 /// Divides, with 0 for a division by 0.
 pub(super) fn ratio(a: f64, b: f64) -> f64 {
     if b > 0.0 { a / b } else { 0.0 }
-}
-
-fn deviation(points: &[QuantityPoint]) -> f64 {
-    let count = points.len() as f64;
-    let mean = ratio(points.iter().map(|point| point.value).sum(), count);
-    ratio(points.iter().map(|point| (point.value - mean).powi(2)).sum(), count).sqrt()
 }

@@ -6,7 +6,7 @@ use flamestore_flamegraph::TreeMerger;
 use flamestore_flamegraph::quantity::{
     Quantities, QuantityKind, QuantityOptions, QuantitySeries, QuantitySum, read_range,
 };
-use flamestore_model::{FaultId, Labels, Point, ProfileId, ProfileType, SeriesPoints, TimeRange};
+use flamestore_model::{FaultId, Labels, Point, ProfileId, ProfileType, Selector, SeriesPoints, TimeRange};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
@@ -18,14 +18,25 @@ const MAX_BYTES: usize = 256 << 20;
 struct Store {
     series: BTreeMap<Labels, Vec<Point>>,
     profiles: u128,
+    /// The labels that tell the sender of the next profiles.
+    sender: &'static [(&'static str, &'static str)],
 }
 
+const SCRAPER: &[(&str, &str)] = &[("job", "pprof"), ("instance", "shop:6060")];
+const PYTHON: &[(&str, &str)] = &[("otel.scope.name", "com.grafana.pyroscope/python")];
+const NODE: &[(&str, &str)] = &[("pyroscope_spy", "nodespy"), ("__period_type__", "wall")];
+
 impl Store {
+    fn of(sender: &'static [(&'static str, &'static str)]) -> Self {
+        Store { sender, ..Store::default() }
+    }
+
     /// Adds a profile of a pod. Each part has the value of the sample label `pool` and a total.
     fn split(&mut self, pod: &str, time_ms: i64, duration_ms: i64, parts: &[(&str, i64)]) {
         self.profiles += 1;
         for (pool, total) in parts {
-            let labels = Labels::from_pairs([("service_name", "shop"), ("pod", pod), ("pool", pool)]);
+            let own = [("service_name", "shop"), ("pod", pod), ("pool", pool)];
+            let labels = Labels::from_pairs(own.into_iter().chain(self.sender.iter().copied()));
             self.series.entry(labels).or_default().push(Point {
                 time_nanos: (T0_MS + time_ms) * 1_000_000,
                 duration_nanos: duration_ms * 1_000_000,
@@ -54,7 +65,7 @@ impl Store {
         let whole = range(limits_ms[0], limits_ms[limits_ms.len() - 1]);
         let mut sum = QuantitySum::new(kind, whole, options, MAX_BYTES).with_weights();
         for window in limits_ms.windows(2).filter(|pair| pair[0] < pair[1]).map(|pair| range(pair[0], pair[1])) {
-            sum.add(window, &self.read(read_range(window))).unwrap();
+            sum.add(window, &self.read(read_range(window)), &Selector::default()).unwrap();
         }
         sum
     }
@@ -83,7 +94,7 @@ impl Store {
                 }
             }
             let mut tree = merger.finish();
-            part.weigh(&mut tree);
+            plan.weigh(part, &mut tree);
             for node in 1..=tree.len() {
                 *values.entry(tree.name_of(node as u32).to_owned()).or_default() += tree.self_values()[node];
             }
@@ -134,8 +145,6 @@ struct Replica {
     load: i64,
     /// Number of profiles after which the pod is replaced.
     life: usize,
-    /// Number of consecutive profiles that are lost once.
-    lost: i64,
     has_sample_labels: bool,
 }
 
@@ -144,8 +153,6 @@ struct Replica {
 struct Fleet {
     profiler: Profiler,
     replicas: Vec<Replica>,
-    /// The start and the length of the time in which no profile arrives.
-    outage: (f64, f64),
 }
 
 impl Fleet {
@@ -154,14 +161,11 @@ impl Fleet {
     }
 
     fn store(&self) -> Store {
-        let mut store = Store::default();
-        let outage = self.ms(self.outage.0)..self.ms(self.outage.0 + self.outage.1);
+        let mut store = Store::of(if matches!(self.profiler, Profiler::Pausing) { SCRAPER } else { &[] });
         for (number, replica) in self.replicas.iter().enumerate() {
             let Replica { interval_ms, load, .. } = *replica;
-            let lost = self.ms(38.0)..self.ms(38.0) + replica.lost * interval_ms;
-            // If a pod ends where profiles are missing, no one can tell when, or how often it sent.
-            let edges = [outage.start, outage.end, lost.start, lost.end, self.ms(50.0)];
-            let may_be_replaced = |time: i64| edges.iter().all(|edge| (time - edge).abs() > self.ms(4.0));
+            // A pod with one or two profiles does not show its interval.
+            let may_be_replaced = |time: i64| time < self.ms(46.0);
             let (duration_ms, total) = match self.profiler {
                 Profiler::Continuous => (interval_ms, load * interval_ms / 1000),
                 Profiler::Pausing => (interval_ms / 2, load * interval_ms / 2000),
@@ -177,9 +181,7 @@ impl Fleet {
                 age += 1;
                 let parts = [("", total - total / 3), (["a", "b", "c"][at % 3], total / 3)];
                 let parts = if replica.has_sample_labels { &parts[..] } else { &[("", total)] };
-                if !outage.contains(&time) && !lost.contains(&time) {
-                    store.split(&format!("pod-{number}-{generation}"), time, duration_ms, parts);
-                }
+                store.split(&format!("pod-{number}-{generation}"), time, duration_ms, parts);
             }
         }
         store
@@ -190,23 +192,22 @@ fn fleets() -> impl Strategy<Value = Fleet> {
     let interval_ms =
         || prop_oneof![1..=300i64, prop::sample::select(&[1, 10, 15, 60, 300][..])].prop_map(|s| s * 1000);
     let profilers = [Profiler::Continuous, Profiler::Pausing, Profiler::WithoutDuration, Profiler::Snapshots];
-    let replica = (interval_ms(), 0.0..1.0, 1..20i64, 4..80usize, 0..=2i64, any::<bool>()).prop_map(
-        |(interval_ms, phase, load, life, lost, has_sample_labels)| Replica {
+    let replica = (interval_ms(), 0.0..1.0, 1..20i64, 4..80usize, any::<bool>()).prop_map(
+        |(interval_ms, phase, load, life, has_sample_labels)| Replica {
             interval_ms,
             phase,
             load: load * 1_000_000,
             life,
-            lost,
             has_sample_labels,
         },
     );
     let parts = (prop::sample::select(profilers.to_vec()), prop::collection::vec(replica, 1..8), any::<bool>());
-    (parts, (8.0..18.0, 0.0..12.0)).prop_map(|((profiler, mut replicas, same_interval), outage)| {
+    parts.prop_map(|(profiler, mut replicas, same_interval)| {
         if same_interval {
             let interval_ms = replicas[0].interval_ms;
             replicas.iter_mut().for_each(|replica| replica.interval_ms = interval_ms);
         }
-        Fleet { profiler, replicas, outage }
+        Fleet { profiler, replicas }
     })
 }
 
@@ -217,28 +218,25 @@ proptest! {
     #[test]
     fn a_constant_load_reads_the_same_at_every_zoom(
         fleet in fleets(),
-        views in prop::collection::vec((-3.0..51.0, -5.0..4.2f64, 1..300i64, 0.0..1.0), 6),
+        views in prop::collection::vec((1.0..49.0, -5.0..4.2f64, 1..300i64, 0.0..1.0), 6),
     ) {
         let store = fleet.store();
         let kind = if matches!(fleet.profiler, Profiler::Snapshots) { QuantityKind::Level } else { QuantityKind::Rate };
         let load: i64 = fleet.replicas.iter().map(|replica| replica.load).sum();
         let is_near = |found: f64, wanted: f64| (found / wanted - 1.0).abs() <= 0.01;
         for (from, log_length, steps, split) in views {
-            let (from_ms, length_ms) = (fleet.ms(from), fleet.ms(log_length.exp()).max(1));
+            let from_ms = fleet.ms(from);
+            let length_ms = fleet.ms(log_length.exp()).min(fleet.ms(50.0) - from_ms).max(1);
             let limits = [from_ms, from_ms + (length_ms as f64 * split) as i64, from_ms + length_ms];
             let options = QuantityOptions { step_ms: Some(length_ms / steps + 1), ..QuantityOptions::default() };
             let QuantitySeries { summary, points, .. } = store.sum(kind, &limits, options).finish().total;
-            if from_ms >= fleet.ms(1.0) && from_ms < fleet.ms(fleet.outage.0) {
-                prop_assert!(!points.is_empty(), "no data in {limits:?}");
-            }
+            prop_assert!(!points.is_empty(), "no data in {limits:?}");
             for point in &points {
                 prop_assert!(is_near(point.value, load as f64), "not {load} in {limits:?}: {point:?}");
             }
-            if !points.is_empty() {
-                let per_instance = load as f64 / fleet.replicas.len() as f64;
-                prop_assert!(is_near(summary.mean, load as f64), "not {load} in {limits:?}: {summary:?}");
-                prop_assert!(is_near(summary.per_instance, per_instance), "in {limits:?}: {summary:?}");
-            }
+            let per_instance = load as f64 / fleet.replicas.len() as f64;
+            prop_assert!(is_near(summary.mean, load as f64), "not {load} in {limits:?}: {summary:?}");
+            prop_assert!(is_near(summary.per_instance, per_instance), "in {limits:?}: {summary:?}");
         }
     }
 
@@ -260,7 +258,7 @@ proptest! {
         let group_by = vec!["pod".to_owned()];
         let options = QuantityOptions { step_ms: Some(1 << 40), group_by, limit: 1, points_limit: 0, exemplars: true };
         let mut sum = QuantitySum::new(kind, range, options, MAX_BYTES).with_weights();
-        sum.add(range, &series.collect::<Vec<_>>()).unwrap();
+        sum.add(range, &series.collect::<Vec<_>>(), &Selector::default()).unwrap();
         let text = format!("{:?} {:?}", sum.tree_plan(), sum.finish());
         prop_assert!(!text.contains("NaN") && !text.contains("inf"), "{text}");
     }
@@ -331,21 +329,99 @@ fn pods_of_a_rolling_deploy_start_and_end_one_after_another() {
 }
 
 #[test]
-fn two_uploads_are_no_schedule() {
+fn the_time_between_jobs_counts_as_zero() {
     let mut store = Store::default();
-    store.pod("a", [0, 200], 10, 10);
-    assert_eq!(points(&store.ask(QuantityKind::Rate, [0, 400], 10, &[]).total), [(0, 1.0), (200, 1.0)]);
+    store.pod("a", every(900, 0, 7200), 10, 10);
+    let total = store.ask(QuantityKind::Rate, [900, 4500], 450, &[]).total;
+    assert_eq!(points(&total)[..3], [(900, rounded(10.0 / 450.0)), (1350, 0.0), (1800, rounded(10.0 / 450.0))]);
+    let summary = total.summary;
+    assert_close(
+        [summary.amount, summary.mean, summary.per_instance, summary.coverage],
+        [40.0, 1.0 / 90.0, 1.0 / 90.0, 1.0],
+    );
 }
 
 #[test]
-fn a_gap_of_one_pod_reduces_the_coverage_and_not_the_total() {
+fn a_gap_of_a_busy_pod_is_missing_data_and_adds_nothing() {
     let mut store = Store::default();
     store.pod("a", every(15, 0, 900), 15, 15);
     store.pod("b", every(15, 0, 300).chain(every(15, 600, 900)), 15, 30);
     let found = store.ask(QuantityKind::Rate, [0, 900], 300, &["pod"]);
-    assert_eq!(points(&found.total), [(0, 3.0), (300, 3.0), (600, 3.0)]);
+    assert_eq!(points(&found.total), [(0, 3.0), (300, 1.0), (600, 3.0)]);
     assert_close([found.total.summary.coverage, found.groups[0].summary.coverage], [5.0 / 6.0, 2.0 / 3.0]);
     assert_eq!(points(&found.groups[0]), [(0, 2.0), (600, 2.0)], "the pod itself has no points in its gap");
+    assert_close([found.groups[0].summary.mean, found.groups[0].summary.range_mean()], [2.0, 4.0 / 3.0]);
+}
+
+#[test]
+fn the_same_gap_is_idle_time_if_the_sender_is_silent_when_idle() {
+    let mut store = Store::of(PYTHON);
+    store.pod("b", every(15, 0, 300).chain(every(15, 600, 900)), 15, 30);
+    let total = store.ask(QuantityKind::Rate, [0, 900], 300, &[]).total;
+    assert_eq!((points(&total), total.summary.coverage), (vec![(0, 2.0), (300, 0.0), (600, 2.0)], 1.0));
+}
+
+#[test]
+fn a_scrape_stands_for_its_interval_only_if_it_has_one() {
+    let amounts = |starts: &[i64]| {
+        let mut store = Store::of(SCRAPER);
+        store.pod("a", starts.iter().copied(), 14, 7);
+        let summary = store.ask(QuantityKind::Rate, [0, 900], 60, &[]).total.summary;
+        [summary.amount, summary.measured_amount]
+    };
+    assert_close(amounts(&[0, 60, 120, 240]), [120.0, 28.0]);
+    assert_close(amounts(&[0, 60]), [14.0, 14.0]);
+    // An idle pod has samples in few of its scrapes, which are 15 s apart.
+    assert_close(amounts(&[0, 150, 165, 315, 465]), [35.0, 35.0]);
+}
+
+#[test]
+fn a_sender_can_say_that_it_pauses() {
+    let mut store = Store::of(&[("profile_interval", "10m")]);
+    store.pod("a", [0], 10, 5);
+    let summary = store.ask(QuantityKind::Rate, [300, 900], 60, &[]).total.summary;
+    assert_close([summary.mean, summary.amount, summary.measured_amount], [0.5, 150.0, 2.5]);
+}
+
+#[test]
+fn a_profile_of_node_is_in_the_time_before_its_end() {
+    let mut store = Store::of(NODE);
+    for (pod, end) in [("a", 60), ("b", 120), ("c", 180)] {
+        store.pod(pod, [end], 60, end);
+    }
+    assert_eq!(points(&store.ask(QuantityKind::Rate, [0, 240], 60, &[]).total), [(0, 1.0), (60, 2.0), (120, 3.0)]);
+    let (shares, _, error) = store.shares(QuantityKind::Rate, [30, 130]);
+    assert_close([shares[0], shares[1], shares[2], error], [30.0 / 180.0, 120.0 / 180.0, 30.0 / 180.0, 0.0]);
+}
+
+#[test]
+fn threads_are_no_instances() {
+    let mut store = Store::default();
+    for sender in [&[("profile_name", "main")], &[("profile_name", "pool-1")], &[("profile_name", "pool-2")]] {
+        store.sender = sender;
+        store.pod("a", every(30, 0, 300), 30, 30);
+    }
+    let summary = store.ask(QuantityKind::Rate, [0, 300], 60, &[]).total.summary;
+    assert_close([summary.instances, summary.per_instance], [1.0, 3.0]);
+}
+
+#[test]
+fn files_that_are_uploaded_together_keep_their_amounts() {
+    let mut store = Store::default();
+    (0..5).for_each(|file| store.split("a", file * 10, 0, &[("", 15)]));
+    let summary = store.ask(QuantityKind::Rate, [-600, 600], 60, &[]).total.summary;
+    assert!(rounded(summary.amount) == 75.0 && summary.mean < 5.0 && summary.is_short_run, "{summary:?}");
+}
+
+#[test]
+fn the_newest_points_wait_for_all_pods() {
+    let mut store = Store::default();
+    store.pod("early", every(15, 0, 120), 15, 15);
+    store.pod("late", every(15, 5, 110), 15, 15);
+    let mut found = store.ask(QuantityKind::Rate, [60, 120], 5, &[]);
+    assert_eq!(points(&found.total).last(), Some(&(115, 1.0)));
+    found.drop_unfinished_points(5000, T0_MS + 100_000);
+    assert_eq!(points(&found.total).last(), Some(&(105, 2.0)));
 }
 
 #[test]
@@ -369,7 +445,7 @@ fn a_sample_label_that_a_profile_lacks_has_the_value_zero() {
 }
 
 #[test]
-fn processes_with_equal_labels_add_their_rates_and_share_a_level() {
+fn processes_with_equal_labels_add_their_rates_and_their_levels() {
     let with_duration = |duration| {
         let mut store = Store::default();
         for phase in [0, 0, 1, 2, 3] {
@@ -378,10 +454,8 @@ fn processes_with_equal_labels_add_their_rates_and_share_a_level() {
         store
     };
     let mean = |duration, kind| with_duration(duration).ask(kind, [600, 1200], 60, &[]).total.summary.mean;
-    assert_close(
-        [mean(15, QuantityKind::Rate), mean(0, QuantityKind::Rate), mean(15, QuantityKind::Level)],
-        [10.0, 10.0, 30.0],
-    );
+    assert_close([mean(15, QuantityKind::Rate), mean(15, QuantityKind::Level)], [10.0, 150.0]);
+    assert_close([mean(0, QuantityKind::Rate)], [10.0]);
 }
 
 #[test]
@@ -394,10 +468,10 @@ fn irregular_arrival_and_a_new_interval_do_not_change_a_value() {
     }
     cpu.pod("a", every(60, 1000, 2000), 60, 60);
     memory.pod("a", every(60, 1000, 2000), 0, 1);
-    for (store, kind) in [(cpu, QuantityKind::Rate), (memory, QuantityKind::Level)] {
-        let found = points(&store.ask(kind, [0, 2000], 2, &[]).total);
-        assert_eq!(found, every(2, 0, 2000).map(|time| (time, 1.0)).collect::<Vec<_>>(), "{kind:?}");
-    }
+    let levels = points(&memory.ask(QuantityKind::Level, [0, 2000], 2, &[]).total);
+    assert_eq!(levels, every(2, 0, 2000).map(|time| (time, 1.0)).collect::<Vec<_>>());
+    let summary = cpu.ask(QuantityKind::Rate, [0, 2020], 2, &[]).total.summary;
+    assert_close([summary.mean, summary.instances, summary.coverage], [1.0, 1.0, 1.0]);
 }
 
 #[test]
@@ -417,7 +491,7 @@ fn a_limit_reports_the_groups_that_it_cuts() {
     let (window, series) = (range(0, 30_000), store.read(range(0, 30_000)));
     let mut small = QuantitySum::new(QuantityKind::Rate, window, options, 100_000);
     assert_eq!(small.check(&series).unwrap_err().id, FaultId::MergeTooLarge);
-    assert_eq!(small.add(window, &series).unwrap_err().id, FaultId::MergeTooLarge);
+    assert_eq!(small.add(window, &series, &Selector::default()).unwrap_err().id, FaultId::MergeTooLarge);
 }
 
 #[test]

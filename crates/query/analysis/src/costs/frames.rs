@@ -1,13 +1,14 @@
-//! Divides the cost of each service among its frames, by their sums in summaries and in the remaining samples.
+//! Divides the cost of each service among its frames, by their amounts in summaries and in the remaining samples.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use flamestore_contract::{FoundSummary, Query};
-use flamestore_flamegraph::ProfileMerge;
-use flamestore_flamegraph::summary::{CodeTable, Section};
+use flamestore_contract::{Answer, FoundSummary, MISSING_PROFILES, Query};
+use flamestore_flamegraph::quantity::{TreePart, tolerated_error};
+use flamestore_flamegraph::summary::{CodeAmount, CodeTable, Section};
 use flamestore_model::frame::function_of;
-use flamestore_model::{Fault, TimeRange};
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::{Fault, Matcher, TimeRange};
 use flamestore_tasks::blocking;
 use foldhash::HashMap;
 use futures::StreamExt;
@@ -33,6 +34,9 @@ struct Stored {
 /// Sections of one summary that are read together.
 type Batch = (Arc<Piece>, Vec<Stored>);
 
+/// A merge of samples, and the index of the part to which it belongs.
+type Merge = (usize, TreePart);
+
 impl Session {
     pub(super) async fn add_frames(&self, table: Table, parts: Parts) -> Result<Table, Fault> {
         let (choice, parts, mut skipped) = (&table.choice, Arc::new(parts), Skipped::default());
@@ -40,73 +44,101 @@ impl Session {
         // Summaries have no lines, and a part can have profiles of several tenants.
         let has_line = choice.function.as_ref().is_some_and(|function| function_of(function) != **function);
         if let ([tenant], false) = (&self.limits.tenants[..], has_line) {
-            let (mut select, labels) = (parts.select.clone(), Vec::from_iter(choice.label().map(str::to_owned)));
+            let mut select = parts.wanted.over(parts.range).select;
             with_visible_series(&mut select, tenant);
+            let labels = Vec::from_iter(choice.label().map(str::to_owned));
             let needs = Needs { select, labels, ..Needs::of(Content::Code(code)) };
             let part_of = |summary: &FoundSummary, overlap| (overlap == summary.window).then_some(overlap);
             while let Some(plan) = self.plan(tenant, &needs, &mut skipped, &part_of).await? {
                 let stored = stored_sections(&plan, &parts, choice.label(), code);
-                let (table, scales) = self.add_samples(table.clone(), &parts, Some((&plan, &stored))).await?;
-                let scales: Arc<[f64]> = scales.into();
-                let mut added = add_stored(table, &parts, code, stored, scales.clone(), &mut skipped).await?;
+                let (table, scales) = self.add_samples(table.clone(), &parts, plan.rest().collect(), &stored).await?;
+                let mut rows = StoredRows { all: parts.clone(), scales: scales.into(), answer: plan.answer() };
+                let mut added = rows.add(table, code, stored, &mut skipped).await?;
                 if let Some(table) = added.take_if(|table| code == CodeTable::Functions && table.needs_libraries()) {
                     let stored = stored_sections(&plan, &parts, choice.label(), CodeTable::Libraries);
-                    added = add_stored(table, &parts, CodeTable::Libraries, stored, scales, &mut skipped).await?;
+                    added = rows.add(table, CodeTable::Libraries, stored, &mut skipped).await?;
                 }
                 if let Some(table) = added {
-                    self.note(tenant, &plan.answer())?;
+                    self.note(tenant, &Answer { reads: plan.answer().reads, ..rows.answer })?;
                     return Ok(table);
                 }
             }
         }
-        Ok(self.add_samples(table, &parts, None).await?.0)
+        Ok(self.add_samples(table, &parts, vec![(None, parts.range)], &[]).await?.0)
     }
 
-    /// Adds the samples that no summary has. Also returns for each part the cost of a value of 1.
+    /// Adds the samples that no summary has: those of some ranges, for one service or for all. Also returns for each part
+    /// the cost of an amount of 1.
     async fn add_samples(
         &self,
         mut table: Table,
         all: &Arc<Parts>,
-        summaries: Option<(&Plan, &[Batch])>,
+        rest: Vec<(Option<&str>, TimeRange)>,
+        summaries: &[Batch],
     ) -> Result<(Table, Vec<f64>), Fault> {
-        let (mut totals, mut counts, mut queries) = (vec![0.0; all.parts.len()], Vec::new(), Vec::new());
-        for stored in summaries.iter().flat_map(|(_, pieces)| pieces.iter()).flat_map(|(_, stored)| stored) {
-            totals[stored.part] += stored.section.total as f64 * stored.fraction;
+        let (merges, mut amounts) = self.plan_merges(all, rest).await?;
+        for stored in summaries.iter().flat_map(|(_, stored)| stored) {
+            amounts[stored.part] += stored.section.amount * stored.fraction;
         }
-        for Part { service, query, .. } in &all.parts {
-            let plan = summaries.filter(|_| query.select.range == all.select.range);
-            let ranges = plan.map_or_else(|| vec![query.select.range], |(plan, _)| plan.rest_of(service));
-            counts.push(ranges.len());
-            for range in ranges {
-                let mut query = query.clone();
-                query.select.range = range;
-                queries.push(Query::Profile(query));
-            }
+        let scale = |(part, amount): (&Part, f64)| if amount > 0.0 { part.cost / amount } else { 0.0 };
+        let scales: Vec<f64> = all.parts.iter().zip(amounts).map(scale).collect();
+        let mut queries = Vec::new();
+        for (at, merge) in &merges {
+            let (mut query, part) = (all.wanted.over(merge.range), &all.parts[*at]);
+            let own = all.group_by.iter().zip([&part.service, &part.value]).map(|(name, it)| Matcher::equal(name, it));
+            query.select.selector.matchers.extend(own.chain(merge.matcher.clone()));
+            queries.push(Query::Profile(query));
         }
-        let (mut profiles, mut scales) = (self.read_all(&queries), Vec::new());
-        for (at, (count, stored_total)) in counts.into_iter().zip(totals).enumerate() {
-            let mut pieces: Vec<ProfileMerge> = Vec::new();
-            for _ in 0..count {
-                pieces.push(profiles.next().await?.profile()?.value);
-            }
-            let total = stored_total + pieces.iter().map(|piece| piece.total() as f64).sum::<f64>();
-            let (scale, all) = (all.parts[at].amount / all.seconds / total, all.clone());
-            scales.push(scale);
-            if !pieces.is_empty() {
-                let add = move || {
-                    pieces.iter().try_for_each(|it| table.add_profile(it, &all.parts[at], scale)).map(|()| table)
-                };
-                table = blocking(add).await??;
-            }
+        let mut profiles = self.read_all(&queries);
+        for (at, merge) in merges {
+            let profile = profiles.next().await?.profile()?.value;
+            let (scale, all) = (scales[at] * merge.weight, all.clone());
+            table = blocking(move || table.add_profile(&profile, &all.parts[at], scale).map(|()| table)).await??;
         }
         Ok((table, scales))
     }
+
+    /// Returns the merges for some ranges, sorted by their part, and the amount that they have of each part.
+    async fn plan_merges(
+        &self,
+        all: &Arc<Parts>,
+        rest: Vec<(Option<&str>, TimeRange)>,
+    ) -> Result<(Vec<Merge>, Vec<f64>), Fault> {
+        let mut queries = Vec::new();
+        for (service, range) in &rest {
+            let mut query = all.query(*range);
+            query.points.select.selector.matchers.extend(service.map(|it| Matcher::equal(SERVICE_NAME, it)));
+            query.steps.options.group_by.clear();
+            query.steps.has_weights = true;
+            queries.push(Query::Quantities(query));
+        }
+        let (numbers, mut sums) = (numbers_of(all), self.read_all(&queries));
+        let (mut merges, mut amounts) = (Vec::new(), vec![0.0; all.parts.len()]);
+        for (_, range) in rest {
+            let sum = sums.next().await?.quantities()?.value;
+            let (group_by, tolerated) = (all.group_by.clone(), tolerated_error(all.range, range));
+            for (group, plan) in blocking(move || sum.tree_plans_by(&group_by, tolerated)).await? {
+                let Some(at) = numbers.get(&all.names_of(&group)).copied() else { continue };
+                amounts[at] += plan.amount;
+                merges.extend(plan.parts.into_iter().map(|part| (at, part)));
+            }
+        }
+        merges.sort_by_key(|(at, _)| *at);
+        Ok((merges, amounts))
+    }
+}
+
+fn nanos(range: TimeRange) -> f64 {
+    (range.to_nanos - range.from_nanos + 1) as f64
+}
+
+/// Returns the index of each part by its service and value.
+fn numbers_of(all: &Parts) -> HashMap<(&str, &str), usize> {
+    all.parts.iter().map(|part| (&*part.service, &*part.value)).zip(0..).collect()
 }
 
 fn stored_sections(plan: &Plan, all: &Parts, label: Option<&str>, code: CodeTable) -> Vec<Batch> {
-    let whole = all.parts.iter().zip(0..).filter(|(part, _)| part.query.select.range == all.select.range);
-    let numbers: HashMap<(&str, &str), usize> = whole.map(|(part, at)| ((&*part.service, &*part.value), at)).collect();
-    let nanos = |range: TimeRange| (range.to_nanos - range.from_nanos + 1) as f64;
+    let numbers = numbers_of(all);
     let mut batches = Vec::new();
     for piece in &plan.pieces {
         let mut stored = Vec::new();
@@ -121,42 +153,82 @@ fn stored_sections(plan: &Plan, all: &Parts, label: Option<&str>, code: CodeTabl
     batches
 }
 
-/// Returns `None` if it has added to `skipped`, so that the request needs a new plan.
-async fn add_stored(
-    mut table: Table,
-    all: &Arc<Parts>,
-    code: CodeTable,
-    batches: Vec<Batch>,
+/// Adds the rows of summaries to a table.
+struct StoredRows {
+    all: Arc<Parts>,
     scales: Arc<[f64]>,
-    skipped: &mut Skipped,
-) -> Result<Option<Table>, Fault> {
-    let read = move |(piece, stored): Batch| async move {
-        let rows = stored.iter().map(|stored| stored.section.rows(code)).collect();
-        (piece.files.code(code, rows).await, piece, stored)
-    };
-    let (mut reads, mut is_complete) = (futures::stream::iter(batches).map(read).buffered(PARALLEL_READS), true);
-    while let Some((decode, piece, stored)) = reads.next().await {
-        let Some(decode) = skipped.unless_read(piece.window, decode) else { return Ok(None) };
-        // If a name selects several functions, only the stacks tell how often they are together.
-        let needs_one = table.choice.function.is_some() && table.choice.by != "function" && !piece.is_final;
-        let (all, scales) = (all.clone(), scales.clone());
-        let add = move || {
-            let (mut last, mut ambiguous) = (None, BTreeSet::new());
-            decode(&mut |at, row| {
-                let Stored { section, part, fraction } = &stored[at];
-                let counts = table.add_code(code, row, &all.parts[*part], scales[*part] * fraction)?;
-                if counts && needs_one && last.replace(at) == Some(at) {
-                    ambiguous.insert(section.service.to_string());
-                }
-                Ok(())
-            })?;
-            Ok::<_, Fault>((table, ambiguous))
-        };
-        let Some((added, ambiguous)) = skipped.unless_damaged(piece.window, blocking(add).await?)? else {
-            return Ok(None);
-        };
-        (table, is_complete) = (added, is_complete && ambiguous.is_empty());
-        skipped.services.entry(piece.window).or_default().extend(ambiguous);
+    /// It becomes partial if a cost is only an upper bound.
+    answer: Answer<()>,
+}
+
+/// The rows of a section that one name selects. Only the stacks tell how often such functions are together.
+#[derive(Default)]
+struct Namesakes {
+    sum: CodeAmount,
+    largest_total: f64,
+}
+
+impl Namesakes {
+    /// Whether the total of all is certain, because it cannot be less than their sum.
+    fn is_exact(&self) -> bool {
+        self.sum.total <= self.largest_total.max(self.sum.own) * (1.0 + 1e-9)
     }
-    Ok(is_complete.then_some(table))
+}
+
+impl StoredRows {
+    /// Returns `None` if it has added to `skipped`, so that the request needs a new plan.
+    async fn add(
+        &mut self,
+        mut table: Table,
+        code: CodeTable,
+        batches: Vec<Batch>,
+        skipped: &mut Skipped,
+    ) -> Result<Option<Table>, Fault> {
+        let read = move |(piece, stored): Batch| async move {
+            let sections = stored.iter().map(|stored| stored.section.clone()).collect();
+            (piece.files.code(code, sections).await, piece, stored)
+        };
+        let (mut reads, mut is_complete) = (futures::stream::iter(batches).map(read).buffered(PARALLEL_READS), true);
+        while let Some((decode, piece, stored)) = reads.next().await {
+            let Some(decode) = skipped.unless_read(piece.window, decode) else { return Ok(None) };
+            let joins_functions = table.choice.function.is_some() && table.choice.by != "function";
+            let (all, scales) = (self.all.clone(), self.scales.clone());
+            let add = move || {
+                let mut selected = BTreeMap::<usize, Namesakes>::new();
+                decode(&mut |at, mut row| {
+                    let Stored { section, part, fraction } = &stored[at];
+                    // Together they cannot cost more than their service.
+                    if let Some(known) = selected.get(&at).filter(|_| code == CodeTable::Functions) {
+                        row.amount.total = row.amount.total.min(section.amount - known.sum.total).max(0.0);
+                    }
+                    if table.add_code(code, row, &all.parts[*part], scales[*part] * fraction)? && joins_functions {
+                        let known = selected.entry(at).or_default();
+                        known.sum.own += row.amount.own;
+                        known.sum.total += row.amount.total;
+                        known.largest_total = known.largest_total.max(row.amount.total);
+                    }
+                    Ok(())
+                })?;
+                let uncertain = selected.iter().filter(|(_, namesakes)| !namesakes.is_exact());
+                let services: BTreeSet<String> =
+                    uncertain.map(|(at, _)| stored[*at].section.service.to_string()).collect();
+                Ok::<_, Fault>((table, services))
+            };
+            let Some((added, uncertain)) = skipped.unless_damaged(piece.window, blocking(add).await?)? else {
+                return Ok(None);
+            };
+            table = added;
+            if uncertain.is_empty() {
+                continue;
+            }
+            if piece.is_final {
+                self.answer.partial = true;
+                self.answer.missing.push(MISSING_PROFILES.to_owned());
+            } else {
+                is_complete = false;
+                skipped.services.entry(piece.window).or_default().extend(uncertain);
+            }
+        }
+        Ok(is_complete.then_some(table))
+    }
 }

@@ -1,135 +1,143 @@
-//! Reads the amount of each service, or of each of its label values.
+//! Reads the cost of each service, or of each of its label values.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
-use flamestore_contract::Query;
-use flamestore_flamegraph::quantity::{CoveredTime, QuantityOptions, QuantitySeries};
+use flamestore_contract::{QuantityQuery, Query};
+use flamestore_flamegraph::group::LabelList;
+use flamestore_flamegraph::quantity::{QuantityKind, QuantityOptions, QuantitySeries, is_short_run};
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::measure::Gauge;
-use flamestore_model::short_types::StoredTypes;
-use flamestore_model::{Fault, LabelQuery, LabelsWanted, Matcher, ProfileType, Select, TimeRange, TreeQuery};
+use flamestore_model::measure::{Gauge, is_estimate};
+use flamestore_model::{Fault, ProfileType, TimeRange};
 use flamestore_report::costs::CostReport;
+use flamestore_report::regressions::CORES;
 use flamestore_report::wording::cost_unit;
-use flamestore_tasks::blocking;
 
-use super::types::{Candidates, Counted};
-use super::{CostsRequest, MAX_PROFILE_MS};
-use crate::quantities::{quantity_query, without_end};
+use super::CostsRequest;
+use crate::known_time::DataTimes;
+use crate::quantities::{finished, quantity_query, without_end};
 use crate::select::CheckedSelect;
 use crate::session::Session;
+use crate::types::Counted;
 
 /// The profiles of one service with one value of the label.
 pub(super) struct Part {
     pub(super) service: String,
     pub(super) value: String,
-    pub(super) query: TreeQuery,
-    /// The integral of its rate or level over the seconds.
-    pub(super) amount: f64,
+    /// The mean over the known part of the range, in the unit of the report.
+    pub(super) cost: f64,
+    pub(super) measured_share: f64,
+    /// The start and the end of its data.
+    pub(super) first_ms: i64,
+    pub(super) last_ms: i64,
 }
 
 /// The parts of one profile type.
 pub(super) struct Parts {
-    pub(super) select: Select,
+    pub(super) wanted: CheckedSelect,
+    /// Its end is included.
+    pub(super) range: TimeRange,
+    /// The service, and the label of the rows if there is one.
+    pub(super) group_by: Vec<String>,
     pub(super) parts: Vec<Part>,
-    /// The seconds in which any part of the request has data.
-    pub(super) seconds: f64,
 }
 
-/// The quantities of one profile type.
-struct Measured {
-    wanted: CheckedSelect,
-    /// By service, and by the label of the rows.
-    groups: Vec<QuantitySeries>,
-    time_by_service: BTreeMap<String, CoveredTime>,
+fn unit_of(profile_type: &ProfileType) -> &'static str {
+    cost_unit(Gauge::of_type(profile_type)).1
 }
 
 impl Session {
-    /// Returns a report without costs, and the parts that count. `unit` is given for a second range.
+    /// Returns a report without rows, and the parts that count. `unit` is given for a second range.
     pub(super) async fn cost_parts(
         &self,
         request: &CostsRequest,
         range: Option<TimeRange>,
         unit: Option<&str>,
     ) -> Result<(CostReport, Vec<Parts>), Fault> {
-        let starts = range.and_then(|range| self.with_earlier_starts(range));
-        let candidates = self.candidates(request, starts, unit).await?;
-        let report = CostReport { unit: candidates.unit.clone(), ..CostReport::default() };
-        let Some((range, starts)) = range.zip(starts) else { return Ok((report, Vec::new())) };
+        let CostsRequest { profile_type: wanted, selector, .. } = request;
+        let stored = self.stored_types(selector, range).await?;
+        let best = wanted.among(&stored.all())?;
+        let unit = unit.unwrap_or(if wanted.is_cpu() { CORES } else { unit_of(&best) });
+        let mut report = CostReport { unit: unit.to_owned(), ..CostReport::default() };
+        let Some(asked) = range else { return Ok((report, Vec::new())) };
+        let Counted { parts, left_out } =
+            self.count(wanted, &stored, selector, asked, &|other| unit_of(other) == unit).await?;
+        report.left_out = left_out;
 
+        let range = without_end(asked);
         let group_by: Vec<String> = [SERVICE_NAME].into_iter().chain(request.rows.label()).map(str::to_owned).collect();
-        let of_type = |profile_type: &ProfileType| CheckedSelect::new(profile_type.clone(), request.selector.clone());
-        let measured = self.measure(candidates.types().into_iter().map(of_type).collect(), range, &group_by).await?;
-        let times = measured.iter().map(|one| (&one.wanted.profile_type, &one.time_by_service)).collect();
-        let Counted { services_by_type, time, left_out } = candidates.counted(&times);
-
         let mut all = Vec::new();
-        for Measured { wanted, groups, .. } in &measured {
-            let Some(services) = services_by_type.get(&wanted.profile_type) else { continue };
-            let part = |group: &QuantitySeries| {
-                let starts = if group.summary.profiles > 0 { range } else { starts };
-                Part::of(wanted, starts, group, &group_by)
-            };
-            let parts = groups.iter().map(part).filter(|part| part.amount > 0.0 && services.contains(&part.service));
-            let select = wanted.over(without_end(range)).select;
-            all.push(Parts { select, parts: parts.collect(), seconds: time.seconds() });
+        for part in parts {
+            let mut wanted = CheckedSelect::new(part.profile_type, selector.clone());
+            wanted.selector.matchers.extend(part.services.matchers);
+            all.push(Parts { wanted, range: range.cut(part.range), group_by: group_by.clone(), parts: Vec::new() });
         }
-        let profile_types = services_by_type.keys().map(ToString::to_string).collect();
-        Ok((CostReport { profile_types, left_out, ..report }, all))
-    }
+        let Some(data) = self.measure(&mut all).await? else { return Ok((report, Vec::new())) };
+        all.retain(|of_type| !of_type.parts.is_empty());
 
-    /// Finds the wanted types among the profiles that start in a range, whose end is excluded.
-    pub(super) async fn candidates(
-        &self,
-        request: &CostsRequest,
-        starts: Option<TimeRange>,
-        unit: Option<&str>,
-    ) -> Result<Candidates, Fault> {
-        let range = starts.map_or(TimeRange::EMPTY, without_end);
-        let select = Select { selector: request.selector.clone(), ..Select::everything(range) };
-        let series = self.labels(LabelQuery { select, wanted: LabelsWanted::Of(StoredTypes::labels()) }).await?;
-        Candidates::new(&request.profile_type, &StoredTypes::of(&series), unit)
-    }
-
-    /// Extends a range to the starts of all profiles that can reach into it.
-    fn with_earlier_starts(&self, range: TimeRange) -> Option<TimeRange> {
-        let from_ms = range.from_nanos / 1_000_000 - MAX_PROFILE_MS;
-        self.limits.moved_back(TimeRange::from_millis(from_ms, range.to_nanos / 1_000_000), 0)
-    }
-
-    async fn measure(
-        &self,
-        types: Vec<CheckedSelect>,
-        range: TimeRange,
-        group_by: &[String],
-    ) -> Result<Vec<Measured>, Fault> {
-        let options = QuantityOptions { group_by: group_by.to_vec(), ..QuantityOptions::default() };
-        let query = |wanted| Query::Quantities(quantity_query(wanted, range, Some(range), options.clone()));
-        let queries: Vec<Query> = types.iter().map(query).collect();
-        let mut results = self.read_all(&queries);
-        let mut measured = Vec::new();
-        for wanted in types {
-            let sum = results.next().await?.quantities()?.value;
-            let finish = move || {
-                let time_by_service = sum.covered_by(SERVICE_NAME);
-                Measured { wanted, groups: sum.finish().groups, time_by_service }
-            };
-            measured.push(blocking(finish).await?);
+        report.seconds = match request.fits_range_to_data {
+            true => (data.last_ms - data.first_ms).max(1) as f64 / 1e3,
+            false => self.known_seconds(range, data).await?,
+        };
+        let mut measured_total = 0.0;
+        for part in all.iter_mut().flat_map(|of_type| &mut of_type.parts) {
+            part.cost /= report.seconds;
+            report.total += part.cost;
+            measured_total += part.cost * part.measured_share;
         }
-        Ok(measured)
+        let has_estimate = all.iter().flat_map(|of_type| &of_type.parts).any(|part| is_estimate(part.measured_share));
+        report.measured_total = has_estimate.then_some(measured_total);
+        report.is_short_run = request.reads_as_amount(QuantityKind::of(&best), data.first_ms, data.last_ms);
+        let types: BTreeSet<&ProfileType> = all.iter().map(|of_type| &of_type.wanted.profile_type).collect();
+        report.profile_types = types.into_iter().map(ToString::to_string).collect();
+        Ok((report, all))
+    }
+
+    /// Fills in the parts, with amounts as their costs. Returns the times of their data.
+    async fn measure(&self, all: &mut [Parts]) -> Result<Option<DataTimes>, Fault> {
+        let queries: Vec<Query> = all.iter().map(|of_type| Query::Quantities(of_type.query(of_type.range))).collect();
+        let (mut results, mut times) = (self.read_all(&queries), Vec::new());
+        for of_type in all {
+            let quantities = finished(results.next().await?).await?;
+            times.extend(DataTimes::of(&quantities));
+            let groups = quantities.groups.iter().filter(|group| group.summary.amount > 0.0);
+            of_type.parts = groups.map(|group| of_type.part(group)).collect();
+        }
+        Ok(times.into_iter().reduce(DataTimes::span))
     }
 }
 
-impl Part {
-    /// The profiles of the group start in `starts`. The first label of `group_by` is the service, and the last one that
-    /// of the rows.
-    fn of(wanted: &CheckedSelect, starts: TimeRange, group: &QuantitySeries, group_by: &[String]) -> Part {
-        let value = |name: &String| group.labels.iter().find(|label| label.0 == *name).map_or("", |label| &label.1);
-        let values: Vec<&str> = group_by.iter().map(value).collect();
-        let mut query = wanted.over(without_end(starts));
-        let matchers = group_by.iter().zip(&values).map(|(name, value)| Matcher::equal(name, *value));
-        query.select.selector.matchers.extend(matchers);
-        let (scale, _) = cost_unit(Gauge::of_type(&wanted.profile_type));
-        let amount = group.summary.mean * group.summary.covered_seconds * scale;
-        Part { service: values[0].to_owned(), value: values[values.len() - 1].to_owned(), query, amount }
+impl CostsRequest {
+    /// Returns whether data of this length is shown as an amount, and not as a rate.
+    pub(super) fn reads_as_amount(&self, kind: QuantityKind, first_ms: i64, last_ms: i64) -> bool {
+        let range_seconds = self.until_ms.saturating_sub(self.from_ms) as f64 / 1e3;
+        kind == QuantityKind::Rate && self.compare_ms.is_none() && is_short_run(first_ms, last_ms, range_seconds)
+    }
+}
+
+impl Parts {
+    /// Asks for the amounts of the parts in a range, whose end is included.
+    pub(super) fn query(&self, range: TimeRange) -> QuantityQuery {
+        let options = QuantityOptions { group_by: self.group_by.clone(), ..QuantityOptions::default() };
+        let with_end = TimeRange { to_nanos: range.to_nanos.saturating_add(1), ..range };
+        quantity_query(&self.wanted, with_end, (!range.is_empty()).then_some(with_end), options)
+    }
+
+    /// Returns the service of a group, and its value of the label of the rows.
+    pub(super) fn names_of<'a>(&self, group: &'a LabelList) -> (&'a str, &'a str) {
+        let value = |name: &String| group.iter().find(|label| label.0 == *name).map_or("", |label| &label.1);
+        (value(&self.group_by[0]), value(&self.group_by[self.group_by.len() - 1]))
+    }
+
+    fn part(&self, QuantitySeries { labels, summary, .. }: &QuantitySeries) -> Part {
+        let (service, value) = self.names_of(labels);
+        let (scale, _) = cost_unit(Gauge::of_type(&self.wanted.profile_type));
+        Part {
+            service: service.to_owned(),
+            value: value.to_owned(),
+            cost: summary.amount * scale,
+            measured_share: summary.measured_share(),
+            first_ms: summary.first_ms,
+            last_ms: summary.last_ms,
+        }
     }
 }

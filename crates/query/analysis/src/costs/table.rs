@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use flamestore_flamegraph::summary::{CodeRow, CodeTable};
-use flamestore_flamegraph::{CodeCost, ProfileMerge};
-use flamestore_model::Fault;
+use flamestore_flamegraph::ProfileMerge;
+use flamestore_flamegraph::summary::{CodeAmount, CodeRow, CodeTable};
 use flamestore_model::frame::{CodeKind, Frame, OwnCode, function_of, may_be_foreign, names_of, selecting_name};
+use flamestore_model::measure::is_estimate;
+use flamestore_model::{Fault, QuantityKind};
 use flamestore_report::costs::{CostRow, RowCost};
 use foldhash::{HashMap, HashSet};
 
-use super::{Part, RowChoice};
+use super::{CostsRequest, Part, RowChoice};
 
 /// The memory of a row beside its names.
 const ROW_BYTES: usize = 256;
@@ -20,9 +21,10 @@ pub(super) struct Table {
     pub(super) choice: RowChoice,
     /// The range whose costs are being added: 0, or 1 for the earlier one.
     pub(super) side: usize,
+    pub(super) kind: QuantityKind,
     own_code: Vec<String>,
-    /// By the name, a zero byte and the library of a function.
-    rows: HashMap<String, (Option<CodeKind>, [RowCost; 2])>,
+    /// By the name, the library and the file, with zero bytes between them.
+    rows: HashMap<String, Row>,
     /// The totals of the libraries that look like own code, by service and library.
     own_totals: BTreeMap<String, BTreeMap<String, f64>>,
     /// Whether the kind of a row depends on `own_totals`.
@@ -30,6 +32,24 @@ pub(super) struct Table {
     /// A buffer, because summaries add millions of rows.
     key: String,
     free_bytes: usize,
+}
+
+#[derive(Clone)]
+struct Row {
+    kind: Option<CodeKind>,
+    costs: [RowCost; 2],
+    is_estimate: bool,
+    /// The start and the end of the data of its parts in the first range.
+    first_ms: i64,
+    last_ms: i64,
+}
+
+/// The texts that name a row.
+#[derive(Clone, Copy, Default)]
+struct RowName<'a> {
+    name: &'a str,
+    library: &'a str,
+    file: &'a str,
 }
 
 impl RowChoice {
@@ -42,25 +62,21 @@ impl RowChoice {
         matches!(&*self.by, "function" | "library")
     }
 
-    /// Returns the name and the library of the row for which a frame counts. `value` is that of the label.
-    fn row_of<'a>(
-        &self,
-        frame: &str,
-        function: &'a str,
-        library: &'a str,
-        value: &'a str,
-    ) -> Option<(&'a str, &'a str)> {
+    /// Returns the row for which a frame counts. `code` names its function, and `value` is that of the label.
+    fn row_of<'a>(&self, frame: &str, code: RowName<'a>, value: &'a str) -> Option<RowName<'a>> {
         let is_function = |wanted: &String| {
-            (frame.contains(wanted) || function.contains(wanted) || frame.contains(['<', '[']))
+            (frame.contains(wanted) || code.name.contains(wanted) || frame.contains(['<', '[']))
                 && names_of(frame).iter().any(|name| name == wanted)
         };
-        if !self.function.as_ref().is_none_or(is_function) || self.library.as_ref().is_some_and(|it| it != library) {
-            return None;
-        }
-        Some(match &*self.by {
-            "function" => (function, library),
-            "library" => (library, ""),
-            _ => (value, ""),
+        // Summaries of version 1 have no files.
+        let is_file = |wanted: &String| code.file.is_empty() || wanted == code.file;
+        let is_chosen = self.function.as_ref().is_none_or(is_function)
+            && self.library.as_ref().is_none_or(|wanted| wanted == code.library)
+            && self.file.as_ref().is_none_or(is_file);
+        is_chosen.then(|| match &*self.by {
+            "function" => code,
+            "library" => RowName { name: code.library, ..RowName::default() },
+            _ => RowName { name: value, ..RowName::default() },
         })
     }
 }
@@ -71,6 +87,7 @@ impl Table {
         Table {
             choice,
             side: 0,
+            kind: QuantityKind::Rate,
             own_code,
             rows: HashMap::default(),
             own_totals: BTreeMap::new(),
@@ -94,8 +111,9 @@ impl Table {
             let origin = frame.origin(own);
             has_packages = has_packages || (origin.kind == CodeKind::Own && may_be_foreign(&origin.library));
             let function = function_of(frame.name);
-            let (name, library) = self.choice.row_of(frame.name, &function, &origin.library, &part.value)?;
-            let key = (name.to_owned(), library.to_owned());
+            let code = RowName { name: &function, library: &origin.library, file: frame.file_beside_name() };
+            let RowName { name, library, file } = self.choice.row_of(frame.name, code, &part.value)?;
+            let key = (name.to_owned(), library.to_owned(), file.to_owned());
             kinds.entry(key.clone()).or_insert(origin.kind);
             Some(key)
         });
@@ -104,10 +122,24 @@ impl Table {
                 self.add_own_total(&part.service, &library, total * scale)?;
             }
         }
-        costs.iter().try_for_each(|(key, cost)| self.add(&key.0, &key.1, kinds.get(key).copied(), scaled(*cost, scale)))
+        for (key, cost) in &costs {
+            let (name, library, file) = key;
+            self.add(RowName { name, library, file }, kinds.get(key).copied(), part, CodeAmount::of(*cost, scale))?;
+        }
+        Ok(())
     }
 
-    /// Adds a row of a table of a summary. Returns whether it counts.
+    /// Adds the whole cost of a part to the row of its value.
+    pub(super) fn add_whole(&mut self, part: &Part) -> Result<(), Fault> {
+        self.add(
+            RowName { name: &part.value, ..RowName::default() },
+            None,
+            part,
+            CodeAmount { own: part.cost, total: part.cost },
+        )
+    }
+
+    /// Adds a row of a table of a summary. An amount times `scale` is its cost. Returns whether the row counts.
     pub(super) fn add_code(
         &mut self,
         code: CodeTable,
@@ -119,14 +151,13 @@ impl Table {
         if kind == CodeKind::Own && self.choice.has_kinds() {
             match code {
                 CodeTable::Functions => self.needs_libraries = self.needs_libraries || may_be_foreign(row.library),
-                CodeTable::Libraries => {
-                    self.add_own_total(&part.service, row.library, row.cost.total as f64 * scale)?
-                }
+                CodeTable::Libraries => self.add_own_total(&part.service, row.library, row.amount.total * scale)?,
             }
         }
-        let found = self.choice.row_of(row.function, row.function, row.library, &part.value);
-        let Some((name, library)) = found.filter(|_| code == self.choice.code()) else { return Ok(false) };
-        self.add(name, library, Some(kind), scaled(row.cost, scale))?;
+        let name = RowName { name: row.function, library: row.library, file: row.file };
+        let found = self.choice.row_of(row.function, name, &part.value);
+        let Some(name) = found.filter(|_| code == self.choice.code()) else { return Ok(false) };
+        self.add(name, Some(kind), part, CodeAmount { own: row.amount.own * scale, total: row.amount.total * scale })?;
         Ok(true)
     }
 
@@ -161,47 +192,54 @@ impl Table {
         balances.into_iter().filter(|(_, balance)| *balance > 0.0).map(|(library, _)| library.to_owned()).collect()
     }
 
-    pub(super) fn add(
-        &mut self,
-        name: &str,
-        library: &str,
-        kind: Option<CodeKind>,
-        cost: RowCost,
-    ) -> Result<(), Fault> {
+    fn add(&mut self, name: RowName<'_>, kind: Option<CodeKind>, part: &Part, cost: CodeAmount) -> Result<(), Fault> {
         self.key.clear();
-        self.key.extend([name, "\0", library]);
-        if let Some((_, sums)) = self.rows.get_mut(&self.key) {
-            let sum = &mut sums[self.side];
-            *sum = RowCost { own: sum.own + cost.own, total: sum.total + cost.total };
+        self.key.extend([name.name, "\0", name.library, "\0", name.file]);
+        if let Some(row) = self.rows.get_mut(&self.key) {
+            row.add(self.side, part, cost);
             return Ok(());
         }
         self.reserve(self.key.len())?;
-        let mut sums = [RowCost::default(); 2];
-        sums[self.side] = cost;
-        self.rows.insert(self.key.clone(), (kind, sums));
+        let mut row =
+            Row { kind, costs: Default::default(), is_estimate: false, first_ms: i64::MAX, last_ms: i64::MIN };
+        row.add(self.side, part, cost);
+        self.rows.insert(self.key.clone(), row);
         Ok(())
     }
 
-    pub(super) fn into_rows(self, has_earlier: bool) -> Vec<CostRow> {
+    pub(super) fn into_rows(self, request: &CostsRequest) -> Vec<CostRow> {
         let by = &*self.choice.by;
         let foreign = self.foreign_libraries();
-        let row = |(key, (kind, [cost, earlier])): (String, (Option<CodeKind>, [RowCost; 2]))| {
-            let (name, library) = key.rsplit_once('\0').unwrap_or_default();
+        let row = |(key, row): (String, Row)| {
+            let Row { kind, costs: [cost, earlier], is_estimate, first_ms, last_ms } = row;
+            let (rest, file) = key.rsplit_once('\0').unwrap_or_default();
+            let (name, library) = rest.rsplit_once('\0').unwrap_or_default();
             let is_foreign =
                 kind == Some(CodeKind::Own) && foreign.contains(if by == "library" { name } else { library });
             let kind = if is_foreign { Some(CodeKind::Dependency) } else { kind };
             CostRow {
                 name: name.to_owned(),
                 library: (by == "function").then(|| library.to_owned()),
+                file: (!file.is_empty()).then(|| file.to_owned()),
                 kind: kind.filter(|_| self.choice.has_kinds()),
                 cost,
-                earlier: has_earlier.then_some(earlier),
+                earlier: request.compare_ms.map(|_| earlier),
+                is_estimate,
+                is_short_run: request.reads_as_amount(self.kind, first_ms, last_ms),
             }
         };
         self.rows.into_iter().map(row).collect()
     }
 }
 
-fn scaled(cost: CodeCost, scale: f64) -> RowCost {
-    RowCost { own: cost.self_value as f64 * scale, total: cost.total as f64 * scale }
+impl Row {
+    fn add(&mut self, side: usize, part: &Part, cost: CodeAmount) {
+        self.costs[side].own += cost.own;
+        self.costs[side].total += cost.total;
+        if side == 0 {
+            self.is_estimate |= is_estimate(part.measured_share);
+            self.first_ms = self.first_ms.min(part.first_ms);
+            self.last_ms = self.last_ms.max(part.last_ms);
+        }
+    }
 }

@@ -14,12 +14,12 @@ use flamestore_model::labels::names;
 use flamestore_model::short_types::StoredTypes;
 use flamestore_model::{
     Fault, Kind, LabelQuery, LabelSet, LabelsWanted, Matcher, Select, Selector, SeriesPoints, TimeRange, TreeQuery,
-    TypeWanted, Unit,
+    TypeWanted, Unit, value_of,
 };
 use flamestore_tasks::blocking;
 use foldhash::HashSet;
 
-use super::subjects::{is_about_type, value};
+use super::subjects::is_about_type;
 use super::{RegressionRequest, Subject};
 use crate::instances::{instance_label, splits_processes};
 use crate::metadata::BoundsRequest;
@@ -237,7 +237,7 @@ impl StoredHistory<'_> {
         let (series, mut sum) = (points.series.clone(), query.empty_sum(self.session.max_bytes));
         blocking(move || {
             sum.check(&series)?;
-            sum.add(query.steps.window, &series)?;
+            sum.add(query.steps.window, &series, &Selector::default())?;
             Ok(sum.finish())
         })
         .await?
@@ -318,7 +318,7 @@ pub(super) fn group_name(group: &QuantitySeries) -> &str {
 /// of its values, where absence counts as one.
 pub(crate) fn version_label<'a>(series: &[LabelSet], candidates: &'a [String]) -> Option<(&'a str, usize)> {
     let ranked = candidates.iter().filter_map(|name| {
-        let values: BTreeSet<Option<&str>> = series.iter().map(|set| value(set, name)).collect();
+        let values: BTreeSet<Option<&str>> = series.iter().map(|set| value_of(set, name)).collect();
         let present = values.iter().flatten().count();
         (present > 0).then_some((present < 2, name.as_str(), values.len()))
     });

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use flamestore_contract::Query;
 use flamestore_detect::{BASELINE_MS, Detected, Recheck, Screen, recheck};
-use flamestore_flamegraph::quantity::read_range;
+use flamestore_flamegraph::quantity::near_range;
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, MatchOp, Matcher, Selector, SeriesPoints, TreeQuery};
+use flamestore_model::{Fault, Matcher, Selector, SeriesPoints, TreeQuery};
 use flamestore_report::regressions::Regression;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
@@ -112,9 +112,9 @@ impl Session {
     ) -> Result<BTreeMap<String, Vec<SeriesPoints>>, Fault> {
         let mut by_service: BTreeMap<String, Vec<SeriesPoints>> = BTreeMap::new();
         let Some((first, _)) = subjects.first() else { return Ok(by_service) };
-        let services: Vec<String> = subjects.iter().map(|(subject, _)| regex::escape(&subject.service)).collect();
-        let selector = Selector::default().and(Matcher::new(SERVICE_NAME, MatchOp::Regex, services.join("|"))?);
-        let range = self.limits.readable(from_ms, until_ms).map(|range| read_range(without_end(range)));
+        let services = subjects.iter().map(|(subject, _)| subject.service.as_str());
+        let selector = Selector::default().and(Matcher::any_of(SERVICE_NAME, services)?);
+        let range = self.limits.readable(from_ms, until_ms).map(|range| near_range(without_end(range)));
         let query = CheckedSelect::new(first.profile_type.clone(), selector).within(range);
         for series in
             self.read(Query::Points(TreeQuery { timed: true, uncached: true, ..query })).await?.points()?.value

@@ -4,16 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_model::labels::names;
 use flamestore_model::measure::{Gauge, Measure};
+use flamestore_model::senders::USUAL_DURATION_MS;
 use flamestore_model::short_types::{StoredTypes, cpu_rank};
-use flamestore_model::{Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, Select};
+use flamestore_model::{Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, Select, value_of};
 use flamestore_report::regressions::{CheckStatus, ServiceCheck};
 use serde::{Deserialize, Serialize};
 
 use super::{RegressionRequest, deploys};
 use crate::caller::Caller;
-
-/// A short range can lie within a profile that starts this long before it.
-const MAX_PROFILE_MS: i64 = 300_000;
 
 /// One profile type of one service.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -31,7 +29,7 @@ impl Subject {
 impl Caller {
     /// Returns the subjects that have profiles in the range, by service. The CPU type of a service is first.
     pub async fn subjects(&self, request: &RegressionRequest) -> Result<Vec<Subject>, Fault> {
-        let series = self.service_series(request, MAX_PROFILE_MS, &[]).await?;
+        let series = self.service_series(request, USUAL_DURATION_MS, &[]).await?;
         let names_type = request.selector.matchers.iter().any(is_about_type);
         let all = StoredTypes::of(&series);
         let subjects = all.by_service().flat_map(|(service, stored)| {
@@ -46,7 +44,7 @@ impl Caller {
     pub async fn services_between(&self, from_ms: i64, until_ms: i64) -> Result<BTreeSet<String>, Fault> {
         let end = RegressionRequest::everything(until_ms - 1, until_ms);
         let series = self.service_series(&end, end.from_ms - from_ms, &[]).await?;
-        Ok(series.iter().filter_map(|set| value(set, names::SERVICE_NAME)).map(str::to_owned).collect())
+        Ok(series.iter().filter_map(|set| value_of(set, names::SERVICE_NAME)).map(str::to_owned).collect())
     }
 
     /// Returns one subject of each service that has had several versions in the range or shortly before it.
@@ -57,8 +55,8 @@ impl Caller {
         let series = self.service_series(&request, deploys::LOOKBACK_MS, &labels).await?;
         let mut versions: BTreeMap<&str, BTreeSet<Vec<Option<&str>>>> = BTreeMap::new();
         for set in &series {
-            let of_service = versions.entry(value(set, names::SERVICE_NAME).unwrap_or_default()).or_default();
-            of_service.insert(labels.iter().map(|label| value(set, label)).collect());
+            let of_service = versions.entry(value_of(set, names::SERVICE_NAME).unwrap_or_default()).or_default();
+            of_service.insert(labels.iter().map(|label| value_of(set, label)).collect());
         }
         let all = StoredTypes::of(&series);
         let changed = all.by_service().filter(|(service, _)| versions[service].len() > 1);
@@ -90,10 +88,6 @@ impl Caller {
 /// Whether a condition selects profile types.
 pub(super) fn is_about_type(matcher: &Matcher) -> bool {
     [names::PROFILE_TYPE, names::PROFILE_NAME].contains(&matcher.name.as_str())
-}
-
-pub(super) fn value<'a>(set: &'a LabelSet, name: &str) -> Option<&'a str> {
-    set.iter().find(|label| &*label.name == name).map(|label| &*label.value)
 }
 
 /// Returns at most one type for CPU and one for memory in use. Further ones would repeat their findings.

@@ -107,11 +107,6 @@ impl Plan {
         self.rest.iter().flat_map(|(service, ranges)| ranges.iter().map(|range| (service.as_deref(), *range)))
     }
 
-    pub(crate) fn rest_of(&self, service: &str) -> Vec<TimeRange> {
-        let keys = [None, Some(service.to_owned())];
-        joined(keys.iter().filter_map(|key| self.rest.get(key)).flatten().copied().collect())
-    }
-
     /// Tells what was read so far, and whether a process was missing.
     pub(crate) fn answer(&self) -> Answer<()> {
         let mut answer = self.listing.clone();

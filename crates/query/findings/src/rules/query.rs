@@ -3,11 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_analysis::Caller;
-use flamestore_analysis::select::{CheckedSelect, SelectFields};
+use flamestore_analysis::select::CheckedSelect;
 use flamestore_analysis::totals::{GroupValues, TotalsRequest, WindowTotals};
 use flamestore_limits::recording_rule::RecordingRule;
 use flamestore_model::labels::names;
-use flamestore_model::{Fault, FaultId, FrameFilter, FramePatterns, MatchOp, Selector, StackFilter, TreeQuery};
+use flamestore_model::{
+    Fault, FaultId, FrameFilter, FramePatterns, MatchOp, ProfileType, Selector, StackFilter, TreeQuery,
+};
 
 use super::remote_write::Samples;
 use super::windows::Windows;
@@ -30,13 +32,9 @@ impl RuleQuery {
         let function = rule.stacktrace_filter.iter().flat_map(|filter| &filter.function_name);
         let include = function.map(|function| function.function_name.clone()).collect();
         let frames = FrameFilter::new(FramePatterns { include, ..FramePatterns::default() })?;
-        let mut wanted = SelectFields {
-            profile_type_id: &rule.profile_type().unwrap_or_default(),
-            label_selector: "{}",
-            stacks: StackFilter { call_site: Vec::new(), frames },
-            ..SelectFields::default()
-        }
-        .read()?;
+        let profile_type = ProfileType::parse(&rule.profile_type().unwrap_or_default())?;
+        let mut wanted = CheckedSelect::new(profile_type, Selector::default());
+        wanted.stacks = StackFilter { call_site: Vec::new(), frames };
         for selector in &rule.matchers {
             let matchers = Selector::parse(selector)?.matchers.into_iter();
             wanted

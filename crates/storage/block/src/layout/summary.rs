@@ -19,13 +19,26 @@ const TIME: Kind = ("int64", "(TIMESTAMP(NANOS,true))");
 const INTEGER: Kind = ("int64", "");
 const REAL: Kind = ("double", "");
 
-const CODE: [(&str, Kind, Encode); 6] = [
+const FUNCTIONS: &[(&str, Kind, Encode)] = &[
     ("profile_type", TEXT, Dictionary),
     ("library", TEXT, Dictionary),
     ("kind", TEXT, Dictionary),
     ("self", INTEGER, Plain),
     ("total", INTEGER, Plain),
     ("function", TEXT, Dictionary),
+    ("self_amount", REAL, Plain),
+    ("total_amount", REAL, Plain),
+    ("file", TEXT, Dictionary),
+];
+
+const LIBRARIES: &[(&str, Kind, Encode)] = &[
+    ("profile_type", TEXT, Dictionary),
+    ("library", TEXT, Dictionary),
+    ("kind", TEXT, Dictionary),
+    ("self", INTEGER, Plain),
+    ("total", INTEGER, Plain),
+    ("self_amount", REAL, Plain),
+    ("total_amount", REAL, Plain),
 ];
 
 impl SummaryTable {
@@ -54,6 +67,7 @@ impl SummaryTable {
                 ("load_rows", INTEGER, Delta),
                 ("function_rows", INTEGER, Delta),
                 ("library_rows", INTEGER, Delta),
+                ("amount", REAL, Plain),
             ],
             SummaryTable::Load => &[
                 ("profile_type", TEXT, Dictionary),
@@ -64,9 +78,10 @@ impl SummaryTable {
                 ("profiled_seconds", REAL, Plain),
                 ("total_value", INTEGER, Plain),
                 ("profile_count", INTEGER, Dictionary),
+                ("estimated_amount", REAL, Plain),
             ],
-            SummaryTable::Functions => &CODE,
-            SummaryTable::Libraries => &CODE[..5],
+            SummaryTable::Functions => FUNCTIONS,
+            SummaryTable::Libraries => LIBRARIES,
         }
     }
 

@@ -1,11 +1,13 @@
 //! Reads the files of a summary, with the caches and checksums of a block.
 
+mod version1;
+
 use std::ops::Range;
 use std::slice;
 use std::sync::Arc;
 
 use flamestore_flamegraph::CodeCost;
-use flamestore_flamegraph::summary::{CodeRow, CodeTable, LoadRow, Section};
+use flamestore_flamegraph::summary::{CodeAmount, CodeRow, CodeTable, LoadRow, Section};
 use flamestore_model::frame::CodeKind;
 use flamestore_model::{Fault, TenantId, TimeRange};
 use flamestore_objstore::Bucket;
@@ -20,8 +22,8 @@ use crate::read::{Block, BlockCache};
 use crate::refusal::corrupt;
 use crate::summary::{SummaryInfo, SummaryMeta, summary_folder};
 
-/// Number of ranges of loads that are decoded at once. Their rows fit into the cache of a core.
-const DECODED_RANGES: usize = 32;
+/// Number of sections whose loads are decoded at once. Their rows fit into the cache of a core.
+const DECODED_SECTIONS: usize = 32;
 const KINDS: [CodeKind; 4] = [CodeKind::Runtime, CodeKind::StandardLibrary, CodeKind::Dependency, CodeKind::Own];
 
 /// It is cheap to clone.
@@ -29,19 +31,22 @@ const KINDS: [CodeKind; 4] = [CodeKind::Runtime, CodeKind::StandardLibrary, Code
 pub struct SummaryReader {
     /// A block without datasets that has the files.
     files: Block,
+    is_version1: bool,
 }
 
 /// Fetched rows of the load.
 pub struct EncodedLoads {
     columns: Columns,
-    rows: Vec<Range<u64>>,
+    sections: Vec<Section>,
+    is_version1: bool,
 }
 
 /// Fetched rows of functions or libraries.
 pub struct EncodedCode {
     columns: Columns,
     table: CodeTable,
-    rows: Vec<Range<u64>>,
+    sections: Vec<Section>,
+    is_version1: bool,
 }
 
 fn wrong_entry() -> Fault {
@@ -63,7 +68,7 @@ impl SummaryReader {
         let key = Key { tenant: tenant.clone(), block: info.ulid, item: CachedItem::Meta };
         let Entry::Meta(meta) = cache.get(bucket.account(), key, load).await? else { return Err(wrong_entry()) };
         let files = Block { folder: info.period.folder(), ..Block::open(bucket, tenant.clone(), meta, cache)? };
-        Ok(SummaryReader { files })
+        Ok(SummaryReader { files, is_version1: info.version == 1 })
     }
 
     /// Returns all sections, sorted by profile type and service.
@@ -72,7 +77,17 @@ impl SummaryReader {
         let load = Box::pin(async {
             let rows = 0..files.open_file(table).await?.footer.rows();
             let columns = self.columns(table, 0, slice::from_ref(&rows)).await?;
-            try_blocking(move || Ok(Entry::Sections(sections(&columns.check()?, slice::from_ref(&rows))?))).await
+            let is_version1 = self.is_version1;
+            let mut found =
+                try_blocking(move || sections(&columns.check()?, slice::from_ref(&rows), is_version1)).await?;
+            if is_version1 {
+                let rows = vec![0..found.last().map_or(0, |section| section.load.end)];
+                let load = Box::pin(files.columns(Table::Summary(SummaryTable::Load), &["amount"], &rows)).await?;
+                let set =
+                    move || version1::set_amounts(&mut found, &load.check()?.f64s("amount", &rows)?).map(|()| found);
+                found = try_blocking(set).await?;
+            }
+            Ok(Entry::Sections(found.into()))
         });
         let key = Key { tenant: files.tenant.clone(), block: files.meta.ulid, item: CachedItem::Sections };
         let Entry::Sections(sections) = files.cache.get(files.account(), key, load).await? else {
@@ -86,19 +101,24 @@ impl SummaryReader {
         self.files.open_ahead(vec![code.map_or(Table::Summary(SummaryTable::Load), table_of)]).await;
     }
 
-    /// Fetches some ascending ranges of rows.
-    pub async fn loads(&self, rows: Vec<Range<u64>>) -> Result<EncodedLoads, Fault> {
-        Ok(EncodedLoads { columns: self.columns(Table::Summary(SummaryTable::Load), 2, &rows).await?, rows })
+    /// Fetches the load of some sections, which must be in their stored order.
+    pub async fn loads(&self, sections: Vec<Section>) -> Result<EncodedLoads, Fault> {
+        let rows: Vec<_> = sections.iter().map(|section| section.load.clone()).collect();
+        let columns = self.columns(Table::Summary(SummaryTable::Load), 2, &rows).await?;
+        Ok(EncodedLoads { columns, sections, is_version1: self.is_version1 })
     }
 
-    /// Fetches some ascending ranges of rows.
-    pub async fn code(&self, table: CodeTable, rows: Vec<Range<u64>>) -> Result<EncodedCode, Fault> {
-        Ok(EncodedCode { columns: self.columns(table_of(table), 2, &rows).await?, table, rows })
+    /// The same for their functions or libraries.
+    pub async fn code(&self, table: CodeTable, sections: Vec<Section>) -> Result<EncodedCode, Fault> {
+        let rows: Vec<_> = sections.iter().map(|section| section.rows(table)).collect();
+        let columns = self.columns(table_of(table), 2, &rows).await?;
+        Ok(EncodedCode { columns, table, sections, is_version1: self.is_version1 })
     }
 
     /// Fetches the columns from `first` on.
     async fn columns(&self, table: Table, first: usize, rows: &[Range<u64>]) -> Result<Columns, Fault> {
-        let paths: Vec<&str> = table.columns().iter().skip(first).map(|column| column.path).collect();
+        let mut paths: Vec<&str> = table.columns().iter().skip(first).map(|column| column.path).collect();
+        paths.retain(|path| !self.is_version1 || version1::has_column(table, path));
         Box::pin(self.files.columns(table, &paths, rows)).await
     }
 }
@@ -108,29 +128,36 @@ fn table_of(table: CodeTable) -> Table {
 }
 
 impl EncodedLoads {
-    /// Calls `found` with the index and the rows of each range. It blocks.
+    /// Calls `found` with the index and the rows of each section. It blocks.
     pub fn decode(self, mut found: impl FnMut(usize, &[LoadRow]) -> Result<(), Fault>) -> Result<(), Fault> {
         let (columns, mut loads) = (self.columns.check()?, Vec::new());
-        for (ranges, first) in self.rows.chunks(DECODED_RANGES).zip((0..).step_by(DECODED_RANGES)) {
-            let rows = joined(ranges.iter().cloned());
-            let [from, nanos, total, profiles] =
-                ["time", "duration_nanos", "total_value", "profile_count"].map(|path| columns.i64s(path, &rows));
-            let [amount, alive, profiled] =
-                ["amount", "instance_seconds", "profiled_seconds"].map(|path| columns.f64s(path, &rows));
-            let (from, nanos, total, profiles) = (from?, nanos?, total?, profiles?);
-            let (amount, alive, profiled) = (amount?, alive?, profiled?);
+        for (sections, first) in self.sections.chunks(DECODED_SECTIONS).zip((0..).step_by(DECODED_SECTIONS)) {
+            let rows = joined(sections.iter().map(|section| section.load.clone()));
+            let from = columns.i64s("time", &rows)?;
+            let nanos = columns.i64s("duration_nanos", &rows)?;
+            let total = columns.i64s("total_value", &rows)?;
+            let profiles = columns.i64s("profile_count", &rows)?;
+            let amount = columns.f64s("amount", &rows)?;
+            let alive = columns.f64s("instance_seconds", &rows)?;
+            let profiled = columns.f64s("profiled_seconds", &rows)?;
+            let estimated =
+                if self.is_version1 { vec![0.0; from.len()] } else { columns.f64s("estimated_amount", &rows)? };
             let mut decoded = (0..from.len()).map(|row| LoadRow {
                 from_nanos: from[row],
                 until_nanos: from[row].saturating_add(nanos[row]),
                 amount: amount[row],
+                measured_amount: amount[row] - estimated[row],
                 instance_seconds: alive[row],
                 profiled_seconds: profiled[row],
                 total: total[row],
                 profiles: profiles[row] as u64,
             });
-            for (range, at) in ranges.iter().zip(first..) {
+            for (section, at) in sections.iter().zip(first..) {
                 loads.clear();
-                loads.extend(decoded.by_ref().take((range.end - range.start) as usize));
+                loads.extend(decoded.by_ref().take((section.load.end - section.load.start) as usize));
+                if self.is_version1 {
+                    version1::correct_loads(section, &mut loads);
+                }
                 found(at, &loads)?;
             }
         }
@@ -139,23 +166,36 @@ impl EncodedLoads {
 }
 
 impl EncodedCode {
-    /// Calls `found` with each row and the index of its range. It blocks.
+    /// Calls `found` with each row and the index of its section. It blocks.
     pub fn decode(self, found: &mut dyn FnMut(usize, CodeRow<'_>) -> Result<(), Fault>) -> Result<(), Fault> {
         let columns = self.columns.check()?;
-        for (at, rows) in self.rows.chunks(1).enumerate() {
-            let (libraries, kinds) = (columns.required_texts("library", rows)?, columns.required_texts("kind", rows)?);
-            let (own, total) = (columns.i64s("self", rows)?, columns.i64s("total", rows)?);
-            let functions = match self.table {
-                CodeTable::Functions => columns.required_texts("function", rows)?,
-                CodeTable::Libraries => Vec::new(),
+        let has_functions = self.table == CodeTable::Functions;
+        for (at, section) in self.sections.iter().enumerate() {
+            let rows = &[section.rows(self.table)];
+            let texts = |path, exists: bool| if exists { columns.required_texts(path, rows) } else { Ok(Vec::new()) };
+            let libraries = texts("library", true)?;
+            let kinds = texts("kind", true)?;
+            let functions = texts("function", has_functions)?;
+            let files = texts("file", has_functions && !self.is_version1)?;
+            let own = columns.i64s("self", rows)?;
+            let total = columns.i64s("total", rows)?;
+            let amounts = match self.is_version1 {
+                true => None,
+                false => Some((columns.f64s("self_amount", rows)?, columns.f64s("total_amount", rows)?)),
             };
             for row in 0..own.len() {
                 let kind = KINDS.into_iter().find(|kind| kind.words().as_bytes() == kinds[row].data());
+                let cost = CodeCost { self_value: own[row], total: total[row] };
                 let row = CodeRow {
                     function: functions.get(row).map_or(Ok(""), |name| columns.text(name))?,
+                    file: files.get(row).map_or(Ok(""), |name| columns.text(name))?,
                     library: columns.text(&libraries[row])?,
                     kind: kind.ok_or_else(|| corrupt(columns.name(), "it has an unknown kind of code"))?,
-                    cost: CodeCost { self_value: own[row], total: total[row] },
+                    cost,
+                    amount: match &amounts {
+                        Some((own, total)) => CodeAmount { own: own[row], total: total[row] },
+                        None => version1::code_amount(section, cost),
+                    },
                 };
                 found(at, row)?;
             }
@@ -164,7 +204,7 @@ impl EncodedCode {
     }
 }
 
-fn sections(columns: &Checked, rows: &[Range<u64>]) -> Result<Arc<[Section]>, Fault> {
+fn sections(columns: &Checked, rows: &[Range<u64>], is_version1: bool) -> Result<Vec<Section>, Fault> {
     // Neighbours share equal texts.
     let texts = |path| {
         let mut texts: Vec<Arc<str>> = Vec::new();
@@ -188,12 +228,14 @@ fn sections(columns: &Checked, rows: &[Range<u64>]) -> Result<Arc<[Section]>, Fa
     let (load, functions, libraries) = (ranges("load_rows")?, ranges("function_rows")?, ranges("library_rows")?);
     let (first, last) = (columns.i64s("min_time", rows)?, columns.i64s("max_time", rows)?);
     let (totals, has_annotations) = (columns.i64s("total_value", rows)?, columns.bools("has_annotations", rows)?);
+    let amounts = if is_version1 { vec![0.0; totals.len()] } else { columns.f64s("amount", rows)? };
     let section = |row: usize| Section {
         profile_type: types[row].clone(),
         service: services[row].clone(),
         labels: labels[row].clone(),
         times: Some(TimeRange { from_nanos: first[row], to_nanos: last[row] }).filter(|times| !times.is_empty()),
         total: totals[row],
+        amount: amounts[row],
         has_annotations: has_annotations[row],
         symbol_tables: tables[row].clone(),
         load: load[row].clone(),

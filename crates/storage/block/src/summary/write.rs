@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use flamestore_flamegraph::CodeCost;
-use flamestore_flamegraph::summary::{CodeRow, LoadRow};
+use flamestore_flamegraph::summary::{CodeAmount, CodeRow, LoadRow};
 use flamestore_memory::Scratch;
 use flamestore_model::frame::CodeKind;
 use flamestore_model::{Fault, TenantId, TimeRange};
@@ -18,13 +18,23 @@ use crate::write::table::{EncodeOptions, Encoded, Group, TableWriter};
 
 /// Sums by function and library.
 #[derive(Debug, Default)]
-pub struct CodeSums(BTreeMap<(String, String), (CodeKind, CodeCost)>);
+pub struct CodeSums(BTreeMap<CodeKey, (CodeKind, CodeCost, CodeAmount)>);
+
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct CodeKey {
+    function: String,
+    library: String,
+    file: String,
+}
 
 impl CodeSums {
-    pub fn add(&mut self, CodeRow { function, library, kind, cost }: CodeRow<'_>) {
-        let (_, sum) = self.0.entry((function.to_owned(), library.to_owned())).or_insert((kind, CodeCost::default()));
+    pub fn add(&mut self, CodeRow { function, file, library, kind, cost, amount }: CodeRow<'_>) {
+        let key = CodeKey { function: function.to_owned(), library: library.to_owned(), file: file.to_owned() };
+        let (_, sum, amounts) = self.0.entry(key).or_insert((kind, CodeCost::default(), CodeAmount::default()));
         sum.self_value = sum.self_value.saturating_add(cost.self_value);
         sum.total = sum.total.saturating_add(cost.total);
+        amounts.own += amount.own;
+        amounts.total += amount.total;
     }
 }
 
@@ -34,6 +44,7 @@ pub struct SectionInput {
     pub labels: String,
     pub times: Option<TimeRange>,
     pub total: i64,
+    pub amount: f64,
     pub has_annotations: bool,
     pub symbol_tables: String,
     pub load: Vec<LoadRow>,
@@ -81,6 +92,7 @@ impl SummaryWriter {
         row.u64(8, section.load.len() as u64);
         row.u64(9, section.functions.0.len() as u64);
         row.u64(10, section.libraries.0.len() as u64);
+        row.f64(11, section.amount);
         row.rows(1)?;
         self.load.dataset()?;
         for load in &section.load {
@@ -92,6 +104,7 @@ impl SummaryWriter {
             row.f64(6, load.profiled_seconds);
             row.i64(7, load.total);
             row.u64(8, load.profiles);
+            row.f64(9, load.amount - load.measured_amount);
             row.rows(1)?;
         }
         add_code(&mut self.functions, &key, &section.functions, true)?;
@@ -115,7 +128,7 @@ fn next_row<'a>(table: &'a mut TableWriter, key: &[ByteArray; 2]) -> Result<&'a 
 
 fn add_code(table: &mut TableWriter, key: &[ByteArray; 2], sums: &CodeSums, has_functions: bool) -> Result<(), Fault> {
     table.dataset()?;
-    for ((function, library), (kind, cost)) in &sums.0 {
+    for (CodeKey { function, library, file }, (kind, cost, amount)) in &sums.0 {
         let row = next_row(table, key)?;
         row.text(2, &library.as_str().into());
         row.text(3, &kind.words().into());
@@ -123,7 +136,11 @@ fn add_code(table: &mut TableWriter, key: &[ByteArray; 2], sums: &CodeSums, has_
         row.i64(5, cost.total);
         if has_functions {
             row.text(6, &function.as_str().into());
+            row.text(9, &file.as_str().into());
         }
+        let amounts = 6 + usize::from(has_functions);
+        row.f64(amounts, amount.own);
+        row.f64(amounts + 1, amount.total);
         row.rows(1)?;
     }
     Ok(())

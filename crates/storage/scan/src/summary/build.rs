@@ -1,17 +1,17 @@
 //! Writes a summary. Its sums come from the queries that it replaces, or from earlier summaries.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::slice;
 use std::sync::Arc;
 
 use flamestore_block::Block;
 use flamestore_block::summary::{ListedSummary, SummaryInfo, SummaryWriter, WrittenSummary};
-use flamestore_contract::{Query, Reader, SharedLabels, SummaryFiles, produce, whole};
+use flamestore_contract::{Reader, SharedLabels, SummaryFiles, timed_points};
 use flamestore_flamegraph::ProfileMerge;
 use flamestore_flamegraph::summary::{CodeTable, Section};
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::{
-    Fault, FaultId, MatchOp, Matcher, ProfileType, QuantityKind, Select, Selector, SeriesPoints, TenantId, TimeRange,
-    TreeQuery,
+    Fault, FaultId, Matcher, ProfileType, QuantityKind, Select, Selector, SeriesPoints, TenantId, TimeRange, TreeQuery,
 };
 use flamestore_stacks::native::UsedTables;
 use flamestore_tasks::blocking;
@@ -37,6 +37,15 @@ pub struct SummaryJob {
     pub earlier: Vec<ListedSummary>,
     /// The blocks from which the other sections are computed. Without them, sections with deleted profiles are dropped.
     pub blocks: Option<Vec<Arc<Block>>>,
+    /// The series of the blocks that queries see.
+    pub visible: Selector,
+}
+
+impl SummaryJob {
+    /// Joins or copies summaries, without any blocks.
+    pub fn of_summaries(info: SummaryInfo, earlier: Vec<ListedSummary>) -> Self {
+        SummaryJob { info, earlier, blocks: None, visible: Selector::default() }
+    }
 }
 
 /// The sources of a section.
@@ -85,9 +94,7 @@ impl ReadContext {
                 let batch;
                 (batch, services) = services.split_at(services.iter().take(MAX_SERVICES).take_while(fits).count());
                 let sums = match job.blocks.as_ref().filter(|_| first.sections.is_empty()) {
-                    Some(blocks) => {
-                        Box::pin(self.sums_of_blocks(tenant, &job.info, blocks, &profile_type, batch)).await?
-                    }
+                    Some(blocks) => Box::pin(self.sums_of_blocks(tenant, &job, blocks, &profile_type, batch)).await?,
                     None => Box::pin(sums_of_summaries(&job.info, &earlier, batch)).await?,
                 };
                 let profile_type = profile_type.clone();
@@ -106,7 +113,7 @@ impl ReadContext {
     async fn sums_of_blocks(
         &self,
         tenant: &TenantId,
-        info: &SummaryInfo,
+        SummaryJob { info, visible, .. }: &SummaryJob,
         blocks: &[Arc<Block>],
         profile_type: &str,
         batch: &[(Arc<str>, Inputs)],
@@ -119,15 +126,17 @@ impl ReadContext {
         };
         let (kind, window, bucket_nanos) = (QuantityKind::of(&parsed), info.window(), info.period.bucket_nanos());
         // An equal sign would also select the other names of the type.
-        let literal: String = profile_type.chars().map(|c| format!("\\x{{{:x}}}", u32::from(c))).collect();
-        let selector = Selector::default().and(Matcher::new(PROFILE_TYPE, MatchOp::Regex, literal)?);
+        let selector = visible.clone().and(Matcher::any_of(PROFILE_TYPE, [profile_type])?);
         let query = |range| {
             let select = Select { selector: selector.clone(), ..Select::everything(range) };
             TreeQuery { uncached: true, ..TreeQuery::whole(select) }
         };
         let snapshot = restricted(blocks, &(first.clone()..=last.clone()));
+        let timed = TreeQuery { timed: true, ..query(info.inputs()) };
         let points =
-            self.complete_points(tenant, snapshot.clone(), TreeQuery { timed: true, ..query(info.inputs()) }).await?;
+            timed_points(&self.reader(snapshot.clone()), tenant, &timed, window, self.bounds.max_bytes).await?;
+        let points = if points.partial { Err(unreadable()) } else { Ok(points.value) }?;
+        let names = services.clone();
         let mut sums = blocking(move || {
             let mut by_service: BTreeMap<&str, Vec<&SeriesPoints>> = BTreeMap::new();
             for series in &points {
@@ -138,29 +147,39 @@ impl ReadContext {
                 sums.add_points(kind, window, bucket_nanos, by_service.get(&*service)?);
                 Some((service, sums))
             };
-            services.into_iter().filter_map(of_service).collect::<Sums>()
+            names.into_iter().filter_map(of_service).collect::<Sums>()
         })
         .await?;
-        let (profiles, tables) = self.complete_profiles(tenant, snapshot, &query(window), &sums).await?;
-        blocking(move || {
+        let (profiles, tables) = self.complete_profiles(tenant, snapshot, &query(window), &services).await?;
+        let mut sums = blocking(move || {
             for (service, profile) in profiles {
-                sums.get_mut(&*service).into_iter().for_each(|sums| sums.add_profile(&service, &profile, &tables));
+                if let Some(sums) = sums.get_mut(&*service) {
+                    sums.add_window(&service, window, &profile, &tables);
+                }
             }
             sums
         })
-        .await
-    }
-
-    async fn complete_points(
-        &self,
-        tenant: &TenantId,
-        snapshot: ReadSnapshot,
-        query: TreeQuery,
-    ) -> Result<Vec<SeriesPoints>, Fault> {
-        let queries = &[Query::Points(query)];
-        let mut parts = produce(|out| async move { self.read(tenant, snapshot, queries, &out).await });
-        let answer = whole(&queries[0], &mut parts, self.bounds.max_bytes).await?.points()?;
-        if answer.partial { Err(unreadable()) } else { Ok(answer.value) }
+        .await?;
+        // These services have long profiles at the ends of the window, or instances with different intervals.
+        for service in &services {
+            let merges = sums.get_mut(service).map(|sums| std::mem::take(&mut sums.merges)).unwrap_or_default();
+            for part in merges {
+                let mut query = query(part.range);
+                query.select.selector.matchers.extend(part.matcher);
+                let snapshot = restricted(blocks, &(service.clone()..=service.clone()));
+                let (mut profiles, tables) =
+                    self.complete_profiles(tenant, snapshot, &query, slice::from_ref(service)).await?;
+                let service = service.clone();
+                let add = move || {
+                    if let Some((sums, profile)) = sums.get_mut(&service).zip(profiles.remove(&*service)) {
+                        sums.add_amounts(&service, part.weight, &profile, &tables);
+                    }
+                    sums
+                };
+                sums = blocking(add).await?;
+            }
+        }
+        Ok(sums)
     }
 
     async fn complete_profiles(
@@ -168,7 +187,7 @@ impl ReadContext {
         tenant: &TenantId,
         snapshot: ReadSnapshot,
         query: &TreeQuery,
-        services: &Sums,
+        services: &[Arc<str>],
     ) -> Result<(BTreeMap<String, ProfileMerge>, UsedTables), Fault> {
         match self.gather_with_tables::<ProfilesByService>(tenant, snapshot.clone(), query, self.bounds.clone()).await {
             Ok((answer, tables)) if !answer.partial => return Ok((answer.value.0, tables)),
@@ -177,7 +196,7 @@ impl ReadContext {
             Err(_) => {}
         }
         let mut profiles = BTreeMap::new();
-        for service in services.keys() {
+        for service in services {
             let reader = self.reader(restricted(&snapshot.blocks, &(service.clone()..=service.clone())));
             let answer = reader.profile(tenant, query).await?;
             profiles.insert(service.to_string(), if answer.partial { Err(unreadable()) } else { Ok(answer.value) }?);
@@ -245,9 +264,9 @@ async fn sums_of_summaries(
         if sections.is_empty() {
             continue;
         }
-        let code = |table| summary.code(table, sections.iter().map(|section| section.rows(table)).collect());
+        let code = |table| summary.code(table, sections.clone());
         let (loads, functions, libraries) = futures::try_join!(
-            summary.loads(sections.iter().map(|section| section.load.clone()).collect()),
+            summary.loads(sections.clone()),
             code(CodeTable::Functions),
             code(CodeTable::Libraries)
         )?;

@@ -2,9 +2,9 @@
 
 use flamestore_block::summary::{CodeSums, SectionInput};
 use flamestore_contract::SharedLabels;
-use flamestore_flamegraph::ProfileMerge;
-use flamestore_flamegraph::quantity::loads;
-use flamestore_flamegraph::summary::{CodeRow, CodeTable, LoadRow, Section};
+use flamestore_flamegraph::quantity::{TreePart, WindowLoad, window_load};
+use flamestore_flamegraph::summary::{CodeAmount, CodeRow, CodeTable, LoadRow, Section};
+use flamestore_flamegraph::{CodeCost, ProfileMerge};
 use flamestore_model::frame::{Frame, OwnCode, function_of};
 use flamestore_model::{Fault, QuantityKind, SeriesPoints, TimeRange};
 use flamestore_stacks::native::UsedTables;
@@ -15,6 +15,8 @@ pub(super) struct SectionSums {
     labels: Option<SharedLabels>,
     tables: UsedTables,
     rest: SectionInput,
+    /// The merges whose weighted sum gives the amounts of the code.
+    pub(super) merges: Vec<TreePart>,
 }
 
 impl SectionSums {
@@ -26,8 +28,11 @@ impl SectionSums {
         bucket_nanos: i64,
         series: &[&SeriesPoints],
     ) {
-        self.rest.load = loads(kind, window, bucket_nanos, series);
-        self.labels = series.iter().map(|one| SharedLabels::of(&one.labels)).reduce(SharedLabels::join);
+        let WindowLoad { rows, series: present, plan } = window_load(kind, window, bucket_nanos, series);
+        self.rest.load = rows;
+        self.rest.amount = plan.amount;
+        self.merges = plan.parts;
+        self.labels = present.iter().map(SharedLabels::of).reduce(SharedLabels::join);
         let times = series.iter().flat_map(|one| &one.points).map(|point| point.time_nanos);
         let instants =
             times.filter(|time| window.contains(*time)).map(|time| TimeRange { from_nanos: time, to_nanos: time });
@@ -36,19 +41,43 @@ impl SectionSums {
             series.iter().flat_map(|one| &one.notes).any(|note| window.contains(note.time_nanos));
     }
 
-    pub(super) fn add_profile(&mut self, service: &str, profile: &ProfileMerge, tables: &UsedTables) {
-        (self.rest.total, self.tables) = (profile.total(), tables.clone());
+    /// Adds the merge of the profiles whose time is in the window. Usually it gives the amounts too.
+    pub(super) fn add_window(&mut self, service: &str, window: TimeRange, profile: &ProfileMerge, tables: &UsedTables) {
+        self.rest.total = profile.total();
+        let weight = self.merges.pop_if(|part| part.range == window && part.matcher.is_none()).map(|part| part.weight);
+        self.add_code(service, profile, tables, |cost| (cost, CodeAmount::of(cost, weight.unwrap_or(0.0))));
+    }
+
+    /// Adds one of the [merges](Self::merges).
+    pub(super) fn add_amounts(&mut self, service: &str, weight: f64, profile: &ProfileMerge, tables: &UsedTables) {
+        self.add_code(service, profile, tables, |cost| (CodeCost::default(), CodeAmount::of(cost, weight)));
+    }
+
+    fn add_code(
+        &mut self,
+        service: &str,
+        profile: &ProfileMerge,
+        tables: &UsedTables,
+        values: impl Fn(CodeCost) -> (CodeCost, CodeAmount),
+    ) {
+        self.tables = UsedTables::union([&self.tables, tables]);
         for table in [CodeTable::Functions, CodeTable::Libraries] {
             let mut kinds = HashMap::new();
             let costs = profile.cost_by(|frame: Frame<'_>| {
                 let origin = frame.origin(OwnCode { prefixes: &[], service });
-                let function = if table == CodeTable::Functions { function_of(frame.name) } else { "".into() };
-                let key = (function.into_owned(), origin.library);
+                let key = match table {
+                    CodeTable::Functions => {
+                        (function_of(frame.name).into_owned(), frame.file_beside_name().to_owned(), origin.library)
+                    }
+                    CodeTable::Libraries => (String::new(), String::new(), origin.library),
+                };
                 kinds.entry(key.clone()).or_insert(origin.kind);
                 Some(key)
             });
             for (key, cost) in costs {
-                self.code(table).add(CodeRow { function: &key.0, library: &key.1, kind: kinds[&key], cost });
+                let (function, file, library) = &key;
+                let (cost, amount) = values(cost);
+                self.code(table).add(CodeRow { function, file, library, kind: kinds[&key], cost, amount });
             }
         }
     }
@@ -61,6 +90,7 @@ impl SectionSums {
         let rest = &mut self.rest;
         rest.times = rest.times.into_iter().chain(section.times).reduce(TimeRange::span);
         rest.total = rest.total.saturating_add(section.total);
+        rest.amount += section.amount;
         rest.has_annotations |= section.has_annotations;
         loads.iter().for_each(|load| load.append_to(&mut rest.load, load.from_nanos % bucket_nanos != 0));
         Ok(())

@@ -1,0 +1,272 @@
+//! The table of senders: how the profiles of each SDK and agent relate to time. It generates docs/reference/senders.md.
+//!
+//! A sender is recognised by the stored labels of a series, so the table also applies to profiles that are already stored.
+
+use std::fmt::Write;
+
+use crate::labels::{LabelLookup, names};
+use crate::time_text::parse_duration;
+
+/// The label with which a sender says for how long each of its profiles stands.
+pub const INTERVAL_LABEL: &str = "profile_interval";
+/// The server gives this label the value [`START`] if an upload shows that its time is not the end, as the table expects.
+pub const TIME_LABEL: &str = "__profile_time__";
+pub const START: &str = "start";
+
+/// The longest usual duration of a profile, in milliseconds. A short range can lie within a profile whose time is this much
+/// before or after it.
+pub const USUAL_DURATION_MS: i64 = 300_000;
+
+/// Labels that divide the samples of one process by thread or core.
+pub const THREAD_LABELS: [&str; 9] = [
+    "thread.name",
+    "thread_name",
+    "thread.id",
+    "thread_id",
+    "thread name",
+    "thread id",
+    "cpu.logical_number",
+    "cpu_logical_number",
+    // Versions up to 0.3 stored each thread of a speedscope file as a profile with this label.
+    "profile_name",
+];
+
+/// The usual labels that name a process, the most specific first.
+pub const PROCESS_LABELS: [&str; 10] = [
+    "pod",
+    "k8s.pod.name",
+    "k8s_pod_name",
+    "service.instance.id",
+    "service_instance_id",
+    "instance",
+    names::SESSION_ID,
+    "hostname",
+    "host.name",
+    "host",
+];
+
+const SCOPE: &str = "otel.scope.name";
+/// The same label for tenants whose label names are sanitised.
+const SANITISED_SCOPE: &str = "otel_scope_name";
+/// In a condition: any value.
+const ANY: &str = "*";
+
+/// What the profiles of one series tell about time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Timing {
+    /// The profiler rests between two profiles with a duration.
+    pub pauses: bool,
+    /// The time for which each profile stands, if the sender says so.
+    pub interval_nanos: Option<i64>,
+    /// An idle process sends nothing, so a gap is no sign of missing data.
+    pub is_silent_when_idle: bool,
+    time: Time,
+}
+
+/// The moment that the time of a profile names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Time {
+    Start,
+    End,
+    /// The start of a profile with a duration, and the end of a difference between two snapshots.
+    EndOfDifferences,
+}
+
+struct Sender {
+    name: &'static str,
+    /// Each inner list has conditions that must all hold. An empty value means that the label is absent.
+    labels: &'static [&'static [(&'static str, &'static str)]],
+    timing: Timing,
+    /// The meaning of its types, for the manual.
+    types: &'static str,
+}
+
+const CONTINUOUS: Timing =
+    Timing { pauses: false, interval_nanos: None, is_silent_when_idle: false, time: Time::Start };
+const SILENT_WHEN_IDLE: Timing = Timing { is_silent_when_idle: true, ..CONTINUOUS };
+
+/// The first sender that matches applies.
+const SENDERS: &[Sender] = &[
+    Sender {
+        name: "Go SDK: CPU, goroutines",
+        labels: &[&[(SCOPE, "com.grafana.pyroscope/go")]],
+        timing: CONTINUOUS,
+        types: "`cpu` is CPU time. `samples` counts the same.",
+    },
+    Sender {
+        name: "Go SDK: memory, mutex, block",
+        labels: &[&[(SCOPE, "com.grafana.pyroscope/godeltaprof")]],
+        timing: Timing { time: Time::End, ..CONTINUOUS },
+        types: "Go scales sampled allocations up. Memory in use is that of the last garbage collection.",
+    },
+    Sender {
+        name: "Node.js SDK: wall",
+        labels: &[&[(names::SPY, "nodespy"), (names::PERIOD_TYPE, "wall")]],
+        timing: Timing { time: Time::End, ..CONTINUOUS },
+        types: "`wall:cpu` is the CPU time of the main thread. It needs `collectCpuTime`. `wall:wall` includes idle time.",
+    },
+    Sender {
+        name: "Python SDK",
+        labels: &[&[(SCOPE, "com.grafana.pyroscope/python")]],
+        timing: SILENT_WHEN_IDLE,
+        types: "`cpu` is the time of running threads that hold the GIL. With `oncpu=False` it is wall time under the same \
+                name, so sleeping threads cost cores.",
+    },
+    Sender {
+        name: "Rust and Ruby SDKs",
+        labels: &[&[(SCOPE, "com.grafana.pyroscope/rust")], &[(SCOPE, "com.grafana.pyroscope/ruby")]],
+        timing: SILENT_WHEN_IDLE,
+        types: "`cpu` is CPU time.",
+    },
+    Sender {
+        name: "py-spy",
+        labels: &[&[(names::SPY, "pyspy")]],
+        timing: SILENT_WHEN_IDLE,
+        types: "`cpu` is the time of threads that look active. With `--idle` it is wall time under the same name.",
+    },
+    Sender {
+        name: "Java agent",
+        labels: &[&[(names::SPY, "javaspy")], &[(SCOPE, "com.grafana.alloy/pyroscope.java")]],
+        timing: CONTINUOUS,
+        types: "`cpu` is CPU time. Allocations inside and outside of thread-local buffers add up. \
+                `alloc_sample_objects` counts samples, not objects.",
+    },
+    Sender {
+        name: "OpenTelemetry, eBPF profilers",
+        labels: &[&[(names::OTEL, ANY)], &[(SCOPE, "com.grafana.alloy/pyroscope.ebpf")]],
+        timing: SILENT_WHEN_IDLE,
+        types: "`cpu` is CPU time, including the kernel's. At 20 Hz, one sample is 50 ms.",
+    },
+    Sender {
+        name: "Scrapes of Alloy or Grafana Agent",
+        labels: &[
+            &[(SCOPE, "com.grafana.alloy/pyroscope.scrape")],
+            &[("job", ANY), ("instance", ANY), (names::SPY, ""), (SCOPE, "")],
+        ],
+        timing: Timing { pauses: true, time: Time::EndOfDifferences, ..CONTINUOUS },
+        types: "`cpu` is the CPU time in a part of each interval, 14 s by default. The other types are those of the Go SDK.",
+    },
+];
+
+const OTHERS: Sender = Sender { name: "all others", labels: &[], timing: CONTINUOUS, types: "" };
+
+impl Timing {
+    /// Returns the timing of a series.
+    pub fn of(labels: &impl LabelLookup) -> Timing {
+        let value = |name: &str| match labels.get(name) {
+            None if name == SCOPE => labels.get(SANITISED_SCOPE).unwrap_or_default(),
+            value => value.unwrap_or_default(),
+        };
+        let holds = |(name, wanted): &(&str, &str)| match *wanted {
+            ANY => !value(name).is_empty(),
+            wanted => value(name) == wanted,
+        };
+        let matches = |sender: &&Sender| sender.labels.iter().any(|conditions| conditions.iter().all(holds));
+        let mut timing = SENDERS.iter().find(matches).unwrap_or(&OTHERS).timing;
+        if let Some(nanos) = labels.get(INTERVAL_LABEL).and_then(parse_interval) {
+            timing.pauses = false;
+            timing.interval_nanos = (nanos > 0).then_some(nanos);
+        }
+        if labels.get(TIME_LABEL) == Some(START) {
+            timing.time = Time::Start;
+        }
+        timing
+    }
+
+    /// Returns whether the time of a profile is the end of what it has measured.
+    pub fn time_is_end(self, has_duration: bool) -> bool {
+        match self.time {
+            Time::Start => false,
+            Time::End => true,
+            Time::EndOfDifferences => !has_duration,
+        }
+    }
+}
+
+fn parse_interval(text: &str) -> Option<i64> {
+    if text == "0" { Some(0) } else { parse_duration(text) }
+}
+
+/// Returns the page of the manual.
+pub fn reference() -> String {
+    let mut page = String::from(
+        "# Senders\n\n\
+         <!-- Generated by `cargo xtask references` from crates/base/model/src/senders.rs. -->\n\n\
+         [Rates and levels](quantities.md) depend on how a sender's profiles relate to time. The labels of a series tell its\n\
+         sender, and the first row that matches applies.\n\n\
+         | sender | labels | pauses | a gap is | its time is | types |\n|---|---|---|---|---|---|\n",
+    );
+    for sender in SENDERS.iter().chain([&OTHERS]) {
+        let Sender { name, labels, timing, types } = sender;
+        let labels: Vec<String> = labels.iter().map(|conditions| selector_text(conditions)).collect();
+        let pauses = if timing.pauses { "yes" } else { "no" };
+        let gap = if timing.is_silent_when_idle { "idle time" } else { "idle time or missing data" };
+        let time = match timing.time {
+            Time::Start => "the start",
+            Time::End => "the end",
+            Time::EndOfDifferences => "the start for CPU time, otherwise the end",
+        };
+        let _ = writeln!(page, "| {name} | {} | {pauses} | {gap} | {time} | {types} |", labels.join(" or "));
+    }
+    let list = |labels: &[&str]| labels.iter().map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
+    let _ = write!(
+        page,
+        "\nThe rows for Ruby, Alloy and eBPF come from their sources and manuals; the others from [the real SDKs](clients.md).\n\n\
+         ## Say that a profiler pauses\n\n\
+         If you profile for 10 seconds of every minute, send the label `{INTERVAL_LABEL}=60s`. Each profile then stands for a minute,\n\
+         and the result is [marked as an estimate](quantities.md#estimates). The interval can be up to an hour. With\n\
+         `{INTERVAL_LABEL}=0`, a profile stands only for its duration, whoever has sent it.\n\n\
+         If `from` and `until` of an upload show that its time is the start, although the table says the end, the server adds the label\n\
+         `{TIME_LABEL}={START}`.\n\n\
+         ## Threads and processes\n\n\
+         Series that differ only in these labels are threads of one instance: {}.\n\n\
+         Comparisons and regressions take the first of these labels that has several values as the name of an instance: {}.\n",
+        list(&THREAD_LABELS),
+        list(&PROCESS_LABELS),
+    );
+    page
+}
+
+fn selector_text(conditions: &[(&str, &str)]) -> String {
+    let text = |(name, value): &(&str, &str)| match *value {
+        ANY => format!("{name}!=\"\""),
+        value => format!("{name}=\"{value}\""),
+    };
+    format!("`{}`", conditions.iter().map(text).collect::<Vec<_>>().join(", "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Labels;
+
+    fn timing(pairs: &[(&str, &str)]) -> Timing {
+        Timing::of(&Labels::from_pairs(pairs.iter().copied()))
+    }
+
+    #[test]
+    fn only_a_scraper_pauses_although_any_sender_can_have_its_labels() {
+        let target = [("job", "pprof"), ("instance", "shop:6060")];
+        assert!(timing(&target).pauses);
+        assert!(timing(&[(SANITISED_SCOPE, "com.grafana.alloy/pyroscope.scrape")]).pauses);
+        for other in [(names::SPY, "unknown"), (SCOPE, "com.grafana.pyroscope/dotnet"), (names::OTEL, "true")] {
+            assert!(!timing(&[target[0], target[1], other]).pauses, "{other:?}");
+        }
+    }
+
+    #[test]
+    fn the_label_for_the_interval_overrides_the_table() {
+        let with = |interval| timing(&[("job", "pprof"), ("instance", "shop:6060"), (INTERVAL_LABEL, interval)]);
+        assert_eq!((with("1m").pauses, with("1m").interval_nanos), (false, Some(60_000_000_000)));
+        assert_eq!((with("0").pauses, with("0").interval_nanos), (false, None));
+        assert!(with("often").pauses);
+    }
+
+    #[test]
+    fn only_the_wall_profile_of_node_has_its_end_as_the_time() {
+        let node = [(names::SPY, "nodespy"), (names::PERIOD_TYPE, "wall")];
+        assert!(timing(&node).time_is_end(true));
+        assert!(!timing(&[node[0], (names::PERIOD_TYPE, "cpu")]).time_is_end(true));
+        assert!(!timing(&[node[0], node[1], (TIME_LABEL, START)]).time_is_end(true));
+    }
+}

@@ -1,0 +1,67 @@
+//! Finds the interval at which an instance sends, for profiles that do not tell for how long they stand. Only profiles
+//! nearby count, so that the result is the same in every range.
+
+use super::extent::SECOND;
+
+/// The longest interval that is recognised: five minutes, with some delay.
+pub(super) const MAX_INTERVAL: i64 = 310 * SECOND;
+/// Profiles that follow each other more quickly are files that someone has uploaded together.
+const MIN_INTERVAL: i64 = SECOND / 2;
+/// The profiles nearby are at most this many on each side, and at most this far away.
+const NEIGHBOURS: usize = 4;
+pub(super) const NEIGHBOURHOOD: i64 = 2 * MAX_INTERVAL;
+
+/// The distinct times of all profiles of an instance, sorted.
+pub(super) struct Schedule(Vec<i64>);
+
+impl Schedule {
+    pub(super) fn new(times: impl Iterator<Item = i64>) -> Self {
+        let mut times: Vec<i64> = times.collect();
+        times.sort();
+        times.dedup();
+        Schedule(times)
+    }
+
+    /// The median distance between the profiles around a time.
+    pub(super) fn usual_interval(&self, time: i64) -> Option<i64> {
+        let mut distances = Distances::default();
+        median(self.distances(time, &mut distances))
+    }
+
+    /// The same if the profiles follow a fixed plan. Otherwise their distances are idle time: a profile without samples is
+    /// not stored. Two profiles are no plan.
+    pub(super) fn fixed_interval(&self, time: i64) -> Option<i64> {
+        let mut distances = Distances::default();
+        let distances = self.distances(time, &mut distances);
+        let interval = median(distances)?;
+        let on_plan = distances.iter().filter(|distance| distance.abs_diff(interval) <= (interval / 10).unsigned_abs());
+        (on_plan.count() >= 2 && distances[0] >= interval - interval / 10).then_some(interval)
+    }
+
+    /// The time of the next profile.
+    pub(super) fn after(&self, time: i64) -> Option<i64> {
+        self.0.get(self.0.partition_point(|other| *other <= time)).copied()
+    }
+
+    /// Returns the distances between the profiles around a time, sorted.
+    fn distances<'d>(&self, time: i64, distances: &'d mut Distances) -> &'d [i64] {
+        let at = self.0.partition_point(|other| *other < time);
+        let around = &self.0[at.saturating_sub(NEIGHBOURS)..self.0.len().min(at + NEIGHBOURS + 1)];
+        let is_near = |other: &i64| other.abs_diff(time) <= NEIGHBOURHOOD.unsigned_abs();
+        let mut count = 0;
+        for pair in around.windows(2).filter(|pair| pair.iter().all(is_near)) {
+            distances[count] = pair[1] - pair[0];
+            count += 1;
+        }
+        distances[..count].sort_unstable();
+        &distances[..count]
+    }
+}
+
+type Distances = [i64; 2 * NEIGHBOURS];
+
+/// The lower median of sorted distances, if it can be an interval.
+fn median(distances: &[i64]) -> Option<i64> {
+    let median = *distances.get(distances.len().checked_sub(1)? / 2)?;
+    (MIN_INTERVAL..=MAX_INTERVAL).contains(&median).then_some(median)
+}

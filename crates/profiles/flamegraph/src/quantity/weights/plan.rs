@@ -1,0 +1,223 @@
+//! Plans the plain merges whose weighted sum is a flame graph. Usually one is enough. Short ranges need more for the
+//! profiles that straddle their ends, and instances with different intervals for each interval.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use flamestore_model::{Labels, Matcher, TimeRange};
+
+use super::{Entry, SAME_WEIGHT, SeriesWeights, Weights};
+use crate::quantity::totals::ratio;
+use crate::tree::Tree;
+
+/// Maximum number of sets of series that are merged separately.
+const MAX_CLASSES: usize = 8;
+/// More merges are used only if they reduce the error by more than this.
+pub(super) const TOLERATED_ERROR: f64 = 0.005;
+/// In an hour or more, a profile counts whole at its time as long as that misplaces at most this share. The shares of
+/// functions then do not depend on how a range is divided, so summaries give exactly what samples give.
+const TOLERATED_IN_HOURS: f64 = 0.05;
+const HOUR_NANOS: f64 = 3.6e12;
+/// The total of a tree of several parts. Rounding does not matter at this size, and JavaScript's numbers are exact.
+const WEIGHTED_TOTAL: f64 = (1u64 << 48) as f64;
+
+/// The merges whose weighted sum is the flame graph.
+#[derive(Debug, Clone, Default)]
+pub struct TreePlan {
+    pub parts: Vec<TreePart>,
+    /// The largest part of the total that may be attributed to wrong stacks, from 0 to 1.
+    pub error: f64,
+    /// The sum of the weighted merges. It differs from the amount of the range by the profiles that count whole.
+    pub amount: f64,
+}
+
+#[derive(Debug, Clone)]
+pub struct TreePart {
+    pub range: TimeRange,
+    /// Restricts the selection.
+    pub matcher: Option<Matcher>,
+    /// The amount of a stored value of 1.
+    pub weight: f64,
+}
+
+impl TreePlan {
+    /// Applies the weight of a part to its merge. The only part keeps its values.
+    pub fn weigh(&self, part: &TreePart, tree: &mut Tree) {
+        if self.parts.len() > 1 {
+            let factor = part.weight * WEIGHTED_TOTAL / self.amount;
+            tree.self_values.iter_mut().for_each(|value| *value = (*value as f64 * factor).round() as i64);
+        }
+    }
+}
+
+/// Returns the share of a piece of a range that may be misplaced when the amount of that range is divided among functions.
+pub fn tolerated_error(range: TimeRange, piece: TimeRange) -> f64 {
+    let nanos = |range: TimeRange| (range.to_nanos - range.from_nanos + 1) as f64;
+    let of_range = if nanos(range) >= HOUR_NANOS { TOLERATED_IN_HOURS } else { TOLERATED_ERROR };
+    of_range * nanos(range) / nanos(piece)
+}
+
+/// A division of the series.
+struct Classes {
+    of_series: Vec<usize>,
+    matchers: Vec<Option<Matcher>>,
+}
+
+pub(super) struct Planner<'a> {
+    pub(super) weights: &'a Weights,
+    pub(super) series: Vec<&'a (Labels, SeriesWeights)>,
+}
+
+impl Planner<'_> {
+    /// Plans merges of whole profiles if they misplace at most `tolerated`. Otherwise also tries slices at the ends of the range.
+    pub(super) fn plan(&self, tolerated: f64) -> TreePlan {
+        let Some(times) = self.weights.times else { return TreePlan::default() };
+        let one = Classes { of_series: vec![0; self.series.len()], matchers: vec![None] };
+        let mut all = vec![one];
+        all.extend(self.classes(|series| series.nominal));
+        let whole = simplest(all.iter().filter_map(|classes| self.plan_of_whole_profiles(classes)).collect());
+        if let Some(whole) = whole.filter(|plan| plan.error <= tolerated) {
+            return whole;
+        }
+        // The ends of a short range cut a different part of long profiles than of short ones.
+        all.extend(self.classes(|series| series.timed));
+        let inner_from = self.weights.range.from.max(self.weights.straddling_until.saturating_add(1));
+        let mut plans = Vec::new();
+        for classes in &all {
+            plans.push(self.plan_of(classes, times, |_| [i64::MIN; 2]));
+            let straddling = self.straddling_of(classes);
+            plans.push(self.plan_of(classes, times, |class| [inner_from, straddling[class]]));
+        }
+        simplest(plans).unwrap_or_default()
+    }
+
+    /// Plans one merge for each class, of the profiles whose time is in the range. Caches and stored sums fit these best.
+    fn plan_of_whole_profiles(&self, classes: &Classes) -> Option<TreePlan> {
+        let range = TimeRange { from_nanos: self.weights.range.from, to_nanos: self.weights.range.until - 1 };
+        let merged = |entry: &Entry| if range.overlaps(entry.times) { entry.stored } else { 0.0 };
+        let with_class = || self.series.iter().map(|(_, series)| series).zip(&classes.of_series);
+        let mut parts = Vec::new();
+        for (class, matcher) in classes.matchers.iter().enumerate() {
+            let members = || with_class().filter(|(_, of)| **of == class).map(|(series, _)| series);
+            let weight =
+                ratio(members().map(|series| series.nominal).sum(), members().map(|series| series.stored).sum());
+            parts.push(TreePart { range, matcher: matcher.clone(), weight });
+        }
+        // The amount of each entry in the range, and in the merges.
+        let amounts: Vec<(f64, f64)> = with_class()
+            .flat_map(|(series, class)| {
+                series.entries().map(|entry| (entry.weighted, parts[*class].weight * merged(entry)))
+            })
+            .collect();
+        let exact: f64 = amounts.iter().map(|(exact, _)| exact).sum();
+        let amount: f64 = amounts.iter().map(|(_, merged)| merged).sum();
+        let misplaced = amounts.iter().map(|(own, merged)| (ratio(*own, exact) - ratio(*merged, amount)).abs());
+        (exact > 0.0 && amount > 0.0).then(|| TreePlan { parts, error: misplaced.sum::<f64>() / 2.0, amount })
+    }
+
+    /// For each class, the time of its first profile that the end of the range cuts.
+    fn straddling_of(&self, classes: &Classes) -> Vec<i64> {
+        let mut found = vec![i64::MAX; classes.matchers.len()];
+        for ((_, series), class) in self.series.iter().zip(&classes.of_series) {
+            let last =
+                series.outer.iter().filter(|entry| entry.weighted > 0.0).map(|entry| entry.times.from_nanos).max();
+            if let Some(last) = last.filter(|last| *last >= self.weights.straddling_from) {
+                found[*class] = found[*class].min(last);
+            }
+        }
+        found
+    }
+
+    /// Plans one merge for each class and each of three slices of time. `cuts` gives the starts of the last two slices.
+    fn plan_of(&self, classes: &Classes, times: TimeRange, cuts: impl Fn(usize) -> [i64; 2]) -> TreePlan {
+        let mut cells: BTreeMap<(usize, usize), Vec<&Entry>> = BTreeMap::new();
+        for ((_, series), class) in self.series.iter().zip(&classes.of_series) {
+            let cuts = cuts(*class);
+            for entry in series.entries().filter(|entry| times.overlaps(entry.times)) {
+                let slice = cuts.iter().filter(|cut| **cut <= entry.times.from_nanos).count();
+                cells.entry((*class, slice)).or_default().push(entry);
+            }
+        }
+        let (mut parts, mut amount, mut misplaced) = (Vec::new(), 0.0, 0.0);
+        for ((class, _), mut entries) in cells {
+            let with_weight = entries.iter().filter(|entry| entry.weighted > 0.0);
+            let Some(range) = with_weight.map(|entry| entry.times).reduce(TimeRange::span) else { continue };
+            entries.retain(|entry| range.overlaps(entry.times));
+            let weighted: f64 = entries.iter().map(|entry| entry.weighted).sum();
+            let weight = ratio(weighted, entries.iter().map(|entry| entry.stored).sum());
+            amount += weighted;
+            // One profile lacks what another one has in excess, so the sum counts it twice.
+            misplaced += entries.iter().map(|entry| (entry.weighted - weight * entry.stored).abs()).sum::<f64>() / 2.0;
+            parts.push(TreePart { range, matcher: classes.matchers[class].clone(), weight });
+        }
+        TreePlan { parts, error: ratio(misplaced, amount), amount }
+    }
+
+    /// Divides the series by the ratio of `sum` to their stored sum. `None` if it is the same for all, or if no single
+    /// label tells the classes apart.
+    fn classes(&self, sum: fn(&SeriesWeights) -> f64) -> Option<Classes> {
+        let weight = |(at, (_, series)): (usize, &(Labels, SeriesWeights))| {
+            series.entries().any(|entry| entry.weighted > 0.0).then(|| (sum(series) / series.stored, at))
+        };
+        let mut sorted: Vec<(f64, usize)> = self.series.iter().copied().enumerate().filter_map(weight).collect();
+        sorted.sort_by(|a, b| a.0.total_cmp(&b.0));
+        let mut spread = SAME_WEIGHT;
+        let members = loop {
+            match clusters(&sorted, spread) {
+                found if found.len() <= MAX_CLASSES => break found,
+                _ => spread *= spread,
+            }
+        };
+        if members.len() < 2 {
+            return None;
+        }
+        let labels = sorted.iter().flat_map(|(_, at)| self.series[*at].0.iter());
+        let names: BTreeSet<&str> = labels.map(|label| &*label.name).collect();
+        let separating = names.into_iter().filter_map(|name| Some((name, self.class_by_value(name, &members)?)));
+        let (name, by_value) = separating.min_by_key(|(_, by_value)| by_value.len())?;
+        self.classes_by(name, &by_value, members.len())
+    }
+
+    /// The class of each value of a label. `None` if a value occurs in several classes.
+    fn class_by_value(&self, name: &str, members: &[Vec<usize>]) -> Option<BTreeMap<&str, usize>> {
+        let mut found = BTreeMap::new();
+        for (class, members) in members.iter().enumerate() {
+            for at in members {
+                if *found.entry(self.series[*at].0.get(name).unwrap_or_default()).or_insert(class) != class {
+                    return None;
+                }
+            }
+        }
+        Some(found)
+    }
+
+    /// The class with the most values takes all values that the others do not name, which keeps the matchers short.
+    fn classes_by(&self, name: &str, by_value: &BTreeMap<&str, usize>, count: usize) -> Option<Classes> {
+        let largest = (0..count).max_by_key(|class| by_value.values().filter(|other| *other == class).count())?;
+        let matcher = |class: usize| {
+            let named = by_value.iter().filter(|(_, of)| (**of == class) != (class == largest));
+            let matcher = Matcher::any_of(name, named.map(|(value, _)| *value)).ok()?;
+            Some(Some(if class == largest { matcher.negated() } else { matcher }))
+        };
+        let class_of = |labels: &Labels| by_value.get(labels.get(name).unwrap_or_default()).copied().unwrap_or(largest);
+        let of_series = self.series.iter().map(|(labels, _)| class_of(labels)).collect();
+        Some(Classes { of_series, matchers: (0..count).map(matcher).collect::<Option<_>>()? })
+    }
+}
+
+/// Returns the plan with the fewest merges among those that are about as exact as the best one.
+fn simplest(mut plans: Vec<TreePlan>) -> Option<TreePlan> {
+    let least = plans.iter().map(|plan| plan.error).fold(1.0, f64::min);
+    plans.retain(|plan| plan.error <= least + TOLERATED_ERROR);
+    plans.into_iter().min_by_key(|plan| plan.parts.len())
+}
+
+/// Divides sorted weights into sets whose largest weight is at most `spread` times the smallest.
+fn clusters(sorted: &[(f64, usize)], spread: f64) -> Vec<Vec<usize>> {
+    let (mut found, mut rest) = (Vec::new(), sorted);
+    while let Some((smallest, _)) = rest.first() {
+        let (alike, larger) = rest.split_at(rest.partition_point(|(weight, _)| *weight <= smallest * spread).max(1));
+        found.push(alike.iter().map(|(_, at)| *at).collect());
+        rest = larger;
+    }
+    found
+}

@@ -1,0 +1,254 @@
+//! Decides which stored profiles a word such as `cpu` means: all that have one unit, and no work twice.
+//!
+//! [`TypeWanted`] lists the profilers of each service. Only where a service has several, the times of their profiles are read.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use flamestore_contract::Query;
+use flamestore_flamegraph::quantity::{CoveredTime, QuantityOptions};
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::measure::Gauge;
+use flamestore_model::senders::USUAL_DURATION_MS;
+use flamestore_model::short_types::{ChosenType, StoredTypes, TypePart, UncountedServices};
+use flamestore_model::{
+    Fault, LabelQuery, LabelsWanted, Matcher, ProfileType, Select, Selector, TimeRange, TypeWanted,
+};
+use serde::{Deserialize, Serialize};
+
+use crate::caller::Caller;
+use crate::quantities::quantity_query;
+use crate::select::CheckedSelect;
+use crate::session::Session;
+
+/// The share of a service's time in which two of its profilers may both count. They overlap during a rollout.
+const MAX_OVERLAP: f64 = 0.01;
+/// Profilers that start or end within this time do so together.
+const SAME_TIME_NANOS: i64 = 60_000_000_000;
+
+/// Asks for the meaning of a word in a selection.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct TypesRequest {
+    pub wanted: TypeWanted,
+    pub selector: Selector,
+    pub range: Option<TimeRange>,
+    /// The type that names the answer. By default it is the best one of the selection.
+    pub shown: Option<ProfileType>,
+}
+
+/// The profiles that count.
+#[derive(Default)]
+pub(crate) struct Counted {
+    pub(crate) parts: Vec<TypePart>,
+    pub(crate) left_out: Vec<UncountedServices>,
+}
+
+/// The types that one profiler of a service stores.
+type Profiler = Vec<ProfileType>;
+/// The time with data, by type and service.
+type Times = BTreeMap<ProfileType, BTreeMap<String, CoveredTime>>;
+
+impl Caller {
+    /// Adds the further types that a word means to `chosen`, as far as they can be added.
+    pub async fn with_further_types(
+        &self,
+        chosen: ChosenType,
+        wanted: &TypeWanted,
+        selector: &Selector,
+        range: Option<TimeRange>,
+    ) -> Result<ChosenType, Fault> {
+        if chosen.left_out.is_empty() {
+            return Ok(chosen);
+        }
+        let shown = Some(chosen.profile_type);
+        self.run(TypesRequest { wanted: wanted.clone(), selector: selector.clone(), range, shown }).await
+    }
+}
+
+impl Session {
+    pub(crate) async fn types(&self, request: TypesRequest) -> Result<ChosenType, Fault> {
+        let TypesRequest { wanted, selector, range, shown } = request;
+        let stored = self.stored_types(&selector, range).await?;
+        let profile_type = shown.map_or_else(|| wanted.among(&stored.all()), Ok)?;
+        let Some(range) = range else { return Ok(ChosenType::only(profile_type)) };
+        let has_unit = |other: &ProfileType| Gauge::of_type(other) == Gauge::of_type(&profile_type);
+        let Counted { mut parts, left_out } = self.count(&wanted, &stored, &selector, range, &has_unit).await?;
+        if parts == [TypePart::whole(profile_type.clone())] {
+            parts.clear();
+        }
+        Ok(ChosenType { profile_type, parts, left_out })
+    }
+
+    /// Resolves the words of the selections of a request. The first one names the type of all, so that sides compare.
+    pub(crate) async fn resolve_words(&self, sides: Vec<(&mut CheckedSelect, Option<TimeRange>)>) -> Result<(), Fault> {
+        let mut first: Option<(String, ProfileType)> = None;
+        for (select, range) in sides {
+            let Some(word) = select.word.take() else { continue };
+            let shown = first.as_ref().filter(|(known, _)| *known == word).map(|(_, shown)| shown.clone());
+            let request = TypesRequest {
+                wanted: TypeWanted::Short(word.clone()),
+                selector: select.selector.clone(),
+                range,
+                shown,
+            };
+            let ChosenType { profile_type, parts, .. } = self.types(request).await?;
+            first.get_or_insert_with(|| (word, profile_type.clone()));
+            select.profile_type = profile_type;
+            select.type_parts = parts;
+        }
+        Ok(())
+    }
+
+    /// Returns the types of the profiles that can reach into a range.
+    pub(crate) async fn stored_types(
+        &self,
+        selector: &Selector,
+        range: Option<TimeRange>,
+    ) -> Result<StoredTypes, Fault> {
+        let around = range.and_then(|range| self.limits.moved_back(range.widened(USUAL_DURATION_MS), 0));
+        let select =
+            Select { selector: selector.clone(), ..Select::everything(around.or(range).unwrap_or(TimeRange::EMPTY)) };
+        Ok(StoredTypes::of(&self.labels(LabelQuery { select, wanted: LabelsWanted::Of(StoredTypes::labels()) }).await?))
+    }
+
+    /// Counts the first profiler of each service, and each further one for the time in which no better one ran.
+    pub(crate) async fn count(
+        &self,
+        wanted: &TypeWanted,
+        stored: &StoredTypes,
+        selector: &Selector,
+        range: TimeRange,
+        has_unit: &(dyn Fn(&ProfileType) -> bool + Sync),
+    ) -> Result<Counted, Fault> {
+        let mut choice = Choice::default();
+        let mut contested = BTreeMap::<&str, Vec<Profiler>>::new();
+        for (service, types) in stored.by_service() {
+            let (usable, others): (Vec<_>, Vec<_>) =
+                wanted.by_profiler(types).into_iter().partition(|profiler| profiler.iter().all(has_unit));
+            others.iter().for_each(|profiler| choice.leave_out(service, profiler));
+            match &usable[..] {
+                [] => {}
+                [only] => choice.take(service, only),
+                _ => drop(contested.insert(service, usable)),
+            }
+        }
+        let times = self.times_of(&contested, selector, range).await?;
+        for (service, profilers) in &contested {
+            choice.decide(service, profilers, &times);
+        }
+        choice.finish(stored)
+    }
+
+    async fn times_of(
+        &self,
+        contested: &BTreeMap<&str, Vec<Profiler>>,
+        selector: &Selector,
+        range: TimeRange,
+    ) -> Result<Times, Fault> {
+        let types: BTreeSet<&ProfileType> = contested.values().flatten().flatten().collect();
+        let mut selector = selector.clone();
+        selector.matchers.extend(Matcher::any_of(SERVICE_NAME, contested.keys().copied()).ok());
+        let options = QuantityOptions { group_by: vec![SERVICE_NAME.to_owned()], ..QuantityOptions::default() };
+        let mut queries = Vec::new();
+        for profile_type in &types {
+            let wanted = CheckedSelect::new((*profile_type).clone(), selector.clone());
+            queries.push(Query::Quantities(quantity_query(&wanted, range, Some(range), options.clone())));
+        }
+        let (mut results, mut times) = (self.read_all(&queries), Times::new());
+        for profile_type in types {
+            times.insert(profile_type.clone(), results.next().await?.quantities()?.value.covered_by(SERVICE_NAME));
+        }
+        Ok(times)
+    }
+}
+
+#[derive(Default)]
+struct Choice<'a> {
+    /// The services that count for the whole range, by their type and by whether it shares their instances.
+    whole: BTreeMap<(ProfileType, bool), BTreeSet<&'a str>>,
+    /// The parts of single services that count only for some time.
+    partial: Vec<TypePart>,
+    left_out: Vec<(ProfileType, &'a str)>,
+}
+
+impl<'a> Choice<'a> {
+    fn take(&mut self, service: &'a str, profiler: &Profiler) {
+        for (at, part) in profiler.iter().enumerate() {
+            self.whole.entry((part.clone(), at > 0)).or_default().insert(service);
+        }
+    }
+
+    fn take_during(&mut self, service: &str, profiler: &Profiler, range: TimeRange) {
+        for (at, part) in profiler.iter().enumerate() {
+            let services = Selector::default().and(Matcher::equal(SERVICE_NAME, service));
+            self.partial.push(TypePart { profile_type: part.clone(), services, range, shares_instances: at > 0 });
+        }
+    }
+
+    fn leave_out(&mut self, service: &'a str, profiler: &Profiler) {
+        self.left_out.extend(profiler.iter().map(|part| (part.clone(), service)));
+    }
+
+    fn decide(&mut self, service: &'a str, profilers: &[Profiler], times: &Times) {
+        let mut taken = CoveredTime::default();
+        for (profiler, time) in in_order(profilers, |part| times.get(part)?.get(service)) {
+            match time.span().zip(taken.span()).filter(|_| runs_beside(&time, &taken)) {
+                None => self.take(service, profiler),
+                Some((own, others)) => {
+                    self.leave_out(service, profiler);
+                    if own.from_nanos < others.from_nanos - SAME_TIME_NANOS {
+                        self.take_during(
+                            service,
+                            profiler,
+                            TimeRange { to_nanos: others.from_nanos - 1, ..TimeRange::ALL },
+                        );
+                    }
+                    if own.to_nanos > others.to_nanos + SAME_TIME_NANOS {
+                        self.take_during(
+                            service,
+                            profiler,
+                            TimeRange { from_nanos: others.to_nanos + 1, ..TimeRange::ALL },
+                        );
+                    }
+                }
+            }
+            taken = CoveredTime::union([&taken, &time]);
+        }
+    }
+
+    fn finish(self, stored: &StoredTypes) -> Result<Counted, Fault> {
+        let mut parts = Vec::new();
+        for ((profile_type, shares_instances), taken) in self.whole {
+            let having = stored.by_service().filter(|(_, types)| types.contains(&profile_type));
+            let others: Vec<&str> = having.map(|(service, _)| service).filter(|it| !taken.contains(it)).collect();
+            let matcher = match others.len() {
+                0 => None,
+                count if count < taken.len() => Some(Matcher::any_of(SERVICE_NAME, others)?.negated()),
+                _ => Some(Matcher::any_of(SERVICE_NAME, taken)?),
+            };
+            let services = Selector { matchers: Vec::from_iter(matcher) };
+            parts.push(TypePart { services, shares_instances, ..TypePart::whole(profile_type) });
+        }
+        parts.extend(self.partial);
+        Ok(Counted { parts, left_out: UncountedServices::by_type(self.left_out) })
+    }
+}
+
+/// Returns the profilers that have data with their time, the best first. One that ran for less than half as long as another
+/// comes last, so that a short recording does not displace continuous data.
+fn in_order<'p, 't>(
+    profilers: &'p [Profiler],
+    time_of: impl Fn(&ProfileType) -> Option<&'t CoveredTime>,
+) -> Vec<(&'p Profiler, CoveredTime)> {
+    let with_time = |profiler: &'p Profiler| (profiler, CoveredTime::union(profiler.iter().filter_map(&time_of)));
+    let mut found: Vec<_> = profilers.iter().map(with_time).filter(|(_, time)| time.seconds() > 0.0).collect();
+    let longest = found.iter().map(|(_, time)| time.seconds()).fold(0.0, f64::max);
+    found.sort_by_key(|(_, time)| time.seconds() < longest / 2.0);
+    found
+}
+
+/// Whether a profiler would count work again that the time `taken` has.
+fn runs_beside(own: &CoveredTime, taken: &CoveredTime) -> bool {
+    let both = CoveredTime::union([own, taken]);
+    let overlap = own.seconds() + taken.seconds() - both.seconds();
+    overlap > MAX_OVERLAP * both.seconds() || overlap > own.seconds() / 2.0
+}
