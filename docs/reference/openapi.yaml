@@ -128,7 +128,7 @@ paths:
         - { $ref: "#/components/parameters/until" }
       responses:
         "200":
-          description: One side, or two for a text with `vs`.
+          description: One side, or two for a text with `vs`. A side that adds up stored types also has `shortType` and `profileTypes`.
           content: { application/json: {} }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/spans:
@@ -164,7 +164,7 @@ paths:
               limit: 20
       responses:
         "200":
-          description: Both sides, the change of the cost of an instance, and the ranked functions.
+          description: Both sides, the change of the cost of an instance, and the ranked functions. A side has `estimated` if its cost includes an estimate.
           content: { application/json: {} }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/costs:
@@ -172,7 +172,9 @@ paths:
       operationId: costs
       tags: [query]
       summary: List the most expensive functions, libraries, services or label values
-      description: "[costs.md](../using/costs.md) describes the parameters and the fields."
+      description: >-
+        [costs.md](../using/costs.md) describes the parameters and the fields. Without `from` and `until`, costs are means over the time from the
+        first to the last data of the selection within the last hour.
       parameters:
         - { name: query, in: query, schema: { type: string }, example: "cpu{}", description: "By default, the CPU time of all services." }
         - { $ref: "#/components/parameters/from" }
@@ -180,13 +182,16 @@ paths:
         - { name: by, in: query, schema: { type: string, default: function }, example: library, description: "`function`, `library`, `service` or a label." }
         - { name: function, in: query, schema: { type: string } }
         - { name: library, in: query, schema: { type: string } }
+        - { name: file, in: query, schema: { type: string }, description: "With `function`, the file that tells it from its namesakes." }
         - { name: compare, in: query, schema: { type: string }, example: 7d }
         - { name: round, in: query, schema: { type: boolean, default: false } }
         - { name: sort, in: query, schema: { type: string, enum: [self, total], default: self } }
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 100 } }
       responses:
         "200":
-          description: The rows, the most expensive first.
+          description: >-
+            The rows, the most expensive first. Costs are means over `seconds`. `measuredTotal` and `rows[].isEstimate` mark estimates,
+            `isShortRun` and `rows[].isShortRun` mark data that should be shown as an amount, and `rows[].file` tells namesakes apart.
           content: { application/json: {} }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/lines:
@@ -1527,7 +1532,7 @@ components:
         leftTicks: { type: integer, format: int64 }
         rightTicks: { type: integer, format: int64 }
         leftOut:
-          description: The other profile types that a short type in the query means. Absent if there are none.
+          description: The profile types that a short type in the query means, but that could not be added. Absent if there are none.
           type: array
           items:
             type: object
@@ -1968,6 +1973,11 @@ components:
         lastTime: { type: [string, integer], format: int64 }
         highest: { type: number }
         deviation: { type: number }
+        amount: { type: number }
+        measuredAmount: { type: number }
+        rangeMean: { type: number }
+        rangeSeconds: { type: number }
+        isShortRun: { type: boolean }
     querier.v1.QueryImpact:
       type: object
       properties:
