@@ -173,8 +173,8 @@ paths:
       tags: [query]
       summary: List the most expensive functions, libraries, services or label values
       description: >-
-        [costs.md](../using/costs.md) describes the parameters and the fields. Without `from` and `until`, costs are means over the time from the
-        first to the last data of the selection within the last hour.
+        [costs.md](../using/costs.md) describes the parameters and the fields. Without `from` and `until`, the range is the last hour,
+        and the costs of a short run are means over its own time.
       parameters:
         - { name: query, in: query, schema: { type: string }, example: "cpu{}", description: "By default, the CPU time of all services." }
         - { $ref: "#/components/parameters/from" }

@@ -19,6 +19,8 @@ import (
 const (
 	// truthTolerance is the largest relative difference between the server and an SDK.
 	truthTolerance = 0.02
+	// truthSample is the least difference that counts: the profilers for Python send single samples without a stack.
+	truthSample = 0.0101
 	// truthMargin is the part of the queried range before and after the run.
 	truthMargin = 75 * time.Second
 	// startPause is the time between the starts of two services, which would otherwise compete for the cores.
@@ -206,7 +208,7 @@ func reportTruth(b *bench, measured []measuredService, firstPage, costs map[stri
 	}
 	for _, m := range measured {
 		compare := func(view string, got float64) {
-			if math.Abs(got-m.SentSeconds) > truthTolerance*m.SentSeconds {
+			if math.Abs(got-m.SentSeconds) > max(truthSample, truthTolerance*m.SentSeconds) {
 				b.fail("WRONG %s, %s: got %.3f s, want %.3f s", m.Service, view, got, m.SentSeconds)
 			}
 		}

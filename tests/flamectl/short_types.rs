@@ -93,6 +93,11 @@ fn of_two_profilers_that_run_together_the_second_counts_only_where_it_ran_alone(
     push(&fleet, "both", NODE_CPU, 0..30, "other", 4 * CORE);
     assert_eq!(costs(&fleet, "both", 0..30), (json!([["preferred", 267], ["other", 133]]), left_out(NODE_CPU, "both")));
 
+    push(&fleet, "outage", GO_CPU, 0..20, "preferred", CORE);
+    push(&fleet, "outage", GO_CPU, 50..100, "preferred", CORE);
+    push(&fleet, "outage", NODE_CPU, 0..100, "other", CORE);
+    assert_eq!(costs(&fleet, "outage", 0..100).0, json!([["preferred", 70], ["other", 30]]));
+
     push(&fleet, "recorded", GO_CPU, 7..8, "short", 4 * CORE);
     push(&fleet, "recorded", NODE_CPU, 0..110, "continuous", 4 * CORE);
     for minutes in [0..15, 0..110] {

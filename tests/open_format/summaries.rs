@@ -1,7 +1,7 @@
-//! Tests the first stored summaries, split blocks and brief index.
+//! Tests stored summaries of each version, with the first split blocks and brief index.
 //!
-//! `tests/golden/summaries/1` has two hours of four services. They use 1, 2, 3 and 4 cores in a function of their own, and
-//! half a core each in `gc`.
+//! Each version in `tests/golden/summaries` has the same two hours of four services. They use 1, 2, 3 and 4 cores in a
+//! function of their own, and half a core each in `gc`.
 
 use std::path::Path;
 
@@ -17,9 +17,13 @@ const START: i64 = 1_763_683_200;
 const END: i64 = START + 7200;
 const KEEP_SUMMARIES: &str = "-compactor.summary-retention-period=36500d";
 
-fn bucket() -> TempDir {
+fn bucket(version: u32) -> TempDir {
     let dir = tempfile::tempdir().unwrap();
-    golden::copy(&Path::new(env!("CARGO_MANIFEST_DIR")).join("golden/summaries/1"), dir.path(), |_| true);
+    golden::copy(
+        &Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("golden/summaries/{version}")),
+        dir.path(),
+        |_| true,
+    );
     dir
 }
 
@@ -53,7 +57,7 @@ fn functions() -> Value {
 
 #[test]
 fn a_cluster_reads_whole_hours_from_summaries_and_the_rest_from_split_blocks() {
-    let (bucket, mut members) = (bucket(), Vec::new());
+    let (bucket, mut members) = (bucket(2), Vec::new());
     for (name, roles) in [("a", "store-gateway"), ("b", "store-gateway"), ("c", "querier,query-frontend")] {
         members.push(Member::start(name, roles, &flags(&bucket, &[]), &members));
     }
@@ -65,22 +69,39 @@ fn a_cluster_reads_whole_hours_from_summaries_and_the_rest_from_split_blocks() {
     assert_eq!(client.cpu("{service_name=\"shop\"}", START, END).total, 7200 * 3_500_000_000);
 }
 
+fn start(bucket: &TempDir, more: &[&str]) -> Server {
+    Server::start(&flags(bucket, more).iter().map(String::as_str).collect::<Vec<_>>())
+}
+
+#[test]
+fn summaries_of_version_1_are_written_again_from_their_profiles() {
+    let bucket = bucket(1);
+    let server = start(&bucket, &[KEEP_SUMMARIES]);
+    until("costs from summaries alone", || {
+        let (rows, blocks) = costs(&server.client(), "function", START)?;
+        assert_eq!(rows, functions());
+        (blocks == 0).then_some(()).ok_or_else(|| format!("{blocks} blocks were read"))
+    });
+    server.wait_for_log("summary written");
+}
+
 #[test]
 fn costs_remain_after_the_profiles_have_expired() {
-    let bucket = bucket();
-    let flags = flags(&bucket, &["-compactor.blocks-retention-period=1d", KEEP_SUMMARIES]);
-    let server = Server::start(&flags.iter().map(String::as_str).collect::<Vec<_>>());
-    server.wait_for_log("block marked for deletion");
-    assert_eq!(costs(&server.client(), "function", START + 1800).unwrap().0, functions());
-    let (flame, missing) = server.client().found_cpu("{}", START, END).unwrap();
-    assert!(flame.total == 0 && missing.is_some_and(|missing| missing.contains("only their summaries remain")));
+    for version in [1, 2] {
+        let bucket = bucket(version);
+        let server = start(&bucket, &["-compactor.blocks-retention-period=1d", KEEP_SUMMARIES]);
+        server.wait_for_log("block marked for deletion");
+        assert_eq!(costs(&server.client(), "function", START + 1800).unwrap().0, functions());
+        let (flame, missing) = server.client().found_cpu("{}", START, END).unwrap();
+        assert!(flame.total == 0 && missing.is_some_and(|missing| missing.contains("only their summaries remain")));
+    }
 }
 
 /// Checks the most expensive function of the first recipe, and returns the rows of all.
 pub(super) fn run_recipes(engine: &str) -> Value {
     let (root, mut script) = (Path::new(env!("CARGO_MANIFEST_DIR")), python("summaries.py"));
     script.env("SPARK_LOCAL_IP", "127.0.0.1").arg(engine).arg(root.join("../docs/reference/summary-format.md"));
-    let found = answer(script.arg(root.join("golden/summaries/1/anonymous")));
+    let found = answer(script.arg(root.join("golden/summaries/2/anonymous")));
     assert_eq!(found[0][0], json!(["users.work", "users", 4 * 7_200_000_000_000_i64, 4 * 7_200_000_000_000_i64]));
     found
 }

@@ -101,14 +101,15 @@ impl Frontend {
         answer
     }
 
-    /// Whether a querier runs a version that would not understand a request, or answer it by other rules.
-    fn has_older_querier(&self) -> bool {
-        self.context.cluster.ring(Role::Querier).members().any(|member| member.protocol < AMOUNTS_SINCE)
+    fn has_only_older_queriers(&self) -> bool {
+        let ring = self.context.cluster.ring(Role::Querier);
+        !ring.is_empty() && !ring.members().any(answers_requests)
     }
 
     /// Tries further queriers while one fails for a reason of its own, or cannot read the bucket.
     async fn dispatch(&self, limits: &Arc<QueryLimits>, request: &AnyRequest) -> Result<Answer<AnyResponse>, Fault> {
         let (mut untried, mut best) = (self.pool.queriers(), Err(no_member(Role::Querier)));
+        untried.retain(answers_requests);
         for _ in 0..MAX_TRIES {
             let Some(assignment) = self.pool.assign(&mut untried) else { break };
             let querier = &assignment.querier;
@@ -154,6 +155,11 @@ impl Frontend {
     }
 }
 
+/// An older querier would not understand a request, or answer it by other rules.
+fn answers_requests(querier: &Member) -> bool {
+    querier.protocol >= AMOUNTS_SINCE
+}
+
 pub(crate) fn max_exports(context: &Context) -> usize {
     context.config.querier.max_concurrent.saturating_mul(EXPORTS_PER_QUERY)
 }
@@ -171,7 +177,7 @@ impl Queriers for Frontend {
             let intervals = tenants.iter().map(|tenant| self.pool.split_interval(tenant).as_millis());
             intervals.filter(|ms| *ms > 0).any(|ms| u128::from(length_ms.unsigned_abs()) > ms)
         };
-        if self.has_older_querier() || request.expands() || request.splittable_ms().is_some_and(is_split) {
+        if self.has_only_older_queriers() || request.expands() || request.splittable_ms().is_some_and(is_split) {
             let _permits = self.admit_here(&tenants).await?;
             return self.count_partial(self.session(limits).answer(request).await);
         }
@@ -185,11 +191,9 @@ impl Queriers for Frontend {
 
     fn slots(&self) -> usize {
         let own = self.context.config.querier.max_concurrent;
-        if self.has_older_querier() {
-            return own;
-        }
         let ring = self.context.cluster.ring(Role::Querier);
-        ring.members().map(|querier| self.pool.slots_of(querier)).reduce(usize::saturating_add).unwrap_or(own)
+        let slots = ring.members().filter(|it| answers_requests(it)).map(|querier| self.pool.slots_of(querier));
+        slots.reduce(usize::saturating_add).unwrap_or(own)
     }
 
     fn running(&self) -> usize {

@@ -1,5 +1,5 @@
 //! Chooses queriers by their load. Reads through them for the requests that the query-frontend computes itself: files and
-//! pprofs, ranges that are split by time, and all requests while a querier runs an older version.
+//! pprofs, ranges that are split by time, and all requests while all queriers run an older version.
 
 use std::collections::HashMap;
 use std::slice;

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use flamestore_analysis::Caller;
 use flamestore_analysis::diff::{DiffAnswer, DiffRequest};
 use flamestore_analysis::series::TimelineRequest;
+use flamestore_flamegraph::quantity::reach_range;
 use flamestore_flamegraph::series::{Aggregation, Grid, Series, SeriesOptions};
 use flamestore_flamegraph::timeline::{Timeline, render_step_seconds};
 use flamestore_flamegraph::{Diff, Flamegraph};
@@ -225,8 +226,13 @@ pub(crate) async fn stored_types(
     let (TypeWanted::Short(_) | TypeWanted::Unsaid, Some(range)) = (&query.profile_type, range) else {
         return Ok(StoredTypes::default());
     };
-    let select = Select { selector: query.selector.clone(), ..Select::everything(range.widened(USUAL_DURATION_MS)) };
-    Ok(StoredTypes::of(&caller.label_sets(select, &StoredTypes::labels()).await?))
+    let within = async |range| {
+        let select = Select { selector: query.selector.clone(), ..Select::everything(range) };
+        caller.label_sets(select, &StoredTypes::labels()).await.map(|sets| StoredTypes::of(&sets))
+    };
+    let near = within(range.widened(USUAL_DURATION_MS)).await?;
+    // The range can be within a long recording.
+    if near.is_empty() { within(reach_range(range)).await } else { Ok(near) }
 }
 
 impl Selection {

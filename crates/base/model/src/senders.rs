@@ -103,14 +103,15 @@ const SENDERS: &[Sender] = &[
         name: "Node.js SDK: wall",
         labels: &[&[(names::SPY, "nodespy"), (names::PERIOD_TYPE, "wall")]],
         timing: Timing { time: Time::End, ..CONTINUOUS },
-        types: "`wall:cpu` is the CPU time of the main thread. It needs `collectCpuTime`. `wall:wall` includes idle time.",
+        types: "`wall:cpu` is the CPU time of the main thread. It needs `collectCpuTime`, and much of it is on the frame \
+                `(idle)`. `wall:wall` includes idle time.",
     },
     Sender {
         name: "Python SDK",
         labels: &[&[(SCOPE, "com.grafana.pyroscope/python")]],
         timing: SILENT_WHEN_IDLE,
-        types: "`cpu` is the time of running threads that hold the GIL. With `oncpu=False` it is wall time under the same \
-                name, so sleeping threads cost cores.",
+        types: "`cpu` is the time of threads that hold the GIL, also while they wait for a core. With `oncpu=False` it is \
+                wall time under the same name, so sleeping threads cost cores.",
     },
     Sender {
         name: "Rust and Ruby SDKs",
@@ -122,7 +123,8 @@ const SENDERS: &[Sender] = &[
         name: "py-spy",
         labels: &[&[(names::SPY, "pyspy")]],
         timing: SILENT_WHEN_IDLE,
-        types: "`cpu` is the time of threads that look active. With `--idle` it is wall time under the same name.",
+        types: "`cpu` is the time of threads that look active, also while they wait for a core. Without `--nonblocking`, \
+                py-spy stops the program for each sample. With `--idle` it is wall time under the same name.",
     },
     Sender {
         name: "Java agent",
@@ -204,7 +206,7 @@ pub fn reference() -> String {
         let time = match timing.time {
             Time::Start => "the start",
             Time::End => "the end",
-            Time::EndOfDifferences => "the start for CPU time, otherwise the end",
+            Time::EndOfDifferences => "the start if it has a duration, otherwise the end",
         };
         let _ = writeln!(page, "| {name} | {} | {pauses} | {gap} | {time} | {types} |", labels.join(" or "));
     }
@@ -214,7 +216,7 @@ pub fn reference() -> String {
         "\nThe rows for Ruby, Alloy and eBPF come from their sources and manuals; the others from [the real SDKs](clients.md).\n\n\
          ## Say that a profiler pauses\n\n\
          If you profile for 10 seconds of every minute, send the label `{INTERVAL_LABEL}=60s`. Each profile then stands for a minute,\n\
-         and the result is [marked as an estimate](quantities.md#estimates). The interval can be up to an hour. With\n\
+         and a rate is [marked as an estimate](quantities.md#estimates). The interval can be up to an hour. With\n\
          `{INTERVAL_LABEL}=0`, a profile stands only for its duration, whoever has sent it.\n\n\
          If `from` and `until` of an upload show that its time is the start, although the table says the end, the server adds the label\n\
          `{TIME_LABEL}={START}`.\n\n\

@@ -25,7 +25,7 @@ use serde::{Deserialize, Serialize};
 use crate::group::LabelList;
 pub use extent::CoveredTime;
 pub use loads::{WindowLoad, window_load};
-pub use readings::{is_needed, near_range, needs_schedule, read_range};
+pub use readings::{is_needed, near_range, needs_schedule, reach_range, read_range};
 pub use sum::{BYTES_PER_POINT, QuantitySum};
 pub use weights::{TreePart, TreePlan, tolerated_error};
 
@@ -55,7 +55,7 @@ pub struct Quantities {
     pub total_groups: usize,
     /// The groups that are not listed, together.
     pub rest: Option<QuantitySeries>,
-    /// The duration of the longest profile. The newest data can be this much delayed.
+    /// The longest time that a profile stands for. The newest data can be this much delayed.
     #[serde(default)]
     pub longest_profile_ms: i64,
 }
@@ -68,8 +68,10 @@ impl Quantities {
 
     /// Removes the newest points for which some instances have yet to send. They would look like a drop of the load.
     pub fn drop_unfinished_points(&mut self, step_ms: i64, complete_until_ms: i64) {
+        // What is still to come hardly changes a step that has more data than this.
+        let needed_ms = step_ms.min(SHORT_RUN_MS);
         for QuantitySeries { points, summary, .. } in self.each_series().filter(|series| !series.points.is_empty()) {
-            let complete = points.partition_point(|point| point.time_ms.saturating_add(step_ms) <= complete_until_ms);
+            let complete = points.partition_point(|point| point.time_ms.saturating_add(needed_ms) <= complete_until_ms);
             let Some(usual) = points[..complete].last().map(|point| point.instances) else { continue };
             let finished = points.iter().rposition(|point| point.instances >= 0.99 * usual).unwrap_or(0);
             points.truncate(finished + 1);

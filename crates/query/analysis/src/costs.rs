@@ -31,9 +31,9 @@ pub struct CostsRequest {
     pub compare_ms: Option<i64>,
     /// Whether the range of many services may be rounded to hours with summaries.
     pub rounds: bool,
-    /// The client has named no range, so costs are means from the first data of the selection to its last.
+    /// The client has named no range, so the costs of a short run are means over its own time.
     #[serde(default)]
-    pub fits_range_to_data: bool,
+    pub has_default_range: bool,
     pub rows: RowChoice,
     pub sorts_by_total: bool,
     pub limit: usize,
@@ -63,7 +63,7 @@ impl CostsRequest {
             offset_ms,
             compare_ms: None,
             rounds: false,
-            fits_range_to_data: false,
+            has_default_range: false,
             rows,
             sorts_by_total: false,
             limit: 100,

@@ -2,7 +2,6 @@
 //! that can have arrived. Lists and costs divide amounts by its length, so that their rows add up.
 
 use flamestore_flamegraph::quantity::Quantities;
-use flamestore_model::senders::USUAL_DURATION_MS;
 use flamestore_model::{Fault, TimeRange};
 
 use crate::limits::TenantLimits;
@@ -11,6 +10,8 @@ use crate::summaries::plan::is_day;
 
 /// The time that an upload takes after the end of its profile.
 const UPLOAD_MS: i64 = 5_000;
+/// Longer profiles are recordings, and no sign that more is to come.
+const MAX_DELAY_MS: i64 = 60_000;
 
 /// The times of the data of a selection.
 #[derive(Debug, Clone, Copy)]
@@ -41,7 +42,7 @@ impl DataTimes {
 
     /// The time up to which all profiles have arrived.
     pub(crate) fn complete_until_ms(self, now_ms: i64) -> i64 {
-        now_ms - self.longest_profile_ms.min(USUAL_DURATION_MS) - UPLOAD_MS
+        now_ms - self.longest_profile_ms.min(MAX_DELAY_MS) - UPLOAD_MS
     }
 }
 

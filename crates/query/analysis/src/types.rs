@@ -5,10 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_contract::Query;
-use flamestore_flamegraph::quantity::{CoveredTime, QuantityOptions};
+use flamestore_flamegraph::quantity::{CoveredTime, QuantityOptions, reach_range};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::measure::Gauge;
-use flamestore_model::senders::USUAL_DURATION_MS;
 use flamestore_model::short_types::{ChosenType, StoredTypes, TypePart, UncountedServices};
 use flamestore_model::{
     Fault, LabelQuery, LabelsWanted, Matcher, ProfileType, Select, Selector, TimeRange, TypeWanted,
@@ -20,10 +19,10 @@ use crate::quantities::quantity_query;
 use crate::select::CheckedSelect;
 use crate::session::Session;
 
-/// The share of a service's time in which two of its profilers may both count. They overlap during a rollout.
-const MAX_OVERLAP: f64 = 0.01;
 /// Profilers that start or end within this time do so together.
-const SAME_TIME_NANOS: i64 = 60_000_000_000;
+const SAME_TIME_SECONDS: f64 = 60.0;
+/// A profiler counts in at most this many gaps of better ones, because each gap is a read of its own.
+const MAX_GAPS: usize = 16;
 
 /// Asks for the meaning of a word in a selection.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -104,7 +103,7 @@ impl Session {
         selector: &Selector,
         range: Option<TimeRange>,
     ) -> Result<StoredTypes, Fault> {
-        let around = range.and_then(|range| self.limits.moved_back(range.widened(USUAL_DURATION_MS), 0));
+        let around = range.and_then(|range| self.limits.moved_back(reach_range(range), 0));
         let select =
             Select { selector: selector.clone(), ..Select::everything(around.or(range).unwrap_or(TimeRange::EMPTY)) };
         Ok(StoredTypes::of(&self.labels(LabelQuery { select, wanted: LabelsWanted::Of(StoredTypes::labels()) }).await?))
@@ -191,25 +190,11 @@ impl<'a> Choice<'a> {
     fn decide(&mut self, service: &'a str, profilers: &[Profiler], times: &Times) {
         let mut taken = CoveredTime::default();
         for (profiler, time) in in_order(profilers, |part| times.get(part)?.get(service)) {
-            match time.span().zip(taken.span()).filter(|_| runs_beside(&time, &taken)) {
-                None => self.take(service, profiler),
-                Some((own, others)) => {
-                    self.leave_out(service, profiler);
-                    if own.from_nanos < others.from_nanos - SAME_TIME_NANOS {
-                        self.take_during(
-                            service,
-                            profiler,
-                            TimeRange { to_nanos: others.from_nanos - 1, ..TimeRange::ALL },
-                        );
-                    }
-                    if own.to_nanos > others.to_nanos + SAME_TIME_NANOS {
-                        self.take_during(
-                            service,
-                            profiler,
-                            TimeRange { from_nanos: others.to_nanos + 1, ..TimeRange::ALL },
-                        );
-                    }
-                }
+            if runs_beside(&time, &taken) {
+                self.leave_out(service, profiler);
+                filled_gaps(&time, &taken).for_each(|gap| self.take_during(service, profiler, gap));
+            } else {
+                self.take(service, profiler);
             }
             taken = CoveredTime::union([&taken, &time]);
         }
@@ -248,7 +233,14 @@ fn in_order<'p, 't>(
 
 /// Whether a profiler would count work again that the time `taken` has.
 fn runs_beside(own: &CoveredTime, taken: &CoveredTime) -> bool {
-    let both = CoveredTime::union([own, taken]);
-    let overlap = own.seconds() + taken.seconds() - both.seconds();
-    overlap > MAX_OVERLAP * both.seconds() || overlap > own.seconds() / 2.0
+    let overlap = own.seconds() + taken.seconds() - CoveredTime::union([own, taken]).seconds();
+    overlap > SAME_TIME_SECONDS.min(own.seconds() / 2.0)
+}
+
+/// Returns the gaps of the time `taken` in which a profiler ran, those with most of its time first.
+fn filled_gaps(own: &CoveredTime, taken: &CoveredTime) -> impl Iterator<Item = TimeRange> {
+    let gaps = taken.gaps().map(|gap| (own.seconds_within(gap), gap));
+    let mut gaps: Vec<_> = gaps.filter(|(seconds, _)| *seconds > SAME_TIME_SECONDS).collect();
+    gaps.sort_by(|a, b| b.0.total_cmp(&a.0));
+    gaps.into_iter().take(MAX_GAPS).map(|(_, gap)| gap)
 }

@@ -2,7 +2,7 @@
 
 use flamestore_analysis::spans::SpansRequest;
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{AnyId, Fault, Select};
+use flamestore_model::{AnyId, Fault};
 use flamestore_report::spans::{SpanReport, SpanRow};
 
 use crate::Toolbox;
@@ -16,8 +16,11 @@ impl Toolbox {
     pub(crate) async fn spans(&self, arguments: &Arguments) -> Result<Page, Fault> {
         let (scope, id) = (self.scope(arguments, self.period(arguments, HOUR_MS)?).await?, arguments.get("id"));
         let has_all_types = id.is_some() && arguments.get("profile_type").is_none();
-        let profile_type = (!has_all_types).then(|| scope.wanted.profile_type.clone());
-        let select = Select { profile_type, ..self.select(&scope.wanted.selector, scope.period)? };
+        let mut select = self.select(&scope.wanted.selector, scope.period)?;
+        if !has_all_types {
+            select.profile_type = Some(scope.wanted.profile_type.clone());
+            select.type_parts.clone_from(&scope.wanted.type_parts);
+        }
         let readings = id.map(AnyId::readings).transpose()?.unwrap_or_default();
         let report = self.caller.run(SpansRequest { select, readings, limit: arguments.max_rows() }).await?;
         let Some(first) = report.rows.first() else {

@@ -30,7 +30,7 @@ fn request(query: Option<String>, now_ms: i64) -> Result<CostsRequest, Fault> {
             Some("true") => true,
             Some(other) => return Err(Fault::invalid(format!("round is {other:?}: use true or false"))),
         },
-        fits_range_to_data: text("from").is_none() && text("until").is_none(),
+        has_default_range: text("from").is_none() && text("until").is_none(),
         rows: RowChoice {
             by: text("by").unwrap_or_else(|| usual.rows.by.clone()),
             function: text("function"),

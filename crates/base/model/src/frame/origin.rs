@@ -78,8 +78,12 @@ impl Frame<'_> {
     /// Returns what the frame alone tells. [`OwnCode::foreign`] can find that its library is not own code after all.
     pub fn origin(&self, own: OwnCode<'_>) -> CodeOrigin {
         let found = self.by_language();
-        let CodeOrigin { library, kind } =
-            if self.is_in_jvm && found.library.is_empty() { without_package(self.name) } else { found };
+        let CodeOrigin { library, kind } = match found.kind {
+            _ if self.is_in_jvm && found.library.is_empty() => without_package(self.name),
+            // The standard library of C is not that of Java.
+            StandardLibrary if self.is_in_jvm && found.library.ends_with(".so") => origin(found.library, Runtime),
+            _ => found,
+        };
         // The main module of a Go program looks like a dependency if it has no files, or was built by `go install`.
         let mut parts = library.split('/').skip(1);
         let is_service = match self.file {
@@ -569,7 +573,7 @@ mod tests {
             ("void Billing$Job.run()", origin("default", Own)),
             ("jbyte_disjoint_arraycopy", origin("libjvm.so", Runtime)),
             ("PhaseChaitin::Split", origin("libjvm.so", Runtime)),
-            ("start_thread", origin("libc.so", StandardLibrary)),
+            ("start_thread", origin("libc.so", Runtime)),
             ("[truncated]", origin("", Own)),
         ] {
             assert_eq!(Frame { name, is_in_jvm: true, ..Frame::default() }.origin(OwnCode::default()), expected);

@@ -72,9 +72,15 @@ impl CoveredTime {
         CoveredTime::of(all.into_iter().flat_map(|one| one.0.iter().copied()).collect())
     }
 
-    /// The time from the start of the data to its end.
-    pub fn span(&self) -> Option<TimeRange> {
-        Some(TimeRange { from_nanos: self.0.first()?.from, to_nanos: self.0.last()?.until - 1 })
+    /// The times without data: before it, within it and after it.
+    pub fn gaps(&self) -> impl Iterator<Item = TimeRange> {
+        let starts = [TimeRange::ALL.from_nanos].into_iter().chain(self.0.iter().map(|extent| extent.until));
+        let ends = self.0.iter().map(|extent| extent.from - 1).chain([TimeRange::ALL.to_nanos]);
+        starts.zip(ends).map(|(from_nanos, to_nanos)| TimeRange { from_nanos, to_nanos })
+    }
+
+    pub fn seconds_within(&self, range: TimeRange) -> f64 {
+        Extent::of(range).within(&self.0).map(Extent::seconds).sum()
     }
 
     pub fn seconds(&self) -> f64 {

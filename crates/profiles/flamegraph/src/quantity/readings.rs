@@ -15,14 +15,22 @@ use super::schedule::{MAX_INTERVAL, NEIGHBOURHOOD, Schedule};
 
 /// The length of a profile that has neither a duration nor neighbours. Most clients have it by default.
 const DEFAULT_INTERVAL: i64 = 15 * SECOND;
-/// A query looks for profiles that start up to this long before its range: an hour, with some delay.
+/// A profile stands for at most an hour, with some delay, because a query looks only that far before its range.
 const LONGEST_PROFILE: i64 = 3_720 * SECOND;
 /// A longer duration is a mistake of the sender, such as a missing start time, and counts as none.
 const MAX_DURATION: i64 = 86_400 * SECOND;
 
+/// The range of the profiles that can have a part of their amount in a window.
+pub fn reach_range(window: TimeRange) -> TimeRange {
+    TimeRange {
+        from_nanos: window.from_nanos.saturating_sub(LONGEST_PROFILE),
+        to_nanos: window.to_nanos.saturating_add(MAX_INTERVAL),
+    }
+}
+
 /// The range of the profiles that a window depends on.
 pub fn read_range(window: TimeRange) -> TimeRange {
-    TimeRange { from_nanos: window.from_nanos.saturating_sub(LONGEST_PROFILE), ..near_range(window) }
+    reach_range(window).span(near_range(window))
 }
 
 /// The part of [`read_range`] in which profiles of any length matter. They show the intervals and gaps of their instances.
@@ -147,7 +155,7 @@ impl<'a> Profiles<'a> {
         let Part { time, point, .. } = parts[0];
         let duration = duration(point);
         let kept_share = self.kept_share(&parts[0]);
-        let length = self.length(time, duration);
+        let length = self.length(time, duration, kept_share < 1.0);
         let (from, length, factor, measured_share) = match self.kind {
             QuantityKind::Rate => {
                 let measured = duration.unwrap_or(length);
@@ -162,26 +170,33 @@ impl<'a> Profiles<'a> {
             }
             QuantityKind::Level => (time, length, 1.0, 1.0),
         };
-        let extent = Extent { from, until: from.saturating_add(length) };
+        let extent = Extent { from, until: from.saturating_add(length.min(LONGEST_PROFILE)) };
+        // A longer profile keeps its amount and its cost for each instance.
+        let compression = if self.kind == QuantityKind::Rate { length as f64 / extent.nanos() as f64 } else { 1.0 };
         (extent.nanos() > 0).then_some(Reading {
             parts,
             extent,
-            factor,
+            factor: factor * compression,
             measured_share,
-            instances,
+            instances: instances * compression as f32,
             is_sampled: kept_share < 1.0,
         })
     }
 
     /// The length of time that a profile stands for.
-    fn length(&self, time: i64, duration: Option<i64>) -> i64 {
+    fn length(&self, time: i64, duration: Option<i64>, is_sampled: bool) -> i64 {
         let declared = self.timing.interval_nanos.map(|nanos| nanos.min(LONGEST_PROFILE));
+        // Sampling leaves no plan, but the distances are multiples of the interval.
+        let planned = |of_all: fn(&Schedule, i64) -> Option<i64>| match is_sampled {
+            true => self.schedule.shortest_interval(time),
+            false => of_all(&self.schedule, time),
+        };
         let Some(duration) = duration else {
             let until_next = || self.until_next(time).filter(|_| self.kind == QuantityKind::Level);
             let rare = || until_next().filter(|nanos| *nanos > MAX_INTERVAL);
-            return declared.or_else(|| self.schedule.usual_interval(time)).or_else(rare).unwrap_or(DEFAULT_INTERVAL);
+            return declared.or_else(|| planned(Schedule::usual_interval)).or_else(rare).unwrap_or(DEFAULT_INTERVAL);
         };
-        let scraped = || self.timing.pauses.then(|| self.schedule.fixed_interval(time)).flatten();
+        let scraped = || self.timing.pauses.then(|| planned(Schedule::fixed_interval)).flatten();
         declared.or_else(scraped).unwrap_or(duration).max(duration)
     }
 

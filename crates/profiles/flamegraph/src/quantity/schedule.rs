@@ -38,6 +38,11 @@ impl Schedule {
         (on_plan.count() >= 2 && distances[0] >= interval - interval / 10).then_some(interval)
     }
 
+    /// The shortest distance between the profiles around a time.
+    pub(super) fn shortest_interval(&self, time: i64) -> Option<i64> {
+        self.distances(time, &mut Distances::default()).first().copied().filter(is_interval)
+    }
+
     /// The time of the next profile.
     pub(super) fn after(&self, time: i64) -> Option<i64> {
         self.0.get(self.0.partition_point(|other| *other <= time)).copied()
@@ -62,6 +67,9 @@ type Distances = [i64; 2 * NEIGHBOURS];
 
 /// The lower median of sorted distances, if it can be an interval.
 fn median(distances: &[i64]) -> Option<i64> {
-    let median = *distances.get(distances.len().checked_sub(1)? / 2)?;
-    (MIN_INTERVAL..=MAX_INTERVAL).contains(&median).then_some(median)
+    distances.get(distances.len().checked_sub(1)? / 2).copied().filter(is_interval)
+}
+
+fn is_interval(distance: &i64) -> bool {
+    (MIN_INTERVAL..=MAX_INTERVAL).contains(distance)
 }

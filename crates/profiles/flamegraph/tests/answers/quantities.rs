@@ -425,6 +425,26 @@ fn the_newest_points_wait_for_all_pods() {
 }
 
 #[test]
+fn a_long_step_with_fewer_pods_does_not_wait() {
+    let mut store = Store::default();
+    store.pod("stays", every(15, 0, 5400), 15, 15);
+    store.pod("leaves", every(15, 0, 3600), 15, 15);
+    let mut found = store.ask(QuantityKind::Rate, [0, 5400], 3600, &[]);
+    found.drop_unfinished_points(3_600_000, T0_MS + 5_380_000);
+    assert_eq!(points(&found.total), [(0, 2.0), (3600, 1.0)]);
+}
+
+#[test]
+fn the_hours_of_a_long_recording_add_up_to_its_amount() {
+    let mut store = Store::default();
+    store.pod("a", [1800], 4 * 3600, 14_400);
+    let summary = |from, until| store.ask(QuantityKind::Rate, [from, until], 3600, &[]).total.summary;
+    let hours = every(3600, 0, 6 * 3600).map(|from| summary(from, from + 3600).amount).sum();
+    let whole = summary(0, 6 * 3600);
+    assert_close([hours, whole.amount, (whole.per_instance * 1e3).round()], [14_400.0, 14_400.0, 1000.0]);
+}
+
+#[test]
 fn the_idle_time_of_a_pod_that_works_in_bursts_is_not_filled() {
     let mut store = Store::default();
     store.pod("steady", every(10, 0, 1200), 10, 10);

@@ -74,7 +74,10 @@ impl Session {
         let Some(data) = self.measure(&mut all).await? else { return Ok((report, Vec::new())) };
         all.retain(|of_type| !of_type.parts.is_empty());
 
-        report.seconds = match request.fits_range_to_data {
+        report.is_short_run = request.reads_as_amount(QuantityKind::of(&best), data.first_ms, data.last_ms);
+        let range_seconds = request.until_ms.saturating_sub(request.from_ms) as f64 / 1e3;
+        let fits_range = request.has_default_range && is_short_run(data.first_ms, data.last_ms, range_seconds);
+        report.seconds = match fits_range {
             true => (data.last_ms - data.first_ms).max(1) as f64 / 1e3,
             false => self.known_seconds(range, data).await?,
         };
@@ -86,7 +89,6 @@ impl Session {
         }
         let has_estimate = all.iter().flat_map(|of_type| &of_type.parts).any(|part| is_estimate(part.measured_share));
         report.measured_total = has_estimate.then_some(measured_total);
-        report.is_short_run = request.reads_as_amount(QuantityKind::of(&best), data.first_ms, data.last_ms);
         let types: BTreeSet<&ProfileType> = all.iter().map(|of_type| &of_type.wanted.profile_type).collect();
         report.profile_types = types.into_iter().map(ToString::to_string).collect();
         Ok((report, all))
