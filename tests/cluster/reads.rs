@@ -120,7 +120,8 @@ fn a_cluster_gives_the_answers_of_one_process_with_few_reads() {
     let started = clock.monotonic_nanos();
     for _ in 0..4 {
         let reads = cluster.reads_of("comparison");
-        assert!(reads.iter().all(|reads| *reads <= 3), "{reads:?}");
+        // The ingester is also asked for the times of the profiles that a side does not select.
+        assert!(reads[..GATEWAYS].iter().all(|reads| *reads <= 3) && reads[GATEWAYS] <= 4, "{reads:?}");
     }
     for name in ["flame graph", "quantities", "arrow"] {
         assert_eq!(cluster.reads_of(name), vec![1; GATEWAYS + 1], "{name}");

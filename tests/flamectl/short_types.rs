@@ -137,7 +137,7 @@ fn every_client_adds_the_types_of_a_word_and_names_those_that_it_cannot_add() {
 
     let range = json!({ "from": fleet.time(0).to_string(), "until": fleet.time(10).to_string() });
     for tool in ["top_functions", "services"] {
-        has(&call(&fleet.server.client(), tool, range.clone()), &["4.00 cores", "3.00 cores", "1.00 cores", &note]);
+        has(&call(&fleet.server.client(), tool, range.clone()), &["4.00 cores", &note, "3.00 cores", "1.00 cores"]);
     }
 }
 

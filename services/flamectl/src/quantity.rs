@@ -85,7 +85,7 @@ impl Values<'_> {
             let _ =
                 write!(text, " ({} with {} each)", instances(quantity.instances), gauge.show(quantity.per_instance));
         }
-        text += &gaps(quantity.coverage);
+        text += &if quantity.is_short_run { " in one short run".to_owned() } else { gaps(quantity.coverage) };
         if quantity.weight_error > MAX_WEIGHT_ERROR {
             let _ = write!(text, ", up to {:.0}% in wrong functions", quantity.weight_error * 100.0);
         }

@@ -25,7 +25,7 @@ fn readers_see_only_their_tenants() {
     push(&client("writer", "b"), "berries.cpu{}", now() - MINUTE, &[("main", 300)]);
 
     let own = call(&client("reader", "a"), "services", json!({}));
-    has(&own, &["\n100.0% 1.00 cores", "apples\nLeft out: no", "\nUI: https://", "&tenant=a"]);
+    has(&own, &["\n100.0% 1.00 min", "apples\nLeft out: no", "\nUI: https://", "&tenant=a"]);
     let hint = result(&client("reader", "a"), "top_functions", &json!({"service": "berry"}), true);
     assert!(hint.ends_with("there are apples") && !own.contains("berries"), "{hint}");
     has(&call(&client("reader", "a|b"), "services", json!({})), &["\n75.0%", "berries\n25.0%", "apples\n"]);

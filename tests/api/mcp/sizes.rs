@@ -44,7 +44,7 @@ fn huge_names_are_shortened_and_still_lead_to_their_function() {
     push(&client, "shop.cpu{}", now() - MINUTE, &stacks);
     let top = call(&client, "top_functions", json!({"name_filter": "Tε<"}));
     has(&top, &["…#", "Raise max_bytes"]);
-    has(&follow(&client, &top), &["With callees: 0.200 cores", "\n100.0% 0.200 cores leaf20\n"]);
+    has(&follow(&client, &top), &["With callees: 12.0 s", "\n100.0% 12.0 s leaf20\n"]);
     let whole = call(&client, "top_functions", json!({"name_filter": "<20$", "max_bytes": 200_000}));
     has(&whole, &[&format!(" {}20\n", "Tε<".repeat(5_000))]);
 }

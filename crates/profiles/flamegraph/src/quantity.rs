@@ -42,6 +42,9 @@ pub struct QuantityOptions {
     /// Maximum number of listed groups with points. 0: all.
     pub points_limit: usize,
     pub exemplars: bool,
+    /// The range ends in the present, so no stored work is after it.
+    #[serde(default)]
+    pub ends_now: bool,
 }
 
 /// The quantities of a selection.
@@ -56,7 +59,7 @@ pub struct Quantities {
     /// The groups that are not listed, together.
     pub rest: Option<QuantitySeries>,
     /// The longest time that a profile stands for. The newest data can be this much delayed.
-    #[serde(default)]
+    #[serde(skip)]
     pub longest_profile_ms: i64,
 }
 

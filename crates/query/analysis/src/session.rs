@@ -22,6 +22,8 @@ use crate::summaries::plan::{is_day, profiles_from};
 const MAX_FAN_OUT: usize = 16;
 /// The same limit for queries whose answers may each use the whole memory limit of a query.
 const MAX_MERGES: usize = 4;
+/// A range that ends at most this long ago ends now.
+const PRESENT_MS: i64 = 10_000;
 
 pub struct Session {
     pub(crate) reader: Arc<dyn Reader>,
@@ -126,6 +128,11 @@ impl Session {
             return futures::stream::empty().boxed();
         }
         read.iter_mut().filter_map(Query::select_mut).for_each(|select| with_visible_series(select, tenant));
+        for query in &mut read {
+            if let Query::Quantities(QuantityQuery { steps, .. }) = query {
+                steps.options.ends_now = steps.range.to_nanos / 1_000_000 >= self.limits.now_ms - PRESENT_MS;
+            }
+        }
         let parts = produce(|out| async move {
             for queries in read.chunk_by(|a, b| type_parts(a).is_empty() && type_parts(b).is_empty()) {
                 match type_parts(&queries[0]) {

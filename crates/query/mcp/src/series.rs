@@ -43,7 +43,7 @@ impl Toolbox {
             group_by: group_by.map(str::to_owned).into_iter().collect(),
             limit: arguments.max_rows(),
             points_limit: MAX_COLUMNS,
-            exemplars: false,
+            ..QuantityOptions::default()
         };
         let mut found = self.quantities(&scope, options).await?;
 

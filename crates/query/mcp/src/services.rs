@@ -72,7 +72,7 @@ impl Toolbox {
             (service.share(), cells)
         };
         let table = Table {
-            header: header(&["share", "mean", "instances", "versions", "profile types", "service"]),
+            header: header(&["share", "value", "instances", "versions", "profile types", "service"]),
             rows: found.iter().take(arguments.max_rows()).map(row).collect(),
             all: (found.len(), found.iter().map(|(_, service)| service.share()).sum()),
             words: ("services", "the total"),

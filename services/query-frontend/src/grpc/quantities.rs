@@ -28,6 +28,7 @@ pub(super) fn request(r: &wire::SelectQuantitiesRequest) -> Result<QuantitiesReq
         limit: r.limit as usize,
         points_limit: r.points_limit as usize,
         exemplars: r.exemplars,
+        ends_now: false,
     };
     Ok(QuantitiesRequest { wanted: fields.read()?, start_ms: millis(r.start), end_ms: millis(r.end), options })
 }

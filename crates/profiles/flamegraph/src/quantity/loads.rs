@@ -23,7 +23,7 @@ pub fn window_load(kind: QuantityKind, window: TimeRange, bucket_nanos: i64, ser
     let tolerated = tolerated_error(window, window);
     let window = Extent::of(window);
     let service = Service::of(series, &Selector::default());
-    let instances = readings::of_service(&service, kind);
+    let instances = readings::of_service(&service, kind, None);
     let presences = presence::within(window, &instances);
     let mut rows = Rows::new(&presence::covered(&presences), bucket_nanos);
     let mut is_present = vec![false; service.series.len()];

@@ -91,9 +91,10 @@ pub(super) struct Instance<'a> {
     pub(super) readings: Vec<Reading<'a>>,
 }
 
-pub(super) fn of_service<'a>(service: &'a Service<'a>, kind: QuantityKind) -> Vec<Instance<'a>> {
+/// `present` is the end of the range if that is now.
+pub(super) fn of_service<'a>(service: &'a Service<'a>, kind: QuantityKind, present: Option<i64>) -> Vec<Instance<'a>> {
     let instances = service.parts.chunk_by(|a, b| a.instance == b.instance);
-    instances.map(|parts| Profiles::new(service, parts, kind).into_instance()).collect()
+    instances.map(|parts| Profiles::new(service, parts, kind).into_instance(present)).collect()
 }
 
 /// Returns the end of the time in which the process of a reading ran: the start of the reading that continues it, or else
@@ -135,12 +136,22 @@ impl<'a> Profiles<'a> {
         Profiles { service, parts, kind, timing: Timing::of(service.series[series as usize]), schedule, stripped }
     }
 
-    fn into_instance(self) -> Instance<'a> {
+    fn into_instance(self, present: Option<i64>) -> Instance<'a> {
         let mut readings = Vec::with_capacity(self.parts.len());
         for simultaneous in self.parts.chunk_by(|a, b| a.time == b.time) {
             let instances = share_of_instance(simultaneous);
             let profiles = simultaneous.chunk_by(Part::is_same_profile);
             readings.extend(profiles.filter_map(|parts| self.reading(parts, instances)));
+        }
+        // A file that was just uploaded has the time of its upload, and a length that is only assumed.
+        if let ([.., last], Some(present)) = (&mut readings[..], present)
+            && self.kind == QuantityKind::Rate
+            && duration(last.parts[0].point).is_none()
+            && self.schedule.usual_interval(last.time()).is_none()
+        {
+            for Reading { extent, .. } in readings.iter_mut().filter(|reading| reading.extent.contains(present)) {
+                *extent = Extent { from: present - extent.nanos(), until: present };
+            }
         }
         readings.sort_by_key(|reading| reading.extent.from);
         if self.kind == QuantityKind::Level {

@@ -85,9 +85,10 @@ impl QuantitySum {
     /// The groups need more memory than allowed.
     pub fn add(&mut self, window: TimeRange, series: &[SeriesPoints], selector: &Selector) -> Result<(), Fault> {
         let Some(window) = Extent::of(window).cut(self.steps.range) else { return Ok(()) };
+        let present = self.options.ends_now.then_some(self.steps.range.until);
         for found in by_service(series) {
             let service = Service::of(&found, selector);
-            let instances = readings::of_service(&service, self.kind);
+            let instances = readings::of_service(&service, self.kind, present);
             if let Some(weights) = &mut self.weights {
                 weights.add(window, &service.series, instances.iter().flat_map(|instance| &instance.readings));
                 budget::within(weights.bytes(), self.max_bytes)?;

@@ -256,7 +256,7 @@ proptest! {
         });
         let range = TimeRange { from_nanos: from.min(to), to_nanos: from.max(to) };
         let group_by = vec!["pod".to_owned()];
-        let options = QuantityOptions { step_ms: Some(1 << 40), group_by, limit: 1, points_limit: 0, exemplars: true };
+        let options = QuantityOptions { step_ms: Some(1 << 40), group_by, limit: 1, exemplars: true, ..Default::default() };
         let mut sum = QuantitySum::new(kind, range, options, MAX_BYTES).with_weights();
         sum.add(range, &series.collect::<Vec<_>>(), &Selector::default()).unwrap();
         let text = format!("{:?} {:?}", sum.tree_plan(), sum.finish());
@@ -425,6 +425,17 @@ fn the_newest_points_wait_for_all_pods() {
 }
 
 #[test]
+fn a_file_that_was_just_uploaded_counts_whole() {
+    let mut store = Store::default();
+    store.split("a", 59_900, 0, &[("", 150)]);
+    let amount = |ends_now| {
+        let options = QuantityOptions { ends_now, ..QuantityOptions::default() };
+        store.sum(QuantityKind::Rate, &[0, 60_000], options).finish().total.summary.amount
+    };
+    assert_close([amount(true), amount(false)], [150.0, 1.0]);
+}
+
+#[test]
 fn a_long_step_with_fewer_pods_does_not_wait() {
     let mut store = Store::default();
     store.pod("stays", every(15, 0, 5400), 15, 15);
@@ -489,7 +500,9 @@ fn irregular_arrival_and_a_new_interval_do_not_change_a_value() {
     cpu.pod("a", every(60, 1000, 2000), 60, 60);
     memory.pod("a", every(60, 1000, 2000), 0, 1);
     let levels = points(&memory.ask(QuantityKind::Level, [0, 2000], 2, &[]).total);
-    assert_eq!(levels, every(2, 0, 2000).map(|time| (time, 1.0)).collect::<Vec<_>>());
+    // The first snapshot of the longer interval looks like one before a gap.
+    let known = every(2, 0, 2000).filter(|time| !(1010..1060).contains(time));
+    assert_eq!(levels, known.map(|time| (time, 1.0)).collect::<Vec<_>>());
     let summary = cpu.ask(QuantityKind::Rate, [0, 2020], 2, &[]).total.summary;
     assert_close([summary.mean, summary.instances, summary.coverage], [1.0, 1.0, 1.0]);
 }
@@ -499,7 +512,7 @@ fn a_limit_reports_the_groups_that_it_cuts() {
     let mut store = Store::default();
     (0..2000).for_each(|pod| store.pod(&format!("pod-{pod:04}"), [0, 15], 15, 15));
     let group_by = vec!["pod".to_owned()];
-    let options = QuantityOptions { step_ms: Some(15_000), group_by, limit: 10, points_limit: 3, exemplars: false };
+    let options = QuantityOptions { step_ms: Some(15_000), group_by, limit: 10, points_limit: 3, ..Default::default() };
     let found = store.sum(QuantityKind::Rate, &[0, 30_000], options.clone()).finish();
     let rest = found.rest.unwrap();
     assert_eq!((found.groups.len(), found.total_groups), (10, 2000));
