@@ -75,7 +75,8 @@ test('the cause is the first row, although its own code did not change', async (
   await expect(rows(page).filter({ hasText: /^rest/ })).toHaveCount(0);
 
   await page.getByRole('link', { name: 'cause over time' }).click();
-  await expect(page.locator('.legend li')).toHaveText(['2 0.4 cores · 66.7 %', '1 0.2 cores · 33.3 %']);
+  // Each version ran for half of the range.
+  await expect(page.locator('.legend li')).toHaveText(['2 0.2 cores · 66.7 %', '1 0.1 cores · 33.3 %']);
 });
 
 test('the causes and everything else add up to the verdict', async ({ page, server }) => {

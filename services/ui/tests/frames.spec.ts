@@ -53,7 +53,7 @@ for (const login of [false, true]) {
       await frame.getByLabel('Password').fill(TOKEN);
       await frame.getByLabel('Password').press('Enter');
     }
-    await expect(frame.locator('.mean')).toContainText('2 cores on average');
+    await expect(frame.locator('.mean')).toContainText('2 cores while it ran');
     await page.reload();
     await expect(frame.getByRole('application')).toBeVisible();
 

@@ -153,9 +153,12 @@ test('the most expensive library and its main caller take three clicks, and have
   await page.goto('?costs=service&show=inuse_space');
   // 200 MiB, and a mean of 147.5 MiB of the leak.
   await expect(rows).toHaveText([/^search34[78] MiB100 %1\.36 EUR\/mo$/]);
-  await expect(page.locator('.fleet')).toContainText('means over the time in which any selected service ran');
+  await expect(page.locator('.fleet')).toContainText('means over the same time');
   await page.goto('?from=now-6h');
-  await expect(page.locator('.services header')).toContainText('Rows add up to more');
+  // The first data is three hours old. Checkout ran for two of them, and search for one.
+  await expect(page.locator('.totals')).toHaveText('4 services · 3.9 cores CPU time · 116 MiB in use');
+  await expect(service(page, 'checkout').locator('.service-rate')).toHaveText('2.8 cores');
+  await expect(service(page, 'search').locator('.service-rate')).toHaveText('1.1 cores');
 });
 
 test('what a deploy made slower takes one click', async ({ page, clicks }) => {

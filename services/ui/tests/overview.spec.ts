@@ -50,7 +50,7 @@ test('services that stopped sending are listed, and a type lists only those that
   await expect(page.locator('.service')).toHaveText([/^running1 KiB/]);
 });
 
-test('among 311 services a small one that tripled is first, after four queries', async ({ page, server }) => {
+test('among 311 services a small one that tripled is first, after five queries', async ({ page, server }) => {
   const now = today(2);
   const day = (from: number, small: number) =>
     times(311, (i) => steady(`s${i}.cpu`, i === 0 ? small : 1 + i / 100, from, MINUTE));
@@ -64,7 +64,8 @@ test('among 311 services a small one that tripled is first, after four queries',
   await expect(rows.first()).toContainText(/^s0.*\+200 %/);
   await expect(rows.nth(1)).toContainText(/^s310/);
   await loaded(page);
-  expect(calls).toEqual(['Series', ...times(3, () => 'SelectQuantities')]);
+  // CPU time of both days, memory in use, and versions.
+  expect(calls).toEqual(['Series', ...times(4, () => 'SelectQuantities')]);
   await page.getByRole('button', { name: 'Explain 1 change' }).click();
   await expect(rows.first()).toContainText('everything grew alike');
 

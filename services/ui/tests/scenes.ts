@@ -1,6 +1,7 @@
 /** Tests that push their own profiles, whose rates and levels are worked out by hand. */
 
 import type { Locator, Page } from '@playwright/test';
+import { Location, Profile as Pprof, Function as PprofFunction, Sample, StringTable } from 'pprof-format';
 import { test as base, expect, loaded, sharedServer, WIDE_LIMITS } from './fixtures';
 import { CPU, push, type Server } from './server';
 
@@ -46,6 +47,48 @@ export async function send({ url }: Pick<Server, 'url'>, ...profiles: (Profile |
     }
   };
   await Promise.all(Array.from({ length: PUSHES_AT_ONCE }, worker));
+}
+
+export interface Scrape {
+  /** With `__name__` and `service_name`. */
+  labels: Record<string, string>;
+  /** The sample type and the period type, both in nanoseconds. The default is `cpu`. */
+  types?: readonly [string, string];
+  from: number;
+  seconds: number;
+  /** The seconds that one function has used. */
+  used: number;
+  function?: readonly [name: string, file: string];
+}
+
+/** Sends pprof files through `push.v1`, which adds no label of a profiler. */
+export async function sendPprof({ url }: Pick<Server, 'url'>, profiles: readonly Scrape[]) {
+  const series = profiles.map(({ labels, types = ['cpu', 'cpu'], from, seconds, used, function: fn }) => {
+    const stringTable = new StringTable();
+    const text = (value: string) => stringTable.dedup(value);
+    const [name, file] = fn ?? ['main.work', 'main.go'];
+    const encoded = new Pprof({
+      stringTable,
+      sampleType: [{ type: text(types[0]), unit: text('nanoseconds') }],
+      periodType: { type: text(types[1]), unit: text('nanoseconds') },
+      period: 1e7,
+      timeNanos: BigInt(from) * 1_000_000_000n,
+      durationNanos: seconds * 1e9,
+      function: [new PprofFunction({ id: 1, name: text(name), filename: text(file) })],
+      location: [new Location({ id: 1, line: [{ functionId: 1, line: 1 }] })],
+      sample: [new Sample({ locationId: [1], value: [Math.round(used * 1e9)] })],
+    }).encode();
+    return {
+      labels: Object.entries(labels).map(([name, value]) => ({ name, value })),
+      samples: [{ rawProfile: Buffer.from(encoded).toString('base64') }],
+    };
+  });
+  const answer = await fetch(`${url}push.v1.PusherService/Push`, {
+    method: 'POST',
+    headers: { 'Content-Type': 'application/json' },
+    body: JSON.stringify({ series }),
+  });
+  if (!answer.ok) throw new Error(`pushing: ${answer.status} ${await answer.text()}`);
 }
 
 export function query(service: string, matcher = '', type = CPU): string {

@@ -70,6 +70,7 @@ function readSide(value: unknown): Summary {
     perInstance: number(s.cost),
     instances: number(s.instances),
     coverage: number(s.coverage),
+    isEstimate: s.estimated === true,
   };
 }
 

@@ -1,20 +1,24 @@
 /** The costs of functions, libraries, services or label values, over many services. */
 
-import { type ProfileType, profileType } from '../query/profile-type';
 import type { Price, Unit } from '../query/units';
 import type { Client } from './client';
 import { fields, list, number, string } from './decode';
+import { type LeftOut, readLeftOut } from './query-text';
 import { readUnit } from './regressions';
 
 export interface Cost {
   /** Empty for frames without a known library, and for series without the label. */
   name: string;
   library: string;
+  /** The file of a function whose name does not tell it from its namesakes, and else empty. */
+  file: string;
   /** The kind of code of a function or a library, such as `own`. */
   kind: string;
   self: number;
   total: number;
   earlierTotal: number;
+  isEstimate: boolean;
+  isShortRun: boolean;
 }
 
 export interface Costs {
@@ -22,11 +26,15 @@ export interface Costs {
   /** Absent unless the tenant has a price for the unit. */
   price: Price | undefined;
   total: number;
+  /** The part of the total that was measured, if the total is an estimate. */
+  measuredTotal: number | undefined;
+  /** The time over which costs are means. A cost times this is its amount. */
+  seconds: number;
+  isShortRun: boolean;
   earlierTotal: number;
   /** The start and the end of the range if the server has rounded it, and else empty. */
   rounded: number[];
-  /** Types that could not be added to the others. */
-  leftOut: { type: ProfileType; services: string[] }[];
+  leftOut: LeftOut[];
   /** The number of rows before the limit. */
   matched: number;
   rows: Cost[];
@@ -37,10 +45,13 @@ function readCost(value: unknown): Cost {
   return {
     name: string(row.name),
     library: string(row.library),
+    file: string(row.file),
     kind: string(row.kind),
     self: number(row.self),
     total: number(row.total),
     earlierTotal: number(fields(row.earlier).total),
+    isEstimate: row.isEstimate === true,
+    isShortRun: row.isShortRun === true,
   };
 }
 
@@ -51,12 +62,12 @@ export async function loadCosts(client: Client, parameters: URLSearchParams, sig
     unit: readUnit(string(answer.unit)),
     price: answer.price ? { perMonth: number(perMonth), currency: string(currency) } : undefined,
     total: number(answer.total),
+    measuredTotal: answer.measuredTotal === undefined ? undefined : number(answer.measuredTotal),
+    seconds: number(answer.seconds),
+    isShortRun: answer.isShortRun === true,
     earlierTotal: number(answer.earlierTotal),
     rounded: list(answer.roundedMs, number),
-    leftOut: list(answer.leftOut, (one) => ({
-      type: profileType(string(fields(one).profileType)),
-      services: list(fields(one).services, string),
-    })),
+    leftOut: list(answer.leftOut, readLeftOut),
     matched: number(answer.matched),
     rows: list(answer.rows, readCost),
   };

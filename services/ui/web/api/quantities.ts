@@ -1,26 +1,34 @@
 /** Rates, levels and costs for each instance, as the server defines them. */
 
 import type { Annotation } from '../query/annotation';
-import { type ProfileType, profileType } from '../query/profile-type';
+import type { ProfileType } from '../query/profile-type';
 import { MINUTE, type Period } from '../query/time';
 import { fields, type Labels, labels, list, number, string } from './decode';
 
 /** A selection over a whole range. Rates are in the unit of the profile for each second, levels in that unit. */
 export interface Summary {
-  /** The mean of all instances together, over the time that has data. */
+  /** The mean of all instances together, over the time in which any of them ran. */
   mean: number;
   perInstance: number;
   /** The mean number of instances while there is data. */
   instances: number;
-  /** The part of the range that has data, from 0 to 1. */
+  /** The part of the range that has data or is idle time, from 0 to 1. */
   coverage: number;
+  /** Some profiles stand for more than they have measured. */
+  isEstimate: boolean;
 }
 
 export interface SeriesSummary extends Summary {
   /** The part of the whole selection, from 0 to 1. */
   share: number;
-  /** The time that has data. The mean rate times this is the area under the timeline. */
-  coveredSeconds: number;
+  /** The rate or level, times seconds. */
+  amount: number;
+  /** The part of the amount that is no estimate. */
+  measuredAmount: number;
+  /** The mean over the whole range. These means add up over groups. */
+  rangeMean: number;
+  /** The data is so short for the range that it reads as an amount. Levels never do. */
+  isShortRun: boolean;
   profiles: number;
   firstTime: number;
   lastTime: number;
@@ -61,6 +69,9 @@ export interface Quantities {
 /** The server's comparison warns below the same coverage. The newest profiles of a range are always under way. */
 const LEAST_COVERAGE = 0.9;
 
+/** A value of which a smaller part was measured is an estimate. */
+const LEAST_MEASURED = 0.999;
+
 export function isIncomplete({ coverage }: Summary): boolean {
   return coverage > 0 && coverage < LEAST_COVERAGE;
 }
@@ -78,7 +89,11 @@ export function readSummary(value: unknown): SeriesSummary {
     instances: number(s.instances),
     coverage: number(s.coverage),
     share: number(s.share),
-    coveredSeconds: number(s.coveredSeconds),
+    amount: number(s.amount),
+    measuredAmount: number(s.measuredAmount),
+    isEstimate: number(s.measuredAmount) < LEAST_MEASURED * number(s.amount),
+    rangeMean: number(s.rangeMean),
+    isShortRun: s.isShortRun === true,
     profiles: number(s.profiles),
     firstTime: number(s.firstTime),
     lastTime: number(s.lastTime),
@@ -103,10 +118,10 @@ function readSeries(value: unknown): Series {
   return { labels: labels(s.labels), summary: readSummary(s.summary), points: list(s.points, readPoint) };
 }
 
-export function readQuantities(typeId: string, value: unknown): Quantities {
+export function readQuantities(type: ProfileType, value: unknown): Quantities {
   const answer = fields(value);
   return {
-    type: { ...profileType(typeId), cumulative: answer.kind !== 'QUANTITY_KIND_LEVEL' },
+    type: { ...type, cumulative: answer.kind !== 'QUANTITY_KIND_LEVEL' },
     total: readSeries(answer.total),
     groups: list(answer.groups, readSeries),
     totalGroups: number(answer.totalGroups),

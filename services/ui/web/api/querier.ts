@@ -1,6 +1,7 @@
 /** `querier.v1.QuerierService`: what can be read, in the shapes that the pages use. */
 
 import { type FlameGraph, fromLevels, type Levels, weighted } from '../flame/graph';
+import { type ProfileType, profileType, sumOf } from '../query/profile-type';
 import { MINUTE, type Period, type Range } from '../query/time';
 import type { Client } from './client';
 import { type Comparison, readComparison } from './comparison';
@@ -13,7 +14,10 @@ import { readSandwich, type Sandwich } from './sandwich';
 const QUERIER = 'querier.v1.QuerierService/';
 
 export interface Selection {
+  /** A full id, or a word such as `cpu`. */
   type: string;
+  /** For a word: the full id of the type that gives the unit. */
+  storedType?: string;
   /** A selector as text: `{a="b"}`. */
   selector: string;
   range: Range;
@@ -25,9 +29,25 @@ export interface Selection {
   traces?: readonly string[] | undefined;
   /**
    * Graphs and tables weight each profile as the timeline does, and hold the mean of all instances, that of one, or the
-   * area under the timeline. By default they hold the stored sums of the profiles that start in the range.
+   * area under the timeline. `auto` is that area for a short run, and else the mean. By default they hold the stored sums
+   * of the profiles that start in the range.
    */
-  values?: 'mean' | 'perInstance' | 'sum' | undefined;
+  values?: Values['values'] | 'auto';
+}
+
+/** The meaning of the values of a graph or a table. */
+export interface Values {
+  values: 'mean' | 'perInstance' | 'sum' | undefined;
+  isEstimate: boolean;
+  isShortRun: boolean;
+}
+
+export function typeFields({ id, storedId }: ProfileType): Pick<Selection, 'type' | 'storedType'> {
+  return { type: id, ...(id !== storedId && { storedType: storedId }) };
+}
+
+export function typeOf({ type, storedType }: Selection): ProfileType {
+  return storedType && storedType !== type ? sumOf(type, storedType) : profileType(type);
 }
 
 /** The functions that a stack must hold, or must not, for it to count. */
@@ -59,6 +79,7 @@ export interface QuantityOptions {
 }
 
 export interface MergedGraph extends FlameGraph {
+  meaning: Values;
   /** The summary of the selection, if the graph is weighted. */
   summary: SeriesSummary | undefined;
   /** At most this part of the total is attributed to wrong stacks. Sums are exact. */
@@ -72,6 +93,7 @@ export interface FunctionRow {
 }
 
 export interface FunctionTable {
+  meaning: Values;
   total: number;
   totalFunctions: number;
   rows: FunctionRow[];
@@ -165,23 +187,26 @@ export class Querier {
 
   /** Merges stacks. The integers of the answer, times `scale`, are the values that the selection asks for. */
   private async merge(selection: Selection, options: object, signal?: AbortSignal) {
-    const { values } = selection;
-    const message = values ? { ...select(selection), weighted: true } : selectMerge(selection);
+    const message = selection.values ? { ...select(selection), weighted: true } : selectMerge(selection);
     const body = await this.ask('SelectMergeStacktraces', { ...message, ...options }, signal);
     const answer = fields(body);
-    if (values && !answer.quantity) throw new Error('The server is too old to compute means. Upgrade it.');
+    if (selection.values && !answer.quantity) throw new Error('The server is too old to compute means. Upgrade it.');
     const quantity = fields(answer.quantity);
     const summary = readSummary(quantity.summary);
     const mean = number(quantity.scale);
-    const scales = { mean, perInstance: number(quantity.scalePerInstance), sum: mean * summary.coveredSeconds };
-    return { answer, quantity, summary, scale: values ? scales[values] : 1 };
+    const sum = (mean * summary.amount) / (summary.mean || 1);
+    const scales = { mean, perInstance: number(quantity.scalePerInstance), sum };
+    const values = selection.values === 'auto' ? (summary.isShortRun ? 'sum' : 'mean') : selection.values;
+    const meaning: Values = { values, isEstimate: summary.isEstimate, isShortRun: summary.isShortRun };
+    return { answer, quantity, summary, meaning, scale: values ? scales[values] : 1 };
   }
 
   async flameGraph(selection: Selection, maxNodes: number, signal?: AbortSignal): Promise<MergedGraph> {
-    const { answer, quantity, summary, scale } = await this.merge(selection, { maxNodes }, signal);
+    const { answer, quantity, summary, meaning, scale } = await this.merge(selection, { maxNodes }, signal);
     const graph = fromLevels(levels(answer.flamegraph), 'single');
     return {
       ...(selection.values ? weighted(graph, scale) : graph),
+      meaning,
       summary: selection.values && summary,
       weightError: number(quantity.weightError),
     };
@@ -189,9 +214,10 @@ export class Querier {
 
   async functions(selection: Selection, limit: number, signal?: AbortSignal): Promise<FunctionTable> {
     const options = { format: 'PROFILE_FORMAT_FUNCTIONS', maxNodes: limit };
-    const { answer, scale } = await this.merge(selection, options, signal);
+    const { answer, meaning, scale } = await this.merge(selection, options, signal);
     const table = fields(answer.functions);
     return {
+      meaning,
       total: number(table.total) * scale,
       totalFunctions: number(table.totalFunctions),
       rows: list(table.functions, (row) => {
@@ -201,10 +227,15 @@ export class Querier {
     };
   }
 
-  async sandwich(selection: Selection, name: string, maxNodes: number, signal?: AbortSignal): Promise<Sandwich> {
+  async sandwich(
+    selection: Selection,
+    name: string,
+    maxNodes: number,
+    signal?: AbortSignal,
+  ): Promise<Sandwich & { meaning: Values }> {
     const options = { format: 'PROFILE_FORMAT_SANDWICH', sandwichFunction: name, maxNodes };
-    const { answer, scale } = await this.merge(selection, options, signal);
-    return readSandwich(name, answer.sandwich, scale);
+    const { answer, meaning, scale } = await this.merge(selection, options, signal);
+    return { ...readSandwich(name, answer.sandwich, scale), meaning };
   }
 
   /** The call graph for Graphviz. */
@@ -247,7 +278,7 @@ export class Querier {
       ...(step && { step: step / 1000 }),
       ...(group && { groupBy: [group].flat() }),
     };
-    return readQuantities(selection.type, await this.ask('SelectQuantities', message, signal));
+    return readQuantities(typeOf(selection), await this.ask('SelectQuantities', message, signal));
   }
 
   async heatmap(selection: Selection, spans: boolean, signal?: AbortSignal): Promise<HeatmapSlot[]> {

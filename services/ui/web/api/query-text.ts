@@ -1,9 +1,36 @@
 /** The text language of queries, which only the server reads. */
 
-import { parseQuery, type Query } from '../query/selector';
+import { type ProfileType, profileType, sumOf } from '../query/profile-type';
+import { parseQuery, type Query, SHORT_TYPES } from '../query/selector';
 import type { Period } from '../query/time';
 import type { Client } from './client';
 import { fields, list, number, string } from './decode';
+
+/** A type that a word means, but that cannot be added to the others. */
+export interface LeftOut {
+  type: ProfileType;
+  services: string[];
+}
+
+export function readLeftOut(value: unknown): LeftOut {
+  const one = fields(value);
+  return { type: profileType(string(one.profileType)), services: list(one.services, string) };
+}
+
+async function parse(client: Client, query: string, period: Period | undefined, signal?: AbortSignal) {
+  const question = new URLSearchParams({
+    query,
+    ...(period && { from: String(period.start), until: String(period.end) }),
+  });
+  return list(fields(await client.json(`api/v1/query/parse?${question}`, signal)).sides, fields);
+}
+
+/** The meaning of the word of a query, or of a query without a type. */
+export async function resolveType(client: Client, query: string, period: Period, signal: AbortSignal) {
+  const [side = {}] = await parse(client, query, period, signal);
+  const [word, id] = [string(side.shortType), string(side.profileType)];
+  return { type: word ? sumOf(word, id) : profileType(id), leftOut: list(side.leftOut, readLeftOut) };
+}
 
 /** One selection, or the baseline and the selection of `a vs b`. A short type is resolved among those of `period`. */
 export async function readText(
@@ -14,14 +41,11 @@ export async function readText(
 ): Promise<Query[]> {
   const canonical = parseQuery(text.trim());
   if (canonical) return [canonical];
-  const question = new URLSearchParams({
-    query: text,
-    ...(period && { from: String(period.start), until: String(period.end) }),
-  });
-  return list(fields(await client.json(`api/v1/query/parse?${question}`, signal)).sides, (value) => {
-    const { profileType, namesType, selector, offsetMs } = fields(value);
+  const sides = await parse(client, text, period, signal);
+  const word = SHORT_TYPES.find((one) => sides.some(({ shortType }) => shortType === one));
+  return sides.map(({ profileType, namesType, selector, offsetMs }) => {
     const query = parseQuery(string(profileType) + string(selector));
     if (!query) throw new Error(`The server sent a selector that cannot be read: ${string(selector)}`);
-    return { type: namesType === true ? query.type : '', matchers: query.matchers, offset: number(offsetMs) };
+    return { type: namesType === true ? (word ?? query.type) : '', matchers: query.matchers, offset: number(offsetMs) };
   });
 }

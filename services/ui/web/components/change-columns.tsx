@@ -7,8 +7,10 @@ import type { Column } from './function-table';
 const SMALLEST_CHANGE = 0.0001;
 
 /** A part of the baseline's cost for each instance, in per cent or as an amount. */
-export function formatPart(part: number, { type, left }: Comparison): string {
-  return inPercent(type) ? formatShare(part, 1) : formatRate(part * left.perInstance, type);
+export function formatPart(part: number, { type, left, right }: Comparison): string {
+  return inPercent(type)
+    ? formatShare(part, 1)
+    : formatRate(part * left.perInstance, type, left.isEstimate || right.isEstimate);
 }
 
 /** `change` returns a part of the baseline's cost. */

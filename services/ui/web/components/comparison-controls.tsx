@@ -7,9 +7,11 @@ import { allMatchers, type Choice, writeQuery } from '../state/selection';
 import type { Services } from '../state/services';
 import { querier, tenant } from '../state/session';
 import { halvesOf, PREVIOUS, SAME, type Side, type Sides, setSide } from '../state/sides';
+import type { ChosenType } from '../state/type';
 import { Baseline, SeparateFilters } from './baseline';
 import { ComparisonTimeline, type OfSides } from './comparison-timeline';
 import { deployAddress, useDeploys } from './deploys';
+import { TypeNotes } from './left-out';
 import { NoProfiles } from './no-profiles';
 import { Problem } from './notices';
 import { RangePicker } from './range-picker';
@@ -21,7 +23,7 @@ import { StackFilters } from './stack-filters';
 interface Props {
   sides: Sides;
   services: Loaded<Services>;
-  typeId: string;
+  meant: ChosenType;
   selections: OfSides<Selection>;
   summaries: OfSides<Summary>;
 }
@@ -65,8 +67,9 @@ function OtherBaselines({ selection }: { selection: Selection }) {
 }
 
 /** The selection of a comparison, its baseline and its timeline. The timeline is shown on request, so that the answer is first. */
-export function ComparisonControls({ sides, services, typeId, selections, summaries }: Props) {
+export function ComparisonControls({ sides, services, meant, selections, summaries }: Props) {
   const { left, right, separate } = sides;
+  const { type } = meant;
   const { page, params } = location.value;
   const open = params.get('sides') === '1';
   const choose = (choice: Choice) => {
@@ -89,6 +92,7 @@ export function ComparisonControls({ sides, services, typeId, selections, summar
       <div class="controls">
         <Selectors
           choice={right.choice}
+          type={type}
           services={services.data}
           range={right.resolved.range}
           filters={!separate}
@@ -109,7 +113,7 @@ export function ComparisonControls({ sides, services, typeId, selections, summar
           ]}
           onPick={(view) => go(href(view, changed(params, { fn: null })))}
         />
-        <Baseline sides={sides} type={typeId} />
+        <Baseline sides={sides} type={type.id} />
         <button
           type="button"
           class="control"
@@ -119,12 +123,15 @@ export function ComparisonControls({ sides, services, typeId, selections, summar
           <span class="clip">Timeline: {describeSides(sides)}</span>
           <span class="caret" aria-hidden="true" />
         </button>
-        {open && <SeparateFilters sides={sides} type={typeId} />}
+        {open && <SeparateFilters sides={sides} type={type.id} />}
       </div>
-      {open && <ComparisonTimeline sides={sides} selections={selections} summaries={summaries} typeId={typeId} />}
+      {open && <ComparisonTimeline sides={sides} selections={selections} summaries={summaries} type={type} />}
       {[...problems].map((problem) => problem && <Problem key={problem} error={new Error(problem)} />)}
       {services.error && <Problem error={services.error} retry={services.retry} />}
-      {services.data && !typeId && !services.loading && <NoProfiles choice={right.choice} services={services.data} />}
+      <TypeNotes of={meant} />
+      {services.data && meant.isNone && !services.loading && (
+        <NoProfiles choice={right.choice} services={services.data} />
+      )}
       {noBaseline && selections.right && Boolean(summaries.right?.coverage) && (
         <OtherBaselines selection={selections.right} />
       )}

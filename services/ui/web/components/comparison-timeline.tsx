@@ -1,5 +1,5 @@
 import type { Summary } from '../api/quantities';
-import type { Selection } from '../api/querier';
+import { type Selection, typeOf } from '../api/querier';
 import { type ProfileType, profileType } from '../query/profile-type';
 import { describeSpan, type Period, type Range, roughly } from '../query/time';
 import { type Chart, loadChart, perInstance } from '../state/chart';
@@ -71,7 +71,7 @@ interface Props {
   sides: Sides;
   selections: OfSides<Selection>;
   summaries: OfSides<Summary>;
-  typeId: string;
+  type: ProfileType;
 }
 
 interface Line {
@@ -176,15 +176,15 @@ function Stretches({ sides, selections }: { sides: Sides; selections: Record<Whi
 }
 
 /** Both sides of a comparison in one timeline, each with a period that can be dragged. */
-export function ComparisonTimeline({ sides, selections, summaries, typeId }: Props) {
+export function ComparisonTimeline({ sides, selections, summaries, type }: Props) {
   const { left, right } = selections;
   return (
     <section class="card" aria-label="Timeline">
       <header class="sides">
-        <SideHead which="left" sides={sides} type={profileType(left?.type ?? typeId)} summary={summaries.left} />
-        <SideHead which="right" sides={sides} type={profileType(typeId)} summary={summaries.right} />
+        <SideHead which="left" sides={sides} type={left ? typeOf(left) : type} summary={summaries.left} />
+        <SideHead which="right" sides={sides} type={type} summary={summaries.right} />
       </header>
-      {left && right && <Stretches key={typeId} sides={sides} selections={{ left, right }} />}
+      {left && right && <Stretches key={type.id} sides={sides} selections={{ left, right }} />}
     </section>
   );
 }

@@ -1,13 +1,19 @@
 import type { Cost, Costs } from '../api/costs';
 import { isKind, KINDS } from '../flame/kinds';
-import { formatMoney, formatSigned } from '../query/units';
+import { formatMoney, formatSigned, type Unit } from '../query/units';
 import { FunctionName } from './function-name';
 import { type Column, FunctionTable } from './function-table';
-import { costColumns } from './functions';
+import { Amount } from './functions';
 import { KindMark } from './kinds';
 
 /** A smaller part of a row's cost is shown as no change. */
 const SMALLEST_CHANGE = 0.001;
+
+/** The unit and the price of the whole, or of a row. A short run reads as an amount, and has no price for a month. */
+export function scaleOf({ unit, seconds, price }: Costs, isShortRun: boolean, isEstimate = false) {
+  const shown: Unit = isShortRun ? { kind: unit.kind, factor: unit.factor * seconds } : unit;
+  return { unit: { ...shown, isEstimate }, price: price && isShortRun ? null : price };
+}
 
 interface Props {
   costs: Costs;
@@ -20,7 +26,8 @@ interface Props {
 }
 
 export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) {
-  const { rows, unit, price, total, earlierTotal, matched } = costs;
+  const { rows, total, earlierTotal, matched } = costs;
+  const scale = (row: Cost) => scaleOf(costs, row.isShortRun, row.isEstimate);
   const ofCode = by === 'function' || by === 'library';
   const text = (id: string, title: string, key: (row: Cost) => string): Column<Cost> => ({
     id,
@@ -28,6 +35,14 @@ export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) 
     minor: true,
     key,
     cell: key,
+  });
+  const cost = (id: 'self' | 'total', title: string): Column<Cost> => ({
+    id,
+    title,
+    numeric: true,
+    minor: `-${id}` !== defaultSort,
+    key: (row) => row[id],
+    cell: (row) => <Amount value={row[id]} total={total} {...scale(row)} />,
   });
   const change = (row: Cost) => row.total - row.earlierTotal;
   const columns: (Column<Cost> | false)[] = [
@@ -46,6 +61,15 @@ export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) 
         );
       },
     },
+    rows.some(({ file }) => file) && {
+      ...text('file', 'File', (row) => row.file),
+      minor: false,
+      cell: ({ file }) => (
+        <span class="cost-file clip clip-start" title={file}>
+          <bdi>{file}</bdi>
+        </span>
+      ),
+    },
     by === 'function' && text('library', 'Library', (row) => row.library),
     ofCode && {
       ...text('kind', 'Kind', (row) => row.kind),
@@ -57,16 +81,16 @@ export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) 
           </span>
         ),
     },
-    ...costColumns<Cost>(total, unit, price).map(
-      (column) => (ofFrames || column.id === 'total') && { ...column, minor: `-${column.id}` !== defaultSort },
-    ),
+    ofFrames && cost('self', 'Self'),
+    cost('total', 'Total'),
     earlierTotal > 0 && {
       id: 'change',
       title: 'Total since last week',
       numeric: true,
       key: change,
-      cell: (row) =>
-        Math.abs(change(row)) <= SMALLEST_CHANGE * row.total ? (
+      cell: (row) => {
+        const { unit, price } = scale(row);
+        return Math.abs(change(row)) <= SMALLEST_CHANGE * row.total ? (
           '±0'
         ) : (
           <span class="amount plain">
@@ -78,7 +102,8 @@ export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) 
               </span>
             )}
           </span>
-        ),
+        );
+      },
     },
   ];
   return (
@@ -86,7 +111,7 @@ export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) 
       caption={`Costs by ${by}`}
       rows={rows}
       columns={columns.filter((column) => column !== false)}
-      name={(row) => `${row.name} ${row.library}`}
+      name={(row) => `${row.name} ${row.library} ${row.file}`}
       param="sort"
       defaultSort={defaultSort}
       search=""

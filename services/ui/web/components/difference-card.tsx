@@ -104,7 +104,10 @@ export function DifferenceCard({ answer, service, overTime }: Props) {
               <GraphPanel
                 graph={graph}
                 kinds={own ? kinds : null}
-                unit={rateUnit(comparison.type)}
+                unit={{
+                  ...rateUnit(comparison.type),
+                  isEstimate: comparison.left.isEstimate || comparison.right.isEstimate,
+                }}
                 label={`Difference of ${comparison.type.title}`}
                 defaultView="both"
                 actions={{

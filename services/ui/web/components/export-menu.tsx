@@ -116,7 +116,8 @@ function Grafana({ selection }: { selection: Selection }) {
     refId: 'A',
     datasource: { type: 'grafana-pyroscope-datasource', uid: grafanaSource },
     queryType: 'both',
-    profileTypeId: selection.type,
+    // Grafana reads the unit from a full id.
+    profileTypeId: selection.storedType ?? selection.type,
     labelSelector: selection.selector,
     groupBy: [params.get('group')].filter(Boolean),
   };

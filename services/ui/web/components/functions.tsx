@@ -6,6 +6,7 @@ import type { ProfileType, Unit } from '../query/profile-type';
 import { formatMoney, formatShare, formatValue, type Price } from '../query/units';
 import { useLoad, useSettled } from '../state/load';
 import { querier } from '../state/session';
+import { ESTIMATE } from './estimate';
 import { FunctionLink } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { Answer } from './notices';
@@ -27,32 +28,30 @@ interface AmountProps {
   total: number;
   /** Without a unit, only the share is shown. */
   unit: Unit | undefined;
-  price?: Price | undefined;
+  /** `null` leaves the place of the price empty. */
+  price?: Price | null | undefined;
 }
 
 export function Amount({ value, total, unit, price }: AmountProps) {
+  const mark = unit?.isEstimate && value !== 0 ? '~' : '';
   return (
     <span class="amount">
       <meter min={0} max={1} value={total > 0 ? value / total : 0} aria-hidden="true" />
-      {unit && <span>{formatValue(value, unit)}</span>}
+      {unit && <span title={unit.isEstimate ? ESTIMATE : undefined}>{formatValue(value, unit)}</span>}
       <span class={unit && 'share'}>{formatShare(value, total)}</span>
-      {price && <span class="money">{formatMoney(value, price)}</span>}
+      {price !== undefined && <span class="money">{price && mark + formatMoney(value, price)}</span>}
     </span>
   );
 }
 
 /** The columns Self and Total, with shares of `total`. */
-export function costColumns<Row extends { self: number; total: number }>(
-  total: number,
-  unit?: Unit,
-  price?: Price,
-): Column<Row>[] {
+export function costColumns<Row extends { self: number; total: number }>(total: number, unit?: Unit): Column<Row>[] {
   const column = (id: 'self' | 'total', title: string): Column<Row> => ({
     id,
     title,
     numeric: true,
     key: (row) => row[id],
-    cell: (row) => <Amount value={row[id]} total={total} unit={unit} price={price} />,
+    cell: (row) => <Amount value={row[id]} total={total} unit={unit} />,
   });
   return [column('self', 'Self'), column('total', 'Total')];
 }
@@ -76,15 +75,16 @@ async function searched(selection: Selection, text: string, signal: AbortSignal)
 
 /** The server's exact table of functions: counted before anything is cut from the flame graph. */
 export function Functions({ selection, type, question, search, kinds }: Props) {
-  const unit = unitOfValues(selection, type);
-  const whole = useLoad(`functions ${question}`, async (signal) => ({
-    ...(await querier.functions(selection, MOST, signal)),
-    unit,
-  }));
+  const whole = useLoad(`functions ${question}`, (signal) => querier.functions(selection, MOST, signal));
   const text = useSettled(search.trim());
   const asks = text !== '' && whole.data !== undefined && whole.data.totalFunctions > whole.data.rows.length;
-  const found = useLoad(asks ? text : undefined, (signal) => searched(selection, text, signal), question);
-  const table = ({ rows, totalFunctions }: Table, total: number, unit: Unit) => (
+  const values = whole.data?.meaning.values;
+  const found = useLoad(
+    asks ? text : undefined,
+    (signal) => searched({ ...selection, values }, text, signal),
+    `${question} ${values}`,
+  );
+  const table = ({ rows, totalFunctions, meaning }: Table, total: number) => (
     <FunctionTable
       caption="Functions with their self value, and with everything they call"
       rows={rows}
@@ -99,7 +99,7 @@ export function Functions({ selection, type, question, search, kinds }: Props) {
           key: (row) => row.name,
           cell: (row) => <FunctionLink name={row.name} kinds={kinds} />,
         },
-        ...costColumns<FunctionRow>(total, unit),
+        ...costColumns<FunctionRow>(total, unitOfValues(meaning, type)),
       ]}
       footer={
         totalFunctions > rows.length && (
@@ -113,9 +113,7 @@ export function Functions({ selection, type, question, search, kinds }: Props) {
   );
   return (
     <Answer of={whole}>
-      {(all) =>
-        asks ? <Answer of={found}>{(some) => table(some, all.total, unit)}</Answer> : table(all, all.total, all.unit)
-      }
+      {(all) => (asks ? <Answer of={found}>{(some) => table(some, all.total)}</Answer> : table(all, all.total))}
     </Answer>
   );
 }

@@ -1,4 +1,4 @@
-import type { Selection } from '../api/querier';
+import { type Selection, typeFields } from '../api/querier';
 import { shortName } from '../flame/names';
 import { growthOf, type Version } from '../query/glance';
 import type { ProfileType } from '../query/profile-type';
@@ -58,7 +58,7 @@ function Growth({ selection, choice, type }: Omit<Props, 'labels'>) {
 
 interface Props {
   selection: Selection;
-  /** With the full id of its profile type. */
+  /** With the id of `type`. */
   choice: Choice;
   type: ProfileType;
   labels: readonly string[];
@@ -67,7 +67,7 @@ interface Props {
 /** The version of one service, its open regressions, an instance that stands out, and the growth of a level. */
 export function Glance({ labels, ...props }: Props) {
   const { selection, choice, type } = props;
-  const whole = { type: selection.type, selector: selection.selector, range: selection.range };
+  const whole = { ...typeFields(type), selector: selection.selector, range: selection.range };
   const version = useVersions([whole]).data?.get(choice.service);
   const [outlier] = useOutliers(whole, labels);
   const label = instanceLabel(labels) ?? '';

@@ -10,6 +10,7 @@ import { location, set } from '../state/location';
 import { defaultNodes, look, type View } from '../state/look';
 import { formatPath } from '../state/path';
 import { querier } from '../state/session';
+import { Estimate } from './estimate';
 import { ExportMenu } from './export-menu';
 import { Functions } from './functions';
 import { GraphFunctions } from './graph-functions';
@@ -54,8 +55,8 @@ function Detail({ nodes }: { nodes: number }) {
 function Headline({ graph, type, selection }: { graph: MergedGraph; type: ProfileType; selection: Selection }) {
   const { summary } = graph;
   if (summary?.coverage === 0) return null;
-  const rates = selection.values === 'mean';
-  const sum = Math.round(summary ? summary.mean * summary.coveredSeconds : graph.total);
+  const rates = graph.meaning.values === 'mean';
+  const sum = Math.round(summary ? summary.amount : graph.total);
   const [Mean, Sum] = rates ? (['h2', 'span'] as const) : (['span', 'h2'] as const);
   const total = type.cumulative && (
     <div class="sum" data-total={sum}>
@@ -67,12 +68,22 @@ function Headline({ graph, type, selection }: { graph: MergedGraph; type: Profil
       {!rates && total}
       {summary && (
         <div class="mean">
-          <Mean>{formatRate(summary.mean, type)}</Mean> on average
-          {/* One profile is not expected to cover the range. */}
-          {details(summary, type, isIncomplete(summary) && !selection.profiles?.length)}
+          <Mean>{formatRate(summary.mean, type)}</Mean>{' '}
+          {summary.isShortRun && !selection.profiles?.length ? 'while it ran' : 'on average'}
+          {/* One profile or a short run is not expected to cover the range. */}
+          {details(summary, type, isIncomplete(summary) && !summary.isShortRun && !selection.profiles?.length)}
         </div>
       )}
       {rates && total}
+      {summary?.isEstimate && (
+        <Estimate
+          measured={
+            type.cumulative
+              ? formatValue(summary.measuredAmount, type.unit)
+              : formatRate((summary.mean * summary.measuredAmount) / summary.amount, type)
+          }
+        />
+      )}
     </>
   );
 }
@@ -116,12 +127,17 @@ export function GraphCard({
                 graph={graph}
                 kinds={kinds}
                 defaultView={defaultView}
-                unit={unitOfValues(shown, type)}
+                unit={unitOfValues(graph.meaning, type)}
                 label={`Flame graph of ${name}: ${type.title}`}
                 actions={{ sandwich: (fn) => set({ fn }), keep: add('keep'), hide: add('hide') }}
                 table={(text) =>
                   kinds && look().arrangement.own ? (
-                    <GraphFunctions graph={graph} unit={unitOfValues(shown, type)} search={text} kinds={kinds} />
+                    <GraphFunctions
+                      graph={graph}
+                      unit={unitOfValues(graph.meaning, type)}
+                      search={text}
+                      kinds={kinds}
+                    />
                   ) : (
                     <Functions selection={selection} type={type} question={question} search={text} kinds={kinds} />
                   )
@@ -131,7 +147,7 @@ export function GraphCard({
                 }
                 tools={(picture) => (
                   <>
-                    <Sums selection={selection} type={type} />
+                    <Sums selection={selection} type={type} meaning={graph.meaning} />
                     <Detail nodes={nodes} />
                     <ExportMenu
                       graph={graph}

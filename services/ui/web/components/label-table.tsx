@@ -1,3 +1,4 @@
+import type { ComponentChildren } from 'preact';
 import { isIncomplete } from '../api/quantities';
 import type { Outlier } from '../query/glance';
 import { formatChange, formatRate, formatShare, formatValue } from '../query/units';
@@ -5,6 +6,7 @@ import type { Line, SelectionChart } from '../state/chart';
 import { href } from '../state/location';
 import { type Choice, carriedParams, withLabel, writeQuery } from '../state/selection';
 import { SAME } from '../state/sides';
+import { Listed } from './estimate';
 import { type Column, FunctionTable } from './function-table';
 import { Swatch } from './legend';
 import { colorsOf } from './timeline';
@@ -52,17 +54,24 @@ interface Props {
 export function LabelTable({ chart, choice, drawn, outliers }: Props) {
   const { lines, rest, total, type, group } = chart;
   const colors = colorsOf(lines.slice(0, drawn));
-  const numeric = (id: string, title: string, key: (line: Line) => number, cell: (value: number) => string) => ({
+  const numeric = (
+    id: string,
+    title: string,
+    key: (line: Line) => number,
+    cell: (value: number, line: Line) => ComponentChildren,
+  ) => ({
     id,
     title,
     numeric: true,
     minor: id !== 'share',
     key,
-    cell: (line: Line) => cell(key(line)),
+    cell: (line: Line) => cell(key(line), line),
   });
-  const rate = (value: number) => formatRate(value, type);
+  const rate = (value: number, { summary }: Line) => formatRate(value, type, summary.isEstimate);
+  const mean = (_: number, { summary }: Line) =>
+    summary.isShortRun ? <span class="quiet">short run</span> : <Listed summary={summary} type={type} />;
   const share = (value: number) => formatShare(value, 1);
-  const sum = (value: number) => formatValue(value, type.unit);
+  const sum = (value: number, { summary: { isEstimate } }: Line) => formatValue(value, { ...type.unit, isEstimate });
   const againstAll = (cost: number) => formatChange(total.summary.perInstance, cost);
   const columns: Column<Line>[] = [
     {
@@ -83,11 +92,9 @@ export function LabelTable({ chart, choice, drawn, outliers }: Props) {
         </span>
       ),
     },
-    ...(type.cumulative
-      ? [numeric('total', 'Total', (line) => line.summary.mean * line.summary.coveredSeconds, sum)]
-      : []),
+    ...(type.cumulative ? [numeric('total', 'Total', (line) => line.summary.amount, sum)] : []),
     numeric('share', 'Share', (line) => line.summary.share, share),
-    numeric('mean', 'Mean', (line) => line.summary.mean, rate),
+    numeric('mean', 'Mean', (line) => line.summary.rangeMean, mean),
     numeric('deviation', 'Standard deviation', (line) => line.summary.deviation, rate),
     numeric('most', 'Highest', (line) => line.summary.highest, rate),
     numeric('each', 'Per instance', (line) => line.summary.perInstance, rate),
@@ -113,7 +120,8 @@ export function LabelTable({ chart, choice, drawn, outliers }: Props) {
       />
       {rest && (
         <p class="quiet pad rest">
-          {rest.name}: {share(rest.summary.share)}, {rate(rest.summary.mean)}. Add a filter to list them.
+          {rest.name}: {share(rest.summary.share)}, <Listed summary={rest.summary} type={type} />. Add a filter to list
+          them.
         </p>
       )}
     </div>

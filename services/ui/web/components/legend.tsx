@@ -1,7 +1,8 @@
-import { formatRate, formatShare } from '../query/units';
+import { formatShare } from '../query/units';
 import type { Chart, Line } from '../state/chart';
 import { location, set } from '../state/location';
 import { readQuery, withLabel, writeQuery } from '../state/selection';
+import { Listed } from './estimate';
 import { colorsOf, highestOf, REST_COLOR } from './timeline';
 
 export function Swatch({ color }: { color: string | undefined }) {
@@ -27,7 +28,7 @@ export function Legend({ chart }: { chart: Chart }) {
         <bdi>{name}</bdi>
       </span>{' '}
       <span class="quiet">
-        {formatRate(summary.mean, type)} · {formatShare(summary.share, 1)}
+        <Listed summary={summary} type={type} /> · {formatShare(summary.share, 1)}
       </span>
     </>
   );

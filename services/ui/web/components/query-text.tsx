@@ -95,7 +95,7 @@ export function ReadAddress({ texts }: { texts: readonly string[] }) {
 }
 
 interface Props {
-  /** With the full id of its profile type. */
+  /** With the id of the type that the page shows. */
   choice: Choice;
   baseline?: Query | undefined;
 }

@@ -62,10 +62,10 @@ function Half({ graph, unit, kinds, upwards, label }: HalfProps) {
 
 /** A function between everything that calls it and everything that it calls, beside its lines. */
 export function SandwichView({ selection, name, type, question }: Props) {
-  const answer = useLoad(`sandwich ${question} ${name}`, async (signal) => ({
-    ...(await querier.sandwich(selection, name, NODES, signal)),
-    unit: unitOfValues(selection, type),
-  }));
+  const answer = useLoad(`sandwich ${question} ${name}`, async (signal) => {
+    const sandwich = await querier.sandwich(selection, name, NODES, signal);
+    return { ...sandwich, unit: unitOfValues(sandwich.meaning, type) };
+  });
   const kinds = useKinds([selection], answer.stale ? undefined : answer.data?.callers);
   return (
     <div class="sandwich">
@@ -76,7 +76,7 @@ export function SandwichView({ selection, name, type, question }: Props) {
         <h2 class="name">{name}</h2>
         <span class="fill" />
         {kinds && answer.data && <KindLegend kinds={kinds} />}
-        <Sums selection={selection} type={type} />
+        <Sums selection={selection} type={type} meaning={answer.data?.meaning} />
       </header>
       <div class="sandwich-columns">
         <Answer of={answer}>

@@ -1,5 +1,5 @@
-import { compareTypes, profileType } from '../query/profile-type';
-import type { Query } from '../query/selector';
+import { type ProfileType, typesWithSums } from '../query/profile-type';
+import { isFullType, type Query } from '../query/selector';
 import type { Range } from '../query/time';
 import { allMatchers, type Choice } from '../state/selection';
 import { type Services, typesOf } from '../state/services';
@@ -9,6 +9,8 @@ import { isQuery, openQuery, QueryText } from './query-text';
 
 interface Props {
   choice: Choice;
+  /** The type that the choice means. */
+  type: ProfileType;
   services: Services | undefined;
   range: Range | undefined;
   /** False where the sides of a comparison have filters of their own. */
@@ -18,16 +20,9 @@ interface Props {
   onChange(choice: Choice): void;
 }
 
-/** The id of the type that a choice means: what it names, or the most useful that the service has. */
-export function chosenType(choice: Choice, services: Services | undefined): string {
-  return choice.type || (typesOf(services, choice.service).map(profileType).sort(compareTypes)[0]?.id ?? '');
-}
-
 /** Service, type of profile and labels. */
-export function Selectors({ choice, services, range, filters = true, baseline, onChange }: Props) {
+export function Selectors({ choice, type, services, range, filters = true, baseline, onChange }: Props) {
   const names = [...(services?.keys() ?? [])].sort((a, b) => a.localeCompare(b));
-  const type = chosenType(choice, services);
-  const types = typesOf(services, choice.service).map(profileType).sort(compareTypes);
   return (
     <>
       <Picker
@@ -39,16 +34,16 @@ export function Selectors({ choice, services, range, filters = true, baseline, o
         options={[{ value: '', title: 'All services' }, ...names.map((value) => ({ value, title: value }))]}
         onPick={(service) => {
           if (isQuery(service) && !services?.has(service)) return openQuery(service);
-          // Labels of one service mean nothing to another; a type is kept if both have it.
-          const kept = typesOf(services, service).includes(type) ? type : '';
+          // Labels of one service mean nothing to another; a word is kept, and a type if both have it.
+          const kept = !isFullType(choice.type) || typesOf(services, service).includes(choice.type) ? choice.type : '';
           onChange({ type: kept, service, matchers: [] });
         }}
       />
       <Picker
         label="Profile type"
-        value={type}
-        text={type ? profileType(type).title : 'No profiles'}
-        options={types.map(({ id, title, description, group }) => ({
+        value={type.id}
+        text={type.title || (services && typesOf(services, choice.service).length === 0 ? 'No profiles' : '…')}
+        options={typesWithSums(typesOf(services, choice.service)).map(({ id, title, description, group }) => ({
           value: id,
           title,
           detail: `${description} · ${id}`,
@@ -64,7 +59,7 @@ export function Selectors({ choice, services, range, filters = true, baseline, o
           onChange={(matchers) => onChange({ ...choice, matchers })}
         />
       )}
-      <QueryText choice={{ ...choice, type }} baseline={baseline} />
+      <QueryText choice={{ ...choice, type: type.id }} baseline={baseline} />
     </>
   );
 }

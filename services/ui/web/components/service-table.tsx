@@ -2,16 +2,16 @@ import { isIncomplete } from '../api/quantities';
 import type { Regression } from '../api/regressions';
 import { shortName } from '../flame/names';
 import type { Version } from '../query/glance';
-import { compareTypes, isHeap, profileType } from '../query/profile-type';
 import { formatSelector } from '../query/selector';
 import { roughly } from '../query/time';
-import { formatBytes, formatChange, formatRate } from '../query/units';
+import { formatChange, formatListed, haveOneUnit } from '../query/units';
 import { countOf } from '../state/chart';
 import { href, location } from '../state/location';
 import { dayBefore, type Overview, type ServiceRow as Row } from '../state/overview';
 import { regressionAddress } from '../state/regressions';
 import { allMatchers, carriedParams, writeQuery } from '../state/selection';
 import { now } from '../state/time';
+import { ESTIMATE, Listed } from './estimate';
 import { type Column, FunctionTable } from './function-table';
 import { VersionLink } from './glance';
 import { formatCost } from './regression-row';
@@ -73,29 +73,37 @@ function Change({ row, overview, finding }: { row: Row; overview: Overview; find
   );
 }
 
-/** Rows that exceed their total by more than this part get a note. */
-const NOTABLE_EXCESS = 0.03;
+/** The types that have a column for the cost, and whether memory in use has one beside them. */
+function columnsOf({ rows, types, memoryType }: Overview) {
+  const withMemory = rows.some(({ memory, type }) => memory && !haveOneUnit(type, memoryType));
+  return { types: types.filter((type) => !withMemory || type !== memoryType), withMemory };
+}
 
-/** The sums of the rows. Shares add up where the means of services that ran at different times do not. */
+/** The sums of the columns. */
 export function Totals({ rows, overview }: { rows: readonly Row[]; overview: Overview }) {
-  const sum = (of: readonly Row[], value: (row: Row) => number | undefined) =>
-    of.reduce((total, row) => total + (value(row) ?? 0), 0);
-  const costs = [...overview.means].flatMap(([id, mean]) => {
-    const share = sum(rows, ({ type, today }) => (type.id === id ? today?.summary.share : 0));
-    return share > 0 ? [`${formatRate(mean * share, profileType(id))} ${profileType(id).title}`] : [];
-  });
-  const memory = sum(rows, ({ memory, trend }) => (trend === 'silent' ? 0 : memory));
-  const heap = memory > 0 && !rows.some(({ type }) => isHeap(type.id));
-  const parts = [countOf(rows.length, 'service'), ...costs, ...(heap ? [`${formatBytes(memory)} in use`] : [])];
-  const addsUp = [...overview.means].every(([id, mean]) => {
-    const ofType = rows.filter(({ type }) => type.id === id);
-    const total = mean * sum(ofType, ({ today }) => today?.summary.share);
-    return sum(ofType, ({ today }) => today?.summary.mean) <= (1 + NOTABLE_EXCESS) * total;
-  });
+  const { types, withMemory } = columnsOf(overview);
+  const columns = [
+    ...types.map((type) => ({
+      type,
+      title: type.title,
+      summaries: rows.flatMap((row) => (row.type === type && row.today?.summary) || []),
+    })),
+    {
+      type: overview.memoryType,
+      title: 'in use',
+      summaries: withMemory ? rows.flatMap(({ memory }) => memory ?? []) : [],
+    },
+  ].filter(({ summaries }) => summaries.some(({ amount }) => amount > 0));
+  const sums = columns.map(({ type, title, summaries }) => `${formatListed(summaries, type)} ${title}`);
+  const hasEstimate = columns.some(({ summaries }) => summaries.some(({ isEstimate }) => isEstimate));
   return (
     <>
-      <h2 class="totals">{parts.join(' · ')}</h2>
-      {!addsUp && <span class="quiet">Rows add up to more: each is a mean over the time that it ran.</span>}
+      <h2 class="totals">{[countOf(rows.length, 'service'), ...sums].join(' · ')}</h2>
+      {hasEstimate && (
+        <span class="estimate" title={ESTIMATE}>
+          ~ marks estimates
+        </span>
+      )}
     </>
   );
 }
@@ -112,7 +120,7 @@ interface Props {
 
 export function ServiceTable({ overview, rows, findings, versions, open }: Props) {
   const openOf = (row: Row) => open.filter(({ service }) => service === row.service);
-  const types = [...overview.means.keys()].map(profileType).sort(compareTypes);
+  const { types, withMemory } = columnsOf(overview);
   const instances = (row: Row) => row.today?.summary.instances ?? 0;
   const columns: (Column<Row> | false)[] = [
     {
@@ -133,26 +141,35 @@ export function ServiceTable({ overview, rows, findings, versions, open }: Props
     },
     // Each type has a column, because the values of two types have no common order.
     ...types.map((type, i): Column<Row> => {
-      const mean = (row: Row) => (row.type.id === type.id ? row.today?.summary.mean : undefined);
+      const summaryOf = (row: Row) => (row.type === type ? row.today?.summary : undefined);
       return {
         id: i === 0 ? 'cost' : `cost${i}`,
         title: type.title,
         numeric: true,
         minor: i > 0,
-        key: (row) => mean(row) ?? -1,
-        cell: (row) => mean(row) !== undefined && <b class="service-rate">{formatRate(mean(row) ?? 0, type)}</b>,
+        key: (row) => summaryOf(row)?.rangeMean ?? -1,
+        cell: (row) => {
+          const summary = summaryOf(row);
+          return (
+            summary && (
+              <b class="service-rate">
+                <Listed summary={summary} type={type} />
+              </b>
+            )
+          );
+        },
       };
     }),
-    overview.rows.some(({ memory, type }) => memory !== undefined && !isHeap(type.id)) && {
+    withMemory && {
       id: 'memory',
       title: 'Memory in use',
       numeric: true,
       minor: true,
-      key: (row) => row.memory ?? -1,
+      key: (row) => row.memory?.rangeMean ?? -1,
       cell: ({ service, memory }) =>
         memory !== undefined && (
           <a href={address('explore', service, 'inuse_space', overview)} data-page>
-            {formatBytes(memory)}
+            <Listed summary={memory} type={overview.memoryType} />
           </a>
         ),
     },

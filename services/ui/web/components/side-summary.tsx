@@ -11,7 +11,10 @@ export function formatInstances(instances: number): string {
 /** The text after a mean: the cost for each instance if there are several, and the coverage if it is low. */
 export function details(summary: Summary, type: ProfileType, coverage = isIncomplete(summary)): string {
   const instances = formatInstances(summary.instances);
-  const each = instances === formatInstances(1) ? '' : ` · ${instances}, ${formatRate(summary.perInstance, type)} each`;
+  const each =
+    instances === formatInstances(1)
+      ? ''
+      : ` · ${instances}, ${formatRate(summary.perInstance, type, summary.isEstimate)} each`;
   return coverage ? `${each} · data for ${formatShare(summary.coverage, 1)} of the range` : each;
 }
 
@@ -20,17 +23,17 @@ export function SideSummary({ summary, type }: { summary: Summary; type: Profile
   if (summary.coverage === 0) return <span class="side-amount quiet">no profiles</span>;
   return (
     <span class="side-amount">
-      <b>{formatRate(summary.mean, type)}</b>
+      <b>{formatRate(summary.mean, type, summary.isEstimate)}</b>
       <span class="quiet">{details(summary, type)}</span>
     </span>
   );
 }
 
-/** Notes a side that has data for a part of its range only. The gaps do not count as idle. */
+/** Notes a side that has data for a part of its range only. Idle time counts as data. */
 export function Incomplete({ title, summary }: { title: string; summary: Summary }) {
   if (!isIncomplete(summary)) return null;
   return (
-    <span class="incomplete" title="Means are taken over the time that has data.">
+    <span class="incomplete" title="Means are taken over the time in which it ran.">
       {title} incomplete: data for {formatShare(summary.coverage, 1)} of its range
     </span>
   );

@@ -1,14 +1,14 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Selection } from '../api/querier';
+import { type Selection, typeOf } from '../api/querier';
 import { compareTypes, profileType } from '../query/profile-type';
-import { formatRate } from '../query/units';
 import { countOf, loadChart } from '../state/chart';
 import { useLoad } from '../state/load';
 import { changed, href, location } from '../state/location';
 import { type Choice, carriedParams, writeQuery } from '../state/selection';
 import { tenant } from '../state/session';
 import { setSpan } from '../state/time';
+import { Listed } from './estimate';
 import { Legend } from './legend';
 import { Answer } from './notices';
 import { Timeline } from './timeline';
@@ -41,7 +41,7 @@ function SmallChart({ title, link, selection, group = '' }: ChartProps) {
         </h3>
         {data && data.total.points.length > 0 && (
           <span class="quiet">
-            {group ? countOf(data.values, 'value') : formatRate(data.total.summary.mean, data.type)}
+            {group ? countOf(data.values, 'value') : <Listed summary={data.total.summary} type={data.type} />}
           </span>
         )}
       </header>
@@ -97,11 +97,11 @@ export function SmallCharts({ choice, selection, labels, types }: Props) {
     .sort(compareTypes)
     .map(({ id, title }) => {
       const link = href('explore', { ...carriedParams(), query: writeQuery({ ...choice, type: id }) });
-      return <SmallChart key={id} title={title} link={link} selection={{ ...selection, type: id }} />;
+      return <SmallChart key={id} title={title} link={link} selection={{ ...selection, type: id, storedType: id }} />;
     });
   return (
     <>
-      <Grid title={`${profileType(selection.type).title} by each label`} charts={byLabel} />
+      <Grid title={`${typeOf(selection).title} by each label`} charts={byLabel} />
       <Grid title="All profile types" charts={byType} />
     </>
   );

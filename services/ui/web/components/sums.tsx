@@ -1,26 +1,33 @@
-import { isRequest, type Selection } from '../api/querier';
+import { isRequest, type Selection, type Values } from '../api/querier';
 import type { ProfileType } from '../query/profile-type';
 import { rateUnit, type Unit } from '../query/units';
 import { set } from '../state/location';
 import { Segments } from './segments';
 
 /** The unit of the graphs and tables of a selection. */
-export function unitOfValues({ values }: Selection, type: ProfileType): Unit {
-  return values === 'mean' ? rateUnit(type) : type.unit;
+export function unitOfValues({ values, isEstimate }: Values, type: ProfileType): Unit {
+  return { ...(values === 'mean' || values === 'perInstance' ? rateUnit(type) : type.unit), isEstimate };
+}
+
+interface Props {
+  selection: Selection;
+  type: ProfileType;
+  /** Of the latest answer. */
+  meaning: Values | undefined;
 }
 
 /** Chooses between rates and sums, where both have a meaning. */
-export function Sums({ selection, type }: { selection: Selection; type: ProfileType }) {
+export function Sums({ selection, type, meaning }: Props) {
   if (!type.cumulative || isRequest(selection) || selection.profiles?.length) return null;
   return (
     <Segments
       label="Values"
-      value={selection.values ?? 'sum'}
+      value={(selection.values === 'auto' ? meaning?.values : selection.values) ?? 'mean'}
       options={[
         ['mean', 'Rates'],
         ['sum', 'Sums'],
       ]}
-      onPick={(value) => set({ sums: value === 'sum' ? '1' : null })}
+      onPick={(value) => set({ sums: value === 'sum' ? '1' : meaning?.isShortRun ? '0' : null })}
     />
   );
 }

@@ -36,7 +36,9 @@ function Distribution({ selection, type, of }: Omit<Props, 'labels'> & { of: 'pr
             {...data}
             of={of}
             onPick={({ profile, span }) =>
-              of === 'spans' ? go(requestAddress(span, data.range, { type: type.id })) : set({ profile, focus: null })
+              of === 'spans'
+                ? go(requestAddress(span, data.range, { type: type.storedId }))
+                : set({ profile, focus: null })
             }
           />
           {narrowsStacks(selection) && (

@@ -2,6 +2,7 @@ import { type Comparison, isCause } from '../api/comparison';
 import { shortName } from '../flame/names';
 import { formatChange, formatRate } from '../query/units';
 import { formatPart } from './change-columns';
+import { Estimate } from './estimate';
 
 export interface Finding {
   text: string;
@@ -62,8 +63,10 @@ export function Verdict({ comparison }: { comparison: Comparison }) {
     <header class="card-head verdict">
       <h2 class={agrees || tone === 'quiet' ? tone : ''}>{formatChange(left.perInstance, right.perInstance)}</h2>
       <span>
-        {formatRate(left.perInstance, type)} → {formatRate(right.perInstance, type)} per instance
+        {formatRate(left.perInstance, type, left.isEstimate)} → {formatRate(right.perInstance, type, right.isEstimate)}{' '}
+        per instance
       </span>
+      {(left.isEstimate || right.isEstimate) && <Estimate />}
       <span class="mean">{explain(comparison)}</span>
       {truncated && <span class="warning">The profiles are too large: small functions are missing.</span>}
     </header>

@@ -1,16 +1,17 @@
 import { useMemo } from 'preact/hooks';
-import type { MergedGraph, Selection } from '../api/querier';
+import { type MergedGraph, type Selection, typeOf } from '../api/querier';
 import { ComparisonControls } from '../components/comparison-controls';
+import { Estimate } from '../components/estimate';
 import { GraphPanel } from '../components/graph-panel';
 import { Answer } from '../components/notices';
-import { chosenType } from '../components/selectors';
+import { unitOfValues } from '../components/sums';
 import { Toolbar } from '../components/toolbar';
 import { UnnamedFrames } from '../components/unnamed-frames';
 import { arranged } from '../flame/arrange';
 import type { KindOf } from '../flame/kinds';
 import { search } from '../flame/search';
-import { type ProfileType, profileType } from '../query/profile-type';
-import { formatRate, rateUnit } from '../query/units';
+import type { ProfileType } from '../query/profile-type';
+import { formatRate } from '../query/units';
 import { useKinds } from '../state/kinds';
 import { type Loaded, useLoad } from '../state/load';
 import { changed, go, href, location, set } from '../state/location';
@@ -18,10 +19,11 @@ import { defaultNodes, look } from '../state/look';
 import { useServices } from '../state/services';
 import { querier, tenant } from '../state/session';
 import { readSides, type Side, selectionOfSide } from '../state/sides';
+import { useType } from '../state/type';
 
 /** The graph of a side holds its cost for each instance, so that sides of unequal size can be compared. */
-function useGraph(side: Side, typeId: string) {
-  const selection = selectionOfSide(side, typeId);
+function useGraph(side: Side, type: ProfileType) {
+  const selection = selectionOfSide(side, type);
   const nodes = defaultNodes();
   const graph = useLoad(
     selection && `${tenant.value} ${nodes} ${JSON.stringify(selection)}`,
@@ -33,7 +35,7 @@ function useGraph(side: Side, typeId: string) {
   );
   const summary = graph.stale ? undefined : graph.data?.summary;
   const kinds = useKinds(selection ? [selection] : [], graph.stale ? undefined : graph.data);
-  return { selection, graph, kinds, summary, type: profileType(selection?.type ?? typeId) };
+  return { selection, graph, kinds, summary, type: selection ? typeOf(selection) : type };
 }
 
 interface HalfProps {
@@ -55,12 +57,13 @@ function Half({ which, title, type, graph, kinds, selection }: HalfProps) {
             <header class="card-head">
               <h2>{formatRate(data.total, type)}</h2>
               <span class="mean">per instance of the {title}</span>
+              {data.meaning.isEstimate && <Estimate />}
             </header>
             {selection && <UnnamedFrames graph={data} selection={selection} />}
             <GraphPanel
               graph={data}
               kinds={kinds}
-              unit={rateUnit(type)}
+              unit={unitOfValues(data.meaning, type)}
               toolbar={false}
               label={`${title}: ${type.title}`}
               actions={{
@@ -81,8 +84,8 @@ export function Compare() {
   const sides = readSides();
   const { left, right } = sides;
   const services = useServices(right.resolved.range);
-  const typeId = chosenType(right.choice, services.data);
-  const [before, after] = [useGraph(left, typeId), useGraph(right, typeId)];
+  const meant = useType(right.choice, services.data, right.resolved.range, left);
+  const [before, after] = [useGraph(left, meant.type), useGraph(right, meant.type)];
   const { search: text, arrangement } = look();
   const drawn = [before, after].map(({ graph, kinds }) => graph.data && arranged(graph.data, arrangement, kinds));
   const found = useMemo(
@@ -94,7 +97,7 @@ export function Compare() {
       <ComparisonControls
         sides={sides}
         services={services}
-        typeId={typeId}
+        meant={meant}
         selections={{ left: before.selection, right: after.selection }}
         summaries={{ left: before.summary, right: after.summary }}
       />

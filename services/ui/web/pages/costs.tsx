@@ -1,15 +1,16 @@
 import { type Cost, type Costs, loadCosts } from '../api/costs';
-import { CostTable } from '../components/cost-table';
+import { CostTable, scaleOf } from '../components/cost-table';
+import { Estimate } from '../components/estimate';
 import { LabelFilter, useLabelNames } from '../components/filters';
+import { LeftOutNotes } from '../components/left-out';
 import { Answer, Problem } from '../components/notices';
 import { Picker } from '../components/picker';
 import { RangePicker } from '../components/range-picker';
 import { Segments } from '../components/segments';
 import { FunctionChip } from '../components/stack-filters';
 import { formatSelector } from '../query/selector';
-import { formatMoment } from '../query/time';
-import { formatChange, formatMoney, formatValue } from '../query/units';
-import { countOf } from '../state/chart';
+import { formatMoment, type Period } from '../query/time';
+import { formatChange, formatMoney, formatNanos, formatValue } from '../query/units';
 import { useLoad } from '../state/load';
 import { changed, href, location, set } from '../state/location';
 import { allMatchers, type Choice, carriedParams, readQuery, withLabel, writeQuery } from '../state/selection';
@@ -17,7 +18,6 @@ import { client, tenant, utc } from '../state/session';
 import { resolved } from '../state/time';
 
 const MOST_ROWS = 300;
-const MOST_NAMES = 3;
 const GROUPS = [
   ['function', 'Functions'],
   ['library', 'Libraries'],
@@ -25,7 +25,12 @@ const GROUPS = [
 ] as const;
 
 /** The next step from a row: to the services that use it, to the functions of a library in one, and to the flame graph. */
-function addressOf({ name, library }: Cost, by: string, choice: Choice, [from, until]: number[]): string | undefined {
+function addressOf(
+  { name, library, file }: Cost,
+  by: string,
+  choice: Choice,
+  [from, until]: number[],
+): string | undefined {
   const { params } = location.value;
   // The range of fewer services is not rounded, and would have other profiles.
   const time = from && until ? { from: String(from), until: String(until) } : {};
@@ -40,7 +45,8 @@ function addressOf({ name, library }: Cost, by: string, choice: Choice, [from, u
   if (by === 'library') return costs({ costs: choice.service ? 'function' : 'service', library: name });
   if (by === 'function' && choice.service) return explore(choice.service, name);
   // A name of Python does not tell its library, and other libraries have functions with the same name.
-  if (by === 'function') return costs({ costs: 'service', function: name, ...(library && { library }) });
+  if (by === 'function')
+    return costs({ costs: 'service', function: name, ...(library && { library }), ...(file && { file }) });
   if (params.has('function') || !params.has('library')) return explore(name, params.get('function'));
   return costs({ costs: 'function', filter: filter({ ...choice, service: name }) });
 }
@@ -58,23 +64,29 @@ function Rounding({ range }: { range: number[] }) {
   );
 }
 
-function Summary({ costs: { total, earlierTotal, unit, price, rounded, leftOut }, of }: { costs: Costs; of: string }) {
+function Summary({ costs, of, range }: { costs: Costs; of: string; range: Period | undefined }) {
+  const { total, measuredTotal, earlierTotal, seconds, isShortRun, rounded, leftOut } = costs;
+  const { unit, price } = scaleOf(costs, isShortRun);
+  const isBrief = range && !isShortRun && seconds > 0 && seconds * 1000 < (range.end - range.start) / 2;
   return (
     <header class="card-head">
       <h2 class="totals">
         {formatValue(total, unit)} in {of}
+        {isShortRun && ', in one short run'}
         {price && ` · ${formatMoney(total, price)}`}
       </h2>
+      {measuredTotal !== undefined && <Estimate measured={formatValue(measuredTotal, unit)} />}
       <span class="mean">
         {earlierTotal > 0 ? `${formatChange(earlierTotal, total)} since last week` : 'No profiles a week earlier'}
       </span>
       <Rounding range={rounded} />
-      {leftOut.map(({ type, services }) => (
-        <p class="incomplete" key={type.id} title={type.id}>
-          Left out, because it cannot be added: {type.title} of {services.slice(0, MOST_NAMES).join(', ')}
-          {services.length > MOST_NAMES && ` and ${countOf(services.length - MOST_NAMES, 'other service')}`}
+      {isBrief && (
+        <p class="incomplete">
+          Costs {price && 'and the price per month '}are means over only {formatNanos(seconds * 1e9)}: there is no data
+          for the rest of the range.
         </p>
-      ))}
+      )}
+      <LeftOutNotes leftOut={leftOut} />
     </header>
   );
 }
@@ -89,7 +101,7 @@ export function CostsPage() {
     type: params.get('show') === 'inuse_space' ? 'inuse_space' : 'cpu',
   };
   const labels = useLabelNames({ selector: formatSelector(allMatchers(choice)), range });
-  const frames = { function: params.get('function'), library: params.get('library') };
+  const frames = { function: params.get('function'), library: params.get('library'), file: params.get('file') };
   const ofCode = by === 'function' || by === 'library';
   // Callers such as `main` would be first by their total.
   const defaultSort = ofCode && !frames.library ? '-self' : '-total';
@@ -132,7 +144,14 @@ export function CostsPage() {
         <LabelFilter matchers={allMatchers(choice)} range={range} />
         {Object.entries(frames).map(
           ([param, name]) =>
-            name && <FunctionChip key={param} word={param} name={name} onRemove={() => set({ [param]: null })} />,
+            name && (
+              <FunctionChip
+                key={param}
+                word={param}
+                name={name}
+                onRemove={() => set({ [param]: null, ...(param === 'function' && { file: null }) })}
+              />
+            ),
         )}
         <span class="fill" />
         <RangePicker />
@@ -151,6 +170,7 @@ export function CostsPage() {
               <>
                 <Summary
                   costs={costs}
+                  range={range}
                   of={choice.service || (choice.matchers.length > 0 ? 'the selection' : 'all services')}
                 />
                 <CostTable
@@ -160,7 +180,7 @@ export function CostsPage() {
                   defaultSort={defaultSort}
                   address={(row) => addressOf(row, by, choice, costs.rounded)}
                 />
-                <p class="quiet pad">Costs are means over the time in which any selected service ran.</p>
+                <p class="quiet pad">All rows are means over the same time, in which silence counts as no work.</p>
               </>
             )
           }

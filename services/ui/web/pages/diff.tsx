@@ -2,11 +2,11 @@ import { ComparisonControls } from '../components/comparison-controls';
 import { DifferenceCard, useDifference } from '../components/difference-card';
 import { useLabelNames } from '../components/filters';
 import { FunctionChangeCard } from '../components/function-change';
-import { chosenType } from '../components/selectors';
 import { href, location } from '../state/location';
 import { carriedParams, writeQuery } from '../state/selection';
 import { useServices } from '../state/services';
 import { overTimeAddress, readSides, selectionOfSide } from '../state/sides';
+import { useType } from '../state/type';
 
 /** Compares a selection with a baseline: which functions grew, and where they are called. */
 export function Difference() {
@@ -14,8 +14,10 @@ export function Difference() {
   const sides = readSides();
   const { choice, span } = sides.right;
   const services = useServices(sides.right.resolved.range);
-  const typeId = chosenType(choice, services.data);
-  const [before, after] = [selectionOfSide(sides.left, typeId), selectionOfSide(sides.right, typeId)];
+  const meant = useType(choice, services.data, sides.right.resolved.range, sides.left);
+  const { type } = meant;
+  const typeId = type.id;
+  const [before, after] = [selectionOfSide(sides.left, type), selectionOfSide(sides.right, type)];
   const answer = useDifference(before, after, typeId);
   const labels = useLabelNames({ selector: after?.selector ?? '', range: after?.range });
   const overTime = (name: string) => overTimeAddress(sides, typeId, name, labels.data ?? []);
@@ -26,7 +28,7 @@ export function Difference() {
       <ComparisonControls
         sides={sides}
         services={services}
-        typeId={typeId}
+        meant={meant}
         selections={{ left: before, right: after }}
         summaries={answer.stale ? {} : { left: answer.data?.comparison.left, right: answer.data?.comparison.right }}
       />

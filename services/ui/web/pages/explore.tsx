@@ -2,16 +2,16 @@ import { isRequest, withFunction } from '../api/querier';
 import { useLabelNames } from '../components/filters';
 import { Glance } from '../components/glance';
 import { GraphCard } from '../components/graph-card';
+import { TypeNotes } from '../components/left-out';
 import { NoProfiles } from '../components/no-profiles';
 import { Problem } from '../components/notices';
 import { Origin } from '../components/origin';
 import { RangePicker } from '../components/range-picker';
 import { SandwichView } from '../components/sandwich-view';
-import { chosenType, Selectors } from '../components/selectors';
+import { Selectors } from '../components/selectors';
 import { StackFilters } from '../components/stack-filters';
 import { TimelineCard } from '../components/timeline-card';
 import { TraceFilter } from '../components/trace-filter';
-import { profileType } from '../query/profile-type';
 import { formatSelector } from '../query/selector';
 import { location, set } from '../state/location';
 import { valuesOf } from '../state/look';
@@ -20,6 +20,7 @@ import { allMatchers, readQuery, selectionOf, writeQuery } from '../state/select
 import { typesOf, useServices } from '../state/services';
 import { tenant } from '../state/session';
 import { resolved } from '../state/time';
+import { useType } from '../state/type';
 
 /** One selection of profiles: over time, and merged into a flame graph. */
 export function Explore() {
@@ -27,9 +28,10 @@ export function Explore() {
   const { range, problem } = resolved.value;
   const services = useServices(range);
   const choice = readQuery(params.get('query'));
-  const typeId = chosenType(choice, services.data);
-  const type = profileType(typeId);
-  const chosen = range && typeId ? selectionOf(choice, typeId, range, params) : undefined;
+  const meant = useType(choice, services.data, range);
+  const { type } = meant;
+  const typeId = type.id;
+  const chosen = range && typeId ? selectionOf(choice, type, range, params) : undefined;
   const selection = chosen && { ...chosen, callSite: parsePath(params.get('at')), values: valuesOf(chosen, type) };
   const question = `${tenant.value} ${JSON.stringify(selection)}`;
   const labels = useLabelNames({ selector: formatSelector(allMatchers(choice)), range });
@@ -42,6 +44,7 @@ export function Explore() {
       <div class="controls">
         <Selectors
           choice={choice}
+          type={type}
           services={services.data}
           range={range}
           onChange={(next) => {
@@ -56,6 +59,7 @@ export function Explore() {
       </div>
       {problem && <Problem error={new Error(problem)} />}
       {services.error && <Problem error={services.error} retry={services.retry} />}
+      <TypeNotes of={meant} />
       {selection && (
         <TimelineCard
           selection={fn === null ? selection : withFunction(selection, fn)}
@@ -86,8 +90,8 @@ export function Explore() {
           name={name}
           empty={
             services.data &&
-            !typesOf(services.data, choice.service).includes(typeId) && (
-              <NoProfiles choice={choice} services={services.data} />
+            !typesOf(services.data, choice.service).includes(type.storedId) && (
+              <NoProfiles choice={{ ...choice, type: type.storedId }} services={services.data} />
             )
           }
         >
@@ -96,7 +100,7 @@ export function Explore() {
           )}
         </GraphCard>
       )}
-      {services.data && !typeId && !services.loading && <NoProfiles choice={choice} services={services.data} />}
+      {services.data && meant.isNone && !services.loading && <NoProfiles choice={choice} services={services.data} />}
     </>
   );
 }

@@ -1,11 +1,12 @@
 import { useMemo } from 'preact/hooks';
 import { useLabelNames } from '../components/filters';
 import { LabelTable } from '../components/label-table';
+import { TypeNotes } from '../components/left-out';
 import { NoProfiles } from '../components/no-profiles';
 import { Answer, Problem } from '../components/notices';
 import { Picker } from '../components/picker';
 import { RangePicker } from '../components/range-picker';
-import { chosenType, Selectors } from '../components/selectors';
+import { Selectors } from '../components/selectors';
 import { SmallCharts } from '../components/small-charts';
 import { StackFilters } from '../components/stack-filters';
 import { Timeline } from '../components/timeline';
@@ -18,13 +19,14 @@ import { allMatchers, type Choice, readQuery, selectionOf, writeQuery } from '..
 import { typesOf, useServices } from '../state/services';
 import { tenant } from '../state/session';
 import { resolved, setSpan } from '../state/time';
+import { useType } from '../state/type';
 
 const LINES = 10;
 const MOST_VALUES = 300;
 
 function Values({ chart, choice }: { chart: SelectionChart; choice: Choice }) {
   const { type, group, values } = chart;
-  const selection = selectionOf(choice, type.id, chart.range, location.value.params);
+  const selection = selectionOf(choice, type, chart.range, location.value.params);
   const outliers = useOutliers(selection, choice.service ? [group] : []);
   const largest = useMemo(() => ({ ...chart, lines: chart.lines.slice(0, LINES), rest: undefined }), [chart]);
   return (
@@ -59,25 +61,27 @@ export function Labels() {
   const { range, problem } = resolved.value;
   const services = useServices(range);
   const read = readQuery(params.get('query'));
-  const type = chosenType(read, services.data);
-  const choice = { ...read, type };
+  const meant = useType(read, services.data, range);
+  const { type } = meant;
+  const choice = { ...read, type: type.id };
   const names = useLabelNames({ selector: formatSelector(allMatchers(choice)), range });
   const offered = [...(choice.service ? [] : ['service_name']), ...(names.data ?? [])];
   const group = params.get('group') ?? '';
-  const selection = range && type ? selectionOf(choice, type, range, params) : undefined;
+  const selection = range && type.id ? selectionOf(choice, type, range, params) : undefined;
   const chart = useLoad(
     selection && group ? `${tenant.value} labels ${group} ${JSON.stringify(selection)}` : undefined,
     (signal) => {
       if (!selection) throw new Error('Nothing is selected.');
       return loadChart(selection, { group, limit: MOST_VALUES, pointsLimit: LINES }, signal);
     },
-    `${type} ${group}`,
+    `${type.id} ${group}`,
   );
   return (
     <>
       <div class="controls">
         <Selectors
           choice={read}
+          type={type}
           services={services.data}
           range={range}
           onChange={(next) => set({ query: writeQuery(next), group: next.service === read.service ? group : null })}
@@ -96,8 +100,9 @@ export function Labels() {
       </div>
       {problem && <Problem error={new Error(problem)} />}
       {services.error && <Problem error={services.error} retry={services.retry} />}
+      <TypeNotes of={meant} />
       {names.error && <Problem error={names.error} retry={names.retry} />}
-      {services.data && !type && !services.loading && <NoProfiles choice={read} services={services.data} />}
+      {services.data && meant.isNone && !services.loading && <NoProfiles choice={read} services={services.data} />}
       {selection && group && <Answer of={chart}>{(data) => <Values chart={data} choice={choice} />}</Answer>}
       {selection && !group && names.data && (
         <SmallCharts

@@ -38,7 +38,7 @@ function Details({ regression, wanted, onAccepted }: Props) {
   const { params } = location.value;
   const { service, type, versionLabel, baseline, comparison } = regression;
   const side = ({ query, start, end }: QueryWindow) =>
-    selectionOf(readQuery(query), type.id, { ...grid(start, end), start, end }, params);
+    selectionOf(readQuery(query), type, { ...grid(start, end), start, end }, params);
   const [left, right] = [side(baseline), side(comparison)];
   const difference = useDifference(left, right, type.id);
   const matchers = readQuery(comparison.query).matchers.filter(({ name }) => name !== versionLabel);
@@ -84,7 +84,7 @@ function Details({ regression, wanted, onAccepted }: Props) {
         <div class="stack">
           <RegressionFacts regression={regression} />
           <FunctionTimeline
-            selection={selectionOf(allVersions, type.id, range)}
+            selection={selectionOf(allVersions, type, range)}
             name={cause}
             group={versionLabel}
             preferred={regression.kind === 'growth' ? 'amount' : 'share'}

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks';
+import { typeFields } from '../api/querier';
 import type { Regression } from '../api/regressions';
 import { LabelFilter } from '../components/filters';
 import { Answer, Problem } from '../components/notices';
@@ -8,7 +9,7 @@ import { RangePicker } from '../components/range-picker';
 import { RegressionList } from '../components/regression-list';
 import { ServiceTable, serviceAddress, Totals } from '../components/service-table';
 import { type Finding, findingOf } from '../components/verdict';
-import { compareTypes, profileType } from '../query/profile-type';
+import { compareTypes, typesWithSums } from '../query/profile-type';
 import { formatSelector } from '../query/selector';
 import type { Trend } from '../query/trend';
 import { countOf } from '../state/chart';
@@ -43,7 +44,7 @@ function factor(row: Row): number {
 
 const byName = (a: Row, b: Row) => a.service.localeCompare(b.service);
 const byCost = (a: Row, b: Row) =>
-  compareTypes(a.type, b.type) || (b.today?.summary.mean ?? 0) - (a.today?.summary.mean ?? 0) || byName(a, b);
+  compareTypes(a.type, b.type) || (b.today?.summary.rangeMean ?? 0) - (a.today?.summary.rangeMean ?? 0) || byName(a, b);
 const byChange = (a: Row, b: Row) => RANKS[a.trend] - RANKS[b.trend] || factor(b) - factor(a) || byCost(a, b);
 
 /** Asks the server why the first notable changes of `rows` happened. */
@@ -58,7 +59,7 @@ function useFindings(overview: Overview, rows: readonly Row[]) {
   const progress = useLoad(question, async (signal) => {
     for (const { service, type } of batch.filter(({ service }) => !found.has(service))) {
       const today = {
-        type: type.id,
+        ...typeFields(type),
         selector: formatSelector(allMatchers({ type: '', service, matchers })),
         range,
       };
@@ -101,7 +102,9 @@ function List({
   const rows = overview.rows.filter(({ service }) => service.toLowerCase().includes(text)).sort(byChange);
   const { found, open, progress, explain } = useFindings(overview, rows);
   const selector = formatSelector(overview.matchers);
-  const versions = useVersions([...overview.means.keys()].map((type) => ({ type, selector, range: overview.range })));
+  const versions = useVersions(
+    overview.types.map((type) => ({ ...typeFields(type), selector, range: overview.range })),
+  );
   return (
     <section class="card services" aria-label="Services" aria-busy={progress.loading || versions.loading}>
       <header class="card-head">
@@ -142,7 +145,7 @@ export function Services() {
     subject,
   );
   useScrollRestoration(overview.data !== undefined);
-  const types = typesOf(services.data, '').map(profileType).sort(compareTypes);
+  const types = typesWithSums(typesOf(services.data, ''));
   const current = useCurrent();
   const open = current.data?.regressions.filter(({ state }) => state === 'open') ?? [];
   const names = [...(services.data?.keys() ?? [])];

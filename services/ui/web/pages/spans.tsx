@@ -1,8 +1,9 @@
 import { loadSpans } from '../api/spans';
+import { TypeNotes } from '../components/left-out';
 import { Answer, Problem } from '../components/notices';
 import { RangePicker } from '../components/range-picker';
 import { RequestField } from '../components/request-field';
-import { chosenType, Selectors } from '../components/selectors';
+import { Selectors } from '../components/selectors';
 import { SpanTable } from '../components/span-table';
 import { countOf } from '../state/chart';
 import { useLoad } from '../state/load';
@@ -11,6 +12,7 @@ import { readQuery, writeQuery } from '../state/selection';
 import { useServices } from '../state/services';
 import { client, tenant } from '../state/session';
 import { resolved } from '../state/time';
+import { useType } from '../state/type';
 
 const MOST_ROWS = 100;
 
@@ -31,7 +33,8 @@ export function SpansPage() {
   const { range, problem } = resolved.value;
   const services = useServices(range);
   const choice = readQuery(location.value.params.get('query'));
-  const type = chosenType(choice, services.data);
+  const meant = useType(choice, services.data, range);
+  const type = meant.type.id;
   const query = writeQuery({ ...choice, type });
   const answer = useLoad(
     range && type ? `${query} ${range.start} ${range.end}` : undefined,
@@ -47,6 +50,7 @@ export function SpansPage() {
         <RequestField />
         <Selectors
           choice={choice}
+          type={meant.type}
           services={services.data}
           range={range}
           onChange={(next) => set({ query: writeQuery(next) })}
@@ -56,8 +60,9 @@ export function SpansPage() {
       </div>
       {problem && <Problem error={new Error(problem)} />}
       {services.error && <Problem error={services.error} retry={services.retry} />}
+      <TypeNotes of={meant} />
       <section class="card" aria-label="Spans">
-        {services.data && !type && <NoSpans />}
+        {services.data && meant.isNone && <NoSpans />}
         <Answer of={answer}>
           {({ rows, names, matched }) =>
             rows.length === 0 ? (

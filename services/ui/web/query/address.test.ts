@@ -60,7 +60,7 @@ test('an id of both sides becomes a parameter', async () => {
 });
 
 test('a result that would need a second reading is an error', async () => {
-  const short = async () => [{ type: 'cpu', matchers: [] }];
+  const short = async () => [{ type: 'lock_count', matchers: [] }];
   const changes = expandQueries(new URLSearchParams({ query: 'x' }), { from: 'now-1h', until: 'now' }, CLOCK, short);
-  await expect(changes).rejects.toThrow('cannot show the query cpu{}');
+  await expect(changes).rejects.toThrow('cannot show the query lock_count{}');
 });

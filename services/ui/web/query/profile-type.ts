@@ -5,7 +5,10 @@ import { type Unit, unitOf } from './units';
 export type { Unit };
 
 export interface ProfileType {
+  /** What requests and links name: a full id, or a word such as `cpu` for a sum of types. */
   id: string;
+  /** The full id. Of a sum, it is that of the type that gives the unit. */
+  storedId: string;
   /** `CPU`, `Memory`, …: where lists put it. */
   group: string;
   title: string;
@@ -38,6 +41,11 @@ const KNOWN: Record<string, Known> = {
   alloc_space: { group: 'Memory', title: 'Allocated bytes', description: 'Memory allocated, freed or not' },
   alloc_objects: { group: 'Memory', title: 'Allocations', description: 'Objects allocated, freed or not' },
   inuse_space: { group: 'Memory', title: 'Memory in use', description: 'Memory allocated and not yet freed' },
+  'memory:space': {
+    group: 'Memory',
+    title: 'Memory in use (space)',
+    description: 'Memory allocated and not yet freed',
+  },
   inuse_objects: { group: 'Memory', title: 'Objects in use', description: 'Objects allocated and not yet freed' },
   alloc_in_new_tlab_bytes: {
     group: 'Memory',
@@ -66,8 +74,8 @@ const KNOWN: Record<string, Known> = {
   },
   alloc_sample_objects: {
     group: 'Memory',
-    title: 'Allocations (sampled)',
-    description: 'Objects allocated, estimated from samples',
+    title: 'Allocation samples',
+    description: 'Counts the samples of the profiler, not the objects allocated',
   },
   malloc_bytes: { group: 'Memory', title: 'Native allocated bytes', description: 'Memory allocated with malloc' },
   malloc_objects: { group: 'Memory', title: 'Native allocations', description: 'Calls of malloc' },
@@ -117,6 +125,7 @@ export function profileType(id: string): ProfileType {
   const words = `${name} ${sample}`.replaceAll('_', ' ').trim();
   return {
     id,
+    storedId: id,
     group: known?.group ?? 'Other',
     title: known?.title ?? (words || id),
     description: known?.description ?? `${sample} in ${unit}`,
@@ -129,12 +138,36 @@ export function profileType(id: string): ProfileType {
 /** The most useful first: CPU, then what is allocated, then the rest by group. */
 export function compareTypes(a: ProfileType, b: ProfileType): number {
   const order = Object.keys(KNOWN);
-  const rank = ({ id, group }: ProfileType) => {
-    const known = order.indexOf(keyOf(id));
+  const rank = ({ storedId, group }: ProfileType) => {
+    const known = order.indexOf(keyOf(storedId));
     return GROUPS.indexOf(group) * 1000 + (known < 0 ? 999 : known);
   };
   return rank(a) - rank(b) || a.id.localeCompare(b.id);
 }
 
-/** Whether a type is the memory in use. Some profilers call it `space`. */
-export const isHeap = (id: string) => /^memory:(inuse_)?space:bytes:/.test(id);
+/** The title without the profiler or the part that it names in brackets. */
+const measureOf = ({ title }: ProfileType) => title.replace(/ \(.*\)$/, '');
+
+/** The types that the server adds up for a word. `storedId` gives their unit. */
+export function sumOf(word: string, storedId: string): ProfileType {
+  const type = profileType(storedId);
+  return { ...type, id: word, title: measureOf(type) };
+}
+
+const SUMS = new Map([
+  ['CPU time', 'cpu'],
+  ['Memory in use', 'inuse_space'],
+  ['Allocated bytes', 'alloc_space'],
+  ['Allocations', 'alloc_objects'],
+]);
+
+/** The entries of a menu of types. Several types of one measure come after their sum. */
+export function typesWithSums(ids: readonly string[]): ProfileType[] {
+  const types = ids.map(profileType).sort(compareTypes);
+  return types.flatMap((type) => {
+    const [word, alike] = [SUMS.get(measureOf(type)), types.filter((one) => measureOf(one) === measureOf(type))];
+    if (!word || alike.length < 2 || alike[0] !== type) return [type];
+    const description = 'The sum of the following types, as far as they can be added';
+    return [{ ...sumOf(word, type.id), title: `${measureOf(type)} (sum)`, description }, type];
+  });
+}

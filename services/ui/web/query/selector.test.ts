@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { isHeap } from './profile-type';
 import { formatQuery, parseQuery } from './selector';
 
 test.each([
@@ -7,6 +6,7 @@ test.each([
   'memory:inuse_space:bytes::{service="x", type="y"}',
   '{"service"="x", "type"="y", offset="10m", a="} vs {"}',
   '{"__name__"="process_cpu", "__profile_type__"=~"memory.*"}',
+  'cpu{service_name="x", "type"="y"}',
   '{}',
 ])('%s survives a round trip', (text) => {
   const query = parseQuery(text);
@@ -21,13 +21,18 @@ test('quoted names and values are read', () => {
 });
 
 test.each([
-  ...['checkout', 'cpu{}', 'region=eu', '{service="x"}', '{type="cpu"}', '{offset=7d}', '{a="b"}{c="d"}', '{} vs {}'],
+  ...[
+    'checkout',
+    'checkout{}',
+    'cpu{service="x"}',
+    'region=eu',
+    '{service="x"}',
+    '{type="cpu"}',
+    '{offset=7d}',
+    '{a="b"}{c="d"}',
+    '{} vs {}',
+  ],
   ...['{a="b"', '{a}', '{a="b" c="d"}', '{a="\\t"}', 'a:b:c:d:e{a="b"} vs a:b:c:d:e{a="c"}', 'x vs a:b:c:d:e{}'],
 ])('%s is left to the server', (text) => {
   expect(parseQuery(text)).toBeUndefined();
-});
-
-test('the sample type space is memory in use', () => {
-  const ids = ['memory:space:bytes::', 'memory:inuse_space:bytes::', 'memory:alloc_space:bytes::'];
-  expect(ids.map(isHeap)).toEqual([true, true, false]);
 });

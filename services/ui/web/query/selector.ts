@@ -12,7 +12,7 @@ export interface Matcher {
 }
 
 export interface Query {
-  /** The full id of a profile type; empty if the text names none. */
+  /** The full id of a profile type, or a short type; empty if the text names none. */
   type: string;
   matchers: Matcher[];
   /** The distance into the past, in milliseconds. */
@@ -29,20 +29,27 @@ export function formatMatcher({ name, op, value }: Matcher): string {
   return `${PLAIN_NAME.test(name) ? name : quote(name)}${op}${quote(value)}`;
 }
 
-export function formatSelector(matchers: readonly Matcher[]): string {
-  return `{${matchers.map(formatMatcher).join(', ')}}`;
-}
+export const isFullType = (type: string) => type.includes(':');
 
-const isFullType = (type: string) => type.includes(':');
+/** The words for profile types that an address keeps. The server says what they mean in a selection. */
+export const SHORT_TYPES =
+  'cpu wall inuse_space inuse_objects alloc_space alloc_objects memory goroutines mutex block'.split(' ');
 
 /** Without a full type id, these are words of the language, so labels with these names are quoted. */
 const WORDS = ['service', 'type', '__profile_type__', '__name__'];
 
+function formatLabel(matcher: Matcher): string {
+  const text = formatMatcher(matcher);
+  return WORDS.includes(matcher.name) ? text.replace(matcher.name, quote) : text;
+}
+
+/** A selector that can follow any type. */
+export function formatSelector(matchers: readonly Matcher[]): string {
+  return `{${matchers.map(formatLabel).join(', ')}}`;
+}
+
 export function formatQuery({ type, matchers, offset }: Query): string {
-  const parts = matchers.map((one) => {
-    const text = formatMatcher(one);
-    return isFullType(type) || !WORDS.includes(one.name) ? text : text.replace(one.name, quote);
-  });
+  const parts = matchers.map(isFullType(type) ? formatMatcher : formatLabel);
   return `${type}{${[...parts, ...(offset ? [`offset=${formatDuration(offset)}`] : [])].join(', ')}}`;
 }
 
@@ -55,11 +62,12 @@ const unquote = (text: string) =>
 /** Reads the canonical form. Any other text gives `undefined`. */
 export function parseQuery(text: string): Query | undefined {
   if (text === '') return { type: '', matchers: [] };
-  const [, type = '', inside] = /^((?:[^:{}]*:){4}[^{}]*)?\{(.*)\}$/s.exec(text) ?? [];
+  const [, type = '', inside] = /^((?:[^:{}]*:){4}[^{}]*|\w+)?\{(.*)\}$/s.exec(text) ?? [];
   if (inside === undefined || /^\s|\s$|\svs\s/.test(type)) return undefined;
+  if (type && !isFullType(type) && !SHORT_TYPES.includes(type)) return undefined;
   const found = [...inside.matchAll(MATCHER)];
   if (found.map(([all]) => all).join('') !== inside) return undefined;
-  if (!type && found.some(([, name = '']) => WORDS.includes(name))) return undefined;
+  if (!isFullType(type) && found.some(([, name = '']) => WORDS.includes(name))) return undefined;
   const matchers = found.map(([, name = '', op, value = '']) => ({
     name: unquote(name),
     op: op as Operator,

@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest';
-import { compareTypes, profileType } from './profile-type';
+import { readSummary } from '../api/quantities';
+import { compareTypes, profileType, typesWithSums } from './profile-type';
 import {
   formatBytes,
   formatChange,
   formatCount,
+  formatListed,
   formatMoney,
   formatNanos,
   formatRate,
@@ -112,4 +114,39 @@ test('money has cents below 10, and its currency may be empty', () => {
     '−15/mo',
     '0 EUR/mo',
   ]);
+});
+
+test('a list shows means over the range, amounts of short runs, and a tilde before estimates', () => {
+  const row = (seconds: number, measured: number, isShortRun = false) =>
+    readSummary({ amount: seconds * 1e9, measuredAmount: measured * 1e9, rangeMean: seconds * 1e7, isShortRun });
+  const [steady, nearly, scraped, short] = [row(100, 100), row(100, 99.95), row(50, 12), row(3, 3, true)];
+  const lists = [[steady], [nearly], [scraped], [short], [short, short], [steady, short], [steady, scraped]];
+  expect(lists.map((rows) => formatListed(rows, CPU))).toEqual([
+    '1 core',
+    '1 core',
+    '~0.5 cores',
+    '3 s',
+    '6 s',
+    '1.03 cores',
+    '~1.5 cores',
+  ]);
+});
+
+test('a menu offers a sum only before several types of one measure', () => {
+  const samples = [
+    'alloc_outside_tlab_bytes:bytes',
+    'alloc_in_new_tlab_bytes:bytes',
+    'alloc_objects:count',
+    'alloc_sample_objects:count',
+  ];
+  const menu = typesWithSums([CPU.id, ...samples.map((sample) => `memory:${sample}::`)]);
+  expect(menu.map(({ title }) => title)).toEqual([
+    'CPU time',
+    'Allocations',
+    'Allocated bytes (sum)',
+    'Allocated bytes (TLAB)',
+    'Allocated bytes (outside TLAB)',
+    'Allocation samples',
+  ]);
+  expect(menu[2]?.id).toBe('alloc_space');
 });

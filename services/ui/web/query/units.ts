@@ -1,5 +1,6 @@
 /** Numbers with their units. */
 
+import type { SeriesSummary } from '../api/quantities';
 import type { ProfileType } from './profile-type';
 
 /** The meaning of a number that the server sends. */
@@ -9,6 +10,8 @@ export interface Unit {
   factor: number;
   /** Set if values are for each second. Processor time for each second is a number of cores. */
   rate?: 'cores' | 'second';
+  /** Values are estimates, and get a tilde. */
+  isEstimate?: boolean;
 }
 
 /** The units of pprof with their aliases, and the binary prefixes. As in pprof, a kilobyte has 1,024 bytes. */
@@ -106,10 +109,11 @@ export function formatNanos(value: number): string {
 }
 
 /** A sum, a level or a rate, given in the unit of its profile. */
-export function formatValue(value: number, { kind, factor, rate }: Unit): string {
+export function formatValue(value: number, { kind, factor, rate, isEstimate }: Unit): string {
   const amount = value * factor;
-  if (kind === 'time') return rate ? formatLoad(amount / 1e9, rate) : formatNanos(amount);
-  return `${kind === 'bytes' ? formatBytes(amount) : formatCount(amount)}${rate ? '/s' : ''}`;
+  const mark = isEstimate && value !== 0 ? '~' : '';
+  if (kind === 'time') return mark + (rate ? formatLoad(amount / 1e9, rate) : formatNanos(amount));
+  return `${mark}${kind === 'bytes' ? formatBytes(amount) : formatCount(amount)}${rate ? '/s' : ''}`;
 }
 
 /** The unit of a type's rate, or of its level if its values do not add up over time. */
@@ -117,9 +121,22 @@ export function rateUnit({ unit, cumulative, onCpu }: ProfileType): Unit {
   return cumulative ? { ...unit, rate: onCpu ? 'cores' : 'second' } : unit;
 }
 
+export function haveOneUnit(a: ProfileType, b: ProfileType): boolean {
+  const [one, other] = [rateUnit(a), rateUnit(b)];
+  return one.kind === other.kind && one.factor === other.factor && one.rate === other.rate;
+}
+
 /** `rate` is in the unit of the profile for each second: one core is 1e9 nanoseconds. */
-export function formatRate(rate: number, type: ProfileType): string {
-  return formatValue(rate, rateUnit(type));
+export function formatRate(rate: number, type: ProfileType, isEstimate = false): string {
+  return formatValue(rate, { ...rateUnit(type), isEstimate });
+}
+
+/** Rows of a list together: their mean over the whole range, or their amount if all are short runs. */
+export function formatListed(rows: readonly SeriesSummary[], type: ProfileType): string {
+  const sum = (field: 'amount' | 'rangeMean') => rows.reduce((total, row) => total + row[field], 0);
+  const isEstimate = rows.some((row) => row.isEstimate);
+  if (rows.every((row) => row.isShortRun)) return formatValue(sum('amount'), { ...type.unit, isEstimate });
+  return formatRate(sum('rangeMean'), type, isEstimate);
 }
 
 /** Seconds for each second. */
@@ -154,7 +171,8 @@ export function formatChange(before: number, after: number): string {
 
 /** A difference of two values. */
 export function formatSigned(value: number, unit: Unit): string {
-  return value === 0 ? '±0' : `${value > 0 ? '+' : ''}${formatValue(value, unit)}`;
+  if (value === 0) return '±0';
+  return `${unit.isEstimate ? '~' : ''}${value > 0 ? '+' : ''}${formatValue(value, { ...unit, isEstimate: false })}`;
 }
 
 /** The money for one unit of a cost, for a month. The currency is free text, and may be empty. */

@@ -73,9 +73,11 @@ export function setOrder(order: Order) {
   set({ order: order === defaultOrder(look().arrangement.inverted) ? null : order });
 }
 
-/** Rates are the default. A level has no sum over time, and a request or one profile is an amount. */
+/** Rates are the default, except for a short run. A level has no sum over time, and a request or one profile is an amount. */
 export function valuesOf(selection: Selection, type: ProfileType): Selection['values'] {
   if (!type.cumulative) return 'mean';
   if (isRequest(selection)) return undefined;
-  return selection.profiles?.length || location.value.params.get('sums') === '1' ? 'sum' : 'mean';
+  const sums = location.value.params.get('sums');
+  if (selection.profiles?.length || sums === '1') return 'sum';
+  return sums === '0' ? 'mean' : 'auto';
 }

@@ -1,15 +1,19 @@
 /** The rows of the page Services. The number of queries depends on the profile types, and not on the services. */
 
 import { isSparse, type Series, type SeriesSummary } from '../api/quantities';
-import { compareTypes, isHeap, type ProfileType, profileType } from '../query/profile-type';
-import { formatSelector, type Matcher } from '../query/selector';
+import { typeFields } from '../api/querier';
+import { resolveType } from '../api/query-text';
+import { compareTypes, type ProfileType, profileType, sumOf } from '../query/profile-type';
+import { formatSelector, isFullType, type Matcher } from '../query/selector';
 import { DAY, MINUTE, type Range } from '../query/time';
 import { type Trend, trendOf } from '../query/trend';
-import { type Services, typesOf } from './services';
-import { querier } from './session';
+import { haveOneUnit } from '../query/units';
+import type { Services } from './services';
+import { client, querier } from './session';
 
 /** A sparkline has one step for so many steps of a timeline. */
 const COARSER = 4;
+const MEMORY = 'inuse_space';
 
 export interface ServiceRow {
   service: string;
@@ -18,8 +22,7 @@ export interface ServiceRow {
   /** The same range a day earlier. */
   yesterday: SeriesSummary | undefined;
   trend: Trend;
-  /** The memory in use, in bytes. */
-  memory: number | undefined;
+  memory: SeriesSummary | undefined;
 }
 
 export interface Overview {
@@ -28,15 +31,17 @@ export interface Overview {
   range: Range;
   /** The label filter. */
   matchers: Matcher[];
-  /** The mean of all services for each profile type. A row has its share of that. */
-  means: ReadonlyMap<string, number>;
+  /** The types of the rows, the most useful first. */
+  types: ProfileType[];
+  /** The type of the column for memory in use. It is one of `types` if a service has nothing else. */
+  memoryType: ProfileType;
 }
 
 export function dayBefore(range: Range): Range {
   return { ...range, start: range.start - DAY, end: range.end - DAY };
 }
 
-/** Lists the services that have the `chosen` type, or each service with its most useful type. */
+/** Lists the services that have the `chosen` type, or else each service with its CPU time, or with its most useful type. */
 export async function loadOverview(
   services: Services,
   chosen: string,
@@ -49,34 +54,47 @@ export async function loadOverview(
   const grid = end - start >= 30 * MINUTE ? MINUTE : 1;
   const last = Math.ceil(end / grid) * grid;
   const range = { start: last - Math.floor((end - start) / grid) * grid, end: last, step: step * COARSER };
-  const byService = async (type: string, range: Range, step: number) => {
-    const selection = { type, selector: formatSelector(matchers), range };
+  const selector = formatSelector(matchers);
+  const byService = async (id: string, range: Range, step: number) => {
+    const { type } = isFullType(id)
+      ? { type: profileType(id) }
+      : await resolveType(client, id + selector, range, signal);
+    const selection = { ...typeFields(type), selector, range };
     const answer = await querier.quantities(selection, { step, group: 'service_name' }, signal);
-    return { ...answer, series: new Map(answer.groups.map((one) => [one.labels.service_name ?? '', one])) };
+    return { type: answer.type, series: new Map(answer.groups.map((one) => [one.labels.service_name ?? '', one])) };
   };
-  const types = new Map([...services].map(([service, ids]) => [service, ids.map(profileType).sort(compareTypes)]));
-  const asked = chosen ? [chosen] : [...new Set([...types.values()].flatMap(([main]) => (main ? [main.id] : [])))];
   // A longer range would be compared with itself, for the most part.
   const comparable = end - start <= DAY;
-  const heaps = typesOf(services, '').filter(isHeap);
-  const [memories, ...answers] = await Promise.all([
-    Promise.all(heaps.map((id) => byService(id, range, 0))),
-    ...asked.map((id) =>
-      Promise.all([byService(id, range, range.step), comparable ? byService(id, dayBefore(range), 0) : undefined]),
-    ),
-  ]);
+  const bothDays = async (id: string) => {
+    const [today, before] = await Promise.all([
+      byService(id, range, range.step),
+      comparable ? byService(id, dayBefore(range), 0) : undefined,
+    ]);
+    const earlier = before && haveOneUnit(before.type, today.type) ? before : undefined;
+    // The links to yesterday need a type that both days have.
+    const type = earlier && earlier.type.id !== today.type.id ? sumOf(id, today.type.storedId) : today.type;
+    return { id, type, series: today.series, earlier: earlier?.series };
+  };
+  const [memory, first] = await Promise.all([byService(MEMORY, range, 0), bothDays(chosen || 'cpu')]);
+  const others = new Map<string, string>();
+  for (const [service, ids] of chosen ? [] : services) {
+    const [main] = ids.map(profileType).sort(compareTypes);
+    if (!main || first.series.has(service) || haveOneUnit(main, first.type)) continue;
+    others.set(service, memory.series.has(service) && haveOneUnit(main, memory.type) ? MEMORY : main.id);
+  }
+  const answers = [first, ...(await Promise.all([...new Set(others.values())].map(bothDays)))];
   const rows = new Map<string, ServiceRow>();
-  for (const [{ type, series }, before] of answers.sort(([a], [b]) => compareTypes(a.type, b.type))) {
-    for (const service of new Set([...series.keys(), ...(before?.series.keys() ?? [])])) {
-      const own = types.get(service);
-      if (rows.has(service) || (!chosen && own && own[0]?.id !== type.id)) continue;
-      const [today, earlier] = [series.get(service), before?.series.get(service)?.summary];
-      const yesterday = earlier && !isSparse(earlier, range) ? earlier : undefined;
+  for (const answer of answers) {
+    const { type, series, earlier } = answer;
+    for (const service of new Set([...series.keys(), ...(earlier?.keys() ?? [])])) {
+      if (others.get(service) !== (answer === first ? undefined : answer.id)) continue;
+      const [today, before] = [series.get(service), earlier?.get(service)?.summary];
+      const yesterday = before && !isSparse(before, range) ? before : undefined;
       const trend = trendOf(today, yesterday, Math.min(now, end));
-      const memory = memories.map((heap) => heap.series.get(service)).find(Boolean)?.summary.mean;
-      rows.set(service, { service, type, today, yesterday, trend, memory });
+      rows.set(service, { service, type, today, yesterday, trend, memory: memory.series.get(service)?.summary });
     }
   }
-  const means = new Map(answers.map(([{ type, total }]) => [type.id, total.summary.mean]));
-  return { rows: [...rows.values()], range, matchers, means };
+  const types = [...new Set([...rows.values()].map(({ type }) => type))].sort(compareTypes);
+  const memoryType = answers.find(({ id }) => id === MEMORY)?.type ?? memory.type;
+  return { rows: [...rows.values()], range, matchers, types, memoryType };
 }

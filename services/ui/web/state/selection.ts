@@ -1,6 +1,7 @@
 /** The selection that a page shows, as it stands in the address. */
 
-import type { FrameFilter, Selection } from '../api/querier';
+import { type FrameFilter, type Selection, typeFields } from '../api/querier';
+import type { ProfileType } from '../query/profile-type';
 import { formatQuery, formatSelector, type Matcher, type Operator, parseQuery } from '../query/selector';
 import type { Range } from '../query/time';
 import { location } from './location';
@@ -55,10 +56,10 @@ export function frameFilter(params: URLSearchParams): FrameFilter {
   return { include: keep.plain, exclude: hide.plain, includeRegex: keep.patterns, excludeRegex: hide.patterns };
 }
 
-export function selectionOf(choice: Choice, type: string, range: Range, params?: URLSearchParams): Selection {
+export function selectionOf(choice: Choice, type: ProfileType, range: Range, params?: URLSearchParams): Selection {
   const ids = (name: string) => (params?.getAll(name) ?? []).flatMap((text) => text.split(/[\s,]+/)).filter(Boolean);
   return {
-    type,
+    ...typeFields(type),
     selector: formatSelector(allMatchers(choice)),
     range,
     ...(params && {

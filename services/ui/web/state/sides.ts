@@ -4,7 +4,8 @@
  */
 
 import type { Selection } from '../api/querier';
-import { formatMatcher, type Matcher } from '../query/selector';
+import { type ProfileType, profileType } from '../query/profile-type';
+import { formatMatcher, isFullType, type Matcher } from '../query/selector';
 import { parseDuration, type Range, type Span, shift } from '../query/time';
 import { href, location, set } from './location';
 import { allMatchers, type Choice, carriedParams, readQuery, selectionOf, writeQuery } from './selection';
@@ -56,10 +57,10 @@ export function readSides(): Sides {
   return { left: side(leftQuery || rightQuery, leftSpan), right, separate: Boolean(leftQuery), against };
 }
 
-/** The profiles of a side: of the type that it names, else of `type`. `undefined` if something of it is missing or wrong. */
-export function selectionOfSide({ choice, resolved }: Side, type: string): Selection | undefined {
-  const own = choice.type || type;
-  return resolved.range && own ? selectionOf(choice, own, resolved.range, location.value.params) : undefined;
+/** The profiles of a side: of the full id that it names, else of `type`. `undefined` if something of it is missing or wrong. */
+export function selectionOfSide({ choice, resolved }: Side, type: ProfileType): Selection | undefined {
+  const own = isFullType(choice.type) ? profileType(choice.type) : type;
+  return resolved.range && own.id ? selectionOf(choice, own, resolved.range, location.value.params) : undefined;
 }
 
 /** The names that agents and people give to the label of a release. */

@@ -1,0 +1,21 @@
+import type { SeriesSummary } from '../api/quantities';
+import type { ProfileType } from '../query/profile-type';
+import { formatListed } from '../query/units';
+
+export const ESTIMATE =
+  'An estimate: a scraper or sampling measures only a part of the time, which stands for the rest.';
+
+/** The clause after an estimate in a headline. */
+export function Estimate({ measured }: { measured?: string }) {
+  return (
+    <span class="estimate" title={ESTIMATE}>
+      {measured ? `estimated from ${measured} measured` : 'estimated'}
+    </span>
+  );
+}
+
+/** The value of a row in a list. */
+export function Listed({ summary, type }: { summary: SeriesSummary; type: ProfileType }) {
+  const notes = [summary.isShortRun && 'The amount of one short run.', summary.isEstimate && ESTIMATE];
+  return <span title={notes.filter(Boolean).join(' ') || undefined}>{formatListed([summary], type)}</span>;
+}

@@ -1,0 +1,25 @@
+import type { LeftOut } from '../api/query-text';
+import { countOf } from '../state/chart';
+import type { ChosenType } from '../state/type';
+import { Problem } from './notices';
+
+const MOST_NAMES = 3;
+
+export function LeftOutNotes({ leftOut }: { leftOut: readonly LeftOut[] }) {
+  return (
+    <>
+      {leftOut.map(({ type, services }) => (
+        <p class="incomplete" key={type.id} title={type.id}>
+          Left out, because it cannot be added: {type.title} of {services.slice(0, MOST_NAMES).join(', ')}
+          {services.length > MOST_NAMES && ` and ${countOf(services.length - MOST_NAMES, 'other service')}`}
+        </p>
+      ))}
+    </>
+  );
+}
+
+/** What the type of a page lacks, or why it is not known. */
+export function TypeNotes({ of: { type, leftOut, loading, error, retry } }: { of: ChosenType }) {
+  if (loading && !type.id) return <div class="placeholder" aria-busy="true" />;
+  return error ? <Problem error={error} retry={retry} /> : <LeftOutNotes leftOut={leftOut} />;
+}
