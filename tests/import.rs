@@ -17,7 +17,7 @@ use flamestore_tests::run::signal;
 use flamestore_tests::{Client, Server, files, until};
 use serde_json::{Value, json};
 
-use self::writer::{BUILD_ID, Frame, Profile, v1_block, v2_segment};
+use self::writer::{BUILD_ID, Frame, Profile, v1_block, v2_segment, v2_segment_with_kinds};
 use crate::api::mcp::has;
 use crate::flamectl::{Ran, run};
 
@@ -35,6 +35,15 @@ fn days_ago(days: i64) -> i64 {
 
 fn import(server: &Server, bucket: &Path, options: &[&str]) -> Ran {
     run(server, &[&["import", "pyroscope", bucket.to_str().unwrap()], options].concat())
+}
+
+/// Returns the standard output and the standard error of an import that succeeds.
+fn outputs_of_import(server: &Server, bucket: &Path, options: &[&str]) -> [String; 2] {
+    let mut flamectl = Command::new(built("flamectl"));
+    flamectl.args(["--url", server.client().url(), "import", "pyroscope"]).arg(bucket).args(options);
+    let ran = flamectl.output().unwrap();
+    assert!(ran.status.success(), "{ran:?}");
+    [ran.stdout, ran.stderr].map(|bytes| String::from_utf8(bytes).unwrap())
 }
 
 fn spawn_import(server: &Server, bucket: &Path) -> Child {
@@ -76,7 +85,8 @@ fn both_storages_give_each_profile_once_with_its_lines_spans_and_build_id() {
 
         has(import(&server, bucket.path(), &["--dry-run"]).text(), &["anonymous anonymous 20", "Z 74 "]);
         assert_eq!(total(&client, "{}"), 0);
-        has(import(&server, bucket.path(), &[]).text(), &["imported 42 profiles; 32 were copies or already stored"]);
+        let first = import(&server, bucket.path(), &[]);
+        assert_eq!(first.text().lines().last(), Some("imported 42 profiles; 32 were copies or already stored"));
         has(import(&server, bucket.path(), &[]).text(), &["imported 0 profiles; 74 were"]);
         assert_eq!(
             ["{}", r#"{k8s_pod_name="p1"}"#, r#"{service_name="mail"}"#].map(|s| total(&client, s)),
@@ -181,7 +191,7 @@ fn each_damaged_file_is_listed_and_the_other_objects_are_imported() {
             |bytes| *bytes = br#"{"version":4,"minTime":1,"maxTime":2}"#.into(),
             "version 4 is unknown",
         ),
-        (v2_segment, "", cut, "(time unknown)"),
+        (v2_segment, "", cut, "(time unknown): it does not end with valid metadata"),
         (
             v2_segment,
             "",
@@ -260,7 +270,7 @@ fn blocks_that_pyroscope_merges_during_an_import_are_read_from_the_merged_one() 
 }
 
 #[test]
-fn concurrent_imports_store_each_profile_once_and_one_soon_after_a_deletion_says_so() {
+fn concurrent_imports_store_each_profile_once_and_one_soon_after_a_deletion_fails() {
     let (server, bucket) = (Server::start(&[]), tempfile::tempdir().unwrap());
     v2_segment(bucket.path(), "anonymous", 1, &fleet(days_ago(1)));
     for running in [(); 3].map(|()| spawn_import(&server, bucket.path())) {
@@ -269,8 +279,112 @@ fn concurrent_imports_store_each_profile_once_and_one_soon_after_a_deletion_says
     assert_eq!(total(&server.client(), "{}"), 220);
     let deletion = "/api/v1/delete?query=%7Bservice_name%3D%22shop%22%7D&from=1&until=now";
     assert_eq!(server.client().post(deletion, "text/plain", &[], b"").unwrap().0, 202);
-    has(import(&server, bucket.path(), &[]).text(), &["imported 0 profiles", "40 came with another import"]);
+    let ran = import(&server, bucket.path(), &[]);
+    ran.failed(3, "40 profiles were not stored: they were deleted");
+    has(&String::from_utf8_lossy(&ran.out), &["imported 0 profiles; 1 were", "40 came with another import"]);
+    has(import(&server, bucket.path(), &["--service", "mail"]).text(), &["imported 0 profiles; 1 were"]);
+    // Neither new profiles nor a closed output hide the failure.
+    v2_segment(bucket.path(), "anonymous", 2, &fleet(days_ago(2)));
+    let mut running = spawn_import(&server, bucket.path());
+    drop(running.stdout.take());
+    assert_eq!((running.wait().unwrap().code(), total(&server.client(), "{}")), (Some(3), 320));
     import(&server, bucket.path(), &["--dotted-label", "service.name"]).failed(2, "cannot be renamed");
+}
+
+#[test]
+fn an_import_that_stores_nothing_fails_and_says_why() {
+    let (server, bucket) = (Server::start(&[]), tempfile::tempdir().unwrap());
+    v1_block(bucket.path(), "anonymous", 1, &fleet(days_ago(40)));
+    import(&server, bucket.path(), &[]).failed(7, "nothing was stored: the profiles are older than the retention");
+    let stripped = Profile::cpu(&[("service_name", "idle"), ("__sampled__", "true")], days_ago(1)).with("main", 1, 0);
+    let empty = Profile::cpu(&[("service_name", "idle")], days_ago(1)).with("main", 0, 0);
+    v2_segment(bucket.path(), "anonymous", 2, &[stripped, empty.clone(), empty]);
+    let ran = import(&server, bucket.path(), &["--from", "now-3d"]);
+    ran.failed(7, "nothing was stored: no profiles with stacks");
+    has(&String::from_utf8_lossy(&ran.out), &["imported 0 profiles; 0 were", "1 have no stacks"]);
+}
+
+#[test]
+fn a_data_folder_gives_the_blocks_of_1x_and_the_bucket_of_2x() {
+    let (server, dir) = (Server::start(&[TENANTS]), tempfile::tempdir().unwrap());
+    let (data, shared) = (dir.path(), dir.path().join("v2/shared"));
+    // These names are also those of the folders around the bucket.
+    for tenant in ["v2", "shared"] {
+        v1_block(data, tenant, 1, &fleet(days_ago(3)));
+        fs::rename(data.join(tenant).join("phlaredb"), data.join(tenant).join("local")).unwrap();
+    }
+    v1_block(&shared, "shared", 2, &fleet(days_ago(2)));
+    v2_segment(&shared, "shared", 3, &fleet(days_ago(1)));
+    for folder in ["v2/metastore/raft/snapshots", &format!("v2/shared/dlq/1/anonymous/{:026}", 3), "v2/head"] {
+        fs::create_dir_all(data.join(folder)).unwrap();
+    }
+    let [out, err] = outputs_of_import(&server, data, &[]);
+    has(&out, &["imported 164 profiles"]);
+    assert_eq!(err, "");
+    assert_eq!(["v2", "shared"].map(|tenant| total(&server.client().tenant(tenant), "{}")), [220, 660]);
+    has(import(&server, &data.join("v2"), &[]).text(), &["imported 0 profiles; 82 were"]);
+}
+
+#[test]
+fn what_is_found_and_not_read_is_listed_and_is_no_damage() {
+    let (server, dir, other) = (Server::start(&[]), tempfile::tempdir().unwrap(), fleet(days_ago(2)));
+    let (bucket, block) = (dir.path(), |id| v1_block(dir.path(), "anonymous", id, &other));
+    v2_segment(&bucket.join("staging/data"), "anonymous", 1, &other);
+    let ran = import(&server, bucket, &[]);
+    ran.failed(7, "warning: not read: staging: staging/data/segments/1/anonymous/0000");
+
+    v2_segment_with_kinds(bucket, "anonymous", 2, &fleet(days_ago(1)), &[1, 7, 7]);
+    fs::write(block(3).join("deletion-mark.json"), "{}").unwrap();
+    fs::remove_file(block(4).join("meta.json")).unwrap();
+    fs::rename(block(5), bucket.join("anonymous/phlaredb/saved")).unwrap();
+    fs::create_dir_all(bucket.join("anonymous/head")).unwrap();
+    fs::rename(block(6), bucket.join(format!("anonymous/head/{:026}", 6))).unwrap();
+    v1_block(bucket, "left", 7, &other);
+    fs::create_dir_all(bucket.join("left/markers")).unwrap();
+    fs::write(bucket.join("left/markers/tenant-deletion-mark.json"), "{}").unwrap();
+    (0..300).for_each(|n| fs::create_dir_all(bucket.join(format!("wide/{n}"))).unwrap());
+    fs::create_dir_all(bucket.join("logs/today")).unwrap();
+    let listed = [
+        "warning: not read: staging: ",
+        "warning: not read: 2 datasets of the unknown kind 7, the first in segments/1/",
+        "flamectl: not read: 1 blocks that are marked for deletion",
+        "warning: not read: 1 objects that are incomplete or gone",
+        "warning: not read: anonymous/phlaredb/saved: ",
+        "warning: not read: anonymous/head: it has profiles that are in no block yet",
+        "flamectl: not read: left/phlaredb: the tenant is marked for deletion",
+        "warning: not read: wide: it is unknown, and has too many folders",
+    ];
+    for options in [&["--dry-run"][..], &[]] {
+        let [_, err] = outputs_of_import(&server, bucket, options);
+        listed.iter().for_each(|line| has(&err, &[line]));
+        assert_eq!(err.lines().count(), listed.len(), "{err}");
+    }
+    assert_eq!(total(&server.client(), "{}"), 220);
+}
+
+#[test]
+fn skipped_copies_with_another_content_are_counted() {
+    let (server, bucket, start) = (Server::start(&[]), tempfile::tempdir().unwrap(), days_ago(1));
+    let at = |seconds: i64| Profile::cpu(&[("service_name", "shop")], start + seconds * SECOND);
+    let usual = |seconds| at(seconds).with("main;a", 2, 0).with("main;b", 1, 0);
+    // A profile without values does not displace the next one of its time.
+    let first =
+        [usual(0), at(0).with("main;a", 9, 0), usual(1), usual(2), usual(3), at(4).with("main", 0, 0), usual(4)];
+    v1_block(bucket.path(), "anonymous", 1, &first);
+    let second = [
+        at(1).with("main;c", 2, 0).with("main;b", 1, 0),
+        at(2).with("main;a", 2, SPAN).with("main;b", 1, 0),
+        // The same content, with other ids and in another order.
+        at(3).with("main;b", 1, 0).with("main;a", 1, 0).with("main;a", 1, 0),
+        at(4).with("main;a", 5, 0),
+    ];
+    v2_segment(bucket.path(), "anonymous", 2, &second);
+    let [out, err] = outputs_of_import(&server, bucket.path(), &[]);
+    has(&out, &["imported 5 profiles; 5 were copies or already stored; 4 of these differ"]);
+    has(&err, &["warning: 4 skipped profiles have the labels and the time of a kept one", r#"service_name="shop""#]);
+    assert_eq!(total(&server.client(), "{}"), 15);
+    // A second run reads no symbols, so it sees only other totals.
+    has(import(&server, bucket.path(), &[]).text(), &["imported 0 profiles", "2 of these differ"]);
 }
 
 /// `tests/bench/import.sh` runs this.

@@ -184,12 +184,24 @@ pub(super) fn v1_block(bucket: &Path, tenant: &str, id: u32, profiles: &[Profile
 
 /// Writes a segment of the second storage, with a dataset for each service, and returns its file.
 pub(super) fn v2_segment(bucket: &Path, tenant: &str, id: u32, profiles: &[Profile]) -> std::path::PathBuf {
+    v2_segment_with_kinds(bucket, tenant, id, profiles, &[])
+}
+
+/// The segment also has an empty dataset of each of these kinds.
+pub(super) fn v2_segment_with_kinds(
+    bucket: &Path,
+    tenant: &str,
+    id: u32,
+    profiles: &[Profile],
+    kinds: &[u64],
+) -> std::path::PathBuf {
     let mut by_service: BTreeMap<&str, Vec<Profile>> = BTreeMap::new();
     profiles
         .iter()
         .for_each(|profile| by_service.entry(&profile.labels["service_name"]).or_default().push(profile.clone()));
     let (mut object, mut metadata) =
         (Vec::new(), [number(1, 1), field(11, b""), field(11, tenant.as_bytes())].concat());
+    metadata.extend(kinds.iter().flat_map(|kind| field(10, &[number(1, 1), number(9, *kind)].concat())));
     for (name, (service, profiles)) in (2..).zip(by_service) {
         let (set, start) = (Dataset::of(&profiles), object.len());
         let mut dataset = [(1, 1), (2, name), (3, set.range_ms[0] as u64), (4, set.range_ms[1] as u64)]

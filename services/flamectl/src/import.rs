@@ -4,17 +4,20 @@
 //! bucket, an earlier run and live pushes need no mechanisms of their own.
 
 mod copy;
+mod counts;
+mod kept;
 mod plan;
 mod source;
 mod stored;
 mod target;
+mod unread;
 
 use std::collections::{BTreeMap, HashSet};
-use std::io::Write;
+use std::io::{self, Write};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use flamestore_import::{Source, SourceObject};
+use flamestore_import::{Listing, ObjectParts, Source, SourceObject, UnreadReason};
 use flamestore_model::{Fault, Kind, TimeRange};
 use indicatif::ProgressBar;
 
@@ -24,7 +27,8 @@ use crate::cli::Connection;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::{columns, progress, times};
-use copy::Counts;
+use counts::Counts;
+use kept::KeptContents;
 use plan::{Plan, Selection};
 use target::Target;
 
@@ -107,7 +111,10 @@ struct Importer<'a> {
     /// By the tenant in the bucket.
     targets: BTreeMap<String, Target>,
     counts: Counts,
+    kept: KeptContents,
     damage: Vec<Damage>,
+    /// The messages about what is not read. Each listing finds most of them again.
+    said: HashSet<String>,
 }
 
 pub(crate) fn run(
@@ -121,14 +128,14 @@ pub(crate) fn run(
         )));
     }
     let (source, selection) = (source::open(args.source.as_deref(), &args.storage)?, Selection::of(args)?);
-    let (targets, counts, damage) = Default::default();
-    let mut importer = Importer { source: &source, connection, args, selection, targets, counts, damage };
+    let (targets, counts, kept, damage, said) = Default::default();
+    let mut importer = Importer { source: &source, connection, args, selection, targets, counts, kept, damage, said };
     let mut seen = HashSet::new();
     let plan = importer.plan(&mut seen)?;
     if plan.objects.is_empty() && importer.damage.is_empty() {
         return Err(Failure::nothing(match plan.listed == 0 {
             true => {
-                "the source has no objects of Pyroscope: name the folder that has TENANT/phlaredb, TENANT/local, or segments and blocks"
+                "the source has no objects of Pyroscope: name the folder that has TENANT/phlaredb, TENANT/local, v2/shared, or segments and blocks"
             }
             false => "no profiles match the selection",
         }));
@@ -136,9 +143,7 @@ pub(crate) fn run(
     for tenant in importer.selection.tenants.keys().filter(|tenant| !plan.tenants.contains_key(**tenant)) {
         eprintln!("flamectl: warning: no profiles of the tenant {tenant} match the selection");
     }
-    let mut out = Output::open(None)?;
-    plan.write(&mut out, |tenant| importer.target_name(tenant))?;
-    out.flush()?;
+    print(|out| plan.write(out, |tenant| importer.target_name(tenant)))?;
     let connected = importer.connect(&plan);
     let ended = match connected {
         Err(failure) if args.dry_run && failure.exit == Exit::Unreachable => {
@@ -149,45 +154,69 @@ pub(crate) fn run(
         connected => {
             connected?;
             let ended = importer.import(plan, &mut seen);
-            writeln!(out, "{}", importer.counts)?;
+            print(|out| writeln!(out, "{}", importer.counts))?;
+            importer.counts.warning().iter().for_each(|warning| eprintln!("flamectl: warning: {warning}"));
             ended
         }
     };
     for Damage { key, range, fault } in &importer.damage {
         let range = range.map_or("time unknown".into(), plan::shown);
-        writeln!(out, "{}", columns::plain(&format!("damaged: {key} ({range}): {}", told(fault))))?;
+        print(|out| writeln!(out, "{}", columns::plain(&format!("damaged: {key} ({range}): {}", told(fault)))))?;
     }
-    out.finish()?;
     ended?;
-    Ok(match importer.counts {
-        _ if !importer.damage.is_empty() => Exit::Damaged,
-        Counts { refused: 1.., .. } => Exit::Refused,
-        Counts { imported: 0, present: 0, recent: 0, .. } if !args.dry_run => Exit::Nothing,
-        _ => Exit::Done,
-    })
+    match importer.damage.is_empty() {
+        false => Ok(Exit::Damaged),
+        true if args.dry_run => Ok(Exit::Done),
+        true => importer.counts.verdict().map(|()| Exit::Done),
+    }
+}
+
+/// Other commands end with success if their output is closed. An import goes on, because its result is not its output.
+fn print(write: impl FnOnce(&mut Output) -> io::Result<()>) -> Result<(), Failure> {
+    let written = || {
+        let mut out = Output::open(None)?;
+        write(&mut out)?;
+        out.finish()?;
+        Ok(())
+    };
+    written().or_else(|failure: Failure| if failure.exit == Exit::Done { Ok(()) } else { Err(failure) })
 }
 
 impl Importer<'_> {
-    /// Plans the objects that are not in `seen`.
+    /// Plans the objects that are not in `seen`, and says what it leaves out.
     fn plan(&mut self, seen: &mut HashSet<String>) -> Result<Plan, Failure> {
         let (mut plan, spinner) = (Plan::default(), progress::waiting("listing the objects:"));
-        for object in flamestore_import::find(self.source).map_err(|fault| of_fault(&fault))? {
+        let Listing { objects, unread } = flamestore_import::find(self.source).map_err(|fault| of_fault(&fault))?;
+        plan.unread.folders = unread;
+        plan.unread.folders.retain(|folder| match &folder.reason {
+            UnreadReason::DeletedTenant(tenant) => self.selection.has_tenant(tenant),
+            _ => true,
+        });
+        for object in objects {
             plan.listed += 1;
             let is_wanted = object.tenant.as_ref().is_none_or(|tenant| self.selection.has_tenant(tenant));
             if seen.contains(&object.key) || !is_wanted {
                 continue;
             }
             // An object that is still being uploaded may be complete at the next listing.
-            let Some(datasets) = self.selection.datasets(self.source, &object).transpose() else {
-                plan.unread.insert(object.key);
+            let Some(parts) = self.selection.parts(self.source, &object).transpose() else {
+                match object.is_marked_for_deletion(self.source).map_err(|fault| of_fault(&fault))? {
+                    true => plan.unread.marked.add(&object.key),
+                    false => plan.unread.incomplete.add(&object.key),
+                }
+                plan.absent.insert(object.key);
                 continue;
             };
-            let added = datasets.and_then(|datasets| {
+            let added = parts.and_then(|ObjectParts { datasets, unknown }| {
+                unknown.iter().for_each(|it| plan.unread.unknown_kinds.entry(it.kind).or_default().add(&object.key));
                 spinner.inc(datasets.iter().map(|dataset| dataset.bytes).sum());
                 plan.add(&object, &datasets, self.args.dry_run.then_some(self.source))
             });
             added.or_else(|fault| self.note(&object, None, fault))?;
             seen.insert(object.key);
+        }
+        for message in plan.unread.messages().into_iter().filter(|message| self.said.insert(message.clone())) {
+            spinner.suspend(|| eprintln!("flamectl: {message}"));
         }
         plan.objects.sort_by_key(|planned| planned.from_nanos);
         Ok(plan)
@@ -234,21 +263,22 @@ impl Importer<'_> {
     }
 
     fn import(&mut self, mut plan: Plan, seen: &mut HashSet<String>) -> Result<(), Failure> {
-        let (bar, mut unread) = (progress::with_remaining_time(), HashSet::new());
+        let (bar, mut absent) = (progress::with_remaining_time(), HashSet::new());
         for _ in 0..MAX_LISTINGS {
             bar.inc_length(plan.objects.iter().map(|planned| planned.bytes).sum());
             let mut has_lost_objects = false;
             for planned in &plan.objects {
+                self.kept.forget_before(planned.from_nanos);
                 let end = bar.position() + planned.bytes;
                 has_lost_objects |= !self.import_object(&planned.object, &bar)?;
                 bar.set_position(end);
             }
             // A listing can miss the replacement of an object that was removed just after it.
-            has_lost_objects |= !plan.unread.is_subset(&unread);
+            has_lost_objects |= !plan.absent.is_subset(&absent);
             if !has_lost_objects {
                 return Ok(());
             }
-            unread = plan.unread;
+            absent = plan.absent;
             plan = bar.suspend(|| self.plan(seen).and_then(|plan| self.connect(&plan).map(|()| plan)))?;
         }
         Err(Failure::new(
@@ -259,14 +289,15 @@ impl Importer<'_> {
 
     /// Returns false if the object has been replaced.
     fn import_object(&mut self, object: &SourceObject, bar: &ProgressBar) -> Result<bool, Failure> {
-        let datasets = match self.selection.datasets(self.source, object) {
-            Ok(Some(datasets)) => datasets,
+        let datasets = match self.selection.parts(self.source, object) {
+            Ok(Some(parts)) => parts.datasets,
             Ok(None) => return Ok(false),
             Err(fault) => return self.note(object, None, fault).map(|()| true),
         };
         for dataset in &datasets {
             let Some(target) = self.targets.get_mut(&dataset.tenant) else { continue };
-            let Err(fault) = copy::dataset(self.source, dataset, &self.selection, target, &mut self.counts, bar)?
+            let Err(fault) =
+                copy::dataset(self.source, dataset, &self.selection, target, &mut self.counts, &mut self.kept, bar)?
             else {
                 continue;
             };

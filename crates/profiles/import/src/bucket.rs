@@ -1,4 +1,4 @@
-//! Finds the objects of a bucket and their datasets.
+//! The objects of a bucket and their datasets.
 
 use flamestore_model::{Fault, TimeRange};
 
@@ -32,25 +32,38 @@ pub(crate) enum SymbolPlaces {
     Tables { directory: Place, trees: Place, tables: Box<[Place; 4]> },
 }
 
-/// Lists the objects of both storages, without those of deleted tenants.
-pub fn find(source: &dyn Source) -> Result<Vec<SourceObject>, Fault> {
-    let mut objects = Vec::new();
-    for folder in source.folders("")? {
-        let inner = source.folders(&folder)?;
-        objects.extend(v1::find(source, &folder, &inner)?);
-        objects.extend(v2::find(source, &folder, &inner)?);
-    }
-    Ok(objects)
+/// A dataset of a kind that a newer version may have added.
+#[derive(Debug)]
+pub struct UnknownDataset {
+    pub kind: u32,
+    /// `None` if it names none.
+    pub tenant: Option<String>,
+}
+
+#[derive(Debug, Default)]
+pub struct ObjectParts {
+    pub datasets: Vec<Dataset>,
+    pub unknown: Vec<UnknownDataset>,
 }
 
 impl SourceObject {
     /// Returns `None` if the object is gone, incomplete, or marked for deletion. Another one may then have its profiles.
-    pub fn datasets(&self, source: &dyn Source) -> Result<Option<Vec<Dataset>>, Fault> {
+    pub fn parts(&self, source: &dyn Source) -> Result<Option<ObjectParts>, Fault> {
+        let only = |dataset| ObjectParts { datasets: vec![dataset], unknown: Vec::new() };
         let found = match &self.tenant {
-            Some(tenant) => v1::dataset(source, &self.key, tenant).map(|found| found.map(|dataset| vec![dataset])),
-            None => v2::datasets(source, &self.key),
+            Some(tenant) => v1::dataset(source, &self.key, tenant).map(|found| found.map(only)),
+            None => v2::parts(source, &self.key),
         };
         found.or_else(|fault| if fault.kind == flamestore_model::Kind::NotFound { Ok(None) } else { Err(fault) })
+    }
+
+    /// The readable ones of [`SourceObject::parts`].
+    pub fn datasets(&self, source: &dyn Source) -> Result<Option<Vec<Dataset>>, Fault> {
+        Ok(self.parts(source)?.map(|parts| parts.datasets))
+    }
+
+    pub fn is_marked_for_deletion(&self, source: &dyn Source) -> Result<bool, Fault> {
+        Ok(self.tenant.is_some() && v1::is_marked_for_deletion(source, &self.key)?)
     }
 }
 
@@ -65,10 +78,6 @@ impl Dataset {
         let footer = before(range.end.saturating_sub(8), table::footer_bytes(&before(range.end, 8)?)?)?;
         Ok(table::metadata(&footer)?.file_metadata().num_rows().max(0) as u64)
     }
-}
-
-pub(crate) fn is_ulid(name: &str) -> bool {
-    name.len() == 26 && name.bytes().all(|byte| byte.is_ascii_alphanumeric())
 }
 
 /// Both times are rounded in the metadata.

@@ -3,13 +3,15 @@
 //!
 //! [`find`] lists the objects. An object has [`Dataset`]s, and the [`ProfileRows`] of a dataset are its profiles, one for each series
 //! and time. A dataset has three parts: a Parquet table of samples, the `series` with their labels, and `symbols`. The same
-//! profile can be in several datasets; the caller keeps one.
+//! profile can be in several datasets; the caller keeps one, and compares the others by their [`Content`].
 //!
 //! Damage is a fault of the kind `Corrupt`. No size that a file claims is allocated before it is checked.
 
 mod blob;
 mod bucket;
+mod content;
 mod cursor;
+mod find;
 mod packed;
 mod pprof;
 mod rows;
@@ -20,7 +22,9 @@ mod v1;
 mod v2;
 
 pub use blob::Source;
-pub use bucket::{Dataset, SourceObject, find};
+pub use bucket::{Dataset, ObjectParts, SourceObject, UnknownDataset};
+pub use content::Content;
+pub use find::{Listing, UnreadFolder, UnreadReason, find};
 pub use rows::{ProfileRow, ProfileRows};
 pub use series::SourceSeries;
 

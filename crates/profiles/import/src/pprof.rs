@@ -23,6 +23,14 @@ pub(crate) struct Samples {
     pub(crate) duration_nanos: i64,
 }
 
+impl Samples {
+    /// The position, the stack and the value of each sample that a server keeps.
+    pub(crate) fn with_values(&self) -> impl Iterator<Item = (usize, i64, i64)> {
+        let all = self.stacks.iter().zip(&self.values).enumerate();
+        all.map(|(at, (stack, value))| (at, *stack, *value)).filter(|(_, stack, value)| *stack != 0 && *value > 0)
+    }
+}
+
 /// Numbers the used items of a table from 1.
 #[derive(Default)]
 struct Ids {

@@ -7,6 +7,7 @@ use flamestore_model::{Fault, Kind};
 
 use crate::blob::Source;
 use crate::bucket::{Dataset, SymbolPlaces};
+use crate::content::{Content, location_hashes};
 use crate::damaged;
 use crate::pprof::{Encoder, Samples};
 use crate::series::{SeriesIndex, SourceSeries};
@@ -34,11 +35,13 @@ pub struct ProfileRows<'a> {
     series: Option<(i64, Rc<SourceSeries>)>,
     /// They are fetched for the first profile that is wanted.
     symbols: Option<Symbols>,
-    /// `None` for a damaged partition.
-    partitions: HashMap<u64, Option<Partition>>,
+    /// Each with the hashes of its locations. `None` for a damaged partition.
+    partitions: HashMap<u64, Option<(Partition, Vec<u64>)>>,
     kept_bytes: u64,
     damage: Option<Fault>,
     samples: Samples,
+    /// The row that `samples` has, and its partition. To read a row again, a column would go back to the start of its group.
+    read: Option<(u64, u64)>,
     encoder: Encoder,
 }
 
@@ -82,6 +85,7 @@ impl<'a> ProfileRows<'a> {
             kept_bytes,
             damage,
             samples,
+            read: None,
             encoder,
         })
     }
@@ -109,24 +113,40 @@ impl<'a> ProfileRows<'a> {
 
     /// Returns `None` for a profile without values, and for one whose symbols are damaged.
     pub fn pprof(&mut self, row: &ProfileRow) -> Result<Option<Vec<u8>>, Fault> {
-        let (Columns { duration, partition, stacks, values, spans, traces, .. }, samples) =
-            (&mut self.columns, &mut self.samples);
-        stacks.numbers(row.number, &mut samples.stacks)?;
-        values.numbers(row.number, &mut samples.values)?;
-        spans.as_mut().map(|spans| spans.numbers(row.number, &mut samples.spans)).transpose()?;
-        traces.as_mut().map(|traces| traces.texts(row.number, &mut samples.traces)).transpose()?;
-        (samples.time_nanos, samples.duration_nanos) = (row.time_nanos, duration.number(row.number)?);
-        if samples.stacks.len() != samples.values.len() {
-            return Err(damaged("the columns of a profile differ in length"));
-        }
-        if !samples.stacks.iter().zip(&samples.values).any(|(stack, value)| *stack != 0 && *value > 0) {
-            return Ok(None);
-        }
-        let id = partition.number(row.number)? as u64;
+        let Some(id) = self.read_samples(row)? else { return Ok(None) };
         self.load(id)?;
-        let Some(Some(partition)) = self.partitions.get(&id) else { return Ok(None) };
+        let Some(Some((partition, _))) = self.partitions.get(&id) else { return Ok(None) };
         let encoded = self.encoder.encode(&row.series, &self.samples, partition);
         Ok(encoded.map_err(|fault| self.damage.get_or_insert(fault)).ok())
+    }
+
+    /// Returns `None` for a profile without values. Only `with_stacks` needs the symbols.
+    pub fn content(&mut self, row: &ProfileRow, with_stacks: bool) -> Result<Option<Content>, Fault> {
+        let Some(id) = self.read_samples(row)? else { return Ok(None) };
+        if with_stacks {
+            self.load(id)?;
+        }
+        let symbols = self.partitions.get(&id).and_then(Option::as_ref).filter(|_| with_stacks);
+        Ok(Some(Content::of(&self.samples, symbols.map(|(partition, hashes)| (partition, &hashes[..])))))
+    }
+
+    /// Returns the partition of the row, or `None` if it has no values.
+    fn read_samples(&mut self, row: &ProfileRow) -> Result<Option<u64>, Fault> {
+        let (Columns { duration, partition, stacks, values, spans, traces, .. }, samples) =
+            (&mut self.columns, &mut self.samples);
+        if self.read.is_none_or(|(number, _)| number != row.number) {
+            self.read = None;
+            stacks.numbers(row.number, &mut samples.stacks)?;
+            values.numbers(row.number, &mut samples.values)?;
+            spans.as_mut().map(|spans| spans.numbers(row.number, &mut samples.spans)).transpose()?;
+            traces.as_mut().map(|traces| traces.texts(row.number, &mut samples.traces)).transpose()?;
+            (samples.time_nanos, samples.duration_nanos) = (row.time_nanos, duration.number(row.number)?);
+            if samples.stacks.len() != samples.values.len() {
+                return Err(damaged("the columns of a profile differ in length"));
+            }
+            self.read = Some((row.number, partition.number(row.number)? as u64));
+        }
+        Ok(samples.with_values().next().and(self.read).map(|(_, partition)| partition))
     }
 
     fn load(&mut self, id: u64) -> Result<(), Fault> {
@@ -138,14 +158,18 @@ impl<'a> ProfileRows<'a> {
         }
         let symbols = self.symbols.take().map_or_else(|| self.open_symbols(), Ok);
         let partition = match self.symbols.insert(symbols.map_err(|fault| fault.at("the symbols"))?).load(id) {
-            Ok(partition) => Some(partition),
+            Ok(partition) => {
+                let hashes = location_hashes(&partition);
+                self.kept_bytes += partition.bytes + size_of_val(&hashes[..]) as u64;
+                Some((partition, hashes))
+            }
             Err(fault) if fault.kind == Kind::Corrupt => {
                 self.damage.get_or_insert(fault.at("the symbols"));
                 None
             }
             Err(fault) => return Err(fault),
         };
-        self.kept_bytes += size_of::<Partition>() as u64 + partition.as_ref().map_or(0, |partition| partition.bytes);
+        self.kept_bytes += size_of::<Partition>() as u64;
         self.partitions.insert(id, partition);
         Ok(())
     }

@@ -4,7 +4,7 @@ use flamestore_model::Fault;
 use serde::Deserialize;
 
 use crate::blob::{Place, Source};
-use crate::bucket::{Dataset, SourceObject, SymbolPlaces, is_ulid, range_of_millis};
+use crate::bucket::{Dataset, SymbolPlaces, range_of_millis};
 use crate::damaged;
 
 const VERSION: u64 = 3;
@@ -31,24 +31,22 @@ struct FileMeta {
     size_bytes: u64,
 }
 
-pub(crate) fn find(source: &dyn Source, tenant: &str, folders: &[String]) -> Result<Vec<SourceObject>, Fault> {
-    let mut objects = Vec::new();
-    for folder in folders.iter().filter(|folder| *folder == "phlaredb" || *folder == "local") {
-        let folder = format!("{tenant}/{folder}");
-        let is_marked = |folder: &str| source.size(&format!("{folder}/markers/tenant-deletion-mark.json"));
-        if is_marked(&folder)?.or(is_marked(tenant)?).is_none() {
-            let blocks = source.folders(&folder)?.into_iter().filter(|name| is_ulid(name));
-            objects.extend(
-                blocks.map(|block| SourceObject { key: format!("{folder}/{block}"), tenant: Some(tenant.to_owned()) }),
-            );
-        }
-    }
-    Ok(objects)
+/// Whether this folder of a tenant has its blocks.
+pub(crate) fn has_blocks(name: &str) -> bool {
+    name == "phlaredb" || name == "local"
+}
+
+pub(crate) fn has_deleted_tenant(source: &dyn Source, folder: &str) -> Result<bool, Fault> {
+    Ok(source.size(&format!("{folder}/markers/tenant-deletion-mark.json"))?.is_some())
+}
+
+pub(crate) fn is_marked_for_deletion(source: &dyn Source, block: &str) -> Result<bool, Fault> {
+    Ok(source.size(&format!("{block}/deletion-mark.json"))?.is_some())
 }
 
 pub(crate) fn dataset(source: &dyn Source, block: &str, tenant: &str) -> Result<Option<Dataset>, Fault> {
     let file = |name: &str| Place { key: format!("{block}/{name}"), range: None };
-    if source.size(&file("deletion-mark.json").key)?.is_some() {
+    if is_marked_for_deletion(source, block)? {
         return Ok(None);
     }
     let meta = file("meta.json");

@@ -5,11 +5,14 @@ use flamestore_model::Fault;
 use prost::Message;
 
 use crate::blob::{Place, Source};
-use crate::bucket::{Dataset, SourceObject, SymbolPlaces, is_ulid, range_of_millis};
+use crate::bucket::{Dataset, ObjectParts, SymbolPlaces, UnknownDataset, range_of_millis};
 use crate::cursor::{Cursor, checked};
 use crate::damaged;
 
 const FORMAT: u32 = 1;
+const KIND_PROFILES: u32 = 0;
+/// An index of the other datasets.
+const KIND_INDEX: u32 = 1;
 /// The length of the metadata, and a checksum.
 const TRAILER_BYTES: u64 = 8;
 const MAX_METADATA_BYTES: u64 = 4 << 20;
@@ -39,41 +42,35 @@ struct DatasetMetadata {
     offsets: Vec<u64>,
     #[prost(uint64, tag = "6")]
     bytes: u64,
-    /// 1 is an index of the other datasets.
     #[prost(uint32, tag = "9")]
     kind: u32,
 }
 
-pub(crate) fn find(source: &dyn Source, top: &str, shards: &[String]) -> Result<Vec<SourceObject>, Fault> {
-    let mut objects = Vec::new();
-    for shard in shards.iter().filter(|shard| ["segments", "blocks"].contains(&top) && shard.parse::<u32>().is_ok()) {
-        for tenant in source.folders(&format!("{top}/{shard}"))? {
-            let folder = format!("{top}/{shard}/{tenant}");
-            let blocks = source.folders(&folder)?.into_iter().filter(|name| is_ulid(name));
-            objects
-                .extend(blocks.map(|block| SourceObject { key: format!("{folder}/{block}/block.bin"), tenant: None }));
-        }
-    }
-    Ok(objects)
+pub(crate) fn is_shard(top: &str, name: &str) -> bool {
+    ["segments", "blocks"].contains(&top) && name.parse::<u32>().is_ok()
 }
 
-pub(crate) fn datasets(source: &dyn Source, key: &str) -> Result<Option<Vec<Dataset>>, Fault> {
+pub(crate) fn parts(source: &dyn Source, key: &str) -> Result<Option<ObjectParts>, Fault> {
     let Some(size) = source.size(key)? else { return Ok(None) };
+    let no_metadata = || {
+        damaged("it does not end with valid metadata: it is cut off, changed, or from an experimental version of 2024")
+    };
     let tail = |bytes: u64| {
         let start = size.checked_sub(bytes).filter(|_| bytes <= MAX_METADATA_BYTES);
-        source.read(key, start.ok_or_else(|| damaged("it is cut off"))?..size)
+        source.read(key, start.ok_or_else(no_metadata)?..size)
     };
     let length = Cursor(&tail(TRAILER_BYTES)?).u32()?;
     let end = tail(length + TRAILER_BYTES)?;
-    let metadata = Metadata::decode(Cursor(checked(&end)?).take(length)?).map_err(damaged)?;
+    let metadata =
+        Metadata::decode(Cursor(checked(&end).map_err(|_| no_metadata())?).take(length)?).map_err(damaged)?;
     if metadata.format != FORMAT {
         return Err(damaged(format!("its version {} is unknown", metadata.format)));
     }
+    let text = |at: u32| metadata.strings.get(at as usize).filter(|text| text.len() <= 2048).cloned();
     let dataset = |found: &DatasetMetadata| {
         let [profiles, series, symbols] = *found.offsets.as_slice() else { return None };
         let end = profiles.checked_add(found.bytes)?;
         let place = |range| Place { key: key.to_owned(), range: Some(range) };
-        let text = |at: u32| metadata.strings.get(at as usize).filter(|text| text.len() <= 2048).cloned();
         let dataset = Dataset {
             tenant: text(found.tenant)?,
             service: Some(text(found.service)?),
@@ -83,8 +80,19 @@ pub(crate) fn datasets(source: &dyn Source, key: &str) -> Result<Option<Vec<Data
             series: place(series..symbols),
             symbols: SymbolPlaces::Runs(place(symbols..end)),
         };
-        (found.kind == 0 && [profiles, series, symbols, end, size].is_sorted()).then_some(dataset)
+        [profiles, series, symbols, end, size].is_sorted().then_some(dataset)
     };
-    let datasets = metadata.datasets.iter().filter(|found| found.kind != 1).map(dataset).collect::<Option<_>>();
-    datasets.map(Some).ok_or_else(|| damaged("it has a dataset of an unknown form"))
+    let mut parts = ObjectParts::default();
+    for found in &metadata.datasets {
+        match found.kind {
+            KIND_PROFILES => {
+                parts.datasets.push(dataset(found).ok_or_else(|| damaged("it has a dataset of an unknown form"))?)
+            }
+            KIND_INDEX => {}
+            kind => {
+                parts.unknown.push(UnknownDataset { kind, tenant: text(found.tenant).filter(|name| !name.is_empty()) })
+            }
+        }
+    }
+    Ok(Some(parts))
 }

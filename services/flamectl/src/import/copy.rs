@@ -1,58 +1,30 @@
 //! Sends the profiles of a dataset that the server lacks.
 
 use std::collections::HashMap;
-use std::fmt;
 use std::rc::Rc;
+use std::time::Duration;
 
-use flamestore_import::{Dataset, ProfileRows, Source, SourceSeries};
+use flamestore_import::{Content, Dataset, ProfileRow, ProfileRows, Source, SourceSeries};
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, TimeRange};
 use flamestore_proto::push::v1::{RawProfileSeries, RawSample};
 use indicatif::ProgressBar;
 
+use super::counts::Counts;
+use super::kept::KeptContents;
 use super::plan::Selection;
 use super::stored::{SeriesKey, Stored};
 use super::target::Target;
 use crate::failure::Failure;
+use crate::times;
 
 /// The server needs 16 times as much memory to decode a request.
 const BATCH_BYTES: usize = 1 << 20;
 const BATCH_PROFILES: usize = 256;
 const MAX_KEPT_PROFILES: usize = 1 << 20;
 const MAX_KEPT_GROUPS: usize = 64;
-
-/// A profile has one sample type.
-#[derive(Default)]
-pub(super) struct Counts {
-    pub(super) imported: u64,
-    /// Includes the copies in the bucket.
-    pub(super) present: u64,
-    /// The server did not show them, but knew their ids.
-    pub(super) recent: u64,
-    expired: u64,
-    pub(super) refused: u64,
-    first_refusal: String,
-}
-
-impl fmt::Display for Counts {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Counts { imported, present, recent, expired, refused, first_refusal } = self;
-        write!(f, "imported {imported} profiles; {present} were copies or already stored")?;
-        if *recent > 0 {
-            write!(
-                f,
-                "; {recent} came with another import in the last 30 minutes: if they were deleted, import again later"
-            )?;
-        }
-        if *expired > 0 {
-            write!(f, "; {expired} are older than the retention")?;
-        }
-        if *refused > 0 {
-            write!(f, "; the server refused {refused}, at first {}", crate::columns::plain(first_refusal))?;
-        }
-        Ok(())
-    }
-}
+/// For profiles that a concurrent import has sent, but that the server does not show yet.
+const PAUSES_FOR_OTHER_IMPORTS: [Duration; 2] = [Duration::from_millis(250), Duration::from_secs(2)];
 
 /// Ends the copying of a dataset.
 enum Stop {
@@ -87,15 +59,18 @@ impl StoredGroups {
 struct Current {
     series: Rc<SourceSeries>,
     key: SeriesKey,
+    hash: u64,
     stored: Rc<Stored>,
-    last_nanos: Option<i64>,
+    /// The time and the content of the last profile that was kept.
+    last: Option<(i64, Content)>,
 }
 
 struct Copier<'a> {
     target: &'a mut Target,
     counts: &'a mut Counts,
+    kept: &'a mut KeptContents,
     bar: &'a ProgressBar,
-    batch: Vec<RawProfileSeries>,
+    batch: Vec<(ProfileRow, RawProfileSeries)>,
     batch_bytes: usize,
 }
 
@@ -106,9 +81,10 @@ pub(super) fn dataset(
     selection: &Selection<'_>,
     target: &mut Target,
     counts: &mut Counts,
+    kept: &mut KeptContents,
     bar: &ProgressBar,
 ) -> Result<Result<(), Fault>, Failure> {
-    let mut copier = Copier { target, counts, bar, batch: Vec::new(), batch_bytes: 0 };
+    let mut copier = Copier { target, counts, kept, bar, batch: Vec::new(), batch_bytes: 0 };
     let read = match copier.copy(source, dataset, selection) {
         Ok(()) => Ok(()),
         Err(Stop::Source(fault)) => Err(fault),
@@ -127,65 +103,129 @@ impl Copier<'_> {
         let (mut current, mut groups) = (None::<Current>, StoredGroups::default());
         while let Some(row) = rows.next_row().map_err(Stop::Source)? {
             let series = &row.series;
+            if !selection.has_service(&series.service) || !selection.range.contains(row.time_nanos) {
+                continue;
+            }
             // These have totals, but no stacks.
-            let is_stripped = series.labels.iter().any(|(name, _)| name == names::SAMPLED);
-            if is_stripped || !selection.has_service(&series.service) || !selection.range.contains(row.time_nanos) {
+            if series.labels.iter().any(|(name, _)| name == names::SAMPLED) {
+                self.counts.stripped += 1;
                 continue;
             }
             if row.time_nanos < self.target.kept_from_nanos {
                 self.counts.expired += 1;
                 continue;
             }
-            let Current { key, stored, last_nanos, .. } =
-                match current.take().filter(|it| Rc::ptr_eq(&it.series, series)) {
-                    Some(same) => current.insert(same),
-                    None => {
-                        self.bar.set_position(start.saturating_add((rows.progress() * dataset.bytes as f64) as u64));
-                        let stored =
-                            groups.of(series, || self.target.stored(series, range, self.bar)).map_err(Stop::Server)?;
-                        let key = SeriesKey::of(series.labels.clone());
-                        current.insert(Current { series: series.clone(), key, stored, last_nanos: None })
-                    }
-                };
-            // The copy that a retry has left follows the original.
-            if last_nanos.replace(row.time_nanos) == Some(row.time_nanos) || stored.has(key, row.time_nanos) {
-                self.counts.present += 1;
-            } else if let Some(pprof) = rows.pprof(&row).map_err(Stop::Source)? {
-                self.add(series, row.time_nanos, pprof).map_err(Stop::Server)?;
+            let current = match current.take().filter(|it| Rc::ptr_eq(&it.series, series)) {
+                Some(same) => current.insert(same),
+                None => {
+                    self.bar.set_position(start.saturating_add((rows.progress() * dataset.bytes as f64) as u64));
+                    let stored =
+                        groups.of(series, || self.target.stored(series, range, self.bar)).map_err(Stop::Server)?;
+                    let key = SeriesKey::of(series.labels.clone());
+                    let hash = key.hash_with(&self.target.tenant, &series.profile_type);
+                    current.insert(Current { series: series.clone(), key, hash, stored, last: None })
+                }
+            };
+            if let Some(pprof) = self.read_if_new(&mut rows, &row, current).map_err(Stop::Source)? {
+                self.add(row, pprof).map_err(Stop::Server)?;
             }
         }
         Ok(())
     }
 
-    fn add(&mut self, series: &SourceSeries, time_nanos: i64, pprof: Vec<u8>) -> Result<(), Failure> {
+    /// Returns the pprof of a profile that the server lacks, and counts a copy.
+    fn read_if_new(
+        &mut self,
+        rows: &mut ProfileRows<'_>,
+        row: &ProfileRow,
+        current: &mut Current,
+    ) -> Result<Option<Vec<u8>>, Fault> {
+        let (time_nanos, profile) = (row.time_nanos, (row.time_nanos, current.hash));
+        // The copy that a retry has left follows the original, which may not have been sent yet.
+        let previous = current.last.filter(|(time, _)| *time == time_nanos).map(|(_, content)| content);
+        let is_copy = previous.is_some() || current.stored.has(&current.key, time_nanos);
+        let pprof = if is_copy { None } else { rows.pprof(row)? };
+        if !is_copy && pprof.is_none() {
+            return Ok(None);
+        }
+        // Of a profile that the server had before this run, the first row stands for it. That needs no symbols.
+        let kept = previous.or_else(|| self.kept.get(profile)).filter(|_| is_copy);
+        self.counts.present += u64::from(is_copy);
+        let Some(content) = rows.content(row, !is_copy || kept.is_some_and(Content::has_stacks))? else {
+            return Ok(pprof);
+        };
+        match kept {
+            Some(kept) if kept.differs_from(content) => self.count_differing(row),
+            Some(_) => {}
+            None if is_copy && self.kept.may_lack(profile) => self.counts.uncompared += 1,
+            None => self.kept.add(profile, content),
+        }
+        current.last = Some((time_nanos, kept.unwrap_or(content)));
+        Ok(pprof)
+    }
+
+    fn count_differing(&mut self, ProfileRow { series, time_nanos, .. }: &ProfileRow) {
+        if self.counts.differing == 0 {
+            let labels: Vec<_> = series.labels.iter().map(|(name, value)| format!("{name}={value:?}")).collect();
+            let (labels, time) = (labels.join(","), times::shown(time_nanos / 1_000_000));
+            self.counts.first_differing =
+                format!("{} {{{labels}}} of the tenant {} at {time}", series.profile_type[1], self.target.tenant);
+        }
+        self.counts.differing += 1;
+    }
+
+    fn add(&mut self, row: ProfileRow, pprof: Vec<u8>) -> Result<(), Failure> {
         self.batch_bytes += pprof.len();
         // With the labels, the id lets the server recognise a profile whose first request was still running.
-        let sample =
-            RawSample { raw_profile: pprof.into(), id: format!("{}@{time_nanos}", series.profile_type.join(":")) };
-        self.batch.push(RawProfileSeries {
-            labels: self.target.labels(series),
-            samples: vec![sample],
+        let id = format!("{}@{}", row.series.profile_type.join(":"), row.time_nanos);
+        let pushed = RawProfileSeries {
+            labels: self.target.labels(&row.series),
+            samples: vec![RawSample { raw_profile: pprof.into(), id }],
             annotations: Vec::new(),
-        });
+        };
+        self.batch.push((row, pushed));
         if self.batch_bytes >= BATCH_BYTES || self.batch.len() >= BATCH_PROFILES { self.send() } else { Ok(()) }
     }
 
     fn send(&mut self) -> Result<(), Failure> {
-        let (batch, counts) = (std::mem::take(&mut self.batch), &mut *self.counts);
+        let (rows, batch): (Vec<_>, Vec<_>) = std::mem::take(&mut self.batch).into_iter().unzip();
         let sent = batch.len() as u64;
         self.batch_bytes = 0;
         if sent == 0 {
             return Ok(());
         }
-        let kept = self.target.push(batch, self.bar)?;
-        let stored = kept.profiles.unwrap_or(sent).min(sent);
-        if stored < sent && counts.refused == 0 {
+        let (kept, was_repeated) = self.target.push(batch, self.bar)?;
+        let accepted = kept.profiles.unwrap_or(sent).min(sent);
+        let (refused, known) = (sent - accepted, kept.duplicates.min(accepted));
+        // The server also knows the ids of deleted profiles, so only a query tells whether it has these.
+        let deleted = if known > 0 { self.count_deleted(&rows, refused)?.min(known) } else { 0 };
+        let (counts, present) = (&mut *self.counts, if was_repeated { 0 } else { known - deleted });
+        if refused > 0 && counts.refused == 0 {
             counts.first_refusal = kept.left_out;
         }
-        let recent = kept.duplicates.min(stored);
-        (counts.imported, counts.recent) = (counts.imported + stored - recent, counts.recent + recent);
-        counts.refused += sent - stored;
+        counts.imported += accepted - deleted - present;
+        counts.present += present;
+        counts.deleted += deleted;
+        counts.refused += refused;
         self.bar.set_message(format!("{} profiles", counts.imported));
         Ok(())
+    }
+
+    /// Counts the accepted profiles that the server does not show. It waits only as long as the import can still succeed.
+    fn count_deleted(&self, rows: &[ProfileRow], refused: u64) -> Result<u64, Failure> {
+        let mut pauses = PAUSES_FOR_OTHER_IMPORTS.into_iter().filter(|_| self.counts.deleted == 0);
+        let times = || rows.iter().map(|row| row.time_nanos);
+        let range = TimeRange { from_nanos: times().min().unwrap_or(0), to_nanos: times().max().unwrap_or(0) };
+        loop {
+            let (mut groups, mut missing) = (StoredGroups::default(), 0u64);
+            for ProfileRow { series, time_nanos, .. } in rows {
+                let stored = groups.of(series, || self.target.stored(series, range, self.bar))?;
+                missing += u64::from(!stored.has(&SeriesKey::of(series.labels.clone()), *time_nanos));
+            }
+            match pauses.next().filter(|_| missing > refused) {
+                Some(pause) => std::thread::sleep(pause),
+                None => return Ok(missing.saturating_sub(refused)),
+            }
+        }
     }
 }

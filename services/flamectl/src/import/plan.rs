@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, HashSet};
 use std::io::{self, Write};
 
-use flamestore_import::{Dataset, Source, SourceObject};
+use flamestore_import::{Dataset, ObjectParts, Source, SourceObject};
 use flamestore_model::measure::Measure;
 use flamestore_model::{Fault, TimeRange};
 
 use super::Pyroscope;
+use super::unread::Unread;
 use crate::failure::Failure;
 use crate::{columns, times};
 
@@ -51,13 +52,16 @@ impl<'a> Selection<'a> {
     }
 
     /// Returns `None` if the object is gone.
-    pub(super) fn datasets(&self, source: &dyn Source, object: &SourceObject) -> Result<Option<Vec<Dataset>>, Fault> {
+    pub(super) fn parts(&self, source: &dyn Source, object: &SourceObject) -> Result<Option<ObjectParts>, Fault> {
         let is_wanted = |Dataset { tenant, service, range, .. }: &Dataset| {
             self.has_tenant(tenant)
                 && service.iter().all(|service| self.has_service(service))
                 && self.range.overlaps(*range)
         };
-        Ok(object.datasets(source)?.map(|all| all.into_iter().filter(is_wanted).collect()))
+        let Some(mut parts) = object.parts(source)? else { return Ok(None) };
+        parts.datasets.retain(is_wanted);
+        parts.unknown.retain(|unknown| unknown.tenant.iter().all(|tenant| self.has_tenant(tenant)));
+        Ok(Some(parts))
     }
 }
 
@@ -67,7 +71,8 @@ pub(super) struct Plan {
     pub(super) tenants: BTreeMap<String, Sum>,
     pub(super) listed: usize,
     /// The objects that are incomplete, marked for deletion or gone.
-    pub(super) unread: HashSet<String>,
+    pub(super) absent: HashSet<String>,
+    pub(super) unread: Unread,
 }
 
 pub(super) struct Planned {

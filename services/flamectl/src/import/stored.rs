@@ -27,6 +27,11 @@ impl SeriesKey {
         SeriesKey { hash: BuildHasherDefault::<DefaultHasher>::default().hash_one(&labels), labels }
     }
 
+    /// Tells the series apart from those of other types and tenants.
+    pub(super) fn hash_with(&self, tenant: &str, profile_type: &[String; 5]) -> u64 {
+        BuildHasherDefault::<DefaultHasher>::default().hash_one((self.hash, tenant, profile_type))
+    }
+
     fn is_part_of(&self, live: &SeriesKey) -> bool {
         let is_shared = |name: &String| name != "trace_id" && name != names::SESSION_ID;
         self.labels.iter().all(|(name, value)| live.labels.get(name).map_or(!is_shared(name), |other| other == value))

@@ -88,7 +88,8 @@ impl Target {
         Ok(Stored::of(self.with_retries(bar, || get_times(&self.queries, &query))?.series))
     }
 
-    pub(super) fn push(&self, series: Vec<RawProfileSeries>, bar: &ProgressBar) -> Result<Kept, Failure> {
+    /// Also returns whether the request was repeated. Its duplicates may then come from its own first attempt.
+    pub(super) fn push(&self, series: Vec<RawProfileSeries>, bar: &ProgressBar) -> Result<(Kept, bool), Failure> {
         let body = PushRequest { series }.encode_to_vec();
         let (path, content_type, length) = ("/api/v1/import", "application/proto", body.len() as u64);
         let upload = Upload { path, content_type, gzip: false, length, is_large: false };
@@ -96,7 +97,7 @@ impl Target {
         self.with_retries(bar, || {
             let was_sent = is_retry.replace(true);
             let kept = self.pushes.push(&upload, Duration::ZERO, || &body[..], |_, _| {})?;
-            Ok(Kept { duplicates: if was_sent { 0 } else { kept.duplicates }, ..kept })
+            Ok((kept, was_sent))
         })
     }
 
