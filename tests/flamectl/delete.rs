@@ -91,3 +91,39 @@ fn a_removed_tenant_leaves_no_data_and_its_name_can_be_used_again() {
     assert_eq!((folders("gone"), folders("stays").len()), (vec![], 4));
     assert_eq!([functions(&gone), functions(&stays)], [vec!["new"], vec!["old", "unflushed"]]);
 }
+
+#[test]
+fn a_tenant_that_never_existed_is_not_removed_and_gets_no_folder() {
+    let store = Emulator::start(StoreFaults::default());
+    for flags in [Vec::new(), store.flags()] {
+        let flags = flags.iter().map(String::as_str).chain(["-auth.multitenancy-enabled=true"]);
+        let (server, now) = (Server::start(&Vec::from_iter(flags)), SystemClock::default().now_millis() / 1000);
+        // Neither a query, nor a refused removal, nor the unflushed profiles of a longer name make a tenant.
+        assert_eq!(server.client().tenant("team").cpu("{}", now - 9, now + 9).total, 0);
+        for _ in 0..3 {
+            server.client().tenant("team-a").push_folded("shop", now, "main 1\n").unwrap();
+            run(&server, &["remove-tenant", "team"]).failed(3, "(404): there is no tenant team,");
+        }
+        assert!(["team", "debug-info@flamestore/team"].iter().all(|folder| !server.bucket().join(folder).exists()));
+    }
+}
+
+#[test]
+fn any_data_makes_a_tenant_and_its_removal_can_be_repeated() {
+    let server = Server::start(&["-auth.multitenancy-enabled=true"]);
+    let (dir, now) = (tempfile::tempdir().unwrap(), SystemClock::default().now_millis() / 1000);
+    let client = |tenant: &str| server.client().tenant(tenant);
+    client("head").push_folded("shop", now, "main 1\n").unwrap();
+    client("settings").call("settings.v1.SettingsService/Set", &json!({ "setting": { "name": "a", "value": "b" } }));
+    let file = json!({ "name": "a.folded", "profile": base64(b"main 1\n") });
+    client("adhoc").call("adhocprofiles.v1.AdHocProfileService/Upload", &file);
+    run(&server, &["debuginfo", "upload", &library(dir.path(), "shop.so", &["-g"]), "--tenant", "symbols"]).text();
+    std::fs::create_dir_all(server.bucket().join("history/summaries")).unwrap();
+    std::fs::write(server.bucket().join("history/summaries/unlisted"), "any object").unwrap();
+
+    for tenant in ["head", "settings", "adhoc", "symbols", "history"] {
+        let first = run(&server, &["remove-tenant", tenant]);
+        assert_eq!((first.code, first.err.is_empty()), (Some(0), tenant == "head"), "{first:?}");
+        run(&server, &["remove-tenant", tenant]).failed(0, "had no profiles");
+    }
+}

@@ -110,7 +110,12 @@ pub(crate) fn run(client: &Client, args: &Delete) -> Result<Exit, Failure> {
 pub(crate) fn remove_tenant(connection: &Connection, args: &RemoveTenant) -> Result<Exit, Failure> {
     let tenant = TenantId::parse(&args.name).map_err(|fault| Failure::usage(fault.message))?;
     let client = Client::new(&Connection { tenant: Some(args.name.clone()), ..connection.clone() })?;
-    show(&client.request(&format!("/api/v1/tenants/{tenant}/remove"))?, args.output)
+    let answer = client.request(&format!("/api/v1/tenants/{tenant}/remove"))?;
+    // The server refuses a wrong name only if it can tell, and version 0.3 never does.
+    if serde_json::from_str(&answer).is_ok_and(|receipt: Receipt| receipt.profiles == Some(0)) {
+        eprintln!("flamectl: warning: the tenant {tenant} had no profiles: unless you expect that, check the name");
+    }
+    show(&answer, args.output)
 }
 
 fn show(answer: &str, form: Form) -> Result<Exit, Failure> {

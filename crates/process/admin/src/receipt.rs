@@ -124,7 +124,7 @@ impl Admin {
     }
 
     /// A request flushes the ingesters of a cluster, but no other single process.
-    async fn unflushed_logs(&self) -> Result<Vec<(String, u64)>, Fault> {
+    pub(crate) async fn unflushed_logs(&self) -> Result<Vec<(String, u64)>, Fault> {
         let (bucket, mut logs) = (&self.parts.bucket, Vec::new());
         for writer in WriterRecord::all(bucket).await?.into_iter().filter(|writer| writer.is_standalone) {
             let (_, last) = LogFolder::new(bucket.clone(), &writer.name, writer.generation).last().await?;

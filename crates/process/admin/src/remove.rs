@@ -3,7 +3,7 @@
 //! The index stays. It carries the request to disks that return later, and its numbers continue if the name is used again.
 
 use flamestore_index::{Dead, Deletion, Snapshot, View, Why};
-use flamestore_model::{Fault, TenantId, TimeRange};
+use flamestore_model::{Fault, Kind, TenantId, TimeRange};
 use futures::TryStreamExt;
 
 use crate::admin::Admin;
@@ -11,6 +11,8 @@ use crate::receipt::DeletionReceipt;
 
 /// The folders of a tenant with ad hoc profiles, and with settings, rules and findings.
 const FOLDERS: [&str; 2] = ["adhoc", "settings"];
+/// Has a folder for each tenant with debug information.
+const DEBUG_INFO_FOLDER: &str = "debug-info@flamestore";
 
 /// The API accepts an empty selector only for a removal.
 pub(crate) fn is_removal(deletion: &Deletion) -> bool {
@@ -18,8 +20,15 @@ pub(crate) fn is_removal(deletion: &Deletion) -> bool {
 }
 
 impl Admin {
-    /// After this returns, the tenant is like a new one. A failed call can be repeated.
+    /// After this returns, the tenant is like a new one. A call can be repeated, because the index stays. For a name that
+    /// was never used, it fails and writes nothing.
     pub async fn remove_tenant(&self, tenant: &TenantId) -> Result<DeletionReceipt, Fault> {
+        if !self.may_exist(tenant).await? {
+            return Err(Fault::new(
+                Kind::NotFound,
+                format!("there is no tenant {tenant}, neither in the bucket nor in an ingester: check the name"),
+            ));
+        }
         // The receipt does not track these objects, so it must not exist before they are gone.
         self.parts.peers.remove_debug_info(tenant).await?;
         self.delete_folders(tenant).await?;
@@ -28,6 +37,31 @@ impl Admin {
         self.delete_folders(tenant).await?;
         tracing::info!(target: "compactor", %tenant, deletion = receipt.id, "compactor: tenant removed on request");
         Ok(receipt)
+    }
+
+    async fn may_exist(&self, tenant: &TenantId) -> Result<bool, Fault> {
+        if self.has_objects(tenant).await? {
+            return Ok(true);
+        }
+        // An ingester of a cluster writes the index before its first profile, but a single process does not.
+        self.parts.peers.flush(tenant).await?;
+        // A listing may not show new objects yet.
+        let is_known = !self.local_blocks(tenant).is_empty() || self.index(tenant).latest().await?.seq > 0;
+        if is_known || self.has_objects(tenant).await? {
+            return Ok(true);
+        }
+        // The flush of a cluster does not reach single processes, whose logs can have any tenant; the receipt names them.
+        // A single process would find its own log, whose copy learns of a flush only later.
+        Ok(self.parts.store.is_none() && !self.unflushed_logs().await?.is_empty())
+    }
+
+    async fn has_objects(&self, tenant: &TenantId) -> Result<bool, Fault> {
+        for folder in [tenant.to_string(), format!("{DEBUG_INFO_FOLDER}/{tenant}")] {
+            if self.parts.bucket.list(&folder).try_next().await?.is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Deletes the oldest object first, so that no reader finds an outdated version of a document.

@@ -87,6 +87,9 @@ fn a_deletion_applies_to_the_log_of_a_process_that_was_down() {
 fn a_tenant_that_another_single_process_has_removed_keeps_its_later_profiles() {
     runtime().block_on(async {
         let mut world = World::new(1, Arc::default()).await;
+        // The other process knows the tenant only by its blocks.
+        push(&mut world, 0).await;
+        world.engine().flush().await.unwrap();
         push(&mut world, 0).await;
         world.pushed.clear();
         World::beside(&world).await.compactor().admin.remove_tenant(&tenant_of(0)).await.unwrap();
