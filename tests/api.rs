@@ -18,6 +18,7 @@ mod limits;
 pub(crate) mod lines;
 mod malformed;
 pub(crate) mod mcp;
+mod memory_limits;
 mod metrics;
 mod native;
 mod otel_variables;

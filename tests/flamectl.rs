@@ -30,7 +30,7 @@ mod top;
 /// The exit code and the output of `flamectl`.
 #[derive(Debug)]
 pub(crate) struct Ran {
-    code: Option<i32>,
+    pub(crate) code: Option<i32>,
     pub(crate) out: Vec<u8>,
     err: String,
 }

@@ -158,7 +158,11 @@ fn tables_have_rates_and_shares_and_say_what_they_leave_out() {
     let series = call(&client, "series", arguments);
     has(
         &series,
-        &["A step is the mean of 600 s.", "\n#1 77.8% 0.525 cores 0.350 cores", "1.1\n#2 22.2% 0.150 cores 0.100 cores"],
+        &[
+            "A step is the mean of 600 s.",
+            "\n#1 77.8% 0.525 cores 0.350 cores",
+            "1.1\n#2 22.2% 0.150 cores 0.100 cores",
+        ],
     );
     has(&series, &["Z 0.300 cores 3.0 - 0.300 cores\n", "Z 1.05 cores 3.0 1.05 cores -\nLeft out: no steps."]);
     has(&follow(&client, &series), &["Total: 3.75 cores"]);

@@ -59,7 +59,10 @@ fn a_table_that_the_memory_limit_truncated_has_a_warning() {
     let server = Server::start(&["-querier.max-query-bytes=10000"]);
     push(&server, "small", STACKS);
     push(&server, "large", &(0..400).map(|n| format!("main;work_{n} 1\n")).collect::<String>());
-    let commands: [&[&str]; 5] = [
+    let commands: [&[&str]; 8] = [
+        &["query", "SERVICE", "-o", "tree"],
+        &["query", "SERVICE", "-o", "collapsed"],
+        &["top", "SERVICE"],
         &["query", "SERVICE"],
         &["query", "SERVICE", "-o", "json"],
         &["calls", "SERVICE", "main"],
@@ -75,6 +78,8 @@ fn a_table_that_the_memory_limit_truncated_has_a_warning() {
         };
         assert_eq!((warns("small"), warns("large")), (false, true), "{command:?}");
     }
+    let gate = run(&server, &["diff", "large", "small", "--left-from", "now-2h", "--fail-if", "total>100000%"]);
+    assert!(gate.code == Some(9) && gate.err.contains("cannot be judged"), "{gate:?}");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Tests stored summaries of each version, with the first split blocks and brief index.
 //!
 //! Each version in `tests/golden/summaries` has the same two hours of four services. They use 1, 2, 3 and 4 cores in a
-//! function of their own, and half a core each in `gc`.
+//! function of their own, and half a core each in `gc`. In `1-only`, version 0.3.0 has deleted the profiles.
 
 use std::path::Path;
 
@@ -12,12 +12,14 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::{answer, python};
+use crate::flamectl::{run, run_at};
 
 const START: i64 = 1_763_683_200;
 const END: i64 = START + 7200;
+const EXPIRE: &str = "-compactor.blocks-retention-period=1d";
 const KEEP_SUMMARIES: &str = "-compactor.summary-retention-period=36500d";
 
-fn bucket(version: u32) -> TempDir {
+fn bucket(version: &str) -> TempDir {
     let dir = tempfile::tempdir().unwrap();
     golden::copy(
         &Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("golden/summaries/{version}")),
@@ -57,7 +59,7 @@ fn functions() -> Value {
 
 #[test]
 fn a_cluster_reads_whole_hours_from_summaries_and_the_rest_from_split_blocks() {
-    let (bucket, mut members) = (bucket(2), Vec::new());
+    let (bucket, mut members) = (bucket("2"), Vec::new());
     for (name, roles) in [("a", "store-gateway"), ("b", "store-gateway"), ("c", "querier,query-frontend")] {
         members.push(Member::start(name, roles, &flags(&bucket, &[]), &members));
     }
@@ -75,7 +77,7 @@ fn start(bucket: &TempDir, more: &[&str]) -> Server {
 
 #[test]
 fn summaries_of_version_1_are_written_again_from_their_profiles() {
-    let bucket = bucket(1);
+    let bucket = bucket("1");
     let server = start(&bucket, &[KEEP_SUMMARIES]);
     until("costs from summaries alone", || {
         let (rows, blocks) = costs(&server.client(), "function", START)?;
@@ -87,14 +89,65 @@ fn summaries_of_version_1_are_written_again_from_their_profiles() {
 
 #[test]
 fn costs_remain_after_the_profiles_have_expired() {
-    for version in [1, 2] {
+    for version in ["1-only", "1", "2"] {
         let bucket = bucket(version);
-        let server = start(&bucket, &["-compactor.blocks-retention-period=1d", KEEP_SUMMARIES]);
-        server.wait_for_log("block marked for deletion");
+        let server = start(&bucket, &[EXPIRE, KEEP_SUMMARIES, "-compactor.cleanup-interval=200ms"]);
+        if version != "1-only" {
+            server.wait_for_log("block marked for deletion");
+        }
         assert_eq!(costs(&server.client(), "function", START + 1800).unwrap().0, functions());
-        let (flame, missing) = server.client().found_cpu("{}", START, END).unwrap();
-        assert!(flame.total == 0 && missing.is_some_and(|missing| missing.contains("only their summaries remain")));
+        assert_samples_have_expired(&server.client());
     }
+}
+
+fn assert_samples_have_expired(client: &Client) {
+    let (flame, missing) = client.found_cpu("{}", START, END).unwrap();
+    assert!(flame.total == 0 && missing.is_some_and(|missing| missing.contains("only their summaries remain")));
+    assert_eq!(client.found_cpu("{service_name=\"other\"}", START, END).unwrap().1, None);
+    let export = |format| client.fetch(&format!("/api/v1/query?query=shop&from={START}&until={END}&format={format}"));
+    for format in ["pprof", "collapsed"] {
+        assert_eq!(export(format).unwrap().headers()["x-flamestore-missing-kinds"], "expired-profiles", "{format}");
+    }
+    assert_eq!(export("arrow").unwrap().status(), 503);
+}
+
+#[test]
+fn a_query_frontend_of_its_own_marks_exports_of_expired_time() {
+    let (bucket, mut members) = (bucket("1-only"), Vec::new());
+    for (name, roles) in [("a", "store-gateway,querier"), ("b", "query-frontend")] {
+        members.push(Member::start(name, roles, &flags(&bucket, &[EXPIRE, KEEP_SUMMARIES]), &members));
+    }
+    let client = members[1].server.client();
+    assert_eq!(until("complete costs", || costs(&client, "function", START)).0, functions());
+    assert_samples_have_expired(&client);
+}
+
+#[test]
+fn a_dry_run_names_the_history_of_a_deletion_and_deletes_nothing() {
+    let bucket = bucket("1-only");
+    let server = start(&bucket, &[EXPIRE, KEEP_SUMMARIES]);
+    let (from, until) = ((START + 1800).to_string(), END.to_string());
+    let ran = run(&server, &["delete", "shop", "--from", &from, "--until", &until, "--dry-run"]);
+    let expected =
+        "profiles  0\nsummaries 2 hours whose profiles have expired, of shop\n          1 of them cannot tell";
+    assert!(ran.text().contains(expected), "{ran:?}");
+    assert_eq!(costs(&server.client(), "function", START).unwrap().0, functions());
+}
+
+#[test]
+fn damaged_and_missing_summaries_fail_the_verification() {
+    let bucket = bucket("1-only");
+    let verify = || run_at("", &["blocks", "verify", &shared_directory(bucket.path())[0].replacen('-', "--", 1)], b"");
+    assert!(verify().text().ends_with("and 3 summaries: all is what was written\n"));
+    let mut hours = std::fs::read_dir(bucket.path().join("anonymous/summaries/hour")).unwrap();
+    std::fs::write(hours.next().unwrap().unwrap().path().join("load.parquet"), "short").unwrap();
+    std::fs::remove_dir_all(hours.next().unwrap().unwrap().path()).unwrap();
+    let ran = verify();
+    let text = String::from_utf8_lossy(&ran.out);
+    assert!(
+        ran.code == Some(8) && text.contains("load.parquet: it has 5 bytes") && text.contains("it is gone"),
+        "{text}"
+    );
 }
 
 /// Checks the most expensive function of the first recipe, and returns the rows of all.

@@ -4,7 +4,7 @@ use std::slice;
 
 use flamestore_admin::deletion_clock::MAX_STEP;
 use flamestore_compaction::{ExpiredBlock, RetentionRules, expired};
-use flamestore_index::{Dead, Index, View, Why};
+use flamestore_index::{Dead, Index, Snapshot, View, Why};
 use flamestore_model::{Fault, TenantId};
 
 use crate::run::Compactor;
@@ -14,11 +14,30 @@ impl Compactor {
     /// deleted after the delay. Returns whether there were any.
     pub(crate) async fn retain(&self, index: &Index, view: &View) -> Result<bool, Fault> {
         let rules = self.admin.rules(&self.admin.parts.overrides.of(index.tenant()));
-        let expired = expired(&view.snapshot.blocks, &rules);
+        let mut expired = expired(&view.snapshot.blocks, &rules);
+        let waiting = self.spare_awaited(index.tenant(), &view.snapshot, &mut expired);
+        if waiting > 0 {
+            tracing::info!(
+                target: "compactor", tenant = %index.tenant(), blocks = waiting,
+                "compactor: retention: expired blocks wait for their summaries"
+            );
+        }
         if !expired.is_empty() {
             self.mark(index, view, &expired).await?;
         }
         Ok(!expired.is_empty())
+    }
+
+    /// Removes the blocks that are only too old from `expired` as long as summaries need them. Returns their number.
+    fn spare_awaited(&self, tenant: &TenantId, snapshot: &Snapshot, expired: &mut Vec<ExpiredBlock>) -> usize {
+        if expired.is_empty() {
+            return 0;
+        }
+        let from_nanos = self.awaited_from_nanos(tenant, snapshot);
+        let is_awaited = |block: &mut ExpiredBlock| {
+            block.why == Why::Retention && snapshot.block(block.ulid).is_some_and(|it| it.max_time_nanos >= from_nanos)
+        };
+        expired.extract_if(.., is_awaited).count()
     }
 
     /// Corrects marks with a time in the future, which a process with a wrong clock has made. Blocks that are not expired
@@ -55,20 +74,22 @@ impl Compactor {
 
     async fn mark(&self, index: &Index, view: &View, expired: &[ExpiredBlock]) -> Result<(), Fault> {
         let now_ms = self.admin.deletion_clock.now_millis();
-        let mut marked = Vec::new();
+        let (mut marked, mut holes) = (Vec::new(), Vec::new());
         self.admin
             .edit(index, view, |snapshot| {
-                marked.clear();
                 view.list_in(snapshot);
-                for block in expired {
-                    if snapshot.kill(block.ulid, block.why, now_ms) {
-                        marked.push(*block);
-                    }
-                }
+                marked = expired.to_vec();
+                self.spare_awaited(index.tenant(), snapshot, &mut marked);
+                let known_holes = snapshot.holes.clone();
+                marked.retain(|block| snapshot.kill(block.ulid, block.why, now_ms));
+                let ages = self.ages(index.tenant(), snapshot);
+                snapshot.holes.retain(|hole| !ages.is_expired(hole.range));
+                holes = snapshot.holes.iter().filter(|hole| !known_holes.contains(hole)).cloned().collect();
                 Ok(())
             })
             .await?;
         self.report_marked(index.tenant(), &marked);
+        self.report_holes(index.tenant(), &holes);
         Ok(())
     }
 

@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use flamestore_admin::Admin;
 use flamestore_block::Ulid;
+use flamestore_block::summary::{Period, SummaryInfo};
 use flamestore_clock::Clock;
 use flamestore_index::store::KEEP_SNAPSHOTS_FOR;
 use flamestore_index::{Index, Snapshot, View};
 use flamestore_memory::{Budget, Scratch};
-use flamestore_model::{Fault, TenantId};
+use flamestore_model::{Fault, HoleCause, TenantId};
 use flamestore_objstore::Bucket;
 use flamestore_scan::ReadContext;
 use flamestore_server::DamageMetrics;
@@ -280,7 +281,8 @@ impl Compactor {
         // Orphans go first, because they count as new flushes once no dead block names their origins.
         let orphans = Box::pin(self.sweep_orphans(&index, &view)).await;
         let (_, swept) = self.sweep(&index, &view, false).await;
-        let has_summaries = folders.contains("summaries") || !view.snapshot.summaries.is_empty();
+        let Snapshot { summaries, holes, .. } = &view.snapshot;
+        let has_summaries = folders.contains("summaries") || !summaries.is_empty() || !holes.is_empty();
         let new_summaries = if has_summaries { Box::pin(self.sweep_summaries(&index, &view)).await } else { Ok(0) };
         // A summary that is not listed may have deleted profiles.
         let is_settled = matches!(new_summaries, Ok(0));
@@ -367,12 +369,15 @@ impl Compactor {
         let mut by_level: BTreeMap<u32, usize> = levels.map(|level| (level, 0)).collect();
         view.live.iter().for_each(|b| *by_level.entry(b.level).or_default() += 1);
         let oldest = view.live.iter().filter(|b| b.level == 0).map(|b| b.max_time_nanos).min();
+        let is_incomplete = |it: &&SummaryInfo| it.period == Period::Hour && (it.failure.is_some() || it.is_damaged);
         TenantTotals {
             by_level: by_level.into_iter().collect(),
             marked: view.snapshot.dead.len(),
             partial: view.partial.len(),
             quarantined: view.snapshot.quarantined.len(),
             lost: view.snapshot.lost.len(),
+            incomplete_summaries: view.snapshot.summaries.iter().filter(is_incomplete).count(),
+            holes: view.snapshot.holes.iter().filter(|hole| hole.cause != HoleCause::Deletion).count(),
             oldest_uncompacted: self.age(oldest),
             index_seq: view.snapshot.seq,
             index_bytes: view.bytes,

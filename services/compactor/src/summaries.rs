@@ -1,21 +1,20 @@
 //! Writes the summaries of a tenant: each hour soon after its end, and each day from its hours.
 
 mod due;
+mod hour;
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
-use flamestore_block::summary::{ListedSummary, Period, SUMMARY_VERSION, SummaryInfo, summary_folder};
+use flamestore_block::Ulid;
+use flamestore_block::summary::{Failure, ListedSummary, Period, SUMMARY_VERSION, SummaryInfo, summary_folder};
 use flamestore_block::ulid::block_id;
-use flamestore_block::{Block, Ulid};
-use flamestore_index::{Index, Snapshot, View, hidden};
-use flamestore_model::selector::visible_series;
-use flamestore_model::{Fault, Kind, TenantId, TimeRange};
-use flamestore_scan::SummaryJob;
-use futures::{StreamExt, TryStreamExt};
+use flamestore_index::{Index, Snapshot, View};
+use flamestore_model::{Fault, Hole, Kind, TenantId, TimeRange};
+use flamestore_scan::{Omissions, SummaryJob};
 
 use crate::run::Compactor;
-use due::{Ages, Day};
+pub(crate) use due::Ages;
+use due::Day;
 
 /// The starts of the windows to write. The day follows its hours.
 struct Due {
@@ -28,6 +27,9 @@ struct Due {
 struct Update {
     written: Vec<SummaryInfo>,
     dropped: Vec<SummaryInfo>,
+    /// Hours that stay, because their intact files are the only copy.
+    damaged: Vec<SummaryInfo>,
+    holes: Vec<Hole>,
 }
 
 /// The entry of a new summary, whose id is not used again.
@@ -42,6 +44,9 @@ fn new_info(base: &Snapshot, period: Period, from_nanos: i64, now_nanos: i64) ->
         deletions: Vec::new(),
         changed: BTreeSet::new(),
         is_outdated: false,
+        failure: None,
+        is_evicted: None,
+        is_damaged: false,
         expired_ms: None,
     };
     info.deletions = base.deletions.iter().filter(|deletion| deletion.awaits(&info)).map(|it| it.id).collect();
@@ -85,7 +90,7 @@ impl Compactor {
         let mut due = Vec::new();
         for (hour, summary) in day.hours.iter().filter(|(hour, _)| self.settled_ms(Period::Hour, **hour) <= now_ms) {
             let is_current = match summary.as_ref().filter(|summary| ages.is_current(summary)) {
-                Some(summary) if ages.is_final(summary.info.window()) => true,
+                Some(summary) if summary.is_evicted() => true,
                 Some(summary) => self.parts.reads.has_outdated_names(tenant, &summary.info).await.is_ok_and(|it| !it),
                 None => false,
             };
@@ -119,92 +124,78 @@ impl Compactor {
         let (tenant, base) = (index.tenant(), &view.snapshot);
         let (mut update, mut last) = (Update::default(), Ok(()));
         for hour in due.hours.iter().rev().take_while(|_| has_time()) {
-            let earlier = day.hours.remove(hour).flatten();
-            match Box::pin(self.summarise_hour(tenant, base, *hour, earlier.clone(), ages)).await {
-                Ok(info) => {
+            let earlier = day.hours.get(hour).cloned().flatten();
+            match Box::pin(self.summarise_hour(tenant, base, *hour, earlier, ages)).await {
+                Ok((info, holes)) => {
                     update.written.push(info.clone());
-                    day.hours
-                        .insert(*hour, Some(ListedSummary { info, hidden: Vec::new(), evicted_until_nanos: None }));
+                    update.holes.extend(holes);
+                    let evicted_until_nanos = (info.is_evicted == Some(true)).then(|| info.window().to_nanos);
+                    day.hours.insert(*hour, Some(ListedSummary { info, hidden: Vec::new(), evicted_until_nanos }));
                 }
-                Err(fault) => {
-                    // A deletion does not wait for a summary that is damaged, or whose samples exist.
-                    let can_go = |it: &ListedSummary| fault.is_data_loss() || !ages.is_final(it.info.window());
-                    update.dropped.extend(earlier.filter(|it| !it.hidden.is_empty() && can_go(it)).map(|it| it.info));
-                    last = Err(fault);
-                }
+                Err(fault) => last = Err(fault),
             }
         }
         if let Some(from_nanos) = due.day.filter(|_| update.written.len() == due.hours.len()) {
-            let (info, hours) =
-                (new_info(base, Period::Day, from_nanos, self.clock.now_nanos()), day.hours.into_values());
-            let earlier: Vec<ListedSummary> = hours.flatten().collect();
-            let job = SummaryJob::of_summaries(info, earlier.clone());
-            last = self.write_summary(tenant, job).await.map(|info| update.written.push(info));
-            // A damaged hour is written again from its samples. Without them, its intact files are all that is left.
-            let is_damaged = last.as_ref().is_err_and(Fault::is_data_loss);
-            for hour in earlier.into_iter().filter(|hour| is_damaged && !ages.is_final(hour.info.window())) {
-                let copy = SummaryJob::of_summaries(hour.info.clone(), vec![hour.clone()]);
-                if Box::pin(self.parts.reads.summarise(tenant, copy)).await.is_err_and(|fault| fault.is_data_loss()) {
-                    update.dropped.push(hour.info);
-                }
-            }
+            last = Box::pin(self.join_hours(tenant, base, from_nanos, day, &mut update)).await;
         }
-        update.dropped.extend(day.summary.filter(|it| last.is_err() && !it.hidden.is_empty()).map(|it| it.info));
         Box::pin(self.commit_summaries(index, view, update)).await.and(last)
     }
 
-    async fn summarise_hour(
+    /// Writes the summary of a day, or drops it if an hour is damaged.
+    async fn join_hours(
         &self,
         tenant: &TenantId,
         base: &Snapshot,
         from_nanos: i64,
-        earlier: Option<ListedSummary>,
-        ages: Ages,
-    ) -> Result<SummaryInfo, Fault> {
-        let info = new_info(base, Period::Hour, from_nanos, self.clock.now_nanos());
-        if ages.is_final(info.window()) {
-            return self.write_summary(tenant, SummaryJob::of_summaries(info, Vec::from_iter(earlier))).await;
+        day: Day,
+        update: &mut Update,
+    ) -> Result<(), Fault> {
+        let (has_damaged_hour, former) = (day.has_damaged_hour(), day.summary.map(|summary| summary.info));
+        let hours: Vec<ListedSummary> = day.hours.into_values().flatten().collect();
+        if has_damaged_hour {
+            update.dropped.extend(former);
+            return Ok(());
         }
-        let (hidden, inputs) = (&hidden(base), info.inputs());
-        let open = |ulid: Ulid| async move {
-            let meta = base.block(ulid).filter(|_| !base.is_quarantined(ulid));
-            let meta = meta.ok_or_else(|| Fault::unavailable(format!("block {ulid} is quarantined")))?;
-            let reads = &self.parts.reads;
-            let block = Block::open(self.bucket.clone(), tenant.clone(), Arc::new(meta.clone()), reads.cache.clone())?;
-            Ok::<_, Fault>(Arc::new(block.detailed().await?.hiding(hidden.get(&ulid).cloned().unwrap_or_default())))
+        let mut info = new_info(base, Period::Day, from_nanos, self.clock.now_nanos());
+        info.is_evicted = Some(hours.iter().any(ListedSummary::is_evicted));
+        info.is_outdated = hours.iter().any(|hour| hour.info.is_outdated);
+        hours.iter().flat_map(|hour| &hour.info.changed).for_each(|service| info.mark_changed(service));
+        let now_ms = self.clock.now_millis();
+        info.failure = (!info.is_unchanged()).then_some(Failure { since_ms: now_ms, tried_ms: Some(now_ms) });
+        let fault = match self.write_summary(tenant, SummaryJob::of_summaries(info, hours.clone())).await {
+            Ok((info, _)) => {
+                update.written.push(info);
+                return Ok(());
+            }
+            Err(fault) if fault.is_data_loss() => fault,
+            Err(fault) => return Err(fault),
         };
-        let blocks = futures::stream::iter(blocks_in(base, inputs)).map(open);
-        let blocks = Some(blocks.buffered(self.config.admin.max_parallel_metas.max(1)).try_collect::<Vec<_>>().await?);
-        let visible = visible_series(self.admin.parts.overrides.of(tenant).include_stripped_profiles);
-        if let Some(earlier) = earlier.filter(|earlier| earlier.info.is_valid()) {
-            let job = SummaryJob {
-                info: info.clone(),
-                earlier: vec![earlier],
-                blocks: blocks.clone(),
-                visible: visible.clone(),
-            };
-            match self.write_summary(tenant, job).await {
-                Err(fault) if fault.is_data_loss() => {}
-                written => return written,
+        update.dropped.extend(former);
+        for hour in hours {
+            let copy = SummaryJob::of_summaries(hour.info.clone(), vec![hour.clone()]);
+            if Box::pin(self.parts.reads.summarise(tenant, copy)).await.is_err_and(|fault| fault.is_data_loss()) {
+                // An hour that has all its samples is written again.
+                if hour.is_evicted() { update.damaged.push(hour.info) } else { update.dropped.push(hour.info) }
             }
         }
-        self.write_summary(tenant, SummaryJob { info, earlier: Vec::new(), blocks, visible }).await
+        Err(fault)
     }
 
-    async fn write_summary(&self, tenant: &TenantId, job: SummaryJob) -> Result<SummaryInfo, Fault> {
+    async fn write_summary(&self, tenant: &TenantId, job: SummaryJob) -> Result<(SummaryInfo, Omissions), Fault> {
         let started = self.clock.monotonic_nanos();
-        let info = Box::pin(self.parts.reads.summarise(tenant, job)).await?.upload(&self.bucket, tenant).await?;
+        let (written, omissions) = Box::pin(self.parts.reads.summarise(tenant, job)).await?;
+        let info = written.upload(&self.bucket, tenant).await?;
         if !info.is_empty {
             let (summary, took) = (summary_folder(tenant, info.period, info.ulid), self.clock.since(started));
             tracing::info!(target: "compactor", summary, seconds = took.as_secs_f64(), "compactor: summary written");
         }
-        Ok(info)
+        Ok((info, omissions))
     }
 
     /// Changes the summaries of a day, unless they or their blocks have changed in the meantime. Deletes the unused objects.
     async fn commit_summaries(&self, index: &Index, view: &View, update: Update) -> Result<(), Fault> {
-        let Update { written, dropped } = update;
-        let Some(any) = written.iter().chain(&dropped).next() else { return Ok(()) };
+        let Update { written, dropped, damaged, holes } = update;
+        let Some(any) = written.iter().chain(&dropped).chain(&damaged).next() else { return Ok(()) };
         let (mut replaced, day) = (Vec::new(), Period::Day.around(any.window().from_nanos));
         let edit = |snapshot: &mut Snapshot| {
             replaced.clear();
@@ -224,10 +215,17 @@ impl Compactor {
             }
             replaced.extend(written.iter().filter_map(|info| snapshot.enter_summary(info.clone())));
             replaced.extend(snapshot.summaries.extract_if(.., |info| dropped.iter().any(|it| it.ulid == info.ulid)));
+            for info in &mut snapshot.summaries {
+                info.is_damaged |= damaged.iter().any(|it| it.ulid == info.ulid);
+            }
+            holes.iter().for_each(|hole| snapshot.add_hole(hole.clone()));
             Ok(())
         };
         let (unused, ended) = match self.admin.edit(index, view, edit).await {
-            Ok(_) => (replaced, Ok(())),
+            Ok(_) => {
+                self.report_holes(index.tenant(), &holes);
+                (replaced, Ok(()))
+            }
             Err(fault) if fault.kind == Kind::Conflict => (written, Ok(())),
             // The edit may have been written.
             Err(fault) => (Vec::new(), Err(fault)),

@@ -1,72 +1,148 @@
-//! Deletes expired summaries and the leftovers of interrupted ones, and repairs their list in the index.
+//! Deletes summaries that have expired or were replaced, and repairs their list in the index.
+
+use std::collections::BTreeSet;
 
 use flamestore_block::Ulid;
-use flamestore_block::meta::META_FILE;
-use flamestore_block::summary::{Period, SummaryInfo, SummaryMeta, summary_folder};
-use flamestore_index::{Index, Snapshot, View};
-use flamestore_model::Fault;
+use flamestore_block::meta::{DatasetMeta, META_FILE};
+use flamestore_block::summary::{ListedSummary, Period, SummaryInfo, SummaryMeta, summary_folder};
+use flamestore_index::{Deletion, Index, Snapshot, View};
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::{Fault, Hole, HoleCause, TenantId, TimeRange};
 
 use crate::run::Compactor;
+use crate::summaries::Ages;
+
+/// The differences between the summaries of the index and those of the bucket.
+#[derive(Default)]
+struct Differences {
+    /// Listed, but not in the bucket.
+    vanished: Vec<ListedSummary>,
+    unlisted: Vec<(Period, Ulid)>,
+}
 
 impl Compactor {
     /// Returns the number of unlisted summaries that are too new to be deleted.
     pub(crate) async fn sweep_summaries(&self, index: &Index, view: &View) -> Result<usize, Fault> {
-        let (tenant, ages) = (index.tenant(), self.ages(index.tenant(), &view.snapshot));
+        let (tenant, listed) = (index.tenant(), &view.snapshot);
+        let ages = self.ages(tenant, listed);
         let (now_ms, delay_ms) =
             (self.admin.deletion_clock.now_millis(), self.config.admin.deletion_delay.as_millis() as i64);
         // A wrong clock or setting can be corrected within the delay.
         let expired_ms =
             |info: &SummaryInfo| ages.is_expired(info.window()).then(|| info.expired_ms.unwrap_or(now_ms).min(now_ms));
-        let (mut dropped, mut adopted, mut unlisted) = (Vec::new(), Vec::new(), Vec::new());
-        for period in Period::ALL {
-            let names = self.bucket.list_dirs(&format!("{tenant}/{}", period.folder())).await?;
-            let mut folders: Vec<Ulid> = names.iter().filter_map(|name| Ulid::parse(name)).collect();
-            folders.sort_unstable();
-            let listed: Vec<&SummaryInfo> = view.snapshot.summaries.iter().filter(|it| it.period == period).collect();
-            for info in &listed {
-                let meta_key = || format!("{}/{META_FILE}", summary_folder(tenant, period, info.ulid));
-                let is_unseen = !info.is_empty && folders.binary_search(&info.ulid).is_err();
-                if expired_ms(info).is_some_and(|ms| ms.saturating_add(delay_ms) <= now_ms)
-                    || (is_unseen && self.bucket.head(&meta_key()).await?.is_none())
-                {
-                    dropped.push((*info).clone());
-                }
-            }
-            for ulid in folders.into_iter().filter(|ulid| listed.binary_search_by_key(ulid, |info| info.ulid).is_err())
+        let is_due = |info: &&SummaryInfo| expired_ms(info).is_some_and(|ms| ms.saturating_add(delay_ms) <= now_ms);
+        let expired: Vec<&SummaryInfo> = listed.summaries.iter().filter(is_due).collect();
+        let Differences { vanished, unlisted } = self.differences(tenant, listed).await?;
+        let (mut adopted, mut leftovers) = (Vec::<SummaryInfo>::new(), Vec::new());
+        for (period, ulid) in unlisted {
+            let is_needed = period == Period::Hour && adopted.iter().all(|it| it.window() != period.window_of(ulid));
+            match if is_needed { Box::pin(self.only_copy(tenant, listed, &vanished, ages, ulid)).await? } else { None }
             {
-                // An index that was rebuilt, or written by version 0.2, has lost the summaries of times without profiles.
-                let (window, folder) = (period.window_of(ulid), summary_folder(tenant, period, ulid));
-                let is_lost = period == Period::Hour
-                    && ages.is_final(window)
-                    && listed.binary_search_by_key(&ulid.unix_ms(), |info| info.ulid.unix_ms()).is_err();
-                match if is_lost { Some(SummaryMeta::read(&self.bucket, &folder).await) } else { None } {
-                    Some(Ok(meta)) => adopted.push(meta.summary),
-                    Some(Err(fault)) if !fault.is_data_loss() => return Err(fault),
-                    _ => unlisted.push(folder),
-                }
+                Some(info) => adopted.push(info),
+                None => leftovers.push(summary_folder(tenant, period, ulid)),
             }
         }
+        let mut holes = Vec::new();
         let edit = |snapshot: &mut Snapshot| {
-            snapshot.summaries.retain(|info| dropped.iter().all(|gone| gone.ulid != info.ulid));
+            // A compactor may have replaced a summary in the meantime.
+            let is_listed = |summary: &&ListedSummary| snapshot.summaries.iter().any(|it| it.ulid == summary.info.ulid);
+            let lost = vanished.iter().filter(is_listed).filter(|it| it.info.period == Period::Hour && it.is_evicted());
+            holes = lost.map(|summary| Hole::of_any_service(summary.info.window(), HoleCause::Lost)).collect();
+            holes.retain(|hole| adopted.iter().all(|info| info.window() != hole.range) && !ages.is_expired(hole.range));
+            holes.iter().for_each(|hole| snapshot.add_hole(hole.clone()));
+            let gone = || expired.iter().copied().chain(vanished.iter().map(|summary| &summary.info));
+            snapshot.summaries.retain(|info| gone().all(|gone| gone.ulid != info.ulid));
+            for info in &adopted {
+                let ulid_of_hour = |index: &Snapshot| index.summary_of_hour(info.window()).map(|it| it.ulid);
+                if ulid_of_hour(snapshot).is_none_or(|ulid| Some(ulid) == ulid_of_hour(listed)) {
+                    snapshot.adopt_summary(info);
+                }
+            }
             snapshot.summaries.iter_mut().for_each(|info| info.expired_ms = expired_ms(info));
-            adopted.iter().for_each(|info| snapshot.adopt_summary(info));
+            snapshot.holes.retain(|hole| !ages.is_expired(hole.range));
             Ok(())
         };
-        let has_new_marks = view.snapshot.summaries.iter().any(|info| info.expired_ms != expired_ms(info));
-        if has_new_marks || !dropped.is_empty() || !adopted.is_empty() {
+        let has_new_marks = listed.summaries.iter().any(|info| info.expired_ms != expired_ms(info));
+        let has_old_holes = listed.holes.iter().any(|hole| ages.is_expired(hole.range));
+        if has_new_marks || has_old_holes || !(expired.is_empty() && vanished.is_empty() && adopted.is_empty()) {
             self.admin.edit(index, view, edit).await?;
         }
-        for info in dropped.iter().filter(|info| !info.is_empty) {
+        self.report_holes(tenant, &holes);
+        for info in expired.into_iter().filter(|info| !info.is_empty) {
             self.delete_folder(&summary_folder(tenant, info.period, info.ulid), || {}).await?;
         }
         let mut kept = 0;
-        for folder in &unlisted {
+        for folder in &leftovers {
             match self.is_abandoned(index, folder).await? {
                 true => self.delete_folder(folder, || {}).await?,
                 false => kept += 1,
             }
         }
-        Ok(kept)
+        // An adopted summary may have replaced one that is now a leftover.
+        Ok(kept + adopted.len())
+    }
+
+    async fn differences(&self, tenant: &TenantId, index: &Snapshot) -> Result<Differences, Fault> {
+        let mut found = Differences::default();
+        for period in Period::ALL {
+            let names = self.bucket.list_dirs(&format!("{tenant}/{}", period.folder())).await?;
+            let mut folders: BTreeSet<Ulid> = names.iter().filter_map(|name| Ulid::parse(name)).collect();
+            for summary in index.summaries_in(TimeRange::ALL).into_iter().filter(|it| it.info.period == period) {
+                // A listing may be outdated.
+                let is_unseen = !folders.remove(&summary.info.ulid) && !summary.info.is_empty;
+                let meta_key = || format!("{}/{META_FILE}", summary_folder(tenant, period, summary.info.ulid));
+                if is_unseen && self.bucket.head(&meta_key()).await?.is_none() {
+                    found.vanished.push(summary);
+                }
+            }
+            found.unlisted.extend(folders.into_iter().map(|ulid| (period, ulid)));
+        }
+        Ok(found)
+    }
+
+    /// Returns the entry of an unlisted hour if it has data that neither blocks nor the listed summary have. That happens
+    /// after a restore, and if the index was rebuilt or written by version 0.2.
+    async fn only_copy(
+        &self,
+        tenant: &TenantId,
+        index: &Snapshot,
+        vanished: &[ListedSummary],
+        ages: Ages,
+        ulid: Ulid,
+    ) -> Result<Option<SummaryInfo>, Fault> {
+        let window = Period::Hour.window_of(ulid);
+        let listed = index.summaries_in(window).into_iter().find(|summary| summary.info.period == Period::Hour);
+        let has_vanished = vanished.iter().any(|summary| summary.info.window() == window);
+        let was_evicted = listed.as_ref().is_some_and(ListedSummary::is_evicted);
+        if listed.is_some() && !has_vanished && (was_evicted || !ages.keeps_history()) {
+            return Ok(None);
+        }
+        let read = async {
+            let info = SummaryMeta::read(&self.bucket, &summary_folder(tenant, Period::Hour, ulid)).await?.summary;
+            Ok::<_, Fault>((self.admin.open_summary(tenant, &info).await?.sections().await?, info))
+        };
+        let (sections, mut info) = match read.await {
+            Err(fault) if fault.is_data_loss() => return Ok(None),
+            read => read?,
+        };
+        let blocks: Vec<_> = index.blocks.iter().filter(|it| it.range().overlaps(info.inputs())).cloned().collect();
+        let blocks = self.admin.with_details(tenant, &blocks).await?;
+        let datasets = || blocks.iter().flat_map(|block| block.datasets.iter());
+        let deletions: Vec<_> =
+            index.deletions.iter().filter(|it| it.awaits(&info)).filter_map(Deletion::hidden).collect();
+        let is_only_here = sections.iter().any(|section| {
+            let times = section.times.unwrap_or(info.inputs());
+            let has_it =
+                |dataset: &DatasetMeta| *dataset.service_name == *section.service && dataset.range().overlaps(times);
+            !datasets().any(has_it) && !deletions.iter().any(|it| it.selector.admits(SERVICE_NAME, &section.service))
+        });
+        for dataset in datasets().filter(|dataset| dataset.range().overlaps(window)) {
+            if sections.iter().all(|section| *section.service != *dataset.service_name) {
+                info.mark_changed(&dataset.service_name);
+            }
+        }
+        info.is_evicted = Some(true);
+        Ok((was_evicted || is_only_here).then_some(info))
     }
 
     /// Returns whether no compactor may still list a summary.
@@ -78,5 +154,15 @@ impl Compactor {
         }
         let is_it = |info: &SummaryInfo| summary_folder(index.tenant(), info.period, info.ulid) == folder;
         Ok(index.latest().await?.snapshot.is_ok_and(|latest| !latest.summaries.iter().any(is_it)))
+    }
+
+    pub(crate) fn report_holes(&self, tenant: &TenantId, holes: &[Hole]) {
+        for Hole { range, cause, services } in holes {
+            let hour = flamestore_model::time_text::rfc3339(range.from_nanos / 1_000_000);
+            tracing::warn!(
+                target: "compactor", %tenant, hour, ?cause, ?services,
+                "compactor: the summaries lack data whose profiles are gone; answers for this hour are partial"
+            );
+        }
     }
 }

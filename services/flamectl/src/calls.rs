@@ -37,7 +37,6 @@ pub(crate) fn run(client: &Client, args: &Calls) -> Result<Exit, Failure> {
     let (wanted, range) = args.subject.read()?;
     let selection = Selection { samples: args.samples.clone(), ..Selection::of(client, wanted, range)? };
     let functions = query::functions(client, &selection, args.samples.weights(args.sums))?;
-    query::note_truncation(&functions);
     let (function, values) =
         (function_of(&functions.whole_name(&args.subject.function)?).into_owned(), functions.values());
     let weights = if functions.quantity.is_some() { Weights::Time } else { Weights::Equal };

@@ -8,13 +8,14 @@ mod target;
 mod tls;
 mod transport;
 
-use std::cell::Cell;
+use std::cell::RefCell;
 use std::io::Read;
 use std::net::IpAddr;
 use std::thread;
 use std::time::Duration;
 
 use flamestore_clock::{Rng, SeededRng};
+use flamestore_model::{Completeness, Missing};
 use flamestore_trust::ServerTrust;
 use flate2::read::MultiGzDecoder;
 use http::header::{
@@ -42,8 +43,12 @@ const LARGE_UPLOAD_TIMEOUT: Duration = Duration::from_secs(600);
 const TENANT: &str = "X-Scope-OrgID";
 /// `Accept` header that allows UTF-8 label names in the response.
 const ACCEPTED: &str = "*/*;allow-utf8-labelnames=true";
+const TRUNCATED: &str = "the stacks exceed querier.max_query_bytes, so the total is exact, but functions may be too \
+     low or lack their files: select fewer profiles, or raise that limit";
 /// Header that is `true` on partial responses.
 const PARTIAL: &str = "X-Flamestore-Partial";
+/// Header with the names of what a partial response lacks.
+const MISSING: &str = "X-Flamestore-Missing";
 const PROTOBUF: &str = "application/proto";
 
 /// A client for one server. Reuses connections.
@@ -54,8 +59,8 @@ pub(crate) struct Client {
     headers: Vec<(&'static str, String)>,
     login: Option<Login>,
     rng: SeededRng,
-    /// Whether a response was marked as partial.
-    partial: Cell<bool>,
+    /// What the responses have lacked.
+    completeness: RefCell<Completeness>,
 }
 
 /// An unsuccessful response, and whether to retry.
@@ -133,16 +138,25 @@ impl Client {
             .max_redirects_will_error(false)
             .user_agent(concat!("flamectl/", env!("CARGO_PKG_VERSION")));
         let (agent, rng) = (transport::agent(config.build(), tls), SeededRng::from_system());
-        Client { agent, url, headers, login, rng, partial: Cell::new(false) }
+        Client { agent, url, headers, login, rng, completeness: RefCell::default() }
     }
 
     pub(crate) fn url(&self) -> &str {
         &self.url
     }
 
-    /// Whether any response was partial.
-    pub(crate) fn has_partial_answers(&self) -> bool {
-        self.partial.get()
+    /// Returns what the responses so far have lacked.
+    pub(crate) fn completeness(&self) -> Completeness {
+        self.completeness.borrow().clone()
+    }
+
+    /// Warns if a response since the last warning had truncated stacks.
+    pub(crate) fn note_truncation(&self) {
+        let all = self.completeness.take();
+        if all.lacks(&Missing::Stacks) {
+            eprintln!("flamectl: {TRUNCATED}");
+        }
+        self.completeness.replace(all.iter().filter(|missing| **missing != Missing::Stacks).cloned().collect());
     }
 
     /// Calls an RPC method, `package.Service/Method`.
@@ -287,9 +301,9 @@ impl Client {
     fn answered(&self, sent: Result<Response<Body>, ureq::Error>) -> Result<Response<Body>, Refused> {
         let response = sent.map_err(|e| Refused { failure: self.unreachable(&e), later: None })?;
         if matches!(response.status(), StatusCode::OK | StatusCode::ACCEPTED) {
-            if response.headers().get(PARTIAL).is_some_and(|value| value == "true") {
-                self.partial.set(true);
-            }
+            let header = |name: &str| response.headers().get(name).and_then(|value| value.to_str().ok());
+            let names = header(MISSING).into_iter().flat_map(|names| names.split("; "));
+            self.completeness.borrow_mut().merge(&Completeness::parse(header(PARTIAL) == Some("true"), names));
             return Ok(response);
         }
         let (parts, body) = response.into_parts();

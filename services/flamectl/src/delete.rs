@@ -3,15 +3,19 @@
 use std::io::Write;
 
 use clap::{Args, ValueEnum};
+use flamestore_index::DeletedHistory;
 use flamestore_model::TenantId;
 use form_urlencoded::Serializer;
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 
 use crate::cli::Connection;
 use crate::client::Client;
+use crate::columns::plain;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::series::labels_alone;
+
 use crate::times::{self, Range};
 
 const PATH: &str = "/api/v1/delete";
@@ -37,6 +41,10 @@ pub(crate) struct Delete {
     /// End of the time range, inclusive.
     #[arg(long, value_name = "TIME", allow_hyphen_values = true, conflicts_with = "receipt")]
     until: Option<String>,
+
+    /// Only show what would be deleted.
+    #[arg(long, conflicts_with = "receipt")]
+    dry_run: bool,
 
     /// Only show the receipt with this id.
     #[arg(long, value_name = "ID", group = "what")]
@@ -79,6 +87,7 @@ struct Receipt {
     from_ms: i64,
     until_ms: i64,
     profiles: Option<u64>,
+    summaries: Option<DeletedHistory>,
     state: String,
     blocks_to_rewrite: u64,
     blocks_to_delete: u64,
@@ -87,6 +96,16 @@ struct Receipt {
     promise: String,
     #[serde(default)]
     remains: Vec<Remainder>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Plan {
+    selector: String,
+    from_ms: i64,
+    until_ms: i64,
+    profiles: Option<u64>,
+    summaries: Option<DeletedHistory>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -100,11 +119,15 @@ pub(crate) fn run(client: &Client, args: &Delete) -> Result<Exit, Failure> {
         (Some(id), ..) => client.get(&format!("{PATH}/{id}"))?,
         (None, Some(from), Some(until)) => {
             let range = Range::read(("--from", from), ("--until", until), times::now_nanos())?;
-            client.request(&path(&labels_alone(args.selector.as_deref())?, range))?
+            let query = parameters(&labels_alone(args.selector.as_deref())?, range);
+            if args.dry_run {
+                return show(&client.request(&format!("{PATH}/plan?{query}"))?, args.output, write_plan);
+            }
+            client.request(&format!("{PATH}?{query}"))?
         }
         _ => return Err(Failure::usage("the time range is missing: use --from and --until")),
     };
-    show(&answer, args.output)
+    show(&answer, args.output, write_receipt)
 }
 
 pub(crate) fn remove_tenant(connection: &Connection, args: &RemoveTenant) -> Result<Exit, Failure> {
@@ -112,13 +135,17 @@ pub(crate) fn remove_tenant(connection: &Connection, args: &RemoveTenant) -> Res
     let client = Client::new(&Connection { tenant: Some(args.name.clone()), ..connection.clone() })?;
     let answer = client.request(&format!("/api/v1/tenants/{tenant}/remove"))?;
     // The server refuses a wrong name only if it can tell, and version 0.3 never does.
-    if serde_json::from_str(&answer).is_ok_and(|receipt: Receipt| receipt.profiles == Some(0)) {
+    if serde_json::from_str(&answer).is_ok_and(|it: Receipt| it.profiles == Some(0) && it.summaries.is_none()) {
         eprintln!("flamectl: warning: the tenant {tenant} had no profiles: unless you expect that, check the name");
     }
-    show(&answer, args.output)
+    show(&answer, args.output, write_receipt)
 }
 
-fn show(answer: &str, form: Form) -> Result<Exit, Failure> {
+fn show<T: DeserializeOwned>(
+    answer: &str,
+    form: Form,
+    write: fn(&mut Output, &T) -> Result<(), Failure>,
+) -> Result<Exit, Failure> {
     let mut out = Output::open(None)?;
     match form {
         Form::Json => writeln!(out, "{answer}")?,
@@ -128,19 +155,38 @@ fn show(answer: &str, form: Form) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
-fn path(selector: &str, range: Range) -> String {
-    let query = Serializer::new(String::new())
+fn parameters(selector: &str, range: Range) -> String {
+    Serializer::new(String::new())
         .append_pair("query", selector)
         .append_pair("from", &range.from_ms.to_string())
         .append_pair("until", &range.until_ms.to_string())
-        .finish();
-    format!("{PATH}?{query}")
+        .finish()
 }
 
-fn write(out: &mut impl Write, receipt: &Receipt) -> Result<(), Failure> {
+fn write_plan(out: &mut Output, plan: &Plan) -> Result<(), Failure> {
+    let range = Range { from_ms: plan.from_ms, until_ms: plan.until_ms };
+    writeln!(out, "dry run   nothing was deleted\nselector  {}\ntime      {range}", plan.selector)?;
+    write_matches(out, plan.profiles, plan.summaries.as_ref())
+}
+
+fn write_matches(out: &mut Output, profiles: Option<u64>, summaries: Option<&DeletedHistory>) -> Result<(), Failure> {
+    writeln!(out, "profiles  {}", profiles.map_or("not counted".to_owned(), |count| count.to_string()))?;
+    let Some(DeletedHistory { hours, inexact_hours, services, has_more_services }) = summaries else { return Ok(()) };
+    let mut names: Vec<String> = services.iter().map(|service| plain(service)).collect();
+    names.extend(has_more_services.then(|| "more".to_owned()));
+    writeln!(out, "summaries {hours} hours whose profiles have expired, of {}", names.join(", "))?;
+    if *inexact_hours > 0 {
+        writeln!(
+            out,
+            "          {inexact_hours} of them cannot tell the matching profiles apart, and lose the others too"
+        )?;
+    }
+    Ok(())
+}
+
+fn write_receipt(out: &mut Output, receipt: &Receipt) -> Result<(), Failure> {
     let Receipt { id, selector, state, promise, .. } = receipt;
     let range = Range { from_ms: receipt.from_ms, until_ms: receipt.until_ms };
-    let profiles = receipt.profiles.map_or("not counted".to_owned(), |count| count.to_string());
     let blocks = match (receipt.blocks_to_rewrite, receipt.blocks_to_delete) {
         (0, 0) => String::new(),
         (rewrite, delete) => format!(" ({rewrite} blocks to rewrite, {delete} to delete)"),
@@ -149,7 +195,8 @@ fn write(out: &mut impl Write, receipt: &Receipt) -> Result<(), Failure> {
         true => writeln!(out, "receipt   {id}\nremoves   the whole tenant")?,
         false => writeln!(out, "receipt   {id}\nselector  {selector}\ntime      {range}")?,
     }
-    writeln!(out, "profiles  {profiles}\nstate     {state}{blocks}")?;
+    write_matches(out, receipt.profiles, receipt.summaries.as_ref())?;
+    writeln!(out, "state     {state}{blocks}")?;
     if !promise.is_empty() {
         writeln!(out, "promise   {promise}")?;
     }

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, ColorChoice, ValueEnum};
+use flamestore_model::Missing;
 use flamestore_model::measure::Measure;
 use flamestore_model::query_text::sides;
 use flamestore_report::Warning;
@@ -149,7 +150,6 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         let sums =
             |side: &Selection, name: &str| query::functions(client, side, Weights::Equal).map_err(|e| e.at(name));
         let (left, right) = (sums(&left, "left")?, sums(&right, "right")?);
-        [&left, &right].into_iter().for_each(query::note_truncation);
         Compared::of(left, right)
     } else {
         Compared { left, right, changes: Changes::default() }
@@ -174,7 +174,16 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         verdict::write(&mut out, &verdicts, paint)?;
     }
     out.finish()?;
-    Ok(if verdicts.iter().any(|verdict| verdict.holds) { Exit::Tripped } else { Exit::Done })
+    if verdicts.iter().any(|verdict| verdict.holds) {
+        return Ok(Exit::Tripped);
+    }
+    // Servers up to 0.3 tell it only in the report.
+    let is_truncated = client.completeness().lacks(&Missing::Stacks)
+        || report.is_ok_and(|report| report.warnings.contains(&Warning::Truncated));
+    if is_truncated && !args.fail_if.is_empty() {
+        return Err(Failure::new(Exit::Partial, "the conditions cannot be judged, because the stacks are truncated"));
+    }
+    Ok(Exit::Done)
 }
 
 impl Diff {

@@ -50,6 +50,7 @@ mod golden;
 use std::process::ExitCode;
 
 use clap::Parser;
+use flamestore_model::Missing;
 
 use crate::cli::{Cli, Command};
 use crate::client::Client;
@@ -106,17 +107,18 @@ fn run(cli: Cli) -> Result<Exit, Failure> {
 /// Runs a command that queries the server. Returns a different exit code if a response was partial.
 fn read(client: &Client, run: impl FnOnce(&Client) -> Result<Exit, Failure>) -> Result<Exit, Failure> {
     let ended = run(client);
-    if !client.has_partial_answers() {
+    client.note_truncation();
+    let missing = client.completeness();
+    if missing.is_complete() {
         return ended;
     }
+    let advice = if missing.lacks(&Missing::Block) { " (see `flamectl blocks list`)" } else { "" };
+    let partial = format!("the answer is partial: the server cannot read {missing}{advice}");
     match ended {
-        Ok(_) => Err(Failure::new(Exit::Partial, PARTIAL)),
+        Ok(_) => Err(Failure::new(Exit::Partial, partial)),
         Err(Failure { exit: Exit::Nothing, message, .. }) => {
-            Err(Failure::new(Exit::Partial, format!("{message}; {PARTIAL}")))
+            Err(Failure::new(Exit::Partial, format!("{message}; {partial}")))
         }
         failed => failed,
     }
 }
-
-const PARTIAL: &str = "the answer is partial: an ingester or the bucket is down, a block cannot be read (see \
-     `flamectl blocks list`), or only summaries of this time remain";

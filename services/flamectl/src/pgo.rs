@@ -53,7 +53,7 @@ pub(crate) fn run(client: &Client, args: &Pgo) -> Result<Exit, Failure> {
 
     let pprof = selection.for_go_pgo(client, GoPgo { keep_locations: KEEP_LOCATIONS, aggregate_callees: true })?;
     // `main` adds the reason, and the exit code for partial answers.
-    if client.has_partial_answers() {
+    if client.completeness().lacks_data() {
         return Err(Failure::nothing(format!("{} was not written", args.file.display())));
     }
     let profile = (!pprof.is_empty()).then(|| flamestore_pprof::decode(&pprof, 0)).transpose();

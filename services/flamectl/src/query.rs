@@ -4,8 +4,6 @@ use std::io::{Read, Write};
 use std::path::PathBuf;
 
 use clap::{Args, ColorChoice, ValueEnum};
-use flamestore_flamegraph::tree::OTHER;
-use flamestore_model::measure::percent;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 
@@ -140,14 +138,12 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
         Form::Table => {
             let functions = functions(client, &selection, weights)?;
             note_sums(weights, functions.quantity);
-            note_truncation(&functions);
             table::write(&mut out, &functions, args.limit, paint)?;
         }
         Form::Json => {
             let sums = functions(client, &selection, Weights::Equal)?;
             let means = (weights == Weights::Time).then(|| selection.functions(client, weights)).transpose()?;
             note_sums(weights, means.as_ref().and_then(|means| means.quantity));
-            note_truncation(&sums);
             json::write(&mut out, &sums, means.as_ref())?;
         }
         Form::Tree => tree::write(&mut out, &cut(Some(args.max_nodes.unwrap_or(TREE_NODES)))?, paint)?,
@@ -179,17 +175,6 @@ pub(crate) fn note_sums(wanted: Weights, quantity: Option<Quantity>) {
     if wanted == Weights::Time && quantity.is_none() {
         eprintln!(
             "flamectl: the server returns no rates and levels for this query, so the values are sums of all profiles"
-        );
-    }
-}
-
-/// Warns if the values of a table are not exact.
-pub(crate) fn note_truncation(Functions { table, .. }: &Functions) {
-    if let Some(other) = table.rows.iter().find(|row| row.name == OTHER && row.self_value > 0) {
-        eprintln!(
-            "flamectl: {:.1} % of the total is in `{OTHER}`, so the values of functions may be too low. Either the profiles \
-             arrived truncated, or the query exceeds querier.max_query_bytes: select fewer profiles, or raise that limit",
-            percent(other.self_value, table.total)
         );
     }
 }

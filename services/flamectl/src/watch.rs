@@ -89,7 +89,7 @@ pub(crate) fn run(client: &Client, args: &Watch, color: ColorChoice) -> Result<E
         if let Some((answer, left_out)) = found {
             profile_type::note_left_out(&left_out);
             query::note_sums(args.weights(), answer.quantity);
-            query::note_truncation(&answer);
+            client.note_truncation();
         }
         shown += 1;
         if args.count.is_some_and(|count| shown >= count) {

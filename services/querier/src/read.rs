@@ -19,16 +19,16 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use flamestore_clock::Clock;
-use flamestore_contract::{Answer, AnswerSender, FoundSummary, MISSING_BUCKET, Query, Reader, next_part, produce};
+use flamestore_contract::{Answer, AnswerSender, FoundSummary, Query, Reader, next_part, produce};
 use flamestore_index::{Retired, Snapshot};
-use flamestore_model::{Fault, FaultId, Select, TenantId, TimeRange};
+use flamestore_model::{Completeness, Fault, FaultId, Hole, Missing, Select, TenantId, TimeRange};
 use flamestore_remote::Peers;
 use flamestore_ring::{Cluster, Role};
 use flamestore_scan::ReadContext;
 use parking_lot::Mutex;
 
 use crate::snapshots::Snapshots;
-use ingesters::{Ingesters, missing_ingester};
+use ingesters::Ingesters;
 use layout::ServiceRanges;
 use sources::Sources;
 
@@ -62,8 +62,7 @@ struct Shared {
 #[derive(Clone)]
 struct Listing {
     snapshot: Arc<Snapshot>,
-    missing: Vec<String>,
-    lacks_block: bool,
+    completeness: Completeness,
 }
 
 impl ClusterReader {
@@ -113,8 +112,10 @@ impl Shared {
             snapshot.writer(&retired.ingester).is_none()
                 && member.is_some_and(|member| self.cluster.is_healthy(&member))
         };
-        let missing = snapshot.retired.iter().filter(has_returned).map(|it| missing_ingester(&it.ingester)).collect();
-        Ok(Listing { snapshot, missing, lacks_block: self.snapshots.lacks_block(tenant) })
+        let returned = snapshot.retired.iter().filter(has_returned);
+        let mut completeness: Completeness = returned.map(|it| Missing::ingester(&it.ingester)).collect();
+        completeness.add_if(self.snapshots.lacks_block(tenant), Missing::Block);
+        Ok(Listing { snapshot, completeness })
     }
 
     /// Lists the blocks of the last known snapshot, and everything else that the ingesters still have.
@@ -124,7 +125,7 @@ impl Shared {
         // No ingester refuses this number as too old.
         listed.seq = u64::MAX;
         self.cluster.healthy(Role::Ingester).iter().for_each(|member| listed.enter_writer(&member.id, 0, None));
-        Listing { snapshot: Arc::new(listed), missing: vec![MISSING_BUCKET.to_owned()], lacks_block: false }
+        Listing { snapshot: Arc::new(listed), completeness: Missing::Bucket.into() }
     }
 
     async fn newest(&self, tenant: &TenantId) -> Result<Arc<Snapshot>, Fault> {
@@ -150,7 +151,7 @@ impl Reader for ClusterReader {
         let mut tries = 0;
         while !queries.is_empty() {
             tries += 1;
-            let Listing { snapshot, missing, lacks_block } = self.listing(tenant, tries > 1).await?;
+            let Listing { snapshot, completeness } = self.listing(tenant, tries > 1).await?;
             let sources = &Sources { shared: &self.shared, listed: &snapshot, cluster: self };
             let mut parts = produce(|out| async move { sources.read(tenant, queries, &out).await });
             // A query can start again only as long as no part of its answer has been sent.
@@ -160,15 +161,14 @@ impl Reader for ClusterReader {
                     Err(fault) if fault.id == FaultId::IndexMoved && can_restart => break,
                     part => part?,
                 };
-                if part.answer.partial
+                if part.answer.is_partial()
                     && can_restart
                     && !std::mem::replace(&mut are_writers_checked, true)
                     && self.shared.has_former_writer(tenant, &snapshot).await
                 {
                     break;
                 }
-                part.answer.partial |= lacks_block || !missing.is_empty();
-                part.answer.missing.extend_from_slice(&missing);
+                part.answer.completeness.merge(&completeness);
                 can_restart = part.is_last && tries < MAX_TRIES;
                 queries = &queries[usize::from(part.is_last)..];
                 out.send(part).await;
@@ -184,18 +184,26 @@ impl Reader for ClusterReader {
         select: Option<&Select>,
     ) -> Result<Answer<Vec<FoundSummary>>, Fault> {
         for tries in 0..MAX_TRIES {
-            let Listing { snapshot, missing, lacks_block } = self.listing(tenant, tries > 0).await?;
-            if !missing.is_empty() {
+            let Listing { snapshot, completeness } = self.listing(tenant, tries > 0).await?;
+            if completeness.iter().any(|missing| *missing != Missing::Block) {
                 break;
             }
             let unlisted = Ingesters(Sources { shared: &self.shared, listed: &snapshot, cluster: self });
             match self.shared.reads.summaries(tenant, snapshot.summaries_in(range), &unlisted, select).await {
                 Err(fault) if fault.id == FaultId::IndexMoved => {}
-                Ok(found) if found.partial && self.shared.has_former_writer(tenant, &snapshot).await => {}
-                found => return found.map(|found| Answer { partial: found.partial || lacks_block, ..found }),
+                Ok(found) if found.is_partial() && self.shared.has_former_writer(tenant, &snapshot).await => {}
+                found => {
+                    let mut found = found?;
+                    found.completeness.merge(&completeness);
+                    return Ok(found);
+                }
             }
         }
         Ok(Answer::whole(Vec::new()))
+    }
+
+    async fn holes(&self, tenant: &TenantId, kept_from_nanos: i64) -> Result<Vec<Hole>, Fault> {
+        Ok(self.listing(tenant, false).await?.snapshot.history(kept_from_nanos).holes(kept_from_nanos))
     }
 
     fn for_request(&self) -> Option<Arc<dyn Reader>> {

@@ -1,22 +1,20 @@
-//! Queues requests, and sends each to the querier with the least work.
+//! Queues requests, and runs each at a querier or in this process.
 
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use bytes::Bytes;
 use flamestore_analysis::{AnyRequest, AnyResponse, Caller, Queriers, QueryLimits, Session};
-use flamestore_contract::{Answer, MISSING_BUCKET, MISSING_PROFILES};
+use flamestore_contract::Answer;
 use flamestore_memory::TenantSlots;
-use flamestore_model::{Fault, FaultId, TenantId};
-use flamestore_remote::{AMOUNTS_SINCE, RunOutput, can_try_another, no_member};
-use flamestore_request_codec::{decode_response, encode_request};
-use flamestore_ring::{Member, Role};
+use flamestore_model::{Fault, FaultId, Missing, TenantId};
+use flamestore_ring::Role;
 use flamestore_rpc::{Capabilities, Tenants};
 use flamestore_server::Context;
-use flamestore_tasks::{QueryPermit, QueryQueue, blocking};
+use flamestore_tasks::{QueryPermit, QueryQueue};
 use flamestore_telemetry::metrics::metrics;
 
-use crate::pool::{MAX_TRIES, QuerierPool};
+use crate::dispatch::answers_requests;
+use crate::pool::QuerierPool;
 
 metrics! {
     pub(crate) struct FrontendMetrics("querier") {
@@ -27,8 +25,6 @@ metrics! {
 
 /// Number of exports that can run for each query that can.
 const EXPORTS_PER_QUERY: usize = 2;
-/// Smaller responses are decoded without a change of threads.
-const SMALL_RESPONSE_BYTES: usize = 64 << 10;
 
 pub struct Frontend {
     pub(crate) context: Arc<Context>,
@@ -77,6 +73,7 @@ impl Frontend {
     /// Returns a session in this process, which reads through the queriers.
     pub(crate) fn session(&self, limits: &Arc<QueryLimits>) -> Session {
         Session::new(self.pool.clone(), limits.clone(), self.context.config.querier.max_query_bytes)
+            .asking(self.pool.clone())
     }
 
     /// Computes a result in this process, because it is as large as the data that it is made of.
@@ -88,76 +85,17 @@ impl Frontend {
         let _permits = self.admit_here(&caller.limits.tenants()).await?;
         let session = self.session(&caller.limits);
         let answer = self.count_partial(work(&session).await.map(|value| session.finish(value)))?;
-        caller.report.add(answer.reads, answer.partial, &answer.missing);
+        caller.report.add(answer.reads, &answer.completeness);
         Ok(answer.value)
     }
 
     fn count_partial<T>(&self, answer: Result<Answer<T>, Fault>) -> Result<Answer<T>, Fault> {
-        // Expired profiles are no failure.
-        let lacks_data = |answer: &Answer<T>| answer.partial && answer.missing != [MISSING_PROFILES];
-        if answer.as_ref().map_or_else(|fault| fault.id == FaultId::PartialResult, lacks_data) {
+        let has_failure = |answer: &Answer<T>| answer.completeness.iter().any(Missing::is_failure);
+        if answer.as_ref().map_or_else(|fault| fault.id == FaultId::PartialResult, has_failure) {
             self.context.metrics.get::<FrontendMetrics>().partial_responses_total.inc();
         }
         answer
     }
-
-    fn has_only_older_queriers(&self) -> bool {
-        let ring = self.context.cluster.ring(Role::Querier);
-        !ring.is_empty() && !ring.members().any(answers_requests)
-    }
-
-    /// Tries further queriers while one fails for a reason of its own, or cannot read the bucket.
-    async fn dispatch(&self, limits: &Arc<QueryLimits>, request: &AnyRequest) -> Result<Answer<AnyResponse>, Fault> {
-        let (mut untried, mut best) = (self.pool.queriers(), Err(no_member(Role::Querier)));
-        untried.retain(answers_requests);
-        for _ in 0..MAX_TRIES {
-            let Some(assignment) = self.pool.assign(&mut untried) else { break };
-            let querier = &assignment.querier;
-            match self.run_at(querier, limits, request).await {
-                Err(fault) if can_try_another(&fault) => {
-                    tracing::warn!(%fault, querier = querier.id, "a querier cannot answer");
-                    best = best.or(Err(fault));
-                }
-                Err(fault) if fault.id == FaultId::PartialResult && fault.message.contains(MISSING_BUCKET) => {
-                    self.context.peers.avoid(querier);
-                    best = best.or(Err(fault));
-                }
-                Ok(answer) if answer.lacks_bucket() => {
-                    self.context.peers.avoid(querier);
-                    best = best.or(Ok(answer));
-                }
-                answer => return answer,
-            }
-        }
-        best
-    }
-
-    async fn run_at(
-        &self,
-        querier: &Member,
-        limits: &Arc<QueryLimits>,
-        request: &AnyRequest,
-    ) -> Result<Answer<AnyResponse>, Fault> {
-        let (Context { peers, queue, config, .. }, tenants) = (&*self.context, limits.tenants());
-        if querier.id == peers.local.id {
-            let _permit = queue.acquire(&tenants).await?;
-            let session = Session::new(peers.local.querier.get()?, limits.clone(), config.querier.max_query_bytes);
-            return session.answer(request.clone()).await;
-        }
-        let encoded = Bytes::from(encode_request(limits, request)?);
-        let RunOutput { answer, memory: _memory } = peers.of(querier).run(&tenants, encoded).await?;
-        let (encoded, rest) = answer.split();
-        let response = match encoded.len() {
-            ..=SMALL_RESPONSE_BYTES => decode_response(&encoded)?,
-            _ => blocking(move || decode_response(&encoded)).await??,
-        };
-        Ok(rest.map(|()| response))
-    }
-}
-
-/// An older querier would not understand a request, or answer it by other rules.
-fn answers_requests(querier: &Member) -> bool {
-    querier.protocol >= AMOUNTS_SINCE
 }
 
 pub(crate) fn max_exports(context: &Context) -> usize {
@@ -177,12 +115,12 @@ impl Queriers for Frontend {
             let intervals = tenants.iter().map(|tenant| self.pool.split_interval(tenant).as_millis());
             intervals.filter(|ms| *ms > 0).any(|ms| u128::from(length_ms.unsigned_abs()) > ms)
         };
-        if self.has_only_older_queriers() || request.expands() || request.splittable_ms().is_some_and(is_split) {
+        if self.pool.has_only_older_queriers() || request.expands() || request.splittable_ms().is_some_and(is_split) {
             let _permits = self.admit_here(&tenants).await?;
             return self.count_partial(self.session(limits).answer(request).await);
         }
         let _permit = self.admit(&tenants).await?;
-        self.count_partial(self.dispatch(limits, &request).await)
+        self.count_partial(self.pool.dispatch(limits, &request).await)
     }
 
     fn processes(&self) -> usize {

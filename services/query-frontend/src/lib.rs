@@ -1,6 +1,7 @@
 //! The query-frontend. It speaks the protocols of clients, resolves the limits of their tenants, queues their requests
 //! fairly, and sends each to a querier that has room.
 
+mod dispatch;
 pub mod frontend;
 mod pool;
 mod role;

@@ -23,7 +23,7 @@ pub(crate) const MAX_TRIES: usize = 3;
 const PARALLEL_PARTS: usize = 4;
 
 pub(crate) struct QuerierPool {
-    context: Arc<Context>,
+    pub(crate) context: Arc<Context>,
     /// Number of lists so far, which determines the first querier of the next one.
     turn: AtomicUsize,
     /// The number of requests and reads at each querier that has some.

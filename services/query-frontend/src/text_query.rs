@@ -39,6 +39,8 @@ pub(crate) async fn explain(caller: &Caller, selection: &Selection) -> Result<Va
         if !merge.wanted.type_parts.is_empty() {
             let types = merge.wanted.type_parts.iter().map(|part| part.profile_type.to_string());
             side["profileTypes"] = json!(types.collect::<BTreeSet<_>>());
+        }
+        if !merge.wanted.type_parts.is_empty() || !left_out.is_empty() {
             side["shortType"] = json!(word);
         }
         if !left_out.is_empty() {

@@ -3,10 +3,12 @@
 //! Pure: no tokio, no network, no disk, no clock. Nothing here knows the wire or the store.
 
 pub mod annotation;
+pub mod completeness;
 pub mod cost;
 pub mod fault;
 pub mod filter;
 pub mod frame;
+pub mod hole;
 pub mod ids;
 pub mod labels;
 pub mod measure;
@@ -30,9 +32,11 @@ pub mod unit;
 pub mod values;
 
 pub use annotation::{Annotation, Note};
+pub use completeness::{Completeness, Missing};
 pub use cost::{Cost, QueryCost};
 pub use fault::{Discard, Fault, FaultId, Kind};
 pub use filter::{Filter, Links};
+pub use hole::{Hole, HoleCause};
 pub use ids::{AnyId, ProfileId, RETRY_WINDOW};
 pub use labels::{Fingerprint, Label, LabelLookup, Labels, LabelsBuilder};
 pub use native::{BuildId, CodeAddress, KernelStart, MappedBytes, SourceFrame, Symbolizer, Symbolizers, TableVersion};

@@ -1,10 +1,11 @@
 //! Statistics of the reads of queries, and the report of a request.
 
-use std::collections::BTreeSet;
 use std::ops::AddAssign;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+
+use crate::completeness::Completeness;
 
 /// Reads of one query, with cache hits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -57,22 +58,24 @@ pub struct QueryReport(Arc<Mutex<Option<ReportTotals>>>);
 #[derive(Debug, Clone, Default)]
 pub struct ReportTotals {
     pub reads: Reads,
-    pub is_partial: bool,
-    pub missing: BTreeSet<String>,
+    pub completeness: Completeness,
 }
 
 impl QueryReport {
-    pub fn add(&self, reads: Reads, is_partial: bool, missing: &[String]) {
+    pub fn add(&self, reads: Reads, completeness: &Completeness) {
         let mut totals = self.0.lock();
         let totals = totals.get_or_insert_default();
         totals.reads += reads;
-        totals.is_partial |= is_partial;
-        totals.missing.extend(missing.iter().cloned());
+        totals.completeness.merge(completeness);
     }
 
-    /// Whether a query has missed some data.
-    pub fn is_partial(&self) -> bool {
-        self.0.lock().as_ref().is_some_and(|totals| totals.is_partial)
+    pub fn completeness(&self) -> Completeness {
+        self.totals().unwrap_or_default().completeness
+    }
+
+    /// Whether the totals of a query may be too low.
+    pub fn lacks_data(&self) -> bool {
+        self.completeness().lacks_data()
     }
 
     /// `None` before the first query.

@@ -6,7 +6,7 @@ use flamestore_flamegraph::columns::{ProfileColumns, TreeColumns};
 use flamestore_flamegraph::heatmap::{Observation, ObservedSeries};
 use flamestore_flamegraph::{ProfileMerge, SampleTable, Tree};
 use flamestore_model::{
-    Annotation, Cost, Fault, LabelSet, Note, Point, ProfileId, QueryCost, Reads, SeriesPoints, TimeRange,
+    Annotation, Completeness, Cost, Fault, LabelSet, Note, Point, ProfileId, QueryCost, Reads, SeriesPoints, TimeRange,
 };
 use flamestore_proto::flamestore::internal::v1 as wire;
 use flamestore_stacks::tables::NO_MAPPING;
@@ -39,14 +39,21 @@ pub(crate) fn response_from_wire(message: wire::ReadAnswer) -> Result<Answer<Byt
     }
 }
 
-fn envelope(Answer { partial, missing, reads, .. }: Answer<()>) -> wire::ReadAnswer {
-    wire::ReadAnswer { partial, missing, reads: reads_to_wire(&reads), ..Default::default() }
+fn envelope(Answer { completeness, reads, .. }: Answer<()>) -> wire::ReadAnswer {
+    let missing = completeness.iter().map(|missing| missing.name().to_owned()).collect();
+    wire::ReadAnswer {
+        partial: !completeness.is_complete(),
+        missing,
+        reads: reads_to_wire(&reads),
+        ..Default::default()
+    }
 }
 
 fn open(message: wire::ReadAnswer) -> Result<Answer<Option<WireResult>>, Fault> {
     let wire::ReadAnswer { fault, partial, missing, reads, result, .. } = message;
     crate::fault::check(fault)?;
-    Ok(Answer { value: result, partial, missing, reads: reads_from_wire(&reads) })
+    let completeness = Completeness::parse(partial, missing.iter().map(String::as_str));
+    Ok(Answer { value: result, completeness, reads: reads_from_wire(&reads) })
 }
 
 fn result_to_wire(result: QueryResult) -> Result<WireResult, Fault> {
@@ -351,15 +358,15 @@ fn equal_lengths(lengths: &[usize]) -> Result<(), Fault> {
 #[cfg(test)]
 mod tests {
     use flamestore_flamegraph::TreeMerger;
-    use flamestore_model::Labels;
+    use flamestore_model::{Labels, Missing};
 
     use super::*;
 
     fn round_trip(value: QueryResult) -> String {
         let reads = Reads { blocks: 1, damaged_pages: 9, ..Reads::default() };
-        let answer = Answer { value, partial: true, missing: vec!["x".into()], reads };
+        let answer = Answer { value, completeness: Missing::ingester("x").into(), reads };
         let back = from_wire(to_wire(AnswerPart::last(answer)).unwrap()).unwrap().answer;
-        assert_eq!((back.partial, &*back.missing, back.reads), (true, &["x".to_owned()][..], reads));
+        assert_eq!((back.completeness, back.reads), (Missing::ingester("x").into(), reads));
         format!("{:?}", back.value.unwrap())
     }
 

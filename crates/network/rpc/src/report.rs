@@ -1,14 +1,16 @@
 //! Reports what the queries of a request have read and missed, in response headers of all protocols.
 
-use flamestore_model::{QueryReport, Reads, ReportTotals};
+use flamestore_model::{Missing, QueryReport, Reads, ReportTotals};
 use http::{HeaderMap, HeaderValue};
 
 use crate::escape::header_text;
 
 /// `true` on partial responses. Complete ones do not have this header.
 const PARTIAL_HEADER: &str = "x-flamestore-partial";
-/// The processes that did not respond, separated by `; `. Absent if only blocks are damaged.
+/// The names of what is missing, separated by `; `.
 const MISSING_HEADER: &str = "x-flamestore-missing";
+/// Its kinds, separated by `, `.
+const KINDS_HEADER: &str = "x-flamestore-missing-kinds";
 /// Statistics such as `blocks=3, requests=12`.
 const STATS_HEADER: &str = "x-flamestore-query-stats";
 /// Maximum number of names in the header. It contains only the number of further processes.
@@ -16,18 +18,22 @@ const MAX_NAMED: usize = 8;
 
 /// Sets the headers of a response. A request without queries gets none.
 pub(crate) fn add_headers(report: &QueryReport, headers: &mut HeaderMap) {
-    let Some(ReportTotals { reads, is_partial, missing }) = &report.totals() else { return };
+    let Some(ReportTotals { reads, completeness }) = &report.totals() else { return };
     let Reads { blocks, cached_blocks, tables, cached_tables, requests, bytes, pages, cached_pages, .. } = reads;
     let stats = format!(
         "blocks={blocks}, cached-blocks={cached_blocks}, tables={tables}, cached-tables={cached_tables}, \
              pages={pages}, cached-pages={cached_pages}, requests={requests}, bytes={bytes}"
     );
-    let mut names: Vec<String> = missing.iter().take(MAX_NAMED).cloned().collect();
-    names.extend((missing.len() > MAX_NAMED).then(|| format!("{} more", missing.len() - MAX_NAMED)));
+    let mut names: Vec<String> = completeness.iter().take(MAX_NAMED).map(|it| it.name().to_owned()).collect();
+    let more = completeness.iter().skip(MAX_NAMED).count();
+    names.extend((more > 0).then(|| format!("{more} more")));
+    let mut kinds: Vec<&str> = completeness.iter().map(Missing::kind).collect();
+    kinds.dedup();
     for (name, value) in [
         (STATS_HEADER, header_text(&stats)),
-        (PARTIAL_HEADER, is_partial.then(|| HeaderValue::from_static("true"))),
+        (PARTIAL_HEADER, (!completeness.is_complete()).then(|| HeaderValue::from_static("true"))),
         (MISSING_HEADER, header_text(&names.join("; "))),
+        (KINDS_HEADER, header_text(&kinds.join(", "))),
     ] {
         if let Some(value) = value {
             headers.insert(name, value);
@@ -45,16 +51,17 @@ mod tests {
         let reads = Reads { blocks: 1, requests: 2, bytes: 10, ..Reads::default() };
         add_headers(&report, &mut headers);
         assert!(headers.is_empty());
-        report.add(reads, false, &[]);
+        report.add(reads, &Default::default());
         add_headers(&report, &mut headers);
         assert_eq!(headers.len(), 1);
-        report.add(reads, true, &[]);
+        report.add(reads, &Missing::Block.into());
         add_headers(&report, &mut headers);
-        assert!(headers[PARTIAL_HEADER] == "true" && !headers.contains_key(MISSING_HEADER));
-        report.add(reads, true, &(0..10).map(|n| format!("ingester\n{n}")).collect::<Vec<_>>());
+        assert!(headers[PARTIAL_HEADER] == "true" && headers[MISSING_HEADER] == "a block");
+        report.add(reads, &(0..10).map(|n| Missing::ingester(&format!("\n{n}"))).collect());
         add_headers(&report, &mut headers);
         let text = headers[MISSING_HEADER].to_str().unwrap();
-        assert!(text.starts_with("ingester?0; ingester?1; ") && text.ends_with("; 2 more"), "{text}");
+        assert!(text.starts_with("a block; ingester ?0; ") && text.ends_with("; 3 more"), "{text}");
+        assert_eq!(headers[KINDS_HEADER], "block, process");
         assert_eq!(
             headers[STATS_HEADER],
             "blocks=3, cached-blocks=0, tables=0, cached-tables=0, pages=0, cached-pages=0, requests=6, bytes=30"

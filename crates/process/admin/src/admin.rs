@@ -5,6 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use flamestore_block::read::SummaryReader;
+use flamestore_block::summary::SummaryInfo;
 use flamestore_block::{Block, BlockCache, Meta, Ulid};
 use flamestore_clock::{Clock, Rng};
 use flamestore_compaction::RetentionRules;
@@ -132,6 +134,10 @@ impl Admin {
         Block::open(self.parts.bucket.clone(), tenant.clone(), meta.clone().into(), self.cache.clone())?
             .detailed()
             .await
+    }
+
+    pub async fn open_summary(&self, tenant: &TenantId, info: &SummaryInfo) -> Result<SummaryReader, Fault> {
+        SummaryReader::open(self.parts.bucket.clone(), tenant, info, self.cache.clone()).await
     }
 
     /// Replaces brief entries by the `meta.json` of their blocks. An entry stays brief if that is damaged or missing.

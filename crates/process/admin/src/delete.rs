@@ -8,12 +8,12 @@ use std::collections::BTreeSet;
 
 use flamestore_block::ulid::block_id;
 use flamestore_block::{Meta, Ulid};
-use flamestore_index::{Deletion, Index, Request, Snapshot, View, hidden};
+use flamestore_index::{DeletedHistory, Deletion, Index, Request, Snapshot, View, hidden};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, FaultId, Kind, MatchOp, Matcher, QueryText, Select, Selector, TenantId, TimeRange};
 
 use crate::admin::Admin;
-use crate::receipt::{DeletionReceipt, DeletionState, blocks_to_delete};
+use crate::receipt::{DeletionPlan, DeletionReceipt, DeletionState, blocks_to_delete};
 use crate::remove;
 
 /// Maximum number of unfinished requests per tenant. Every query has to apply them.
@@ -53,8 +53,23 @@ fn check_room(snapshot: &Snapshot, max_requests: u64, now_ms: i64) -> Result<(),
 struct Matches {
     /// Without those that were deleted before. `None` if a block cannot be read.
     profiles: Option<u64>,
+    summaries: Option<DeletedHistory>,
     /// The blocks that have none, and need no rewrite.
     untouched: BTreeSet<Ulid>,
+}
+
+fn selection(selector: &str, from_ms: i64, until_ms: i64) -> Result<(Selector, TimeRange), Fault> {
+    let parsed = QueryText::selector_of(selector)?;
+    if parsed.matchers.is_empty() {
+        return Err(Fault::invalid("query: the selector is empty: to delete everything, use {service_name=~\".+\"}"));
+    }
+    if from_ms > until_ms {
+        return Err(Fault::of(
+            FaultId::TimeRangeInvalid,
+            format!("from ({from_ms}) is after until ({until_ms}): give both, in milliseconds since the epoch"),
+        ));
+    }
+    Ok((parsed, TimeRange::from_millis(from_ms, until_ms)))
 }
 
 impl Admin {
@@ -67,19 +82,22 @@ impl Admin {
         from_ms: i64,
         until_ms: i64,
     ) -> Result<DeletionReceipt, Fault> {
-        let parsed = QueryText::selector_of(selector)?;
-        if parsed.matchers.is_empty() {
-            return Err(Fault::invalid(
-                "query: the selector is empty: to delete everything, use {service_name=~\".+\"}",
-            ));
-        }
-        if from_ms > until_ms {
-            return Err(Fault::of(
-                FaultId::TimeRangeInvalid,
-                format!("from ({from_ms}) is after until ({until_ms}): give both, in milliseconds since the epoch"),
-            ));
-        }
-        Box::pin(self.hide(tenant, Some((parsed, TimeRange::from_millis(from_ms, until_ms))))).await
+        Box::pin(self.hide(tenant, Some(selection(selector, from_ms, until_ms)?))).await
+    }
+
+    /// Returns what [`Admin::delete`] would delete now, or its error.
+    pub async fn plan_deletion(
+        &self,
+        tenant: &TenantId,
+        selector: &str,
+        from_ms: i64,
+        until_ms: i64,
+    ) -> Result<DeletionPlan, Fault> {
+        let (selector, range) = selection(selector, from_ms, until_ms)?;
+        self.parts.peers.flush(tenant).await?;
+        let view = self.view(&self.index(tenant)).await?;
+        let Matches { profiles, summaries, .. } = Box::pin(self.matching(tenant, &view, &selector, range)).await?;
+        Ok(DeletionPlan { selector: selector.to_string(), from_ms, until_ms, profiles, summaries })
     }
 
     /// Flushes the tenant and adds a request to its index. Without a selection, it removes all blocks.
@@ -94,9 +112,8 @@ impl Admin {
         let index = self.index(tenant);
         let view = self.view(&index).await?;
         let (parsed, range) = selection.unwrap_or_else(|| (Selector::default(), remove::range(&view, asked_ms)));
-        self.check_summaries(tenant, &view.snapshot, &parsed, range)?;
-        let (selector, Matches { profiles, untouched }) =
-            (parsed.to_string(), self.matching(tenant, &view, &parsed, range).await?);
+        let (selector, Matches { profiles, summaries, untouched }) =
+            (parsed.to_string(), Box::pin(self.matching(tenant, &view, &parsed, range)).await?);
         let is_touched = |block: &&Meta| {
             block.range().overlaps(range) && block.shard.admits(&parsed) && !untouched.contains(&block.ulid)
         };
@@ -129,6 +146,7 @@ impl Admin {
                 asked_ms,
                 before_epoch: asked_epoch.max(after_blocks).max(after_requests),
                 profiles,
+                summaries: summaries.clone(),
                 blocks: snapshot.blocks.iter().filter(is_touched).map(|b| b.ulid).collect(),
                 // The request waits for the other dead blocks without naming them; see `blocks_to_delete`.
                 replaced: snapshot.dead.iter().filter(|d| d.marked_ms > asked_ms).map(|d| d.ulid).chain(lost).collect(),
@@ -136,6 +154,7 @@ impl Admin {
             };
             deletion.done_ms = is_finished(&deletion, snapshot, &view).then_some(asked_ms);
             snapshot.deletions.push(deletion);
+            snapshot.delete_from_holes(&parsed, range);
             Ok(())
         };
         let edited = self.edit(&index, &view, add).await?;
@@ -188,9 +207,11 @@ impl Admin {
         selector: &Selector,
         range: TimeRange,
     ) -> Result<Matches, Fault> {
+        self.check_summaries(tenant, &view.snapshot, selector, range)?;
+        let summaries = self.deleted_history(tenant, &view.snapshot, selector, range).await?;
         let hidden = hidden(&view.snapshot);
         let select = Select { selector: selector.clone(), ..Select::everything(range) };
-        let mut found = Matches { profiles: Some(0), untouched: BTreeSet::new() };
+        let mut found = Matches { profiles: Some(0), summaries, untouched: BTreeSet::new() };
         for meta in view.listed().filter(|meta| meta.range().overlaps(range) && meta.shard.admits(selector)) {
             let hidden = hidden.get(&meta.ulid).cloned();
             let count = async {

@@ -28,6 +28,7 @@ impl Admin {
             .get("/api/v1/retention/plan", Access::Read, retention_plan)
             .get("/api/v1/delete", Access::Read, deletions)
             .post("/api/v1/delete", Access::Manage, delete)
+            .post("/api/v1/delete/plan", Access::Manage, plan_deletion)
             .get("/api/v1/delete/{id}", Access::Read, deletion)
             .post("/api/v1/tenants/{tenant}/remove", Access::Admin, remove_tenant)
             .with_state(self)
@@ -143,24 +144,38 @@ struct DeleteParameters {
     until: String,
 }
 
-async fn delete(
-    State(admin): State<Arc<Admin>>,
-    tenants: Tenants,
-    parameters: Result<Query<DeleteParameters>, QueryRejection>,
-) -> Response {
+type AskedDeletion = Result<Query<DeleteParameters>, QueryRejection>;
+
+/// Returns the selector and the range in milliseconds.
+fn selection(admin: &Admin, parameters: AskedDeletion) -> Result<(String, i64, i64), Fault> {
+    let Query(DeleteParameters { query, from, until }) = parameters.map_err(|e| {
+        Fault::invalid(format!(
+            "/api/v1/delete needs the parameters query (a selector), from and until (times): {}",
+            e.body_text()
+        ))
+    })?;
+    let now_nanos = admin.parts.clock.now_nanos();
+    let time_ms = |name: &str, text: &str| {
+        time_text::parse_parameter(name, text, now_nanos).map(|nanos| nanos.div_euclid(1_000_000))
+    };
+    Ok((query, time_ms("from", &from)?, time_ms("until", &until)?))
+}
+
+async fn plan_deletion(State(admin): State<Arc<Admin>>, tenants: Tenants, parameters: AskedDeletion) -> Response {
+    let planned = async {
+        let (query, from_ms, until_ms) = selection(&admin, parameters)?;
+        admin.plan_deletion(tenants.single()?, &query, from_ms, until_ms).await
+    };
+    match planned.await {
+        Ok(plan) => Json(plan).into_response(),
+        Err(fault) => plain_response(fault).into_response(),
+    }
+}
+
+async fn delete(State(admin): State<Arc<Admin>>, tenants: Tenants, parameters: AskedDeletion) -> Response {
     let done = async {
-        let Query(parameters) = parameters.map_err(|e| {
-            Fault::invalid(format!(
-                "/api/v1/delete needs the parameters query (a selector), from and until (times): {}",
-                e.body_text()
-            ))
-        })?;
-        let now_nanos = admin.parts.clock.now_nanos();
-        let time_ms = |name: &str, text: &str| {
-            time_text::parse_parameter(name, text, now_nanos).map(|nanos| nanos.div_euclid(1_000_000))
-        };
-        let (from_ms, until_ms) = (time_ms("from", &parameters.from)?, time_ms("until", &parameters.until)?);
-        admin.delete(tenants.single()?, &parameters.query, from_ms, until_ms).await
+        let (query, from_ms, until_ms) = selection(&admin, parameters)?;
+        admin.delete(tenants.single()?, &query, from_ms, until_ms).await
     };
     match done.await {
         Ok(receipt) => {

@@ -5,6 +5,7 @@
 mod admin;
 pub mod delete;
 pub mod deletion_clock;
+mod history;
 mod http;
 mod process;
 pub mod receipt;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use flamestore_block::Ulid;
 use flamestore_index::snapshot::KEEP_LOST_MS;
-use flamestore_index::{Dead, Deletion, Snapshot, View};
+use flamestore_index::{Dead, DeletedHistory, Deletion, Snapshot, View};
 use flamestore_model::Fault;
 use flamestore_model::time_text::rfc3339;
 use flamestore_recovery::{LogFolder, WriterRecord};
@@ -28,6 +28,9 @@ pub struct DeletionReceipt {
     /// Number of matching profiles. Each sample type of a pprof counts as one. Absent if they were not counted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub profiles: Option<u64>,
+    /// What it takes from summaries whose profiles are gone.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub summaries: Option<DeletedHistory>,
     pub state: DeletionState,
     /// Number of blocks that still have the deleted profiles.
     pub blocks_to_rewrite: usize,
@@ -40,6 +43,19 @@ pub struct DeletionReceipt {
     pub promise: String,
     /// The places that may have a part of the profiles after the state `done`.
     pub remains: Vec<Remainder>,
+}
+
+/// What a request would delete. The fields are those of its receipt.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DeletionPlan {
+    pub selector: String,
+    pub from_ms: i64,
+    pub until_ms: i64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub profiles: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub summaries: Option<DeletedHistory>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -145,6 +161,7 @@ impl Copies {
             until_ms: deletion.until_nanos / 1_000_000,
             asked_at_ms: deletion.asked_ms,
             profiles: deletion.profiles,
+            summaries: deletion.summaries.clone(),
             state,
             blocks_to_rewrite: deletion.blocks.len(),
             blocks_to_delete: blocks_to_delete(deletion, snapshot),

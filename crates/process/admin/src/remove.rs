@@ -97,4 +97,5 @@ pub(crate) fn clear(snapshot: &mut Snapshot, now_ms: i64) {
     }
     snapshot.dead.sort_by_key(|dead| dead.ulid);
     snapshot.deletions.retain(is_removal);
+    snapshot.holes.clear();
 }

@@ -85,6 +85,10 @@ impl Tree {
         self.cut_name == Some(self.name[node as usize])
     }
 
+    pub fn has_cut_nodes(&self) -> bool {
+        self.cut_name.is_some_and(|cut| self.name.contains(&cut))
+    }
+
     /// Returns the name id for truncated nodes.
     pub(crate) fn name_for_cut(&mut self) -> u32 {
         let names = &mut self.names;

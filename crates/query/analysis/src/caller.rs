@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use flamestore_contract::Answer;
-use flamestore_model::{Fault, QueryReport, TenantId};
+use flamestore_model::{Completeness, Fault, QueryReport, TenantId};
 
 use crate::limits::QueryLimits;
 use crate::request::{AnyRequest, AnyResponse, QuerierRequest};
@@ -28,6 +28,13 @@ pub trait Queriers: Send + Sync {
     fn running(&self) -> usize;
 }
 
+/// Answers questions about summaries for a [`Session`](crate::Session) whose reader has only samples.
+#[async_trait]
+pub trait RemoteQuerier: Send + Sync {
+    /// Runs a request, and returns what its answer lacks.
+    async fn completeness(&self, limits: &Arc<QueryLimits>, request: AnyRequest) -> Result<Completeness, Fault>;
+}
+
 /// A client, or a step of background work.
 #[derive(Clone)]
 pub struct Caller {
@@ -47,8 +54,8 @@ impl Caller {
     }
 
     pub async fn run<R: QuerierRequest>(&self, request: R) -> Result<R::Response, Fault> {
-        let Answer { value, partial, missing, reads } = self.queriers.run(&self.limits, request.into()).await?;
-        self.report.add(reads, partial, &missing);
+        let Answer { value, completeness, reads } = self.queriers.run(&self.limits, request.into()).await?;
+        self.report.add(reads, &completeness);
         R::response(value).ok_or_else(|| Fault::internal("the response does not match the kind of the request"))
     }
 }

@@ -61,7 +61,9 @@ impl Session {
             };
             (comparer, sums) = blocking(add).await?;
         }
-        blocking(move || report(comparer, sums, sides, &request)).await
+        let report = blocking(move || report(comparer, sums, sides, &request)).await?;
+        self.note_truncation(report.warnings.contains(&Warning::Truncated));
+        Ok(report)
     }
 }
 

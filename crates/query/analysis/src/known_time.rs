@@ -2,7 +2,7 @@
 //! that can have arrived. Lists and costs divide amounts by its length, so that their rows add up.
 
 use flamestore_flamegraph::quantity::Quantities;
-use flamestore_model::{Fault, TimeRange};
+use flamestore_model::{Completeness, Fault, TimeRange};
 
 use crate::limits::TenantLimits;
 use crate::session::Session;
@@ -79,7 +79,7 @@ impl Session {
             let mut bounds = self.reader.bounds(&tenant.id, tenant.kept_from_nanos).await?;
             first = bounds.value.map_or(first, |bounds| bounds.from_nanos.min(first));
             // The reads of the request report a process that is missing, if it matters for the range.
-            (bounds.partial, bounds.missing) = (false, Vec::new());
+            bounds.completeness = Completeness::default();
             self.note(tenant, &bounds)?;
         }
         Ok(first)

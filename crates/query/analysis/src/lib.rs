@@ -9,6 +9,7 @@ pub mod compare;
 pub mod costs;
 pub mod diff;
 pub mod heatmap;
+mod history;
 mod instances;
 mod known_time;
 mod limits;
@@ -29,7 +30,7 @@ pub mod times;
 pub mod totals;
 pub mod types;
 
-pub use caller::{Caller, Queriers};
+pub use caller::{Caller, Queriers, RemoteQuerier};
 pub use limits::QueryLimits;
 pub use request::{AnyRequest, AnyResponse, QuerierRequest};
 pub use session::Session;

@@ -128,7 +128,9 @@ impl Session {
             plan.weigh(part, &mut tree);
             merger = merger.add(QueryResult::Tree(tree)).await?;
         }
-        let tree = Answer::whole(merger.finish(&Query::Tree(wanted.over(range)))).tree()?.value;
+        let merged = merger.answer(&Query::Tree(wanted.over(range)), Answer::whole(()));
+        self.note_truncation(merged.is_partial());
+        let tree = merged.tree()?.value;
         Ok(WeightedTree::new(tree, kind, summary, plan.error))
     }
 }

@@ -74,7 +74,7 @@ impl Session {
             regressions.push(history.describe(found, &detection.regressions).await?);
         }
 
-        let partial = self.is_partial();
+        let partial = self.lacks_data();
         let (status, reason) = match detection.sufficiency {
             _ if partial => (CheckStatus::Partial, Some("some profiles could not be read")),
             Sufficiency::Enough => (CheckStatus::Examined, None),

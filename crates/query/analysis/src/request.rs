@@ -20,6 +20,7 @@ use crate::compare::CompareRequest;
 use crate::costs::CostsRequest;
 use crate::diff::{DiffAnswer, DiffRequest};
 use crate::heatmap::HeatmapRequest;
+use crate::history::ExpiredRequest;
 use crate::limits::QueryLimits;
 use crate::lines::{LineReport, LinesRequest};
 use crate::metadata::{BoundsRequest, CostRequest};
@@ -87,6 +88,7 @@ requests! {
     Labels(LabelQuery) -> Vec<LabelSet> = labels;
     Bounds(BoundsRequest) -> Option<TimeRange> = bounds;
     Cost(CostRequest) -> (QueryCost, u64) = cost;
+    Expired(ExpiredRequest) -> () = expired;
     Types(TypesRequest) -> ChosenType = types;
     Stacks(MergeRequest) -> MergeAnswer = stacks;
     WeightedStacks(WeightedRequest) -> (MergeAnswer, TreeQuantity) = weighted_stacks;

@@ -5,18 +5,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use flamestore_contract::{
-    Answer, AnswerPart, AnswerSender, AnswerStream, FoundSummary, MISSING_PROFILES, MergeLimits, QuantityQuery, Query,
-    QueryResult, Reader, combine, produce, whole,
+    Answer, AnswerPart, AnswerSender, AnswerStream, MergeLimits, QuantityQuery, Query, QueryResult, Reader, combine,
+    produce, whole,
 };
 use flamestore_model::selector::visible_series;
 use flamestore_model::short_types::TypePart;
-use flamestore_model::{Fault, FaultId, QueryReport, Select, TenantId, TimeRange};
+use flamestore_model::{Fault, FaultId, Missing, QueryReport, Reads, Select, TenantId, TimeRange};
 use flamestore_tasks::blocking;
 use futures::{StreamExt, TryStreamExt};
 
+use crate::caller::RemoteQuerier;
 use crate::limits::{QueryLimits, TenantLimits};
 use crate::request::{AnyRequest, AnyResponse};
-use crate::summaries::plan::{is_day, profiles_from};
 
 /// Maximum number of tenants that one query reads concurrently.
 const MAX_FAN_OUT: usize = 16;
@@ -30,21 +30,29 @@ pub struct Session {
     pub(crate) limits: Arc<QueryLimits>,
     /// The memory for one result.
     pub(crate) max_bytes: usize,
-    report: QueryReport,
-    is_partial: AtomicBool,
+    /// Set if `reader` has no summaries.
+    pub(crate) querier: Option<Arc<dyn RemoteQuerier>>,
+    pub(crate) report: QueryReport,
+    lacks_data: AtomicBool,
 }
 
 /// The results of one read, in the order of its queries.
 pub(crate) struct Results<'a> {
     queries: slice::Iter<'a, Query>,
     parts: AnswerStream<'a>,
-    max_bytes: usize,
+    session: &'a Session,
 }
 
 impl Session {
     pub fn new(reader: Arc<dyn Reader>, limits: Arc<QueryLimits>, max_bytes: usize) -> Self {
         let reader = reader.for_request().unwrap_or(reader);
-        Session { reader, limits, max_bytes, report: QueryReport::default(), is_partial: AtomicBool::new(false) }
+        Session { reader, limits, max_bytes, querier: None, report: QueryReport::default(), lacks_data: false.into() }
+    }
+
+    /// Returns a session for a reader without summaries.
+    #[must_use]
+    pub fn asking(self, querier: Arc<dyn RemoteQuerier>) -> Self {
+        Session { querier: Some(querier), ..self }
     }
 
     pub async fn answer(self, mut request: AnyRequest) -> Result<Answer<AnyResponse>, Fault> {
@@ -56,17 +64,24 @@ impl Session {
     /// Adds to a result what the session has read and missed.
     pub fn finish<T>(self, value: T) -> Answer<T> {
         let totals = self.report.totals().unwrap_or_default();
-        Answer { value, partial: totals.is_partial, missing: Vec::from_iter(totals.missing), reads: totals.reads }
+        Answer { value, completeness: totals.completeness, reads: totals.reads }
     }
 
-    /// Returns a session for a part of the request, so that [`Session::is_partial`] concerns only that part.
+    /// Returns a session for a part of the request, so that [`Session::lacks_data`] concerns only that part.
     pub(crate) fn fork(&self) -> Session {
         let (reader, limits, report) = (self.reader.clone(), self.limits.clone(), self.report.clone());
-        Session { reader, limits, max_bytes: self.max_bytes, report, is_partial: AtomicBool::new(false) }
+        Session {
+            reader,
+            limits,
+            max_bytes: self.max_bytes,
+            querier: self.querier.clone(),
+            report,
+            lacks_data: false.into(),
+        }
     }
 
-    pub(crate) fn is_partial(&self) -> bool {
-        self.is_partial.load(Ordering::Relaxed)
+    pub(crate) fn lacks_data(&self) -> bool {
+        self.lacks_data.load(Ordering::Relaxed)
     }
 
     pub(crate) async fn read(&self, query: Query) -> Result<Answer<QueryResult>, Fault> {
@@ -75,7 +90,7 @@ impl Session {
 
     /// Runs several queries with one read. Only one of their results is in memory at a time.
     pub(crate) fn read_all<'a>(&'a self, queries: &'a [Query]) -> Results<'a> {
-        Results { queries: queries.iter(), parts: self.parts(queries), max_bytes: self.max_bytes }
+        Results { queries: queries.iter(), parts: self.parts(queries), session: self }
     }
 
     /// Adds each part of a [list](Query::is_list) to `sum`, so the list need not fit into memory.
@@ -169,7 +184,8 @@ impl Session {
     async fn read_stored(&self, tenant: &TenantLimits, queries: &[Query], out: &AnswerSender) -> Result<(), Fault> {
         let mut first = 0;
         for (at, query) in queries.iter().enumerate() {
-            if let Some(answer) = self.summarised(tenant, query).await? {
+            if let Some(mut answer) = self.summarised(tenant, query).await? {
+                answer.completeness.merge(&self.missing_in_summaries(tenant, query).await?);
                 self.read_samples(tenant, &queries[first..at], out).await?;
                 out.send(AnswerPart::last(answer)).await;
                 first = at + 1;
@@ -190,53 +206,46 @@ impl Session {
             return Ok(());
         }
         let kept: &Vec<Query> = &queries.iter().map(|query| kept(query, tenant)).collect();
-        if !self.lacks_profiles(tenant, queries).await? {
+        let missing = Box::pin(self.missing_in_samples(tenant, queries)).await?;
+        if missing.is_complete() {
             return self.reader.read(&tenant.id, kept, out).await;
         }
         let mut parts = produce(|out| async move { self.reader.read(&tenant.id, kept, &out).await });
         while let Some(mut part) = parts.try_next().await? {
-            part.answer.partial = true;
-            part.answer.missing.push(MISSING_PROFILES.to_owned());
+            part.answer.completeness.merge(&missing);
             out.send(part).await;
         }
         Ok(())
     }
 
-    async fn lacks_profiles(&self, tenant: &TenantLimits, queries: &[Query]) -> Result<bool, Fault> {
-        let asked = queries.iter().filter_map(|query| match query {
-            Query::Cost { .. } => None,
-            Query::Quantities(query) => Some(query.steps.window),
-            query => Some(query.select()?.range),
-        });
-        let (Some(asked), Some(oldest_nanos)) = (asked.reduce(TimeRange::span), tenant.summaries_from_nanos) else {
-            return Ok(false);
-        };
-        let asked = TimeRange { from_nanos: asked.from_nanos.max(oldest_nanos), ..asked };
-        let has_expired_profiles = |summary: &FoundSummary| {
-            let first_nanos = summary.window.from_nanos.max(asked.from_nanos);
-            summary.files.is_some() && !is_day(summary) && first_nanos < profiles_from(summary, tenant)
-        };
-        Ok(self.reader.summaries(&tenant.id, asked, None).await?.value.iter().any(has_expired_profiles))
-    }
-
-    /// Adds what an answer has read and missed to the report. Fails if the tenant refuses partial answers.
+    /// Adds what an answer has read and missed to the report. Fails if the tenant refuses answers that lack data.
     pub(crate) fn note<T>(&self, tenant: &TenantLimits, answer: &Answer<T>) -> Result<(), Fault> {
-        if answer.partial && tenant.fails_if_partial {
-            let missing = answer.missing_text();
+        let missing = &answer.completeness;
+        if missing.lacks_data() && tenant.fails_if_partial {
             let message =
                 format!("the result would be incomplete (limits.fail_partial_queries): cannot read {missing}");
             return Err(Fault::of(FaultId::PartialResult, message));
         }
-        self.is_partial.fetch_or(answer.partial, Ordering::Relaxed);
-        self.report.add(answer.reads, answer.partial, &answer.missing);
+        self.lacks_data.fetch_or(missing.lacks_data(), Ordering::Relaxed);
+        self.report.add(answer.reads, missing);
         Ok(())
+    }
+
+    pub(crate) fn note_truncation(&self, is_truncated: bool) {
+        if is_truncated {
+            self.report.add(Reads::default(), &Missing::Stacks.into());
+        }
     }
 }
 
 impl Results<'_> {
     pub(crate) async fn next(&mut self) -> Result<Answer<QueryResult>, Fault> {
         match self.queries.next() {
-            Some(query) if has_range(query) => whole(query, &mut self.parts, self.max_bytes).await,
+            Some(query) if has_range(query) => {
+                let answer = whole(query, &mut self.parts, self.session.max_bytes).await?;
+                self.session.note_truncation(answer.completeness.lacks(&Missing::Stacks));
+                Ok(answer)
+            }
             Some(query) => Ok(Answer::whole(query.empty_result())),
             None => Err(Fault::internal("a read has no further query")),
         }

@@ -54,8 +54,6 @@ impl Session {
         for query in rest {
             merger = merger.add(merged.add(whole(query, &mut parts, self.max_bytes).await?)).await?;
         }
-        merged.missing.sort_unstable();
-        merged.missing.dedup();
         Ok(Some(merged.map(|()| merger.finish(query))))
     }
 

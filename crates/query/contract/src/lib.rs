@@ -13,10 +13,10 @@ pub mod write;
 
 pub use merge::{MergeLimits, Merger, combine, whole};
 pub use packed::{pack, unpack};
-pub use read::{Answer, MISSING_BUCKET, MISSING_PROFILES, Query, QueryResult, Reader};
+pub use read::{Answer, Query, QueryResult, Reader};
 pub use scope::{BlockRef, DeletedProfiles, Scope, Unlisted, UnreadableBlock};
 pub use stream::{AnswerPart, AnswerSender, AnswerStream, next_part, produce};
-pub use summary::{CodeDecoder, FoundSummary, LoadDecoder, SharedLabels, SummaryFiles};
+pub use summary::{CodeDecoder, DeletedPart, FoundSummary, LoadDecoder, SharedLabels, SummaryFiles};
 pub use sums::{QuantityQuery, QuantitySteps, SeriesQuery};
 pub use timed_points::timed_points;
 pub use write::{Health, Ingester, Lookup, Presence, Pushed, PushedProfile};

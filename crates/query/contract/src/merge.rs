@@ -2,7 +2,7 @@
 
 use flamestore_flamegraph::heatmap::ObservedSeries;
 use flamestore_flamegraph::{TreeMerger, budget};
-use flamestore_model::{Fault, LabelSet, SeriesPoints, TimeRange};
+use flamestore_model::{Fault, LabelSet, Missing, SeriesPoints, TimeRange};
 use flamestore_tasks::blocking;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
@@ -82,6 +82,13 @@ impl Merger {
         }
     }
 
+    /// Returns the result with the rest of its answers. It is marked if the merge has cut nodes.
+    pub fn answer(self, query: &Query, mut rest: Answer<()>) -> Answer<QueryResult> {
+        let result = self.finish(query);
+        rest.completeness.add_if(matches!(&result, QueryResult::Tree(tree) if tree.has_cut_nodes()), Missing::Stacks);
+        rest.map(|()| result)
+    }
+
     pub fn finish(self, query: &Query) -> QueryResult {
         match self.trees.map(|trees| QueryResult::Tree(trees.finish())).or(self.merged) {
             Some(QueryResult::Labels(mut all)) => {
@@ -115,7 +122,7 @@ pub async fn whole(
             merger = merger.add(result).await?;
         }
         if is_last {
-            return Ok(merged.map(|()| merger.finish(query)));
+            return Ok(merger.answer(query, merged));
         }
     }
 }
@@ -161,9 +168,7 @@ pub async fn combine(
                 merger = merger.add(result).await?;
             }
         }
-        merged.missing.sort_unstable();
-        merged.missing.dedup();
-        let answer = merged.map(|()| (!query.is_list()).then(|| merger.finish(query)));
+        let answer = if query.is_list() { merged.map(|()| None) } else { merger.answer(query, merged).map(Some) };
         out.send(AnswerPart { answer, is_last: true, memory: None }).await;
     }
     Ok(())

@@ -8,7 +8,8 @@ use flamestore_flamegraph::quantity::QuantitySum;
 use flamestore_flamegraph::series::SeriesSum;
 use flamestore_flamegraph::{ProfileMerge, SampleTable, Tree};
 use flamestore_model::{
-    Fault, LabelQuery, LabelSet, QueryCost, Reads, Select, SeriesPoints, TenantId, TimeRange, TreeQuery,
+    Completeness, Fault, Hole, LabelQuery, LabelSet, Missing, QueryCost, Reads, Select, SeriesPoints, TenantId,
+    TimeRange, TreeQuery,
 };
 
 use crate::merge::whole;
@@ -16,19 +17,11 @@ use crate::stream::{AnswerSender, produce};
 use crate::summary::FoundSummary;
 use crate::sums::{QuantityQuery, SeriesQuery};
 
-/// The entry of [`Answer::missing`] if the bucket could not be read.
-pub const MISSING_BUCKET: &str = "bucket";
-/// The entry of [`Answer::missing`] for a time of which only summaries remain, if they cannot answer the query.
-pub const MISSING_PROFILES: &str = "expired profiles (only their summaries remain)";
-
 /// The result of a query, with information about missing data.
 #[derive(Debug, Clone)]
 pub struct Answer<T> {
     pub value: T,
-    /// Whether data may be missing from `value`.
-    pub partial: bool,
-    /// The processes that did not respond, and [`MISSING_BUCKET`]. Damaged blocks have no entry.
-    pub missing: Vec<String>,
+    pub completeness: Completeness,
     /// Statistics of what was read for the answer.
     pub reads: Reads,
 }
@@ -36,36 +29,34 @@ pub struct Answer<T> {
 impl<T> Answer<T> {
     /// Creates a complete answer without reads.
     pub fn whole(value: T) -> Self {
-        Answer { value, partial: false, missing: Vec::new(), reads: Reads::default() }
+        Answer { value, completeness: Completeness::default(), reads: Reads::default() }
+    }
+
+    pub fn is_partial(&self) -> bool {
+        !self.completeness.is_complete()
     }
 
     /// Whether the process that answered could not read the bucket, so that another one may have a better answer.
     pub fn lacks_bucket(&self) -> bool {
-        self.missing.iter().any(|name| name == MISSING_BUCKET)
-    }
-
-    /// Names the missing data in a message.
-    pub fn missing_text(&self) -> String {
-        if self.missing.is_empty() { "a block".to_owned() } else { self.missing.join(", ") }
+        self.completeness.lacks(&Missing::Bucket)
     }
 
     /// Separates the value from the rest of the answer.
     pub fn split(self) -> (T, Answer<()>) {
-        let Answer { value, partial, missing, reads } = self;
-        (value, Answer { value: (), partial, missing, reads })
+        let Answer { value, completeness, reads } = self;
+        (value, Answer { value: (), completeness, reads })
     }
 
     /// Converts the value.
     pub fn map<U>(self, change: impl FnOnce(T) -> U) -> Answer<U> {
-        Answer { value: change(self.value), partial: self.partial, missing: self.missing, reads: self.reads }
+        Answer { value: change(self.value), completeness: self.completeness, reads: self.reads }
     }
 }
 
 impl Answer<()> {
     /// Merges everything except the value of another answer into this one. Returns that value.
     pub fn add<T>(&mut self, other: Answer<T>) -> T {
-        self.partial |= other.partial;
-        self.missing.extend(other.missing);
+        self.completeness.merge(&other.completeness);
         self.reads += other.reads;
         other.value
     }
@@ -219,8 +210,8 @@ pub enum QueryResult {
     Samples(SampleTable),
 }
 
-/// Runs queries on a set of profiles. Each profile counts exactly once. The results are never truncated, because that
-/// can be done only after all results are merged.
+/// Runs queries on a set of profiles. Each profile counts exactly once. A result is truncated only if it does not
+/// fit into memory, and then lacks [`Missing::Stacks`].
 ///
 /// Implementations provide only [`Reader::read`]. The methods for single queries call it and convert the result.
 #[async_trait]
@@ -243,6 +234,11 @@ pub trait Reader: Send + Sync {
         _: Option<&Select>,
     ) -> Result<Answer<Vec<FoundSummary>>, Fault> {
         Ok(Answer::whole(Vec::new()))
+    }
+
+    /// Returns the times of which neither summaries nor profiles from `kept_from_nanos` on have all data.
+    async fn holes(&self, _: &TenantId, _kept_from_nanos: i64) -> Result<Vec<Hole>, Fault> {
+        Ok(Vec::new())
     }
 
     /// Returns the answer to one query in one piece.

@@ -38,7 +38,7 @@ impl AnswerPart {
     }
 
     pub fn is_keep_alive(&self) -> bool {
-        self.answer.value.is_none() && !self.is_last && !self.answer.partial
+        self.answer.value.is_none() && !self.is_last && !self.answer.is_partial()
     }
 }
 

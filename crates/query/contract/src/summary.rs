@@ -18,12 +18,50 @@ pub struct FoundSummary {
     pub bucket_nanos: i64,
     /// The services with profiles that it does not have. `None` if they are unknown.
     pub changed: Option<BTreeSet<String>>,
+    /// It was written by the rules of an older version, so samples give a better answer.
+    pub is_old_version: bool,
     /// Deleted profiles that it may still have.
     pub deleted: Vec<DeletedProfiles>,
-    /// The time of the newest profile of the tenant that has expired.
+    /// The time up to which its profiles may have been deleted.
     pub evicted_until_nanos: Option<i64>,
     /// `None` if the window has no data.
     pub files: Option<Arc<dyn SummaryFiles>>,
+}
+
+impl FoundSummary {
+    pub fn is_unchanged(&self) -> bool {
+        self.changed.as_ref().is_some_and(BTreeSet::is_empty)
+    }
+
+    /// Whether the services that are not in `changed` have the sums of their samples.
+    pub fn is_valid(&self) -> bool {
+        self.changed.is_some() && !self.is_old_version
+    }
+}
+
+/// How much of a section a deletion matches.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum DeletedPart {
+    Nothing,
+    /// The section cannot tell its matching profiles from the others.
+    Unknown,
+    All,
+}
+
+impl DeletedPart {
+    pub fn of(section: &Section, window: TimeRange, selector: &Selector, range: TimeRange) -> Result<Self, Fault> {
+        // A section without profiles of its own has the end of an earlier one.
+        let before = window.from_nanos.saturating_sub(1_000_000);
+        let times = section.times.unwrap_or(TimeRange { from_nanos: before, to_nanos: before });
+        if !range.overlaps(times) {
+            return Ok(DeletedPart::Nothing);
+        }
+        Ok(match SharedLabels::parse(&section.labels)?.matches(selector) {
+            Some(false) => DeletedPart::Nothing,
+            Some(true) if range.covers(times) => DeletedPart::All,
+            _ => DeletedPart::Unknown,
+        })
+    }
 }
 
 /// Decodes fetched rows. It calls its argument with each row and the index of its section, and blocks.

@@ -52,7 +52,7 @@ pub async fn regressions(
         report.services.push(subject.check(CheckStatus::Skipped, Some(reason)));
         report.partial = true;
     }
-    report.partial |= caller.report.is_partial();
+    report.partial |= caller.report.lacks_data();
     report.sort();
     add_links(context, caller, request, &mut report.regressions);
     mark_accepted(context, caller, &mut report.regressions).await;
@@ -75,7 +75,7 @@ pub async fn deploys(
         report.deploys.extend(listed.transpose()?.unwrap_or_default());
     }
     report.sort();
-    Ok((report.deploys, is_late || caller.report.is_partial()))
+    Ok((report.deploys, is_late || caller.report.lacks_data()))
 }
 
 fn deadline(context: &Context) -> Instant {

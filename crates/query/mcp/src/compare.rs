@@ -6,7 +6,7 @@ use flamestore_analysis::stacktraces::MergeRequest;
 use flamestore_model::measure::{gaps, instances};
 use flamestore_model::short_types::UncountedServices;
 use flamestore_model::{Fault, Matcher};
-use flamestore_report::{Conclusion, Report, Row, RowKind, SideSummary, Warning};
+use flamestore_report::{Conclusion, Report, Row, RowKind, SideSummary};
 
 use crate::arguments::Arguments;
 use crate::links::pair;
@@ -144,15 +144,13 @@ fn verdict(report: &Report) -> String {
         Conclusion::Unchanged | Conclusion::NoData => "nothing changed beyond noise",
     };
     let (change, noise) = (report.change.unwrap_or_default() * 100.0, percentage(report.noise));
-    let is_truncated = report.warnings.contains(&Warning::Truncated);
-    let truncated = if is_truncated { " Some frames did not fit into memory and count as their callers." } else { "" };
     let has_common = report.verdict == Conclusion::Changed && report.common != 0.0;
     let common = if has_common {
         format!(" That includes {:+.1}% by which all functions changed alike.", report.common * 100.0)
     } else {
         String::new()
     };
-    format!("Verdict: {words}. The cost of an instance changed by {change:+.1}% (noise {noise}).{common}{truncated}")
+    format!("Verdict: {words}. The cost of an instance changed by {change:+.1}% (noise {noise}).{common}")
 }
 
 fn cells(row: &Row, scope: &Scope, arguments: &Arguments) -> Vec<String> {

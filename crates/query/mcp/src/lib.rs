@@ -115,10 +115,10 @@ impl Toolbox {
             Tool::Lines => self.lines(&arguments).await,
             Tool::Series => self.series(&arguments).await,
         };
-        let is_partial = self.caller.report.is_partial();
+        let completeness = self.caller.report.completeness();
         match page {
-            Ok(page) => Ok(page.text(arguments.max_bytes(), is_partial)),
-            Err(fault) if is_partial => Err(fault.at("some stored data could not be read")),
+            Ok(page) => Ok(page.text(arguments.max_bytes(), &completeness)),
+            Err(fault) if completeness.lacks_data() => Err(fault.at("some stored data could not be read")),
             Err(fault) => Err(fault),
         }
     }

@@ -4,6 +4,8 @@
 
 use std::fmt::Write;
 
+use flamestore_model::{Completeness, Missing};
+
 use crate::arguments::Arguments;
 use crate::names::{escaped, shown};
 use crate::tools::Tool;
@@ -46,15 +48,19 @@ pub(crate) fn header(titles: &[&str]) -> Vec<String> {
 
 impl Page {
     /// The notes, the next call and the link may each take up to a fifth of the size. The tables share the rest.
-    pub(crate) fn text(&self, max_bytes: usize, is_partial: bool) -> String {
+    pub(crate) fn text(&self, max_bytes: usize, completeness: &Completeness) -> String {
         let part = max_bytes / 5;
         let mut out = String::new();
         for (index, note) in self.notes.iter().enumerate() {
             let room = part.saturating_sub(out.len()) / (self.notes.len() - index).min(2);
             let _ = writeln!(out, "{}", shown(note, room));
         }
-        out += if is_partial {
+        out += if completeness.iter().any(Missing::is_failure) {
             "Data: PARTIAL. Some stored data could not be read, so values may be too low. Try again later.\n"
+        } else if completeness.lacks_data() {
+            "Data: PARTIAL. Profiles of this time have expired, so values may be too low. Set a later from.\n"
+        } else if completeness.lacks(&Missing::Stacks) {
+            "Data: PARTIAL. The stacks exceed the memory of a query, so functions may be too low. Select less.\n"
         } else {
             "Data: not partial.\n"
         };
@@ -134,7 +140,7 @@ mod tests {
     #[test]
     fn an_answer_keeps_its_size_and_its_lines_with_any_names() {
         for count in [1, 20, 50, 100, 130, 150, 1_000, 20_000] {
-            let text = page(&"é\nNext:".repeat(count)).text(8_000, false);
+            let text = page(&"é\nNext:".repeat(count)).text(8_000, &Completeness::default());
             assert!(text.len() <= 8_000, "{count}: {} bytes", text.len());
             assert_eq!(text.lines().filter(|line| line.starts_with("Next:")).count(), 1, "{text}");
             let rows = text.lines().filter(|line| line.starts_with("1.0%")).count();
@@ -146,6 +152,6 @@ mod tests {
 
     #[test]
     fn partial_data_is_said() {
-        assert!(page("a").text(8_000, true).contains("\nData: PARTIAL."));
+        assert!(page("a").text(8_000, &Missing::Bucket.into()).contains("\nData: PARTIAL."));
     }
 }

@@ -89,9 +89,26 @@ pub struct SummaryInfo {
     /// The same for too many services, or for unknown ones.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_outdated: bool,
+    /// The compactor could not add the changes. For a day, it could not add those of an hour.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<Failure>,
+    /// Whether profiles of its window have expired, so that it is their only copy. Versions up to 0.3 do not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub is_evicted: Option<bool>,
+    /// A file of such a summary cannot be read.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_damaged: bool,
     /// The time at which a cleanup has found it past its retention.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expired_ms: Option<i64>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Failure {
+    /// The first attempt.
+    pub since_ms: i64,
+    /// The last attempt. `None` if there were further changes since.
+    pub tried_ms: Option<i64>,
 }
 
 impl SummaryInfo {
@@ -114,6 +131,10 @@ impl SummaryInfo {
         }
     }
 
+    pub fn is_unchanged(&self) -> bool {
+        !self.is_outdated && self.changed.is_empty()
+    }
+
     /// Returns whether the services that are not in `changed` have the sums of their blocks.
     pub fn is_valid(&self) -> bool {
         self.version == SUMMARY_VERSION && !self.is_outdated
@@ -126,8 +147,15 @@ pub struct ListedSummary {
     pub info: SummaryInfo,
     /// The deletions that it does not have yet.
     pub hidden: Vec<Hidden>,
-    /// The time of the newest profile of the tenant that has expired.
+    /// The time up to which its profiles may have been deleted. `None` if none were.
     pub evicted_until_nanos: Option<i64>,
+}
+
+impl ListedSummary {
+    /// Returns whether it is the only copy of some profiles.
+    pub fn is_evicted(&self) -> bool {
+        self.evicted_until_nanos.is_some()
+    }
 }
 
 /// The `meta.json` of a summary.

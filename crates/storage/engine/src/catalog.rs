@@ -99,7 +99,7 @@ pub(crate) async fn load(source: Source<'_>, mut recent_blocks: Blocks) -> Resul
         }
         catalog.last_epoch = catalog.last_epoch.max(tenant.last_epoch);
         catalog.committed.extend(committed.into_iter().map(|(epoch, part)| (epoch, part, name.clone())));
-        if !blocks.blocks.is_empty() || blocks.partial || !blocks.summaries.listed.is_empty() {
+        if !blocks.blocks.is_empty() || blocks.partial || !blocks.summaries.is_empty() {
             catalog.blocks.insert(name, blocks);
         }
     }

@@ -11,7 +11,7 @@ use flamestore_contract::{
 };
 use flamestore_index::{LocalStore, Snapshot};
 use flamestore_memory::Budget;
-use flamestore_model::{Fault, FaultId, ProfileId, Select, TenantId, TimeRange};
+use flamestore_model::{Fault, FaultId, Hole, Missing, ProfileId, Select, TenantId, TimeRange};
 use flamestore_objstore::Bucket;
 use flamestore_recovery::WriterRecord;
 use flamestore_scan::{ReadContext, ReadSnapshot};
@@ -258,8 +258,7 @@ impl Reader for Engine {
         }
         let mut parts = produce(|out| async move { store.reads.read(tenant, snapshot, queries, &out).await });
         while let Some(mut part) = parts.try_next().await? {
-            part.answer.partial = true;
-            part.answer.missing.extend(missing.iter().map(|ingester| format!("ingester {ingester}")));
+            missing.iter().for_each(|ingester| part.answer.completeness.add(Missing::ingester(ingester)));
             out.send(part).await;
         }
         Ok(())
@@ -281,6 +280,11 @@ impl Reader for Engine {
         let new = snapshot.blocks.iter().filter(|it| it.meta().level == 0 && !index.flushes.contains(&it.meta().ulid));
         let blocks = Arc::new(new.cloned().collect());
         store.reads.summaries(tenant, listed, &store.reads.reader(ReadSnapshot { blocks, ..snapshot }), select).await
+    }
+
+    async fn holes(&self, tenant: &TenantId, kept_from_nanos: i64) -> Result<Vec<Hole>, Fault> {
+        let index = self.started()?.state.read().blocks.get(tenant).map(|known| known.summaries.clone());
+        Ok(index.unwrap_or_default().history.holes(kept_from_nanos))
     }
 }
 

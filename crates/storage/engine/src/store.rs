@@ -95,15 +95,20 @@ pub(crate) struct TenantBlocks {
 #[derive(Default)]
 pub(crate) struct IndexSummaries {
     pub(crate) listed: Vec<ListedSummary>,
+    pub(crate) history: flamestore_index::History,
     /// The flushed blocks that this index knows.
     pub(crate) flushes: HashSet<Ulid>,
 }
 
 impl IndexSummaries {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.listed.is_empty() && self.history.holes(i64::MIN).is_empty()
+    }
+
     pub(crate) fn of(index: &flamestore_index::Snapshot) -> Arc<Self> {
         let listed = index.summaries_in(TimeRange { from_nanos: i64::MIN, to_nanos: i64::MAX });
         let flushes = index.blocks.iter().filter(|meta| meta.level == 0).map(|meta| meta.ulid).collect();
-        Arc::new(IndexSummaries { listed, flushes })
+        Arc::new(IndexSummaries { listed, history: index.history(i64::MAX), flushes })
     }
 }
 

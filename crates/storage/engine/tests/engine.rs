@@ -12,6 +12,8 @@ mod crash;
 mod flush;
 #[path = "engine/groups.rs"]
 mod groups;
+#[path = "engine/large_service.rs"]
+mod large_service;
 #[path = "engine/model.rs"]
 mod model;
 #[path = "engine/native.rs"]

@@ -4,7 +4,7 @@
 //! of an ingester that was away, or the second block of competing takeovers. The request applies to them by their epoch
 //! ([`Snapshot::deleted_below`]). `docs/adr/0024-deletions-and-restores.md` has the reasons.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use flamestore_block::{Hidden, Meta, Origin, Ulid};
 use flamestore_model::{Selector, TimeRange};
@@ -32,6 +32,9 @@ pub struct Deletion {
     /// Number of matching profiles. `None` if they were not counted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profiles: Option<u64>,
+    /// What it takes from summaries whose profiles are gone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub summaries: Option<DeletedHistory>,
     /// Blocks that still have the profiles. Queries skip them.
     pub blocks: Vec<Ulid>,
     /// Dead and lost blocks that may have the profiles.
@@ -39,6 +42,19 @@ pub struct Deletion {
     /// The time at which no object with the profiles was left, except those of lost and unreadable blocks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub done_ms: Option<i64>,
+}
+
+/// The index and receipts have it in the same form.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DeletedHistory {
+    /// The hours that lose data.
+    pub hours: u64,
+    /// Those among them that may also lose data that does not match.
+    pub inexact_hours: u64,
+    pub services: BTreeSet<String>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_more_services: bool,
 }
 
 impl Deletion {

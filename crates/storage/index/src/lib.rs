@@ -11,6 +11,7 @@ mod brief;
 pub mod cover;
 mod deletion;
 pub mod hidden;
+mod history;
 mod local;
 pub mod removed;
 pub mod request;
@@ -21,8 +22,9 @@ mod summaries;
 pub mod view;
 pub mod writers;
 
-pub use deletion::Deletion;
+pub use deletion::{DeletedHistory, Deletion};
 pub use hidden::hidden;
+pub use history::{History, hours_of};
 pub use local::LocalStore;
 pub use request::Request;
 pub use retired::{Retired, part_of, retire};

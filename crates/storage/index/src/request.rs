@@ -14,7 +14,7 @@ use flamestore_objstore::{Put, sealed};
 use futures::TryStreamExt;
 use serde::{Deserialize, Serialize};
 
-use crate::deletion::Deletion;
+use crate::deletion::{DeletedHistory, Deletion};
 use crate::snapshot::Snapshot;
 use crate::store::Index;
 
@@ -37,6 +37,8 @@ pub struct Request {
     before_epoch: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     profiles: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    summaries: Option<DeletedHistory>,
     /// The blocks with matching profiles at the time of the request.
     blocks: Vec<Ulid>,
     /// The origins of these blocks: the epochs by ingester.
@@ -66,6 +68,7 @@ impl Request {
             asked_ms: deletion.asked_ms,
             before_epoch: deletion.before_epoch,
             profiles: deletion.profiles,
+            summaries: deletion.summaries.clone(),
             blocks: deletion.blocks.iter().chain(&deletion.replaced).copied().collect(),
             origins,
         }
@@ -94,6 +97,7 @@ impl Request {
             asked_ms: self.asked_ms,
             before_epoch: self.before_epoch,
             profiles: self.profiles,
+            summaries: self.summaries,
             replaced: self.blocks.into_iter().filter(|id| !blocks.contains(id)).collect(),
             blocks,
             done_ms: None,
@@ -175,6 +179,7 @@ mod tests {
             asked_ms: 7,
             before_epoch: 3,
             profiles: Some(12),
+            summaries: None,
             blocks: blocks.iter().map(|meta| meta.ulid).collect(),
             replaced: vec![],
             done_ms: None,

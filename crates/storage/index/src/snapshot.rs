@@ -6,7 +6,7 @@ use std::collections::HashSet;
 
 use flamestore_block::summary::SummaryInfo;
 use flamestore_block::{Meta, Origin, Ulid};
-use flamestore_model::{Fault, TimeRange};
+use flamestore_model::{Fault, Hole, TimeRange};
 use serde::{Deserialize, Serialize};
 
 use crate::brief::Brief;
@@ -58,6 +58,9 @@ pub struct Snapshot<B = Meta> {
     /// The time of the newest profile that was deleted by retention or for lack of space.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub evicted_until_nanos: Option<i64>,
+    /// One for each hour and cause, sorted by these.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub holes: Vec<Hole>,
 }
 
 impl<B> Snapshot<B> {
@@ -76,6 +79,7 @@ impl<B> Snapshot<B> {
             retired: self.retired.clone(),
             summaries: self.summaries.clone(),
             evicted_until_nanos: self.evicted_until_nanos,
+            holes: self.holes.clone(),
         }
     }
 }
@@ -179,6 +183,7 @@ impl Snapshot {
             retired: Vec::new(),
             summaries: Vec::new(),
             evicted_until_nanos: None,
+            holes: Vec::new(),
         }
     }
 
@@ -228,7 +233,7 @@ impl Snapshot {
     pub fn kill(&mut self, ulid: Ulid, why: Why, now_ms: i64) -> bool {
         let Some(meta) = self.remove_listed(ulid) else { return false };
         if matches!(why, Why::Retention | Why::Size | Why::Disk) {
-            self.evicted_until_nanos = self.evicted_until_nanos.max(Some(meta.max_time_nanos));
+            self.record_eviction(&meta);
         }
         let dead = Dead { ulid, marked_ms: now_ms, why, bytes: meta.stats.bytes, origins: meta.origins().to_vec() };
         if let Err(at) = self.dead.binary_search_by_key(&ulid, |d| d.ulid) {
@@ -288,7 +293,7 @@ impl Snapshot {
     pub fn restore(&mut self, meta: Meta) {
         if let Ok(at) = self.dead.binary_search_by_key(&meta.ulid, |d| d.ulid) {
             self.dead.remove(at);
-            self.evicted_until_nanos = self.evicted_until_nanos.min(meta.max_time_nanos.checked_sub(1));
+            self.undo_eviction(&meta);
             self.list_again(meta);
         }
     }

@@ -2,7 +2,7 @@
 
 use flamestore_block::Meta;
 use flamestore_block::summary::{ListedSummary, Period, SummaryInfo};
-use flamestore_model::TimeRange;
+use flamestore_model::{HoleCause, TimeRange};
 
 use crate::deletion::Deletion;
 use crate::snapshot::Snapshot;
@@ -19,17 +19,28 @@ impl Snapshot {
     pub fn summaries_in(&self, range: TimeRange) -> Vec<ListedSummary> {
         let listed = |info: &SummaryInfo| ListedSummary {
             hidden: self.deletions.iter().filter(|it| it.awaits(info)).filter_map(Deletion::hidden).collect(),
-            evicted_until_nanos: self.evicted_until_nanos,
+            evicted_until_nanos: self.evicted_until_of(info),
             info: info.clone(),
         };
         self.summaries.iter().filter(|info| info.window().overlaps(range)).map(listed).collect()
+    }
+
+    fn evicted_until_of(&self, summary: &SummaryInfo) -> Option<i64> {
+        let window = summary.window();
+        let of_tenant = self.evicted_until_nanos.filter(|nanos| *nanos >= window.from_nanos);
+        match summary.is_evicted {
+            _ if summary.is_empty => None,
+            Some(false) => None,
+            Some(true) => of_tenant.or(Some(window.to_nanos)),
+            None => of_tenant,
+        }
     }
 
     /// Lists a summary. Returns the one that it replaces. A new hour outdates its day.
     pub fn enter_summary(&mut self, new: SummaryInfo) -> Option<SummaryInfo> {
         let days =
             self.summaries.iter_mut().filter(|day| day.period == Period::Day && day.window().covers(new.window()));
-        days.for_each(|day| day.is_outdated = true);
+        days.for_each(|day| (day.is_outdated, day.failure) = (true, None));
         let key = |info: &SummaryInfo| (info.ulid.unix_ms(), info.period);
         match self.summaries.binary_search_by_key(&key(&new), key) {
             Ok(at) => return Some(std::mem::replace(&mut self.summaries[at], new)),
@@ -38,18 +49,18 @@ impl Snapshot {
         None
     }
 
-    /// Lists a summary that the index had lost, unless its window has another one.
+    /// Lists a summary that the index had lost.
     pub fn adopt_summary(&mut self, found: &SummaryInfo) {
-        if self.summaries.iter().all(|listed| listed.window() != found.window()) {
-            self.deletions.iter_mut().filter(|it| it.awaits(found)).for_each(|deletion| deletion.done_ms = None);
-            self.enter_summary(found.clone());
-        }
+        self.deletions.iter_mut().filter(|it| it.awaits(found)).for_each(|deletion| deletion.done_ms = None);
+        self.remove_holes(HoleCause::Lost, found.window());
+        self.enter_summary(found.clone());
     }
 
     /// Marks the services of a block that appears or disappears in the summaries of its time.
     pub(crate) fn outdate_summaries(&mut self, block: &Meta) {
         for summary in self.summaries.iter_mut().filter(|summary| summary.inputs().overlaps(block.range())) {
             summary.is_outdated |= block.is_brief();
+            summary.failure.iter_mut().for_each(|failure| failure.tried_ms = None);
             let inputs = summary.inputs();
             let changed = block.datasets.iter().filter(|dataset| dataset.range().overlaps(inputs));
             changed.for_each(|dataset| summary.mark_changed(&dataset.service_name));

@@ -84,6 +84,7 @@ impl Index {
                     rebuilt.lost = older.lost;
                     rebuilt.writers = older.writers;
                     rebuilt.retired = older.retired;
+                    rebuilt.holes = older.holes;
                     (rebuilt.version, rebuilt.evicted_until_nanos) = (older.version, older.evicted_until_nanos);
                 }
                 // Requests since the last readable snapshot are read by name, because a listing may be outdated.
@@ -266,6 +267,7 @@ pub(crate) mod tests {
             asked_ms: id as i64,
             before_epoch: 0,
             profiles: None,
+            summaries: None,
             blocks: blocks.iter().map(|id| Ulid(*id)).collect(),
             replaced: vec![],
             done_ms: None,

@@ -19,7 +19,7 @@ use flamestore_block::Block;
 use flamestore_contract::Answer;
 use flamestore_flamegraph::{ProfileMerge, Tree};
 use flamestore_head::DatasetHead;
-use flamestore_model::{Fault, FaultId, Select, TenantId, TreeQuery};
+use flamestore_model::{Fault, FaultId, Missing, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_stacks::{Reinterner, sum_by_id};
 use flamestore_tasks::blocking;
 
@@ -42,6 +42,11 @@ pub(crate) trait Gather: Send + Sized + 'static {
     /// The canonical text of the query without its time range. `None` if its results are not cached.
     fn canonical_query(_: &Self::Query) -> Option<String> {
         None
+    }
+
+    /// Restricts a query to a part of its range. Results whose [`Gather::COSTS`] count profiles must implement it.
+    fn during(query: &Self::Query, _: TimeRange) -> Self::Query {
+        query.clone()
     }
 
     fn empty() -> Self;
@@ -93,9 +98,10 @@ impl ReadContext {
         place: Option<(Arc<TreeBatch>, usize)>,
     ) -> Result<Answer<Tree>, Fault> {
         let found: Answer<TreeSum> = self.gather(tenant, snapshot, &PlacedTree { query: query.clone(), place }).await?;
-        let ((sum, rest), bounds) = (found.split(), self.bounds.clone());
+        let ((sum, mut rest), bounds) = (found.split(), self.bounds.clone());
         let tree =
             if sum.is_in_memory() { sum.finish(&bounds)? } else { blocking(move || sum.finish(&bounds)).await?? };
+        rest.completeness.add_if(tree.has_cut_nodes(), Missing::Stacks);
         Ok(rest.map(|()| tree))
     }
 
@@ -109,8 +115,9 @@ impl ReadContext {
             // A tree of functions can have any size, because it can be moved to files.
             Err(fault) if fault.id == FaultId::MergeTooLarge => {
                 tracing::info!(%tenant, %fault, "a merged profile has functions only");
-                let (tree, rest) = Box::pin(self.tree(tenant, snapshot, query, None)).await?.split();
+                let (tree, mut rest) = Box::pin(self.tree(tenant, snapshot, query, None)).await?.split();
                 let profile = blocking(move || ProfileMerge::from(tree)).await?;
+                rest.completeness.add(Missing::Stacks);
                 Ok(rest.map(|()| profile))
             }
             answer => answer,

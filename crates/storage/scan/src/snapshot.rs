@@ -6,7 +6,7 @@ use std::sync::Arc;
 use flamestore_block::Block;
 use flamestore_contract::Query;
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Select, TimeRange};
+use flamestore_model::{Completeness, Missing, Select, TimeRange};
 
 use crate::naming::SharedHead;
 
@@ -20,6 +20,12 @@ pub struct ReadSnapshot {
     pub blocks: Arc<Vec<Arc<Block>>>,
     /// Further blocks cannot be read.
     pub partial: bool,
+}
+
+impl ReadSnapshot {
+    pub(crate) fn completeness(&self) -> Completeness {
+        self.partial.then_some(Missing::Block).into_iter().collect()
+    }
 }
 
 /// The heads of all services of a tenant.

@@ -1,13 +1,14 @@
 //! Opens the summaries of an index for a query, and finds the profiles that they do not have.
 
 mod build;
+mod inputs;
 mod sums;
 
 use std::sync::Arc;
 
 use async_trait::async_trait;
 use flamestore_block::read::SummaryReader;
-use flamestore_block::summary::{ListedSummary, SummaryInfo};
+use flamestore_block::summary::{ListedSummary, SUMMARY_VERSION, SummaryInfo};
 use flamestore_block::{BlockCache, Hidden};
 use flamestore_contract::{Answer, CodeDecoder, DeletedProfiles, FoundSummary, LoadDecoder, Reader, SummaryFiles};
 use flamestore_flamegraph::summary::{CodeTable, Section};
@@ -16,7 +17,7 @@ use flamestore_model::{Fault, Reads, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::{Account, Bucket};
 use flamestore_stacks::native::UsedTables;
 
-pub use build::SummaryJob;
+pub use build::{Omissions, SummaryJob};
 
 use crate::naming::QueryTables;
 use crate::observe::ReadObserver;
@@ -67,7 +68,8 @@ impl ReadContext {
         let found = |ListedSummary { info, hidden, evicted_until_nanos }| FoundSummary {
             window: info.window(),
             bucket_nanos: info.period.bucket_nanos(),
-            changed: info.is_valid().then(|| info.changed.clone()),
+            changed: (!info.is_outdated).then(|| info.changed.clone()),
+            is_old_version: info.version != SUMMARY_VERSION,
             deleted: hidden.into_iter().map(|Hidden { selector, range }| DeletedProfiles { selector, range }).collect(),
             evicted_until_nanos,
             files: (!info.is_empty).then(|| Arc::new(self.stored_summary(tenant, info, &tables)) as _),

@@ -24,6 +24,8 @@ pub(crate) struct TenantTotals {
     pub(crate) quarantined: usize,
     /// Number of lost blocks.
     pub(crate) lost: usize,
+    pub(crate) incomplete_summaries: usize,
+    pub(crate) holes: usize,
     /// Time since the last profile of the oldest block that was never compacted. Zero if there is none.
     pub(crate) oldest_uncompacted: Duration,
     /// Number and size of the latest snapshot of the index.
@@ -51,6 +53,10 @@ metrics! {
         quarantined: Gauge["tenant"] = "flamestore_compactor_quarantined_blocks";
         /// Blocks lost from the bucket in the last 30 days; queries omit their data.
         lost: Gauge["tenant"] = "flamestore_compactor_lost_blocks";
+        /// Summaries of hours that lack a service, because it is damaged or too large, or that have a damaged file.
+        incomplete_summaries: Gauge["tenant"] = "flamestore_compactor_incomplete_summaries";
+        /// Hours whose profiles are gone and whose summaries lack data, without those that a deletion has caused.
+        holes: Gauge["tenant"] = "flamestore_compactor_history_holes";
         /// Time since the last profile of the oldest block that was never compacted.
         oldest_uncompacted_seconds: GaugeF64["tenant"] = "flamestore_compactor_oldest_uncompacted_block_age_seconds";
         /// Number of the latest snapshot of the bucket index.
@@ -158,6 +164,8 @@ impl BlocksByTenant {
             gauge(blocks.partial),
             gauge(blocks.quarantined),
             gauge(blocks.lost),
+            gauge(blocks.incomplete_summaries),
+            gauge(blocks.holes),
             gauge(blocks.index_seq),
             gauge(blocks.index_bytes),
             gauge(jobs.due),
@@ -176,12 +184,14 @@ impl BlocksByTenant {
         self.metrics.oldest_uncompacted_seconds.remove([name]);
     }
 
-    fn gauges(&self) -> [&By<Gauge, 1>; 8] {
+    fn gauges(&self) -> [&By<Gauge, 1>; 10] {
         [
             &self.metrics.marked,
             &self.metrics.partial,
             &self.metrics.quarantined,
             &self.metrics.lost,
+            &self.metrics.incomplete_summaries,
+            &self.metrics.holes,
             &self.metrics.index_seq,
             &self.metrics.index_bytes,
             &self.metrics.jobs_due,
@@ -203,6 +213,8 @@ fn added(mut sum: Tenant, Tenant { blocks, jobs, .. }: &Tenant) -> Tenant {
     total.partial += blocks.partial;
     total.quarantined += blocks.quarantined;
     total.lost += blocks.lost;
+    total.incomplete_summaries += blocks.incomplete_summaries;
+    total.holes += blocks.holes;
     total.oldest_uncompacted = total.oldest_uncompacted.max(blocks.oldest_uncompacted);
     total.index_seq = total.index_seq.max(blocks.index_seq);
     total.index_bytes += blocks.index_bytes;

@@ -1,19 +1,19 @@
 //! Decides which hours and days of a tenant need a summary, and when.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, HashSet};
 
-use flamestore_block::summary::{ListedSummary, Period, SummaryInfo, summary_range};
-use flamestore_index::Snapshot;
+use flamestore_block::summary::{Failure, ListedSummary, Period, SUMMARY_VERSION, SummaryInfo, summary_range};
+use flamestore_index::{Snapshot, hours_of};
 use flamestore_model::{TenantId, TimeRange};
 
 use crate::run::Compactor;
 
 /// Smaller tenants need no summaries, unless these should outlast their profiles.
 const MIN_PROFILES: u64 = 50_000;
-/// A block with a stray profile can span years. Only this many hours before its end are summarised.
-const MAX_BLOCK_HOURS: i64 = 32 * 24;
 /// Interval at which the names in summaries are compared with debug information, if nothing else happens.
 const CHECK_NAMES_MS: i64 = 3_600_000;
+/// Interval at which a service that has failed in a summary is tried again. A restart does so at once.
+const RETRY_MS: i64 = 12 * 3_600_000;
 
 /// The times that decide about the summaries of a tenant.
 #[derive(Clone, Copy)]
@@ -22,26 +22,37 @@ pub(crate) struct Ages {
     profiles_from_nanos: i64,
     /// `None` if summaries do not outlast profiles.
     summaries_from_nanos: Option<i64>,
+    /// Failures before this time are tried again.
+    retry_before_ms: i64,
 }
 
 impl Ages {
-    /// Returns whether a window cannot be summarised again.
-    pub(crate) fn is_final(self, window: TimeRange) -> bool {
-        window.from_nanos < self.profiles_from_nanos
+    pub(crate) fn keeps_history(self) -> bool {
+        self.summaries_from_nanos.is_some()
     }
 
     pub(crate) fn is_expired(self, window: TimeRange) -> bool {
-        self.summaries_from_nanos.map_or(self.is_final(window), |from_nanos| window.to_nanos < from_nanos)
+        match self.summaries_from_nanos {
+            Some(from_nanos) => window.to_nanos < from_nanos,
+            None => window.from_nanos < self.profiles_from_nanos,
+        }
     }
 
-    /// Returns whether the summary of an hour needs no work, apart from its names.
-    pub(super) fn is_current(self, ListedSummary { info, hidden, .. }: &ListedSummary) -> bool {
-        hidden.is_empty() && (is_unchanged(info) || self.is_final(info.window()))
+    /// Returns whether the summary of an hour needs no work now, apart from its names.
+    pub(super) fn is_current(self, hour: &ListedSummary) -> bool {
+        is_complete(hour) || last_failure(hour).is_some_and(|(_, tried_ms)| tried_ms >= self.retry_before_ms)
     }
 }
 
-fn is_unchanged(info: &SummaryInfo) -> bool {
-    info.is_valid() && info.changed.is_empty()
+/// Returns whether the summary of an hour has all that its blocks can give.
+fn is_complete(hour: &ListedSummary) -> bool {
+    hour.hidden.is_empty() && hour.info.is_unchanged() && (hour.info.version == SUMMARY_VERSION || hour.is_evicted())
+}
+
+/// Returns the times of the first and the last attempt, if nothing has changed since a summary failed.
+fn last_failure(ListedSummary { info, hidden, .. }: &ListedSummary) -> Option<(i64, i64)> {
+    let Failure { since_ms, tried_ms } = info.failure.filter(|_| hidden.is_empty())?;
+    Some((since_ms, tried_ms?))
 }
 
 /// The state of one day.
@@ -53,19 +64,47 @@ pub(super) struct Day {
 }
 
 impl Day {
+    /// Such a day has no summary, and queries read its hours.
+    pub(super) fn has_damaged_hour(&self) -> bool {
+        self.hours.values().flatten().any(|hour| hour.info.is_damaged)
+    }
+
+    /// Returns whether its summary must be written or dropped.
     pub(super) fn needs_summary(&self) -> bool {
-        self.summary.as_ref().is_none_or(|day| !day.hidden.is_empty() || !is_unchanged(&day.info))
+        let has_all_hours = |info: &SummaryInfo| info.is_valid() && info.is_unchanged();
+        match &self.summary {
+            Some(day) => !day.hidden.is_empty() || !(has_all_hours(&day.info) || last_failure(day).is_some()),
+            None => !self.has_damaged_hour(),
+        }
     }
 }
 
 impl Compactor {
     pub(crate) fn ages(&self, tenant: &TenantId, snapshot: &Snapshot) -> Ages {
         let (limits, now_nanos) = (self.admin.parts.overrides.of(tenant), self.admin.deletion_clock.now_nanos());
-        let after_evicted = snapshot.evicted_until_nanos.map_or(0, |nanos| nanos.saturating_add(1));
+        let (after_evicted, now_ms) =
+            (snapshot.evicted_until_nanos.map_or(0, |nanos| nanos.saturating_add(1)), self.clock.now_millis());
         Ages {
             profiles_from_nanos: limits.kept_from_nanos(now_nanos).max(after_evicted).max(0),
             summaries_from_nanos: limits.summaries_from_nanos(now_nanos),
+            retry_before_ms: self.started_ms.clamp(now_ms.saturating_sub(RETRY_MS), now_ms),
         }
+    }
+
+    /// Returns the time from which retention must keep the blocks, because summaries that outlast them still lack their
+    /// profiles. A summary that fails is waited for during the deletion delay.
+    pub(crate) fn awaited_from_nanos(&self, tenant: &TenantId, snapshot: &Snapshot) -> i64 {
+        let ages = self.ages(tenant, snapshot);
+        if !ages.keeps_history() {
+            return i64::MAX;
+        }
+        let given_up_ms = self.clock.now_millis().saturating_sub(self.config.admin.deletion_delay.as_millis() as i64);
+        let is_settled = |hour: &ListedSummary| {
+            is_complete(hour) || last_failure(hour).is_some_and(|(since_ms, _)| since_ms <= given_up_ms)
+        };
+        let mut hours = self.days(snapshot, ages).into_values().flat_map(|day| day.hours);
+        let awaited = hours.find(|(_, summary)| !summary.as_ref().is_some_and(is_settled));
+        awaited.map_or(i64::MAX, |(from_nanos, _)| summary_range(Period::Hour.around(from_nanos)).from_nanos)
     }
 
     /// Returns the time at which all profiles that a window depends on are expected in blocks.
@@ -77,17 +116,14 @@ impl Compactor {
     pub(super) fn days(&self, snapshot: &Snapshot, ages: Ages) -> BTreeMap<i64, Day> {
         let mut days: BTreeMap<i64, Day> = BTreeMap::new();
         let profiles: u64 = snapshot.blocks.iter().map(|block| block.stats.profiles).sum();
-        if profiles < MIN_PROFILES && ages.summaries_from_nanos.is_none() && snapshot.summaries.is_empty() {
+        if profiles < MIN_PROFILES && !ages.keeps_history() && snapshot.summaries.is_empty() {
             return days;
         }
         let hour_nanos = Period::Hour.nanos();
-        let hours = |range: TimeRange| (range.from_nanos / hour_nanos, range.to_nanos / hour_nanos);
-        let ranges: BTreeSet<(i64, i64)> = snapshot.blocks.iter().map(|block| hours(block.range())).collect();
-        for hour in ranges.into_iter().flat_map(|(first, last)| first.max(last - MAX_BLOCK_HOURS)..=last) {
-            let from_nanos = hour * hour_nanos;
-            if !ages.is_final(Period::Hour.around(from_nanos)) {
-                days.entry(Period::Day.around(from_nanos).from_nanos).or_default().hours.insert(from_nanos, None);
-            }
+        let with_blocks: HashSet<TimeRange> =
+            snapshot.blocks.iter().flat_map(|block| hours_of(block.range())).collect();
+        for hour in with_blocks.into_iter().filter(|hour| !ages.is_expired(*hour)) {
+            days.entry(Period::Day.around(hour.from_nanos).from_nanos).or_default().hours.insert(hour.from_nanos, None);
         }
         let all = snapshot.summaries_in(TimeRange { from_nanos: 0, to_nanos: i64::MAX });
         for summary in all.into_iter().filter(|summary| !ages.is_expired(summary.info.window())) {
@@ -103,7 +139,8 @@ impl Compactor {
             let hours = (0..24).map(|hour| from_nanos + hour * hour_nanos);
             let last = day.hours.keys().last().copied().unwrap_or(*from_nanos);
             let is_over = self.settled_ms(Period::Day, *from_nanos) <= self.clock.now_millis();
-            for hour in hours.filter(|hour| (is_over || *hour <= last) && !ages.is_final(Period::Hour.around(*hour))) {
+            for hour in hours.filter(|hour| (is_over || *hour <= last) && !ages.is_expired(Period::Hour.around(*hour)))
+            {
                 day.hours.entry(hour).or_default();
             }
         }
@@ -116,6 +153,8 @@ impl Compactor {
         for (from_nanos, day) in self.days(snapshot, ages) {
             let hours = day.hours.iter().filter(|(_, summary)| !summary.as_ref().is_some_and(|it| ages.is_current(it)));
             due.extend(hours.map(|(hour, _)| self.settled_ms(Period::Hour, *hour)));
+            let failures = day.hours.values().flatten().filter_map(last_failure);
+            due.extend(failures.map(|(_, tried_ms)| tried_ms.saturating_add(RETRY_MS + 1)));
             let is_needed = day.needs_summary() && !ages.is_expired(Period::Day.around(from_nanos));
             due.extend(is_needed.then(|| self.settled_ms(Period::Day, from_nanos)));
         }

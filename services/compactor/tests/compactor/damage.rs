@@ -70,11 +70,11 @@ fn queries_skip_a_damaged_block_and_are_partial() {
         let mut world = world;
         world.crash().await;
         let answer = world.engine().tree(&tenant_of(0), &select()).await.unwrap();
-        assert!(!whole.partial && answer.partial);
+        assert!(!whole.is_partial() && answer.is_partial());
         // The six blocks of a tenant have equal totals.
         assert_eq!(answer.value.total() * 6, whole.value.total() * 5);
         let other = world.engine().tree(&tenant_of(1), &select()).await.unwrap();
-        assert!(!other.partial, "another tenant\'s answer is whole");
+        assert!(!other.is_partial(), "another tenant\'s answer is whole");
         // The block is quarantined at once, before compaction reads it.
         let damaged = flamestore_contract::UnreadableBlock { tenant: tenant_of(0), id: bad.ulid.0, is_missing: false };
         assert_eq!(world.engine().reads().unreadable.unreported(), [damaged]);
@@ -123,7 +123,7 @@ async fn sums(world: &World) -> [(i64, bool); 3] {
     let profile = world.engine().profile(&tenant, &query).await.unwrap();
     let points = world.engine().points(&tenant, &query).await.unwrap();
     let sum = points.value.iter().flat_map(|s| &s.points).map(|p| p.total).sum();
-    [(tree.value.total(), tree.partial), (profile.value.total(), profile.partial), (sum, points.partial)]
+    [(tree.value.total(), tree.is_partial()), (profile.value.total(), profile.is_partial()), (sum, points.is_partial())]
 }
 
 /// Returns the error that a merge reports for a block.

@@ -8,6 +8,7 @@ mod disk;
 mod fleet;
 mod folders;
 mod full_disk;
+mod history;
 mod idle;
 mod leases;
 mod lost;

@@ -9,13 +9,13 @@ use flamestore_analysis::quantities::QuantitiesRequest;
 use flamestore_analysis::select::CheckedSelect;
 use flamestore_analysis::{AnyRequest, QueryLimits, Session};
 use flamestore_clock::{Clock, Rng};
-use flamestore_contract::{Answer, AnswerSender, Ingester, MISSING_PROFILES, PushedProfile, Query, Reader};
+use flamestore_contract::{Answer, AnswerSender, Ingester, PushedProfile, Query, Reader};
 use flamestore_engine::Engine;
 use flamestore_flamegraph::quantity::QuantityOptions;
 use flamestore_limits::Limits;
 use flamestore_model::{
-    Fault, LabelQuery, Labels, LabelsWanted, ProfileId, ProfileType, QueryText, Select, Selector, StoredSeries,
-    TenantId, TimeRange, TypeWanted,
+    Fault, LabelQuery, Labels, LabelsWanted, Missing, ProfileId, ProfileType, QueryText, Select, Selector,
+    StoredSeries, TenantId, TimeRange, TypeWanted,
 };
 use flamestore_pprof::encode::PprofWriter;
 use futures::TryStreamExt;
@@ -60,7 +60,7 @@ pub(crate) fn set_limits(world: &World, retention: &str) {
 }
 
 /// Service 0 has one team for each pod, and service 3 has a level too.
-fn profile(world: &World, service: u64, pod: u64, time_ms: i64, profile_type: &str) -> PushedProfile {
+pub(crate) fn profile(world: &World, service: u64, pod: u64, time_ms: i64, profile_type: &str) -> PushedProfile {
     let (mut writer, time_nanos) = (PprofWriter::new(), time_ms * 1_000_000);
     writer.sample_type("cpu", "nanoseconds");
     writer.time_nanos(time_nanos);
@@ -211,7 +211,7 @@ async fn compare(world: &World, when: &str) {
     let whole = costs("{}", START_MS, START_MS + HOURS * HOUR_MS).into();
     for request in [whole].into_iter().chain((0..12).map(|_| random_request(world))) {
         let (fast, slow) = (run(world, request.clone(), true).await, run(world, request.clone(), false).await);
-        assert!(!fast.partial && !slow.partial, "{when}: {request:?}");
+        assert!(!fast.is_partial() && !slow.is_partial(), "{when}: {request:?}");
         assert_same(&fast.value, &slow.value, &format!("{when}: {request:?}"));
     }
 }
@@ -366,12 +366,6 @@ fn summaries_outlast_their_profiles_but_not_a_deletion() {
         maintain(&world).await;
         let of_service = run(&world, quantities(TYPE, "{service_name=\"svc-1\"}", day, Default::default()), true).await;
         assert_eq!(of_service.value["Quantities"]["total"]["summary"]["profiles"], 2 * 24 * 30);
-        push(&world, vec![profile(&world, 7, 0, START_MS + HOUR_MS, TYPE)]).await;
-        world.engine().flush().await.unwrap();
-        maintain(&world).await;
-        let with_backfill =
-            run(&world, quantities(TYPE, "{service_name=\"svc-7\"}", day, Default::default()), true).await;
-        assert!(with_backfill.partial && with_backfill.value["Quantities"]["total"]["summary"]["profiles"] == 1);
         world.compactor().admin.parts.overrides.replace([]);
         maintain(&world).await;
 
@@ -382,17 +376,17 @@ fn summaries_outlast_their_profiles_but_not_a_deletion() {
         world.compactor().clean_all().await.unwrap();
         for (request, before) in requests.iter().zip(&before) {
             let answer = run(&world, request.clone(), true).await;
-            assert!(!answer.partial);
+            assert!(!answer.is_partial());
             assert_same(&answer.value, before, "without profiles");
         }
         for (wanted, is_partial) in [(LabelsWanted::Names, false), (LabelsWanted::All, true)] {
             let select = Select::everything(TimeRange::from_millis(day[0], day[1]));
             let answer = run(&world, LabelQuery { select, wanted }, true).await;
-            assert_eq!((answer.partial, answer.value.to_string().contains("pod")), (is_partial, !is_partial));
+            assert_eq!((answer.is_partial(), answer.value.to_string().contains("pod")), (is_partial, !is_partial));
         }
         let of_pod = quantities(TYPE, "{pod=\"p0\"}", day, QuantityOptions::default());
         for request in [AnyRequest::from(of_pod), costs("{pod=\"p0\"}", day[0], day[1]).into()] {
-            assert_eq!(run(&world, request, true).await.missing, [MISSING_PROFILES]);
+            assert_eq!(run(&world, request, true).await.completeness, Missing::ExpiredProfiles.into());
         }
 
         let admin = world.compactor().admin.clone();
@@ -410,7 +404,7 @@ fn summaries_outlast_their_profiles_but_not_a_deletion() {
         let mut names: Vec<_> =
             answer.value["Costs"]["rows"].as_array().unwrap().iter().map(|row| &row["name"]).collect();
         names.sort_by_key(|name| name.as_str());
-        assert_eq!(json!([names, answer.partial]), json!([["svc-0", "svc-2", "svc-3"], false]));
+        assert_eq!(json!([names, answer.is_partial()]), json!([["svc-0", "svc-2", "svc-3"], false]));
         assert_eq!(serde_json::to_value(admin.deletions(&tenant_of(0)).await.unwrap()[0].state).unwrap(), "done");
 
         admin.remove_tenant(&tenant_of(0)).await.unwrap();

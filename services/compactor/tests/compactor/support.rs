@@ -408,7 +408,7 @@ impl World {
         for p in points.value.iter().flat_map(|s| &s.points) {
             assert!(found.insert(p.profile_id, p.total).is_none(), "{when}: a profile is returned twice");
         }
-        (found, !points.partial)
+        (found, !points.is_partial())
     }
 
     /// Compares query results with the acknowledged profiles.
@@ -425,7 +425,7 @@ impl World {
             let query = all(range);
             let tenant = tenant_of(t);
             let points = self.engine().points(&tenant, &query).await.unwrap();
-            assert!(!points.partial, "{when}");
+            assert!(!points.is_partial(), "{when}");
             let mut found = BTreeMap::new();
             for p in points.value.iter().flat_map(|s| &s.points) {
                 assert!(found.insert(p.profile_id, p.total).is_none(), "{when}: a profile is returned twice");

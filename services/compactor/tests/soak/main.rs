@@ -222,7 +222,7 @@ impl World {
             let answer = self.engine.tree(&self.tenant, &TreeQuery::whole(select)).await.unwrap();
             let pushes = back.min(hour as i64) * (PUSHES_PER_FLUSH * FLUSHES_PER_HOUR) as i64;
             assert_eq!(answer.value.total(), pushes * SERVICES as i64 * VALUE, "hour {hour}, {back} hours back");
-            assert!(!answer.partial, "hour {hour}");
+            assert!(!answer.is_partial(), "hour {hour}");
         }
     }
 

@@ -5,7 +5,7 @@ use flamestore_block::meta::meta_key;
 use flamestore_block::upload::committed;
 use flamestore_block::{Meta, Ulid};
 use flamestore_index::{Snapshot, View};
-use flamestore_model::{Fault, TenantId};
+use flamestore_model::{Fault, TenantId, TimeRange};
 use futures::{StreamExt, TryStreamExt};
 
 use crate::blocks::row::{Row, State};
@@ -57,6 +57,10 @@ impl Wanted {
 }
 
 impl Filter<'_> {
+    pub(crate) fn range(&self) -> TimeRange {
+        TimeRange::from_millis(self.from_ms.unwrap_or(i64::MIN), self.until_ms.unwrap_or(i64::MAX))
+    }
+
     /// Whether a block matches. A block without the necessary metadata does not.
     pub(crate) fn admits(&self, row: &Row) -> bool {
         self.from_ms.is_none_or(|from| row.max_time_ms.is_some_and(|max| max >= from))

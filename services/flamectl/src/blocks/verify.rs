@@ -1,4 +1,6 @@
-//! `flamectl blocks verify`: reads blocks completely and reports damage.
+//! `flamectl blocks verify`: reads blocks and summaries completely and reports damage.
+
+mod summaries;
 
 use std::io::Write;
 
@@ -17,14 +19,14 @@ use crate::output::Output;
 use crate::progress;
 use crate::series::write_json;
 
-/// Read blocks completely and report all damage.
+/// Read blocks and summaries completely and report all damage.
 ///
 /// Checks all checksums and footers, and that the tables of a block, its meta.json and the index are consistent. Reports
 /// each damaged object, with the byte range if it is known. Exits with 8 if an object is damaged, and with 4 if an object
 /// could not be read.
 #[derive(Debug, Args)]
 pub(crate) struct Verify {
-    /// Ids of blocks. Default: all live blocks, and the indexes.
+    /// Ids of blocks. Default: all live blocks, the summaries and the indexes.
     #[arg(value_name = "ULID")]
     blocks: Vec<String>,
 
@@ -42,6 +44,7 @@ struct Report {
     form: Form,
     bar: ProgressBar,
     damages: Vec<BlockDamage>,
+    summaries: usize,
     /// Objects that could not be read, with the reason.
     unchecked: Vec<(String, String)>,
 }
@@ -75,14 +78,20 @@ impl Report {
 
 pub(crate) fn run(store: &Store, args: &Verify) -> Result<Exit, Failure> {
     let out = Output::open(None)?;
-    let mut report =
-        Report { out, form: args.output, bar: ProgressBar::hidden(), damages: Vec::new(), unchecked: Vec::new() };
+    let (damages, unchecked) = (Vec::new(), Vec::new());
+    let mut report = Report { out, form: args.output, bar: ProgressBar::hidden(), damages, summaries: 0, unchecked };
     let found = match args.blocks.as_slice() {
         [] => {
             let filter = args.wanted.read()?;
             let mut found = Vec::new();
             for tenant in store.tenants()? {
                 indexed(store, &tenant, &mut report)?;
+                let mut damages = Vec::new();
+                match store.try_wait(summaries::verify(store, &tenant, filter.range(), &mut damages)) {
+                    Ok(count) => report.summaries += count,
+                    Err(fault) => report.unchecked(format!("{tenant}/summaries"), told(&fault))?,
+                }
+                damages.into_iter().try_for_each(|damage| report.damage(damage))?;
                 match find::counting_of(store, &tenant, &filter) {
                     Ok(blocks) => found.extend(blocks),
                     Err(failure) => report.unchecked(format!("{tenant}/blocks"), failure.message)?,
@@ -112,14 +121,16 @@ fn finish(mut report: Report, found: &[Found], damaged: usize) -> Result<Exit, F
                         "fromByte": d.bytes.as_ref().map(|b| b.start), "toByte": d.bytes.as_ref().map(|b| b.end) })
             });
             let unchecked = report.unchecked.iter().map(|(object, why)| json!({ "object": object, "why": why }));
-            let page = json!({ "blocks": found.len(), "bytes": bytes, "damagedBlocks": damaged,
+            let page = json!({ "blocks": found.len(), "bytes": bytes, "damagedBlocks": damaged, "summaries": report.summaries,
                                "damages": damages.collect::<Vec<_>>(), "unchecked": unchecked.collect::<Vec<_>>() });
             write_json(&mut report.out, &page)?;
         }
         Form::Table => {
             let (blocks, bytes) = (found.len(), Measure::BYTES.show(signed(bytes)));
             let (places, unchecked) = (report.damages.len(), report.unchecked.len());
-            write!(report.out, "{blocks} blocks, {bytes}: ")?;
+            let summaries =
+                if report.summaries > 0 { format!(", and {} summaries", report.summaries) } else { String::new() };
+            write!(report.out, "{blocks} blocks, {bytes}{summaries}: ")?;
             match (places, unchecked) {
                 (0, 0) => writeln!(report.out, "all is what was written")?,
                 (_, 0) => writeln!(report.out, "{damaged} damaged, in {places} places")?,

@@ -7,7 +7,7 @@ use flamestore_contract::{
     Answer, AnswerPart, AnswerSender, AnswerStream, Query, Reader, Scope, Unlisted, combine, next_part, produce,
 };
 use flamestore_index::Writer;
-use flamestore_model::{Fault, FaultId, TenantId};
+use flamestore_model::{Fault, FaultId, Missing, TenantId};
 use flamestore_remote::is_unreachable;
 use flamestore_ring::Member;
 
@@ -44,9 +44,9 @@ impl Sources<'_> {
                     tracing::warn!(%tenant, ingester = writer.ingester, %why, "an ingester is missing: the answer is partial");
                 }
                 for partial in left.iter().map(lacks) {
-                    let missing = Vec::from_iter(partial.then(|| missing_ingester(&writer.ingester)));
+                    let completeness = partial.then(|| Missing::ingester(&writer.ingester)).into_iter().collect();
                     out.send(AnswerPart {
-                        answer: Answer { partial, missing, ..Answer::whole(None) },
+                        answer: Answer { completeness, ..Answer::whole(None) },
                         is_last: true,
                         memory: None,
                     })
@@ -96,9 +96,4 @@ impl Sources<'_> {
         let member = self.shared.cluster.await_member(&writer.ingester);
         tokio::time::timeout(GOSSIP_DELAY.saturating_sub(age), member).await.ok()?
     }
-}
-
-/// The entry for an ingester in the missing parts of an answer.
-pub(super) fn missing_ingester(id: &str) -> String {
-    format!("ingester {id}")
 }

@@ -52,6 +52,6 @@ async fn started(mut sources: Vec<AnswerStream<'_>>) -> Result<Vec<AnswerStream<
         firsts.push(next_part(source));
     }
     let mut started: Vec<_> = try_join_all(firsts).await?.into_iter().zip(sources).collect();
-    started.sort_by_key(|(first, _)| !first.answer.partial);
+    started.sort_by_key(|(first, _)| !first.answer.is_partial());
     Ok(started.into_iter().map(|(first, rest)| stream::iter([Ok(first)]).chain(rest).boxed()).collect())
 }

@@ -9,7 +9,7 @@ use flamestore_analysis::select::CheckedSelect;
 use flamestore_analysis::times::SeriesTimes;
 use flamestore_ingest::ContentId;
 use flamestore_model::labels::names;
-use flamestore_model::{Fault, FaultId, Matcher, ProfileType, Selector, TenantId, TimeRange};
+use flamestore_model::{Fault, FaultId, Matcher, Missing, ProfileType, Selector, TenantId, TimeRange};
 use serde::Serialize;
 
 use super::{FromCaller, Parameters, json, refused};
@@ -46,7 +46,7 @@ async fn read(frontend: &Frontend, caller: &Caller, query: Option<String>) -> Re
     let profiles = select.over(TimeRange::from_millis(from_ms, until_ms));
     times.series =
         frontend.compute(caller, async |session| session.times(profiles, ContentId::is_imported).await).await?;
-    if caller.report.is_partial() {
+    if caller.report.completeness().iter().any(Missing::is_failure) {
         let message =
             "an ingester or the bucket is down, or a block cannot be read, so the stored profiles are not known";
         return Err(Fault::of(FaultId::PartialResult, message));

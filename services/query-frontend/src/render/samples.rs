@@ -144,11 +144,11 @@ impl Export {
             next_part(parts).await
         };
         let part = self.within_timeout("a query of the export", read).await??;
-        if part.answer.partial {
-            let message = format!("the export would be incomplete: cannot read {}", part.answer.missing_text());
+        if part.answer.is_partial() {
+            let message = format!("the export would be incomplete: cannot read {}", part.answer.completeness);
             return Err(Fault::of(FaultId::PartialResult, message));
         }
-        self.caller.report.add(part.answer.reads, false, &[]);
+        self.caller.report.add(part.answer.reads, &part.answer.completeness);
         Ok(part)
     }
 

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use flamestore_contract::{Answer, FoundSummary, MISSING_PROFILES, Query};
+use flamestore_contract::{Answer, FoundSummary, Query};
 use flamestore_flamegraph::quantity::{TreePart, tolerated_error};
 use flamestore_flamegraph::summary::{CodeAmount, CodeTable, Section};
 use flamestore_model::frame::function_of;
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, Matcher, TimeRange};
+use flamestore_model::{Fault, Matcher, Missing, TimeRange};
 use flamestore_tasks::blocking;
 use foldhash::HashMap;
 use futures::StreamExt;
@@ -222,8 +222,7 @@ impl StoredRows {
                 continue;
             }
             if piece.is_final {
-                self.answer.partial = true;
-                self.answer.missing.push(MISSING_PROFILES.to_owned());
+                self.answer.completeness.add(Missing::ExpiredProfiles);
             } else {
                 is_complete = false;
                 skipped.services.entry(piece.window).or_default().extend(uncertain);

@@ -112,7 +112,7 @@ impl CostsRequest {
     /// Returns whether data of this length is shown as an amount, and not as a rate.
     pub(super) fn reads_as_amount(&self, kind: QuantityKind, first_ms: i64, last_ms: i64) -> bool {
         let range_seconds = self.until_ms.saturating_sub(self.from_ms) as f64 / 1e3;
-        kind == QuantityKind::Rate && self.compare_ms.is_none() && is_short_run(first_ms, last_ms, range_seconds)
+        kind == QuantityKind::Rate && is_short_run(first_ms, last_ms, range_seconds)
     }
 }
 

@@ -22,7 +22,7 @@ impl Session {
         let ([tenant], true) = (&self.limits.tenants[..], may_round) else { return Ok(None) };
         let recent = without_end(TimeRange::from_millis(latest_ms.saturating_sub(RECENT_MS), latest_ms));
         let summaries = self.reader.summaries(&tenant.id, recent, None).await?.value;
-        let valid = summaries.iter().filter(|summary| summary.changed.is_some() && recent.covers(summary.window));
+        let valid = summaries.iter().filter(|summary| summary.is_valid() && recent.covers(summary.window));
         let Some(newest) = valid.map(|summary| summary.window).next_back() else { return Ok(None) };
         let end_ms = (newest.to_nanos + 1) / 1_000_000;
         let rounded = [end_ms.saturating_sub(length_ms).max(self.first_hour_ms(request.offset_ms)), end_ms];

@@ -86,13 +86,13 @@ impl Session {
         ScreenRequest { subjects, until_ms }: ScreenRequest,
     ) -> Result<Vec<ScreenOutcome>, Fault> {
         let from_ms = subjects.iter().map(|(_, state)| state.screen.next_from_ms(until_ms)).min().unwrap_or(until_ms);
-        let mut loaded = self.points_of(&subjects, from_ms, until_ms).await.ok().filter(|_| !self.is_partial());
+        let mut loaded = self.points_of(&subjects, from_ms, until_ms).await.ok().filter(|_| !self.lacks_data());
         let (mut outcomes, deadline) = (Vec::new(), Instant::now() + MAX_SCREEN_TIME);
         for (subject, state) in subjects {
             let series = loaded.as_mut().map(|all| all.remove(&subject.service).unwrap_or_default().into());
             let (points, session) = (series.map(|series| LoadedPoints { from_ms, until_ms, series }), self.fork());
             outcomes.push(match session.advance(&subject, state, points, until_ms).await {
-                Ok(_) if session.is_partial() => ScreenOutcome::Partial,
+                Ok(_) if session.lacks_data() => ScreenOutcome::Partial,
                 Ok(outcome) => outcome,
                 Err(fault) => ScreenOutcome::Failed(fault.to_string()),
             });

@@ -4,10 +4,10 @@ use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use flamestore_contract::{Answer, FoundSummary, MISSING_PROFILES, SharedLabels, SummaryFiles};
+use flamestore_contract::{Answer, FoundSummary, SharedLabels, SummaryFiles};
 use flamestore_flamegraph::summary::{CodeTable, Section};
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
-use flamestore_model::{AskedType, Fault, Matcher, Select, Selector, TimeRange};
+use flamestore_model::{AskedType, Fault, Matcher, Missing, Select, Selector, TimeRange};
 use flamestore_tasks::blocking;
 use foldhash::{HashMap, HashSet};
 use futures::StreamExt;
@@ -200,18 +200,6 @@ fn divide(
     needs: &Needs,
     part_of: &PartOf<'_>,
 ) -> (Vec<Choice>, Vec<TimeRange>) {
-    // An hour without samples never gets the profiles that arrive late, and its day does not know of them.
-    for summary in
-        found.iter_mut().filter(|summary| !is_day(summary) && summary.window.to_nanos < tenant.kept_from_nanos)
-    {
-        summary.changed = Some(BTreeSet::new());
-    }
-    let is_incomplete = |hour: &&FoundSummary| {
-        let is_changed = hour.changed.as_ref().is_some_and(|changed| !changed.is_empty());
-        is_changed && !is_day(hour) && hour.window.from_nanos < profiles_from(hour, tenant)
-    };
-    let incomplete: Vec<TimeRange> = found.iter().filter(is_incomplete).map(|hour| hour.window).collect();
-    found.retain(|summary| !is_day(summary) || !incomplete.iter().any(|hour| summary.window.covers(*hour)));
     found.sort_by_key(|summary| !is_day(summary));
     let (mut choices, mut gaps) = (Vec::new(), vec![range]);
     for summary in found {
@@ -224,7 +212,7 @@ fn divide(
         let TimeRange { from_nanos, to_nanos } = gaps[at];
         let overlap =
             TimeRange { from_nanos: from_nanos.max(window.from_nanos), to_nanos: to_nanos.min(window.to_nanos) };
-        let part = if is_final { Some(overlap) } else { summary.changed.as_ref().and(part_of(&summary, overlap)) };
+        let part = if is_final { Some(overlap) } else { part_of(&summary, overlap).filter(|_| summary.is_valid()) };
         let Some(range) = part.filter(|part| !part.is_empty()) else { continue };
         let around = [
             TimeRange { from_nanos, to_nanos: range.from_nanos - 1 },
@@ -279,12 +267,12 @@ fn select_sections(
     for Choice { summary, range, lacks_samples, is_final, sections } in choices {
         let has_hours = is_day(&summary);
         let FoundSummary { window, changed, deleted, files, .. } = summary;
+        listing.completeness.add_if(changed.is_none(), Missing::History);
         let mut changed = changed.unwrap_or_default();
-        // Their sections are better than the late profiles alone.
-        if is_final && changed.iter().any(|service| selector.admits(SERVICE_NAME, service)) {
-            changed.retain(|service| sections.iter().all(|section| *section.service != **service));
-            listing.partial = true;
-            listing.missing.push(MISSING_PROFILES.to_owned());
+        // The section of a service is better than its late profiles alone.
+        let has_section = |service: &String| is_final && sections.iter().any(|section| *section.service == **service);
+        for service in changed.extract_if(.., has_section) {
+            listing.completeness.add_if(selector.admits(SERVICE_NAME, &service), Missing::History);
         }
         let changed = changed.into_iter().chain(skipped.get(&window).into_iter().flatten().cloned());
         let mut missed: BTreeSet<String> = changed.filter(|service| selector.admits(SERVICE_NAME, service)).collect();

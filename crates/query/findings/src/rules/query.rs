@@ -89,15 +89,9 @@ impl RuleQuery {
             max_groups: max_series,
         };
         let sums = caller.run(request).await?;
-        match caller.report.totals().filter(|totals| totals.is_partial) {
-            None => Ok(sums),
-            Some(totals) => {
-                let missing = Some(Vec::from_iter(totals.missing).join(", ")).filter(|names| !names.is_empty());
-                Err(Fault::of(
-                    FaultId::PartialResult,
-                    format!("cannot read {}", missing.as_deref().unwrap_or("a block")),
-                ))
-            }
+        match caller.report.completeness() {
+            missing if missing.lacks_data() => Err(Fault::of(FaultId::PartialResult, format!("cannot read {missing}"))),
+            _ => Ok(sums),
         }
     }
 }

@@ -199,7 +199,7 @@ impl<'a> Evaluation<'a> {
         let found = caller.subjects(&RegressionRequest::everything(from_ms, until_ms)).await?;
         let keyed =
             found.into_iter().map(|subject| ((subject.service.clone(), subject.profile_type.to_string()), subject));
-        Ok((keyed.collect(), caller.report.is_partial()))
+        Ok((keyed.collect(), caller.report.lacks_data()))
     }
 
     /// Adds a screen for each new subject. One with a history also needs an analysis.
@@ -221,7 +221,7 @@ impl<'a> Evaluation<'a> {
         }
         let (caller, from_ms) = (self.caller(), self.until_ms - ANALYSED_MS - BASELINE_MS);
         let old = caller.services_between(from_ms, self.until_ms - Screen::SHORT_HISTORY_MS).await;
-        let old = old.ok().filter(|_| !caller.report.is_partial());
+        let old = old.ok().filter(|_| !caller.report.lacks_data());
         for key in new {
             let has_history = old.as_ref().is_none_or(|old| old.contains(&key.0));
             screens.insert(key.clone(), Screened { due: has_history.then_some(Due::CatchUp), ..Screened::default() });
@@ -263,13 +263,13 @@ impl<'a> Evaluation<'a> {
         for Candidate { regression, .. } in &mut candidates {
             regression.link = link(&self.context.config.external_url, regression, &[]);
         }
-        Ok((!caller.report.is_partial()).then_some(candidates))
+        Ok((!caller.report.lacks_data()).then_some(candidates))
     }
 
     async fn recheck(&self, subject: &Subject, tracked: &Tracked) -> Result<Option<Observation>, Fault> {
         let (caller, subject, detected) = (self.caller(), subject.clone(), tracked.detected.clone());
         let result = caller.run(RecheckRequest { subject, detected, until_ms: self.until_ms }).await?;
-        Ok((!caller.report.is_partial()).then(|| Observation::Rechecked { id: tracked.regression.id.clone(), result }))
+        Ok((!caller.report.lacks_data()).then(|| Observation::Rechecked { id: tracked.regression.id.clone(), result }))
     }
 
     /// Distinguishes a service that sends nothing at the moment from one whose profiles were deleted.

@@ -45,6 +45,12 @@ pub(crate) fn batches_of<T>(
     batches
 }
 
+/// Divides the series of a large dataset, because a read decodes the times of all their profiles.
+fn divided(Matching { dataset, rows, pieces }: Matching) -> Vec<Matching> {
+    let parts = batches(pieces, |piece| (piece.profiles.end - piece.profiles.start).saturating_mul(ROWS_PER_PROFILE));
+    parts.into_iter().map(|pieces| Matching { dataset, rows: rows.clone(), pieces }).collect()
+}
+
 /// Reads several batches concurrently, and concatenates their results in order.
 pub(crate) async fn read_all<T>(reads: Vec<BoxFuture<'_, Result<Vec<T>, Fault>>>) -> Result<Vec<T>, Fault> {
     futures::stream::iter(reads).buffered(MAX_PARALLEL_BATCHES).try_concat().await
@@ -83,7 +89,7 @@ impl Block {
         let mut found = Vec::new();
         for some in self.candidate_batches(filter, Keeps::Series).chunks(MAX_PARALLEL_BATCHES) {
             let (matching, ()) = futures::join!(self.matching_of(some, filter), self.open_ahead(vec![Table::Profiles]));
-            let selected = matching?.into_iter().filter(|of| !of.pieces.is_empty());
+            let selected = matching?.into_iter().flat_map(divided);
             let reads =
                 batches(selected, |of| of.profile_rows().saturating_mul(ROWS_PER_PROFILE)).into_iter().map(&read);
             found.extend(read_all(reads.collect()).await?);

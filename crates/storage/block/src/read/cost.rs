@@ -1,6 +1,6 @@
 //! Estimates the cost of a query for a block.
 
-use flamestore_model::{Cost, Fault, Filter, Select};
+use flamestore_model::{Cost, Fault, Filter, Select, TimeRange};
 use futures::future::BoxFuture;
 
 use crate::layout::Table;
@@ -38,6 +38,19 @@ impl Block {
             sum.parts = u64::from(sum.profiles > 0);
             Ok(sum)
         })
+    }
+
+    /// Estimates the number of matching profiles from the lists of series, as if each series were even over its time.
+    pub async fn estimated_profiles(&self, select: &Select) -> Result<u64, Fault> {
+        let (filter, mut sum) = (&Filter::new(select), 0.0);
+        let nanos = |range: TimeRange| (range.to_nanos as f64 - range.from_nanos as f64).max(0.0) + 1.0;
+        for of in self.matching_of(&self.candidate_batches(filter, Keeps::Series), filter).await? {
+            for piece in &of.pieces {
+                let (stored, profiles) = (of.rows[piece.row].range, piece.profiles.end - piece.profiles.start);
+                sum += (profiles as f64 * nanos(stored.cut(select.range)) / nanos(stored)).ceil();
+            }
+        }
+        Ok(sum as u64)
     }
 
     /// Counts the matching rows of each dataset. `profile_bytes` has the bytes of the samples, or of the roll-ups that

@@ -18,7 +18,7 @@ use crate::meta::Meta;
 use crate::read::cache::{CachedItem, Entry, Key};
 use crate::read::columns::{Checked, Columns};
 use crate::read::pieces::joined;
-use crate::read::{Block, BlockCache};
+use crate::read::{Block, BlockCache, BlockDamage};
 use crate::refusal::corrupt;
 use crate::summary::{SummaryInfo, SummaryMeta, summary_folder};
 
@@ -71,6 +71,14 @@ impl SummaryReader {
         Ok(SummaryReader { files, is_version1: info.version == 1 })
     }
 
+    /// Verifies every checksum, and adds the damage to `damages`. Fails only if the bucket fails.
+    pub async fn verify(&self, damages: &mut Vec<BlockDamage>) -> Result<(), Fault> {
+        for file in &self.files.meta.files {
+            Box::pin(self.files.verify_bytes(file, damages, &|_| {})).await?;
+        }
+        Ok(())
+    }
+
     /// Returns all sections, sorted by profile type and service.
     pub async fn sections(&self) -> Result<Arc<[Section]>, Fault> {
         let (files, table) = (&self.files, Table::Summary(SummaryTable::Services));
@@ -81,7 +89,7 @@ impl SummaryReader {
             let mut found =
                 try_blocking(move || sections(&columns.check()?, slice::from_ref(&rows), is_version1)).await?;
             if is_version1 {
-                let rows = vec![0..found.last().map_or(0, |section| section.load.end)];
+                let rows = joined(found.iter().map(|section| section.load.clone()));
                 let load = Box::pin(files.columns(Table::Summary(SummaryTable::Load), &["amount"], &rows)).await?;
                 let set =
                     move || version1::set_amounts(&mut found, &load.check()?.f64s("amount", &rows)?).map(|()| found);

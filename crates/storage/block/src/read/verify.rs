@@ -70,13 +70,13 @@ impl Block {
         Ok(())
     }
 
-    async fn verify_bytes(
+    pub(super) async fn verify_bytes(
         &self,
         file: &FileMeta,
         damages: &mut Vec<BlockDamage>,
         read: &(dyn Fn(u64) + Sync),
     ) -> Result<(), Fault> {
-        let key = self.meta.key(&file.path);
+        let key = self.key(&file.path);
         let mut damage = |bytes: Option<Range<u64>>, what: String| {
             damages.push(BlockDamage { object: key.clone(), bytes, what });
         };
@@ -120,7 +120,7 @@ impl Block {
         file: &FileMeta,
         mut each: impl FnMut(Range<u64>, &[u8], bool) -> Result<(), Fault>,
     ) -> Result<(), Fault> {
-        let key = self.meta.key(&file.path);
+        let key = self.key(&file.path);
         let piece = file.piece_bytes.max(1);
         let step = CHUNK_BYTES.div_ceil(piece).saturating_mul(piece);
         let starts = (0..file.size.div_ceil(step)).map(|i| i.saturating_mul(step));

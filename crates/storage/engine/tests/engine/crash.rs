@@ -216,7 +216,7 @@ fn a_damaged_block_makes_answers_partial() {
         let engine = disk.start().await;
         let q = crate::support::query(None, 0, crate::support::everything());
         let answer = engine_tree(&engine, &q).await;
-        assert!(answer.partial);
+        assert!(answer.is_partial());
         assert_eq!(answer.value.total(), 102);
     });
 }

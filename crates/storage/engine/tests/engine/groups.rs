@@ -88,6 +88,7 @@ impl Stored {
             until_nanos: range.to_nanos,
             asked_ms: 0,
             profiles: None,
+            summaries: None,
             blocks: self.blocks.iter().map(|meta| meta.ulid).collect(),
             replaced: Vec::new(),
             before_epoch: 0,
@@ -128,7 +129,7 @@ impl Stored {
         let (id, asked) = (tenant(0), query(service, of_type, range));
         let what = format!("service {service:?}, type {of_type}, {range:?}");
         let tree = self.engine.tree(&id, &asked).await.unwrap();
-        assert!(!tree.partial, "{what}");
+        assert!(!tree.is_partial(), "{what}");
         assert_eq!(paths(&tree.value), self.model.tree(0, service, of_type, range), "{what}");
         let found = self.engine.points(&id, &asked).await.unwrap();
         let mut points: BTreeMap<String, Vec<(i64, i64, ProfileId)>> = BTreeMap::new();

@@ -63,7 +63,7 @@ impl Store {
 
     async fn tree(&self, of: u8, query: &TreeQuery) -> Answer<Stacks> {
         let answer = self.engine.tree(&tenant(of), query).await.unwrap();
-        assert_eq!(answer.partial, self.lacks_memory || self.tables.failure.lock().is_some());
+        assert_eq!(answer.is_partial(), self.lacks_memory || self.tables.failure.lock().is_some());
         answer.map(|tree| paths(&tree))
     }
 

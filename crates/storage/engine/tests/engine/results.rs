@@ -96,6 +96,7 @@ fn cached_results_follow_deletions_and_their_cancellation() {
                 until_nanos: range.to_nanos,
                 asked_ms: 0,
                 profiles: None,
+                summaries: None,
                 blocks: blocks.clone(),
                 replaced: vec![],
                 before_epoch: 0,

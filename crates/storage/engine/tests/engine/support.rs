@@ -328,7 +328,7 @@ impl Model {
                     let q = query(service, of_type, range);
                     let what = format!("{when}: tenant {t}, service {service:?}, type {of_type}, {range:?}");
                     let tree = engine.tree(&id, &q).await.unwrap();
-                    assert!(!tree.partial, "{what}");
+                    assert!(!tree.is_partial(), "{what}");
                     assert_eq!(paths(&tree.value), self.tree(t, service, of_type, range), "{what}");
                     let found = engine.points(&id, &q).await.unwrap().value;
                     let mut points = Points::new();

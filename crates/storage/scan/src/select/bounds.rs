@@ -1,7 +1,7 @@
 //! Finds the times of the first and the last profile of a tenant.
 
 use flamestore_contract::Answer;
-use flamestore_model::{Fault, FaultId, TimeRange};
+use flamestore_model::{Fault, FaultId, Missing, TimeRange};
 use flamestore_tasks::blocking;
 
 use crate::read_context::ReadContext;
@@ -14,10 +14,10 @@ impl ReadContext {
         snapshot: ReadSnapshot,
         from_nanos: i64,
     ) -> Result<Answer<Option<TimeRange>>, Fault> {
+        let mut completeness = snapshot.completeness();
         let heads = snapshot.heads;
         let of_heads = move || heads.iter().filter_map(|heads| heads.range_since(from_nanos)).reduce(TimeRange::span);
         let mut value = blocking(of_heads).await?;
-        let mut partial = snapshot.partial;
         // For most blocks the range in `meta.json` is exact. The others are read only if they could extend the result.
         let is_exact = |block: &&std::sync::Arc<flamestore_block::Block>| {
             block.hidden().is_empty() && block.meta().range().from_nanos >= from_nanos
@@ -32,10 +32,11 @@ impl ReadContext {
             }
             match block.range_since(from_nanos).await {
                 Ok(found) => value = value.into_iter().chain(found).reduce(TimeRange::span),
-                Err(fault) if fault.is_data_loss() || fault.id == FaultId::BucketFailing => partial = true,
+                Err(fault) if fault.is_data_loss() => completeness.add(Missing::Block),
+                Err(fault) if fault.id == FaultId::BucketFailing => completeness.add(Missing::Bucket),
                 Err(fault) => return Err(fault),
             }
         }
-        Ok(Answer { partial, ..Answer::whole(value) })
+        Ok(Answer { completeness, ..Answer::whole(value) })
     }
 }

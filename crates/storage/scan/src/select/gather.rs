@@ -6,9 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use flamestore_block::Block;
-use flamestore_contract::{Answer, MISSING_BUCKET};
+use flamestore_contract::Answer;
 use flamestore_memory::{Budget, Reservation};
-use flamestore_model::{Fault, FaultId, TenantId, TimeRange};
+use flamestore_model::{Fault, FaultId, Missing, TenantId, TimeRange};
 use flamestore_objstore::Account;
 use flamestore_stacks::native::{AddedNames, UsedTables};
 use flamestore_tasks::blocking;
@@ -49,9 +49,10 @@ impl ReadContext {
         query: &G::Query,
         bounds: Arc<Bounds>,
     ) -> Result<Answer<G>, Fault> {
-        let (answer, tables) = self.gather_with_tables(tenant, snapshot, query, bounds).await?;
+        let (mut answer, tables) = self.gather_with_tables(tenant, snapshot, query, bounds).await?;
         // Filters and comparisons would take the missing names for missing cost.
-        Ok(Answer { partial: answer.partial || tables.has_failed(), ..answer })
+        answer.completeness.add_if(tables.has_failed(), Missing::Names);
+        Ok(answer)
     }
 
     /// Also returns the lookup tables on which the result of the blocks depends. Their failure does not make it partial.
@@ -62,7 +63,8 @@ impl ReadContext {
         query: &G::Query,
         bounds: Arc<Bounds>,
     ) -> Result<(Answer<G>, UsedTables), Fault> {
-        let tables = QueryTables::new(self.naming.clone(), tenant.clone());
+        let (tables, mut completeness) =
+            (QueryTables::new(self.naming.clone(), tenant.clone()), snapshot.completeness());
         let heads =
             gather_heads::<G>(snapshot.heads, query.clone(), tables.clone(), bounds.clone(), self.memory.clone());
         let account = self.bucket.open_account();
@@ -80,7 +82,10 @@ impl ReadContext {
         let reads = account.reads();
         self.observer.read(tenant, &reads, self.clock.since(started));
         let (of_heads, Sum { value, partial, tables, mut reservation }) = gathered?;
-        let partial = partial || block_query.tables.head_lacks_names();
+        let bucket_failed = block_query.bucket_failed.is_cancelled();
+        completeness.add_if(bucket_failed, Missing::Bucket);
+        completeness.add_if(partial && !bucket_failed, Missing::Block);
+        completeness.add_if(block_query.tables.head_lacks_names(), Missing::Names);
         let value = match value {
             None => of_heads,
             Some(sum) => {
@@ -93,8 +98,7 @@ impl ReadContext {
                 blocking(complete).await??
             }
         };
-        let missing = block_query.bucket_failed.is_cancelled().then(|| MISSING_BUCKET.to_owned()).into_iter().collect();
-        Ok((Answer { value, partial: partial || snapshot.partial, missing, reads }, tables))
+        Ok((Answer { value, completeness, reads }, tables))
     }
 }
 
@@ -294,10 +298,12 @@ impl<G: Gather> BlockQuery<G> {
         let permit = self.permits.acquire().await;
         let _permit = permit.map_err(|e| Fault::internal("a query has been closed while it runs").caused_by(e))?;
         let mut sum = Sum::new(None, &self.bounds);
-        for step in steps(block, G::select(&self.query), G::COSTS, self.memory.max_bytes()) {
+        for step in steps(block, G::select(&self.query), G::COSTS, self.memory.max_bytes()).await {
             let memory = reserve(&self.memory, step.bytes).await?;
             let naming = BlockNaming::new(self.tables.clone(), G::COSTS, memory);
-            let Some(more) = self.read_some(&block.with_datasets(step.datasets).named_by(naming.clone())).await? else {
+            let query = step.during.map_or_else(|| self.query.clone(), |range| G::during(&self.query, range));
+            let block = block.with_datasets(step.datasets).named_by(naming.clone());
+            let Some(more) = self.read_some(&query, &block).await? else {
                 sum.partial = true;
                 continue;
             };
@@ -320,14 +326,14 @@ impl<G: Gather> BlockQuery<G> {
 
     /// Like [`Self::read_intact`], but also returns `None` if the bucket fails. After the first such failure, the query
     /// waits only for blocks that are cached.
-    async fn read_some(&self, block: &Block) -> Result<Option<G>, Fault> {
+    async fn read_some(&self, query: &G::Query, block: &Block) -> Result<Option<G>, Fault> {
         let given_up = async {
             self.bucket_failed.cancelled().await;
             tokio::time::sleep(CACHED_READ).await;
         };
         tokio::select! {
             biased;
-            read = self.read_intact(block) => match read {
+            read = self.read_intact(query, block) => match read {
                 Err(fault) if fault.id == FaultId::BucketFailing => {
                     if !self.bucket_failed.is_cancelled() {
                         tracing::warn!(tenant = %self.tenant, %fault, "the bucket fails: the answer is partial");
@@ -342,12 +348,12 @@ impl<G: Gather> BlockQuery<G> {
     }
 
     /// Reads a block. Returns `None` if it is damaged or missing.
-    async fn read_intact(&self, block: &Block) -> Result<Option<G>, Fault> {
+    async fn read_intact(&self, query: &G::Query, block: &Block) -> Result<Option<G>, Fault> {
         // Boxed because the future is large and tasks are moved before they run.
-        let read = match Box::pin(G::of_block(&self.query, block)).await {
+        let read = match Box::pin(G::of_block(query, block)).await {
             // Roll-ups and span filters are only an optimisation. If they are damaged, the samples are read instead.
             Err(fault) if fault.is_data_loss() && block.has_optional_files() => {
-                let part = Box::pin(G::of_block(&self.query, &block.without_optional_files())).await;
+                let part = Box::pin(G::of_block(query, &block.without_optional_files())).await;
                 if part.is_ok() {
                     let tenant = &self.tenant;
                     tracing::error!(%tenant, %fault, "a roll-up or span filter cannot be read: the samples are read instead");

@@ -188,6 +188,10 @@ impl Gather for PointTable {
         canonical_query(&format!("points {:?} {}", query.group_by, query.timed), query)
     }
 
+    fn during(query: &TreeQuery, range: TimeRange) -> TreeQuery {
+        TreeQuery { select: Select { range, ..query.select.clone() }, ..query.clone() }
+    }
+
     fn empty() -> Self {
         PointTable { points: Rows::none(), notes: Rows::none(), shared: Vec::new(), has_overflowed: false }
     }
@@ -289,6 +293,10 @@ impl Gather for SpanTable {
 
     fn select(query: &Select) -> &Select {
         query
+    }
+
+    fn during(query: &Select, range: TimeRange) -> Select {
+        Select { range, ..query.clone() }
     }
 
     fn empty() -> Self {

@@ -11,10 +11,12 @@ use flamestore_flamegraph::budget;
 use flamestore_head::DatasetHead;
 use flamestore_memory::{Budget, Reservation, Scratch};
 use flamestore_model::labels::names;
-use flamestore_model::{Fault, FaultId, Select};
+use flamestore_model::{Fault, FaultId, Select, TimeRange};
 use flamestore_stacks::native::AddedNames;
 use tokio::sync::mpsc;
 
+/// Maximum number of parts into which the time range of one service of one block is divided.
+const MAX_PERIODS: usize = 256;
 /// Maximum time that a query waits for memory.
 const MAX_WAIT: Duration = Duration::from_secs(30);
 /// Maximum size of small reads. They are counted but do not wait, so that large reads do not delay them.
@@ -121,27 +123,63 @@ impl Bounds {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Step {
     pub(super) datasets: Range<usize>,
+    /// The part of the range of the query, if the step has not all of it.
+    pub(super) during: Option<TimeRange>,
     pub(super) bytes: usize,
 }
 
-/// Divides the services of a block into steps, so that each step needs only a small part of `max_bytes`.
-pub(super) fn steps(block: &Block, select: &Select, costs: Costs, max_bytes: usize) -> Vec<Step> {
+/// Divides the read of a block into steps, so that each step needs only a small part of `max_bytes`.
+pub(super) async fn steps(block: &Block, select: &Select, costs: Costs, max_bytes: usize) -> Vec<Step> {
     let bytes = block.meta().datasets.iter().enumerate().map(|(at, dataset)| {
         let is_read = block.has_dataset(at) && select.selector.admits(names::SERVICE_NAME, &dataset.service_name);
         if is_read { costs.of_dataset(dataset) } else { 0 }
     });
-    divide(bytes, max_bytes / STEP_SHARE)
+    let (mut steps, max_bytes) = (Vec::new(), max_bytes / STEP_SHARE);
+    for step in divide(bytes, max_bytes) {
+        match step.bytes > max_bytes && costs.per_profile > 0 {
+            true => steps.extend(Box::pin(by_time(block, select, costs, step, max_bytes)).await),
+            false => steps.push(step),
+        }
+    }
+    steps
+}
+
+/// Divides the step of one large service by time. Only its selected profiles count, which costs a read of its series.
+async fn by_time(block: &Block, select: &Select, costs: Costs, whole: Step, max_bytes: usize) -> Vec<Step> {
+    // The read of the step reports a failure.
+    let Ok(profiles) = block.with_datasets(whole.datasets.clone()).estimated_profiles(select).await else {
+        return vec![Step { bytes: max_bytes, ..whole }];
+    };
+    let is_read = |at: &usize| {
+        block.has_dataset(*at) && select.selector.admits(names::SERVICE_NAME, &block.meta().datasets[*at].service_name)
+    };
+    let of_symbols = |at: usize| Costs { per_profile: 0, ..costs }.of_dataset(&block.meta().datasets[at]);
+    let symbol_bytes: usize = whole.datasets.clone().filter(is_read).map(of_symbols).sum();
+    let profile_bytes = costs.of(0, 0, 0, profiles);
+    let count = profile_bytes.div_ceil(max_bytes.max(SMALL_BYTES)).clamp(1, MAX_PERIODS);
+    let bytes = symbol_bytes.saturating_add(profile_bytes / count);
+    let range = select.range.cut(block.meta().range());
+    if count == 1 || range.is_empty() {
+        return vec![Step { bytes, ..whole }];
+    }
+    let nanos = (range.to_nanos.abs_diff(range.from_nanos) / count as u64 + 1) as i64;
+    let step = |at: i64| {
+        let from_nanos = range.from_nanos.saturating_add(at * nanos);
+        let during = range.cut(TimeRange { from_nanos, to_nanos: from_nanos.saturating_add(nanos - 1) });
+        (!during.is_empty()).then(|| Step { datasets: whole.datasets.clone(), during: Some(during), bytes })
+    };
+    (0..count as i64).filter_map(step).collect()
 }
 
 fn divide(bytes: impl Iterator<Item = usize>, max_bytes: usize) -> Vec<Step> {
-    let mut steps = vec![Step { datasets: 0..0, bytes: 0 }];
+    let mut steps = vec![Step { datasets: 0..0, during: None, bytes: 0 }];
     for (i, bytes) in bytes.enumerate() {
         match steps.last_mut() {
             Some(step) if step.bytes == 0 || step.bytes.saturating_add(bytes) <= max_bytes => {
                 step.datasets.end = i + 1;
                 step.bytes = step.bytes.saturating_add(bytes);
             }
-            _ => steps.push(Step { datasets: i..i + 1, bytes }),
+            _ => steps.push(Step { datasets: i..i + 1, during: None, bytes }),
         }
     }
     steps
@@ -200,7 +238,7 @@ mod tests {
     #[test]
     fn small_services_are_read_together_and_large_ones_alone() {
         let found = divide([10, 0, 30, 70, 500, 0, 20, 90].into_iter(), 100);
-        let step = |datasets, bytes| Step { datasets, bytes };
+        let step = |datasets, bytes| Step { datasets, during: None, bytes };
         assert_eq!(found, [step(0..3, 40), step(3..4, 70), step(4..5, 500), step(5..7, 20), step(7..8, 90)]);
         assert_eq!(divide(std::iter::empty(), 100), [step(0..0, 0)]);
     }

@@ -8,11 +8,11 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use flamestore_block::{Block, SampleRead};
-use flamestore_contract::{Answer, AnswerPart, AnswerSender, MISSING_BUCKET, QueryResult, pack, unpack};
+use flamestore_contract::{Answer, AnswerPart, AnswerSender, QueryResult, pack, unpack};
 use flamestore_flamegraph::{SampleCollector, SampleTable};
 use flamestore_head::HeadPosition;
 use flamestore_memory::{Scratch, ScratchFile};
-use flamestore_model::{Fault, FaultId, TenantId, TreeQuery};
+use flamestore_model::{Fault, FaultId, Missing, Select, TenantId, TreeQuery};
 use flamestore_tasks::blocking;
 
 use crate::naming::{BlockNaming, QueryTables, SharedHead};
@@ -36,34 +36,31 @@ impl ReadContext {
         query: &TreeQuery,
         out: &AnswerSender,
     ) -> Result<Answer<QueryResult>, Fault> {
-        let ReadSnapshot { heads, blocks, partial } = snapshot;
+        let (completeness, ReadSnapshot { heads, blocks, partial }) = (snapshot.completeness(), snapshot);
         let (tables, account) = (QueryTables::new(self.naming.clone(), tenant.clone()), self.bucket.open_account());
         let started = self.clock.monotonic_nanos();
-        let mut answer = Answer { partial, ..Answer::whole(QueryResult::Samples(SampleTable::default())) };
+        let mut answer = Answer { completeness, ..Answer::whole(QueryResult::Samples(SampleTable::default())) };
         if !partial {
             let heads = heads.into_iter().flat_map(|heads| heads.matching(&query.select)).map(|(_, head)| head);
             self.send_heads(heads.collect(), query, &tables, out).await?;
-            answer.partial = tables.head_lacks_names();
+            answer.completeness.add_if(tables.head_lacks_names(), Missing::Names);
         }
         for block in blocks.iter().filter(|block| block.meta().may_have(&query.select, Some(query.select.range))) {
             // The caller cannot use the rest of an incomplete answer.
-            if answer.partial {
+            if answer.is_partial() {
                 break;
             }
             account.blocks(1);
             let block = block.on(account.clone()).without_optional_files();
-            answer.partial = match self.send_block(&block, query, &tables, out).await {
-                Ok(has_names) => !has_names,
+            match self.send_block(&block, query, &tables, out).await {
+                Ok(has_names) => answer.completeness.add_if(!has_names, Missing::Names),
                 Err(fault) if fault.is_data_loss() => {
                     self.unreadable.found(&*self.observer, tenant, block.meta().ulid, &fault);
-                    true
+                    answer.completeness.add(Missing::Block);
                 }
-                Err(fault) if fault.id == FaultId::BucketFailing => {
-                    answer.missing.push(MISSING_BUCKET.to_owned());
-                    true
-                }
+                Err(fault) if fault.id == FaultId::BucketFailing => answer.completeness.add(Missing::Bucket),
                 Err(fault) => return Err(fault),
-            };
+            }
             self.send_progress(out).await;
         }
         answer.reads = account.reads();
@@ -130,11 +127,12 @@ impl ReadContext {
         tables: &Arc<QueryTables>,
         out: &AnswerSender,
     ) -> Result<bool, Fault> {
-        for step in steps(block, &query.select, Costs::OF_SAMPLES, self.bounds.large_bytes()) {
+        for step in steps(block, &query.select, Costs::OF_SAMPLES, self.bounds.large_bytes()).await {
             let block = block.with_datasets(step.datasets);
+            let select = Select { range: step.during.unwrap_or(query.select.range), ..query.select.clone() };
             let reads = {
                 let _memory = reserve(&self.memory, step.bytes).await?;
-                Box::pin(block.sample_reads(&query.select, self.max_part_rows() as u64)).await?
+                Box::pin(block.sample_reads(&select, self.max_part_rows() as u64)).await?
             };
             let _listed = self.bounds.memory.count(reads.iter().map(SampleRead::bytes).sum());
             for read in reads {

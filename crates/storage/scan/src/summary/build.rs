@@ -6,17 +6,19 @@ use std::sync::Arc;
 
 use flamestore_block::Block;
 use flamestore_block::summary::{ListedSummary, SummaryInfo, SummaryWriter, WrittenSummary};
-use flamestore_contract::{Reader, SharedLabels, SummaryFiles, timed_points};
-use flamestore_flamegraph::ProfileMerge;
+use flamestore_contract::{Answer, SummaryFiles, timed_points};
 use flamestore_flamegraph::summary::{CodeTable, Section};
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
+use flamestore_model::time_text::rfc3339;
 use flamestore_model::{
-    Fault, FaultId, Matcher, ProfileType, QuantityKind, Select, Selector, SeriesPoints, TenantId, TimeRange, TreeQuery,
+    Fault, FaultId, Matcher, Missing, ProfileType, QuantityKind, Select, Selector, SeriesPoints, TenantId, TimeRange,
+    TreeQuery,
 };
 use flamestore_stacks::native::UsedTables;
 use flamestore_tasks::blocking;
 
 use super::StoredSummary;
+use super::inputs::{Inputs, inputs};
 use super::sums::SectionSums;
 use crate::naming::QueryTables;
 use crate::read_context::ReadContext;
@@ -28,15 +30,20 @@ use crate::snapshot::ReadSnapshot;
 const MAX_SERVICES: usize = 64;
 /// Memory for a stack, a profile or a row of code of these services.
 const ROW_BYTES: u64 = 256;
+/// A merge of a shorter time is not divided.
+const MIN_MERGE_NANOS: i64 = 10_000_000_000;
 /// Time after its window in which a summary is written again because a lookup of names has failed.
 const RETRY_NAMES_NANOS: i64 = 86_400_000_000_000;
 
+#[derive(Clone)]
 pub struct SummaryJob {
     pub info: SummaryInfo,
     /// The summaries whose sections are taken over, sorted by time: the former one of an hour, or the hours of a day.
     pub earlier: Vec<ListedSummary>,
-    /// The blocks from which the other sections are computed. Without them, sections with deleted profiles are dropped.
-    pub blocks: Option<Vec<Arc<Block>>>,
+    /// The blocks from which the other sections are computed.
+    pub blocks: Vec<Arc<Block>>,
+    /// If false, `earlier` has profiles that the blocks lack. Its sections are then never replaced, only dropped for a deletion.
+    pub has_all_blocks: bool,
     /// The series of the blocks that queries see.
     pub visible: Selector,
 }
@@ -44,16 +51,17 @@ pub struct SummaryJob {
 impl SummaryJob {
     /// Joins or copies summaries, without any blocks.
     pub fn of_summaries(info: SummaryInfo, earlier: Vec<ListedSummary>) -> Self {
-        SummaryJob { info, earlier, blocks: None, visible: Selector::default() }
+        SummaryJob { info, earlier, blocks: Vec::new(), has_all_blocks: false, visible: Selector::default() }
     }
 }
 
-/// The sources of a section.
-#[derive(Default)]
-struct Inputs {
-    /// Each with the index of its summary. Empty if the section is computed from blocks.
-    sections: Vec<(usize, Section)>,
-    rows: u64,
+/// The services of which a summary lacks data because its job did not have all blocks.
+#[derive(Debug, Default)]
+pub struct Omissions {
+    /// They have new profiles beside a section.
+    pub late: BTreeSet<String>,
+    /// They have lost a section, of which a deletion may match only a part.
+    pub deleted: BTreeSet<String>,
 }
 
 /// By service.
@@ -77,25 +85,28 @@ impl ReadContext {
         Ok(false)
     }
 
-    /// Fails if a block or an earlier summary cannot be read.
-    pub async fn summarise(&self, tenant: &TenantId, job: SummaryJob) -> Result<WrittenSummary, Fault> {
+    /// Fails if the bucket does, or an earlier summary cannot be read. A service that is damaged or too large keeps what it had,
+    /// and is [changed](SummaryInfo::changed) in the new summary.
+    pub async fn summarise(&self, tenant: &TenantId, job: SummaryJob) -> Result<(WrittenSummary, Omissions), Fault> {
         let tables = QueryTables::new(self.naming.clone(), tenant.clone());
         let listed: Vec<&ListedSummary> = job.earlier.iter().filter(|summary| !summary.info.is_empty).collect();
         let earlier: Vec<_> = listed.iter().map(|it| self.stored_summary(tenant, it.info.clone(), &tables)).collect();
         let mut writer = SummaryWriter::new(&self.bounds.scratch)?;
-        for (profile_type, services) in inputs(&job, &listed, &earlier).await? {
+        let (mut info, mut omissions) = (job.info.clone(), Omissions::default());
+        for (profile_type, services) in inputs(&job, &listed, &earlier, &mut omissions).await? {
+            let build = Build { context: self, tenant, job: &job, earlier: &earlier, profile_type: &profile_type };
             let mut services = &Vec::from_iter(services)[..];
             while let [(_, first), ..] = services {
                 let mut free_rows = (self.bounds.max_bytes as u64 / ROW_BYTES).max(first.rows);
                 let fits = |(_, inputs): &&(_, Inputs)| {
                     let left = free_rows.checked_sub(inputs.rows).inspect(|left| free_rows = *left);
-                    left.is_some() && inputs.sections.is_empty() == first.sections.is_empty()
+                    left.is_some() && inputs.is_computed == first.is_computed
                 };
                 let batch;
                 (batch, services) = services.split_at(services.iter().take(MAX_SERVICES).take_while(fits).count());
-                let sums = match job.blocks.as_ref().filter(|_| first.sections.is_empty()) {
-                    Some(blocks) => Box::pin(self.sums_of_blocks(tenant, &job, blocks, &profile_type, batch)).await?,
-                    None => Box::pin(sums_of_summaries(&job.info, &earlier, batch)).await?,
+                let sums = match first.is_computed {
+                    true => Box::pin(build.computed(batch, &mut info)).await?,
+                    false => Box::pin(sums_of_summaries(&job.info, &earlier, batch)).await?,
                 };
                 let profile_type = profile_type.clone();
                 let write = move || {
@@ -107,37 +118,72 @@ impl ReadContext {
                 writer = blocking(write).await??;
             }
         }
-        blocking(move || writer.finish(job.info)).await?
+        Ok((blocking(move || writer.finish(info)).await??, omissions))
+    }
+}
+
+/// Computes the sections of one profile type from blocks.
+struct Build<'a> {
+    context: &'a ReadContext,
+    tenant: &'a TenantId,
+    job: &'a SummaryJob,
+    earlier: &'a [StoredSummary],
+    profile_type: &'a str,
+}
+
+/// Whether another attempt would fail too.
+fn is_lasting(fault: &Fault) -> bool {
+    fault.is_data_loss() || fault.id == FaultId::MergeTooLarge
+}
+
+impl Build<'_> {
+    /// Marks the services that fail in `info`.
+    async fn computed(&self, batch: &[(Arc<str>, Inputs)], info: &mut SummaryInfo) -> Result<Sums, Fault> {
+        let (mut all, services) = (Sums::new(), Vec::from_iter(batch.iter().map(|(service, _)| service.clone())));
+        if batch.len() > 1 {
+            match self.add_blocks(&services, &mut all).await {
+                Err(fault) if is_lasting(&fault) => all.clear(),
+                ended => return ended.map(|()| all),
+            }
+        }
+        for one @ (service, inputs) in batch {
+            let mut sums = Sums::new();
+            match self.add_blocks(slice::from_ref(service), &mut sums).await {
+                Err(fault) if is_lasting(&fault) => {
+                    let (tenant, hour) = (self.tenant, rfc3339(info.window().from_nanos / 1_000_000));
+                    tracing::warn!(%tenant, hour, %service, %fault, "a summary lacks a service; queries read its samples");
+                    info.mark_changed(service);
+                    if !inputs.sections.is_empty() {
+                        sums = sums_of_summaries(&self.job.info, self.earlier, slice::from_ref(one)).await?;
+                    }
+                }
+                ended => ended?,
+            }
+            all.extend(sums);
+        }
+        Ok(all)
     }
 
-    async fn sums_of_blocks(
-        &self,
-        tenant: &TenantId,
-        SummaryJob { info, visible, .. }: &SummaryJob,
-        blocks: &[Arc<Block>],
-        profile_type: &str,
-        batch: &[(Arc<str>, Inputs)],
-    ) -> Result<Sums, Fault> {
-        let services: Vec<Arc<str>> = batch.iter().map(|(service, _)| service.clone()).collect();
-        let (Some(first), Some(last), Ok(parsed)) =
-            (services.first(), services.last(), ProfileType::parse(profile_type))
-        else {
-            return Ok(Sums::new());
-        };
-        let (kind, window, bucket_nanos) = (QuantityKind::of(&parsed), info.window(), info.period.bucket_nanos());
+    fn query(&self, range: TimeRange) -> Result<TreeQuery, Fault> {
         // An equal sign would also select the other names of the type.
-        let selector = visible.clone().and(Matcher::any_of(PROFILE_TYPE, [profile_type])?);
-        let query = |range| {
-            let select = Select { selector: selector.clone(), ..Select::everything(range) };
-            TreeQuery { uncached: true, ..TreeQuery::whole(select) }
-        };
-        let snapshot = restricted(blocks, &(first.clone()..=last.clone()));
-        let timed = TreeQuery { timed: true, ..query(info.inputs()) };
-        let points =
-            timed_points(&self.reader(snapshot.clone()), tenant, &timed, window, self.bounds.max_bytes).await?;
-        let points = if points.partial { Err(unreadable()) } else { Ok(points.value) }?;
-        let names = services.clone();
-        let mut sums = blocking(move || {
+        let selector = self.job.visible.clone().and(Matcher::any_of(PROFILE_TYPE, [self.profile_type])?);
+        Ok(TreeQuery { uncached: true, ..TreeQuery::whole(Select { selector, ..Select::everything(range) }) })
+    }
+
+    fn blocks_of(&self, services: &[Arc<str>]) -> ReadSnapshot {
+        restricted(&self.job.blocks, &(services[0].clone()..=services[services.len() - 1].clone()))
+    }
+
+    /// After a failure, `sums` has what could be computed.
+    async fn add_blocks(&self, services: &[Arc<str>], sums: &mut Sums) -> Result<(), Fault> {
+        let Ok(parsed) = ProfileType::parse(self.profile_type) else { return Ok(()) };
+        let info = &self.job.info;
+        let (kind, window, bucket_nanos) = (QuantityKind::of(&parsed), info.window(), info.period.bucket_nanos());
+        let timed = TreeQuery { timed: true, ..self.query(info.inputs())? };
+        let (reader, max_bytes) = (self.context.reader(self.blocks_of(services)), self.context.bounds.max_bytes);
+        let points = complete(timed_points(&reader, self.tenant, &timed, window, max_bytes).await?)?;
+        let names = services.to_vec();
+        *sums = blocking(move || {
             let mut by_service: BTreeMap<&str, Vec<&SeriesPoints>> = BTreeMap::new();
             for series in &points {
                 by_service.entry(series.labels.get(SERVICE_NAME).unwrap_or_default()).or_default().push(series);
@@ -150,106 +196,65 @@ impl ReadContext {
             names.into_iter().filter_map(of_service).collect::<Sums>()
         })
         .await?;
-        let (profiles, tables) = self.complete_profiles(tenant, snapshot, &query(window), &services).await?;
-        let mut sums = blocking(move || {
-            for (service, profile) in profiles {
-                if let Some(sums) = sums.get_mut(&*service) {
-                    sums.add_window(&service, window, &profile, &tables);
-                }
-            }
-            sums
-        })
-        .await?;
+        self.add_code(services, self.query(window)?, None, sums).await?;
         // These services have long profiles at the ends of the window, or instances with different intervals.
-        for service in &services {
-            let merges = sums.get_mut(service).map(|sums| std::mem::take(&mut sums.merges)).unwrap_or_default();
-            for part in merges {
-                let mut query = query(part.range);
-                query.select.selector.matchers.extend(part.matcher);
-                let snapshot = restricted(blocks, &(service.clone()..=service.clone()));
-                let (mut profiles, tables) =
-                    self.complete_profiles(tenant, snapshot, &query, slice::from_ref(service)).await?;
-                let service = service.clone();
-                let add = move || {
-                    if let Some((sums, profile)) = sums.get_mut(&service).zip(profiles.remove(&*service)) {
-                        sums.add_amounts(&service, part.weight, &profile, &tables);
-                    }
-                    sums
-                };
-                sums = blocking(add).await?;
-            }
-        }
-        Ok(sums)
-    }
-
-    async fn complete_profiles(
-        &self,
-        tenant: &TenantId,
-        snapshot: ReadSnapshot,
-        query: &TreeQuery,
-        services: &[Arc<str>],
-    ) -> Result<(BTreeMap<String, ProfileMerge>, UsedTables), Fault> {
-        match self.gather_with_tables::<ProfilesByService>(tenant, snapshot.clone(), query, self.bounds.clone()).await {
-            Ok((answer, tables)) if !answer.partial => return Ok((answer.value.0, tables)),
-            Ok(_) => return Err(unreadable()),
-            Err(fault) if fault.id != FaultId::MergeTooLarge => return Err(fault),
-            Err(_) => {}
-        }
-        let mut profiles = BTreeMap::new();
         for service in services {
-            let reader = self.reader(restricted(&snapshot.blocks, &(service.clone()..=service.clone())));
-            let answer = reader.profile(tenant, query).await?;
-            profiles.insert(service.to_string(), if answer.partial { Err(unreadable()) } else { Ok(answer.value) }?);
-        }
-        // The tables of these merges are unknown, so queries read the samples as long as they exist.
-        Ok((profiles, UsedTables::failed()))
-    }
-}
-
-fn unreadable() -> Fault {
-    Fault::unavailable("a block of the window cannot be read")
-}
-
-/// Returns the sources of each section, by profile type and service.
-async fn inputs(
-    job: &SummaryJob,
-    listed: &[&ListedSummary],
-    earlier: &[StoredSummary],
-) -> Result<BTreeMap<Arc<str>, BTreeMap<Arc<str>, Inputs>>, Fault> {
-    let mut all: BTreeMap<Arc<str>, BTreeMap<Arc<str>, Inputs>> = BTreeMap::new();
-    let mut changed: BTreeSet<String> = job.earlier.iter().flat_map(|it| &it.info.changed).cloned().collect();
-    for (at, (ListedSummary { info, hidden, .. }, summary)) in listed.iter().zip(earlier).enumerate() {
-        // A section cannot be written again without blocks, so it is dropped only for profiles that it has.
-        let is_near = |range: TimeRange| job.blocks.is_some() || range.overlaps(info.window());
-        let deletions: Vec<_> = hidden.iter().filter(|deleted| is_near(deleted.range)).collect();
-        for section in summary.sections().await?.iter() {
-            let labels = if deletions.is_empty() { None } else { Some(SharedLabels::parse(&section.labels)?) };
-            let is_deleted = labels.is_some_and(|it| deletions.iter().any(|d| it.matches(&d.selector) != Some(false)));
-            if is_deleted || (job.blocks.is_some() && !summary.has_current_names(section).await) {
-                changed.insert(section.service.to_string());
-                continue;
+            for part in sums.get_mut(service).map(|sums| std::mem::take(&mut sums.merges)).unwrap_or_default() {
+                let mut query = self.query(part.range)?;
+                query.select.selector.matchers.extend(part.matcher);
+                self.add_code(slice::from_ref(service), query, Some(part.weight), sums).await?;
             }
-            let inputs =
-                all.entry(section.profile_type.clone()).or_default().entry(section.service.clone()).or_default();
-            inputs.rows = inputs.rows.max(2 * (section.functions.end - section.functions.start));
-            inputs.sections.push((at, section.clone()));
         }
+        Ok(())
     }
-    let Some(blocks) = &job.blocks else { return Ok(all) };
-    all.values_mut().for_each(|services| services.retain(|service, _| !changed.contains(&**service)));
-    for dataset in blocks.iter().flat_map(|block| block.meta().datasets.iter()) {
-        let is_needed = job.earlier.is_empty() || changed.contains(&dataset.service_name);
-        if !is_needed || !dataset.range().overlaps(job.info.inputs()) {
-            continue;
+
+    /// Adds a merge with a weight to the amounts, or else the merge of the window. If that of one service does not fit into
+    /// memory, its time is halved.
+    async fn add_code(
+        &self,
+        services: &[Arc<str>],
+        mut query: TreeQuery,
+        weight: Option<f64>,
+        sums: &mut Sums,
+    ) -> Result<(), Fault> {
+        let (context, mut ranges) = (self.context, vec![query.select.range]);
+        while let Some(range) = ranges.pop() {
+            query.select.range = range;
+            let (blocks, bounds) = (self.blocks_of(services), context.bounds.clone());
+            let half = (range.to_nanos - range.from_nanos) / 2;
+            let can_halve = services.len() == 1 && half >= MIN_MERGE_NANOS;
+            let (profiles, tables) =
+                match context.gather_with_tables::<ProfilesByService>(self.tenant, blocks, &query, bounds).await {
+                    Err(fault) if fault.id == FaultId::MergeTooLarge && can_halve => {
+                        ranges.push(TimeRange { to_nanos: range.from_nanos + half, ..range });
+                        ranges.push(TimeRange { from_nanos: range.from_nanos + half + 1, ..range });
+                        continue;
+                    }
+                    gathered => gathered?,
+                };
+            let (ProfilesByService(profiles), mut all) = (complete(profiles)?, std::mem::take(sums));
+            let add = move || {
+                for (service, profile) in profiles {
+                    match (all.get_mut(&*service), weight) {
+                        (Some(sums), Some(weight)) => sums.add_amounts(&service, weight, &profile, &tables),
+                        (Some(sums), None) => sums.add_window(&service, &profile, &tables),
+                        (None, _) => {}
+                    }
+                }
+                all
+            };
+            *sums = blocking(add).await?;
         }
-        let stacks = if dataset.range().overlaps(job.info.window()) { dataset.rows.stacktraces.1 } else { 0 };
-        for profile_type in dataset.profile_types.iter() {
-            let services = all.entry(profile_type.as_str().into()).or_default();
-            services.entry(dataset.service_name.as_str().into()).or_default().rows +=
-                stacks + dataset.rows.profiles.1 / dataset.profile_types.len() as u64;
-        }
+        Ok(())
     }
-    Ok(all)
+}
+
+fn complete<T>(answer: Answer<T>) -> Result<T, Fault> {
+    match &answer.completeness {
+        missing if missing.is_complete() => Ok(answer.value),
+        missing if *missing == Missing::Block.into() => Err(Fault::corrupt("a block of the window is damaged")),
+        missing => Err(Fault::unavailable(format!("cannot read {missing}"))),
+    }
 }
 
 async fn sums_of_summaries(

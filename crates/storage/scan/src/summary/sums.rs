@@ -15,7 +15,9 @@ pub(super) struct SectionSums {
     labels: Option<SharedLabels>,
     tables: UsedTables,
     rest: SectionInput,
-    /// The merges whose weighted sum gives the amounts of the code.
+    /// The weight of the merge of the whole window in the amounts of the code.
+    window_weight: f64,
+    /// The other merges whose weighted sum gives these amounts.
     pub(super) merges: Vec<TreePart>,
 }
 
@@ -32,6 +34,8 @@ impl SectionSums {
         self.rest.load = rows;
         self.rest.amount = plan.amount;
         self.merges = plan.parts;
+        let of_window = self.merges.pop_if(|part| part.range == window && part.matcher.is_none());
+        self.window_weight = of_window.map_or(0.0, |part| part.weight);
         self.labels = present.iter().map(SharedLabels::of).reduce(SharedLabels::join);
         let times = series.iter().flat_map(|one| &one.points).map(|point| point.time_nanos);
         let instants =
@@ -41,11 +45,11 @@ impl SectionSums {
             series.iter().flat_map(|one| &one.notes).any(|note| window.contains(note.time_nanos));
     }
 
-    /// Adds the merge of the profiles whose time is in the window. Usually it gives the amounts too.
-    pub(super) fn add_window(&mut self, service: &str, window: TimeRange, profile: &ProfileMerge, tables: &UsedTables) {
-        self.rest.total = profile.total();
-        let weight = self.merges.pop_if(|part| part.range == window && part.matcher.is_none()).map(|part| part.weight);
-        self.add_code(service, profile, tables, |cost| (cost, CodeAmount::of(cost, weight.unwrap_or(0.0))));
+    /// Adds a merge of profiles whose time is in the window. Usually it gives the amounts too.
+    pub(super) fn add_window(&mut self, service: &str, profile: &ProfileMerge, tables: &UsedTables) {
+        self.rest.total = self.rest.total.saturating_add(profile.total());
+        let weight = self.window_weight;
+        self.add_code(service, profile, tables, |cost| (cost, CodeAmount::of(cost, weight)));
     }
 
     /// Adds one of the [merges](Self::merges).

@@ -25,7 +25,7 @@ async fn tree(store: &Store, block: &Block, tables_of: u8) -> Stacks {
         let (tenant, queries) = (&tenant(tables_of), &[query]);
         let mut parts = produce(|out| async move { store.engine.reads().read(tenant, snapshot, queries, &out).await });
         let answer = whole(&queries[0], &mut parts, usize::MAX).await.unwrap().tree().unwrap();
-        assert!(!answer.partial);
+        assert!(!answer.is_partial());
         paths(&answer.value)
     };
     let stacks = read(false).await;

@@ -1,0 +1,140 @@
+//! The statement of what an answer lacks. It travels from the readers to every response.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+/// A reason why an answer is not exact.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Missing {
+    Bucket,
+    /// A block is damaged or gone.
+    Block,
+    /// The lookup of names for native code has failed.
+    Names,
+    /// Only summaries remain of a time, and they cannot answer the query.
+    ExpiredProfiles,
+    /// The summaries of a time without profiles lack some of its data.
+    History,
+    /// The totals are exact, but the stacks did not fit into the memory of a query.
+    Stacks,
+    /// A process did not respond.
+    Process(String),
+}
+
+impl Missing {
+    const FIXED: [Missing; 6] =
+        [Missing::Bucket, Missing::Block, Missing::Names, Missing::ExpiredProfiles, Missing::History, Missing::Stacks];
+
+    pub fn ingester(id: &str) -> Self {
+        Missing::Process(format!("ingester {id}"))
+    }
+
+    /// The word for programs.
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Missing::Bucket => "bucket",
+            Missing::Block => "block",
+            Missing::Names => "names",
+            Missing::ExpiredProfiles => "expired-profiles",
+            Missing::History => "history",
+            Missing::Stacks => "stacks",
+            Missing::Process(_) => "process",
+        }
+    }
+
+    /// The text for people. It also encodes the reason between processes, so it must not change.
+    pub fn name(&self) -> &str {
+        match self {
+            Missing::Bucket => "bucket",
+            Missing::Block => "a block",
+            Missing::Names => "names of native code",
+            Missing::ExpiredProfiles => "expired profiles (only their summaries remain)",
+            Missing::History => "expired profiles that no summary has",
+            Missing::Stacks => "stacks over querier.max_query_bytes",
+            Missing::Process(name) => name,
+        }
+    }
+
+    /// Whether a part of the system fails, so that a later query may get more.
+    pub fn is_failure(&self) -> bool {
+        !matches!(self, Missing::ExpiredProfiles | Missing::History | Missing::Stacks)
+    }
+}
+
+/// All that an answer lacks. The default is a complete answer.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Completeness(BTreeSet<Missing>);
+
+impl Completeness {
+    /// Reads the [names](Missing::name) of a message. Versions up to 0.3 have no name for a block.
+    pub fn parse<'a>(is_partial: bool, names: impl IntoIterator<Item = &'a str>) -> Self {
+        let parse = |name: &str| {
+            let fixed = Missing::FIXED.into_iter().find(|missing| missing.name() == name);
+            fixed.unwrap_or_else(|| Missing::Process(name.to_owned()))
+        };
+        let mut found: Completeness = names.into_iter().map(parse).collect();
+        found.add_if(is_partial && found.is_complete(), Missing::Block);
+        found
+    }
+
+    pub fn is_complete(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Whether totals may be too low.
+    pub fn lacks_data(&self) -> bool {
+        self.iter().any(|missing| *missing != Missing::Stacks)
+    }
+
+    pub fn lacks(&self, missing: &Missing) -> bool {
+        self.0.contains(missing)
+    }
+
+    pub fn add(&mut self, missing: Missing) {
+        self.0.insert(missing);
+    }
+
+    pub fn add_if(&mut self, is_missing: bool, missing: Missing) {
+        self.0.extend(is_missing.then_some(missing));
+    }
+
+    pub fn merge(&mut self, other: &Completeness) {
+        self.0.extend(other.iter().cloned());
+    }
+
+    /// Processes come last.
+    pub fn iter(&self) -> impl Iterator<Item = &Missing> {
+        self.0.iter()
+    }
+}
+
+impl From<Missing> for Completeness {
+    fn from(missing: Missing) -> Self {
+        Completeness(BTreeSet::from([missing]))
+    }
+}
+
+impl FromIterator<Missing> for Completeness {
+    fn from_iter<I: IntoIterator<Item = Missing>>(all: I) -> Self {
+        Completeness(all.into_iter().collect())
+    }
+}
+
+impl fmt::Display for Completeness {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&Vec::from_iter(self.iter().map(Missing::name)).join(", "))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_reason_is_read_back_from_its_name() {
+        let all: Completeness = Missing::FIXED.into_iter().chain([Missing::ingester("a")]).collect();
+        assert_eq!(Completeness::parse(true, all.iter().map(Missing::name)), all);
+        assert_eq!(Completeness::parse(true, []), Missing::Block.into());
+        assert!(Completeness::parse(false, []).is_complete());
+    }
+}

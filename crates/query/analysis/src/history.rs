@@ -1,0 +1,129 @@
+//! Finds what queries lack because profiles have expired: those that only summaries still have, and the holes in these.
+
+use flamestore_contract::{FoundSummary, Query, SharedLabels};
+use flamestore_flamegraph::summary::Section;
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::{AskedType, Completeness, Fault, Missing, Select, TenantId, TimeRange};
+use futures::StreamExt;
+use serde::{Deserialize, Serialize};
+
+use crate::limits::TenantLimits;
+use crate::session::Session;
+use crate::summaries::plan::{is_day, profiles_from};
+
+/// Number of days whose summaries are searched concurrently.
+const PARALLEL_DAYS: usize = 16;
+
+/// Asks a querier what reads of samples lack. Its answer has only that statement.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct ExpiredRequest {
+    tenant: TenantId,
+    selects: Vec<Select>,
+}
+
+/// Returns the selection of a query within the time of summaries. `None` if these do not outlast profiles.
+fn in_history(query: &Query, tenant: &TenantLimits) -> Option<Select> {
+    let kept = TimeRange { from_nanos: tenant.summaries_from_nanos?, ..TimeRange::ALL };
+    let (select, range) = match query {
+        Query::Cost { .. } => return None,
+        Query::Quantities(query) => (&query.points.select, query.steps.window),
+        query => query.select().map(|select| (select, select.range))?,
+    };
+    Some(Select { range: range.cut(kept), ..select.clone() }).filter(|select| !select.range.is_empty())
+}
+
+impl Session {
+    /// Returns what the summaries lack of a query.
+    pub(crate) async fn missing_in_summaries(
+        &self,
+        tenant: &TenantLimits,
+        query: &Query,
+    ) -> Result<Completeness, Fault> {
+        self.holes(tenant, &Vec::from_iter(in_history(query, tenant))).await
+    }
+
+    /// Returns what the samples lack of some queries.
+    pub(crate) async fn missing_in_samples(
+        &self,
+        tenant: &TenantLimits,
+        queries: &[Query],
+    ) -> Result<Completeness, Fault> {
+        let selects: Vec<Select> = queries.iter().filter_map(|query| in_history(query, tenant)).collect();
+        match self.querier.as_ref().filter(|_| !selects.is_empty()) {
+            Some(querier) => {
+                let request = ExpiredRequest { tenant: tenant.id.clone(), selects };
+                querier.completeness(&self.limits, request.into()).await
+            }
+            None => self.expired_of(tenant, &selects).await,
+        }
+    }
+
+    pub(crate) async fn expired(&self, request: ExpiredRequest) -> Result<(), Fault> {
+        for tenant in self.limits.tenants.iter().filter(|tenant| tenant.id == request.tenant) {
+            self.report.add(Default::default(), &self.expired_of(tenant, &request.selects).await?);
+        }
+        Ok(())
+    }
+
+    async fn holes(&self, tenant: &TenantLimits, selects: &[Select]) -> Result<Completeness, Fault> {
+        let mut found = Completeness::default();
+        if !selects.is_empty() {
+            let holes = self.reader.holes(&tenant.id, tenant.kept_from_nanos).await?;
+            let has_hole = |select: &Select| holes.iter().any(|hole| hole.concerns(&select.selector, select.range));
+            found.add_if(selects.iter().any(has_hole), Missing::History);
+        }
+        Ok(found)
+    }
+
+    async fn expired_of(&self, tenant: &TenantLimits, selects: &[Select]) -> Result<Completeness, Fault> {
+        let mut found = self.holes(tenant, selects).await?;
+        let Some(range) = selects.iter().map(|select| select.range).reduce(TimeRange::span) else { return Ok(found) };
+        let mut summaries = self.reader.summaries(&tenant.id, range, None).await?.value;
+        summaries.retain(|summary| summary.window.from_nanos < profiles_from(summary, tenant));
+        // A day is listed before its hours.
+        let days = summaries.chunk_by(|a, b| a.window.from_nanos / DAY_NANOS == b.window.from_nanos / DAY_NANOS);
+        let searches: Vec<_> = days.map(|day| day_has_expired(day, selects, tenant)).collect();
+        let has_expired = futures::stream::iter(searches).buffered(PARALLEL_DAYS).any(std::future::ready).await;
+        found.add_if(has_expired, Missing::ExpiredProfiles);
+        Ok(found)
+    }
+}
+
+const DAY_NANOS: i64 = 86_400_000_000_000;
+
+/// The summary of the day can rule out all its hours.
+async fn day_has_expired(summaries: &[FoundSummary], selects: &[Select], tenant: &TenantLimits) -> bool {
+    for summary in summaries.iter().filter(|summary| !is_day(summary) || summary.is_unchanged()) {
+        match (is_day(summary), has_expired(summary, selects, tenant).await) {
+            (true, false) => return false,
+            (false, true) => return true,
+            _ => {}
+        }
+    }
+    false
+}
+
+/// Returns whether the window of a summary may have had selected profiles that queries no longer read.
+async fn has_expired(summary: &FoundSummary, selects: &[Select], tenant: &TenantLimits) -> bool {
+    let before = |nanos: i64| summary.window.cut(TimeRange { to_nanos: nanos.saturating_sub(1), ..TimeRange::ALL });
+    let (hidden, expired) = (before(tenant.kept_from_nanos), before(profiles_from(summary, tenant)));
+    let has_new_profiles = |select: &Select| {
+        let is_selected = |service: &String| select.selector.admits(SERVICE_NAME, service);
+        !select.range.cut(hidden).is_empty() && summary.changed.as_ref().is_none_or(|it| it.iter().any(is_selected))
+    };
+    if selects.iter().any(has_new_profiles) {
+        return true;
+    }
+    let selects: Vec<&Select> = selects.iter().filter(|select| select.range.overlaps(expired)).collect();
+    let Some(files) = summary.files.as_ref().filter(|_| !selects.is_empty()) else { return false };
+    let Ok(sections) = files.sections().await else { return true };
+    selects.iter().any(|select| sections.iter().any(|section| may_match(section, select, select.range.cut(expired))))
+}
+
+fn may_match(section: &Section, select: &Select, range: TimeRange) -> bool {
+    let has_type = |asked| AskedType::new(asked).may_be_among(&[section.profile_type.to_string()]);
+    section.times.is_some_and(|times| times.overlaps(range))
+        && select.selector.admits(SERVICE_NAME, &section.service)
+        && select.profile_type.as_ref().is_none_or(has_type)
+        && !SharedLabels::parse(&section.labels).is_ok_and(|labels| labels.matches(&select.selector) == Some(false))
+}

@@ -1,0 +1,116 @@
+//! Records the holes in the history of a tenant, so that queries and alerts can tell of them.
+
+use std::collections::BTreeSet;
+
+use flamestore_block::Meta;
+use flamestore_block::summary::{Period, SummaryInfo};
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::{Hole, HoleCause, Selector, TimeRange};
+
+use crate::snapshot::Snapshot;
+
+/// A block with a stray profile can span years. Only this many hours before its end are summarised.
+const MAX_BLOCK_HOURS: i64 = 32 * 24;
+
+/// Returns the hours of a block that need a summary.
+pub fn hours_of(block: TimeRange) -> impl Iterator<Item = TimeRange> {
+    let hour_nanos = Period::Hour.nanos();
+    let (first, last) = (block.from_nanos / hour_nanos, block.to_nanos / hour_nanos);
+    (first.max(last - MAX_BLOCK_HOURS)..=last).map(move |hour| Period::Hour.around(hour * hour_nanos))
+}
+
+/// What the summaries of an index lack.
+#[derive(Debug, Default)]
+pub struct History {
+    recorded: Vec<Hole>,
+    /// The hours that have blocks, but no summary yet.
+    unsummarised: Vec<TimeRange>,
+}
+
+impl History {
+    /// Queries do not read the blocks before `kept_from_nanos`, so these are holes until they are summarised.
+    pub fn holes(&self, kept_from_nanos: i64) -> Vec<Hole> {
+        let expired = TimeRange { to_nanos: kept_from_nanos.saturating_sub(1), ..TimeRange::ALL };
+        let waiting = self.unsummarised.iter().map(|hour| hour.cut(expired)).filter(|range| !range.is_empty());
+        let waiting = waiting.map(|range| Hole::of_any_service(range, HoleCause::Unsummarised));
+        self.recorded.iter().cloned().chain(waiting).collect()
+    }
+}
+
+impl Snapshot {
+    /// The result ignores blocks that start at `until_nanos` or later.
+    pub fn history(&self, until_nanos: i64) -> History {
+        let blocks = self.blocks.iter().filter(|block| block.min_time_nanos < until_nanos);
+        let mut unsummarised: Vec<TimeRange> = blocks.flat_map(|block| hours_of(block.range())).collect();
+        unsummarised.sort_unstable_by_key(|hour| hour.from_nanos);
+        unsummarised.dedup();
+        unsummarised.retain(|hour| self.summary_of_hour(*hour).is_none());
+        History { recorded: self.holes.clone(), unsummarised }
+    }
+
+    pub fn summary_of_hour(&self, hour: TimeRange) -> Option<&SummaryInfo> {
+        let key = |info: &SummaryInfo| (info.window().from_nanos, info.period);
+        self.summaries.binary_search_by_key(&(hour.from_nanos, Period::Hour), key).ok().map(|at| &self.summaries[at])
+    }
+
+    pub fn add_hole(&mut self, hole: Hole) {
+        let key = |hole: &Hole| (hole.range.from_nanos, hole.cause);
+        match self.holes.binary_search_by_key(&key(&hole), key) {
+            Ok(at) => self.holes[at].widen(&hole),
+            Err(at) => self.holes.insert(at, hole),
+        }
+    }
+
+    pub(crate) fn remove_holes(&mut self, cause: HoleCause, range: TimeRange) {
+        self.holes.retain(|hole| hole.cause != cause || !hole.range.overlaps(range));
+    }
+
+    /// Removes the services that a request deletes completely from the holes in its range.
+    pub fn delete_from_holes(&mut self, selector: &Selector, range: TimeRange) {
+        if selector.matchers.iter().any(|matcher| matcher.name != SERVICE_NAME) {
+            return;
+        }
+        self.holes.retain_mut(|hole| {
+            if hole.services.is_empty() || !range.covers(hole.range) {
+                return true;
+            }
+            hole.services.retain(|service| !selector.admits(SERVICE_NAME, service));
+            !hole.services.is_empty()
+        });
+    }
+
+    /// Records that the summaries of a block's time are now its only copy, and what they lack of it.
+    pub(crate) fn record_eviction(&mut self, block: &Meta) {
+        self.evicted_until_nanos = self.evicted_until_nanos.max(Some(block.max_time_nanos));
+        self.set_evicted(block.range(), true);
+        for hour in hours_of(block.range()) {
+            let in_hour = block.datasets.iter().filter(|dataset| dataset.range().overlaps(hour));
+            let in_hour: BTreeSet<String> = in_hour.map(|dataset| dataset.service_name.clone()).collect();
+            let lacking = match self.summary_of_hour(hour).filter(|summary| !summary.is_outdated) {
+                Some(summary) if block.is_brief() => summary.changed.clone(),
+                Some(summary) => &summary.changed & &in_hour,
+                None if block.is_brief() => {
+                    self.add_hole(Hole::of_any_service(hour, HoleCause::Unsummarised));
+                    continue;
+                }
+                None => in_hour,
+            };
+            if !lacking.is_empty() {
+                self.add_hole(Hole::new(hour, HoleCause::Unsummarised, lacking));
+            }
+        }
+    }
+
+    /// Takes [`Snapshot::record_eviction`] back.
+    pub(crate) fn undo_eviction(&mut self, block: &Meta) {
+        self.evicted_until_nanos = self.evicted_until_nanos.min(block.max_time_nanos.checked_sub(1));
+        self.set_evicted(block.range(), false);
+        self.remove_holes(HoleCause::Unsummarised, block.range());
+    }
+
+    fn set_evicted(&mut self, range: TimeRange, is_evicted: bool) {
+        for summary in self.summaries.iter_mut().filter(|summary| summary.window().overlaps(range)) {
+            summary.is_evicted = Some(is_evicted);
+        }
+    }
+}

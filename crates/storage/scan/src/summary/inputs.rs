@@ -1,0 +1,87 @@
+//! Decides for each section of a new summary whether it is copied from earlier summaries or computed from blocks.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use flamestore_block::summary::ListedSummary;
+use flamestore_contract::{DeletedPart, SummaryFiles};
+use flamestore_flamegraph::summary::Section;
+use flamestore_model::Fault;
+
+use super::StoredSummary;
+use super::build::{Omissions, SummaryJob};
+
+/// The sources of a section.
+#[derive(Default)]
+pub(super) struct Inputs {
+    /// Each with the index of its summary.
+    pub(super) sections: Vec<(usize, Section)>,
+    /// It is computed from blocks, and `sections` count only if that fails.
+    pub(super) is_computed: bool,
+    pub(super) rows: u64,
+}
+
+/// By profile type and service.
+pub(super) type AllInputs = BTreeMap<Arc<str>, BTreeMap<Arc<str>, Inputs>>;
+
+/// `earlier` has the files of each summary in `listed`.
+pub(super) async fn inputs(
+    job: &SummaryJob,
+    listed: &[&ListedSummary],
+    earlier: &[StoredSummary],
+    omissions: &mut Omissions,
+) -> Result<AllInputs, Fault> {
+    // The services of which a deletion or new names change a section.
+    let (mut all, mut affected) = (AllInputs::new(), BTreeSet::new());
+    for (at, (ListedSummary { info, hidden, .. }, summary)) in listed.iter().zip(earlier).enumerate() {
+        for section in summary.sections().await?.iter() {
+            let mut deleted = DeletedPart::Nothing;
+            for request in hidden {
+                // Deleted profiles around the window change its amounts too.
+                let range = if job.has_all_blocks { info.inputs() } else { request.range };
+                deleted = deleted.max(DeletedPart::of(section, info.window(), &request.selector, range)?);
+            }
+            if deleted != DeletedPart::Nothing {
+                affected.insert(section.service.to_string());
+                let takes_more = deleted == DeletedPart::Unknown && !job.has_all_blocks;
+                omissions.deleted.extend(takes_more.then(|| section.service.to_string()));
+                continue;
+            }
+            if job.has_all_blocks && !summary.has_current_names(section).await {
+                affected.insert(section.service.to_string());
+            }
+            let inputs = entry(&mut all, &section.profile_type, &section.service);
+            inputs.rows = inputs.rows.max(2 * (section.functions.end - section.functions.start));
+            inputs.sections.push((at, section.clone()));
+        }
+    }
+    let is_changed =
+        |service: &str| job.earlier.iter().all(|it| it.info.is_outdated || it.info.changed.contains(service));
+    let is_old_version = job.has_all_blocks && job.earlier.iter().any(|it| !it.info.is_valid());
+    let is_needed = |service: &str| is_old_version || is_changed(service) || affected.contains(service);
+    for (service, inputs) in all.values_mut().flatten() {
+        inputs.is_computed = job.has_all_blocks && is_needed(service);
+    }
+    for dataset in job.blocks.iter().flat_map(|block| block.meta().datasets.iter()) {
+        let service = &*dataset.service_name;
+        if !is_needed(service) || !dataset.range().overlaps(job.info.inputs()) {
+            continue;
+        }
+        let is_in_window = dataset.range().overlaps(job.info.window());
+        for profile_type in dataset.profile_types.iter() {
+            let inputs = entry(&mut all, profile_type, service);
+            if job.has_all_blocks || inputs.sections.is_empty() {
+                let stacks = if is_in_window { dataset.rows.stacktraces.1 } else { 0 };
+                inputs.rows += stacks + dataset.rows.profiles.1 / dataset.profile_types.len() as u64;
+                inputs.is_computed = true;
+            } else if is_in_window && is_changed(service) {
+                omissions.late.insert(service.to_owned());
+            }
+        }
+    }
+    Ok(all)
+}
+
+fn entry<'a>(all: &'a mut AllInputs, profile_type: &str, service: &str) -> &'a mut Inputs {
+    all.entry(profile_type.into()).or_default().entry(service.into()).or_default()
+}

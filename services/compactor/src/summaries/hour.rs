@@ -1,0 +1,89 @@
+//! Writes the summary of one hour from its blocks and its earlier summary, and finds what it lacks.
+
+use std::sync::Arc;
+
+use flamestore_block::summary::{Failure, ListedSummary, Period, SummaryInfo};
+use flamestore_block::{Block, Meta};
+use flamestore_index::{Snapshot, hidden};
+use flamestore_model::selector::visible_series;
+use flamestore_model::{Fault, Hole, HoleCause, TenantId, TimeRange};
+use flamestore_scan::{Omissions, SummaryJob};
+use futures::StreamExt;
+
+use super::{Ages, new_info};
+use crate::run::Compactor;
+
+impl Compactor {
+    /// Returns the new entry, and the holes that it leaves for good. Fails only for reasons that can pass.
+    pub(super) async fn summarise_hour(
+        &self,
+        tenant: &TenantId,
+        base: &Snapshot,
+        from_nanos: i64,
+        earlier: Option<ListedSummary>,
+        ages: Ages,
+    ) -> Result<(SummaryInfo, Vec<Hole>), Fault> {
+        let info = new_info(base, Period::Hour, from_nanos, self.clock.now_nanos());
+        let (window, is_evicted) = (info.window(), earlier.as_ref().is_some_and(ListedSummary::is_evicted));
+        let (blocks, are_all_open) = Box::pin(self.open_blocks(tenant, base, info.inputs())).await?;
+        // The earlier summary may be the only copy of a lost block.
+        let is_lost = ages.keeps_history() && base.lost.iter().any(|lost| lost.range().overlaps(window));
+        let lacks_block = is_lost || !are_all_open;
+        let mut job = SummaryJob {
+            info,
+            earlier: Vec::from_iter(earlier.clone()),
+            blocks,
+            has_all_blocks: !is_evicted && !lacks_block,
+            visible: visible_series(self.admin.parts.overrides.of(tenant).include_stripped_profiles),
+        };
+        let mut holes = Vec::new();
+        let (mut info, Omissions { late, deleted }) = match self.write_summary(tenant, job.clone()).await {
+            Err(fault) if fault.is_data_loss() && earlier.is_some() => {
+                holes.extend(is_evicted.then(|| Hole::of_any_service(window, HoleCause::Lost)));
+                job.earlier.clear();
+                self.write_summary(tenant, job.clone()).await?
+            }
+            written => written?,
+        };
+        if lacks_block {
+            let earlier = job.earlier.first().map(|summary| &summary.info);
+            info.is_outdated |= earlier.is_none_or(|earlier| !earlier.is_valid());
+            earlier.iter().flat_map(|earlier| &earlier.changed).for_each(|service| info.mark_changed(service));
+        } else if !late.is_empty() {
+            holes.push(Hole::new(window, HoleCause::Late, late));
+        }
+        holes.extend((!deleted.is_empty()).then(|| Hole::new(window, HoleCause::Deletion, deleted)));
+        info.is_evicted = Some(is_evicted);
+        if !info.is_unchanged() {
+            let now_ms = self.clock.now_millis();
+            let since_ms = earlier.and_then(|earlier| earlier.info.failure).map_or(now_ms, |failure| failure.since_ms);
+            info.failure = Some(Failure { since_ms, tried_ms: Some(now_ms) });
+        }
+        Ok((info, holes))
+    }
+
+    /// Returns the blocks of a range, and false if the `meta.json` of one is damaged or missing.
+    async fn open_blocks(
+        &self,
+        tenant: &TenantId,
+        base: &Snapshot,
+        range: TimeRange,
+    ) -> Result<(Vec<Arc<Block>>, bool), Fault> {
+        let hidden = &hidden(base);
+        let open = |meta: Meta| async move {
+            let hidden = hidden.get(&meta.ulid).cloned().unwrap_or_default();
+            let block = Block::open(self.bucket.clone(), tenant.clone(), meta.into(), self.parts.reads.cache.clone())?;
+            Ok::<_, Fault>(Arc::new(block.detailed().await?.hiding(hidden)))
+        };
+        let metas: Vec<Meta> = base.blocks.iter().filter(|block| block.range().overlaps(range)).cloned().collect();
+        let mut opened = futures::stream::iter(metas).map(open).buffered(self.config.admin.max_parallel_metas.max(1));
+        let (mut blocks, mut are_all_open) = (Vec::new(), true);
+        while let Some(block) = opened.next().await {
+            match block {
+                Err(fault) if fault.is_data_loss() => are_all_open = false,
+                block => blocks.push(block?),
+            }
+        }
+        Ok((blocks, are_all_open))
+    }
+}

@@ -1,0 +1,100 @@
+//! Sends a request to the querier with the least work.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use flamestore_analysis::{AnyRequest, AnyResponse, QueryLimits, RemoteQuerier, Session};
+use flamestore_contract::Answer;
+use flamestore_model::{Completeness, Fault, FaultId, Missing};
+use flamestore_remote::{AMOUNTS_SINCE, RunOutput, can_try_another, no_member};
+use flamestore_request_codec::{decode_response, encode_request};
+use flamestore_ring::{Member, Role};
+use flamestore_server::Context;
+use flamestore_tasks::blocking;
+
+use crate::pool::{MAX_TRIES, QuerierPool};
+
+/// Smaller responses are decoded without a change of threads.
+const SMALL_RESPONSE_BYTES: usize = 64 << 10;
+
+/// An older querier would not understand a request, or answer it by other rules.
+pub(crate) fn answers_requests(querier: &Member) -> bool {
+    querier.protocol >= AMOUNTS_SINCE
+}
+
+impl QuerierPool {
+    pub(crate) fn has_only_older_queriers(&self) -> bool {
+        let ring = self.context.cluster.ring(Role::Querier);
+        !ring.is_empty() && !ring.members().any(answers_requests)
+    }
+
+    /// Tries further queriers while one fails for a reason of its own, or cannot read the bucket.
+    pub(crate) async fn dispatch(
+        &self,
+        limits: &Arc<QueryLimits>,
+        request: &AnyRequest,
+    ) -> Result<Answer<AnyResponse>, Fault> {
+        let (mut untried, mut best) = (self.queriers(), Err(no_member(Role::Querier)));
+        untried.retain(answers_requests);
+        for _ in 0..MAX_TRIES {
+            let Some(assignment) = self.assign(&mut untried) else { break };
+            let querier = &assignment.querier;
+            match self.run_at(querier, limits, request).await {
+                Err(fault) if can_try_another(&fault) => {
+                    tracing::warn!(%fault, querier = querier.id, "a querier cannot answer");
+                    best = best.or(Err(fault));
+                }
+                Err(fault) if fault.id == FaultId::PartialResult && fault.message.contains(Missing::Bucket.name()) => {
+                    self.context.peers.avoid(querier);
+                    best = best.or(Err(fault));
+                }
+                Ok(answer) if answer.lacks_bucket() => {
+                    self.context.peers.avoid(querier);
+                    best = best.or(Ok(answer));
+                }
+                answer => return answer,
+            }
+        }
+        best
+    }
+
+    async fn run_at(
+        &self,
+        querier: &Member,
+        limits: &Arc<QueryLimits>,
+        request: &AnyRequest,
+    ) -> Result<Answer<AnyResponse>, Fault> {
+        let (Context { peers, queue, .. }, tenants) = (&*self.context, limits.tenants());
+        if querier.id == peers.local.id {
+            let _permit = queue.acquire(&tenants).await?;
+            return self.run_here(limits, request.clone()).await;
+        }
+        let encoded = Bytes::from(encode_request(limits, request)?);
+        let RunOutput { answer, memory: _memory } = peers.of(querier).run(&tenants, encoded).await?;
+        let (encoded, rest) = answer.split();
+        let response = match encoded.len() {
+            ..=SMALL_RESPONSE_BYTES => decode_response(&encoded)?,
+            _ => blocking(move || decode_response(&encoded)).await??,
+        };
+        Ok(rest.map(|()| response))
+    }
+
+    async fn run_here(&self, limits: &Arc<QueryLimits>, request: AnyRequest) -> Result<Answer<AnyResponse>, Fault> {
+        let Context { peers, config, .. } = &*self.context;
+        Session::new(peers.local.querier.get()?, limits.clone(), config.querier.max_query_bytes).answer(request).await
+    }
+}
+
+#[async_trait]
+impl RemoteQuerier for QuerierPool {
+    async fn completeness(&self, limits: &Arc<QueryLimits>, request: AnyRequest) -> Result<Completeness, Fault> {
+        // The request that asks already has a slot of this process.
+        let answer = match self.context.me().has(Role::Querier) {
+            true => self.run_here(limits, request).await?,
+            false if self.has_only_older_queriers() => return Ok(Completeness::default()),
+            false => self.dispatch(limits, &request).await?,
+        };
+        Ok(answer.completeness)
+    }
+}

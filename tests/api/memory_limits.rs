@@ -1,0 +1,41 @@
+//! Asks every kind of request under small memory limits: each answer equals the unlimited one, or says that it does not.
+
+use flamestore_clock::{Rng, SeededRng};
+use flamestore_tests::Server;
+use flamestore_tests::history::{END, FLAGS, Past};
+use flamestore_tests::kinds;
+
+#[test]
+fn an_answer_under_a_memory_limit_is_exact_or_says_that_it_is_not() {
+    let (past, mut server) = (Past::start(), Server::start(&FLAGS));
+    kinds::push_older(&past, &server.client());
+    kinds::push_newer(&past, &server.client());
+    past.push_each(&server.client(), "wide.cpu", "", END - 2..END, |minute| {
+        (0..300).map(|n| format!("main;f{};g{n} {}\n", (n + minute) % 7, n + 1)).collect()
+    });
+    let all = kinds::all(&past);
+    let expected = kinds::answers(&all, &server.client()).unwrap();
+
+    let (rng, mut exact, mut marked) = (SeededRng::new(57), 0, 0);
+    for bits in [11, 13, 15, 17] {
+        let max_bytes = (1 << bits) + rng.next_u64() % (3 << bits);
+        let limit = format!("-querier.max-query-bytes={max_bytes}");
+        server.stop();
+        server.set_flags(FLAGS.iter().map(|flag| (*flag).to_owned()).chain([limit]).collect());
+        server.start_again();
+        for kind in &all {
+            match kind.ask(&server.client()) {
+                Ok(answer) if answer["partial"] == true => marked += 1,
+                Ok(answer) => {
+                    assert_eq!(answer, expected[kind.name], "{} with {max_bytes} bytes", kind.name);
+                    exact += 1;
+                }
+                Err(why) => {
+                    assert!(why.contains("max_query_bytes"), "{} with {max_bytes} bytes: {why}", kind.name);
+                    marked += 1;
+                }
+            }
+        }
+    }
+    assert!(exact > 0 && marked > 0, "{exact} exact and {marked} marked");
+}
