@@ -128,7 +128,7 @@ paths:
         - { $ref: "#/components/parameters/until" }
       responses:
         "200":
-          description: One side, or two for a text with `vs`. A side that adds up stored types also has `shortType` and `profileTypes`.
+          description: One side, or two for a text with `vs`. A side that adds up stored types also has `profileTypes`. A side with those or with `leftOut` has `shortType`.
           content: { application/json: {} }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/spans:
@@ -477,6 +477,20 @@ paths:
         "202":
           description: Queries no longer return the profiles.
           content: { application/json: { schema: { $ref: "#/components/schemas/Receipt" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/delete/plan:
+    post:
+      operationId: planDeletion
+      tags: [blocks]
+      summary: Show what a deletion would take
+      parameters:
+        - { name: query, in: query, required: true, schema: { type: string }, example: obsolete, description: "A service, or a selector with at least one matcher." }
+        - { name: from, in: query, required: true, schema: { type: string }, example: now-1h, description: "Start, inclusive." }
+        - { name: until, in: query, required: true, schema: { type: string }, example: now, description: "End, inclusive." }
+      responses:
+        "200":
+          description: The tenant is flushed, and nothing is deleted.
+          content: { application/json: { schema: { $ref: "#/components/schemas/DeletionPlan" } } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/delete/{id}:
     get:
@@ -1369,7 +1383,7 @@ components:
     Error:
       description: >-
         An error. After 503 with the id `push-pending`, the profile may be stored: send the same request again. 503 with
-        `partial-result` replaces an incomplete answer if the tenant has `fail_partial_queries`.
+        `partial-result` replaces an answer that lacks data if the tenant has `fail_partial_queries`.
       headers:
         X-Flamestore-Error: { $ref: "#/components/headers/ErrorId" }
         Retry-After: { $ref: "#/components/headers/RetryAfter" }
@@ -1627,12 +1641,29 @@ components:
         untilMs: { type: integer, format: int64 }
         askedAtMs: { type: integer, format: int64 }
         profiles: { type: integer, format: int64 }
+        summaries: { $ref: "#/components/schemas/DeletedHistory" }
         state: { enum: [hidden, rewritten, done] }
         blocksToRewrite: { type: integer, format: int64 }
         blocksToDelete: { type: integer, format: int64 }
         bucketKeepsDeleted: { type: boolean }
         promise: { type: string }
         remains: { type: array, items: { type: object, properties: { place: { type: string }, until: { type: string } } } }
+    DeletionPlan:
+      type: object
+      properties:
+        selector: { type: string }
+        fromMs: { type: integer, format: int64 }
+        untilMs: { type: integer, format: int64 }
+        profiles: { type: integer, format: int64 }
+        summaries: { $ref: "#/components/schemas/DeletedHistory" }
+    DeletedHistory:
+      type: object
+      description: What a deletion takes from summaries whose profiles are gone.
+      properties:
+        hours: { type: integer, format: int64 }
+        inexactHours: { type: integer, format: int64, description: Hours that may also lose data that does not match. }
+        services: { type: array, maxItems: 100, items: { type: string } }
+        hasMoreServices: { type: boolean }
     Members:
       type: object
       properties:

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use flamestore_tests::member::{Member, shared_directory};
 use flamestore_tests::run::run;
-use flamestore_tests::{Server, preload, until};
+use flamestore_tests::{Server, files, preload, until};
 use serde_json::{Value, json};
 
 use super::monitored::{CPU, HOUR, Monitored, pprof};
@@ -20,7 +20,7 @@ const EVER_FIRED: &str = "max_over_time(ALERTS[1h])";
 /// Returns the groups of a file of rules, with short durations.
 fn quick_rules(name: &str) -> Vec<Value> {
     let mut text = read(&format!("deploy/prometheus/rules/{name}.yaml"));
-    let windows = [("[5m]", "[15s]"), ("[10m]", "[15s]")];
+    let windows = [("[5m]", "[15s]"), ("[10m]", "[15s]"), ("[1d:5m]", "[1h:1s]")];
     let seconds = [("* 3600", "* 3"), ("> 360", "> 10"), ("> 180", "> 10"), ("> 60", "> 2")];
     for (real, quick) in windows.into_iter().chain(seconds) {
         text = text.replace(real, quick);
@@ -127,6 +127,7 @@ fn health_alerts_fire_after_their_faults() {
     lose_log(&mut cluster);
     break_log_copy(&cluster);
     overflow_heads(&cluster);
+    lose_history(&cluster);
     break_credentials(&cluster);
     set_clock_ahead(&cluster);
     replace_targets(&cluster);
@@ -218,6 +219,34 @@ fn overflow_heads(cluster: &Monitored) {
     until_fired(cluster, &["FlamestoreMemoryTooSmall"], || {
         assert_eq!(server.client().push_folded("shop", now_seconds(), &stacks).unwrap().0, 200);
     });
+}
+
+/// Damages the blocks of an hour, so that its summary fails, and then lets them expire.
+fn lose_history(cluster: &Monitored) {
+    let overrides = cluster.path("retention.yaml");
+    fs::write(&overrides, "overrides: {}").unwrap();
+    let server = Server::start(&[
+        &format!("-runtime-config.file={}", overrides.display()),
+        "-runtime-config.reload-period=1s",
+        "-ingester.max-head-age=1s",
+        "-compactor.compaction-interval=1s",
+        "-compactor.cleanup-interval=1s",
+        "-compactor.deletion-delay=1s",
+        "-compactor.summary-retention-period=400d",
+        "-validation.reject-older-than=0",
+    ]);
+    scrape_only(cluster, &server);
+    let time = now_seconds() - 4 * HOUR;
+    until_fired(cluster, &["FlamestoreSummariesIncomplete"], || {
+        assert_eq!(server.client().push_folded("shop", time, &format!("main {}\n", now_seconds())).unwrap().0, 200);
+        let stored = files(&server.bucket().join("anonymous/blocks"));
+        for file in stored.iter().filter(|file| file.extension().is_some_and(|it| it == "parquet")) {
+            // The compactor may have deleted the block.
+            let _ = fs::write(file, "damaged");
+        }
+    });
+    fs::write(&overrides, "overrides: {anonymous: {retention_period: 1h}}").unwrap();
+    until_fired(cluster, &["FlamestoreHistoryLost"], || ());
 }
 
 fn break_credentials(cluster: &Monitored) {

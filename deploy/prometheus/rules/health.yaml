@@ -118,6 +118,27 @@ groups:
           summary: "{{ $value }} blocks of tenant {{ $labels.tenant }} are damaged or gone"
           description: "Answers over their time go on without them."
           runbook: docs/operations/runbook.md#flamestoredatalost
+      - alert: FlamestoreSummariesIncomplete
+        expr: max by (tenant) (flamestore_compactor_incomplete_summaries) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} summaries of tenant {{ $labels.tenant }} lack a service or are damaged"
+          description: "Queries read the samples instead. When those have expired, the history lacks this data."
+          runbook: docs/operations/runbook.md#flamestoresummariesincomplete
+      - alert: FlamestoreHistoryLost
+        # Holes stay for months, so only growth counts. The day bridges a time without a compactor.
+        expr: |
+          max by (tenant) (flamestore_compactor_history_holes)
+          - min_over_time((max by (tenant) (flamestore_compactor_history_holes))[1d:5m]) > 0
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The history of tenant {{ $labels.tenant }} has {{ $value }} new holes"
+          description: "The profiles of these hours are gone, and their summaries lack data. Answers over them are partial."
+          runbook: docs/operations/runbook.md#flamestorehistorylost
       - alert: FlamestorePushesRefused
         # A refused profile counts as one sample. Invalid samples of an accepted profile count without bytes.
         expr: |

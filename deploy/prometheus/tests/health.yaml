@@ -235,6 +235,55 @@ tests:
               description: Answers over their time go on without them.
               runbook: docs/operations/runbook.md#flamestoredatalost
 
+  - name: FlamestoreSummariesIncomplete
+    interval: 1m
+    input_series:
+      - series: 'flamestore_compactor_incomplete_summaries{instance="flamestore:4040", job="flamestore", tenant="team-a"}'
+        values: '0x10 3x90'
+      - series: 'flamestore_compactor_incomplete_summaries{instance="flamestore:4040", job="flamestore", tenant="repaired"}'
+        values: '0x10 1x40 0x50'
+    alert_rule_test:
+      - alertname: FlamestoreSummariesIncomplete
+        eval_time: 1h5m
+      - alertname: FlamestoreSummariesIncomplete
+        eval_time: 1h15m
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              tenant: team-a
+            exp_annotations:
+              summary: 3 summaries of tenant team-a lack a service or are damaged
+              description: Queries read the samples instead. When those have expired, the history lacks this data.
+              runbook: docs/operations/runbook.md#flamestoresummariesincomplete
+
+  - name: FlamestoreHistoryLost
+    interval: 5m
+    # A new compactor starts after two hours without one. Only team-a has more holes than before.
+    input_series:
+      - series: 'flamestore_compactor_history_holes{instance="old:4040", job="flamestore", tenant="team-a"}'
+        values: '4x12'
+      - series: 'flamestore_compactor_history_holes{instance="new:4040", job="flamestore", tenant="team-a"}'
+        values: '_x36 6x290'
+      - series: 'flamestore_compactor_history_holes{instance="old:4040", job="flamestore", tenant="expiring"}'
+        values: '5x12'
+      - series: 'flamestore_compactor_history_holes{instance="new:4040", job="flamestore", tenant="expiring"}'
+        values: '_x36 5x2 3x287'
+    alert_rule_test:
+      - alertname: FlamestoreHistoryLost
+        eval_time: 55m
+      - alertname: FlamestoreHistoryLost
+        eval_time: 4h
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              tenant: team-a
+            exp_annotations:
+              summary: The history of tenant team-a has 2 new holes
+              description: The profiles of these hours are gone, and their summaries lack data. Answers over them are partial.
+              runbook: docs/operations/runbook.md#flamestorehistorylost
+      - alertname: FlamestoreHistoryLost
+        eval_time: 26h
+
   - name: FlamestorePushesRefused
     interval: 1m
     input_series:
