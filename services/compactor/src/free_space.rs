@@ -287,15 +287,18 @@ impl Compactor {
     /// with a size of 0, so that a process with outdated data does not list them again.
     async fn mark_deleted(&self, Tenant { index, view, expired, deleted }: &Tenant) -> Result<(), Fault> {
         let now_ms = self.admin.deletion_clock.now_millis();
+        let mut holes = Vec::new();
         let edit = |snapshot: &mut Snapshot| {
             view.list_in(snapshot);
             for block in expired {
                 snapshot.kill(block.ulid, block.why, now_ms);
             }
+            holes = self.new_holes(index.tenant(), snapshot, &view.snapshot.holes);
             snapshot.dead.iter_mut().filter(|d| deleted.contains(&d.ulid)).for_each(|d| d.bytes = 0);
             Ok(())
         };
         self.admin.edit(index, view, edit).await?;
+        self.report_holes(index.tenant(), &holes);
         for block in deleted {
             index.forget_removed(*block).await?;
         }

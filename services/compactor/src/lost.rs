@@ -80,7 +80,9 @@ impl Compactor {
             for meta in &restored {
                 snapshot.take_back(meta.clone());
             }
-            snapshot.lost.retain(|lost| !forgotten.contains(&lost.ulid));
+            let keeps_history = self.ages(index.tenant(), snapshot).keeps_history();
+            let gone: Vec<_> = snapshot.lost.extract_if(.., |lost| forgotten.contains(&lost.ulid)).collect();
+            gone.iter().filter(|_| keeps_history).for_each(|lost| snapshot.set_evicted(lost.range(), true));
             Ok(())
         };
         self.admin.edit(index, view, edit).await?;

@@ -5,7 +5,7 @@ use std::slice;
 use flamestore_admin::deletion_clock::MAX_STEP;
 use flamestore_compaction::{ExpiredBlock, RetentionRules, expired};
 use flamestore_index::{Dead, Index, Snapshot, View, Why};
-use flamestore_model::{Fault, TenantId};
+use flamestore_model::{Fault, Hole, TenantId};
 
 use crate::run::Compactor;
 
@@ -82,15 +82,20 @@ impl Compactor {
                 self.spare_awaited(index.tenant(), snapshot, &mut marked);
                 let known_holes = snapshot.holes.clone();
                 marked.retain(|block| snapshot.kill(block.ulid, block.why, now_ms));
-                let ages = self.ages(index.tenant(), snapshot);
-                snapshot.holes.retain(|hole| !ages.is_expired(hole.range));
-                holes = snapshot.holes.iter().filter(|hole| !known_holes.contains(hole)).cloned().collect();
+                holes = self.new_holes(index.tenant(), snapshot, &known_holes);
                 Ok(())
             })
             .await?;
         self.report_marked(index.tenant(), &marked);
         self.report_holes(index.tenant(), &holes);
         Ok(())
+    }
+
+    /// Removes the holes of times that need no summaries. Returns the others that are not `known`.
+    pub(crate) fn new_holes(&self, tenant: &TenantId, snapshot: &mut Snapshot, known: &[Hole]) -> Vec<Hole> {
+        let ages = self.ages(tenant, snapshot);
+        snapshot.holes.retain(|hole| !ages.is_expired(hole.range));
+        snapshot.holes.iter().filter(|hole| !known.contains(hole)).cloned().collect()
     }
 
     pub(crate) fn report_marked(&self, tenant: &TenantId, marked: &[ExpiredBlock]) {

@@ -369,7 +369,7 @@ impl Compactor {
         let mut by_level: BTreeMap<u32, usize> = levels.map(|level| (level, 0)).collect();
         view.live.iter().for_each(|b| *by_level.entry(b.level).or_default() += 1);
         let oldest = view.live.iter().filter(|b| b.level == 0).map(|b| b.max_time_nanos).min();
-        let is_incomplete = |it: &&SummaryInfo| it.period == Period::Hour && (it.failure.is_some() || it.is_damaged);
+        let is_incomplete = |it: &&SummaryInfo| it.period == Period::Hour && it.failure.is_some();
         TenantTotals {
             by_level: by_level.into_iter().collect(),
             marked: view.snapshot.dead.len(),

@@ -10,7 +10,7 @@ use flamestore_block::summary::{Failure, ListedSummary, Period, SUMMARY_VERSION,
 use flamestore_block::ulid::block_id;
 use flamestore_index::{Index, Snapshot, View};
 use flamestore_model::{Fault, Hole, Kind, TenantId, TimeRange};
-use flamestore_scan::{Omissions, SummaryJob};
+use flamestore_scan::{Outcome, SummaryJob};
 
 use crate::run::Compactor;
 pub(crate) use due::Ages;
@@ -27,8 +27,6 @@ struct Due {
 struct Update {
     written: Vec<SummaryInfo>,
     dropped: Vec<SummaryInfo>,
-    /// Hours that stay, because their intact files are the only copy.
-    damaged: Vec<SummaryInfo>,
     holes: Vec<Hole>,
 }
 
@@ -46,7 +44,7 @@ fn new_info(base: &Snapshot, period: Period, from_nanos: i64, now_nanos: i64) ->
         is_outdated: false,
         failure: None,
         is_evicted: None,
-        is_damaged: false,
+        backfilled: BTreeSet::new(),
         expired_ms: None,
     };
     info.deletions = base.deletions.iter().filter(|deletion| deletion.awaits(&info)).map(|it| it.id).collect();
@@ -136,26 +134,22 @@ impl Compactor {
             }
         }
         if let Some(from_nanos) = due.day.filter(|_| update.written.len() == due.hours.len()) {
-            last = Box::pin(self.join_hours(tenant, base, from_nanos, day, &mut update)).await;
+            last = Box::pin(self.join_hours(tenant, base, from_nanos, day, ages, &mut update)).await;
         }
         Box::pin(self.commit_summaries(index, view, update)).await.and(last)
     }
 
-    /// Writes the summary of a day, or drops it if an hour is damaged.
+    /// Writes the summary of a day. If hours are damaged, it writes these again instead, and fails.
     async fn join_hours(
         &self,
         tenant: &TenantId,
         base: &Snapshot,
         from_nanos: i64,
         day: Day,
+        ages: Ages,
         update: &mut Update,
     ) -> Result<(), Fault> {
-        let (has_damaged_hour, former) = (day.has_damaged_hour(), day.summary.map(|summary| summary.info));
         let hours: Vec<ListedSummary> = day.hours.into_values().flatten().collect();
-        if has_damaged_hour {
-            update.dropped.extend(former);
-            return Ok(());
-        }
         let mut info = new_info(base, Period::Day, from_nanos, self.clock.now_nanos());
         info.is_evicted = Some(hours.iter().any(ListedSummary::is_evicted));
         info.is_outdated = hours.iter().any(|hour| hour.info.is_outdated);
@@ -170,32 +164,34 @@ impl Compactor {
             Err(fault) if fault.is_data_loss() => fault,
             Err(fault) => return Err(fault),
         };
-        update.dropped.extend(former);
+        update.dropped.extend(day.summary.map(|summary| summary.info));
         for hour in hours {
             let copy = SummaryJob::of_summaries(hour.info.clone(), vec![hour.clone()]);
             if Box::pin(self.parts.reads.summarise(tenant, copy)).await.is_err_and(|fault| fault.is_data_loss()) {
-                // An hour that has all its samples is written again.
-                if hour.is_evicted() { update.damaged.push(hour.info) } else { update.dropped.push(hour.info) }
+                let from_nanos = hour.info.window().from_nanos;
+                let (info, holes) = Box::pin(self.summarise_hour(tenant, base, from_nanos, Some(hour), ages)).await?;
+                update.written.push(info);
+                update.holes.extend(holes);
             }
         }
         Err(fault)
     }
 
-    async fn write_summary(&self, tenant: &TenantId, job: SummaryJob) -> Result<(SummaryInfo, Omissions), Fault> {
+    async fn write_summary(&self, tenant: &TenantId, job: SummaryJob) -> Result<(SummaryInfo, Outcome), Fault> {
         let started = self.clock.monotonic_nanos();
-        let (written, omissions) = Box::pin(self.parts.reads.summarise(tenant, job)).await?;
+        let (written, outcome) = Box::pin(self.parts.reads.summarise(tenant, job)).await?;
         let info = written.upload(&self.bucket, tenant).await?;
         if !info.is_empty {
             let (summary, took) = (summary_folder(tenant, info.period, info.ulid), self.clock.since(started));
             tracing::info!(target: "compactor", summary, seconds = took.as_secs_f64(), "compactor: summary written");
         }
-        Ok((info, omissions))
+        Ok((info, outcome))
     }
 
     /// Changes the summaries of a day, unless they or their blocks have changed in the meantime. Deletes the unused objects.
     async fn commit_summaries(&self, index: &Index, view: &View, update: Update) -> Result<(), Fault> {
-        let Update { written, dropped, damaged, holes } = update;
-        let Some(any) = written.iter().chain(&dropped).chain(&damaged).next() else { return Ok(()) };
+        let Update { written, dropped, holes } = update;
+        let Some(any) = written.iter().chain(&dropped).next() else { return Ok(()) };
         let (mut replaced, day) = (Vec::new(), Period::Day.around(any.window().from_nanos));
         let edit = |snapshot: &mut Snapshot| {
             replaced.clear();
@@ -215,9 +211,6 @@ impl Compactor {
             }
             replaced.extend(written.iter().filter_map(|info| snapshot.enter_summary(info.clone())));
             replaced.extend(snapshot.summaries.extract_if(.., |info| dropped.iter().any(|it| it.ulid == info.ulid)));
-            for info in &mut snapshot.summaries {
-                info.is_damaged |= damaged.iter().any(|it| it.ulid == info.ulid);
-            }
             holes.iter().for_each(|hole| snapshot.add_hole(hole.clone()));
             Ok(())
         };

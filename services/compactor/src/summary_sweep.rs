@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use flamestore_block::Ulid;
-use flamestore_block::meta::{DatasetMeta, META_FILE};
+use flamestore_block::meta::META_FILE;
 use flamestore_block::summary::{ListedSummary, Period, SummaryInfo, SummaryMeta, summary_folder};
+use flamestore_contract::DeletedPart;
 use flamestore_index::{Deletion, Index, Snapshot, View};
-use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Hole, HoleCause, TenantId, TimeRange};
 
 use crate::run::Compactor;
@@ -113,8 +113,9 @@ impl Compactor {
         let window = Period::Hour.window_of(ulid);
         let listed = index.summaries_in(window).into_iter().find(|summary| summary.info.period == Period::Hour);
         let has_vanished = vanished.iter().any(|summary| summary.info.window() == window);
-        let was_evicted = listed.as_ref().is_some_and(ListedSummary::is_evicted);
-        if listed.is_some() && !has_vanished && (was_evicted || !ages.keeps_history()) {
+        let was_lost = index.has_lost_summary(window);
+        let was_evicted = was_lost || listed.as_ref().is_some_and(ListedSummary::is_evicted);
+        if listed.is_some() && !has_vanished && !was_lost && (was_evicted || !ages.keeps_history()) {
             return Ok(None);
         }
         let read = async {
@@ -130,18 +131,23 @@ impl Compactor {
         let datasets = || blocks.iter().flat_map(|block| block.datasets.iter());
         let deletions: Vec<_> =
             index.deletions.iter().filter(|it| it.awaits(&info)).filter_map(Deletion::hidden).collect();
-        let is_only_here = sections.iter().any(|section| {
-            let times = section.times.unwrap_or(info.inputs());
-            let has_it =
-                |dataset: &DatasetMeta| *dataset.service_name == *section.service && dataset.range().overlaps(times);
-            !datasets().any(has_it) && !deletions.iter().any(|it| it.selector.admits(SERVICE_NAME, &section.service))
-        });
+        let mut is_only_here = false;
+        for section in sections.iter() {
+            let of_service = datasets().filter(|dataset| *dataset.service_name == *section.service);
+            let stored = of_service.map(|dataset| dataset.range()).reduce(TimeRange::span);
+            let mut is_explained = stored.is_some_and(|stored| section.times.is_none_or(|times| stored.covers(times)));
+            for request in &deletions {
+                is_explained |=
+                    DeletedPart::of(section, window, &request.selector, request.range)? != DeletedPart::Nothing;
+            }
+            is_only_here |= !is_explained;
+        }
         for dataset in datasets().filter(|dataset| dataset.range().overlaps(window)) {
             if sections.iter().all(|section| *section.service != *dataset.service_name) {
                 info.mark_changed(&dataset.service_name);
             }
         }
-        info.is_evicted = Some(true);
+        (info.is_evicted, info.backfilled) = (Some(true), BTreeSet::new());
         Ok((was_evicted || is_only_here).then_some(info))
     }
 

@@ -35,7 +35,7 @@ pub(crate) const EXITS: &[(Exit, &str)] = &[
     (Exit::File, "a local file cannot be read or written; debuginfo upload: it is not ELF, or has no build id"),
     (Exit::Nothing, "nothing matches; lines: no line numbers; record, push, debuginfo upload: no profiles or names"),
     (Exit::Damaged, "blocks, import: the bucket has damaged objects"),
-    (Exit::Partial, "the server could not read all data: the result is incomplete, and --fail-if is not evaluated"),
+    (Exit::Partial, "the server could not read all data, or --fail-if could not be judged: the result is incomplete"),
     (Exit::TooLittleData, "regressions --fail: there is too little data to tell"),
 ];
 

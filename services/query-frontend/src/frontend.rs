@@ -18,7 +18,7 @@ use crate::pool::QuerierPool;
 
 metrics! {
     pub(crate) struct FrontendMetrics("querier") {
-        /// Requests whose result lacked an ingester or a block.
+        /// Requests whose result lacked data because of a failure, or that were refused as incomplete.
         partial_responses_total: Counter = "flamestore_partial_responses_total";
     }
 }
@@ -72,8 +72,12 @@ impl Frontend {
 
     /// Returns a session in this process, which reads through the queriers.
     pub(crate) fn session(&self, limits: &Arc<QueryLimits>) -> Session {
+        self.session_of_samples(limits).asking(self.pool.clone())
+    }
+
+    /// The same for answers that are about the stored profiles alone, and do not lack expired ones.
+    pub(crate) fn session_of_samples(&self, limits: &Arc<QueryLimits>) -> Session {
         Session::new(self.pool.clone(), limits.clone(), self.context.config.querier.max_query_bytes)
-            .asking(self.pool.clone())
     }
 
     /// Computes a result in this process, because it is as large as the data that it is made of.
@@ -82,8 +86,16 @@ impl Frontend {
         caller: &Caller,
         work: impl AsyncFnOnce(&Session) -> Result<T, Fault>,
     ) -> Result<T, Fault> {
+        self.compute_in(self.session(&caller.limits), caller, work).await
+    }
+
+    pub(crate) async fn compute_in<T>(
+        &self,
+        session: Session,
+        caller: &Caller,
+        work: impl AsyncFnOnce(&Session) -> Result<T, Fault>,
+    ) -> Result<T, Fault> {
         let _permits = self.admit_here(&caller.limits.tenants()).await?;
-        let session = self.session(&caller.limits);
         let answer = self.count_partial(work(&session).await.map(|value| session.finish(value)))?;
         caller.report.add(answer.reads, &answer.completeness);
         Ok(answer.value)

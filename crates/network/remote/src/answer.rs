@@ -41,12 +41,7 @@ pub(crate) fn response_from_wire(message: wire::ReadAnswer) -> Result<Answer<Byt
 
 fn envelope(Answer { completeness, reads, .. }: Answer<()>) -> wire::ReadAnswer {
     let missing = completeness.iter().map(|missing| missing.name().to_owned()).collect();
-    wire::ReadAnswer {
-        partial: !completeness.is_complete(),
-        missing,
-        reads: reads_to_wire(&reads),
-        ..Default::default()
-    }
+    wire::ReadAnswer { partial: completeness.lacks_data(), missing, reads: reads_to_wire(&reads), ..Default::default() }
 }
 
 fn open(message: wire::ReadAnswer) -> Result<Answer<Option<WireResult>>, Fault> {

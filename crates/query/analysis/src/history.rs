@@ -13,6 +13,7 @@ use crate::summaries::plan::{is_day, profiles_from};
 
 /// Number of days whose summaries are searched concurrently.
 const PARALLEL_DAYS: usize = 16;
+const DAY_NANOS: i64 = 86_400_000_000_000;
 
 /// Asks a querier what reads of samples lack. Its answer has only that statement.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -89,8 +90,6 @@ impl Session {
     }
 }
 
-const DAY_NANOS: i64 = 86_400_000_000_000;
-
 /// The summary of the day can rule out all its hours.
 async fn day_has_expired(summaries: &[FoundSummary], selects: &[Select], tenant: &TenantLimits) -> bool {
     for summary in summaries.iter().filter(|summary| !is_day(summary) || summary.is_unchanged()) {
@@ -114,15 +113,16 @@ async fn has_expired(summary: &FoundSummary, selects: &[Select], tenant: &Tenant
     if selects.iter().any(has_new_profiles) {
         return true;
     }
-    let selects: Vec<&Select> = selects.iter().filter(|select| select.range.overlaps(expired)).collect();
+    let selects: Vec<&Select> = selects.iter().filter(|select| !select.range.cut(expired).is_empty()).collect();
     let Some(files) = summary.files.as_ref().filter(|_| !selects.is_empty()) else { return false };
     let Ok(sections) = files.sections().await else { return true };
-    selects.iter().any(|select| sections.iter().any(|section| may_match(section, select, select.range.cut(expired))))
+    let gone = |section: &Section| if summary.backfilled.contains(&*section.service) { hidden } else { expired };
+    selects.iter().any(|select| sections.iter().any(|it| may_match(it, select, select.range.cut(gone(it)))))
 }
 
 fn may_match(section: &Section, select: &Select, range: TimeRange) -> bool {
     let has_type = |asked| AskedType::new(asked).may_be_among(&[section.profile_type.to_string()]);
-    section.times.is_some_and(|times| times.overlaps(range))
+    section.times.is_some_and(|times| !times.cut(range).is_empty())
         && select.selector.admits(SERVICE_NAME, &section.service)
         && select.profile_type.as_ref().is_none_or(has_type)
         && !SharedLabels::parse(&section.labels).is_ok_and(|labels| labels.matches(&select.selector) == Some(false))

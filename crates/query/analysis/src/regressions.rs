@@ -74,9 +74,10 @@ impl Session {
             regressions.push(history.describe(found, &detection.regressions).await?);
         }
 
-        let partial = self.lacks_data();
+        let partial = !self.report.completeness().is_complete();
         let (status, reason) = match detection.sufficiency {
-            _ if partial => (CheckStatus::Partial, Some("some profiles could not be read")),
+            _ if self.lacks_data() => (CheckStatus::Partial, Some("some profiles could not be read")),
+            _ if partial => (CheckStatus::Partial, Some("the stacks exceed querier.max_query_bytes")),
             Sufficiency::Enough => (CheckStatus::Examined, None),
             Sufficiency::NoData => (CheckStatus::Insufficient, Some("there are no profiles in the range")),
             Sufficiency::TooShort => (CheckStatus::Insufficient, Some("the history is too short for a baseline")),

@@ -24,6 +24,8 @@ pub struct FoundSummary {
     pub deleted: Vec<DeletedProfiles>,
     /// The time up to which its profiles may have been deleted.
     pub evicted_until_nanos: Option<i64>,
+    /// The services whose profiles were not deleted even so.
+    pub backfilled: BTreeSet<String>,
     /// `None` if the window has no data.
     pub files: Option<Arc<dyn SummaryFiles>>,
 }

@@ -3,7 +3,7 @@
 use flamestore_analysis::regressions::RegressionRequest;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::time_text::rfc3339;
-use flamestore_model::{Completeness, Fault, ProfileType, QueryText};
+use flamestore_model::{Fault, Missing, ProfileType, QueryText};
 use flamestore_report::regressions::{
     CORES, CheckStatus, QueryWindow, Regression, RegressionReport, RegressionState, ShareEstimate,
 };
@@ -23,7 +23,9 @@ impl Toolbox {
         self.stored(&selector, period, Vec::new()).await?;
         let request = RegressionRequest { selector, from_ms: period.from_ms, until_ms: period.until_ms };
         let mut report = flamestore_findings::search::regressions(&self.context, &self.caller, &request).await?;
-        self.caller.report.add(Default::default(), &Completeness::parse(report.partial, []));
+        if report.partial && self.caller.report.completeness().is_complete() {
+            self.caller.report.add(Default::default(), &Missing::Process("the search of some services".into()).into());
+        }
         report.regressions.sort_by_key(|regression| regression.state != RegressionState::Open);
 
         let cores = |regression: &Regression| if regression.cost_unit == CORES { regression.cost } else { 0.0 };

@@ -95,9 +95,9 @@ pub struct SummaryInfo {
     /// Whether profiles of its window have expired, so that it is their only copy. Versions up to 0.3 do not record it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub is_evicted: Option<bool>,
-    /// A file of such a summary cannot be read.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_damaged: bool,
+    /// The services that came after that, so that blocks still have all their profiles.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub backfilled: BTreeSet<String>,
     /// The time at which a cleanup has found it past its retention.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expired_ms: Option<i64>,
@@ -114,6 +114,8 @@ pub struct Failure {
 impl SummaryInfo {
     /// Each changed service costs a query a read of its own.
     pub const MAX_CHANGED: usize = 64;
+    /// Further services count as evicted.
+    pub const MAX_BACKFILLED: usize = 1024;
 
     pub fn window(&self) -> TimeRange {
         self.period.window_of(self.ulid)

@@ -53,6 +53,10 @@ impl Snapshot {
         self.summaries.binary_search_by_key(&(hour.from_nanos, Period::Hour), key).ok().map(|at| &self.summaries[at])
     }
 
+    pub fn has_lost_summary(&self, hour: TimeRange) -> bool {
+        self.holes.iter().any(|hole| hole.cause == HoleCause::Lost && hole.range == hour)
+    }
+
     pub fn add_hole(&mut self, hole: Hole) {
         let key = |hole: &Hole| (hole.range.from_nanos, hole.cause);
         match self.holes.binary_search_by_key(&key(&hole), key) {
@@ -108,9 +112,11 @@ impl Snapshot {
         self.remove_holes(HoleCause::Unsummarised, block.range());
     }
 
-    fn set_evicted(&mut self, range: TimeRange, is_evicted: bool) {
+    /// Records whether the summaries of a range are the only copy of some profiles.
+    pub fn set_evicted(&mut self, range: TimeRange, is_evicted: bool) {
         for summary in self.summaries.iter_mut().filter(|summary| summary.window().overlaps(range)) {
             summary.is_evicted = Some(is_evicted);
+            summary.backfilled.clear();
         }
     }
 }

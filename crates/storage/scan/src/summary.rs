@@ -17,7 +17,7 @@ use flamestore_model::{Fault, Reads, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::{Account, Bucket};
 use flamestore_stacks::native::UsedTables;
 
-pub use build::{Omissions, SummaryJob};
+pub use build::{Outcome, SummaryJob};
 
 use crate::naming::QueryTables;
 use crate::observe::ReadObserver;
@@ -72,6 +72,7 @@ impl ReadContext {
             is_old_version: info.version != SUMMARY_VERSION,
             deleted: hidden.into_iter().map(|Hidden { selector, range }| DeletedProfiles { selector, range }).collect(),
             evicted_until_nanos,
+            backfilled: info.backfilled.clone(),
             files: (!info.is_empty).then(|| Arc::new(self.stored_summary(tenant, info, &tables)) as _),
         };
         Ok(rest.map(|()| listed.into_iter().map(found).collect()))

@@ -53,7 +53,7 @@ metrics! {
         quarantined: Gauge["tenant"] = "flamestore_compactor_quarantined_blocks";
         /// Blocks lost from the bucket in the last 30 days; queries omit their data.
         lost: Gauge["tenant"] = "flamestore_compactor_lost_blocks";
-        /// Summaries of hours that lack a service, because it is damaged or too large, or that have a damaged file.
+        /// Summaries of hours that lack a service, because it is damaged or too large.
         incomplete_summaries: Gauge["tenant"] = "flamestore_compactor_incomplete_summaries";
         /// Hours whose profiles are gone and whose summaries lack data, without those that a deletion has caused.
         holes: Gauge["tenant"] = "flamestore_compactor_history_holes";
@@ -95,7 +95,8 @@ struct Tenant {
 
 impl Tenant {
     fn is_damaged(&self) -> bool {
-        self.blocks.quarantined > 0 || self.blocks.lost > 0
+        let TenantTotals { quarantined, lost, incomplete_summaries, holes, .. } = self.blocks;
+        quarantined + lost + incomplete_summaries + holes > 0
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use flamestore_block::summary::{Failure, ListedSummary, Period, SUMMARY_VERSION, SummaryInfo, summary_range};
+use flamestore_block::summary::{Failure, ListedSummary, Period, SUMMARY_VERSION, summary_range};
 use flamestore_index::{Snapshot, hours_of};
 use flamestore_model::{TenantId, TimeRange};
 
@@ -64,18 +64,10 @@ pub(super) struct Day {
 }
 
 impl Day {
-    /// Such a day has no summary, and queries read its hours.
-    pub(super) fn has_damaged_hour(&self) -> bool {
-        self.hours.values().flatten().any(|hour| hour.info.is_damaged)
-    }
-
-    /// Returns whether its summary must be written or dropped.
     pub(super) fn needs_summary(&self) -> bool {
-        let has_all_hours = |info: &SummaryInfo| info.is_valid() && info.is_unchanged();
-        match &self.summary {
-            Some(day) => !day.hidden.is_empty() || !(has_all_hours(&day.info) || last_failure(day).is_some()),
-            None => !self.has_damaged_hour(),
-        }
+        let has_all_hours =
+            |day: &ListedSummary| day.hidden.is_empty() && day.info.is_valid() && day.info.is_unchanged();
+        !self.summary.as_ref().is_some_and(|day| has_all_hours(day) || last_failure(day).is_some())
     }
 }
 
@@ -141,7 +133,10 @@ impl Compactor {
             let is_over = self.settled_ms(Period::Day, *from_nanos) <= self.clock.now_millis();
             for hour in hours.filter(|hour| (is_over || *hour <= last) && !ages.is_expired(Period::Hour.around(*hour)))
             {
-                day.hours.entry(hour).or_default();
+                // An empty hour would replace the day, which may still have the data of a lost one.
+                if !snapshot.has_lost_summary(Period::Hour.around(hour)) {
+                    day.hours.entry(hour).or_default();
+                }
             }
         }
         days

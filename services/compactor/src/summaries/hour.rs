@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use flamestore_block::summary::{Failure, ListedSummary, Period, SummaryInfo};
+use flamestore_block::meta::META_FILE;
+use flamestore_block::summary::{Failure, ListedSummary, Period, SummaryInfo, summary_folder};
 use flamestore_block::{Block, Meta};
 use flamestore_index::{Snapshot, hidden};
 use flamestore_model::selector::visible_series;
 use flamestore_model::{Fault, Hole, HoleCause, TenantId, TimeRange};
-use flamestore_scan::{Omissions, SummaryJob};
+use flamestore_scan::{Outcome, SummaryJob};
 use futures::StreamExt;
 
 use super::{Ages, new_info};
@@ -23,21 +24,33 @@ impl Compactor {
         earlier: Option<ListedSummary>,
         ages: Ages,
     ) -> Result<(SummaryInfo, Vec<Hole>), Fault> {
-        let info = new_info(base, Period::Hour, from_nanos, self.clock.now_nanos());
+        let mut info = new_info(base, Period::Hour, from_nanos, self.clock.now_nanos());
         let (window, is_evicted) = (info.window(), earlier.as_ref().is_some_and(ListedSummary::is_evicted));
+        if let Some(earlier) = earlier.as_ref().filter(|_| is_evicted) {
+            // The bucket may have its successor.
+            let key = format!("{}/{META_FILE}", summary_folder(tenant, Period::Hour, earlier.info.ulid));
+            if self.bucket.head(&key).await?.is_none() {
+                return Err(Fault::unavailable(format!(
+                    "{key} is missing, and the next cleanup will repair the index"
+                )));
+            }
+            info.backfilled.clone_from(&earlier.info.backfilled);
+        }
         let (blocks, are_all_open) = Box::pin(self.open_blocks(tenant, base, info.inputs())).await?;
         // The earlier summary may be the only copy of a lost block.
         let is_lost = ages.keeps_history() && base.lost.iter().any(|lost| lost.range().overlaps(window));
         let lacks_block = is_lost || !are_all_open;
+        info.backfilled.retain(|_| !lacks_block);
         let mut job = SummaryJob {
             info,
             earlier: Vec::from_iter(earlier.clone()),
             blocks,
             has_all_blocks: !is_evicted && !lacks_block,
+            salvages: is_evicted,
             visible: visible_series(self.admin.parts.overrides.of(tenant).include_stripped_profiles),
         };
         let mut holes = Vec::new();
-        let (mut info, Omissions { late, deleted }) = match self.write_summary(tenant, job.clone()).await {
+        let (mut info, Outcome { new, damaged, late, deleted }) = match self.write_summary(tenant, job.clone()).await {
             Err(fault) if fault.is_data_loss() && earlier.is_some() => {
                 holes.extend(is_evicted.then(|| Hole::of_any_service(window, HoleCause::Lost)));
                 job.earlier.clear();
@@ -53,7 +66,12 @@ impl Compactor {
             holes.push(Hole::new(window, HoleCause::Late, late));
         }
         holes.extend((!deleted.is_empty()).then(|| Hole::new(window, HoleCause::Deletion, deleted)));
+        holes.extend((!damaged.is_empty()).then(|| Hole::new(window, HoleCause::Lost, damaged)));
         info.is_evicted = Some(is_evicted);
+        if is_evicted && !lacks_block {
+            info.backfilled
+                .extend(new.into_iter().take(SummaryInfo::MAX_BACKFILLED.saturating_sub(info.backfilled.len())));
+        }
         if !info.is_unchanged() {
             let now_ms = self.clock.now_millis();
             let since_ms = earlier.and_then(|earlier| earlier.info.failure).map_or(now_ms, |failure| failure.since_ms);

@@ -182,8 +182,10 @@ fn late_profiles_are_seen_after_a_longer_retention() {
         tenant.send(1..70, 5..6).await;
         tenant.send([70], 0..2).await;
         tenant.pass(40).await;
+        tenant.send([1], 5..7).await;
+        tenant.pass(40).await;
         tenant.assert_whole().await;
-        let wanted = quantities(TYPE, "{service_name=\"svc-70\"}", [0; 2], QuantityOptions::default()).wanted;
+        let wanted = quantities(TYPE, "{service_name=~\"svc-1|svc-70\"}", [0; 2], QuantityOptions::default()).wanted;
         let (start_ms, end_ms) = (START_MS, START_MS + DAY_MS);
         let graph = MergeRequest {
             wanted,
@@ -194,7 +196,7 @@ fn late_profiles_are_seen_after_a_longer_retention() {
             form: MergeForm::Flamegraph,
             go_pgo: None,
         };
-        assert!(!run(&tenant.world, graph, true).await.is_partial(), "all profiles of this service exist");
+        assert!(!run(&tenant.world, graph, true).await.is_partial(), "all profiles of these services exist");
 
         // These may be copies of profiles that the summary has.
         tenant.send([0], 6..7).await;
@@ -253,7 +255,7 @@ fn an_index_from_a_backup_or_a_rebuilt_one_finds_the_summaries() {
 }
 
 #[test]
-fn a_damaged_summary_fails_one_run_and_keeps_its_other_files() {
+fn a_damaged_summary_fails_one_run_and_keeps_its_load() {
     runtime().block_on(async {
         let mut tenant = Tenant::start(7, usual).await;
         tenant.send([0], 0..8).await;
@@ -266,7 +268,8 @@ fn a_damaged_summary_fails_one_run_and_keeps_its_other_files() {
         tenant.sent.remove("svc-1");
         tenant.pass(40).await;
         maintain(&tenant.world).await;
-        tenant.assert_whole().await;
+        assert_eq!(tenant.found("{}").await, (tenant.sent.clone(), Missing::History.into()));
+        assert_eq!(tenant.index().await.holes.len(), 1);
     });
 }
 
@@ -309,6 +312,8 @@ fn random_histories_are_right_or_marked_for_a_reason() {
                         let hour = tenant.world.below(20) as i64;
                         tenant.send([next_service], hour..hour + 3).await;
                         next_service += 1;
+                        // Profiles that arrive expired are unknown until a cleanup has listed their block.
+                        tenant.world.compactor().clean_all().await.unwrap();
                     }
                     "run" => tenant.pass(61).await,
                     "clean" => tenant.world.compactor().clean_all().await.unwrap(),

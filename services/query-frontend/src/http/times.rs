@@ -9,7 +9,7 @@ use flamestore_analysis::select::CheckedSelect;
 use flamestore_analysis::times::SeriesTimes;
 use flamestore_ingest::ContentId;
 use flamestore_model::labels::names;
-use flamestore_model::{Fault, FaultId, Matcher, Missing, ProfileType, Selector, TenantId, TimeRange};
+use flamestore_model::{Fault, FaultId, Matcher, ProfileType, Selector, TenantId, TimeRange};
 use serde::Serialize;
 
 use super::{FromCaller, Parameters, json, refused};
@@ -44,9 +44,11 @@ async fn read(frontend: &Frontend, caller: &Caller, query: Option<String>) -> Re
     // The limits on the range of queries do not apply: a profile that they hide would be imported again.
     let (from_ms, until_ms) = parameters.range_ms("from", "until", caller.limits.now_ms)?;
     let profiles = select.over(TimeRange::from_millis(from_ms, until_ms));
-    times.series =
-        frontend.compute(caller, async |session| session.times(profiles, ContentId::is_imported).await).await?;
-    if caller.report.completeness().iter().any(Missing::is_failure) {
+    let session = frontend.session_of_samples(&caller.limits);
+    times.series = frontend
+        .compute_in(session, caller, async |session| session.times(profiles, ContentId::is_imported).await)
+        .await?;
+    if caller.report.lacks_data() {
         let message =
             "an ingester or the bucket is down, or a block cannot be read, so the stored profiles are not known";
         return Err(Fault::of(FaultId::PartialResult, message));

@@ -36,7 +36,7 @@ export function PartialAnswers() {
   const names = [...new Set(all.map(({ lacks }) => lacks))].filter(Boolean).join('; ');
   return (
     <p class="notice error" role="alert">
-      Some profiles could not be read, so this page is incomplete.{names && ` Missing: ${names}.`}
+      This page is incomplete.{names && ` Missing: ${names}.`}
     </p>
   );
 }

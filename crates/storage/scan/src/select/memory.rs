@@ -158,7 +158,8 @@ async fn by_time(block: &Block, select: &Select, costs: Costs, whole: Step, max_
     let profile_bytes = costs.of(0, 0, 0, profiles);
     let count = profile_bytes.div_ceil(max_bytes.max(SMALL_BYTES)).clamp(1, MAX_PERIODS);
     let bytes = symbol_bytes.saturating_add(profile_bytes / count);
-    let range = select.range.cut(block.meta().range());
+    let stored = whole.datasets.clone().filter(is_read).map(|at| block.meta().datasets[at].range());
+    let range = select.range.cut(stored.reduce(TimeRange::span).unwrap_or(TimeRange::EMPTY));
     if count == 1 || range.is_empty() {
         return vec![Step { bytes, ..whole }];
     }

@@ -30,6 +30,7 @@ use crate::snapshot::ReadSnapshot;
 const MAX_SERVICES: usize = 64;
 /// Memory for a stack, a profile or a row of code of these services.
 const ROW_BYTES: u64 = 256;
+const ALL_CODE: [CodeTable; 2] = [CodeTable::Functions, CodeTable::Libraries];
 /// A merge of a shorter time is not divided.
 const MIN_MERGE_NANOS: i64 = 10_000_000_000;
 /// Time after its window in which a summary is written again because a lookup of names has failed.
@@ -44,6 +45,8 @@ pub struct SummaryJob {
     pub blocks: Vec<Arc<Block>>,
     /// If false, `earlier` has profiles that the blocks lack. Its sections are then never replaced, only dropped for a deletion.
     pub has_all_blocks: bool,
+    /// Sections of `earlier` that are damaged are left out, and do not fail the job.
+    pub salvages: bool,
     /// The series of the blocks that queries see.
     pub visible: Selector,
 }
@@ -51,13 +54,28 @@ pub struct SummaryJob {
 impl SummaryJob {
     /// Joins or copies summaries, without any blocks.
     pub fn of_summaries(info: SummaryInfo, earlier: Vec<ListedSummary>) -> Self {
-        SummaryJob { info, earlier, blocks: Vec::new(), has_all_blocks: false, visible: Selector::default() }
+        SummaryJob {
+            info,
+            earlier,
+            blocks: Vec::new(),
+            has_all_blocks: false,
+            salvages: false,
+            visible: Selector::default(),
+        }
+    }
+
+    pub(super) fn has_blocks_of(&self, service: &str) -> bool {
+        self.has_all_blocks || self.info.backfilled.contains(service)
     }
 }
 
-/// The services of which a summary lacks data because its job did not have all blocks.
+/// What has become of services in a job that did not have all blocks.
 #[derive(Debug, Default)]
-pub struct Omissions {
+pub struct Outcome {
+    /// They had no section.
+    pub new: BTreeSet<String>,
+    /// Their section was damaged.
+    pub damaged: BTreeSet<String>,
     /// They have new profiles beside a section.
     pub late: BTreeSet<String>,
     /// They have lost a section, of which a deletion may match only a part.
@@ -87,13 +105,13 @@ impl ReadContext {
 
     /// Fails if the bucket does, or an earlier summary cannot be read. A service that is damaged or too large keeps what it had,
     /// and is [changed](SummaryInfo::changed) in the new summary.
-    pub async fn summarise(&self, tenant: &TenantId, job: SummaryJob) -> Result<(WrittenSummary, Omissions), Fault> {
+    pub async fn summarise(&self, tenant: &TenantId, job: SummaryJob) -> Result<(WrittenSummary, Outcome), Fault> {
         let tables = QueryTables::new(self.naming.clone(), tenant.clone());
         let listed: Vec<&ListedSummary> = job.earlier.iter().filter(|summary| !summary.info.is_empty).collect();
         let earlier: Vec<_> = listed.iter().map(|it| self.stored_summary(tenant, it.info.clone(), &tables)).collect();
         let mut writer = SummaryWriter::new(&self.bounds.scratch)?;
-        let (mut info, mut omissions) = (job.info.clone(), Omissions::default());
-        for (profile_type, services) in inputs(&job, &listed, &earlier, &mut omissions).await? {
+        let (mut info, mut outcome) = (job.info.clone(), Outcome::default());
+        for (profile_type, services) in inputs(&job, &listed, &earlier, &mut outcome).await? {
             let build = Build { context: self, tenant, job: &job, earlier: &earlier, profile_type: &profile_type };
             let mut services = &Vec::from_iter(services)[..];
             while let [(_, first), ..] = services {
@@ -106,7 +124,7 @@ impl ReadContext {
                 (batch, services) = services.split_at(services.iter().take(MAX_SERVICES).take_while(fits).count());
                 let sums = match first.is_computed {
                     true => Box::pin(build.computed(batch, &mut info)).await?,
-                    false => Box::pin(sums_of_summaries(&job.info, &earlier, batch)).await?,
+                    false => Box::pin(build.copied(batch, &mut outcome.damaged)).await?,
                 };
                 let profile_type = profile_type.clone();
                 let write = move || {
@@ -118,11 +136,11 @@ impl ReadContext {
                 writer = blocking(write).await??;
             }
         }
-        Ok((blocking(move || writer.finish(info)).await??, omissions))
+        Ok((blocking(move || writer.finish(info)).await??, outcome))
     }
 }
 
-/// Computes the sections of one profile type from blocks.
+/// Makes the sections of one profile type.
 struct Build<'a> {
     context: &'a ReadContext,
     tenant: &'a TenantId,
@@ -154,12 +172,34 @@ impl Build<'_> {
                     tracing::warn!(%tenant, hour, %service, %fault, "a summary lacks a service; queries read its samples");
                     info.mark_changed(service);
                     if !inputs.sections.is_empty() {
-                        sums = sums_of_summaries(&self.job.info, self.earlier, slice::from_ref(one)).await?;
+                        sums = sums_of_summaries(&self.job.info, self.earlier, slice::from_ref(one), &ALL_CODE).await?;
                     }
                 }
                 ended => ended?,
             }
             all.extend(sums);
+        }
+        Ok(all)
+    }
+
+    /// Adds the services whose sections are damaged to `damaged`. They keep their load if that can be read.
+    async fn copied(&self, batch: &[(Arc<str>, Inputs)], damaged: &mut BTreeSet<String>) -> Result<Sums, Fault> {
+        let copy = |batch, tables| Box::pin(sums_of_summaries(&self.job.info, self.earlier, batch, tables));
+        match copy(batch, &ALL_CODE).await {
+            Err(fault) if fault.is_data_loss() && self.job.salvages => {}
+            copied => return copied,
+        }
+        let mut all = Sums::new();
+        for one in batch.chunks(1) {
+            for tables in [&ALL_CODE[..], &[]] {
+                match copy(one, tables).await {
+                    Err(fault) if fault.is_data_loss() => drop(damaged.insert(one[0].0.to_string())),
+                    copied => {
+                        all.extend(copied?);
+                        break;
+                    }
+                }
+            }
         }
         Ok(all)
     }
@@ -261,6 +301,7 @@ async fn sums_of_summaries(
     info: &SummaryInfo,
     earlier: &[StoredSummary],
     batch: &[(Arc<str>, Inputs)],
+    tables: &[CodeTable],
 ) -> Result<Sums, Fault> {
     let (mut sums, bucket_nanos) = (Sums::new(), info.period.bucket_nanos());
     for (at, summary) in earlier.iter().enumerate() {
@@ -269,17 +310,14 @@ async fn sums_of_summaries(
         if sections.is_empty() {
             continue;
         }
-        let code = |table| summary.code(table, sections.clone());
-        let (loads, functions, libraries) = futures::try_join!(
-            summary.loads(sections.clone()),
-            code(CodeTable::Functions),
-            code(CodeTable::Libraries)
-        )?;
+        let code: Vec<_> = tables.iter().map(|table| summary.code(*table, sections.clone())).collect();
+        let (loads, code) = futures::try_join!(summary.loads(sections.clone()), futures::future::try_join_all(code))?;
+        let code: Vec<_> = tables.iter().copied().zip(code).collect();
         let add = move || {
             loads(&mut |at, loads| {
                 sums.entry(sections[at].service.clone()).or_default().add_section(&sections[at], loads, bucket_nanos)
             })?;
-            for (table, decode) in [(CodeTable::Functions, functions), (CodeTable::Libraries, libraries)] {
+            for (table, decode) in code {
                 decode(&mut |at, row| {
                     sums.get_mut(&sections[at].service).into_iter().for_each(|sums| sums.code(table).add(row));
                     Ok(())

@@ -9,7 +9,7 @@ use flamestore_flamegraph::summary::Section;
 use flamestore_model::Fault;
 
 use super::StoredSummary;
-use super::build::{Omissions, SummaryJob};
+use super::build::{Outcome, SummaryJob};
 
 /// The sources of a section.
 #[derive(Default)]
@@ -29,25 +29,25 @@ pub(super) async fn inputs(
     job: &SummaryJob,
     listed: &[&ListedSummary],
     earlier: &[StoredSummary],
-    omissions: &mut Omissions,
+    outcome: &mut Outcome,
 ) -> Result<AllInputs, Fault> {
     // The services of which a deletion or new names change a section.
     let (mut all, mut affected) = (AllInputs::new(), BTreeSet::new());
     for (at, (ListedSummary { info, hidden, .. }, summary)) in listed.iter().zip(earlier).enumerate() {
         for section in summary.sections().await?.iter() {
-            let mut deleted = DeletedPart::Nothing;
+            let (mut deleted, has_blocks) = (DeletedPart::Nothing, job.has_blocks_of(&section.service));
             for request in hidden {
                 // Deleted profiles around the window change its amounts too.
-                let range = if job.has_all_blocks { info.inputs() } else { request.range };
+                let range = if has_blocks { info.inputs() } else { request.range };
                 deleted = deleted.max(DeletedPart::of(section, info.window(), &request.selector, range)?);
             }
             if deleted != DeletedPart::Nothing {
                 affected.insert(section.service.to_string());
-                let takes_more = deleted == DeletedPart::Unknown && !job.has_all_blocks;
-                omissions.deleted.extend(takes_more.then(|| section.service.to_string()));
+                let takes_more = deleted == DeletedPart::Unknown && !has_blocks;
+                outcome.deleted.extend(takes_more.then(|| section.service.to_string()));
                 continue;
             }
-            if job.has_all_blocks && !summary.has_current_names(section).await {
+            if has_blocks && !summary.has_current_names(section).await {
                 affected.insert(section.service.to_string());
             }
             let inputs = entry(&mut all, &section.profile_type, &section.service);
@@ -60,22 +60,24 @@ pub(super) async fn inputs(
     let is_old_version = job.has_all_blocks && job.earlier.iter().any(|it| !it.info.is_valid());
     let is_needed = |service: &str| is_old_version || is_changed(service) || affected.contains(service);
     for (service, inputs) in all.values_mut().flatten() {
-        inputs.is_computed = job.has_all_blocks && is_needed(service);
+        inputs.is_computed = job.has_blocks_of(service) && is_needed(service);
     }
+    let had_sections: BTreeSet<Arc<str>> = all.values().flat_map(BTreeMap::keys).cloned().collect();
     for dataset in job.blocks.iter().flat_map(|block| block.meta().datasets.iter()) {
         let service = &*dataset.service_name;
         if !is_needed(service) || !dataset.range().overlaps(job.info.inputs()) {
             continue;
         }
         let is_in_window = dataset.range().overlaps(job.info.window());
+        outcome.new.extend((!had_sections.contains(service)).then(|| service.to_owned()));
         for profile_type in dataset.profile_types.iter() {
             let inputs = entry(&mut all, profile_type, service);
-            if job.has_all_blocks || inputs.sections.is_empty() {
+            if job.has_blocks_of(service) || inputs.sections.is_empty() {
                 let stacks = if is_in_window { dataset.rows.stacktraces.1 } else { 0 };
                 inputs.rows += stacks + dataset.rows.profiles.1 / dataset.profile_types.len() as u64;
                 inputs.is_computed = true;
             } else if is_in_window && is_changed(service) {
-                omissions.late.insert(service.to_owned());
+                outcome.late.insert(service.to_owned());
             }
         }
     }
