@@ -275,10 +275,10 @@ async fn check(world: &World, work: &[Work], when: &str) {
     }
 }
 
-/// `FLAMESTORE_SEEDS` sets the number of seeds.
+/// `SUMMARY_SEEDS` sets the number of seeds.
 #[test]
 fn work_is_conserved_in_heads_blocks_and_summaries() {
-    let seeds = std::env::var("FLAMESTORE_SEEDS").map_or(2, |count| count.parse().unwrap());
+    let seeds = std::env::var("SUMMARY_SEEDS").map_or(2, |count| count.parse().unwrap());
     for seed in 0..seeds {
         runtime().block_on(async {
             let world = World::tuned(seed, Arc::default(), |_| {}).await;

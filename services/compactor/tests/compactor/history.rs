@@ -294,10 +294,10 @@ fn a_deletion_names_the_history_that_it_takes() {
     });
 }
 
-/// Set `FLAMESTORE_SEEDS` for more runs.
+/// Set `SUMMARY_SEEDS` for more runs.
 #[test]
 fn random_histories_are_right_or_marked_for_a_reason() {
-    let seeds = std::env::var("FLAMESTORE_SEEDS").map_or(4, |count| count.parse().unwrap());
+    let seeds = std::env::var("SUMMARY_SEEDS").map_or(4, |count| count.parse().unwrap());
     for seed in 1..=seeds {
         runtime().block_on(async {
             let mut tenant = Tenant::start(100 + seed, usual).await;
