@@ -38,7 +38,7 @@ fn without_an_index_a_block_with_a_damaged_meta_makes_answers_partial() {
     let front =
         Member::start("front", "query-frontend,querier,store-gateway", &shared_directory(&single.bucket()), &[]);
     let (flame, missing) = front.server.client().found_cpu("{}", now() - 3600, now() + 1).unwrap();
-    assert_eq!((flame.total, missing.as_deref()), (0, Some("None")));
+    assert_eq!((flame.total, missing.as_deref()), (0, Some("Some(\"a block\")")));
 }
 
 #[test]

@@ -62,7 +62,7 @@ fn a_table_that_the_memory_limit_truncated_has_a_warning() {
     let commands: [&[&str]; 8] = [
         &["query", "SERVICE", "-o", "tree"],
         &["query", "SERVICE", "-o", "collapsed"],
-        &["top", "SERVICE"],
+        &["top", "SERVICE", "--by", "library"],
         &["query", "SERVICE"],
         &["query", "SERVICE", "-o", "json"],
         &["calls", "SERVICE", "main"],

@@ -32,7 +32,7 @@ fn replay(client: &Client, service: &str) {
 }
 
 fn number(value: &Value) -> f64 {
-    value.as_f64().unwrap_or(0.0)
+    value.as_f64().or_else(|| value.as_str()?.parse().ok()).unwrap_or(0.0)
 }
 
 struct Recorded {

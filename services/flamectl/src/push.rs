@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
+use flamestore_formats::Format;
 use flamestore_formats::detect::is_gzip;
 use flamestore_model::measure::Measure;
 use indicatif::ProgressBar;
@@ -61,7 +62,7 @@ pub(crate) struct Push {
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     from: Option<String>,
 
-    /// End of the profile. Default: the time in the file, or now.
+    /// End of the profile. With --from, it gives the duration of a file that has none, such as speedscope or folded text.
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     until: Option<String>,
 
@@ -122,6 +123,10 @@ pub(crate) fn run(client: &Client, args: &Push) -> Result<Exit, Failure> {
 fn push_one(client: &Client, args: &Push, loaded: Loaded<'_>, bar: &ProgressBar) -> Result<String, Failure> {
     let format = args.format.format(loaded.name, &loaded.bytes)?;
     let request = request::build(args, loaded.name, format, is_gzip(&loaded.bytes), times::now_nanos())?;
+    if format == Format::Speedscope && (args.from.is_none() || args.until.is_none()) {
+        let hint = "has no duration, so that of its busiest thread is used: for right rates and comparisons, give --from and --until";
+        bar.suspend(|| eprintln!("flamectl: {} {hint}", loaded.name));
+    }
     let file_length = loaded.bytes.len();
     let bytes = request.changes.apply(loaded.bytes)?;
     let length = bytes.len() as u64;

@@ -1,7 +1,7 @@
 //! Finds the part of a range in which silence means that no work was done: from the first data of the tenant to the newest
 //! that can have arrived. Lists and costs divide amounts by its length, so that their rows add up.
 
-use flamestore_flamegraph::quantity::Quantities;
+use flamestore_flamegraph::quantity::{Quantities, QuantityKind, is_short_run};
 use flamestore_model::{Completeness, Fault, TimeRange};
 
 use crate::limits::TenantLimits;
@@ -18,7 +18,8 @@ const MAX_DELAY_MS: i64 = 60_000;
 pub(crate) struct DataTimes {
     pub(crate) first_ms: i64,
     pub(crate) last_ms: i64,
-    pub(crate) longest_profile_ms: i64,
+    longest_profile_ms: i64,
+    kind: QuantityKind,
 }
 
 impl DataTimes {
@@ -29,6 +30,7 @@ impl DataTimes {
             first_ms: summary.first_ms,
             last_ms: summary.last_ms,
             longest_profile_ms: quantities.longest_profile_ms,
+            kind: quantities.kind,
         })
     }
 
@@ -37,7 +39,12 @@ impl DataTimes {
             first_ms: self.first_ms.min(other.first_ms),
             last_ms: self.last_ms.max(other.last_ms),
             longest_profile_ms: self.longest_profile_ms.max(other.longest_profile_ms),
+            ..self
         }
+    }
+
+    pub(crate) fn seconds(self) -> f64 {
+        (self.last_ms - self.first_ms).max(1) as f64 / 1e3
     }
 
     /// The time up to which all profiles have arrived.
@@ -51,6 +58,11 @@ impl Session {
     pub(crate) async fn known_seconds(&self, range: TimeRange, data: DataTimes) -> Result<f64, Fault> {
         let from_ms = range.from_nanos.div_euclid(1_000_000);
         let until_ms = range.to_nanos.saturating_add(1).div_euclid(1_000_000);
+        // One snapshot of a heap is no tiny mean.
+        let range_seconds = until_ms.saturating_sub(from_ms) as f64 / 1e3;
+        if data.kind == QuantityKind::Level && is_short_run(data.first_ms, data.last_ms, range_seconds) {
+            return Ok(data.seconds());
+        }
         let mut first_ms = data.first_ms;
         for tenant in &self.limits.tenants {
             if first_ms > from_ms {

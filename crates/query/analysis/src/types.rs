@@ -104,8 +104,16 @@ impl Session {
         range: Option<TimeRange>,
     ) -> Result<StoredTypes, Fault> {
         let around = range.and_then(|range| self.limits.moved_back(reach_range(range), 0));
-        let select =
-            Select { selector: selector.clone(), ..Select::everything(around.or(range).unwrap_or(TimeRange::EMPTY)) };
+        self.types_within(selector, around.or(range)).await
+    }
+
+    /// Returns the types of the profiles whose time is in a range.
+    pub(crate) async fn types_within(
+        &self,
+        selector: &Selector,
+        range: Option<TimeRange>,
+    ) -> Result<StoredTypes, Fault> {
+        let select = Select { selector: selector.clone(), ..Select::everything(range.unwrap_or(TimeRange::EMPTY)) };
         Ok(StoredTypes::of(&self.labels(LabelQuery { select, wanted: LabelsWanted::Of(StoredTypes::labels()) }).await?))
     }
 

@@ -116,9 +116,7 @@ impl CostReport {
     pub fn short_data_note(&self, range_seconds: f64) -> Option<String> {
         let length = Measure::Time(1.0).show_mean(self.seconds);
         let is_short = self.seconds > 0.0 && self.seconds < range_seconds / 2.0 && !self.is_short_run;
-        is_short.then(|| {
-            format!("Costs are means over {length}, because the tenant has no data for the rest of the range.")
-        })
+        is_short.then(|| format!("Costs are means over {length}, because the rest of the range has no data."))
     }
 
     /// Formats the amount of a rate.

@@ -74,7 +74,10 @@ impl Client {
             self.machine.running().await;
             let (parts, body) = self.http.answer(request.body(Body::from(body)).unwrap()).await.into_parts();
             let text = |name: &str| parts.headers.get(name).map(|value| value.to_str().unwrap().to_owned());
-            let missing = text("x-flamestore-partial").map(|_| text("x-flamestore-missing").unwrap_or_default());
+            // Some profiles are expired when they arrive. That excuses no others from the answer.
+            let has_failure =
+                |kinds: &String| kinds.split(", ").any(|it| !["expired-profiles", "history"].contains(&it));
+            let missing = text("x-flamestore-missing-kinds").filter(has_failure).and(text("x-flamestore-missing"));
             let body = axum::body::to_bytes(Body::new(body), usize::MAX).await.unwrap();
             self.machine.running().await;
             Reply { status: parts.status.as_u16(), missing, body }

@@ -444,7 +444,9 @@ pub(crate) async fn check(
     let (Reply { status, missing, body }, counts) = if is_large(world.seed) && is_of_the_past {
         let (reply, numbers) = client.costs(tenant, until_ms).await;
         let sent = |number: usize| (number, model.lock().profiles.get(number).map_or(1, |profile| profile.sent));
-        (reply, numbers.into_iter().map(sent).collect())
+        // Summaries outlast the profiles.
+        let is_kept = |number: &usize| !model.lock().profiles.get(*number).is_some_and(|profile| profile.is_expired);
+        (reply, numbers.into_iter().filter(is_kept).map(sent).collect())
     } else {
         client.query(tenant, until_ms).await
     };

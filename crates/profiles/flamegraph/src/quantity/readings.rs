@@ -143,14 +143,15 @@ impl<'a> Profiles<'a> {
             let profiles = simultaneous.chunk_by(Part::is_same_profile);
             readings.extend(profiles.filter_map(|parts| self.reading(parts, instances)));
         }
-        // A file that was just uploaded has the time of its upload, and a length that is only assumed.
-        if let ([.., last], Some(present)) = (&mut readings[..], present)
-            && self.kind == QuantityKind::Rate
-            && duration(last.parts[0].point).is_none()
-            && self.schedule.usual_interval(last.time()).is_none()
-        {
-            for Reading { extent, .. } in readings.iter_mut().filter(|reading| reading.extent.contains(present)) {
-                *extent = Extent { from: present - extent.nanos(), until: present };
+        // A file that was just uploaded can have the time of its upload as its start.
+        for reading in readings.iter_mut().filter(|_| self.kind == QuantityKind::Rate) {
+            let Some(present) = present.filter(|present| reading.extent.contains(*present)) else { continue };
+            let is_over = match duration(reading.parts[0].point) {
+                Some(nanos) => nanos >= reading.extent.nanos(),
+                None => self.schedule.usual_interval(reading.time()).is_none(),
+            };
+            if is_over {
+                reading.extent = Extent { from: present - reading.extent.nanos(), until: present };
             }
         }
         readings.sort_by_key(|reading| reading.extent.from);

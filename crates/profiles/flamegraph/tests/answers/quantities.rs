@@ -428,11 +428,12 @@ fn the_newest_points_wait_for_all_pods() {
 fn a_file_that_was_just_uploaded_counts_whole() {
     let mut store = Store::default();
     store.split("a", 59_900, 0, &[("", 150)]);
+    store.split("b", 59_900, 20_000, &[("", 200)]);
     let amount = |ends_now| {
         let options = QuantityOptions { ends_now, ..QuantityOptions::default() };
         store.sum(QuantityKind::Rate, &[0, 60_000], options).finish().total.summary.amount
     };
-    assert_close([amount(true), amount(false)], [150.0, 1.0]);
+    assert_close([amount(true), amount(false)], [350.0, 2.0]);
 }
 
 #[test]
@@ -501,7 +502,7 @@ fn irregular_arrival_and_a_new_interval_do_not_change_a_value() {
     memory.pod("a", every(60, 1000, 2000), 0, 1);
     let levels = points(&memory.ask(QuantityKind::Level, [0, 2000], 2, &[]).total);
     // The first snapshot of the longer interval looks like one before a gap.
-    let known = every(2, 0, 2000).filter(|time| !(1010..1060).contains(time));
+    let known = every(2, 0, 2000).filter(|time| !(1012..1060).contains(time));
     assert_eq!(levels, known.map(|time| (time, 1.0)).collect::<Vec<_>>());
     let summary = cpu.ask(QuantityKind::Rate, [0, 2020], 2, &[]).total.summary;
     assert_close([summary.mean, summary.instances, summary.coverage], [1.0, 1.0, 1.0]);

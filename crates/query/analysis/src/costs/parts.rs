@@ -78,7 +78,7 @@ impl Session {
         let range_seconds = request.until_ms.saturating_sub(request.from_ms) as f64 / 1e3;
         let fits_range = request.has_default_range && is_short_run(data.first_ms, data.last_ms, range_seconds);
         report.seconds = match fits_range {
-            true => (data.last_ms - data.first_ms).max(1) as f64 / 1e3,
+            true => data.seconds(),
             false => self.known_seconds(range, data).await?,
         };
         let mut measured_total = 0.0;

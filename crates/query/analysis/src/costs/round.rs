@@ -33,7 +33,7 @@ impl Session {
         // If a fleet has just started or stopped, one of the ranges does not stand for the other.
         for [from_ms, until_ms] in [[request.from_ms, request.until_ms], rounded] {
             let range = self.limits.moved_back(TimeRange::from_millis(from_ms, until_ms), request.offset_ms);
-            let stored = self.stored_types(&request.selector, range).await?;
+            let stored = self.types_within(&request.selector, range).await?;
             let with_cost =
                 stored.by_service().filter(|(_, types)| !request.profile_type.by_profiler(types).is_empty());
             if with_cost.count() <= MAX_EXACT_SERVICES {

@@ -16,8 +16,11 @@ fn a_block_whose_profiles_exceed_the_memory_is_read_in_parts() {
         let spec = |second: i64| Spec { pod: (second % 4) as u8, second, ..Spec::simple(1) };
         let engine = disk.reading_with(|config| config.max_query_memory_bytes = 512 << 10);
         engine.start().await.unwrap();
-        let profiles = (0..PROFILES).map(|second| spec(second).pushed(ProfileId::v7(0, second as u128)));
-        assert!(engine.push(&tenant(0), profiles.collect()).await.iter().all(Result::is_ok));
+        let profile = |second: i64| spec(second).pushed(ProfileId::v7(0, (second as u128) << 50));
+        for first in (0..PROFILES).step_by(100) {
+            let pushed = engine.push(&tenant(0), (first..first + 100).map(profile).collect()).await;
+            assert!(pushed.iter().all(Result::is_ok), "{pushed:?}");
+        }
         engine.flush().await.unwrap();
 
         let minute = TimeRange { from_nanos: spec(100).time_nanos(), to_nanos: spec(159).time_nanos() };
