@@ -12,7 +12,7 @@ const TEN = 10 * MINUTE;
 /** The tenant's first data is before all hours. */
 const test = base.extend<object, { server: Server }>({
   server: sharedServer(`${WIDE_LIMITS}  price_core_month: 50\n  price_currency: USD\n`, (url) =>
-    send({ url }, steady('first.cpu', 1, hour(-1), MINUTE)),
+    send({ url }, steady('first.cpu', 1, hour(-1), 2 * MINUTE)),
   ),
 });
 
