@@ -10,7 +10,7 @@ use flamestore_block::summary::{Failure, ListedSummary, Period, SUMMARY_VERSION,
 use flamestore_block::ulid::block_id;
 use flamestore_index::{Index, Snapshot, View};
 use flamestore_model::{Fault, Hole, Kind, TenantId, TimeRange};
-use flamestore_scan::{Outcome, SummaryJob};
+use flamestore_scan::{ServiceOutcomes, SummaryJob};
 
 use crate::run::Compactor;
 pub(crate) use due::Ages;
@@ -177,7 +177,7 @@ impl Compactor {
         Err(fault)
     }
 
-    async fn write_summary(&self, tenant: &TenantId, job: SummaryJob) -> Result<(SummaryInfo, Outcome), Fault> {
+    async fn write_summary(&self, tenant: &TenantId, job: SummaryJob) -> Result<(SummaryInfo, ServiceOutcomes), Fault> {
         let started = self.clock.monotonic_nanos();
         let (written, outcome) = Box::pin(self.parts.reads.summarise(tenant, job)).await?;
         let info = written.upload(&self.bucket, tenant).await?;

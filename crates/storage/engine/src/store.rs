@@ -95,7 +95,7 @@ pub(crate) struct TenantBlocks {
 #[derive(Default)]
 pub(crate) struct IndexSummaries {
     pub(crate) listed: Vec<ListedSummary>,
-    pub(crate) history: flamestore_index::History,
+    pub(crate) history: flamestore_index::SummaryGaps,
     /// The flushed blocks that this index knows.
     pub(crate) flushes: HashSet<Ulid>,
 }

@@ -21,13 +21,13 @@ pub fn hours_of(block: TimeRange) -> impl Iterator<Item = TimeRange> {
 
 /// What the summaries of an index lack.
 #[derive(Debug, Default)]
-pub struct History {
+pub struct SummaryGaps {
     recorded: Vec<Hole>,
     /// The hours that have blocks, but no summary yet.
     unsummarised: Vec<TimeRange>,
 }
 
-impl History {
+impl SummaryGaps {
     /// Queries do not read the blocks before `kept_from_nanos`, so these are holes until they are summarised.
     pub fn holes(&self, kept_from_nanos: i64) -> Vec<Hole> {
         let expired = TimeRange { to_nanos: kept_from_nanos.saturating_sub(1), ..TimeRange::ALL };
@@ -39,13 +39,13 @@ impl History {
 
 impl Snapshot {
     /// The result ignores blocks that start at `until_nanos` or later.
-    pub fn history(&self, until_nanos: i64) -> History {
+    pub fn history(&self, until_nanos: i64) -> SummaryGaps {
         let blocks = self.blocks.iter().filter(|block| block.min_time_nanos < until_nanos);
         let mut unsummarised: Vec<TimeRange> = blocks.flat_map(|block| hours_of(block.range())).collect();
         unsummarised.sort_unstable_by_key(|hour| hour.from_nanos);
         unsummarised.dedup();
         unsummarised.retain(|hour| self.summary_of_hour(*hour).is_none());
-        History { recorded: self.holes.clone(), unsummarised }
+        SummaryGaps { recorded: self.holes.clone(), unsummarised }
     }
 
     pub fn summary_of_hour(&self, hour: TimeRange) -> Option<&SummaryInfo> {

@@ -17,5 +17,5 @@ pub use naming::SharedHead;
 pub use observe::ReadObserver;
 pub use read_context::ReadContext;
 pub use snapshot::{Heads, ReadSnapshot};
-pub use summary::{Outcome, SummaryJob};
+pub use summary::{ServiceOutcomes, SummaryJob};
 pub use unreadable::UnreadableBlocks;

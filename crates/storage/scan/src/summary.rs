@@ -17,7 +17,7 @@ use flamestore_model::{Fault, Reads, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::{Account, Bucket};
 use flamestore_stacks::native::UsedTables;
 
-pub use build::{Outcome, SummaryJob};
+pub use build::{ServiceOutcomes, SummaryJob};
 
 use crate::naming::QueryTables;
 use crate::observe::ReadObserver;

@@ -8,7 +8,7 @@ use flamestore_block::{Block, Meta};
 use flamestore_index::{Snapshot, hidden};
 use flamestore_model::selector::visible_series;
 use flamestore_model::{Fault, Hole, HoleCause, TenantId, TimeRange};
-use flamestore_scan::{Outcome, SummaryJob};
+use flamestore_scan::{ServiceOutcomes, SummaryJob};
 use futures::StreamExt;
 
 use super::{Ages, new_info};
@@ -50,14 +50,15 @@ impl Compactor {
             visible: visible_series(self.admin.parts.overrides.of(tenant).include_stripped_profiles),
         };
         let mut holes = Vec::new();
-        let (mut info, Outcome { new, damaged, late, deleted }) = match self.write_summary(tenant, job.clone()).await {
-            Err(fault) if fault.is_data_loss() && earlier.is_some() => {
-                holes.extend(is_evicted.then(|| Hole::of_any_service(window, HoleCause::Lost)));
-                job.earlier.clear();
-                self.write_summary(tenant, job.clone()).await?
-            }
-            written => written?,
-        };
+        let (mut info, ServiceOutcomes { new, damaged, late, deleted }) =
+            match self.write_summary(tenant, job.clone()).await {
+                Err(fault) if fault.is_data_loss() && earlier.is_some() => {
+                    holes.extend(is_evicted.then(|| Hole::of_any_service(window, HoleCause::Lost)));
+                    job.earlier.clear();
+                    self.write_summary(tenant, job.clone()).await?
+                }
+                written => written?,
+            };
         if lacks_block {
             let earlier = job.earlier.first().map(|summary| &summary.info);
             info.is_outdated |= earlier.is_none_or(|earlier| !earlier.is_valid());

@@ -71,7 +71,7 @@ impl SummaryJob {
 
 /// What has become of services in a job that did not have all blocks.
 #[derive(Debug, Default)]
-pub struct Outcome {
+pub struct ServiceOutcomes {
     /// They had no section.
     pub new: BTreeSet<String>,
     /// Their section was damaged.
@@ -105,12 +105,16 @@ impl ReadContext {
 
     /// Fails if the bucket does, or an earlier summary cannot be read. A service that is damaged or too large keeps what it had,
     /// and is [changed](SummaryInfo::changed) in the new summary.
-    pub async fn summarise(&self, tenant: &TenantId, job: SummaryJob) -> Result<(WrittenSummary, Outcome), Fault> {
+    pub async fn summarise(
+        &self,
+        tenant: &TenantId,
+        job: SummaryJob,
+    ) -> Result<(WrittenSummary, ServiceOutcomes), Fault> {
         let tables = QueryTables::new(self.naming.clone(), tenant.clone());
         let listed: Vec<&ListedSummary> = job.earlier.iter().filter(|summary| !summary.info.is_empty).collect();
         let earlier: Vec<_> = listed.iter().map(|it| self.stored_summary(tenant, it.info.clone(), &tables)).collect();
         let mut writer = SummaryWriter::new(&self.bounds.scratch)?;
-        let (mut info, mut outcome) = (job.info.clone(), Outcome::default());
+        let (mut info, mut outcome) = (job.info.clone(), ServiceOutcomes::default());
         for (profile_type, services) in inputs(&job, &listed, &earlier, &mut outcome).await? {
             let build = Build { context: self, tenant, job: &job, earlier: &earlier, profile_type: &profile_type };
             let mut services = &Vec::from_iter(services)[..];

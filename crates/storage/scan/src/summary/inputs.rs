@@ -9,7 +9,7 @@ use flamestore_flamegraph::summary::Section;
 use flamestore_model::Fault;
 
 use super::StoredSummary;
-use super::build::{Outcome, SummaryJob};
+use super::build::{ServiceOutcomes, SummaryJob};
 
 /// The sources of a section.
 #[derive(Default)]
@@ -29,7 +29,7 @@ pub(super) async fn inputs(
     job: &SummaryJob,
     listed: &[&ListedSummary],
     earlier: &[StoredSummary],
-    outcome: &mut Outcome,
+    outcome: &mut ServiceOutcomes,
 ) -> Result<AllInputs, Fault> {
     // The services of which a deletion or new names change a section.
     let (mut all, mut affected) = (AllInputs::new(), BTreeSet::new());
