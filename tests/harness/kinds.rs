@@ -128,12 +128,24 @@ impl Kind {
                 .expect("a regression")
                 .retain(|key, _| !["caller", "group", "summary"].contains(&&**key));
         }
-        // It also leaves the differences between new instances out of the noise of a comparison.
-        if let Some(fields) = answer.as_object_mut().filter(|_| std::env::var_os("FLAMESTORE_OTHER_RELEASE").is_some())
-        {
-            fields.remove("noise");
+        if std::env::var_os("FLAMESTORE_OTHER_RELEASE").is_some() {
+            remove_newer_fields(&mut answer);
         }
         if answer["partial"] == true { Err(format!("{answer}")) } else { Ok(answer) }
+    }
+}
+
+/// Version 0.2 leaves the differences between new instances out of the noise of a comparison, and 0.3 has no amounts.
+fn remove_newer_fields(value: &mut Value) {
+    const NEWER: [&str; 7] =
+        ["noise", "amount", "measuredAmount", "rangeMean", "rangeSeconds", "isShortRun", "estimated"];
+    match value {
+        Value::Array(values) => values.iter_mut().for_each(remove_newer_fields),
+        Value::Object(fields) => {
+            fields.retain(|key, _| !NEWER.contains(&&**key));
+            fields.values_mut().for_each(remove_newer_fields);
+        }
+        _ => {}
     }
 }
 
