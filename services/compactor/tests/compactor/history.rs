@@ -298,7 +298,8 @@ fn a_deletion_names_the_history_that_it_takes() {
 #[test]
 fn random_histories_are_right_or_marked_for_a_reason() {
     let seeds = std::env::var("SUMMARY_SEEDS").map_or(4, |count| count.parse().unwrap());
-    for seed in 1..=seeds {
+    // In this one, a compaction and an eviction follow the loss of the index.
+    for seed in [284].into_iter().chain(1..=seeds) {
         runtime().block_on(async {
             let mut tenant = Tenant::start(100 + seed, usual).await;
             let (mut steps, mut is_damaged, mut next_service) = (Vec::new(), false, 0);
