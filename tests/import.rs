@@ -306,8 +306,10 @@ fn an_import_that_stores_nothing_fails_and_says_why() {
 
 #[test]
 fn a_data_folder_gives_the_blocks_of_1x_and_the_bucket_of_2x() {
-    let (server, dir) = (Server::start(&[TENANTS]), tempfile::tempdir().unwrap());
-    let (data, shared) = (dir.path(), dir.path().join("v2/shared"));
+    let server = Server::start(&[TENANTS]);
+    let dir = tempfile::tempdir().unwrap();
+    let data = dir.path();
+    let shared = dir.path().join("v2/shared");
     // These names are also those of the folders around the bucket.
     for tenant in ["v2", "shared"] {
         v1_block(data, tenant, 1, &fleet(days_ago(3)));
@@ -327,7 +329,9 @@ fn a_data_folder_gives_the_blocks_of_1x_and_the_bucket_of_2x() {
 
 #[test]
 fn what_is_found_and_not_read_is_listed_and_is_no_damage() {
-    let (server, dir, other) = (Server::start(&[]), tempfile::tempdir().unwrap(), fleet(days_ago(2)));
+    let server = Server::start(&[]);
+    let dir = tempfile::tempdir().unwrap();
+    let other = fleet(days_ago(2));
     let (bucket, block) = (dir.path(), |id| v1_block(dir.path(), "anonymous", id, &other));
     v2_segment(&bucket.join("staging/data"), "anonymous", 1, &other);
     let ran = import(&server, bucket, &[]);
@@ -364,7 +368,9 @@ fn what_is_found_and_not_read_is_listed_and_is_no_damage() {
 
 #[test]
 fn skipped_copies_with_another_content_are_counted() {
-    let (server, bucket, start) = (Server::start(&[]), tempfile::tempdir().unwrap(), days_ago(1));
+    let server = Server::start(&[]);
+    let bucket = tempfile::tempdir().unwrap();
+    let start = days_ago(1);
     let at = |seconds: i64| Profile::cpu(&[("service_name", "shop")], start + seconds * SECOND);
     let usual = |seconds| at(seconds).with("main;a", 2, 0).with("main;b", 1, 0);
     // A profile without values does not displace the next one of its time.

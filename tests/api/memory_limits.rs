@@ -7,7 +7,8 @@ use flamestore_tests::kinds;
 
 #[test]
 fn an_answer_under_a_memory_limit_is_exact_or_says_that_it_is_not() {
-    let (past, mut server) = (Past::start(), Server::start(&FLAGS));
+    let past = Past::start();
+    let mut server = Server::start(&FLAGS);
     kinds::push_older(&past, &server.client());
     kinds::push_newer(&past, &server.client());
     past.push_each(&server.client(), "wide.cpu", "", END - 2..END, |minute| {
@@ -16,7 +17,9 @@ fn an_answer_under_a_memory_limit_is_exact_or_says_that_it_is_not() {
     let all = kinds::all(&past);
     let expected = kinds::answers(&all, &server.client()).unwrap();
 
-    let (rng, mut exact, mut marked) = (SeededRng::new(57), 0, 0);
+    let rng = SeededRng::new(57);
+    let mut exact = 0;
+    let mut marked = 0;
     for bits in [11, 13, 15, 17] {
         let max_bytes = (1 << bits) + rng.next_u64() % (3 << bits);
         let limit = format!("-querier.max-query-bytes={max_bytes}");

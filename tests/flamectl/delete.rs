@@ -97,7 +97,8 @@ fn a_tenant_that_never_existed_is_not_removed_and_gets_no_folder() {
     let store = Emulator::start(StoreFaults::default());
     for flags in [Vec::new(), store.flags()] {
         let flags = flags.iter().map(String::as_str).chain(["-auth.multitenancy-enabled=true"]);
-        let (server, now) = (Server::start(&Vec::from_iter(flags)), SystemClock::default().now_millis() / 1000);
+        let server = Server::start(&Vec::from_iter(flags));
+        let now = SystemClock::default().now_millis() / 1000;
         // Neither a query, nor a refused removal, nor the unflushed profiles of a longer name make a tenant.
         assert_eq!(server.client().tenant("team").cpu("{}", now - 9, now + 9).total, 0);
         for _ in 0..3 {

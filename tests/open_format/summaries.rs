@@ -59,7 +59,8 @@ fn functions() -> Value {
 
 #[test]
 fn a_cluster_reads_whole_hours_from_summaries_and_the_rest_from_split_blocks() {
-    let (bucket, mut members) = (bucket("2"), Vec::new());
+    let bucket = bucket("2");
+    let mut members = Vec::new();
     for (name, roles) in [("a", "store-gateway"), ("b", "store-gateway"), ("c", "querier,query-frontend")] {
         members.push(Member::start(name, roles, &flags(&bucket, &[]), &members));
     }
@@ -113,7 +114,8 @@ fn assert_samples_have_expired(client: &Client) {
 
 #[test]
 fn a_query_frontend_of_its_own_marks_exports_of_expired_time() {
-    let (bucket, mut members) = (bucket("1-only"), Vec::new());
+    let bucket = bucket("1-only");
+    let mut members = Vec::new();
     for (name, roles) in [("a", "store-gateway,querier"), ("b", "query-frontend")] {
         members.push(Member::start(name, roles, &flags(&bucket, &[EXPIRE, KEEP_SUMMARIES]), &members));
     }

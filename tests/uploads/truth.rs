@@ -63,9 +63,11 @@ impl Recorded {
     }
 
     fn check_cpu_time(&self) {
-        let (first_page, costs) = (self.first_page("cpu"), self.costs("cpu{}", "by=service"));
+        let first_page = self.first_page("cpu");
+        let costs = self.costs("cpu{}", "by=service");
         for truth in &self.services {
-            let (service, sent) = (truth["service"].as_str().unwrap(), number(&truth["sentSeconds"]));
+            let service = truth["service"].as_str().unwrap();
+            let sent = number(&truth["sentSeconds"]);
             let summary = first_page(service);
             let row = costs["rows"].as_array().unwrap().iter().find(|row| row["name"] == service).unwrap();
             for (view, shown) in [
@@ -86,7 +88,8 @@ impl Recorded {
 
     /// The workers have equal labels, and each has one heap. One worker of Python has no sampled object in use.
     fn check_heaps(&self) {
-        let (cpu, heaps) = (self.first_page("cpu"), self.first_page("inuse_space"));
+        let cpu = self.first_page("cpu");
+        let heaps = self.first_page("inuse_space");
         for service in ["go-workers", "python-workers", "node-workers"] {
             let (workers, with_heap) = (number(&cpu(service)["instances"]), number(&heaps(service)["instances"]));
             assert!((1.5..1.25 * workers).contains(&with_heap), "{service}: {with_heap} of {workers}");

@@ -78,7 +78,8 @@ impl Compactor {
 
     async fn mark(&self, index: &Index, view: &View, expired: &[ExpiredBlock]) -> Result<(), Fault> {
         let now_ms = self.admin.deletion_clock.now_millis();
-        let (mut marked, mut holes) = (Vec::new(), Vec::new());
+        let mut marked = Vec::new();
+        let mut holes = Vec::new();
         self.admin
             .edit(index, view, |snapshot| {
                 view.list_in(snapshot);

@@ -23,7 +23,8 @@ struct Differences {
 impl Compactor {
     /// Returns the number of unlisted summaries that are too new to be deleted.
     pub(crate) async fn sweep_summaries(&self, index: &Index, view: &View) -> Result<usize, Fault> {
-        let (tenant, listed) = (index.tenant(), &view.snapshot);
+        let tenant = index.tenant();
+        let listed = &view.snapshot;
         let ages = self.ages(tenant, listed);
         let (now_ms, delay_ms) =
             (self.admin.deletion_clock.now_millis(), self.config.admin.deletion_delay.as_millis() as i64);
@@ -33,7 +34,8 @@ impl Compactor {
         let is_due = |info: &&SummaryInfo| expired_ms(info).is_some_and(|ms| ms.saturating_add(delay_ms) <= now_ms);
         let expired: Vec<&SummaryInfo> = listed.summaries.iter().filter(is_due).collect();
         let Differences { vanished, unlisted } = self.differences(tenant, listed).await?;
-        let (mut adopted, mut leftovers) = (Vec::<SummaryInfo>::new(), Vec::new());
+        let mut adopted = Vec::<SummaryInfo>::new();
+        let mut leftovers = Vec::new();
         for (period, ulid) in unlisted {
             let is_needed = period == Period::Hour && adopted.iter().all(|it| it.window() != period.window_of(ulid));
             match if is_needed { Box::pin(self.only_copy(tenant, listed, &vanished, ages, ulid)).await? } else { None }

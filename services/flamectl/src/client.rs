@@ -59,7 +59,7 @@ pub(crate) struct Client {
     headers: Vec<(&'static str, String)>,
     login: Option<Login>,
     rng: SeededRng,
-    /// What the responses have lacked.
+    /// The completeness of all responses so far.
     completeness: RefCell<Completeness>,
 }
 

@@ -263,7 +263,8 @@ impl Importer<'_> {
     }
 
     fn import(&mut self, mut plan: Plan, seen: &mut HashSet<String>) -> Result<(), Failure> {
-        let (bar, mut absent) = (progress::with_remaining_time(), HashSet::new());
+        let bar = progress::with_remaining_time();
+        let mut absent = HashSet::new();
         for _ in 0..MAX_LISTINGS {
             bar.inc_length(plan.objects.iter().map(|planned| planned.bytes).sum());
             let mut has_lost_objects = false;

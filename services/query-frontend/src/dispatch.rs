@@ -35,7 +35,8 @@ impl QuerierPool {
         limits: &Arc<QueryLimits>,
         request: &AnyRequest,
     ) -> Result<Answer<AnyResponse>, Fault> {
-        let (mut untried, mut best) = (self.queriers(), Err(no_member(Role::Querier)));
+        let mut untried = self.queriers();
+        let mut best = Err(no_member(Role::Querier));
         untried.retain(answers_requests);
         for _ in 0..MAX_TRIES {
             let Some(assignment) = self.assign(&mut untried) else { break };
@@ -65,7 +66,8 @@ impl QuerierPool {
         limits: &Arc<QueryLimits>,
         request: &AnyRequest,
     ) -> Result<Answer<AnyResponse>, Fault> {
-        let (Context { peers, queue, .. }, tenants) = (&*self.context, limits.tenants());
+        let Context { peers, queue, .. } = &*self.context;
+        let tenants = limits.tenants();
         if querier.id == peers.local.id {
             let _permit = queue.acquire(&tenants).await?;
             return self.run_here(limits, request.clone()).await;

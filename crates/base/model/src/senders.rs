@@ -51,7 +51,7 @@ const SANITISED_SCOPE: &str = "otel_scope_name";
 /// In a condition: any value.
 const ANY: &str = "*";
 
-/// What the profiles of one series tell about time.
+/// The relation of the profiles of one series to time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timing {
     /// The profiler rests between two profiles with a duration.

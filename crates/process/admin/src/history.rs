@@ -54,7 +54,8 @@ impl Admin {
             Err(fault) if fault.is_data_loss() => return Ok((DeletedPart::Unknown, BTreeSet::new())),
             sections => sections?,
         };
-        let (mut of_hour, mut services) = (DeletedPart::Nothing, BTreeSet::new());
+        let mut of_hour = DeletedPart::Nothing;
+        let mut services = BTreeSet::new();
         for section in sections.iter() {
             let part = DeletedPart::of(section, info.window(), selector, range)?;
             if part != DeletedPart::Nothing {

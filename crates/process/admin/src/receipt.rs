@@ -28,7 +28,7 @@ pub struct DeletionReceipt {
     /// Number of matching profiles. Each sample type of a pprof counts as one. Absent if they were not counted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub profiles: Option<u64>,
-    /// What it takes from summaries whose profiles are gone.
+    /// The data that the request deletes from summaries whose profiles are gone.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub summaries: Option<DeletedHistory>,
     pub state: DeletionState,
@@ -45,7 +45,7 @@ pub struct DeletionReceipt {
     pub remains: Vec<Remainder>,
 }
 
-/// What a request would delete. The fields are those of its receipt.
+/// The result of a dry run of a deletion. The fields are those of its receipt.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct DeletionPlan {

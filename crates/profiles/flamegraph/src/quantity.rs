@@ -71,7 +71,7 @@ impl Quantities {
 
     /// Removes the newest points for which some instances have yet to send. They would look like a drop of the load.
     pub fn drop_unfinished_points(&mut self, step_ms: i64, complete_until_ms: i64) {
-        // What is still to come hardly changes a step that has more data than this.
+        // Outstanding profiles hardly change a step that has more data than this.
         let needed_ms = step_ms.min(SHORT_RUN_MS);
         for QuantitySeries { points, summary, .. } in self.each_series().filter(|series| !series.points.is_empty()) {
             let complete = points.partition_point(|point| point.time_ms.saturating_add(needed_ms) <= complete_until_ms);

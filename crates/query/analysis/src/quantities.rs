@@ -93,7 +93,8 @@ impl Session {
     /// Handles `SelectQuantities`.
     pub(crate) async fn quantities(&self, request: QuantitiesRequest) -> Result<Quantities, Fault> {
         let query = request.query(&self.limits)?;
-        let (window, step_ms) = (query.steps.window, query.steps.options.step_ms);
+        let window = query.steps.window;
+        let step_ms = query.steps.options.step_ms;
         let mut quantities = finished(self.read(Query::Quantities(query)).await?).await?;
         if let Some(data) = DataTimes::of(&quantities) {
             quantities.set_range_seconds(self.known_seconds(window, data).await?);

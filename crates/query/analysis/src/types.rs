@@ -160,7 +160,8 @@ impl Session {
             let wanted = CheckedSelect::new((*profile_type).clone(), selector.clone());
             queries.push(Query::Quantities(quantity_query(&wanted, range, Some(range), options.clone())));
         }
-        let (mut results, mut times) = (self.read_all(&queries), Times::new());
+        let mut results = self.read_all(&queries);
+        let mut times = Times::new();
         for profile_type in types {
             times.insert(profile_type.clone(), results.next().await?.quantities()?.value.covered_by(SERVICE_NAME));
         }

@@ -41,7 +41,7 @@ impl FoundSummary {
     }
 }
 
-/// How much of a section a deletion matches.
+/// The part of a section that a deletion matches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DeletedPart {
     Nothing,

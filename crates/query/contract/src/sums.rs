@@ -118,7 +118,8 @@ impl QuantityQuery {
             }
             match found.and_then(|found| sum.check(&found.value).map(|()| found)) {
                 Ok(found) => {
-                    let (points, selector) = (merged.add(found), query.select.selector);
+                    let points = merged.add(found);
+                    let selector = query.select.selector;
                     sum = blocking(move || sum.add(window, &points, &selector).map(|()| sum)).await??;
                 }
                 Err(fault) if fault.id == FaultId::MergeTooLarge && length(window) >= MIN_DIVIDED_NANOS => {

@@ -32,7 +32,7 @@ pub struct Deletion {
     /// Number of matching profiles. `None` if they were not counted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profiles: Option<u64>,
-    /// What it takes from summaries whose profiles are gone.
+    /// The data that the request deletes from summaries whose profiles are gone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub summaries: Option<DeletedHistory>,
     /// Blocks that still have the profiles. Queries skip them.

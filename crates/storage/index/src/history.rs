@@ -19,7 +19,7 @@ pub fn hours_of(block: TimeRange) -> impl Iterator<Item = TimeRange> {
     (first.max(last - MAX_BLOCK_HOURS)..=last).map(move |hour| Period::Hour.around(hour * hour_nanos))
 }
 
-/// What the summaries of an index lack.
+/// The times for which the summaries of an index lack data.
 #[derive(Debug, Default)]
 pub struct SummaryGaps {
     recorded: Vec<Hole>,

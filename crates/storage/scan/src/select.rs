@@ -98,7 +98,8 @@ impl ReadContext {
         place: Option<(Arc<TreeBatch>, usize)>,
     ) -> Result<Answer<Tree>, Fault> {
         let found: Answer<TreeSum> = self.gather(tenant, snapshot, &PlacedTree { query: query.clone(), place }).await?;
-        let ((sum, mut rest), bounds) = (found.split(), self.bounds.clone());
+        let (sum, mut rest) = found.split();
+        let bounds = self.bounds.clone();
         let tree =
             if sum.is_in_memory() { sum.finish(&bounds)? } else { blocking(move || sum.finish(&bounds)).await?? };
         rest.completeness.add_if(tree.has_cut_nodes(), Missing::Stacks);

@@ -25,7 +25,8 @@ impl Compactor {
         ages: Ages,
     ) -> Result<(SummaryInfo, Vec<Hole>), Fault> {
         let mut info = new_info(base, Period::Hour, from_nanos, self.clock.now_nanos());
-        let (window, is_evicted) = (info.window(), earlier.as_ref().is_some_and(ListedSummary::is_evicted));
+        let window = info.window();
+        let is_evicted = earlier.as_ref().is_some_and(ListedSummary::is_evicted);
         if let Some(earlier) = earlier.as_ref().filter(|_| is_evicted) {
             // The bucket may have its successor.
             let key = format!("{}/{META_FILE}", summary_folder(tenant, Period::Hour, earlier.info.ulid));
@@ -96,7 +97,8 @@ impl Compactor {
         };
         let metas: Vec<Meta> = base.blocks.iter().filter(|block| block.range().overlaps(range)).cloned().collect();
         let mut opened = futures::stream::iter(metas).map(open).buffered(self.config.admin.max_parallel_metas.max(1));
-        let (mut blocks, mut are_all_open) = (Vec::new(), true);
+        let mut blocks = Vec::new();
+        let mut are_all_open = true;
         while let Some(block) = opened.next().await {
             match block {
                 Err(fault) if fault.is_data_loss() => are_all_open = false,

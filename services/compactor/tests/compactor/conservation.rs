@@ -248,7 +248,8 @@ async fn check_costs(world: &World, work: &[Work], selector: &str, range: [i64; 
         let rows = RowChoice { by: by.to_owned(), function: None, library: None, file: None };
         let request = CostsRequest { rows, ..costs(selector, range[0], range[1]) };
         let report = run(world, request.clone(), true).await.value["Costs"].take();
-        let (total, context) = (number(&report["total"]), &format!("by {by} {context}"));
+        let total = number(&report["total"]);
+        let context = &format!("by {by} {context}");
         assert_near(total * number(&report["seconds"]), core_seconds, context);
         assert_near(sum_of(&report["rows"], |row| &row["self"]), total, context);
 

@@ -211,7 +211,8 @@ fn summaries_that_vanish_leave_a_hole_until_they_return() {
         let mut tenant = Tenant::start(5, usual).await;
         tenant.send(0..2, 0..3).await;
         tenant.expire().await;
-        let (bucket, mut backup) = (tenant.world.bucket.clone(), Vec::new());
+        let bucket = tenant.world.bucket.clone();
+        let mut backup = Vec::new();
         for key in tenant.keys("summaries").await {
             backup.push((bucket.get(&key).await.unwrap(), key.clone()));
             bucket.delete(&key).await.unwrap();
@@ -302,7 +303,9 @@ fn random_histories_are_right_or_marked_for_a_reason() {
     for seed in [284].into_iter().chain(1..=seeds) {
         runtime().block_on(async {
             let mut tenant = Tenant::start(100 + seed, usual).await;
-            let (mut steps, mut is_damaged, mut next_service) = (Vec::new(), false, 0);
+            let mut steps = Vec::new();
+            let mut is_damaged = false;
+            let mut next_service = 0;
             for _ in 0..14 {
                 let step =
                     ["send", "send", "run", "run", "clean", "shorten", "lengthen", "restart", "rebuild", "damage"]

@@ -78,7 +78,8 @@ impl Report {
 
 pub(crate) fn run(store: &Store, args: &Verify) -> Result<Exit, Failure> {
     let out = Output::open(None)?;
-    let (damages, unchecked) = (Vec::new(), Vec::new());
+    let damages = Vec::new();
+    let unchecked = Vec::new();
     let mut report = Report { out, form: args.output, bar: ProgressBar::hidden(), damages, summaries: 0, unchecked };
     let found = match args.blocks.as_slice() {
         [] => {

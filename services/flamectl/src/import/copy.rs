@@ -140,7 +140,8 @@ impl Copier<'_> {
         row: &ProfileRow,
         current: &mut Current,
     ) -> Result<Option<Vec<u8>>, Fault> {
-        let (time_nanos, profile) = (row.time_nanos, (row.time_nanos, current.hash));
+        let time_nanos = row.time_nanos;
+        let profile = (row.time_nanos, current.hash);
         // The copy that a retry has left follows the original, which may not have been sent yet.
         let previous = current.last.filter(|(time, _)| *time == time_nanos).map(|(_, content)| content);
         let is_copy = previous.is_some() || current.stored.has(&current.key, time_nanos);
@@ -167,7 +168,8 @@ impl Copier<'_> {
     fn count_differing(&mut self, ProfileRow { series, time_nanos, .. }: &ProfileRow) {
         if self.counts.differing == 0 {
             let labels: Vec<_> = series.labels.iter().map(|(name, value)| format!("{name}={value:?}")).collect();
-            let (labels, time) = (labels.join(","), times::shown(time_nanos / 1_000_000));
+            let labels = labels.join(",");
+            let time = times::shown(time_nanos / 1_000_000);
             self.counts.first_differing =
                 format!("{} {{{labels}}} of the tenant {} at {time}", series.profile_type[1], self.target.tenant);
         }
@@ -199,7 +201,8 @@ impl Copier<'_> {
         let (refused, known) = (sent - accepted, kept.duplicates.min(accepted));
         // The server also knows the ids of deleted profiles, so only a query tells whether it has these.
         let deleted = if known > 0 { self.count_deleted(&rows, refused)?.min(known) } else { 0 };
-        let (counts, present) = (&mut *self.counts, if was_repeated { 0 } else { known - deleted });
+        let counts = &mut *self.counts;
+        let present = if was_repeated { 0 } else { known - deleted };
         if refused > 0 && counts.refused == 0 {
             counts.first_refusal = kept.left_out;
         }
@@ -217,7 +220,8 @@ impl Copier<'_> {
         let times = || rows.iter().map(|row| row.time_nanos);
         let range = TimeRange { from_nanos: times().min().unwrap_or(0), to_nanos: times().max().unwrap_or(0) };
         loop {
-            let (mut groups, mut missing) = (StoredGroups::default(), 0u64);
+            let mut groups = StoredGroups::default();
+            let mut missing = 0u64;
             for ProfileRow { series, time_nanos, .. } in rows {
                 let stored = groups.of(series, || self.target.stored(series, range, self.bar))?;
                 missing += u64::from(!stored.has(&SeriesKey::of(series.labels.clone()), *time_nanos));

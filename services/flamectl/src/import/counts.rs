@@ -1,4 +1,4 @@
-//! What has become of the profiles of an import, and whether that is a success.
+//! Counts the profiles of an import by their outcome, and decides whether the import has succeeded.
 
 use std::fmt;
 

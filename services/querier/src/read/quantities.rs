@@ -107,7 +107,8 @@ impl Sources<'_> {
             let ((points, rest), mut result) = (answer.split(), None);
             if !points.is_empty() {
                 let mut sum = query.empty_sum(self.shared.max_merge_bytes);
-                let (window, selector) = (query.steps.window, query.points.select.selector.clone());
+                let window = query.steps.window;
+                let selector = query.points.select.selector.clone();
                 let sum = blocking(move || sum.add(window, &points, &selector).map(|()| sum)).await??;
                 result = Some(QueryResult::Quantities(Box::new(sum)));
             }

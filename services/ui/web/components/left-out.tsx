@@ -18,7 +18,7 @@ export function LeftOutNotes({ leftOut }: { leftOut: readonly LeftOut[] }) {
   );
 }
 
-/** What the type of a page lacks, or why it is not known. */
+/** Shows the types that a page leaves out, or the reason why its type is unknown. */
 export function TypeNotes({ of: { type, leftOut, loading, error, retry } }: { of: ChosenType }) {
   if (loading && !type.id) return <div class="placeholder" aria-busy="true" />;
   return error ? <Problem error={error} retry={retry} /> : <LeftOutNotes leftOut={leftOut} />;

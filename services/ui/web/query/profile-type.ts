@@ -5,7 +5,7 @@ import { type Unit, unitOf } from './units';
 export type { Unit };
 
 export interface ProfileType {
-  /** What requests and links name: a full id, or a word such as `cpu` for a sum of types. */
+  /** The type in requests and links: a full id, or a word such as `cpu` for a sum of types. */
   id: string;
   /** The full id. Of a sum, it is that of the type that gives the unit. */
   storedId: string;

@@ -84,7 +84,8 @@ impl Session {
         let scales: Vec<f64> = all.parts.iter().zip(amounts).map(scale).collect();
         let mut queries = Vec::new();
         for (at, merge) in &merges {
-            let (mut query, part) = (all.wanted.over(merge.range), &all.parts[*at]);
+            let mut query = all.wanted.over(merge.range);
+            let part = &all.parts[*at];
             let own = all.group_by.iter().zip([&part.service, &part.value]).map(|(name, it)| Matcher::equal(name, it));
             query.select.selector.matchers.extend(own.chain(merge.matcher.clone()));
             queries.push(Query::Profile(query));
@@ -92,7 +93,8 @@ impl Session {
         let mut profiles = self.read_all(&queries);
         for (at, merge) in merges {
             let profile = profiles.next().await?.profile()?.value;
-            let (scale, all) = (scales[at] * merge.weight, all.clone());
+            let scale = scales[at] * merge.weight;
+            let all = all.clone();
             table = blocking(move || table.add_profile(&profile, &all.parts[at], scale).map(|()| table)).await??;
         }
         Ok((table, scales))
@@ -112,11 +114,14 @@ impl Session {
             query.steps.has_weights = true;
             queries.push(Query::Quantities(query));
         }
-        let (numbers, mut sums) = (numbers_of(all), self.read_all(&queries));
-        let (mut merges, mut amounts) = (Vec::new(), vec![0.0; all.parts.len()]);
+        let numbers = numbers_of(all);
+        let mut sums = self.read_all(&queries);
+        let mut merges = Vec::new();
+        let mut amounts = vec![0.0; all.parts.len()];
         for (_, range) in rest {
             let sum = sums.next().await?.quantities()?.value;
-            let (group_by, tolerated) = (all.group_by.clone(), tolerated_error(all.range, range));
+            let group_by = all.group_by.clone();
+            let tolerated = tolerated_error(all.range, range);
             for (group, plan) in blocking(move || sum.tree_plans_by(&group_by, tolerated)).await? {
                 let Some(at) = numbers.get(&all.names_of(&group)).copied() else { continue };
                 amounts[at] += plan.amount;
@@ -188,11 +193,13 @@ impl StoredRows {
             let sections = stored.iter().map(|stored| stored.section.clone()).collect();
             (piece.files.code(code, sections).await, piece, stored)
         };
-        let (mut reads, mut is_complete) = (futures::stream::iter(batches).map(read).buffered(PARALLEL_READS), true);
+        let mut reads = futures::stream::iter(batches).map(read).buffered(PARALLEL_READS);
+        let mut is_complete = true;
         while let Some((decode, piece, stored)) = reads.next().await {
             let Some(decode) = skipped.unless_read(piece.window, decode) else { return Ok(None) };
             let joins_functions = table.choice.function.is_some() && table.choice.by != "function";
-            let (all, scales) = (self.all.clone(), self.scales.clone());
+            let all = self.all.clone();
+            let scales = self.scales.clone();
             let add = move || {
                 let mut selected = BTreeMap::<usize, Namesakes>::new();
                 decode(&mut |at, mut row| {

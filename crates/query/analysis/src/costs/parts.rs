@@ -97,7 +97,8 @@ impl Session {
     /// Fills in the parts, with amounts as their costs. Returns the times of their data.
     async fn measure(&self, all: &mut [Parts]) -> Result<Option<DataTimes>, Fault> {
         let queries: Vec<Query> = all.iter().map(|of_type| Query::Quantities(of_type.query(of_type.range))).collect();
-        let (mut results, mut times) = (self.read_all(&queries), Vec::new());
+        let mut results = self.read_all(&queries);
+        let mut times = Vec::new();
         for of_type in all {
             let quantities = finished(results.next().await?).await?;
             times.extend(DataTimes::of(&quantities));

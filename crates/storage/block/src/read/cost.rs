@@ -42,11 +42,13 @@ impl Block {
 
     /// Estimates the number of matching profiles from the lists of series, as if each series were even over its time.
     pub async fn estimated_profiles(&self, select: &Select) -> Result<u64, Fault> {
-        let (filter, mut sum) = (&Filter::new(select), 0.0);
+        let filter = &Filter::new(select);
+        let mut sum = 0.0;
         let nanos = |range: TimeRange| (range.to_nanos as f64 - range.from_nanos as f64).max(0.0) + 1.0;
         for of in self.matching_of(&self.candidate_batches(filter, Keeps::Series), filter).await? {
             for piece in &of.pieces {
-                let (stored, profiles) = (of.rows[piece.row].range, piece.profiles.end - piece.profiles.start);
+                let stored = of.rows[piece.row].range;
+                let profiles = piece.profiles.end - piece.profiles.start;
                 sum += (profiles as f64 * nanos(stored.cut(select.range)) / nanos(stored)).ceil();
             }
         }

@@ -134,7 +134,8 @@ pub(super) async fn steps(block: &Block, select: &Select, costs: Costs, max_byte
         let is_read = block.has_dataset(at) && select.selector.admits(names::SERVICE_NAME, &dataset.service_name);
         if is_read { costs.of_dataset(dataset) } else { 0 }
     });
-    let (mut steps, max_bytes) = (Vec::new(), max_bytes / STEP_SHARE);
+    let mut steps = Vec::new();
+    let max_bytes = max_bytes / STEP_SHARE;
     for step in divide(bytes, max_bytes) {
         match step.bytes > max_bytes && costs.per_profile > 0 {
             true => steps.extend(Box::pin(by_time(block, select, costs, step, max_bytes)).await),

@@ -36,7 +36,8 @@ impl ReadContext {
         query: &TreeQuery,
         out: &AnswerSender,
     ) -> Result<Answer<QueryResult>, Fault> {
-        let (completeness, ReadSnapshot { heads, blocks, partial }) = (snapshot.completeness(), snapshot);
+        let completeness = snapshot.completeness();
+        let ReadSnapshot { heads, blocks, partial } = snapshot;
         let (tables, account) = (QueryTables::new(self.naming.clone(), tenant.clone()), self.bucket.open_account());
         let started = self.clock.monotonic_nanos();
         let mut answer = Answer { completeness, ..Answer::whole(QueryResult::Samples(SampleTable::default())) };

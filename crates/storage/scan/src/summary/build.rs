@@ -69,7 +69,7 @@ impl SummaryJob {
     }
 }
 
-/// What has become of services in a job that did not have all blocks.
+/// The services of a job that did not have all blocks, by their outcome.
 #[derive(Debug, Default)]
 pub struct ServiceOutcomes {
     /// They had no section.
@@ -114,7 +114,8 @@ impl ReadContext {
         let listed: Vec<&ListedSummary> = job.earlier.iter().filter(|summary| !summary.info.is_empty).collect();
         let earlier: Vec<_> = listed.iter().map(|it| self.stored_summary(tenant, it.info.clone(), &tables)).collect();
         let mut writer = SummaryWriter::new(&self.bounds.scratch)?;
-        let (mut info, mut outcome) = (job.info.clone(), ServiceOutcomes::default());
+        let mut info = job.info.clone();
+        let mut outcome = ServiceOutcomes::default();
         for (profile_type, services) in inputs(&job, &listed, &earlier, &mut outcome).await? {
             let build = Build { context: self, tenant, job: &job, earlier: &earlier, profile_type: &profile_type };
             let mut services = &Vec::from_iter(services)[..];
@@ -172,7 +173,8 @@ impl Build<'_> {
             let mut sums = Sums::new();
             match self.add_blocks(slice::from_ref(service), &mut sums).await {
                 Err(fault) if is_lasting(&fault) => {
-                    let (tenant, hour) = (self.tenant, rfc3339(info.window().from_nanos / 1_000_000));
+                    let tenant = self.tenant;
+                    let hour = rfc3339(info.window().from_nanos / 1_000_000);
                     tracing::warn!(%tenant, hour, %service, %fault, "a summary lacks a service; queries read its samples");
                     info.mark_changed(service);
                     if !inputs.sections.is_empty() {
@@ -222,9 +224,12 @@ impl Build<'_> {
     async fn add_blocks(&self, services: &[Arc<str>], sums: &mut Sums) -> Result<(), Fault> {
         let Ok(parsed) = ProfileType::parse(self.profile_type) else { return Ok(()) };
         let info = &self.job.info;
-        let (kind, window, bucket_nanos) = (QuantityKind::of(&parsed), info.window(), info.period.bucket_nanos());
+        let kind = QuantityKind::of(&parsed);
+        let window = info.window();
+        let bucket_nanos = info.period.bucket_nanos();
         let timed = TreeQuery { timed: true, ..self.query(info.inputs())? };
-        let (reader, max_bytes) = (self.context.reader(self.blocks_of(services)), self.context.bounds.max_bytes);
+        let reader = self.context.reader(self.blocks_of(services));
+        let max_bytes = self.context.bounds.max_bytes;
         let points = complete(timed_points(&reader, self.tenant, &timed, window, max_bytes).await?)?;
         let names = services.to_vec();
         *sums = blocking(move || {
@@ -261,10 +266,12 @@ impl Build<'_> {
         weight: Option<f64>,
         sums: &mut Sums,
     ) -> Result<(), Fault> {
-        let (context, mut ranges) = (self.context, vec![query.select.range]);
+        let context = self.context;
+        let mut ranges = vec![query.select.range];
         while let Some(range) = ranges.pop() {
             query.select.range = range;
-            let (blocks, bounds) = (self.blocks_of(services), context.bounds.clone());
+            let blocks = self.blocks_of(services);
+            let bounds = context.bounds.clone();
             let half = (range.to_nanos - range.from_nanos) / 2;
             let can_halve = services.len() == 1 && half >= MIN_MERGE_NANOS;
             let (profiles, tables) =
@@ -276,7 +283,8 @@ impl Build<'_> {
                     }
                     gathered => gathered?,
                 };
-            let (ProfilesByService(profiles), mut all) = (complete(profiles)?, std::mem::take(sums));
+            let ProfilesByService(profiles) = complete(profiles)?;
+            let mut all = std::mem::take(sums);
             let add = move || {
                 for (service, profile) in profiles {
                     match (all.get_mut(&*service), weight) {

@@ -32,10 +32,12 @@ pub(super) async fn inputs(
     outcome: &mut ServiceOutcomes,
 ) -> Result<AllInputs, Fault> {
     // The services of which a deletion or new names change a section.
-    let (mut all, mut affected) = (AllInputs::new(), BTreeSet::new());
+    let mut all = AllInputs::new();
+    let mut affected = BTreeSet::new();
     for (at, (ListedSummary { info, hidden, .. }, summary)) in listed.iter().zip(earlier).enumerate() {
         for section in summary.sections().await?.iter() {
-            let (mut deleted, has_blocks) = (DeletedPart::Nothing, job.has_blocks_of(&section.service));
+            let mut deleted = DeletedPart::Nothing;
+            let has_blocks = job.has_blocks_of(&section.service);
             for request in hidden {
                 // Deleted profiles around the window change its amounts too.
                 let range = if has_blocks { info.inputs() } else { request.range };

@@ -19,7 +19,9 @@ pub(super) async fn verify(
     range: TimeRange,
     damages: &mut Vec<BlockDamage>,
 ) -> Result<usize, Fault> {
-    let (bucket, cache, mut count) = (store.bucket(), BlockCache::new(CACHE_BYTES), 0);
+    let bucket = store.bucket();
+    let cache = BlockCache::new(CACHE_BYTES);
+    let mut count = 0;
     let listed = store.index(tenant).latest().await?.snapshot.map(|index| index.summaries).unwrap_or_default();
     for period in Period::ALL {
         let names = bucket.list_dirs(&format!("{tenant}/{}", period.folder())).await?;

@@ -137,7 +137,9 @@ impl Planner<'_> {
                 cells.entry((*class, slice)).or_default().push(entry);
             }
         }
-        let (mut parts, mut amount, mut misplaced) = (Vec::new(), 0.0, 0.0);
+        let mut parts = Vec::new();
+        let mut amount = 0.0;
+        let mut misplaced = 0.0;
         for ((class, _), mut entries) in cells {
             let with_weight = entries.iter().filter(|entry| entry.weighted > 0.0);
             let Some(range) = with_weight.map(|entry| entry.times).reduce(TimeRange::span) else { continue };
@@ -213,7 +215,8 @@ fn simplest(mut plans: Vec<TreePlan>) -> Option<TreePlan> {
 
 /// Divides sorted weights into sets whose largest weight is at most `spread` times the smallest.
 fn clusters(sorted: &[(f64, usize)], spread: f64) -> Vec<Vec<usize>> {
-    let (mut found, mut rest) = (Vec::new(), sorted);
+    let mut found = Vec::new();
+    let mut rest = sorted;
     while let Some((smallest, _)) = rest.first() {
         let (alike, larger) = rest.split_at(rest.partition_point(|(weight, _)| *weight <= smallest * spread).max(1));
         found.push(alike.iter().map(|(_, at)| *at).collect());
