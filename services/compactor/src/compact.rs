@@ -21,7 +21,9 @@ impl Compactor {
             Ok(Some(view)) => (view, Ok(())),
             merged => (self.admin.view(&index).await?, merged.map(drop)),
         };
-        merged.and(Box::pin(self.summarise(&index, view)).await)
+        let is_large = self.note_size(tenant, &view);
+        let summarised = merged.and(Box::pin(self.summarise(&index, view)).await);
+        if is_large { summarised.and(Box::pin(self.summarise_recent(tenant)).await) } else { summarised }
     }
 
     /// Merges until no job is due or `max_time_on_tenant` is over. Returns the last view if no job was due in it.

@@ -147,7 +147,7 @@ impl Compactor {
         let trim = Some(after(snapshot.written_ms, KEEP_SNAPSHOTS_FOR))
             .filter(|at| (snapshot.seq > KEEP_SNAPSHOTS as u64 || !snapshot.deletions.is_empty()) && *at >= now_ms);
         // Summaries expire by the hour, and the conversion of an index may wait for other members.
-        let summaries = (!snapshot.summaries.is_empty()).then(|| after(now_ms, Duration::from_secs(3600)));
+        let summaries = snapshot.all_summaries().next().map(|_| after(now_ms, Duration::from_secs(3600)));
         if self.needs_conversion(snapshot) {
             return None;
         }

@@ -72,6 +72,8 @@ pub struct Compactor {
     /// The blocks that each running merge writes.
     pub(crate) merging: parking_lot::Mutex<Vec<Weak<[Ulid]>>>,
     pub(crate) idle: Idle,
+    /// The tenants that get summaries of five minutes.
+    pub(crate) large_tenants: parking_lot::Mutex<BTreeSet<TenantId>>,
     pub(crate) duplicates: DuplicateRequests,
     /// Start time of this process. Older unfinished files belong to other processes.
     pub(crate) started_ms: i64,
@@ -99,6 +101,7 @@ impl Compactor {
             compacting: Mutex::default(),
             merging: Default::default(),
             idle: Idle::default(),
+            large_tenants: Default::default(),
             duplicates: DuplicateRequests::new(),
             started_ms,
         }
@@ -139,6 +142,7 @@ impl Compactor {
             () = stop => {}
             () = cleanups => {}
             () = compactions => {}
+            () = self.summarise_recent_periodically() => {}
             // Runs concurrently, because the disk may fill up during a merge, also because of it.
             () = self.watch_disk_space() => {}
         }
@@ -265,8 +269,8 @@ impl Compactor {
         if self.correct_marks(&index, &view).await? {
             view = self.admin.view(&index).await?;
         }
-        let Snapshot { summaries, holes, .. } = &view.snapshot;
-        let has_summaries = folders.contains("summaries") || !summaries.is_empty() || !holes.is_empty();
+        let is_listed = view.snapshot.all_summaries().next().is_some() || !view.snapshot.holes.is_empty();
+        let has_summaries = folders.contains("summaries") || is_listed;
         let new_summaries = if has_summaries { Box::pin(self.sweep_summaries(&index, &view)).await } else { Ok(0) };
         // After an eviction, a summary that the index has lost would look like one that was replaced.
         let may_evict = new_summaries.is_ok() || !self.ages(tenant, &view.snapshot).keeps_history();

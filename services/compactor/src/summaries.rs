@@ -2,6 +2,7 @@
 
 mod due;
 mod hour;
+mod recent;
 
 use std::collections::BTreeSet;
 
@@ -202,7 +203,7 @@ impl Compactor {
         let (mut replaced, day) = (Vec::new(), Period::Day.around(any.window().from_nanos));
         let edit = |snapshot: &mut Snapshot| {
             replaced.clear();
-            if written.iter().any(|info| snapshot.summaries.iter().any(|listed| listed.ulid == info.ulid)) {
+            if written.iter().any(|info| snapshot.all_summaries().any(|listed| listed.ulid == info.ulid)) {
                 return Ok(());
             }
             let of_day = |snapshot: &Snapshot| {
@@ -210,7 +211,8 @@ impl Compactor {
             };
             let has_same_blocks =
                 |info: &SummaryInfo| blocks_in(snapshot, info.inputs()) == blocks_in(&view.snapshot, info.inputs());
-            if of_day(snapshot) != of_day(&view.snapshot) || !written.iter().all(has_same_blocks) {
+            let is_of_day = any.period != Period::FiveMinutes;
+            if (is_of_day && of_day(snapshot) != of_day(&view.snapshot)) || !written.iter().all(has_same_blocks) {
                 return Err(Fault::new(
                     Kind::Conflict,
                     "the blocks or summaries of a day have changed in the meantime",

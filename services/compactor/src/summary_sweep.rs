@@ -61,6 +61,11 @@ impl Compactor {
             }
         }
         damaged.retain(|hour| listed.lost_summary(*hour).is_none());
+        // Their objects are leftovers in the next cleanup, when no query reads them any more.
+        let is_deleted = |info: &&SummaryInfo| listed.deletions.iter().any(|deletion| deletion.awaits(info));
+        let is_useless =
+            |info: &&SummaryInfo| is_deleted(info) || info.window().to_nanos < self.recent_range().from_nanos;
+        let useless: Vec<&SummaryInfo> = listed.recent_summaries.iter().filter(is_useless).collect();
         let mut holes = Vec::new();
         let edit = |snapshot: &mut Snapshot| {
             // A compactor may have replaced a summary in the meantime.
@@ -74,8 +79,10 @@ impl Compactor {
             };
             holes.retain(|hole| !is_closed(hole) && !ages.is_expired(hole.range));
             holes.iter().for_each(|hole| snapshot.add_hole(hole.clone()));
-            let gone = || expired.iter().copied().chain(vanished.iter().map(|summary| &summary.info));
-            snapshot.summaries.retain(|info| gone().all(|gone| gone.ulid != info.ulid));
+            let gone = || expired.iter().chain(&useless).copied().chain(vanished.iter().map(|summary| &summary.info));
+            for list in [&mut snapshot.summaries, &mut snapshot.recent_summaries] {
+                list.retain(|info| gone().all(|gone| gone.ulid != info.ulid));
+            }
             for meta in &adopted {
                 let ulid_of_hour = |index: &Snapshot| index.summary_of_hour(meta.summary.window()).map(|it| it.ulid);
                 if ulid_of_hour(snapshot).is_none_or(|ulid| Some(ulid) == ulid_of_hour(listed)) {
@@ -89,7 +96,7 @@ impl Compactor {
         let has_new_marks = listed.summaries.iter().any(|info| info.expired_ms != expired_ms(info));
         let has_old_holes = listed.holes.iter().any(|hole| ages.is_expired(hole.range));
         let is_same = expired.is_empty() && vanished.is_empty() && adopted.is_empty() && damaged.is_empty();
-        if has_new_marks || has_old_holes || !is_same {
+        if has_new_marks || has_old_holes || !is_same || !useless.is_empty() {
             self.admin.edit(index, view, edit).await?;
         }
         self.report_holes(tenant, &holes);
@@ -104,7 +111,7 @@ impl Compactor {
             }
         }
         // An adopted summary may have replaced one that is now a leftover.
-        Ok(kept + adopted.len())
+        Ok(kept + adopted.len() + useless.into_iter().filter(is_deleted).count())
     }
 
     async fn differences(&self, tenant: &TenantId, index: &Snapshot) -> Result<Differences, Fault> {
@@ -112,7 +119,9 @@ impl Compactor {
         for period in Period::ALL {
             let names = self.bucket.list_dirs(&format!("{tenant}/{}", period.folder())).await?;
             let mut folders: BTreeSet<Ulid> = names.iter().filter_map(|name| Ulid::parse(name)).collect();
-            for summary in index.summaries_in(TimeRange::ALL).into_iter().filter(|it| it.info.period == period) {
+            let listed =
+                index.summaries_in(TimeRange::ALL).into_iter().chain(index.recent_summaries_in(TimeRange::ALL));
+            for summary in listed.filter(|it| it.info.period == period) {
                 // A listing may be outdated.
                 let is_unseen = !folders.remove(&summary.info.ulid) && !summary.info.is_empty;
                 let meta_key = || format!("{}/{META_FILE}", summary_folder(tenant, period, summary.info.ulid));
@@ -212,7 +221,7 @@ impl Compactor {
             return Ok(false);
         }
         let is_it = |info: &SummaryInfo| summary_folder(index.tenant(), info.period, info.ulid) == folder;
-        Ok(index.latest().await?.snapshot.is_ok_and(|latest| !latest.summaries.iter().any(is_it)))
+        Ok(index.latest().await?.snapshot.is_ok_and(|latest| !latest.all_summaries().any(is_it)))
     }
 
     pub(crate) fn report_holes(&self, tenant: &TenantId, holes: &[Hole]) {

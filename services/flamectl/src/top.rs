@@ -44,7 +44,7 @@ pub(crate) struct Top {
     #[command(flatten)]
     range: RangeArgs,
 
-    /// Do not round the range to hours with summaries. With more than 100 services, this can take minutes.
+    /// Read all stacks at the ends of the range, instead of estimating some. With hundreds of services, this can take minutes.
     #[arg(long)]
     exact: bool,
 
@@ -83,9 +83,8 @@ pub(crate) fn run(client: &Client, args: &Top) -> Result<Exit, Failure> {
         .extend_pairs(optional.into_iter().filter_map(|(name, value)| Some((name, value.as_ref()?))))
         .finish();
     let (response, report): (_, CostReport) = fetch(client, &format!("/api/v1/costs?{query}"))?;
-    let range = report.rounded_ms.map_or(range, |[from_ms, until_ms]| Range { from_ms, until_ms });
-    if report.rounded_ms.is_some() {
-        eprintln!("flamectl: the range is rounded to hours with summaries; --exact reads the requested one");
+    if let Some(note) = report.estimate_note() {
+        eprintln!("flamectl: {note}");
     }
     for left_out in &report.left_out {
         eprintln!("flamectl: warning: {}", plain(&left_out.note()));

@@ -19,9 +19,9 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use flamestore_clock::Clock;
-use flamestore_contract::{Answer, AnswerSender, FoundSummary, Query, Reader, next_part, produce};
+use flamestore_contract::{Answer, AnswerSender, FoundSummary, Query, Reader, SummarySearch, next_part, produce};
 use flamestore_index::{Retired, Snapshot};
-use flamestore_model::{Completeness, Fault, FaultId, Hole, Missing, Select, TenantId, TimeRange};
+use flamestore_model::{Completeness, Fault, FaultId, Hole, Missing, TenantId};
 use flamestore_remote::Peers;
 use flamestore_ring::{Cluster, Role};
 use flamestore_scan::ReadContext;
@@ -182,8 +182,7 @@ impl Reader for ClusterReader {
     async fn summaries(
         &self,
         tenant: &TenantId,
-        range: TimeRange,
-        select: Option<&Select>,
+        search: SummarySearch<'_>,
     ) -> Result<Answer<Vec<FoundSummary>>, Fault> {
         for tries in 0..MAX_TRIES {
             let Listing { snapshot, completeness } = self.listing(tenant, tries > 0).await?;
@@ -191,7 +190,11 @@ impl Reader for ClusterReader {
                 break;
             }
             let unlisted = Ingesters(Sources { shared: &self.shared, listed: &snapshot, cluster: self });
-            match self.shared.reads.summaries(tenant, snapshot.summaries_in(range), &unlisted, select).await {
+            let mut listed = snapshot.summaries_in(search.range);
+            if search.with_recent {
+                listed.extend(snapshot.recent_summaries_in(search.range));
+            }
+            match self.shared.reads.summaries(tenant, listed, &unlisted, search.select).await {
                 Err(fault) if fault.id == FaultId::IndexMoved => {}
                 Ok(found) if found.is_partial() && self.shared.has_former_writer(tenant, &snapshot).await => {}
                 found => {

@@ -353,7 +353,7 @@ fn is_finished(deletion: &Deletion, snapshot: &Snapshot, view: &View) -> bool {
     let mut leftovers =
         view.orphans.iter().filter(has_profiles).map(|meta| meta.ulid).chain(view.partial.iter().copied());
     deletion.blocks.is_empty()
-        && !snapshot.summaries.iter().any(|summary| deletion.awaits(summary))
+        && !snapshot.all_summaries().any(|summary| deletion.awaits(summary))
         && blocks_to_delete(deletion, snapshot) == 0
         && !leftovers.any(|block| deletion.may_concern(block))
 }

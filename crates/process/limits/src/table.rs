@@ -169,6 +169,9 @@ limits! {
     max_thread_pools: u64 = 0, Some("distributor.max-thread-pools"), ENFORCED;
     /// Fails queries with 503 instead of returning partial results, which Grafana does not mark.
     fail_partial_queries: bool = false, Some("querier.fail-partial-queries"), ENFORCED;
+    /// Moves the start of `SelectSeries` back to a whole minute or hour if its step is a multiple of that, and at least five
+    /// minutes. Summaries then answer Grafana's time series of many services.
+    align_series_steps: bool = false, Some("querier.align-series-steps"), ENFORCED;
     /// Labels that name the version of a service, separated by commas. The search for regressions uses the first one
     /// that changes.
     version_labels: Vec<String> = VERSION_LABELS.map(str::to_owned).into(), Some("regressions.version-labels"), ENFORCED;

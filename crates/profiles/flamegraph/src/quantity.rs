@@ -26,7 +26,7 @@ use serde::{Deserialize, Serialize};
 use crate::group::LabelList;
 pub use context::{SHORTEST_WINDOW_NANOS, keep_needed, near_range, reach_range, read_range};
 pub use extent::CoveredTime;
-pub use loads::{LoadSum, WindowLoad};
+pub use loads::{InstanceLoad, LoadSum, WindowLoad};
 pub use readings::needs_schedule;
 pub use sum::{QuantitySum, working_bytes};
 pub use weights::{TreePart, TreePlan, tolerated_error};

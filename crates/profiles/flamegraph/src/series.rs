@@ -7,6 +7,7 @@ use flamestore_model::{Annotation, Point, ProfileId, SeriesPoints, TimeRange};
 use serde::{Deserialize, Serialize};
 
 use crate::group::{LabelList, ProfileCells, key_of, windows};
+use crate::summary::SectionLoad;
 
 /// Maximum number of annotations of one point. If there are more, the first in sort order are kept.
 pub const MAX_POINT_ANNOTATIONS: usize = 32;
@@ -131,8 +132,16 @@ impl SeriesSum {
         let SeriesSum { grid, options, groups } = self;
         for s in series {
             let group = groups.entry(key_of(&s.labels, &options.group_by)).or_default();
-            for point in &s.points {
-                group.slots.entry(grid.point_of(point.time_nanos)).or_default().sum += i128::from(point.total);
+            let mut points = &s.points[..];
+            // The points are nearly sorted, so most follow one of the same step.
+            while let [first, later @ ..] = points {
+                let time_ms = grid.point_of(first.time_nanos);
+                let step = first.time_nanos..=time_ms.saturating_mul(1_000_000);
+                let in_step;
+                (in_step, points) =
+                    points.split_at(1 + later.iter().take_while(|it| step.contains(&it.time_nanos)).count());
+                group.slots.entry(time_ms).or_default().sum +=
+                    in_step.iter().map(|it| i128::from(it.total)).sum::<i128>();
             }
             for note in &s.notes {
                 if let Some(slot) = group.slots.get_mut(&grid.point_of(note.time_nanos)) {
@@ -145,6 +154,16 @@ impl SeriesSum {
         }
         if self.options.exemplars {
             self.choose_exemplars(series);
+        }
+    }
+
+    /// Adds the profiles of a section in a range. That is exact for sums if no point of the grid lies within a row.
+    pub fn add_section(&mut self, range: TimeRange, section: &SectionLoad) {
+        let group = self.groups.entry(section.group.clone()).or_default();
+        for load in section.rows.iter().filter(|load| load.profiles > 0 && range.contains(load.from_nanos)) {
+            // A profile exactly at the start of a bucket has a row without a length.
+            let time_nanos = load.until_nanos.min(load.from_nanos + 1);
+            group.slots.entry(self.grid.point_of(time_nanos)).or_default().sum += i128::from(load.total);
         }
     }
 

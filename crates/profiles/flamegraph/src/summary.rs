@@ -3,17 +3,54 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use flamestore_model::TimeRange;
 use flamestore_model::frame::CodeKind;
+use flamestore_model::measure::Gauge;
+use flamestore_model::senders::PROCESS_LABELS;
+use flamestore_model::{ProfileType, TimeRange};
 
 use crate::CodeCost;
+use crate::group::LabelList;
 
-/// One profile type of one service.
+/// A summary has its files once for each scope.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum SectionScope {
+    /// All instances of a service.
+    Service,
+    /// Its instances with the same values of some labels, such as the zone. The groups of a service add up to it.
+    Group,
+}
+
+/// Labels of machines and containers. Like those of processes, they would give each instance a group of its own.
+const PLACE_LABELS: [&str; 9] = [
+    "node",
+    "k8s.node.name",
+    "k8s_node_name",
+    "host_name",
+    "container.id",
+    "container_id",
+    "pid",
+    "process.pid",
+    "process_pid",
+];
+
+/// Returns whether a label may divide a service into groups.
+pub fn may_divide(label: &str) -> bool {
+    !label.starts_with("__") && !PROCESS_LABELS.contains(&label) && !PLACE_LABELS.contains(&label)
+}
+
+/// Groups and summaries of five minutes have functions only for CPU time. For all types, they would double the work and the
+/// size of summaries.
+pub fn is_cpu_time(profile_type: &ProfileType) -> bool {
+    matches!(Gauge::of_type(profile_type), Gauge::Cores(_))
+}
+
+/// One profile type of one service, or of one of its groups.
 #[derive(Debug, Clone)]
 pub struct Section {
+    pub scope: SectionScope,
     pub profile_type: Arc<str>,
     pub service: Arc<str>,
-    /// A JSON object with the value of each label that all series share, and null for the other labels.
+    /// A JSON object with the values of each label. A group has only the labels that divide its service.
     pub labels: Arc<str>,
     /// The times of the first and the last profile. `None` if only an earlier profile reaches into the window.
     pub times: Option<TimeRange>,
@@ -36,6 +73,13 @@ impl Section {
         size_of::<Self>() + self.service.len() + self.labels.len()
     }
 
+    /// Returns the groups of a service. `groups` is sorted by profile type and service.
+    pub fn groups_among<'a>(&self, groups: &'a [Section]) -> &'a [Section] {
+        let order = |group: &Section| (&group.profile_type, &group.service).cmp(&(&self.profile_type, &self.service));
+        let later = &groups[groups.partition_point(|group| order(group).is_lt())..];
+        &later[..later.partition_point(|group| order(group).is_eq())]
+    }
+
     pub fn rows(&self, table: CodeTable) -> Range<u64> {
         match table {
             CodeTable::Functions => self.functions.clone(),
@@ -44,8 +88,8 @@ impl Section {
     }
 }
 
-/// The integrals of a service over a time without a gap, within one minute or hour. A row without a length only counts a
-/// profile whose time is the end of the data.
+/// The integrals of a section over a time without a gap, within one minute or hour. A row without a length only counts the
+/// profiles whose time is the end of the data, or exactly the start of a minute.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct LoadRow {
     pub from_nanos: i64,
@@ -65,18 +109,49 @@ pub struct LoadRow {
 }
 
 impl LoadRow {
+    /// Whether the row only tells that an instance lacks data. That counts while another selected instance of the service has
+    /// some, so groups leave it to the query.
+    pub fn is_gap(&self) -> bool {
+        self.instance_seconds > 0.0 && self.profiled_seconds == 0.0 && self.amount == 0.0
+    }
+
+    /// Sorts the rows of several instances by time, and adds up those of the same time.
+    pub fn unite(loads: &mut Vec<LoadRow>) {
+        let key = |load: &LoadRow| (load.from_nanos, load.until_nanos, load.is_gap());
+        loads.sort_by_key(key);
+        loads.dedup_by(|next, last| {
+            let is_same = key(next) == key(last);
+            if is_same {
+                last.add(next);
+            }
+            is_same
+        });
+    }
+
     /// Appends a load, or adds it to the last one if it continues that and `may_join` allows it.
     pub fn append_to(self, loads: &mut Vec<LoadRow>, may_join: bool) {
-        let continues = |last: &&mut LoadRow| may_join && last.until_nanos == self.from_nanos;
+        let may_join = may_join && !self.is_gap();
+        let continues = |last: &&mut LoadRow| may_join && last.until_nanos == self.from_nanos && !last.is_gap();
         let Some(last) = loads.last_mut().filter(continues) else { return loads.push(self) };
         last.until_nanos = self.until_nanos;
-        last.amount += self.amount;
-        last.measured_amount += self.measured_amount;
-        last.instance_seconds += self.instance_seconds;
-        last.profiled_seconds += self.profiled_seconds;
-        last.total = last.total.saturating_add(self.total);
-        last.profiles += self.profiles;
+        last.add(&self);
     }
+
+    fn add(&mut self, other: &LoadRow) {
+        self.amount += other.amount;
+        self.measured_amount += other.measured_amount;
+        self.instance_seconds += other.instance_seconds;
+        self.profiled_seconds += other.profiled_seconds;
+        self.total = self.total.saturating_add(other.total);
+        self.profiles += other.profiles;
+    }
+}
+
+/// The load of a section, and its values of the labels by which a query groups.
+#[derive(Debug)]
+pub struct SectionLoad {
+    pub group: LabelList,
+    pub rows: Vec<LoadRow>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -3,22 +3,26 @@
 //! The cost of each service is its amount, divided by the known part of the range. Its frames share that by their amounts.
 //! If the rows do not fit into memory, they are added up in several passes, and only the largest of each are kept.
 
+mod estimate;
 mod frames;
 mod parts;
-mod round;
+mod rows;
 mod table;
 
+use std::cmp::Ordering;
 use std::sync::Arc;
 
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, QuantityKind, QueryText, Selector, TimeRange, TypeWanted};
-use flamestore_report::costs::{CostReport, CostRow};
+use flamestore_model::{Fault, QuantityKind, QueryText, Selector, TypeWanted};
+use flamestore_report::costs::{CostReport, CostRow, RowCost};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::session::Session;
+use crate::summaries::plan::Skipped;
 use parts::{Part, Parts};
-use table::{ALL_HASHES, Table};
+use rows::ALL_BUCKETS;
+use table::Table;
 
 /// Maximum number of parts of services by a label whose stacks are read for a range.
 const MAX_MERGES: usize = 5_000;
@@ -32,8 +36,9 @@ pub struct CostsRequest {
     pub offset_ms: i64,
     /// The distance to an earlier range that is read too.
     pub compare_ms: Option<i64>,
-    /// Whether the range of many services may be rounded to hours with summaries.
-    pub rounds: bool,
+    /// Whether the functions at the ends of the range may be estimated, if their stacks would take long to read.
+    #[serde(rename = "rounds")]
+    pub may_estimate: bool,
     /// The client has named no range, so the costs of a short run are means over its own time.
     #[serde(default)]
     pub has_default_range: bool,
@@ -65,28 +70,29 @@ impl CostsRequest {
             until_ms,
             offset_ms,
             compare_ms: None,
-            rounds: false,
+            may_estimate: false,
             has_default_range: false,
             rows,
             sorts_by_total: false,
             limit: 100,
         }
     }
+
+    /// Returns the numbers by which a row is sorted.
+    fn rank(&self, cost: RowCost) -> [f64; 2] {
+        [if self.sorts_by_total { cost.total } else { cost.own }, cost.total]
+    }
 }
 
 impl Session {
     pub(crate) async fn costs(&self, request: CostsRequest) -> Result<CostReport, Fault> {
-        let exact = self.limits.checked(request.from_ms, request.until_ms)?;
-        let rounded_ms = self.rounded(&request).await?;
-        let asked = rounded_ms.map(|[from_ms, until_ms]| TimeRange::from_millis(from_ms, until_ms)).or(exact);
-        let (mut profiles_from_ms, mut reports) = (None, Vec::new());
+        let asked = self.limits.checked(request.from_ms, request.until_ms)?;
+        let mut profiles_from_ms = None;
+        let mut reports = Vec::new();
         let mut sides = Vec::new();
         for back_ms in [Some(0), request.compare_ms].into_iter().flatten() {
-            let offset_ms = request.offset_ms.saturating_add(back_ms);
-            let mut range = asked.and_then(|range| self.limits.moved_back(range, offset_ms));
-            if rounded_ms.is_some() {
-                range = range.and_then(|range| self.in_whole_hours(range, offset_ms));
-            }
+            let range =
+                asked.and_then(|range| self.limits.moved_back(range, request.offset_ms.saturating_add(back_ms)));
             if range.is_some_and(|range| range.from_nanos / 1_000_000 < self.limits.profiles_from_ms()) {
                 profiles_from_ms = Some(self.limits.profiles_from_ms());
             }
@@ -96,56 +102,69 @@ impl Session {
             reports.push(report);
         }
         let earlier_total = reports.get(1).map(|it| it.total);
-        let mut report = CostReport { earlier_total, profiles_from_ms, rounded_ms, ..reports.swap_remove(0) };
+        let mut report = CostReport { earlier_total, profiles_from_ms, ..reports.swap_remove(0) };
         report.price = self.limits.prices.get(&report.unit).cloned();
         let request = Arc::new(request);
-        let mut hashes = ALL_HASHES;
-        while !hashes.is_empty() {
-            let mut table = Table::new(request.rows.clone(), self.limits.own_code.clone(), self.max_bytes, hashes);
-            for (side, types) in sides.iter().enumerate() {
-                table.side = side;
-                table = self.add_parts(table, types).await?;
-            }
-            hashes = table.next_hashes();
-            let request = request.clone();
-            report = blocking(move || with_largest(report, table.into_rows(&request), &request)).await?;
+        let mut skipped = Skipped::default();
+        let mut buckets = ALL_BUCKETS;
+        let mut earlier_rows = 0;
+        while !buckets.is_empty() {
+            let table = Table::new(request.clone(), self.limits.own_code.clone(), self.max_bytes, buckets.clone());
+            let Some(table) = self.add_sides(table, &sides, &mut skipped).await? else { continue };
+            buckets = table.rows.next_buckets();
+            report.matched += table.rows.count();
+            earlier_rows += table.rows.count_of_earlier();
+            let share = |side: usize, total: f64| Some(table.estimated[side] / total).filter(|share| *share > 0.0);
+            report.estimated_share = share(0, report.total);
+            report.earlier_estimated_share = share(1, report.earlier_total.unwrap_or_default());
+            report.rows.extend(blocking(move || table.into_rows()).await?);
+            keep_largest(&mut report.rows, &request);
+        }
+        if report.matched < request.limit {
+            report.matched += earlier_rows;
         }
         Ok(report)
     }
 
-    async fn add_parts(&self, mut table: Table, types: &[Parts]) -> Result<Table, Fault> {
-        let count: usize = types.iter().map(|of_type| of_type.parts.len()).sum();
-        if count > MAX_MERGES && table.choice.needs_frames() && table.choice.label().is_some() {
-            return Err(Fault::invalid(format!(
-                "the selection has {count} pairs of a service and a label value, and the stacks of at most {MAX_MERGES} are read: select fewer"
-            )));
-        }
-        for of_type in types {
-            table.kind = QuantityKind::of(&of_type.wanted.profile_type);
-            if table.choice.needs_frames() {
-                table = Box::pin(self.add_frames(table, of_type.clone())).await?;
-                continue;
+    /// Returns `None` if it has added to `skipped`, so that the pass must start again.
+    async fn add_sides(
+        &self,
+        mut table: Table,
+        sides: &[Vec<Parts>],
+        skipped: &mut Skipped,
+    ) -> Result<Option<Table>, Fault> {
+        for (side, types) in sides.iter().enumerate() {
+            let count: usize = types.iter().map(|of_type| of_type.parts.len()).sum();
+            if count > MAX_MERGES && table.choice.needs_frames() && table.choice.label().is_some() {
+                return Err(Fault::invalid(format!(
+                    "the selection has {count} pairs of a service and a label value, and the stacks of at most {MAX_MERGES} are read: select fewer"
+                )));
             }
-            for part in &of_type.parts {
-                table.add_whole(part)?;
+            if side > 0 {
+                table.rows.begin_earlier_range();
+            }
+            for of_type in types {
+                table.kind = QuantityKind::of(&of_type.wanted.profile_type);
+                if !table.choice.needs_frames() {
+                    of_type.parts.iter().try_for_each(|part| table.add_whole(part))?;
+                    continue;
+                }
+                let Some(added) = Box::pin(self.add_frames(table, of_type.clone(), skipped)).await? else {
+                    return Ok(None);
+                };
+                table = added;
             }
         }
-        Ok(table)
+        Ok(Some(table))
     }
 }
 
-/// Adds the rows of one pass, and keeps as many as the request wants.
-fn with_largest(mut report: CostReport, mut rows: Vec<CostRow>, request: &CostsRequest) -> CostReport {
-    report.matched += rows.len();
-    rows.append(&mut report.rows);
-    let rank = |row: &CostRow| if request.sorts_by_total { row.cost.total } else { row.cost.own };
+fn keep_largest(rows: &mut Vec<CostRow>, request: &CostsRequest) {
     rows.sort_unstable_by(|a, b| {
-        let by_cost = rank(b).total_cmp(&rank(a)).then(b.cost.total.total_cmp(&a.cost.total));
+        let by_cost = request.rank(b.cost).partial_cmp(&request.rank(a.cost)).unwrap_or(Ordering::Equal);
         by_cost.then_with(|| (&a.name, &a.library, &a.file).cmp(&(&b.name, &b.library, &b.file)))
     });
     rows.truncate(request.limit);
-    rows.shrink_to_fit();
-    CostReport { rows, ..report }
 }
 
 impl RowChoice {

@@ -2,7 +2,7 @@
 
 use std::future::ready;
 
-use flamestore_contract::{AnswerPart, FoundSummary, Query, QueryResult, SharedLabels, produce};
+use flamestore_contract::{AnswerPart, FoundSummary, Query, QueryResult, SharedLabels, SummarySearch, produce};
 use flamestore_flamegraph::summary::Section;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{AskedType, Completeness, Fault, Missing, Select, TenantId, TimeRange};
@@ -86,7 +86,8 @@ impl Session {
         let Some(range) = ranges.reduce(TimeRange::span) else { return Ok(false) };
         let everything = Select::everything(range);
         let any = if let [only] = selects { only } else { &everything };
-        let summaries = self.reader.summaries(&tenant.id, range, Some(any)).await?.value;
+        let search = SummarySearch { select: Some(any), ..SummarySearch::within(range) };
+        let summaries = self.reader.summaries(&tenant.id, search).await?.value;
         let is_outdated = |hour: &FoundSummary, select: &Select| {
             let is_selected = |service: &String| select.selector.admits(SERVICE_NAME, service);
             !select.range.cut(hour.window).cut(expired).is_empty()
@@ -114,7 +115,7 @@ impl Session {
     async fn expired_of(&self, tenant: &TenantLimits, selects: &[Select]) -> Result<Completeness, Fault> {
         let mut found = self.holes(tenant, selects).await?;
         let Some(range) = selects.iter().map(|select| select.range).reduce(TimeRange::span) else { return Ok(found) };
-        let mut summaries = self.reader.summaries(&tenant.id, range, None).await?.value;
+        let mut summaries = self.reader.summaries(&tenant.id, SummarySearch::within(range)).await?.value;
         summaries.retain(|summary| summary.window.from_nanos < profiles_from(summary, tenant));
         // A day is listed before its hours.
         let days = summaries.chunk_by(|a, b| a.window.from_nanos / DAY_NANOS == b.window.from_nanos / DAY_NANOS);

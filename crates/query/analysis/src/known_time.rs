@@ -1,6 +1,7 @@
 //! Finds the part of a range in which silence means that no work was done: from the first data of the tenant to the newest
 //! that can have arrived. Lists and costs divide amounts by its length, so that their rows add up.
 
+use flamestore_contract::SummarySearch;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, is_short_run};
 use flamestore_model::{Completeness, Fault, TimeRange};
 
@@ -77,7 +78,7 @@ impl Session {
     async fn first_data_nanos(&self, tenant: &TenantLimits, range: TimeRange) -> Result<i64, Fault> {
         let mut first = i64::MAX;
         let stored = TimeRange { from_nanos: tenant.oldest_nanos(), ..range };
-        let summaries = self.reader.summaries(&tenant.id, stored, None).await?.value;
+        let summaries = self.reader.summaries(&tenant.id, SummarySearch::within(stored)).await?.value;
         let mut hours = summaries.iter().filter(|summary| !is_day(summary));
         if let Some((window, files)) = hours.find_map(|hour| Some((hour.window, hour.files.as_ref()?))) {
             if window.to_nanos < range.from_nanos {

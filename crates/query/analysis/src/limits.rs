@@ -33,6 +33,8 @@ pub struct QueryLimits {
     max_nodes: u64,
     /// Whether the limits of nodes also apply to a pprof and to collapsed stacks.
     pub(crate) limits_files: bool,
+    #[serde(default)]
+    pub(crate) aligns_series: bool,
     pub version_labels: Vec<String>,
     pub(crate) own_code: Vec<String>,
     pub(crate) source_hosts: SourceHosts,
@@ -70,6 +72,7 @@ impl QueryLimits {
         for (id, limits) in tenants {
             if all.tenants.is_empty() {
                 all.limits_files = limits.max_flamegraph_nodes_on_select_merge_profile;
+                all.aligns_series = limits.align_series_steps;
                 all.version_labels.clone_from(&limits.version_labels);
                 all.own_code.clone_from(&limits.own_code);
                 all.source_hosts.clone_from(&limits.source_hosts);

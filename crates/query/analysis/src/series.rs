@@ -1,18 +1,27 @@
 //! Time series of profile totals.
 
+use std::collections::BTreeSet;
+
 use flamestore_contract::{Query, SeriesQuery};
 use flamestore_flamegraph::Flamegraph;
-use flamestore_flamegraph::series::{Grid, Series, SeriesOptions};
-use flamestore_model::{Fault, TreeQuery};
+use flamestore_flamegraph::series::{Aggregation, Grid, Series, SeriesOptions};
+use flamestore_model::{Fault, Matcher, TreeQuery};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::select::CheckedSelect;
 use crate::session::Session;
 use crate::stacktraces::{MergeAnswer, MergeRequest};
+use crate::summaries::loads::MINUTE_MS;
+use crate::summaries::plan::nanos;
+use crate::summaries::{LONG_RANGE_NANOS, names_one_service};
 
 /// Maximum number of points of a series.
 pub const MAX_POINTS: i64 = 1_000_000;
+/// The largest limit whose groups are chosen before their points are read.
+const MAX_CHOSEN_GROUPS: usize = 100;
+/// Shorter steps belong to ranges whose samples are quick to read.
+const MIN_ALIGNED_STEP_MS: i64 = 5 * MINUTE_MS;
 
 /// A series request, not validated yet.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -37,7 +46,10 @@ impl Session {
     pub(crate) async fn series(&self, request: SeriesRequest) -> Result<Vec<Series>, Fault> {
         let Some(range) = self.limits.checked(request.start_ms, request.end_ms)? else { return Ok(Vec::new()) };
         let Some(step_ms) = step_ms(request.step_seconds)? else { return Ok(Vec::new()) };
-        let grid = Grid { start_ms: range.from_nanos / 1_000_000, end_ms: range.to_nanos / 1_000_000, step_ms };
+        let mut grid = Grid { start_ms: range.from_nanos / 1_000_000, end_ms: range.to_nanos / 1_000_000, step_ms };
+        if self.limits.aligns_series {
+            grid.start_ms = aligned_start_ms(grid);
+        }
         if (grid.end_ms - grid.start_ms) / step_ms > MAX_POINTS {
             return Err(Fault::invalid(format!(
                 "step {step_ms} ms results in more than {MAX_POINTS} points: increase the step"
@@ -55,10 +67,56 @@ impl Session {
         }
     }
 
-    async fn series_on(&self, profiles: TreeQuery, grid: Grid, options: SeriesOptions) -> Result<Vec<Series>, Fault> {
-        let sum = self.read(Query::Series(SeriesQuery::new(profiles, grid, options))).await?.series()?.value;
+    async fn series_on(
+        &self,
+        mut profiles: TreeQuery,
+        grid: Grid,
+        options: SeriesOptions,
+    ) -> Result<Vec<Series>, Fault> {
+        let largest = Box::pin(self.largest_groups(&profiles, grid, &options)).await?;
+        profiles.select.selector.matchers.extend(largest);
+        self.sum_series(SeriesQuery::new(profiles, grid, options)).await
+    }
+
+    async fn sum_series(&self, query: SeriesQuery) -> Result<Vec<Series>, Fault> {
+        let sum = self.read(Query::Series(query)).await?.series()?.value;
         blocking(move || sum.finish()).await
     }
+
+    /// Returns matchers that the groups within the limit pass. Their totals are one point, which summaries have for any grid.
+    async fn largest_groups(
+        &self,
+        profiles: &TreeQuery,
+        grid: Grid,
+        options: &SeriesOptions,
+    ) -> Result<Vec<Matcher>, Fault> {
+        let is_large = nanos(profiles.select.range) >= LONG_RANGE_NANOS && !names_one_service(&profiles.select);
+        let has_limit = (1..=MAX_CHOSEN_GROUPS).contains(&options.limit) && !options.group_by.is_empty();
+        if !is_large || !has_limit || profiles.reads_samples() {
+            return Ok(Vec::new());
+        }
+        let totals = SeriesOptions { aggregation: Aggregation::Sum, exemplars: false, ..options.clone() };
+        let largest =
+            self.sum_series(SeriesQuery::new(profiles.clone(), Grid { start_ms: grid.end_ms, ..grid }, totals));
+        let largest = largest.await?;
+        if largest.len() < options.limit {
+            return Ok(Vec::new());
+        }
+        let matcher = |name: &String| {
+            let value = |series: &Series| series.labels.iter().position(|(own, _)| own == name);
+            let values = largest.iter().map(|series| value(series).map_or("", |at| &series.labels[at].1));
+            Matcher::any_of(name, BTreeSet::from_iter(values)).ok()
+        };
+        Ok(options.group_by.iter().filter_map(matcher).collect())
+    }
+}
+
+/// Moves the start of long steps back to a whole minute or hour, so that no point lies within a bucket of a summary.
+fn aligned_start_ms(Grid { start_ms, step_ms, .. }: Grid) -> i64 {
+    let unit_ms = [60 * MINUTE_MS, MINUTE_MS].into_iter().find(|unit_ms| step_ms % unit_ms == 0);
+    unit_ms
+        .filter(|_| step_ms >= MIN_ALIGNED_STEP_MS)
+        .map_or(start_ms, |unit_ms| start_ms - start_ms.rem_euclid(unit_ms))
 }
 
 /// Converts the step to milliseconds. Returns `None` if it is NaN: the series then have no points.

@@ -205,7 +205,9 @@ impl Session {
         if queries.is_empty() {
             return Ok(());
         }
-        let kept: &Vec<Query> = &queries.iter().map(|query| kept(query, tenant)).collect();
+        let mut kept: Vec<Query> = queries.iter().map(|query| kept(query, tenant)).collect();
+        Box::pin(self.name_services(tenant, &mut kept)).await?;
+        let kept = &kept;
         let missing = Box::pin(self.missing_in_samples(tenant, queries)).await?;
         if missing.is_complete() {
             return self.reader.read(&tenant.id, kept, out).await;

@@ -104,16 +104,8 @@ impl Session {
         range: Option<TimeRange>,
     ) -> Result<StoredTypes, Fault> {
         let around = range.and_then(|range| self.limits.moved_back(reach_range(range), 0));
-        self.types_within(selector, around.or(range)).await
-    }
-
-    /// Returns the types of the profiles whose time is in a range.
-    pub(crate) async fn types_within(
-        &self,
-        selector: &Selector,
-        range: Option<TimeRange>,
-    ) -> Result<StoredTypes, Fault> {
-        let select = Select { selector: selector.clone(), ..Select::everything(range.unwrap_or(TimeRange::EMPTY)) };
+        let range = around.or(range).unwrap_or(TimeRange::EMPTY);
+        let select = Select { selector: selector.clone(), ..Select::everything(range) };
         Ok(StoredTypes::of(&self.labels(LabelQuery { select, wanted: LabelsWanted::Of(StoredTypes::labels()) }).await?))
     }
 

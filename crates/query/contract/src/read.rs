@@ -14,7 +14,7 @@ use flamestore_model::{
 
 use crate::merge::whole;
 use crate::stream::{AnswerSender, produce};
-use crate::summary::FoundSummary;
+use crate::summary::{FoundSummary, SummarySearch};
 use crate::sums::{QuantityQuery, SeriesQuery};
 
 /// The result of a query, with information about missing data.
@@ -225,14 +225,8 @@ pub trait Reader: Send + Sync {
         None
     }
 
-    /// Returns the summaries that overlap a range, sorted by time. The newest profiles that they lack are looked for only among
-    /// the selected ones.
-    async fn summaries(
-        &self,
-        _: &TenantId,
-        _: TimeRange,
-        _: Option<&Select>,
-    ) -> Result<Answer<Vec<FoundSummary>>, Fault> {
+    /// Returns summaries. The hours and days come first, sorted by time.
+    async fn summaries(&self, _: &TenantId, _: SummarySearch<'_>) -> Result<Answer<Vec<FoundSummary>>, Fault> {
         Ok(Answer::whole(Vec::new()))
     }
 

@@ -1,19 +1,37 @@
 //! The interface to the summaries of a tenant, which answer some queries without samples.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use flamestore_flamegraph::summary::{CodeRow, CodeTable, LoadRow, Section};
-use flamestore_model::labels::LabelLookup;
-use flamestore_model::labels::names::{OTEL, PROFILE_TYPE};
-use flamestore_model::{Fault, Labels, Reads, Selector, TimeRange};
+use flamestore_flamegraph::summary::{CodeRow, CodeTable, LoadRow, Section, SectionScope};
+use flamestore_model::{Fault, ProfileType, Reads, Select, Selector, TimeRange};
 
 use crate::scope::DeletedProfiles;
+use crate::shared_labels::SharedLabels;
 
-/// A summary of an hour or a day, and how it differs from the profiles of its reader.
+/// Asks for the summaries that overlap a range.
+#[derive(Debug, Clone, Copy)]
+pub struct SummarySearch<'a> {
+    pub range: TimeRange,
+    /// The newest profiles that the summaries lack are looked for only among these.
+    pub select: Option<&'a Select>,
+    /// Whether it also wants those of five minutes, which have only the functions of CPU time.
+    pub with_recent: bool,
+}
+
+impl SummarySearch<'_> {
+    /// Asks for hours and days, as the index knows them.
+    pub fn within(range: TimeRange) -> Self {
+        SummarySearch { range, select: None, with_recent: false }
+    }
+}
+
+/// A summary, and how it differs from the profiles of its reader.
 pub struct FoundSummary {
     pub window: TimeRange,
+    /// The times of the profiles on which it depends.
+    pub inputs: TimeRange,
     /// The length of the buckets of its load.
     pub bucket_nanos: i64,
     /// The services with profiles that it does not have. `None` if they are unknown.
@@ -74,14 +92,19 @@ pub type CodeDecoder =
 pub type LoadDecoder =
     Box<dyn FnOnce(&mut dyn FnMut(usize, &[LoadRow]) -> Result<(), Fault>) -> Result<(), Fault> + Send>;
 
-/// The sections of one call must be in their stored order.
+/// The sections of one call must have the same scope, and be in their stored order.
 #[async_trait]
 pub trait SummaryFiles: Send + Sync {
-    /// Returns the sections, sorted by profile type and service.
-    async fn sections(&self) -> Result<Arc<[Section]>, Fault>;
+    /// Returns the sections that may have a profile type, or else all, sorted by type and service.
+    async fn sections_of(&self, scope: SectionScope, of_type: Option<&ProfileType>) -> Result<Arc<[Section]>, Fault>;
+
+    /// Returns the sections of all services and types.
+    async fn sections(&self) -> Result<Arc<[Section]>, Fault> {
+        self.sections_of(SectionScope::Service, None).await
+    }
 
     /// Prepares reads of a table of code, or else of the load.
-    async fn open_ahead(&self, code: Option<CodeTable>);
+    async fn open_ahead(&self, scope: SectionScope, code: Option<CodeTable>);
 
     async fn loads(&self, sections: Vec<Section>) -> Result<LoadDecoder, Fault>;
 
@@ -91,58 +114,4 @@ pub trait SummaryFiles: Send + Sync {
     async fn has_current_names(&self, section: &Section) -> bool;
 
     fn reads(&self) -> Reads;
-}
-
-/// The labels of the series of a section. A label has no value if the series differ in it.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct SharedLabels(BTreeMap<String, Option<String>>);
-
-impl SharedLabels {
-    pub fn of(labels: &Labels) -> Self {
-        SharedLabels(labels.iter().map(|label| (label.name.to_string(), Some(label.value.to_string()))).collect())
-    }
-
-    pub fn parse(json: &str) -> Result<Self, Fault> {
-        let labels = serde_json::from_str(json).map(SharedLabels);
-        labels.map_err(|e| Fault::corrupt("the labels in a summary cannot be read").caused_by(e))
-    }
-
-    pub fn to_json(&self) -> String {
-        serde_json::to_string(&self.0).unwrap_or_default()
-    }
-
-    /// Adds further series.
-    #[must_use]
-    pub fn join(mut self, mut other: SharedLabels) -> Self {
-        for (name, value) in &mut self.0 {
-            let theirs = other.0.remove(name).flatten();
-            value.take_if(|value| theirs.as_ref() != Some(value));
-        }
-        self.0.extend(other.0.into_keys().map(|name| (name, None)));
-        self
-    }
-
-    pub fn names(&self) -> impl Iterator<Item = &str> {
-        self.0.keys().map(String::as_str)
-    }
-
-    /// The value in all series, which is empty if they lack the label. `None` if they differ.
-    pub fn value(&self, name: &str) -> Option<&str> {
-        self.0.get(name).map_or(Some(""), Option::as_deref)
-    }
-
-    /// Returns whether all series match or none. `None` if that is unknown.
-    pub fn matches(&self, selector: &Selector) -> Option<bool> {
-        // The type of a series can have further names if it comes from OpenTelemetry.
-        let is_known = |name: &str| self.value(name).is_some() && (name != PROFILE_TYPE || self.value(OTEL).is_some());
-        let mut known = selector.matchers.iter().filter(|matcher| is_known(&matcher.name));
-        let is_complete = known.clone().count() == selector.matchers.len();
-        if known.all(|matcher| matcher.matches(self)) { is_complete.then_some(true) } else { Some(false) }
-    }
-}
-
-impl LabelLookup for SharedLabels {
-    fn get(&self, name: &str) -> Option<&str> {
-        self.0.get(name)?.as_deref()
-    }
 }

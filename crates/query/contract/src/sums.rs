@@ -52,7 +52,12 @@ impl SeriesQuery {
         SeriesQuery { points: TreeQuery { group_by, ..profiles }, grid, options }
     }
 
-    pub(crate) fn empty_sum(&self) -> SeriesSum {
+    /// Whether the result needs only the time and the stored total of each profile.
+    pub fn is_plain_sum(&self) -> bool {
+        !self.options.needs_whole_profiles() && !self.points.reads_samples()
+    }
+
+    pub fn empty_sum(&self) -> SeriesSum {
         SeriesSum::new(self.grid, self.options.clone())
     }
 

@@ -30,9 +30,11 @@ use state::{Findings, Tracked};
 
 /// Maximum interval at which alerts are sent again.
 const RESEND_EVERY: Duration = Duration::from_secs(60);
-/// Maximum number of watched profile types of services, for a tenant and for the process. Each needs about 3 kB.
-const MAX_SCREENS_OF_TENANT: usize = 4_000;
-const MAX_SCREENS: usize = 12_000;
+/// The memory of a watched profile type of a service.
+const SCREEN_BYTES: usize = 3 << 10;
+/// All screens may use one part in this many of the memory of the process, and at least `MIN_SCREENS`.
+const MEMORY_SHARE: usize = 16;
+const MIN_SCREENS: usize = 12_000;
 
 pub struct Watch {
     context: Arc<Context>,
@@ -157,7 +159,9 @@ impl TenantJob for Watch {
     async fn run(&self, tenant: &TenantId) -> Result<(), Fault> {
         let mut screens = self.screens.lock().remove(tenant).unwrap_or_default();
         let of_others: usize = self.screens.lock().values().map(Screens::len).sum();
-        let max_screens = MAX_SCREENS.saturating_sub(of_others).min(MAX_SCREENS_OF_TENANT);
+        let of_process = (self.context.memory.budget.whole_bytes() / MEMORY_SHARE / SCREEN_BYTES).max(MIN_SCREENS);
+        // A quarter stays free for the next tenant.
+        let max_screens = of_process.saturating_sub(of_others) / 4 * 3;
         let result = self.evaluate(tenant, &mut screens, max_screens).await;
         self.screens.lock().insert(tenant.clone(), screens);
         result

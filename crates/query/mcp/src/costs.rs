@@ -9,11 +9,9 @@ use flamestore_report::costs::CostRow;
 use crate::arguments::Arguments;
 use crate::links::pair;
 use crate::page::{Page, Table, header, percentage};
-use crate::scope::{self, HOUR_MS, Period};
+use crate::scope::{self, HOUR_MS};
 use crate::tools::Tool;
 use crate::{Toolbox, names};
-
-const ROUNDED: &str = "The range is rounded to hours with summaries. Set rounding to none for the requested one.";
 
 impl Toolbox {
     pub(crate) async fn costs(&self, arguments: &Arguments) -> Result<Page, Fault> {
@@ -32,14 +30,13 @@ impl Toolbox {
                 .map(parse_offset_ms)
                 .transpose()
                 .map_err(|fault| fault.at("compare"))?,
-            rounds: arguments.get("rounding") != Some("none"),
+            may_estimate: arguments.get("rounding") != Some("none"),
             rows: RowChoice { by: by.to_owned(), function, library, file: None },
             sorts_by_total: arguments.get("sort_by") == Some("total"),
             limit: arguments.max_rows(),
             ..CostsRequest::new(QueryText { profile_type, selector, offset_ms: 0 }, period.from_ms, period.until_ms)
         };
         let report = self.caller.run(request).await?;
-        let period = report.rounded_ms.map_or(period, |[from_ms, until_ms]| Period { from_ms, until_ms });
 
         let share = |cost: f64| if report.total > 0.0 { cost / report.total } else { 0.0 };
         let row = |row: &CostRow| {
@@ -59,7 +56,7 @@ impl Toolbox {
         let on_average = if report.is_short_run { "" } else { " on average" };
         let mut notes = vec![format!("Total: {}{on_average} {period}.", report.show_total())];
         notes.extend(report.short_data_note((period.until_ms - period.from_ms) as f64 / 1e3));
-        notes.extend(report.rounded_ms.map(|_| ROUNDED.to_owned()));
+        notes.extend(report.estimate_note());
         notes.extend(report.left_out.iter().map(UncountedServices::note));
         let same = period.fixed_in(arguments.only(&["service", "labels", "profile_type"]));
         let costs =

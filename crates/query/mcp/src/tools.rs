@@ -96,7 +96,7 @@ const COSTS: &[Parameter] = &[
     Parameter {
         name: "rounding",
         form: Form::OneOf(&["hours", "none"]),
-        description: "hours (default): rounds the range for more than 100 services. none can take minutes for them.",
+        description: "hours (default): a large fleet may get a marked estimate for the ends of the range. none can take minutes.",
     },
 ];
 

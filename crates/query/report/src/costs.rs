@@ -27,9 +27,11 @@ pub struct CostReport {
     /// Only summaries remain before this time, in Unix milliseconds. Absent if the range starts later.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profiles_from_ms: Option<i64>,
-    /// The start and the end of the range, if it was rounded.
+    /// The share of `total` whose division among the rows is estimated from the time around it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub rounded_ms: Option<[i64; 2]>,
+    pub estimated_share: Option<f64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub earlier_estimated_share: Option<f64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub price: Option<Price>,
     /// The types that were added up.
@@ -117,6 +119,15 @@ impl CostReport {
         let length = Measure::Time(1.0).show_mean(self.seconds);
         let is_short = self.seconds > 0.0 && self.seconds < range_seconds / 2.0 && !self.is_short_run;
         is_short.then(|| format!("Costs are means over {length}, because the rest of the range has no data."))
+    }
+
+    /// Returns a sentence if the division among the rows is partly estimated.
+    pub fn estimate_note(&self) -> Option<String> {
+        let shares = [(self.estimated_share, "the cost"), (self.earlier_estimated_share, "the earlier cost")];
+        let text = |(share, of): (Option<f64>, &str)| Some(format!("{} % of {of}", number(share? * 100.0)));
+        let texts: Vec<String> = shares.into_iter().filter_map(text).collect();
+        (!texts.is_empty())
+            .then(|| format!("For {}, the functions are estimated from the time around it.", texts.join(" and ")))
     }
 
     /// Formats the amount of a rate.

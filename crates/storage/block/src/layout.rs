@@ -8,6 +8,7 @@ mod summary;
 use parquet::schema::parser::parse_message_type;
 use parquet::schema::types::TypePtr;
 
+use flamestore_flamegraph::summary::SectionScope;
 use flamestore_model::Fault;
 
 use crate::refusal::unwritable;
@@ -19,7 +20,7 @@ pub const VERSION: u32 = 1;
 /// Revision of the writer. Increase it if a compacted block with the same rows gets different bytes, for example after an
 /// update of a library. Its id depends on the revision, so two versions of the program never write different bytes
 /// under the same id during an upgrade.
-pub const REVISION: u32 = 6;
+pub const REVISION: u32 = 7;
 
 /// Number of consecutive samples that share a row of span_filters.parquet.
 pub(crate) const SPAN_FILTER_SAMPLES: u64 = 32 << 10;
@@ -41,7 +42,7 @@ pub(crate) enum Table {
     /// Optional. Bloom filters of the span and trace ids of samples. Its rows do not belong to datasets.
     SpanFilters,
     /// Not in blocks.
-    Summary(SummaryTable),
+    Summary(SectionScope, SummaryTable),
 }
 
 /// The length of the buckets of a roll-up.
@@ -95,9 +96,9 @@ pub(crate) struct Column {
     /// Dotted path in the schema.
     pub(crate) path: &'static str,
     pub(crate) encode: Encode,
-    /// zstd level in flushed blocks.
+    /// zstd level in short-lived blocks.
     level: i32,
-    /// zstd level in compacted blocks.
+    /// zstd level for [`Packing::Dense`].
     dense_level: i32,
     /// Maximum number of rows of a page.
     page_rows: usize,
@@ -110,11 +111,11 @@ pub(crate) struct Column {
 /// The effort for compression, and the size of pages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Packing {
-    /// For flushed blocks, which compaction replaces within hours.
+    /// For flushed blocks and those of the first compaction, which are replaced within hours.
     Quick,
     /// For flushed blocks with many services. Each has few rows, and a flame graph would decode mostly those of others.
     SmallPages,
-    /// For compacted blocks, which are stored and read for months.
+    /// For the blocks of later compactions, which are stored and read for months.
     Dense,
 }
 
@@ -125,7 +126,7 @@ impl Packing {
     pub(crate) const fn of(level: u32, services: usize) -> Self {
         match level {
             0 if services >= MANY_SERVICES => Packing::SmallPages,
-            0 => Packing::Quick,
+            0 | 1 => Packing::Quick,
             _ => Packing::Dense,
         }
     }
@@ -235,7 +236,7 @@ impl Table {
             Table::Locations => "locations",
             Table::Functions => "functions",
             Table::SpanFilters => "span_filters",
-            Table::Summary(_) => "summary",
+            Table::Summary(..) => "summary",
             Table::RollUp(Resolution::Tree) => "rollup_tree",
             Table::RollUp(Resolution::Block) => "rollup_block",
             Table::RollUp(Resolution::Hour) => "rollup_1h",
@@ -257,7 +258,7 @@ impl Table {
             Table::Locations => "locations.parquet",
             Table::Functions => "functions.parquet",
             Table::SpanFilters => "span_filters.parquet",
-            Table::Summary(table) => table.file(),
+            Table::Summary(scope, table) => table.file(scope),
             Table::RollUp(Resolution::Tree) => "rollup_tree.parquet",
             Table::RollUp(Resolution::Block) => "rollup_block.parquet",
             Table::RollUp(Resolution::Hour) => "rollup_1h.parquet",
@@ -276,7 +277,7 @@ impl Table {
             Table::SpanFilters => {
                 return vec![column("first_sample", Delta), ids("bloom_filter", 1).with_pages(8)];
             }
-            Table::Summary(table) => table.columns(),
+            Table::Summary(_, table) => table.columns(),
             Table::Series => vec![
                 column("profile_type", Dictionary),
                 column("series_id", Delta),
@@ -372,7 +373,7 @@ impl Table {
         let service = if self == Table::SpanFilters { "" } else { "required binary service_name (STRING);" };
         let own = match self {
             Table::SpanFilters => "required int64 first_sample (INTEGER(64,false)); required binary bloom_filter;",
-            Table::Summary(table) => &table.schema(),
+            Table::Summary(_, table) => &table.schema(),
             Table::Series => {
                 "required binary profile_type (STRING);
                  required int32 series_id (INTEGER(32,false));
@@ -476,7 +477,7 @@ impl Table {
             Table::Samples => &[0, 1, 2],
             Table::Locations => &[0, 1, 2],
             Table::SpanFilters => &[0],
-            Table::Summary(_) => &[1, 0],
+            Table::Summary(..) => &[1, 0],
             // Not sorted by profile type and series, because the totals of all series follow those of single ones.
             Table::RollUp(_) => &[0, 3],
             Table::RollUpSamples(_) => &[0, 1, 2],

@@ -187,7 +187,7 @@ impl DatasetRows {
             Table::FnTree => self.fn_tree,
             Table::Locations => self.locations,
             Table::Functions => self.functions,
-            Table::SpanFilters | Table::Summary(_) => Rows::default(),
+            Table::SpanFilters | Table::Summary(..) => Rows::default(),
             Table::RollUp(Resolution::Tree) => self.rollup_tree,
             Table::RollUp(Resolution::Block) => self.rollup_block,
             Table::RollUp(Resolution::Hour) => self.rollup_1h,

@@ -184,7 +184,14 @@ impl Block {
     /// without a matching sample are skipped, unless the query is timed.
     pub async fn points(&self, query: &TreeQuery) -> Result<Vec<SeriesPoints>, Fault> {
         let filter = &Filter::new(&query.select);
-        self.read_profiles(filter, |matching| self.points_of(matching, filter, query).boxed()).await
+        let detail = if query.timed { Detail::Durations } else { Detail::Profiles };
+        self.read_profiles(filter, |matching| self.points_of(matching, filter, query, detail).boxed()).await
+    }
+
+    /// Like [`Block::points`], without ids and durations.
+    pub async fn totals(&self, query: &TreeQuery) -> Result<Vec<SeriesPoints>, Fault> {
+        let filter = &Filter::new(&query.select);
+        self.read_profiles(filter, |matching| self.points_of(matching, filter, query, Detail::Totals).boxed()).await
     }
 
     async fn points_of(
@@ -192,8 +199,8 @@ impl Block {
         matching: Vec<Matching>,
         filter: &Filter<'_>,
         query: &TreeQuery,
+        detail: Detail,
     ) -> Result<Vec<SeriesPoints>, Fault> {
-        let detail = if query.timed { Detail::Durations } else { Detail::Profiles };
         let picked = self.pick(&matching, filter, detail).await?;
         let mut sums = None;
         if query.reads_samples() {

@@ -1,4 +1,4 @@
-//! Summaries: the load, functions and libraries of all services of a tenant for an hour or a day.
+//! Summaries: the load, functions and libraries of all services of a tenant for a day, an hour or five minutes.
 //!
 //! A summary is a folder of Parquet files like a block, but it belongs to a window of time. So it stays valid when blocks are
 //! merged. See `docs/reference/summary-format.md` and ADR 26.
@@ -19,7 +19,7 @@ use crate::read::Hidden;
 use crate::ulid::Ulid;
 
 /// Raise it when the files or the definitions of frames and quantities change. Summaries are then written again.
-pub const SUMMARY_VERSION: u32 = 2;
+pub const SUMMARY_VERSION: u32 = 3;
 
 /// The length of a window. Windows start at its multiples since the Unix epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -27,15 +27,19 @@ pub const SUMMARY_VERSION: u32 = 2;
 pub enum Period {
     Day,
     Hour,
+    /// Only for the functions of recent CPU time. The index has them in a list of their own, which version 0.3 ignores.
+    #[serde(rename = "5m")]
+    FiveMinutes,
 }
 
 impl Period {
-    pub const ALL: [Period; 2] = [Period::Day, Period::Hour];
+    pub const ALL: [Period; 3] = [Period::Day, Period::Hour, Period::FiveMinutes];
 
     pub const fn nanos(self) -> i64 {
         match self {
             Period::Day => 24 * Period::Hour.nanos(),
             Period::Hour => 3_600_000_000_000,
+            Period::FiveMinutes => 300_000_000_000,
         }
     }
 
@@ -43,7 +47,7 @@ impl Period {
     pub const fn bucket_nanos(self) -> i64 {
         match self {
             Period::Day => Period::Hour.nanos(),
-            Period::Hour => Period::Hour.nanos() / 60,
+            Period::Hour | Period::FiveMinutes => Period::Hour.nanos() / 60,
         }
     }
 
@@ -63,6 +67,7 @@ impl Period {
         match self {
             Period::Day => "summaries/day",
             Period::Hour => "summaries/hour",
+            Period::FiveMinutes => "summaries/5m",
         }
     }
 }
@@ -126,7 +131,12 @@ impl SummaryInfo {
 
     /// The times of the profiles on which it depends.
     pub fn inputs(&self) -> TimeRange {
-        summary_range(self.window())
+        let window = self.window();
+        match self.period {
+            // Later profiles change the load, but hardly the shares of functions.
+            Period::FiveMinutes => TimeRange { to_nanos: window.to_nanos, ..summary_range(window) },
+            Period::Hour | Period::Day => summary_range(window),
+        }
     }
 
     pub fn mark_changed(&mut self, service: &str) {

@@ -7,11 +7,11 @@ use async_trait::async_trait;
 use flamestore_block::Ulid;
 use flamestore_clock::{Clock, Rng};
 use flamestore_contract::{
-    Answer, AnswerSender, FoundSummary, Ingester, Presence, Pushed, PushedProfile, Query, Reader,
+    Answer, AnswerSender, FoundSummary, Ingester, Presence, Pushed, PushedProfile, Query, Reader, SummarySearch,
 };
 use flamestore_index::{LocalStore, Snapshot};
 use flamestore_memory::Budget;
-use flamestore_model::{Fault, FaultId, Hole, Missing, ProfileId, Select, TenantId, TimeRange};
+use flamestore_model::{Fault, FaultId, Hole, Missing, ProfileId, TenantId};
 use flamestore_objstore::Bucket;
 use flamestore_recovery::WriterRecord;
 use flamestore_scan::{ReadContext, ReadSnapshot};
@@ -283,19 +283,22 @@ impl Reader for Engine {
     async fn summaries(
         &self,
         tenant: &TenantId,
-        range: TimeRange,
-        select: Option<&Select>,
+        search: SummarySearch<'_>,
     ) -> Result<Answer<Vec<FoundSummary>>, Fault> {
         let store = self.started()?;
         let index = store.state.read().blocks.get(tenant).map(|known| known.summaries.clone()).unwrap_or_default();
-        let listed: Vec<_> = index.listed.iter().filter(|it| it.info.window().overlaps(range)).cloned().collect();
+        let all = index.listed.iter().chain(index.recent.iter().filter(|_| search.with_recent));
+        let listed: Vec<_> = all.filter(|it| it.info.window().overlaps(search.range)).cloned().collect();
         if listed.is_empty() || !self.missing.read().is_empty() {
             return Ok(Answer::whole(Vec::new()));
         }
         let snapshot = store.snapshot(tenant);
         let new = snapshot.blocks.iter().filter(|it| it.meta().level == 0 && !index.flushes.contains(&it.meta().ulid));
         let blocks = Arc::new(new.cloned().collect());
-        store.reads.summaries(tenant, listed, &store.reads.reader(ReadSnapshot { blocks, ..snapshot }), select).await
+        store
+            .reads
+            .summaries(tenant, listed, &store.reads.reader(ReadSnapshot { blocks, ..snapshot }), search.select)
+            .await
     }
 
     async fn holes(&self, tenant: &TenantId) -> Result<Vec<Hole>, Fault> {

@@ -103,6 +103,7 @@ pub(crate) struct TenantBlocks {
 #[derive(Default)]
 pub(crate) struct IndexSummaries {
     pub(crate) listed: Vec<ListedSummary>,
+    pub(crate) recent: Vec<ListedSummary>,
     pub(crate) holes: Vec<Hole>,
     /// The flushed blocks that this index knows.
     pub(crate) flushes: HashSet<Ulid>,
@@ -110,13 +111,14 @@ pub(crate) struct IndexSummaries {
 
 impl IndexSummaries {
     pub(crate) fn is_empty(&self) -> bool {
-        self.listed.is_empty() && self.holes.is_empty()
+        self.listed.is_empty() && self.recent.is_empty() && self.holes.is_empty()
     }
 
     pub(crate) fn of(index: &flamestore_index::Snapshot) -> Arc<Self> {
-        let listed = index.summaries_in(TimeRange { from_nanos: i64::MIN, to_nanos: i64::MAX });
+        let listed = index.summaries_in(TimeRange::ALL);
+        let recent = index.recent_summaries_in(TimeRange::ALL);
         let flushes = index.blocks.iter().filter(|meta| meta.level == 0).map(|meta| meta.ulid).collect();
-        Arc::new(IndexSummaries { listed, holes: index.holes.clone(), flushes })
+        Arc::new(IndexSummaries { listed, recent, holes: index.holes.clone(), flushes })
     }
 }
 

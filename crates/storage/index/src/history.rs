@@ -59,6 +59,7 @@ impl Snapshot {
     pub(crate) fn record_eviction(&mut self, block: &Meta) {
         self.evicted_until_nanos = self.evicted_until_nanos.max(Some(block.max_time_nanos));
         self.set_evicted(block.range(), true);
+        self.recent_summaries.retain(|summary| !summary.window().overlaps(block.range()));
         for hour in hours_of(block.range()) {
             let in_hour = block.datasets.iter().filter(|dataset| dataset.range().overlaps(hour));
             let in_hour: BTreeSet<String> = in_hour.map(|dataset| dataset.service_name.clone()).collect();

@@ -55,6 +55,9 @@ pub struct Snapshot<B = Meta> {
     /// Sorted by time, and a day before its first hour.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub summaries: Vec<SummaryInfo>,
+    /// Those of five minutes, sorted by time. They are never the only copy of profiles.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub recent_summaries: Vec<SummaryInfo>,
     /// The time of the newest profile that was deleted by retention or for lack of space.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub evicted_until_nanos: Option<i64>,
@@ -78,6 +81,7 @@ impl<B> Snapshot<B> {
             writers: self.writers.clone(),
             retired: self.retired.clone(),
             summaries: self.summaries.clone(),
+            recent_summaries: self.recent_summaries.clone(),
             evicted_until_nanos: self.evicted_until_nanos,
             holes: self.holes.clone(),
         }
@@ -182,6 +186,7 @@ impl Snapshot {
             writers: Vec::new(),
             retired: Vec::new(),
             summaries: Vec::new(),
+            recent_summaries: Vec::new(),
             evicted_until_nanos: None,
             holes: Vec::new(),
         }

@@ -15,14 +15,27 @@ impl Deletion {
 }
 
 impl Snapshot {
-    /// Returns the summaries whose windows overlap a range.
+    /// Returns the hours and days that overlap a range.
     pub fn summaries_in(&self, range: TimeRange) -> Vec<ListedSummary> {
+        self.listed(&self.summaries, range)
+    }
+
+    /// The same for summaries of five minutes.
+    pub fn recent_summaries_in(&self, range: TimeRange) -> Vec<ListedSummary> {
+        self.listed(&self.recent_summaries, range)
+    }
+
+    pub fn all_summaries(&self) -> impl Iterator<Item = &SummaryInfo> {
+        self.summaries.iter().chain(&self.recent_summaries)
+    }
+
+    fn listed(&self, summaries: &[SummaryInfo], range: TimeRange) -> Vec<ListedSummary> {
         let listed = |info: &SummaryInfo| ListedSummary {
             hidden: self.deletions.iter().filter(|it| it.awaits(info)).filter_map(Deletion::hidden).collect(),
             evicted_until_nanos: self.evicted_until_of(info),
             info: info.clone(),
         };
-        self.summaries.iter().filter(|info| info.window().overlaps(range)).map(listed).collect()
+        summaries.iter().filter(|info| info.window().overlaps(range)).map(listed).collect()
     }
 
     fn evicted_until_of(&self, summary: &SummaryInfo) -> Option<i64> {
@@ -38,13 +51,13 @@ impl Snapshot {
 
     /// Lists a summary. Returns the one that it replaces. A new hour outdates its day.
     pub fn enter_summary(&mut self, new: SummaryInfo) -> Option<SummaryInfo> {
-        let days =
-            self.summaries.iter_mut().filter(|day| day.period == Period::Day && day.window().covers(new.window()));
+        let list = if new.period == Period::FiveMinutes { &mut self.recent_summaries } else { &mut self.summaries };
+        let days = list.iter_mut().filter(|day| day.period == Period::Day && day.window().covers(new.window()));
         days.for_each(|day| (day.is_outdated, day.failure) = (true, None));
         let key = |info: &SummaryInfo| (info.ulid.unix_ms(), info.period);
-        match self.summaries.binary_search_by_key(&key(&new), key) {
-            Ok(at) => return Some(std::mem::replace(&mut self.summaries[at], new)),
-            Err(at) => self.summaries.insert(at, new),
+        match list.binary_search_by_key(&key(&new), key) {
+            Ok(at) => return Some(std::mem::replace(&mut list[at], new)),
+            Err(at) => list.insert(at, new),
         }
         None
     }
@@ -61,7 +74,8 @@ impl Snapshot {
 
     /// Marks the services of a block that appears or disappears in the summaries of its time.
     pub(crate) fn outdate_summaries(&mut self, block: &Meta) {
-        for summary in self.summaries.iter_mut().filter(|summary| summary.inputs().overlaps(block.range())) {
+        let all = self.summaries.iter_mut().chain(&mut self.recent_summaries);
+        for summary in all.filter(|summary| summary.inputs().overlaps(block.range())) {
             summary.is_outdated |= block.is_brief();
             summary.failure.iter_mut().for_each(|failure| failure.tried_ms = None);
             let inputs = summary.inputs();

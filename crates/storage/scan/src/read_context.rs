@@ -7,7 +7,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use flamestore_block::BlockCache;
 use flamestore_clock::Clock;
-use flamestore_contract::{AnswerPart, AnswerSender, PointMemory, Query, QueryResult, Reader, produce};
+use flamestore_contract::{AnswerPart, AnswerSender, PointMemory, Query, QueryResult, Reader};
 use flamestore_memory::{Budget, Scratch};
 use flamestore_model::{Fault, Symbolizers, TenantId};
 use flamestore_objstore::Bucket;
@@ -22,9 +22,6 @@ use crate::select::memory::Bounds;
 use crate::select::trees::TreeBatch;
 use crate::snapshot::ReadSnapshot;
 use crate::unreadable::UnreadableBlocks;
-
-/// A part of a sum of series is in memory up to this often while it is encoded and sent.
-const SERIES_COPIES: usize = 4;
 
 /// The dependencies and limits of queries.
 pub struct ReadContext {
@@ -132,11 +129,7 @@ impl ReadContext {
                         self.cost(tenant, snapshot, select, *exact).await?.map(QueryResult::Cost)
                     }
                     Query::Bounds { from_nanos } => self.bounds(snapshot, *from_nanos).await?.map(QueryResult::Bounds),
-                    Query::Series(query) => {
-                        let points = [Query::Points(query.points.clone())];
-                        let points = produce(|out| async move { self.read(tenant, snapshot, &points, &out).await });
-                        query.sum(points, self.bounds.large_bytes() / SERIES_COPIES, out).await?
-                    }
+                    Query::Series(query) => Box::pin(self.series(tenant, snapshot, query, out)).await?,
                     Query::Quantities(query) => self.quantities(tenant, snapshot, query).await?,
                     Query::Samples(query) => self.samples(tenant, snapshot, query, out).await?,
                 };

@@ -11,6 +11,7 @@ pub(crate) mod lists;
 pub(crate) mod memory;
 pub(crate) mod quantities;
 mod samples;
+mod series;
 pub(crate) mod trees;
 
 use std::sync::Arc;

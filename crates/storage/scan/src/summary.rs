@@ -1,6 +1,8 @@
 //! Opens the summaries of an index for a query, and finds the profiles that they do not have.
 
 mod build;
+mod copy;
+mod groups;
 mod inputs;
 mod sums;
 
@@ -11,9 +13,9 @@ use flamestore_block::read::SummaryReader;
 use flamestore_block::summary::{ListedSummary, SUMMARY_VERSION, SummaryInfo};
 use flamestore_block::{BlockCache, Hidden};
 use flamestore_contract::{Answer, CodeDecoder, DeletedProfiles, FoundSummary, LoadDecoder, Reader, SummaryFiles};
-use flamestore_flamegraph::summary::{CodeTable, Section};
+use flamestore_flamegraph::summary::{CodeTable, Section, SectionScope};
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, Reads, Select, TenantId, TimeRange, TreeQuery};
+use flamestore_model::{Fault, ProfileType, Reads, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::{Account, Bucket};
 use flamestore_stacks::native::UsedTables;
 
@@ -67,6 +69,7 @@ impl ReadContext {
         let tables = QueryTables::new(self.naming.clone(), tenant.clone());
         let found = |ListedSummary { info, hidden, evicted_until_nanos }| FoundSummary {
             window: info.window(),
+            inputs: info.inputs(),
             bucket_nanos: info.period.bucket_nanos(),
             changed: (!info.is_outdated).then(|| info.changed.clone()),
             is_old_version: info.version != SUMMARY_VERSION,
@@ -108,14 +111,14 @@ impl StoredSummary {
 
 #[async_trait]
 impl SummaryFiles for StoredSummary {
-    async fn sections(&self) -> Result<Arc<[Section]>, Fault> {
-        self.reported(self.open().await?.sections().await)
+    async fn sections_of(&self, scope: SectionScope, of_type: Option<&ProfileType>) -> Result<Arc<[Section]>, Fault> {
+        self.reported(self.open().await?.sections_of(scope, of_type).await)
     }
 
-    async fn open_ahead(&self, code: Option<CodeTable>) {
+    async fn open_ahead(&self, scope: SectionScope, code: Option<CodeTable>) {
         let opened = SummaryReader::open(self.bucket.clone(), &self.tenant, &self.info, self.cache.clone()).await;
         if let Ok(reader) = opened {
-            reader.open_ahead(code).await;
+            reader.open_ahead(scope, code).await;
         }
     }
 

@@ -124,6 +124,7 @@ impl Compactor {
             match summary.info.period {
                 Period::Day => day.summary = Some(summary),
                 Period::Hour => drop(day.hours.insert(from_nanos, Some(summary))),
+                Period::FiveMinutes => {}
             }
         }
         // The last profile of an hour reaches into the next one, so a day needs all its hours.

@@ -87,7 +87,7 @@ impl Compactor {
     }
 
     /// Returns the blocks of a range, and false if the `meta.json` of one is damaged or missing.
-    async fn open_blocks(
+    pub(super) async fn open_blocks(
         &self,
         tenant: &TenantId,
         base: &Snapshot,

@@ -15,9 +15,11 @@ mod lost;
 #[path = "../shared/peers.rs"]
 mod peers;
 mod random_history;
+mod recent;
 mod same;
 mod shards;
 mod sim;
 mod summaries;
+mod summary_reads;
 mod support;
 mod tenant;

@@ -5,13 +5,15 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use flamestore_analysis::costs::{CostsRequest, RowChoice};
-use flamestore_analysis::quantities::QuantitiesRequest;
+use flamestore_analysis::quantities::{QuantitiesRequest, WeightedTreeRequest};
 use flamestore_analysis::select::CheckedSelect;
+use flamestore_analysis::series::SeriesRequest;
 use flamestore_analysis::{AnyRequest, QueryLimits, Session};
 use flamestore_clock::{Clock, Rng};
 use flamestore_contract::{Answer, AnswerSender, Ingester, PushedProfile, Query, Reader};
 use flamestore_engine::Engine;
 use flamestore_flamegraph::quantity::QuantityOptions;
+use flamestore_flamegraph::series::SeriesOptions;
 use flamestore_limits::Limits;
 use flamestore_model::{
     Fault, LabelQuery, Labels, LabelsWanted, Missing, ProfileId, ProfileType, QueryText, Select, Selector,
@@ -63,7 +65,7 @@ pub(crate) fn set_retentions(world: &World, retention: &str, summary_retention: 
     world.compactor().admin.parts.overrides.replace([(tenant_of(0), limits)]);
 }
 
-/// Service 0 has one team for each pod, and service 3 has a level too.
+/// Service 0 has one team for each pod. Service 1 has one zone for each, and a new version every five hours.
 pub(crate) fn profile(world: &World, service: u64, pod: u64, time_ms: i64, profile_type: &str) -> PushedProfile {
     let (mut writer, time_nanos) = (PprofWriter::new(), time_ms * 1_000_000);
     writer.sample_type("cpu", "nanoseconds");
@@ -80,6 +82,9 @@ pub(crate) fn profile(world: &World, service: u64, pod: u64, time_ms: i64, profi
         ("pod", format!("p{pod}")),
         ("team", format!("t{team}")),
     ];
+    let version = (time_ms - START_MS + 20 * MINUTE_MS) / (5 * HOUR_MS);
+    let more = [("zone", format!("z{pod}")), ("version", format!("v{version}"))];
+    let labels = labels.into_iter().chain(more.into_iter().filter(|_| service == 1));
     PushedProfile {
         is_imported: false,
         received_nanos: 0,
@@ -108,7 +113,7 @@ pub(crate) async fn maintain(world: &World) {
     world.compactor().clean_all().await.unwrap();
 }
 
-async fn filled(seed: u64) -> World {
+pub(crate) async fn filled(seed: u64) -> World {
     let world = World::tuned(seed, Arc::default(), |config| {
         (config.plan.limits.max_bytes, config.compaction_interval) = (100_000, Duration::from_secs(1800));
     })
@@ -118,8 +123,11 @@ async fn filled(seed: u64) -> World {
         world.clock.advance(Duration::from_secs(3 * 3600));
         let mut profiles = Vec::new();
         for (service, pod) in (0..SERVICES).flat_map(|service| [(service, 0), (service, 1)]) {
+            // The first pod sends exactly at whole minutes, and the second one sometimes lacks data.
             let first_ms = START_MS + hour * HOUR_MS + (service * 2 + pod) as i64 * 7_001;
-            for time_ms in (first_ms..first_ms + 3 * HOUR_MS).step_by(INTERVAL_MS as usize) {
+            let is_sent =
+                |time_ms: &i64| (service, pod) != (0, 1) || !(40..43).contains(&((time_ms - first_ms) / INTERVAL_MS));
+            for time_ms in (first_ms..first_ms + 3 * HOUR_MS).step_by(INTERVAL_MS as usize).filter(is_sent) {
                 profiles.push(profile(&world, service, pod, time_ms, TYPE));
                 profiles.extend((service == 3).then(|| profile(&world, service, pod, time_ms, MEMORY)));
             }
@@ -157,6 +165,14 @@ pub(crate) fn quantities(
     QuantitiesRequest { wanted, start_ms: range[0], end_ms: range[1], options }
 }
 
+pub(crate) fn cpu_of(selector: &str) -> CheckedSelect {
+    CheckedSelect::new(ProfileType::parse(TYPE).unwrap(), Selector::parse(selector).unwrap())
+}
+
+pub(crate) fn series(selector: &str, range: [i64; 2], step_seconds: f64, options: SeriesOptions) -> SeriesRequest {
+    SeriesRequest { wanted: cpu_of(selector), start_ms: range[0], end_ms: range[1], step_seconds, options }
+}
+
 fn random_request(world: &World) -> AnyRequest {
     let pick = |items: &[&'static str]| items[world.below(items.len() as u64) as usize];
     let grid = [HOUR_MS, HOUR_MS, MINUTE_MS, 1][world.below(4) as usize];
@@ -169,23 +185,37 @@ fn random_request(world: &World) -> AnyRequest {
         "{pod!=\"p1\"}",
         "{service_name=~\"svc-[13]\"}",
         "{service_name=\"svc-2\"}",
+        "{zone=\"z0\"}",
+        "{version=~\"v[23]\"}",
+        "{pod=\"p5\"}",
     ]);
-    match world.below(5) {
+    match world.below(8) {
+        5 | 6 => {
+            let step_seconds = [60.0, 600.0, 7200.0, 100.0][world.below(4) as usize];
+            let group_by = vec![pick(&["service_name", "team", "version", "pod"]).to_owned()];
+            let options = SeriesOptions { group_by, limit: world.below(3) as usize, ..SeriesOptions::default() };
+            series(selector, [from_ms, until_ms], step_seconds, options).into()
+        }
+        7 => {
+            let range = Some(TimeRange::from_millis(from_ms, until_ms));
+            WeightedTreeRequest { wanted: cpu_of(selector), range }.into()
+        }
         0 => {
             let (range, selector) = (TimeRange::from_millis(from_ms, until_ms), Selector::parse(selector).unwrap());
-            let wanted =
-                LabelsWanted::Of(["service_name", pick(&["__profile_type__", "team", "pod"])].map(String::from).into());
+            let wanted = LabelsWanted::Of(
+                ["service_name", pick(&["__profile_type__", "team", "pod", "zone"])].map(String::from).into(),
+            );
             LabelQuery { select: Select { selector, ..Select::everything(range) }, wanted }.into()
         }
         1 | 2 => {
             let step_ms = [None, Some(10 * MINUTE_MS), Some(2 * HOUR_MS), Some(100_000)][world.below(4) as usize];
-            let group_by = vec![pick(&["service_name", "team", "absent"]).to_owned()];
+            let group_by = vec![pick(&["service_name", "team", "zone", "absent"]).to_owned()];
             let options = QuantityOptions { step_ms, group_by, ..QuantityOptions::default() };
             quantities(pick(&[TYPE, TYPE, MEMORY]), selector, [from_ms, until_ms], options).into()
         }
         _ => {
             let some = |name: &str| (!name.is_empty()).then(|| name.to_owned());
-            let by = pick(&["function", "library", "service", "team"]).to_owned();
+            let by = pick(&["function", "library", "service", "team", "version"]).to_owned();
             let function = some(pick(&["", "", "runtime.gc", "github.com/acme/db.Get"]));
             let rows = RowChoice { by, function, library: some(pick(&["", "", "github.com/acme/db"])), file: None };
             CostsRequest { rows, ..costs(selector, from_ms, until_ms) }.into()
@@ -216,7 +246,7 @@ pub(crate) fn assert_same(a: &Value, b: &Value, context: &str) {
 
 async fn compare(world: &World, when: &str) {
     let whole = costs("{}", START_MS, START_MS + HOURS * HOUR_MS).into();
-    for request in [whole].into_iter().chain((0..12).map(|_| random_request(world))) {
+    for request in [whole].into_iter().chain((0..24).map(|_| random_request(world))) {
         let (fast, slow) = (run(world, request.clone(), true).await, run(world, request.clone(), false).await);
         assert!(!fast.is_partial() && !slow.is_partial(), "{when}: {request:?}");
         assert_same(&fast.value, &slow.value, &format!("{when}: {request:?}"));
@@ -228,7 +258,7 @@ async fn blocks_read(world: &World) -> u64 {
     run(world, costs("{}", START_MS, START_MS + HOURS * HOUR_MS), true).await.reads.blocks
 }
 
-async fn summary_objects(world: &World) -> Vec<String> {
+pub(crate) async fn summary_objects(world: &World) -> Vec<String> {
     world.bucket.list(&format!("{}/summaries", tenant_of(0))).map_ok(|object| object.key).try_collect().await.unwrap()
 }
 
@@ -265,51 +295,6 @@ fn summaries_give_the_answers_of_samples_after_late_profiles_and_deletions() {
             compare(&world, "after the deletion").await;
         });
     }
-}
-
-#[test]
-fn costs_of_more_than_a_hundred_services_can_be_rounded_to_the_newest_summaries() {
-    runtime().block_on(async {
-        let world = World::tuned(5, Arc::default(), |_| {}).await;
-        set_limits(&world, "10d");
-        world.clock.advance(Duration::from_secs(3 * 3600));
-        let of_service = |service| [30, 90, 150].map(|minute| (service, START_MS + minute * MINUTE_MS));
-        let profiles = (0..101).flat_map(of_service).map(|(service, ms)| profile(&world, service, 0, ms, TYPE));
-        push(&world, profiles.collect()).await;
-        world.engine().flush().await.unwrap();
-        maintain(&world).await;
-
-        let at = |minute: i64| START_MS + minute * MINUTE_MS;
-        let asked = CostsRequest { rounds: true, ..costs("{}", at(115), at(170)) };
-        // The third hour has just ended, so it has no summary yet.
-        let mut rounded = run(&world, asked.clone(), true).await;
-        let report = rounded.value["Costs"].as_object_mut().unwrap();
-        assert_eq!(report.remove("roundedMs"), Some(json!([at(60), at(120)])));
-        assert_same(&rounded.value, &run(&world, costs("{}", at(60), at(120)), false).await.value, "rounded");
-        assert!(rounded.reads.blocks <= 3, "only the lists of services come from the block");
-
-        let rounded_ms = async |request| run(&world, request, true).await.value["Costs"].get("roundedMs").cloned();
-        let moved = CostsRequest { offset_ms: 50 * MINUTE_MS, ..asked.clone() };
-        assert_eq!(rounded_ms(moved).await, Some(json!([at(110), at(170)])));
-        let by_service = RowChoice { by: "service".to_owned(), function: None, library: None, file: None };
-        for exact in [
-            CostsRequest { rounds: false, ..asked.clone() },
-            CostsRequest { from_ms: at(145), ..asked.clone() },
-            CostsRequest { rows: by_service, ..asked.clone() },
-            CostsRequest { profile_type: TypeWanted::Short("inuse_space".to_owned()), ..asked.clone() },
-            CostsRequest { selector: Selector::parse("{service_name!=\"svc-0\"}").unwrap(), ..asked.clone() },
-        ] {
-            assert_eq!(rounded_ms(exact.clone()).await, None, "{exact:?}");
-        }
-
-        // The retention begins at minute 25, and the rest of that hour would need samples on both sides.
-        let mut limits = Limits::default();
-        limits.set("retention_period", &json!("155m")).unwrap();
-        world.compactor().admin.parts.overrides.replace([(tenant_of(0), limits)]);
-        let cut = run(&world, CostsRequest { from_ms: at(0), compare_ms: Some(HOUR_MS), ..asked }, true).await;
-        let report = &cut.value["Costs"];
-        assert_eq!((&report["roundedMs"], &report["earlierTotal"]), (&json!([at(60), at(120)]), &json!(0.0)));
-    });
 }
 
 #[test]

@@ -25,7 +25,7 @@ fn request(query: Option<String>, now_ms: i64) -> Result<CostsRequest, Fault> {
     let text = |name| parameters.get(name).map(str::to_owned);
     Ok(CostsRequest {
         compare_ms: parameters.get("compare").map(parse_offset_ms).transpose().map_err(|fault| fault.at("compare"))?,
-        rounds: match parameters.word("round").as_deref() {
+        may_estimate: match parameters.word("round").as_deref() {
             None | Some("false") => false,
             Some("true") => true,
             Some(other) => return Err(Fault::invalid(format!("round is {other:?}: use true or false"))),

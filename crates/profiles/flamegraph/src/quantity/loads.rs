@@ -1,41 +1,49 @@
 //! Integrates the readings of a service over buckets of time, for a summary.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::slice;
+
 use flamestore_model::{Labels, Selector, SeriesPoints, TimeRange};
 
 use super::extent::Extent;
 use super::instances::Service;
 use super::presence::Presence;
-use super::readings::Reading;
-use super::weights::{TreePlan, Weights, tolerated_error};
+use super::readings::{Instance, Reading};
+use super::weights::{TOLERATED_IN_HOURS, TreePlan, Weights};
 use super::{QuantityKind, presence, readings};
+use crate::group::LabelList;
 use crate::summary::LoadRow;
 
-/// One profile type of a service in the window of a summary.
+/// One profile type of a service or of an instance in the window of a summary.
 #[derive(Default)]
 pub struct WindowLoad {
     /// Sorted by time.
     pub rows: Vec<LoadRow>,
-    /// The series of the instances that ran in the window. A series can occur several times.
-    pub series: Vec<Labels>,
-    /// The merges that divide the amount among the stacks.
-    pub plan: TreePlan,
     /// The times of the first and the last profile in the window.
     pub times: Option<TimeRange>,
     pub has_annotations: bool,
 }
 
-/// Computes a [`WindowLoad`] from consecutive parts of its window.
+pub struct InstanceLoad {
+    pub series: Vec<Labels>,
+    /// Its missing data has [rows of its own](LoadRow::is_gap).
+    pub load: WindowLoad,
+}
+
+/// Computes the loads of a service from consecutive parts of a window.
 pub struct LoadSum {
     kind: QuantityKind,
-    window: TimeRange,
     bucket_nanos: i64,
     weights: Weights,
-    load: WindowLoad,
+    pub whole: WindowLoad,
+    /// Those that ran in the window, once for each part.
+    pub instances: Vec<InstanceLoad>,
 }
 
 impl LoadSum {
     pub fn new(kind: QuantityKind, window: TimeRange, bucket_nanos: i64) -> Self {
-        LoadSum { kind, window, bucket_nanos, weights: Weights::new(Extent::of(window)), load: WindowLoad::default() }
+        let weights = Weights::new(Extent::of(window));
+        LoadSum { kind, bucket_nanos, weights, whole: WindowLoad::default(), instances: Vec::new() }
     }
 
     /// `series` has all timed points of one service in the [`read_range`](super::read_range) of the part.
@@ -44,37 +52,64 @@ impl LoadSum {
         let service = Service::of(series, &Selector::default());
         let instances = readings::of_service(&service, self.kind, None);
         let presences = presence::within(part, &instances);
+        let has_note = |one: &&&SeriesPoints| one.notes.iter().any(|note| part.contains(note.time_nanos));
+        let annotated: BTreeSet<&Labels> = series.iter().filter(has_note).map(|one| &one.labels).collect();
+
         let mut rows = Rows::new(&presence::covered(&presences), self.bucket_nanos);
-        let mut is_present = vec![false; service.series.len()];
         for (instance, presence) in instances.iter().zip(&presences) {
-            rows.add_presence(presence);
-            instance.readings.iter().for_each(|reading| rows.add_reading(reading, part));
-            if !presence.running.is_empty() || instance.readings.iter().any(|reading| part.contains(reading.time())) {
-                let parts = instance.readings.iter().flat_map(|reading| reading.parts);
-                parts.for_each(|part| is_present[part.series as usize] = true);
+            rows.add_instance(instance, presence, part);
+            presence.missing.iter().for_each(|gap| rows.spread(*gap, |row, seconds| row.instance_seconds += seconds));
+            let load = self.load_of(instance, presence, part);
+            if load.times.is_none() && presence.running.is_empty() {
+                continue;
             }
+            let parts = instance.readings.iter().flat_map(|reading| reading.parts);
+            let numbers: BTreeSet<u32> = parts.map(|part| part.series).collect();
+            let series: Vec<Labels> = numbers.into_iter().map(|at| service.series[at as usize].clone()).collect();
+            let has_annotations = series.iter().any(|labels| annotated.contains(labels));
+            self.whole.times = self.whole.times.into_iter().chain(load.times).reduce(TimeRange::span);
+            self.instances.push(InstanceLoad { series, load: WindowLoad { has_annotations, ..load } });
         }
         self.weights.add(part, &service.series, instances.iter().flat_map(|instance| &instance.readings));
 
-        let load = &mut self.load;
-        for row in rows.0 {
-            row.append_to(&mut load.rows, row.from_nanos == part.from && part.from % self.bucket_nanos != 0);
+        for row in rows.rows {
+            row.append_to(&mut self.whole.rows, row.from_nanos == part.from && part.from % self.bucket_nanos != 0);
         }
-        let present = service.series.iter().zip(is_present).filter(|(_, is_present)| *is_present);
-        load.series.extend(present.map(|(labels, _)| (*labels).clone()));
-        let times = service.parts.iter().map(|it| it.time).filter(|time| part.contains(*time));
-        let instants = times.map(|time| TimeRange { from_nanos: time, to_nanos: time });
-        load.times = instants.chain(load.times).reduce(TimeRange::span);
-        load.has_annotations |= series.iter().flat_map(|one| &one.notes).any(|note| part.contains(note.time_nanos));
+        self.whole.has_annotations |= !annotated.is_empty();
     }
 
-    pub fn finish(self) -> WindowLoad {
-        WindowLoad { plan: self.weights.plan(Some(tolerated_error(self.window, self.window))), ..self.load }
+    fn load_of(&self, instance: &Instance<'_>, presence: &Presence, part: Extent) -> WindowLoad {
+        let mut own = Rows::new(&presence::covered(slice::from_ref(presence)), self.bucket_nanos);
+        own.add_instance(instance, presence, part);
+        let gaps = presence.missing.iter().map(|gap| LoadRow {
+            from_nanos: gap.from,
+            until_nanos: gap.until,
+            instance_seconds: gap.seconds(),
+            ..LoadRow::default()
+        });
+        own.rows.extend(gaps);
+        LoadRow::unite(&mut own.rows);
+        let times = instance.readings.iter().map(Reading::time).filter(|time| part.contains(*time));
+        let times = times.map(|time| TimeRange { from_nanos: time, to_nanos: time }).reduce(TimeRange::span);
+        WindowLoad { rows: own.rows, times, has_annotations: false }
+    }
+
+    /// Returns the merges that divide the amount among the stacks.
+    pub fn plan(&self) -> TreePlan {
+        self.weights.plan(Some(TOLERATED_IN_HOURS))
+    }
+
+    /// The same for each combination of the values of some labels.
+    pub fn plans_by(&self, labels: &[String]) -> BTreeMap<LabelList, TreePlan> {
+        self.weights.plans_by(labels, TOLERATED_IN_HOURS)
     }
 }
 
-/// Sorted by time.
-struct Rows(Vec<LoadRow>);
+struct Rows {
+    /// Sorted by time.
+    rows: Vec<LoadRow>,
+    bucket_nanos: i64,
+}
 
 impl Rows {
     /// Divides the covered time at the ends of buckets.
@@ -87,19 +122,17 @@ impl Rows {
                 from = end;
             }
         }
-        Rows(rows)
+        Rows { rows, bucket_nanos }
     }
 
-    fn add_presence(&mut self, presence: &Presence) {
+    fn add_instance(&mut self, instance: &Instance<'_>, presence: &Presence, window: Extent) {
         for (extent, count) in &presence.running {
             self.spread(*extent, |row, seconds| {
                 row.profiled_seconds += count * seconds;
                 row.instance_seconds += count * seconds;
             });
         }
-        for gap in &presence.missing {
-            self.spread(*gap, |row, seconds| row.instance_seconds += seconds);
-        }
+        instance.readings.iter().for_each(|reading| self.add_reading(reading, window));
     }
 
     fn add_reading(&mut self, reading: &Reading<'_>, window: Extent) {
@@ -116,21 +149,23 @@ impl Rows {
 
     /// Calls `add` with each row that an extent overlaps, and the seconds of the overlap.
     fn spread(&mut self, extent: Extent, mut add: impl FnMut(&mut LoadRow, f64)) {
-        let first = self.0.partition_point(|row| row.until_nanos <= extent.from);
-        for row in self.0[first..].iter_mut().take_while(|row| row.from_nanos < extent.until) {
+        let first = self.rows.partition_point(|row| row.until_nanos <= extent.from);
+        for row in self.rows[first..].iter_mut().take_while(|row| row.from_nanos < extent.until) {
             if let Some(overlap) = extent.cut(Extent { from: row.from_nanos, until: row.until_nanos }) {
                 add(row, overlap.seconds());
             }
         }
     }
 
-    /// Counts a profile. Its time can be the end of the covered time; it then gets a row without a length.
+    /// Counts a profile. It gets a row without a length if its time is the end of the covered time, or the start of a bucket:
+    /// a point of `SelectSeries` includes the end of its step.
     fn count(&mut self, time: i64, total: i64) {
-        let at = self.0.partition_point(|row| row.from_nanos < time && row.until_nanos <= time);
-        if self.0.get(at).is_none_or(|row| row.from_nanos > time) {
-            self.0.insert(at, LoadRow { from_nanos: time, until_nanos: time, ..LoadRow::default() });
+        let at = self.rows.partition_point(|row| row.from_nanos < time && row.until_nanos <= time);
+        let is_on_border = time % self.bucket_nanos == 0;
+        if self.rows.get(at).is_none_or(|row| row.from_nanos > time || (is_on_border && row.until_nanos > time)) {
+            self.rows.insert(at, LoadRow { from_nanos: time, until_nanos: time, ..LoadRow::default() });
         }
-        let row = &mut self.0[at];
+        let row = &mut self.rows[at];
         row.total = row.total.saturating_add(total);
         row.profiles += 1;
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use flamestore_model::{Annotation, Fault, Selector, SeriesPoints, TimeRange};
 use serde::{Deserialize, Serialize};
 
-use super::extent::{CoveredTime, Extent, MILLISECOND, Steps};
+use super::extent::{CoveredTime, Extent, MILLISECOND, Steps, unite};
 use super::instances::{Part, Service, by_service};
 use super::presence::{self, Presence};
 use super::readings::{self, Reading};
@@ -15,7 +15,7 @@ use super::{Quantities, QuantityKind, QuantityOptions, QuantitySeries, StepExemp
 use crate::budget;
 use crate::group::{LabelList, key_of};
 use crate::series::annotate;
-use crate::summary::LoadRow;
+use crate::summary::{LoadRow, SectionLoad};
 
 /// Memory for each point of the service that is being added: its part, its reading, and its time in a schedule.
 const BYTES_PER_POINT: usize = size_of::<Part<'_>>() + size_of::<Reading<'_>>() + size_of::<i64>();
@@ -106,13 +106,27 @@ impl QuantitySum {
         Ok(())
     }
 
-    /// Adds the part of the loads of a service that is in a window. `group` has its labels of [`QuantityOptions::group_by`].
-    /// A load that reaches over the end of a step or of the window is divided in proportion.
+    /// Adds the selected sections of one service, as far as they are in a window. A load that reaches over the end of a step or
+    /// of the window is divided in proportion.
     ///
     /// # Errors
     /// The groups need more memory than allowed.
-    pub fn add_loads(&mut self, window: TimeRange, group: LabelList, loads: &[LoadRow]) -> Result<(), Fault> {
+    pub fn add_sections(&mut self, window: TimeRange, sections: &[SectionLoad]) -> Result<(), Fault> {
         let Some(window) = Extent::of(window).cut(self.steps.range) else { return Ok(()) };
+        let all = || sections.iter().flat_map(|section| &section.rows);
+        if !all().any(LoadRow::is_gap) {
+            return sections.iter().try_for_each(|section| self.add_loads(window, &section.group, &section.rows));
+        }
+        let with_data = all().filter(|load| !load.is_gap() && load.from_nanos < load.until_nanos);
+        let mut covered = with_data.map(|load| Extent { from: load.from_nanos, until: load.until_nanos }).collect();
+        unite(&mut covered);
+        for SectionLoad { group, rows } in sections {
+            self.add_loads(window, group, &with_gaps_within(rows, &covered))?;
+        }
+        Ok(())
+    }
+
+    fn add_loads(&mut self, window: Extent, group: &LabelList, loads: &[LoadRow]) -> Result<(), Fault> {
         // Most loads are much shorter than a step.
         let (mut joined, mut step) = (Vec::new(), None::<Extent>);
         for load in loads {
@@ -130,7 +144,7 @@ impl QuantitySum {
         if self.options.group_by.is_empty() {
             return Ok(());
         }
-        let number = self.group(group)?;
+        let number = self.group(group.clone())?;
         let group = &mut self.groups[number];
         self.bytes -= group.bytes();
         group.add_loads(window, loads);
@@ -312,4 +326,23 @@ impl QuantitySum {
         }
         Quantities { kind, total, groups, total_groups, rest, longest_profile_ms: longest_nanos / MILLISECOND }
     }
+}
+
+/// Cuts the gaps of a section to the time in which any selected instance of its service has data.
+fn with_gaps_within(loads: &[LoadRow], covered: &[Extent]) -> Vec<LoadRow> {
+    let mut found = Vec::with_capacity(loads.len());
+    for load in loads {
+        if !load.is_gap() {
+            found.push(*load);
+            continue;
+        }
+        let gap = Extent { from: load.from_nanos, until: load.until_nanos };
+        found.extend(gap.within(covered).map(|part| LoadRow {
+            from_nanos: part.from,
+            until_nanos: part.until,
+            instance_seconds: load.instance_seconds * part.seconds() / gap.seconds(),
+            ..LoadRow::default()
+        }));
+    }
+    found
 }

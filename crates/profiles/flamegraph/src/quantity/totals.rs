@@ -123,7 +123,9 @@ impl Totals {
                 cell.profiled += load.profiled_seconds * share;
                 self.estimated += (load.amount - load.measured_amount) * share;
             }
-            self.cover(extent);
+            if !load.is_gap() {
+                self.cover(extent);
+            }
         }
     }
 

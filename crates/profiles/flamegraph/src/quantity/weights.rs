@@ -16,6 +16,7 @@ use super::extent::Extent;
 use super::readings::Reading;
 use super::schedule::MAX_INTERVAL;
 use crate::group::{LabelList, key_of};
+pub(super) use plan::TOLERATED_IN_HOURS;
 use plan::{Planner, TOLERATED_ERROR};
 pub use plan::{TreePart, TreePlan, tolerated_error};
 

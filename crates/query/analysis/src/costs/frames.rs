@@ -3,20 +3,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use flamestore_contract::{Answer, FoundSummary, Query};
+use flamestore_contract::{Answer, FoundSummary, Query, SummarySearch};
 use flamestore_flamegraph::quantity::{TreePart, tolerated_error};
 use flamestore_flamegraph::summary::{CodeAmount, CodeTable, Section};
 use flamestore_model::frame::function_of;
-use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Matcher, Missing, TimeRange};
 use flamestore_tasks::blocking;
 use foldhash::HashMap;
 use futures::StreamExt;
 
-use super::parts::{Part, Parts};
+use super::estimate::{Sources, skip_small_samples};
+use super::parts::Parts;
 use super::table::Table;
+use crate::limits::TenantLimits;
 use crate::session::{Session, with_visible_series};
-use crate::summaries::plan::{Content, Needs, Piece, Plan, Skipped};
+use crate::summaries::narrowed;
+use crate::summaries::plan::{ChosenSection, Content, Needs, Piece, Plan, Skipped, is_day, nanos};
 
 /// The rows of a table are fetched in parts of about this size, and this many parts concurrently.
 const ROWS_PER_READ: u64 = 128 << 10;
@@ -39,34 +41,74 @@ type Batch = (Arc<Piece>, Vec<Stored>);
 /// A merge of samples, and the index of the part to which it belongs.
 type Merge = (usize, TreePart);
 
+/// The summaries that have frames of a range.
+struct StoredFrames<'a> {
+    tenant: &'a TenantLimits,
+    plan: Plan,
+    /// The plan has parts of summaries, and not all of its rest is read.
+    is_estimate: bool,
+}
+
 impl Session {
-    pub(super) async fn add_frames(&self, table: Table, parts: Parts) -> Result<Table, Fault> {
-        let (choice, parts, mut skipped) = (&table.choice, Arc::new(parts), Skipped::default());
-        let code = choice.code();
+    /// Returns `None` if it has added to `skipped`. The table may then have a part of the frames.
+    pub(super) async fn add_frames(
+        &self,
+        table: Table,
+        parts: Parts,
+        skipped: &mut Skipped,
+    ) -> Result<Option<Table>, Fault> {
+        let parts = Arc::new(parts);
+        let code = table.choice.code();
+        let Some(StoredFrames { tenant, plan, is_estimate }) = self.plan_frames(&table, &parts, skipped).await? else {
+            return Ok(Some(self.add_samples(table, &parts, vec![(None, parts.range)], &[], false).await?.0));
+        };
+        let stored = stored_sections(&plan, &parts, code);
+        let (table, scales) = self.add_samples(table, &parts, plan.rest().collect(), &stored, is_estimate).await?;
+        let mut rows = StoredRows { all: parts.clone(), scales: scales.into(), answer: plan.answer() };
+        let mut added = rows.add(table, code, stored, skipped).await?;
+        if let Some(table) = added.take_if(|table| code == CodeTable::Functions && table.needs_libraries()) {
+            let stored = stored_sections(&plan, &parts, CodeTable::Libraries);
+            added = rows.add(table, CodeTable::Libraries, stored, skipped).await?;
+        }
+        if added.is_some() {
+            self.note(tenant, &Answer { reads: plan.answer().reads, ..rows.answer })?;
+        }
+        Ok(added)
+    }
+
+    /// Returns `None` if no summary helps.
+    async fn plan_frames(
+        &self,
+        table: &Table,
+        parts: &Parts,
+        skipped: &mut Skipped,
+    ) -> Result<Option<StoredFrames<'_>>, Fault> {
+        let choice = &table.choice;
         // Summaries have no lines, and a part can have profiles of several tenants.
         let has_line = choice.function.as_ref().is_some_and(|function| function_of(function) != **function);
-        if let ([tenant], false) = (&self.limits.tenants[..], has_line) {
-            let mut select = parts.wanted.over(parts.range).select;
-            with_visible_series(&mut select, tenant);
-            let labels = Vec::from_iter(choice.label().map(str::to_owned));
-            let needs = Needs { select, labels, ..Needs::of(Content::Code(code)) };
-            let part_of = |summary: &FoundSummary, overlap| (overlap == summary.window).then_some(overlap);
-            while let Some(plan) = self.plan(tenant, &needs, &mut skipped, &part_of).await? {
-                let stored = stored_sections(&plan, &parts, choice.label(), code);
-                let (table, scales) = self.add_samples(table.clone(), &parts, plan.rest().collect(), &stored).await?;
-                let mut rows = StoredRows { all: parts.clone(), scales: scales.into(), answer: plan.answer() };
-                let mut added = rows.add(table, code, stored, &mut skipped).await?;
-                if let Some(table) = added.take_if(|table| code == CodeTable::Functions && table.needs_libraries()) {
-                    let stored = stored_sections(&plan, &parts, choice.label(), CodeTable::Libraries);
-                    added = rows.add(table, CodeTable::Libraries, stored, &mut skipped).await?;
-                }
-                if let Some(table) = added {
-                    self.note(tenant, &Answer { reads: plan.answer().reads, ..rows.answer })?;
-                    return Ok(table);
-                }
-            }
+        let ([tenant], false) = (&self.limits.tenants[..], has_line) else { return Ok(None) };
+        let mut select = parts.wanted.over(parts.range).select;
+        with_visible_series(&mut select, tenant);
+        let labels = Vec::from_iter(choice.label().map(str::to_owned));
+        let needs = Needs { select, labels, ..Needs::of(Content::Code(choice.code())) };
+
+        let whole = |summary: &FoundSummary, overlap| (overlap == summary.window).then_some(overlap);
+        let mut plan = self.plan(tenant, &needs, skipped, &whole).await?;
+        let is_estimate = table.request.may_estimate && self.needs_estimate(parts, plan.as_ref()).await?;
+        if is_estimate {
+            // A part of an hour is better taken from its five minutes.
+            let search =
+                SummarySearch { with_recent: needs.is_code_of_cpu_time(), ..SummarySearch::within(parts.range) };
+            let found = self.reader.summaries(&tenant.id, search).await?.value;
+            let with_ends = |summary: &FoundSummary, overlap: TimeRange| {
+                let is_finer = |other: &FoundSummary| {
+                    nanos(other.window) < nanos(summary.window) && other.window.contains(overlap.from_nanos)
+                };
+                (overlap == summary.window || !(is_day(summary) || found.iter().any(is_finer))).then_some(overlap)
+            };
+            plan = self.plan(tenant, &needs, skipped, &with_ends).await?;
         }
-        Ok(self.add_samples(table, &parts, vec![(None, parts.range)], &[]).await?.0)
+        Ok(plan.map(|plan| StoredFrames { tenant, plan, is_estimate }))
     }
 
     /// Adds the samples that no summary has: those of some ranges, for one service or for all. Also returns for each part
@@ -77,13 +119,24 @@ impl Session {
         all: &Arc<Parts>,
         rest: Vec<(Option<&str>, TimeRange)>,
         summaries: &[Batch],
+        is_estimate: bool,
     ) -> Result<(Table, Vec<f64>), Fault> {
-        let (merges, mut amounts) = self.plan_merges(all, rest).await?;
-        for stored in summaries.iter().flat_map(|(_, stored)| stored) {
-            amounts[stored.part] += stored.section.amount * stored.fraction;
+        let (mut merges, mut sources) = self.plan_merges(all, rest).await?;
+        for Stored { section, part, fraction } in summaries.iter().flat_map(|(_, stored)| stored) {
+            sources[*part].summaries += section.amount * fraction;
+            if *fraction < 1.0 {
+                sources[*part].cut_summaries += section.amount * fraction;
+            }
         }
-        let scale = |(part, amount): (&Part, f64)| if amount > 0.0 { part.cost / amount } else { 0.0 };
-        let scales: Vec<f64> = all.parts.iter().zip(amounts).map(scale).collect();
+        if is_estimate {
+            skip_small_samples(&mut sources);
+            merges.retain(|(at, _)| !sources[*at].skips_samples);
+        }
+        let mut scales = Vec::with_capacity(sources.len());
+        for (part, sources) in all.parts.iter().zip(sources) {
+            table.estimated[table.rows.side()] += part.cost * sources.estimated_share();
+            scales.push(if sources.of_frames() > 0.0 { part.cost / sources.of_frames() } else { 0.0 });
+        }
         for merges in merges.chunks(MERGES_PER_READ) {
             let queries: Vec<Query> = merges.iter().map(|merge| query_of(all, merge)).collect();
             let mut profiles = self.read_all(&queries);
@@ -102,11 +155,11 @@ impl Session {
         &self,
         all: &Arc<Parts>,
         rest: Vec<(Option<&str>, TimeRange)>,
-    ) -> Result<(Vec<Merge>, Vec<f64>), Fault> {
+    ) -> Result<(Vec<Merge>, Vec<Sources>), Fault> {
         let mut queries = Vec::new();
         for (service, range) in &rest {
             let mut query = all.query(*range);
-            query.points.select.selector.matchers.extend(service.map(|it| Matcher::equal(SERVICE_NAME, it)));
+            narrowed(&mut query.points.select, *service);
             query.steps.options.group_by.clear();
             query.steps.has_weights = true;
             queries.push(Query::Quantities(query));
@@ -114,19 +167,19 @@ impl Session {
         let numbers = numbers_of(all);
         let mut sums = self.read_all(&queries);
         let mut merges = Vec::new();
-        let mut amounts = vec![0.0; all.parts.len()];
+        let mut sources = vec![Sources::default(); all.parts.len()];
         for (_, range) in rest {
             let sum = sums.next().await?.quantities()?.value;
             let group_by = all.group_by.clone();
             let tolerated = tolerated_error(all.range, range);
             for (group, plan) in blocking(move || sum.tree_plans_by(&group_by, tolerated)).await? {
                 let Some(at) = numbers.get(&all.names_of(&group)).copied() else { continue };
-                amounts[at] += plan.amount;
+                sources[at].samples += plan.amount;
                 merges.extend(plan.parts.into_iter().map(|part| (at, part)));
             }
         }
         merges.sort_by_key(|(at, _)| *at);
-        Ok((merges, amounts))
+        Ok((merges, sources))
     }
 }
 
@@ -138,28 +191,28 @@ fn query_of(all: &Parts, (at, merge): &Merge) -> Query {
     Query::Profile(query)
 }
 
-fn nanos(range: TimeRange) -> f64 {
-    (range.to_nanos - range.from_nanos + 1) as f64
-}
-
 /// Returns the index of each part by its service and value.
 fn numbers_of(all: &Parts) -> HashMap<(&str, &str), usize> {
     all.parts.iter().map(|part| (&*part.service, &*part.value)).zip(0..).collect()
 }
 
-fn stored_sections(plan: &Plan, all: &Parts, label: Option<&str>, code: CodeTable) -> Vec<Batch> {
+fn stored_sections(plan: &Plan, all: &Parts, code: CodeTable) -> Vec<Batch> {
     let numbers = numbers_of(all);
-    let mut batches = Vec::new();
+    let has_label = all.group_by.len() > 1;
+    let mut batches: Vec<Batch> = Vec::new();
     for piece in &plan.pieces {
+        let fraction = nanos(piece.range) as f64 / nanos(piece.window) as f64;
         let mut stored = Vec::new();
-        for (section, labels) in piece.sections() {
-            let value = label.and_then(|label| labels.value(label)).unwrap_or(&section.service);
-            let (part, fraction) = (numbers.get(&(&*section.service, value)), nanos(piece.range) / nanos(piece.window));
+        for ChosenSection { section, labels } in &piece.sections {
+            let value = if has_label { labels.first().map_or("", |(_, value)| value) } else { &section.service };
+            let part = numbers.get(&(&*section.service, value));
             stored.extend(part.map(|part| Stored { section: section.clone(), part: *part, fraction }));
         }
         let read_of = |stored: &Stored| stored.section.rows(code).start / ROWS_PER_READ;
         batches.extend(stored.chunk_by(|a, b| read_of(a) == read_of(b)).map(|batch| (piece.clone(), batch.to_vec())));
     }
+    // The rows of the same services follow each other, so their sums stay in the cache of the CPU.
+    batches.sort_by(|a, b| a.1[0].section.service.cmp(&b.1[0].section.service));
     batches
 }
 

@@ -1,63 +1,36 @@
 //! The rows of a report of costs, and the frames that count for them.
 
 use std::collections::BTreeMap;
-use std::hash::BuildHasher;
 use std::ops::Range;
+use std::sync::Arc;
 
 use flamestore_flamegraph::ProfileMerge;
 use flamestore_flamegraph::summary::{CodeAmount, CodeRow, CodeTable};
 use flamestore_flamegraph::tree::OTHER;
 use flamestore_model::frame::{CodeKind, Frame, OwnCode, function_of, may_be_foreign, names_of, selecting_name};
-use flamestore_model::measure::is_estimate;
 use flamestore_model::{Fault, QuantityKind};
-use flamestore_report::costs::{CostRow, RowCost};
-use foldhash::quality::FixedState;
+use flamestore_report::costs::CostRow;
 use foldhash::{HashMap, HashSet};
 
+use super::rows::{Named, Row, RowName, Rows};
 use super::{CostsRequest, Part, RowChoice};
 
-/// The memory of a row beside its names.
-const ROW_BYTES: usize = 256;
-/// The hashes of the keys of rows. A pass has at least one, which limits the number of passes.
-pub(super) const ALL_HASHES: Range<u64> = 0..256;
+/// The memory of the total of a library beside its name.
+const LIBRARY_BYTES: usize = 128;
 
 /// Each row has a cost in both ranges.
-#[derive(Clone)]
 pub(super) struct Table {
+    pub(super) request: Arc<CostsRequest>,
     pub(super) choice: RowChoice,
-    /// The range whose costs are being added: 0, or 1 for the earlier one.
-    pub(super) side: usize,
     pub(super) kind: QuantityKind,
+    pub(super) rows: Rows,
+    /// For each range, the cost whose division among the frames is an estimate.
+    pub(super) estimated: [f64; 2],
     own_code: Vec<String>,
-    /// By the name, the library and the file, with zero bytes between them.
-    rows: HashMap<String, Row>,
-    /// The rows of this pass. The range shrinks until they fit.
-    hashes: Range<u64>,
     /// The totals of the libraries that look like own code, by service and library.
     own_totals: BTreeMap<String, BTreeMap<String, f64>>,
     /// Whether the kind of a row depends on `own_totals`.
     needs_libraries: bool,
-    /// A buffer, because summaries add millions of rows.
-    key: String,
-    free_bytes: usize,
-}
-
-#[derive(Clone)]
-struct Row {
-    kind: Option<CodeKind>,
-    costs: [RowCost; 2],
-    is_estimate: bool,
-    /// The start and the end of the data of its parts in the first range.
-    first_ms: i64,
-    last_ms: i64,
-}
-
-/// The texts that name a row.
-#[derive(Clone, Copy, Default)]
-struct RowName<'a> {
-    name: &'a str,
-    library: &'a str,
-    file: &'a str,
 }
 
 impl RowChoice {
@@ -90,19 +63,23 @@ impl RowChoice {
 }
 
 impl Table {
-    pub(super) fn new(mut choice: RowChoice, own_code: Vec<String>, free_bytes: usize, hashes: Range<u64>) -> Self {
+    pub(super) fn new(
+        request: Arc<CostsRequest>,
+        own_code: Vec<String>,
+        max_bytes: usize,
+        buckets: Range<usize>,
+    ) -> Self {
+        let mut choice = request.rows.clone();
         choice.function = choice.function.map(|name| selecting_name(&name).into_owned());
         Table {
+            rows: Rows::new(request.clone(), max_bytes, buckets),
+            request,
             choice,
-            side: 0,
             kind: QuantityKind::Rate,
+            estimated: [0.0; 2],
             own_code,
-            rows: HashMap::default(),
-            hashes,
             own_totals: BTreeMap::new(),
             needs_libraries: false,
-            key: String::new(),
-            free_bytes,
         }
     }
 
@@ -141,14 +118,19 @@ impl Table {
         }
         for (key, cost) in &costs {
             let (name, library, file) = key;
-            self.add(RowName { name, library, file }, kinds.get(key).copied(), part, CodeAmount::of(*cost, scale))?;
+            self.rows.add(
+                RowName { name, library, file },
+                kinds.get(key).copied(),
+                part,
+                CodeAmount::of(*cost, scale),
+            )?;
         }
         Ok(())
     }
 
     /// Adds the whole cost of a part to the row of its value.
     pub(super) fn add_whole(&mut self, part: &Part) -> Result<(), Fault> {
-        self.add(
+        self.rows.add(
             RowName { name: &part.value, ..RowName::default() },
             None,
             part,
@@ -174,7 +156,12 @@ impl Table {
         let name = RowName { name: row.function, library: row.library, file: row.file };
         let found = self.choice.row_of(row.function, name, &part.value);
         let Some(name) = found.filter(|_| code == self.choice.code()) else { return Ok(false) };
-        self.add(name, Some(kind), part, CodeAmount { own: row.amount.own * scale, total: row.amount.total * scale })?;
+        self.rows.add(
+            name,
+            Some(kind),
+            part,
+            CodeAmount { own: row.amount.own * scale, total: row.amount.total * scale },
+        )?;
         Ok(true)
     }
 
@@ -183,33 +170,10 @@ impl Table {
             *sum += total;
             return Ok(());
         }
-        self.make_room(library.len())?;
-        self.free_bytes -= ROW_BYTES + library.len();
+        self.rows.reserve(LIBRARY_BYTES + library.len())?;
         self.own_totals.entry(service.to_owned()).or_default().insert(library.to_owned(), total);
         self.needs_libraries |= may_be_foreign(library);
         Ok(())
-    }
-
-    /// Leaves rows to later passes until another one fits.
-    fn make_room(&mut self, name_bytes: usize) -> Result<(), Fault> {
-        while self.free_bytes < ROW_BYTES + name_bytes {
-            let Range { start, end } = self.hashes;
-            if end - start == 1 {
-                let advice = "select fewer services, or use by=library";
-                return Err(Fault::invalid(format!("the rows do not fit into querier.max_query_bytes: {advice}")));
-            }
-            self.hashes.end -= (end - start).div_ceil(4);
-            for (key, _) in self.rows.extract_if(|key, _| !self.hashes.contains(&hash_of(key))) {
-                self.free_bytes += ROW_BYTES + key.len();
-            }
-        }
-        Ok(())
-    }
-
-    /// Returns the rows for the next pass, which are as many as those of this one. The range is empty after the last pass.
-    pub(super) fn next_hashes(&self) -> Range<u64> {
-        let Range { start, end } = self.hashes;
-        end..ALL_HASHES.end.min(end + (end - start))
     }
 
     /// Returns the libraries that look like own code, but have most of their total in services that depend on them.
@@ -225,64 +189,26 @@ impl Table {
         balances.into_iter().filter(|(_, balance)| *balance > 0.0).map(|(library, _)| library.to_owned()).collect()
     }
 
-    fn add(&mut self, name: RowName<'_>, kind: Option<CodeKind>, part: &Part, cost: CodeAmount) -> Result<(), Fault> {
-        self.key.clear();
-        self.key.extend([name.name, "\0", name.library, "\0", name.file]);
-        if let Some(row) = self.rows.get_mut(&self.key) {
-            row.add(self.side, part, cost);
-            return Ok(());
-        }
-        if self.hashes.contains(&hash_of(&self.key)) {
-            self.make_room(self.key.len())?;
-        }
-        if !self.hashes.contains(&hash_of(&self.key)) {
-            return Ok(());
-        }
-        self.free_bytes -= ROW_BYTES + self.key.len();
-        let mut row =
-            Row { kind, costs: Default::default(), is_estimate: false, first_ms: i64::MAX, last_ms: i64::MIN };
-        row.add(self.side, part, cost);
-        self.rows.insert(self.key.clone(), row);
-        Ok(())
-    }
-
-    pub(super) fn into_rows(self, request: &CostsRequest) -> Vec<CostRow> {
+    /// Returns the rows of this pass that may be in the answer.
+    pub(super) fn into_rows(self) -> Vec<CostRow> {
         let by = &*self.choice.by;
         let foreign = self.foreign_libraries();
-        let row = |(key, row): (String, Row)| {
-            let Row { kind, costs: [cost, earlier], is_estimate, first_ms, last_ms } = row;
-            let (rest, file) = key.rsplit_once('\0').unwrap_or_default();
-            let (name, library) = rest.rsplit_once('\0').unwrap_or_default();
+        let row = |(row, Named { name, library, file, earlier }): (&Row, &Named)| {
             let is_foreign =
-                kind == Some(CodeKind::Own) && foreign.contains(if by == "library" { name } else { library });
-            let kind = if is_foreign { Some(CodeKind::Dependency) } else { kind };
+                row.kind == Some(CodeKind::Own) && foreign.contains(if by == "library" { name } else { library });
+            let kind = if is_foreign { Some(CodeKind::Dependency) } else { row.kind };
+            let last_ms = row.first_ms.saturating_add(row.length_ms.into());
             CostRow {
-                name: name.to_owned(),
-                library: (by == "function").then(|| library.to_owned()),
-                file: (!file.is_empty()).then(|| file.to_owned()),
+                name: name.clone(),
+                library: (by == "function").then(|| library.clone()),
+                file: (!file.is_empty()).then(|| file.clone()),
                 kind: kind.filter(|_| self.choice.has_kinds()),
-                cost,
-                earlier: request.compare_ms.map(|_| earlier),
-                is_estimate,
-                is_short_run: request.reads_as_amount(self.kind, first_ms, last_ms),
+                cost: row.cost,
+                earlier: self.request.compare_ms.map(|_| *earlier),
+                is_estimate: row.is_estimate,
+                is_short_run: self.request.reads_as_amount(self.kind, row.first_ms, last_ms),
             }
         };
-        self.rows.into_iter().map(row).collect()
-    }
-}
-
-fn hash_of(key: &str) -> u64 {
-    FixedState::default().hash_one(key) % ALL_HASHES.end
-}
-
-impl Row {
-    fn add(&mut self, side: usize, part: &Part, cost: CodeAmount) {
-        self.costs[side].own += cost.own;
-        self.costs[side].total += cost.total;
-        if side == 0 {
-            self.is_estimate |= is_estimate(part.measured_share);
-            self.first_ms = self.first_ms.min(part.first_ms);
-            self.last_ms = self.last_ms.max(part.last_ms);
-        }
+        self.rows.named_rows().map(row).collect()
     }
 }

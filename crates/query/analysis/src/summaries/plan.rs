@@ -1,17 +1,16 @@
 //! Divides a selection into the sections of summaries that can answer it, and the rest.
 
-use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use flamestore_contract::{Answer, FoundSummary, SharedLabels, SummaryFiles};
-use flamestore_flamegraph::summary::{CodeTable, Section};
-use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
-use flamestore_model::{AskedType, Fault, Matcher, Missing, Select, Selector, TimeRange};
-use flamestore_tasks::blocking;
+use flamestore_contract::{Answer, FoundSummary, SummaryFiles, SummarySearch};
+use flamestore_flamegraph::group::LabelList;
+use flamestore_flamegraph::summary::{CodeTable, Section, is_cpu_time};
+use flamestore_model::{Fault, LabelSet, Missing, Select, TimeRange};
 use foldhash::{HashMap, HashSet};
 use futures::StreamExt;
 
+use super::sections::{Question, Selection};
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -25,7 +24,7 @@ const HOUR_NANOS: i64 = 3_600_000_000_000;
 #[derive(Clone)]
 pub(crate) struct Needs {
     pub(crate) select: Select,
-    /// The labels that must have one value in a section.
+    /// The labels whose values the answer has.
     pub(crate) labels: Vec<String>,
     pub(crate) content: Content,
     /// The answer has the annotations of profiles, which summaries lack.
@@ -36,7 +35,8 @@ pub(crate) struct Needs {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Content {
-    Series,
+    LabelNames,
+    LabelValues,
     Load,
     Code(CodeTable),
 }
@@ -45,6 +45,10 @@ impl Needs {
     pub(crate) fn of(content: Content) -> Self {
         let select = Select::everything(TimeRange::EMPTY);
         Needs { select, labels: Vec::new(), content, annotations: false, prefers_samples: false }
+    }
+
+    pub(crate) fn is_code_of_cpu_time(&self) -> bool {
+        matches!(self.content, Content::Code(_)) && self.select.profile_type.as_ref().is_some_and(is_cpu_time)
     }
 }
 
@@ -83,21 +87,24 @@ pub(crate) struct Piece {
     /// No samples can take its place.
     pub(crate) is_final: bool,
     pub(crate) files: Arc<dyn SummaryFiles>,
-    all: Arc<[Section]>,
-    chosen: Vec<(usize, Arc<SharedLabels>)>,
+    /// They have the same scope, and are in their stored order.
+    pub(crate) sections: Vec<ChosenSection>,
 }
 
-impl Piece {
-    pub(crate) fn sections(&self) -> impl Iterator<Item = (&Section, &SharedLabels)> {
-        self.chosen.iter().map(|(at, labels)| (&self.all[*at], &**labels))
-    }
+pub(crate) struct ChosenSection {
+    pub(crate) section: Section,
+    /// Its values of [`Needs::labels`].
+    pub(crate) labels: LabelList,
 }
 
 pub(crate) struct Plan {
     pub(crate) pieces: Vec<Arc<Piece>>,
+    /// The answer of the summaries to a query for labels.
+    pub(crate) label_sets: HashSet<LabelSet>,
     /// The ranges to read from samples: for all services under `None`, and in addition for single ones.
     rest: BTreeMap<Option<String>, Vec<TimeRange>>,
     listing: Answer<()>,
+    opened: Vec<Arc<dyn SummaryFiles>>,
     /// Days whose hours may answer more: a label such as the version can have one value in most of them.
     coarse_days: Vec<TimeRange>,
 }
@@ -110,13 +117,37 @@ impl Plan {
     /// Tells what was read so far, and whether a process was missing.
     pub(crate) fn answer(&self) -> Answer<()> {
         let mut answer = self.listing.clone();
-        self.pieces.iter().for_each(|piece| answer.reads += piece.files.reads());
+        self.opened.iter().for_each(|files| answer.reads += files.reads());
         answer
+    }
+
+    fn add(&mut self, choice: Choice, selection: Selection) {
+        let Choice { summary, range, lacks_samples, is_final } = choice;
+        let Selection { services, groups, label_sets, missed, decided, lacks_history } = selection;
+        self.listing.completeness.add_if(lacks_history, Missing::History);
+        if is_day(&summary) && missed.len() > if lacks_samples { 0 } else { MAX_MISSED_IN_DAY } {
+            self.coarse_days.push(summary.window);
+        }
+        self.opened.extend(summary.files.clone());
+        if missed.len() > decided && !is_final {
+            self.rest.entry(None).or_default().push(range);
+            return;
+        }
+        missed.into_iter().for_each(|service| self.rest.entry(Some(service)).or_default().push(range));
+        self.label_sets.extend(label_sets);
+        for sections in [services, groups].into_iter().filter(|sections| !sections.is_empty()) {
+            let piece = |files| Arc::new(Piece { window: summary.window, range, is_final, files, sections });
+            self.pieces.extend(summary.files.clone().map(piece));
+        }
     }
 }
 
 pub(crate) fn is_day(summary: &FoundSummary) -> bool {
-    summary.window.to_nanos - summary.window.from_nanos > HOUR_NANOS
+    nanos(summary.window) > HOUR_NANOS
+}
+
+pub(crate) fn nanos(range: TimeRange) -> i64 {
+    range.to_nanos.saturating_sub(range.from_nanos).saturating_add(1)
 }
 
 /// The time before which profiles may be deleted.
@@ -138,12 +169,11 @@ fn joined(mut ranges: Vec<TimeRange>) -> Vec<TimeRange> {
 pub(crate) type PartOf<'a> = dyn Fn(&FoundSummary, TimeRange) -> Option<TimeRange> + Sync + 'a;
 
 /// A summary with its part of the range.
-struct Choice {
-    summary: FoundSummary,
-    range: TimeRange,
+pub(super) struct Choice {
+    pub(super) summary: FoundSummary,
+    pub(super) range: TimeRange,
     lacks_samples: bool,
-    is_final: bool,
-    sections: Arc<[Section]>,
+    pub(super) is_final: bool,
 }
 
 impl Session {
@@ -161,29 +191,36 @@ impl Session {
         if select.range.is_empty() || (needs.prefers_samples && !reaches_back) {
             return Ok(None);
         }
-        'summaries: while !skipped.all {
-            let (mut found, listing) = self.reader.summaries(&tenant.id, select.range, Some(&select)).await?.split();
+        let search =
+            SummarySearch { range: select.range, select: Some(&select), with_recent: needs.is_code_of_cpu_time() };
+        while !skipped.all {
+            let (mut found, listing) = self.reader.summaries(&tenant.id, search).await?.split();
             found.retain(|summary| !skipped.windows.contains(&summary.window));
             let (choices, gaps) = divide(found, select.range, tenant, needs, part_of);
-            let content = needs.content;
-            let mut opened = futures::stream::iter(choices).map(|it| open(it, content)).buffered(PARALLEL_SUMMARIES);
-            let (mut choices, mut is_complete) = (Vec::new(), true);
-            while let Some((window, choice)) = opened.next().await {
-                match skipped.unless_read(window, choice) {
-                    Some(choice) => choices.push(choice),
-                    None if skipped.all => break 'summaries,
-                    None => is_complete = false,
-                }
-            }
-            if !is_complete {
-                continue;
-            }
             if choices.is_empty() {
                 break;
             }
-            let (needs, services) = (needs.clone(), skipped.services.clone());
-            let plan = blocking(move || select_sections(choices, gaps, &needs, &services, listing)).await??;
-            if plan.coarse_days.is_empty() {
+            let mut plan = Plan {
+                pieces: Vec::new(),
+                label_sets: HashSet::default(),
+                rest: BTreeMap::from([(None, gaps)]),
+                listing,
+                opened: Vec::new(),
+                coarse_days: Vec::new(),
+            };
+            let question = Arc::new(Question::new(needs.clone(), skipped.services.clone()));
+            let select = |choice| question.clone().select(choice);
+            let mut selected = futures::stream::iter(choices).map(select).buffered(PARALLEL_SUMMARIES);
+            let mut is_complete = true;
+            while let Some((window, selection)) = selected.next().await {
+                match skipped.unless_read(window, selection) {
+                    Some((choice, selection)) => plan.add(choice, selection),
+                    None if skipped.all => return Ok(None),
+                    None => is_complete = false,
+                }
+            }
+            if is_complete && plan.coarse_days.is_empty() {
+                plan.rest.values_mut().for_each(|ranges| *ranges = joined(std::mem::take(ranges)));
                 return Ok(Some(plan));
             }
             skipped.windows.extend(plan.coarse_days);
@@ -192,7 +229,7 @@ impl Session {
     }
 }
 
-/// Takes days first and then hours. Also returns the ranges that remain.
+/// Takes the longest summaries first. Also returns the ranges that remain.
 fn divide(
     mut found: Vec<FoundSummary>,
     range: TimeRange,
@@ -200,12 +237,13 @@ fn divide(
     needs: &Needs,
     part_of: &PartOf<'_>,
 ) -> (Vec<Choice>, Vec<TimeRange>) {
-    found.sort_by_key(|summary| !is_day(summary));
+    found.sort_by_key(|summary| -nanos(summary.window));
     let (mut choices, mut gaps) = (Vec::new(), vec![range]);
     for summary in found {
         let window = summary.window;
         let lacks_samples = window.from_nanos < profiles_from(&summary, tenant);
-        let is_allowed = if lacks_samples { tenant.summaries_from_nanos.is_some() } else { !needs.prefers_samples };
+        let outlasts_samples = tenant.summaries_from_nanos.is_some() && nanos(window) >= HOUR_NANOS;
+        let is_allowed = if lacks_samples { outlasts_samples } else { !needs.prefers_samples };
         // An hour without samples is the best that is left, also for a part of it.
         let is_final = lacks_samples && !is_day(&summary);
         let Some(at) = gaps.iter().position(|gap| gap.overlaps(window)).filter(|_| is_allowed) else { continue };
@@ -219,118 +257,7 @@ fn divide(
             TimeRange { from_nanos: range.to_nanos + 1, to_nanos },
         ];
         gaps.splice(at..=at, around.into_iter().filter(|gap| !gap.is_empty()));
-        choices.push(Choice { summary, range, lacks_samples, is_final, sections: Arc::default() });
+        choices.push(Choice { summary, range, lacks_samples, is_final });
     }
     (choices, gaps)
-}
-
-/// Reads the sections. Those with outdated names count as changed.
-async fn open(mut choice: Choice, content: Content) -> (TimeRange, Result<Choice, Fault>) {
-    let window = choice.summary.window;
-    let Some(files) = choice.summary.files.clone() else { return (window, Ok(choice)) };
-    let ahead = async {
-        match content {
-            Content::Series => {}
-            Content::Load => files.open_ahead(None).await,
-            Content::Code(table) => files.open_ahead(Some(table)).await,
-        }
-    };
-    choice.sections = match futures::join!(files.sections(), ahead).0 {
-        Ok(sections) => sections,
-        Err(fault) => return (window, Err(fault)),
-    };
-    if let (Content::Code(_), Some(changed), false) = (content, &mut choice.summary.changed, choice.is_final) {
-        for same in choice.sections.chunk_by(|a, b| a.symbol_tables == b.symbol_tables) {
-            if !files.has_current_names(&same[0]).await {
-                changed.extend(same.iter().map(|section| section.service.to_string()));
-            }
-        }
-    }
-    (window, Ok(choice))
-}
-
-fn select_sections(
-    choices: Vec<Choice>,
-    gaps: Vec<TimeRange>,
-    needs: &Needs,
-    skipped: &HashMap<TimeRange, BTreeSet<String>>,
-    mut listing: Answer<()>,
-) -> Result<Plan, Fault> {
-    let Select { selector, profile_type, .. } = &needs.select;
-    let of_type = profile_type.iter().map(|profile_type| Matcher::equal(PROFILE_TYPE, profile_type.to_string()));
-    let selector = &of_type.fold(selector.clone(), Selector::and);
-    let asked = profile_type.as_ref().map(AskedType::new);
-    let (mut pieces, mut rest) = (Vec::new(), BTreeMap::from([(None, gaps)]));
-    let mut coarse_days = Vec::new();
-    // Most services have the same labels in all summaries.
-    let mut parsed: HashMap<Arc<str>, (Arc<SharedLabels>, Option<bool>)> = HashMap::default();
-    for Choice { summary, range, lacks_samples, is_final, sections } in choices {
-        let has_hours = is_day(&summary);
-        let FoundSummary { window, changed, deleted, files, .. } = summary;
-        listing.completeness.add_if(changed.is_none(), Missing::History);
-        let mut changed = changed.unwrap_or_default();
-        // The section of a service is better than its late profiles alone.
-        let has_section = |service: &String| is_final && sections.iter().any(|section| *section.service == **service);
-        for service in changed.extract_if(.., has_section) {
-            listing.completeness.add_if(selector.admits(SERVICE_NAME, &service), Missing::History);
-        }
-        let changed = changed.into_iter().chain(skipped.get(&window).into_iter().flatten().cloned());
-        let mut missed: BTreeSet<String> = changed.filter(|service| selector.admits(SERVICE_NAME, service)).collect();
-        let (mut chosen, mut first) = (Vec::new(), 0);
-        for of_type in sections.chunk_by(|a, b| a.profile_type == b.profile_type) {
-            let numbers = first..first + of_type.len();
-            first = numbers.end;
-            if asked.as_ref().is_some_and(|asked| !asked.may_be_among(&[of_type[0].profile_type.to_string()])) {
-                continue;
-            }
-            for (at, section) in numbers.zip(of_type).filter(|(_, it)| selector.admits(SERVICE_NAME, &it.service)) {
-                let (labels, matches) = match parsed.entry(section.labels.clone()) {
-                    Entry::Occupied(known) => known.into_mut(),
-                    Entry::Vacant(new) => {
-                        let labels = Arc::new(SharedLabels::parse(&section.labels)?);
-                        new.insert((labels.clone(), labels.matches(selector)))
-                    }
-                };
-                let (matches, has_profile) = (*matches, has_profile(section, range, needs.content));
-                if matches == Some(false) || has_profile == Some(false) {
-                    continue;
-                }
-                let is_known = matches.is_some()
-                    && needs.labels.iter().all(|name| labels.value(name).is_some())
-                    && deleted.iter().all(|it| labels.matches(&it.selector) == Some(false));
-                let is_exact = has_profile.is_some() && !(needs.annotations && section.has_annotations);
-                if is_known && (is_exact || is_final) {
-                    chosen.push((at, labels.clone()));
-                } else {
-                    missed.insert(section.service.to_string());
-                }
-            }
-        }
-        chosen.retain(|(at, _)| !missed.contains(&*sections[*at].service));
-        if has_hours && missed.len() > if lacks_samples { 0 } else { MAX_MISSED_IN_DAY } {
-            coarse_days.push(window);
-        }
-        if missed.len() > chosen.len() && !is_final {
-            rest.entry(None).or_default().push(range);
-            continue;
-        }
-        missed.into_iter().for_each(|service| rest.entry(Some(service)).or_default().push(range));
-        let files = files.filter(|_| !chosen.is_empty());
-        pieces.extend(files.map(|files| Arc::new(Piece { window, range, is_final, files, all: sections, chosen })));
-    }
-    Ok(Plan {
-        pieces,
-        rest: rest.into_iter().map(|(service, ranges)| (service, joined(ranges))).collect(),
-        listing,
-        coarse_days,
-    })
-}
-
-/// Returns whether a section has data of a range, or `None` if that is unknown. Only series need a profile that starts in it.
-fn has_profile(section: &Section, range: TimeRange, content: Content) -> Option<bool> {
-    match section.times.filter(|times| times.overlaps(range)) {
-        _ if content != Content::Series => Some(true),
-        None => Some(false),
-        Some(times) => (range.contains(times.from_nanos) || range.contains(times.to_nanos)).then_some(true),
-    }
 }

@@ -233,7 +233,10 @@ impl<'a> Evaluation<'a> {
         let mut new: Vec<&SubjectKey> = subjects.keys().filter(|key| !screens.contains_key(*key)).collect();
         let room = max_screens.saturating_sub(screens.len());
         if new.len() > room {
-            let message = format!("only {max_screens} of {} profile types of services are watched", subjects.len());
+            let message = format!(
+                "only {max_screens} of {} profile types of services are watched: raise memory_limit",
+                subjects.len()
+            );
             self.failure.get_or_insert(Fault::unavailable(message));
             new.truncate(room);
         }

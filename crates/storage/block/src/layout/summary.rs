@@ -1,5 +1,7 @@
 //! The files of a summary, and their columns after `service_name`.
 
+use flamestore_flamegraph::summary::SectionScope;
+
 use super::Encode::{Delta, Dictionary, Plain};
 use super::{Column, Encode, column};
 
@@ -45,12 +47,16 @@ impl SummaryTable {
     pub(crate) const ALL: [SummaryTable; 4] =
         [SummaryTable::Services, SummaryTable::Load, SummaryTable::Functions, SummaryTable::Libraries];
 
-    pub(super) const fn file(self) -> &'static str {
-        match self {
-            SummaryTable::Services => "services.parquet",
-            SummaryTable::Load => "load.parquet",
-            SummaryTable::Functions => "functions.parquet",
-            SummaryTable::Libraries => "libraries.parquet",
+    pub(super) const fn file(self, scope: SectionScope) -> &'static str {
+        match (scope, self) {
+            (SectionScope::Service, SummaryTable::Services) => "services.parquet",
+            (SectionScope::Service, SummaryTable::Load) => "load.parquet",
+            (SectionScope::Service, SummaryTable::Functions) => "functions.parquet",
+            (SectionScope::Service, SummaryTable::Libraries) => "libraries.parquet",
+            (SectionScope::Group, SummaryTable::Services) => "group_services.parquet",
+            (SectionScope::Group, SummaryTable::Load) => "group_load.parquet",
+            (SectionScope::Group, SummaryTable::Functions) => "group_functions.parquet",
+            (SectionScope::Group, SummaryTable::Libraries) => "group_libraries.parquet",
         }
     }
 

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, Weak};
 
-use flamestore_flamegraph::summary::Section;
+use flamestore_flamegraph::summary::{Section, SectionScope};
 use flamestore_flamegraph::{SharedStacks, SharedTree};
 use flamestore_memory::{Budget, CacheMemory, Release};
 use flamestore_model::{Fault, TenantId};
@@ -60,8 +60,8 @@ pub(crate) struct Key {
 pub(crate) enum CachedItem {
     /// The `meta.json` of a block or a summary.
     Meta,
-    /// All sections of a summary.
-    Sections,
+    /// The sections of a summary: all, or those for the profile type with this hash.
+    Sections(SectionScope, Option<u64>),
     Footer(Table),
     /// The page index of a row group of a large file.
     Pages(Table, u32),

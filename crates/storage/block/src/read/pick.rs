@@ -21,6 +21,8 @@ use crate::refusal::corrupt;
 pub(crate) enum Detail {
     /// Only the rows of their samples.
     Samples,
+    /// The time and the total of each profile. Its id would be most of the bytes.
+    Totals,
     /// Each profile, without its duration.
     Profiles,
     /// Each profile, with its duration.
@@ -51,6 +53,7 @@ pub(crate) struct PickedProfile {
     /// 0 unless durations were requested.
     pub(crate) duration_nanos: i64,
     pub(crate) total: i64,
+    /// Zero for [`Detail::Totals`].
     pub(crate) profile_id: ProfileId,
     pub(crate) annotations: Vec<Annotation>,
 }
@@ -145,7 +148,8 @@ impl Block {
         for (pieces, query) in batch.iter().flat_map(|each| each.iter().zip(queries)) {
             reads.extend(to_read(pieces).map(|piece| (piece.clone(), query.filter.select().range)));
         }
-        let has_ids = detail != Detail::Samples || queries.iter().any(|query| query.filter.looks_at_ids());
+        let has_ids = matches!(detail, Detail::Profiles | Detail::Durations)
+            || queries.iter().any(|query| query.filter.looks_at_ids());
         let mut columns = match reads.is_empty() {
             true => FilterColumns::default(),
             false => self.read_columns(reads, has_ids, detail).await?,
@@ -285,7 +289,7 @@ impl FilterColumns {
                         time_nanos,
                         duration_nanos: self.durations.get(i).copied().unwrap_or(0),
                         total: self.totals[i],
-                        profile_id: self.ids[i],
+                        profile_id: self.ids.get(i).copied().unwrap_or(ProfileId([0; 16])),
                         annotations: self.annotations.get_mut(i).map(std::mem::take).unwrap_or_default(),
                     });
                 }

@@ -1,22 +1,21 @@
 //! Reads the files of a summary, with the caches and checksums of a block.
 
+mod sections;
 mod version1;
 
 use std::ops::Range;
-use std::slice;
 use std::sync::Arc;
 
 use flamestore_flamegraph::CodeCost;
-use flamestore_flamegraph::summary::{CodeAmount, CodeRow, CodeTable, LoadRow, Section};
+use flamestore_flamegraph::summary::{CodeAmount, CodeRow, CodeTable, LoadRow, Section, SectionScope};
 use flamestore_model::frame::CodeKind;
-use flamestore_model::{Fault, TenantId, TimeRange};
+use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
-use flamestore_tasks::try_blocking;
 
 use crate::layout::{SummaryTable, Table};
 use crate::meta::Meta;
 use crate::read::cache::{CachedItem, Entry, Key};
-use crate::read::columns::{Checked, Columns};
+use crate::read::columns::Columns;
 use crate::read::pieces::joined;
 use crate::read::{Block, BlockCache, BlockDamage};
 use crate::refusal::corrupt;
@@ -79,47 +78,22 @@ impl SummaryReader {
         Ok(())
     }
 
-    /// Returns all sections, sorted by profile type and service.
-    pub async fn sections(&self) -> Result<Arc<[Section]>, Fault> {
-        let (files, table) = (&self.files, Table::Summary(SummaryTable::Services));
-        let load = Box::pin(async {
-            let rows = 0..files.open_file(table).await?.footer.rows();
-            let columns = self.columns(table, 0, slice::from_ref(&rows)).await?;
-            let is_version1 = self.is_version1;
-            let mut found =
-                try_blocking(move || sections(&columns.check()?, slice::from_ref(&rows), is_version1)).await?;
-            if is_version1 {
-                let rows = joined(found.iter().map(|section| section.load.clone()));
-                let load = Box::pin(files.columns(Table::Summary(SummaryTable::Load), &["amount"], &rows)).await?;
-                let set =
-                    move || version1::set_amounts(&mut found, &load.check()?.f64s("amount", &rows)?).map(|()| found);
-                found = try_blocking(set).await?;
-            }
-            Ok(Entry::Sections(found.into()))
-        });
-        let key = Key { tenant: files.tenant.clone(), block: files.meta.ulid, item: CachedItem::Sections };
-        let Entry::Sections(sections) = files.cache.get(files.account(), key, load).await? else {
-            return Err(wrong_entry());
-        };
-        Ok(sections)
-    }
-
     /// Loads the footer of a file, so that its rows cost one round trip. An error occurs again when they are read.
-    pub async fn open_ahead(&self, code: Option<CodeTable>) {
-        self.files.open_ahead(vec![code.map_or(Table::Summary(SummaryTable::Load), table_of)]).await;
+    pub async fn open_ahead(&self, scope: SectionScope, code: Option<CodeTable>) {
+        self.files.open_ahead(vec![Table::Summary(scope, code.map_or(SummaryTable::Load, table_of))]).await;
     }
 
-    /// Fetches the load of some sections, which must be in their stored order.
+    /// Fetches the load of some sections, which must have the same scope and be in their stored order.
     pub async fn loads(&self, sections: Vec<Section>) -> Result<EncodedLoads, Fault> {
         let rows: Vec<_> = sections.iter().map(|section| section.load.clone()).collect();
-        let columns = self.columns(Table::Summary(SummaryTable::Load), 2, &rows).await?;
+        let columns = self.columns(Table::Summary(scope_of(&sections), SummaryTable::Load), 2, &rows).await?;
         Ok(EncodedLoads { columns, sections, is_version1: self.is_version1 })
     }
 
     /// The same for their functions or libraries.
     pub async fn code(&self, table: CodeTable, sections: Vec<Section>) -> Result<EncodedCode, Fault> {
         let rows: Vec<_> = sections.iter().map(|section| section.rows(table)).collect();
-        let columns = self.columns(table_of(table), 2, &rows).await?;
+        let columns = self.columns(Table::Summary(scope_of(&sections), table_of(table)), 2, &rows).await?;
         Ok(EncodedCode { columns, table, sections, is_version1: self.is_version1 })
     }
 
@@ -131,8 +105,12 @@ impl SummaryReader {
     }
 }
 
-fn table_of(table: CodeTable) -> Table {
-    Table::Summary(if table == CodeTable::Functions { SummaryTable::Functions } else { SummaryTable::Libraries })
+fn table_of(table: CodeTable) -> SummaryTable {
+    if table == CodeTable::Functions { SummaryTable::Functions } else { SummaryTable::Libraries }
+}
+
+fn scope_of(sections: &[Section]) -> SectionScope {
+    sections.first().map_or(SectionScope::Service, |section| section.scope)
 }
 
 impl EncodedLoads {
@@ -210,45 +188,4 @@ impl EncodedCode {
         }
         Ok(())
     }
-}
-
-fn sections(columns: &Checked, rows: &[Range<u64>], is_version1: bool) -> Result<Vec<Section>, Fault> {
-    // Neighbours share equal texts.
-    let texts = |path| {
-        let mut texts: Vec<Arc<str>> = Vec::new();
-        for value in columns.required_texts(path, rows)? {
-            let same = texts.last().filter(|last| last.as_bytes() == value.data()).cloned();
-            texts.push(same.map_or_else(|| columns.text(&value).map(Arc::from), Ok)?);
-        }
-        Ok::<_, Fault>(texts)
-    };
-    let ranges = |path| {
-        let mut end = 0u64;
-        let next = |count: i64| {
-            let start = end;
-            end = end.saturating_add(count as u64);
-            start..end
-        };
-        Ok::<_, Fault>(columns.i64s(path, rows)?.into_iter().map(next).collect::<Vec<_>>())
-    };
-    let (services, types) = (texts("service_name")?, texts("profile_type")?);
-    let (labels, tables) = (texts("labels")?, texts("symbol_tables")?);
-    let (load, functions, libraries) = (ranges("load_rows")?, ranges("function_rows")?, ranges("library_rows")?);
-    let (first, last) = (columns.i64s("min_time", rows)?, columns.i64s("max_time", rows)?);
-    let (totals, has_annotations) = (columns.i64s("total_value", rows)?, columns.bools("has_annotations", rows)?);
-    let amounts = if is_version1 { vec![0.0; totals.len()] } else { columns.f64s("amount", rows)? };
-    let section = |row: usize| Section {
-        profile_type: types[row].clone(),
-        service: services[row].clone(),
-        labels: labels[row].clone(),
-        times: Some(TimeRange { from_nanos: first[row], to_nanos: last[row] }).filter(|times| !times.is_empty()),
-        total: totals[row],
-        amount: amounts[row],
-        has_annotations: has_annotations[row],
-        symbol_tables: tables[row].clone(),
-        load: load[row].clone(),
-        functions: functions[row].clone(),
-        libraries: libraries[row].clone(),
-    };
-    Ok((0..services.len()).map(section).collect())
 }

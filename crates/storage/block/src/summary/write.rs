@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use flamestore_flamegraph::CodeCost;
-use flamestore_flamegraph::summary::{CodeAmount, CodeRow, LoadRow};
+use flamestore_flamegraph::summary::{CodeAmount, CodeRow, LoadRow, SectionScope};
 use flamestore_memory::Scratch;
 use flamestore_model::frame::CodeKind;
 use flamestore_model::{Fault, Hole, TenantId, TimeRange};
@@ -30,6 +30,14 @@ struct CodeKey {
 impl CodeSums {
     pub fn add(&mut self, CodeRow { function, file, library, kind, cost, amount }: CodeRow<'_>) {
         let key = CodeKey { function: function.to_owned(), library: library.to_owned(), file: file.to_owned() };
+        self.add_key(key, kind, cost, amount);
+    }
+
+    fn merge(&mut self, other: CodeSums) {
+        other.0.into_iter().for_each(|(key, (kind, cost, amount))| self.add_key(key, kind, cost, amount));
+    }
+
+    fn add_key(&mut self, key: CodeKey, kind: CodeKind, cost: CodeCost, amount: CodeAmount) {
         let (_, sum, amounts) = self.0.entry(key).or_insert((kind, CodeCost::default(), CodeAmount::default()));
         sum.self_value = sum.self_value.saturating_add(cost.self_value);
         sum.total = sum.total.saturating_add(cost.total);
@@ -50,15 +58,39 @@ pub struct SectionInput {
     pub load: Vec<LoadRow>,
     pub functions: CodeSums,
     pub libraries: CodeSums,
+    /// Empty if no label divides the service.
+    pub groups: Vec<SectionInput>,
+}
+
+impl SectionInput {
+    /// Adds the sums of other instances. The rows of the load are only appended.
+    pub fn add(&mut self, other: SectionInput) {
+        self.times = self.times.into_iter().chain(other.times).reduce(TimeRange::span);
+        self.total = self.total.saturating_add(other.total);
+        self.amount += other.amount;
+        self.has_annotations |= other.has_annotations;
+        self.load.extend(other.load);
+        self.functions.merge(other.functions);
+        self.libraries.merge(other.libraries);
+    }
 }
 
 pub struct SummaryWriter {
+    options: EncodeOptions,
+    services: Files,
+    /// `None` until a service has groups.
+    groups: Option<Files>,
+    is_empty: bool,
+    has_addresses: bool,
+}
+
+/// The files of one scope.
+struct Files {
+    scope: SectionScope,
     services: TableWriter,
     load: TableWriter,
     functions: TableWriter,
     libraries: TableWriter,
-    is_empty: bool,
-    has_addresses: bool,
 }
 
 /// An encoded summary that is not uploaded yet.
@@ -70,10 +102,8 @@ pub struct WrittenSummary {
 impl SummaryWriter {
     pub fn new(spill: &Scratch) -> Result<Self, Fault> {
         let options = EncodeOptions { packing: Packing::Dense, spill: Some(spill.clone()) };
-        let [services, load, functions, libraries] =
-            SummaryTable::ALL.map(|table| TableWriter::new(Table::Summary(table), &options));
-        let (services, load, functions, libraries) = (services?, load?, functions?, libraries?);
-        Ok(SummaryWriter { services, load, functions, libraries, is_empty: true, has_addresses: false })
+        let services = Files::new(SectionScope::Service, &options)?;
+        Ok(SummaryWriter { options, services, groups: None, is_empty: true, has_addresses: false })
     }
 
     /// Sections must be sorted by profile type and service, and unique.
@@ -81,7 +111,42 @@ impl SummaryWriter {
         self.is_empty = false;
         self.has_addresses |= !section.symbol_tables.is_empty();
         let key = [ByteArray::from(service), ByteArray::from(profile_type)];
-        let row = next_row(&mut self.services, &key)?;
+        for group in &section.groups {
+            let files = match &mut self.groups {
+                Some(files) => files,
+                None => self.groups.insert(Files::new(SectionScope::Group, &self.options)?),
+            };
+            files.add(&key, group)?;
+        }
+        self.services.add(&key, section)
+    }
+
+    pub fn finish(self, info: SummaryInfo) -> Result<WrittenSummary, Fault> {
+        let info = SummaryInfo { is_empty: self.is_empty, has_addresses: self.has_addresses, ..info };
+        let mut files = Vec::new();
+        for Files { scope, services, load, functions, libraries } in [self.services].into_iter().chain(self.groups) {
+            for (table, writer) in SummaryTable::ALL.into_iter().zip([services, load, functions, libraries]) {
+                files.push((Table::Summary(scope, table).file(), writer.finish()?));
+            }
+        }
+        Ok(WrittenSummary { info, files })
+    }
+}
+
+impl Files {
+    fn new(scope: SectionScope, options: &EncodeOptions) -> Result<Self, Fault> {
+        let writer = |table| TableWriter::new(Table::Summary(scope, table), options);
+        Ok(Files {
+            scope,
+            services: writer(SummaryTable::Services)?,
+            load: writer(SummaryTable::Load)?,
+            functions: writer(SummaryTable::Functions)?,
+            libraries: writer(SummaryTable::Libraries)?,
+        })
+    }
+
+    fn add(&mut self, key: &[ByteArray; 2], section: &SectionInput) -> Result<(), Fault> {
+        let row = next_row(&mut self.services, key)?;
         let times = section.times.unwrap_or(TimeRange { from_nanos: 1, to_nanos: 0 });
         row.text(2, &section.labels.as_str().into());
         row.i64(3, times.from_nanos);
@@ -96,7 +161,7 @@ impl SummaryWriter {
         row.rows(1)?;
         self.load.dataset()?;
         for load in &section.load {
-            let row = next_row(&mut self.load, &key)?;
+            let row = next_row(&mut self.load, key)?;
             row.i64(2, load.from_nanos);
             row.i64(3, load.until_nanos - load.from_nanos);
             row.f64(4, load.amount);
@@ -107,15 +172,8 @@ impl SummaryWriter {
             row.f64(9, load.amount - load.measured_amount);
             row.rows(1)?;
         }
-        add_code(&mut self.functions, &key, &section.functions, true)?;
-        add_code(&mut self.libraries, &key, &section.libraries, false)
-    }
-
-    pub fn finish(self, info: SummaryInfo) -> Result<WrittenSummary, Fault> {
-        let info = SummaryInfo { is_empty: self.is_empty, has_addresses: self.has_addresses, ..info };
-        let tables = SummaryTable::ALL.into_iter().zip([self.services, self.load, self.functions, self.libraries]);
-        let files = tables.map(|(table, writer)| Ok((Table::Summary(table).file(), writer.finish()?)));
-        Ok(WrittenSummary { info, files: files.collect::<Result<_, Fault>>()? })
+        add_code(&mut self.functions, key, &section.functions, true)?;
+        add_code(&mut self.libraries, key, &section.libraries, false)
     }
 }
 

@@ -36,6 +36,17 @@ impl ReadContext {
         query: &L::Query,
         out: &AnswerSender,
     ) -> Result<Answer<QueryResult>, Fault> {
+        Ok(self.in_parts::<L>(tenant, snapshot, query, out).await?.map(L::into_result))
+    }
+
+    /// Gathers a result, and sends the parts that it gives up when it gets large.
+    pub(super) async fn in_parts<G: Gather>(
+        &self,
+        tenant: &TenantId,
+        snapshot: ReadSnapshot,
+        query: &G::Query,
+        out: &AnswerSender,
+    ) -> Result<Answer<G>, Fault> {
         let (sender, mut overflow) = mpsc::channel(1);
         let bounds = Arc::new(Bounds { overflow: Some(sender), ..Bounds::clone(&self.bounds) });
         // The channel closes when the query has dropped its bounds.
@@ -45,8 +56,8 @@ impl ReadContext {
             }
             Ok(())
         };
-        let (last, ()) = futures::try_join!(self.gather_within::<L>(tenant, snapshot, query, bounds), forward)?;
-        Ok(last.map(L::into_result))
+        let (last, ()) = futures::try_join!(self.gather_within::<G>(tenant, snapshot, query, bounds), forward)?;
+        Ok(last)
     }
 }
 

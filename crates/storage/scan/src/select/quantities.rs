@@ -9,7 +9,7 @@ use flamestore_block::Block;
 use flamestore_block::meta::DatasetMeta;
 use flamestore_contract::{Answer, Merger, QuantityQuery, Query, QueryResult, Reader};
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, Point, SeriesPoints, TenantId, TimeRange};
+use flamestore_model::{Fault, Point, Select, SeriesPoints, TenantId, TimeRange};
 
 use crate::read_context::{ReadContext, SnapshotReader};
 use crate::snapshot::ReadSnapshot;
@@ -48,13 +48,7 @@ impl ReadContext {
 /// Divides the selected services into groups with about `max_profiles` in blocks. Returns `None` if one is enough.
 fn groups(snapshot: &ReadSnapshot, query: &QuantityQuery, max_profiles: f64) -> Option<Vec<Services>> {
     let select = &query.points.select;
-    let datasets =
-        snapshot.blocks.iter().filter(|block| block.meta().range().overlaps(select.range)).flat_map(|block| {
-            let is_selected = move |(at, dataset): &(usize, &DatasetMeta)| {
-                block.has_dataset(*at) && select.selector.admits(SERVICE_NAME, &dataset.service_name)
-            };
-            block.meta().datasets.iter().enumerate().filter(is_selected).map(|(_, dataset)| dataset)
-        });
+    let datasets = selected_datasets(snapshot, select);
     if datasets.clone().map(|dataset| profiles(dataset, select.range)).sum::<f64>() <= max_profiles {
         return None;
     }
@@ -71,8 +65,21 @@ fn groups(snapshot: &ReadSnapshot, query: &QuantityQuery, max_profiles: f64) -> 
     (groups.len() > 1).then_some(groups)
 }
 
+/// Returns the selected services of the blocks that overlap the range.
+pub(super) fn selected_datasets<'a>(
+    snapshot: &'a ReadSnapshot,
+    select: &'a Select,
+) -> impl Iterator<Item = &'a DatasetMeta> + Clone {
+    snapshot.blocks.iter().filter(|block| block.meta().range().overlaps(select.range)).flat_map(move |block| {
+        let is_selected = move |(at, dataset): &(usize, &DatasetMeta)| {
+            block.has_dataset(*at) && select.selector.admits(SERVICE_NAME, &dataset.service_name)
+        };
+        block.meta().datasets.iter().enumerate().filter(is_selected).map(|(_, dataset)| dataset)
+    })
+}
+
 /// Estimates the profiles of one type of a dataset in a time range.
-fn profiles(dataset: &DatasetMeta, range: TimeRange) -> f64 {
+pub(super) fn profiles(dataset: &DatasetMeta, range: TimeRange) -> f64 {
     let stored = dataset.range();
     let length = |from: i64, to: i64| (to as f64 - from as f64 + 1.0).max(0.0);
     let selected = length(stored.from_nanos.max(range.from_nanos), stored.to_nanos.min(range.to_nanos));

@@ -1,14 +1,14 @@
 //! Writes a summary. Its sums come from the queries that it replaces, or from earlier summaries.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::slice;
 use std::sync::Arc;
 
 use flamestore_block::Block;
-use flamestore_block::summary::{ListedSummary, SummaryInfo, SummaryWriter, WrittenSummary};
-use flamestore_contract::{Answer, PointWindow, PointWindows, SummaryFiles};
+use flamestore_block::summary::{ListedSummary, Period, SummaryInfo, SummaryWriter, WrittenSummary};
+use flamestore_contract::{Answer, PointWindow, PointWindows, SharedLabels, SummaryFiles};
 use flamestore_flamegraph::quantity::LoadSum;
-use flamestore_flamegraph::summary::{CodeTable, Section};
+use flamestore_flamegraph::summary::{CodeTable, is_cpu_time};
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::time_text::rfc3339;
 use flamestore_model::{
@@ -19,6 +19,7 @@ use flamestore_stacks::native::UsedTables;
 use flamestore_tasks::blocking;
 
 use super::StoredSummary;
+use super::copy::{Copy, Sums};
 use super::inputs::{Inputs, inputs};
 use super::sums::SectionSums;
 use crate::naming::QueryTables;
@@ -83,9 +84,6 @@ pub struct ServiceOutcomes {
     pub deleted: BTreeSet<String>,
 }
 
-/// By service.
-type Sums = BTreeMap<Arc<str>, SectionSums>;
-
 impl ReadContext {
     /// Returns whether debug information has changed the names in a summary.
     pub async fn has_outdated_names(&self, tenant: &TenantId, info: &SummaryInfo) -> Result<bool, Fault> {
@@ -117,7 +115,11 @@ impl ReadContext {
         let mut writer = SummaryWriter::new(&self.bounds.scratch)?;
         let mut info = job.info.clone();
         let mut outcome = ServiceOutcomes::default();
-        for (profile_type, services) in inputs(&job, &listed, &earlier, &mut outcome).await? {
+        let mut all = inputs(&job, &listed, &earlier, &mut outcome).await?;
+        if info.period == Period::FiveMinutes {
+            all.retain(|profile_type, _| ProfileType::parse(profile_type).is_ok_and(|parsed| is_cpu_time(&parsed)));
+        }
+        for (profile_type, services) in all {
             let build = Build { context: self, tenant, job: &job, earlier: &earlier, profile_type: &profile_type };
             let mut services = &Vec::from_iter(services)[..];
             while let [(_, first), ..] = services {
@@ -179,7 +181,7 @@ impl Build<'_> {
                     tracing::warn!(%tenant, hour, %service, %fault, "a summary lacks a service; queries read its samples");
                     info.mark_changed(service);
                     if !inputs.sections.is_empty() {
-                        sums = sums_of_summaries(&self.job.info, self.earlier, slice::from_ref(one), &ALL_CODE).await?;
+                        sums = self.copy(slice::from_ref(one), &ALL_CODE).await?;
                     }
                 }
                 ended => ended?,
@@ -191,7 +193,7 @@ impl Build<'_> {
 
     /// Adds the services whose sections are damaged to `damaged`. They keep their load if that can be read.
     async fn copied(&self, batch: &[(Arc<str>, Inputs)], damaged: &mut BTreeSet<String>) -> Result<Sums, Fault> {
-        let copy = |batch, tables| Box::pin(sums_of_summaries(&self.job.info, self.earlier, batch, tables));
+        let copy = |batch, tables| Box::pin(self.copy(batch, tables));
         match copy(batch, &ALL_CODE).await {
             Err(fault) if fault.is_data_loss() && self.job.salvages => {}
             copied => return copied,
@@ -211,6 +213,10 @@ impl Build<'_> {
         Ok(all)
     }
 
+    async fn copy(&self, batch: &[(Arc<str>, Inputs)], tables: &[CodeTable]) -> Result<Sums, Fault> {
+        Copy { info: &self.job.info, earlier: self.earlier, batch, tables }.sums().await
+    }
+
     fn query(&self, range: TimeRange) -> Result<TreeQuery, Fault> {
         // An equal sign would also select the other names of the type.
         let selector = self.job.visible.clone().and(Matcher::any_of(PROFILE_TYPE, [self.profile_type])?);
@@ -224,15 +230,39 @@ impl Build<'_> {
     /// After a failure, `sums` has what could be computed.
     async fn add_blocks(&self, services: &[Arc<str>], sums: &mut Sums) -> Result<(), Fault> {
         let Ok(parsed) = ProfileType::parse(self.profile_type) else { return Ok(()) };
-        let window = self.job.info.window();
         *sums = self.loads(services, QuantityKind::of(&parsed)).await?;
-        self.add_code(services, self.query(window)?, None, sums).await?;
+        self.add_code(services, None, sums).await?;
+        for service in services.iter().filter(|_| is_cpu_time(&parsed)) {
+            let Some(whole) = sums.get_mut(service) else { continue };
+            for (labels, group) in std::mem::take(&mut whole.groups) {
+                let mut of_group = Sums::from([(service.clone(), group)]);
+                self.add_code(slice::from_ref(service), Some(&labels), &mut of_group).await?;
+                whole.groups.extend(of_group.into_values().map(|group| (labels.clone(), group)));
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the functions and libraries of the services, or of one of their groups.
+    async fn add_code(
+        &self,
+        services: &[Arc<str>],
+        group: Option<&SharedLabels>,
+        sums: &mut Sums,
+    ) -> Result<(), Fault> {
+        let query = |range, more: Option<Matcher>| {
+            let mut query = self.query(range)?;
+            let of_group = group.into_iter().flat_map(|group| group.names().zip(std::iter::repeat(group)));
+            let of_group = of_group.map(|(name, group)| Matcher::equal(name, group.value(name).unwrap_or_default()));
+            query.select.selector.matchers.extend(of_group.chain(more));
+            Ok::<_, Fault>(query)
+        };
+        self.add_merge(services, query(self.job.info.window(), None)?, None, sums).await?;
         // These services have long profiles at the ends of the window, or instances with different intervals.
         for service in services {
             for part in sums.get_mut(service).map(|sums| std::mem::take(&mut sums.merges)).unwrap_or_default() {
-                let mut query = self.query(part.range)?;
-                query.select.selector.matchers.extend(part.matcher);
-                self.add_code(slice::from_ref(service), query, Some(part.weight), sums).await?;
+                let query = query(part.range, part.matcher)?;
+                self.add_merge(slice::from_ref(service), query, Some(part.weight), sums).await?;
             }
         }
         Ok(())
@@ -258,13 +288,14 @@ impl Build<'_> {
             };
             loads = blocking(add).await?;
         }
-        let finish = move |(service, load): (_, LoadSum)| (service, SectionSums::of_load(whole, load.finish()));
+        let has_groups = info.period != Period::FiveMinutes;
+        let finish = move |(service, load)| (service, SectionSums::of_load(whole, load, has_groups));
         blocking(move || loads.into_iter().map(finish).collect()).await
     }
 
     /// Adds a merge with a weight to the amounts, or else the merge of the window. If that of one service does not fit into
     /// memory, its time is halved.
-    async fn add_code(
+    async fn add_merge(
         &self,
         services: &[Arc<str>],
         mut query: TreeQuery,
@@ -312,37 +343,4 @@ fn complete<T>(answer: Answer<T>) -> Result<T, Fault> {
         missing if *missing == Missing::Block.into() => Err(Fault::corrupt("a block of the window is damaged")),
         missing => Err(Fault::unavailable(format!("cannot read {missing}"))),
     }
-}
-
-async fn sums_of_summaries(
-    info: &SummaryInfo,
-    earlier: &[StoredSummary],
-    batch: &[(Arc<str>, Inputs)],
-    tables: &[CodeTable],
-) -> Result<Sums, Fault> {
-    let (mut sums, bucket_nanos) = (Sums::new(), info.period.bucket_nanos());
-    for (at, summary) in earlier.iter().enumerate() {
-        let all = batch.iter().flat_map(|(_, inputs)| &inputs.sections);
-        let sections: Vec<Section> = all.filter(|(of, _)| *of == at).map(|(_, section)| section.clone()).collect();
-        if sections.is_empty() {
-            continue;
-        }
-        let code: Vec<_> = tables.iter().map(|table| summary.code(*table, sections.clone())).collect();
-        let (loads, code) = futures::try_join!(summary.loads(sections.clone()), futures::future::try_join_all(code))?;
-        let code: Vec<_> = tables.iter().copied().zip(code).collect();
-        let add = move || {
-            loads(&mut |at, loads| {
-                sums.entry(sections[at].service.clone()).or_default().add_section(&sections[at], loads, bucket_nanos)
-            })?;
-            for (table, decode) in code {
-                decode(&mut |at, row| {
-                    sums.get_mut(&sections[at].service).into_iter().for_each(|sums| sums.code(table).add(row));
-                    Ok(())
-                })?;
-            }
-            Ok::<_, Fault>(sums)
-        };
-        sums = blocking(add).await??;
-    }
-    Ok(sums)
 }

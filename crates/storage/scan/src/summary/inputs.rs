@@ -11,6 +11,9 @@ use flamestore_model::Fault;
 use super::StoredSummary;
 use super::build::{ServiceOutcomes, SummaryJob};
 
+/// A day has about twice the functions of an hour, and its groups have them several times.
+const ROWS_PER_FUNCTION: u64 = 8;
+
 /// The sources of a section.
 #[derive(Default)]
 pub(super) struct Inputs {
@@ -53,7 +56,7 @@ pub(super) async fn inputs(
                 affected.insert(section.service.to_string());
             }
             let inputs = entry(&mut all, &section.profile_type, &section.service);
-            inputs.rows = inputs.rows.max(2 * (section.functions.end - section.functions.start));
+            inputs.rows = inputs.rows.max(ROWS_PER_FUNCTION * (section.functions.end - section.functions.start));
             inputs.sections.push((at, section.clone()));
         }
     }

@@ -15,7 +15,7 @@ const MAX_CLASSES: usize = 8;
 pub(super) const TOLERATED_ERROR: f64 = 0.005;
 /// In an hour or more, a profile counts whole at its time as long as that misplaces at most this share. The shares of
 /// functions then do not depend on how a range is divided, so summaries give exactly what samples give.
-const TOLERATED_IN_HOURS: f64 = 0.05;
+pub(crate) const TOLERATED_IN_HOURS: f64 = 0.05;
 const HOUR_NANOS: f64 = 3.6e12;
 /// The total of a tree of several parts. Rounding does not matter at this size, and JavaScript's numbers are exact.
 const WEIGHTED_TOTAL: f64 = (1u64 << 48) as f64;

@@ -1,0 +1,93 @@
+//! Answers queries for labels from summaries, and finds the services that a selector can match.
+
+use flamestore_contract::{FoundSummary, Query, QueryResult, produce, whole};
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::{Fault, LabelQuery, LabelsWanted, Matcher, Select, Selector, TimeRange};
+
+use super::plan::{Content, Needs, Skipped, is_day, nanos};
+use super::{LONG_RANGE_NANOS, Stored, names_one_service, narrowed};
+use crate::limits::TenantLimits;
+use crate::session::Session;
+
+/// Maximum number of services that a query is restricted to.
+const MAX_NAMED_SERVICES: usize = 256;
+
+impl Session {
+    pub(super) async fn stored_labels(
+        &self,
+        tenant: &TenantLimits,
+        query: &LabelQuery,
+    ) -> Result<Option<Stored>, Fault> {
+        let select = query.select.clone();
+        let needs = match &query.wanted {
+            LabelsWanted::Of(names) => {
+                let mut labels = names.clone();
+                labels.sort_unstable();
+                labels.dedup();
+                Needs { prefers_samples: names_one_service(&select), select, labels, ..Needs::of(Content::LabelValues) }
+            }
+            // A section also has the names of series that ended shortly before its window.
+            LabelsWanted::Names => Needs { prefers_samples: true, select, ..Needs::of(Content::LabelNames) },
+            LabelsWanted::All => return Ok(None),
+        };
+        let part_of =
+            |summary: &FoundSummary, overlap| (!is_day(summary) || overlap == summary.window).then_some(overlap);
+        let Some(mut plan) = self.plan(tenant, &needs, &mut Skipped::default(), &part_of).await? else {
+            return Ok(None);
+        };
+        let sets = plan.label_sets.drain().collect();
+        let rest = |(service, range): (Option<&str>, TimeRange)| {
+            let mut select = Select { range, ..query.select.clone() };
+            narrowed(&mut select, service);
+            Query::Labels(LabelQuery { select, wanted: query.wanted.clone() })
+        };
+        Ok(Some(Stored::of(&plan, QueryResult::Labels(sets), rest)))
+    }
+
+    /// Names the services of queries that select by a label such as `namespace`. Otherwise they would read the list of the
+    /// series of every service in every block.
+    pub(crate) async fn name_services(&self, tenant: &TenantLimits, queries: &mut [Query]) -> Result<(), Fault> {
+        let Some(select) = common_select(queries) else { return Ok(()) };
+        let query = LabelQuery { select, wanted: LabelsWanted::Of(vec![SERVICE_NAME.to_owned()]) };
+        let Some(Stored { answer, rest }) = self.stored_labels(tenant, &query).await? else { return Ok(()) };
+        let (mut sets, mut read) = answer.labels()?.split();
+        let rest = &rest;
+        let mut parts = produce(|out| async move { self.reader.read(&tenant.id, rest, &out).await });
+        for query in rest {
+            sets.extend(read.add(whole(query, &mut parts, self.max_bytes).await?.labels()?));
+        }
+        // The queries themselves report what is missing.
+        self.report.add(read.reads, &Default::default());
+        sets.sort_unstable();
+        sets.dedup();
+        if read.is_partial() || sets.len() > MAX_NAMED_SERVICES {
+            return Ok(());
+        }
+        let services = sets.iter().flatten().map(|label| &*label.value);
+        let matcher = Matcher::any_of(SERVICE_NAME, services.chain([""])).ok();
+        for select in queries.iter_mut().filter_map(Query::select_mut) {
+            select.selector.matchers.extend(matcher.clone());
+        }
+        Ok(())
+    }
+}
+
+/// Returns a selection that includes those of all queries. `None` if it is not worth a look at summaries.
+fn common_select(queries: &[Query]) -> Option<Select> {
+    let reads_profiles = |query: &&Query| !matches!(query, Query::Labels(_) | Query::Cost { .. });
+    let all: Vec<&Select> =
+        queries.iter().map(|query| Some(query).filter(reads_profiles)?.select()).collect::<Option<_>>()?;
+    let first = all.first()?;
+    let is_common = |matcher: &&Matcher| all.iter().all(|select| select.selector.matchers.contains(matcher));
+    let matchers: Vec<Matcher> = first.selector.matchers.iter().filter(is_common).cloned().collect();
+    let range = all.iter().map(|select| select.range).reduce(TimeRange::span)?;
+    let has_label = matchers.iter().any(|matcher| matcher.name != SERVICE_NAME && !matcher.name.starts_with("__"));
+    let is_long = all.iter().any(|select| nanos(select.range) >= LONG_RANGE_NANOS);
+    let has_one_type = all.iter().all(|select| select.profile_type == first.profile_type);
+    let profile_type = first.profile_type.clone().filter(|_| has_one_type);
+    (has_label && is_long && !all.iter().all(|select| names_one_service(select))).then(|| Select {
+        selector: Selector { matchers },
+        profile_type,
+        ..Select::everything(range)
+    })
+}

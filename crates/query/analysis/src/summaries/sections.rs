@@ -1,0 +1,250 @@
+//! Selects the sections of one summary: whole services where their labels suffice, and otherwise their groups.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use flamestore_contract::{SharedLabels, SummaryFiles};
+use flamestore_flamegraph::summary::{Section, SectionScope, may_divide};
+use flamestore_model::labels::names::{OTEL, PROFILE_TYPE, SERVICE_NAME};
+use flamestore_model::{Fault, Label, LabelSet, Matcher, Selector, TimeRange};
+use flamestore_tasks::blocking;
+use foldhash::HashMap;
+
+use super::plan::{Choice, ChosenSection, Content, Needs};
+
+/// What a plan asks of each of its summaries.
+pub(super) struct Question {
+    needs: Needs,
+    /// It also selects the profile type.
+    selector: Selector,
+    /// The services that must be read from samples, by window.
+    skipped: HashMap<TimeRange, BTreeSet<String>>,
+}
+
+/// What one summary answers.
+#[derive(Default)]
+pub(super) struct Selection {
+    pub(super) services: Vec<ChosenSection>,
+    pub(super) groups: Vec<ChosenSection>,
+    pub(super) label_sets: Vec<LabelSet>,
+    /// The services that only samples can answer for.
+    pub(super) missed: BTreeSet<String>,
+    /// The number of sections that were chosen or ruled out.
+    pub(super) decided: usize,
+    pub(super) lacks_history: bool,
+}
+
+/// A selection in progress.
+struct Selecting {
+    question: Arc<Question>,
+    choice: Choice,
+    found: Selection,
+    /// For queries of labels, each with its service.
+    label_sets: Vec<(Arc<str>, LabelSet)>,
+    /// The sections whose groups must decide.
+    undecided: Vec<(Section, SharedLabels)>,
+    /// It replaces the labels of chosen sections, which would be most of their memory.
+    no_text: Arc<str>,
+}
+
+enum Verdict {
+    Excluded,
+    Chosen,
+    NeedsGroups,
+    NeedsSamples,
+}
+
+impl Question {
+    pub(super) fn new(needs: Needs, skipped: HashMap<TimeRange, BTreeSet<String>>) -> Self {
+        let of_type = needs.select.profile_type.iter().map(|it| Matcher::equal(PROFILE_TYPE, it.to_string()));
+        Question { selector: of_type.fold(needs.select.selector.clone(), Selector::and), needs, skipped }
+    }
+
+    /// Also returns the window, for the case that the summary cannot be read.
+    pub(super) async fn select(self: Arc<Self>, choice: Choice) -> (TimeRange, Result<(Choice, Selection), Fault>) {
+        (choice.summary.window, Box::pin(self.try_select(choice)).await)
+    }
+
+    async fn try_select(self: Arc<Self>, mut choice: Choice) -> Result<(Choice, Selection), Fault> {
+        let Some(files) = choice.summary.files.clone() else {
+            return Ok(Selecting::new(self, choice, &[]).finish());
+        };
+        let sections = self.read(&*files, SectionScope::Service).await?;
+        if let (Content::Code(_), Some(changed), false) =
+            (self.needs.content, &mut choice.summary.changed, choice.is_final)
+        {
+            for same in sections.chunk_by(|a, b| a.symbol_tables == b.symbol_tables) {
+                if !files.has_current_names(&same[0]).await {
+                    changed.extend(same.iter().map(|section| section.service.to_string()));
+                }
+            }
+        }
+        let selecting = Selecting::new(self.clone(), choice, &sections);
+        let selecting = blocking(move || selecting.with_services(&sections)).await??;
+        let groups = match selecting.undecided.is_empty() {
+            true => Arc::default(),
+            false => self.read(&*files, SectionScope::Group).await?,
+        };
+        blocking(move || selecting.with_groups(&groups).map(Selecting::finish)).await?
+    }
+
+    async fn read(&self, files: &dyn SummaryFiles, scope: SectionScope) -> Result<Arc<[Section]>, Fault> {
+        let ahead = async {
+            match self.needs.content {
+                Content::LabelNames | Content::LabelValues => {}
+                Content::Load => files.open_ahead(scope, None).await,
+                Content::Code(table) => files.open_ahead(scope, Some(table)).await,
+            }
+        };
+        futures::join!(files.sections_of(scope, self.needs.select.profile_type.as_ref()), ahead).0
+    }
+
+    fn admits(&self, service: &str) -> bool {
+        self.selector.admits(SERVICE_NAME, service)
+    }
+}
+
+impl Selecting {
+    /// Starts with the services that have changed since the summary was written.
+    fn new(question: Arc<Question>, choice: Choice, sections: &[Section]) -> Self {
+        let mut found = Selection { lacks_history: choice.summary.changed.is_none(), ..Selection::default() };
+        for service in choice.summary.changed.iter().flatten().filter(|service| question.admits(service)) {
+            // The section of a service is better than its late profiles alone.
+            if choice.is_final && sections.iter().any(|section| *section.service == **service) {
+                found.lacks_history = true;
+            } else {
+                found.missed.insert(service.clone());
+            }
+        }
+        let skipped = question.skipped.get(&choice.summary.window).into_iter().flatten();
+        found.missed.extend(skipped.filter(|service| question.admits(service)).cloned());
+        Selecting { question, choice, found, label_sets: Vec::new(), undecided: Vec::new(), no_text: Arc::default() }
+    }
+
+    fn with_services(mut self, sections: &[Section]) -> Result<Self, Fault> {
+        let question = self.question.clone();
+        let names = self.compared_labels();
+        let is_read = |name: &str| question.needs.content == Content::LabelNames || names.iter().any(|it| it == name);
+        for section in sections.iter().filter(|section| question.admits(&section.service)) {
+            let labels = SharedLabels::parse_only(&section.labels, &is_read)?;
+            match self.verdict(section, &labels) {
+                Verdict::Excluded => self.found.decided += 1,
+                Verdict::Chosen => self.choose(section, &labels),
+                Verdict::NeedsGroups => self.undecided.push((section.clone(), labels)),
+                Verdict::NeedsSamples => self.miss(section),
+            }
+        }
+        Ok(self)
+    }
+
+    fn with_groups(mut self, all: &[Section]) -> Result<Self, Fault> {
+        for (section, of_service) in std::mem::take(&mut self.undecided) {
+            let groups = section.groups_among(all);
+            if groups.is_empty() {
+                self.miss(&section);
+            }
+            for group in groups {
+                let labels = of_service.of_group(SharedLabels::parse(&group.labels)?);
+                match self.verdict(group, &labels) {
+                    Verdict::Excluded => {}
+                    Verdict::Chosen => self.choose(group, &labels),
+                    Verdict::NeedsGroups | Verdict::NeedsSamples => self.miss(group),
+                }
+            }
+            self.found.decided += usize::from(!self.found.missed.contains(&*section.service));
+        }
+        Ok(self)
+    }
+
+    /// A service is answered for all its sections or for none.
+    fn finish(self) -> (Choice, Selection) {
+        let mut found = self.found;
+        let is_answered = |service: &str| !found.missed.contains(service);
+        found.services.retain(|chosen| is_answered(&chosen.section.service));
+        found.groups.retain(|chosen| is_answered(&chosen.section.service));
+        let sets = self.label_sets.into_iter().filter(|(service, set)| is_answered(service) && !set.is_empty());
+        found.label_sets = sets.map(|(_, set)| set).collect();
+        (self.choice, found)
+    }
+
+    fn compared_labels(&self) -> Vec<String> {
+        let selectors = self.choice.summary.deleted.iter().map(|it| &it.selector).chain([&self.question.selector]);
+        let matched = selectors.flat_map(|selector| &selector.matchers).map(|matcher| matcher.name.clone());
+        matched.chain(self.question.needs.labels.iter().cloned()).chain([OTEL.to_owned()]).collect()
+    }
+
+    fn verdict(&self, section: &Section, labels: &SharedLabels) -> Verdict {
+        let Question { needs, selector, .. } = &*self.question;
+        let Choice { summary, range, is_final, .. } = &self.choice;
+        let matches = labels.matches(selector);
+        let has_profile = has_profile(section, *range, needs.content);
+        if matches == Some(false) || has_profile == Some(false) {
+            return Verdict::Excluded;
+        }
+        if summary.deleted.iter().any(|deleted| labels.matches(&deleted.selector) != Some(false)) {
+            return Verdict::NeedsSamples;
+        }
+        let varying: Vec<&String> = needs.labels.iter().filter(|name| labels.value(name).is_none()).collect();
+        // A listed value can be that of a profile near the window.
+        let is_listed = matches!(varying[..], [name] if labels.list(name).is_some())
+            && needs.content == Content::LabelValues
+            && needs.select.range.covers(summary.inputs);
+        if matches.is_some() && (varying.is_empty() || is_listed) {
+            let is_exact = has_profile.is_some() && !(needs.annotations && section.has_annotations);
+            return if is_exact || *is_final { Verdict::Chosen } else { Verdict::NeedsSamples };
+        }
+        let undecided = selector.matchers.iter().filter(|matcher| labels.match_one(matcher).is_none());
+        let mut unknown = undecided.map(|matcher| &matcher.name).chain(varying);
+        let has_content = !matches!(needs.content, Content::Code(_)) || needs.is_code_of_cpu_time();
+        if has_content && unknown.all(|name| may_divide(name)) { Verdict::NeedsGroups } else { Verdict::NeedsSamples }
+    }
+
+    fn choose(&mut self, section: &Section, labels: &SharedLabels) {
+        let needs = &self.question.needs;
+        self.found.decided += usize::from(section.scope == SectionScope::Service);
+        let of_service = |set| (section.service.clone(), set);
+        match needs.content {
+            Content::LabelNames => {
+                let set = |name: &str| vec![Label { name: name.into(), value: Arc::default() }];
+                self.label_sets.extend(labels.names().map(set).map(of_service));
+            }
+            Content::LabelValues => {
+                self.label_sets.extend(value_sets(labels, &needs.labels).into_iter().map(of_service))
+            }
+            Content::Load | Content::Code(_) => {
+                let section = Section { labels: self.no_text.clone(), ..section.clone() };
+                let list = match section.scope {
+                    SectionScope::Service => &mut self.found.services,
+                    SectionScope::Group => &mut self.found.groups,
+                };
+                list.push(ChosenSection { section, labels: labels.pairs(&needs.labels) });
+            }
+        }
+    }
+
+    fn miss(&mut self, section: &Section) {
+        self.found.missed.insert(section.service.to_string());
+    }
+}
+
+/// Returns the distinct values of some labels, of which at most one has several.
+fn value_sets(labels: &SharedLabels, names: &[String]) -> Vec<LabelSet> {
+    let set_with = |listed: &str| {
+        let pairs = names.iter().map(|name| (name, labels.value(name).unwrap_or(listed)));
+        let present = pairs.filter(|(_, value)| !value.is_empty());
+        present.map(|(name, value)| Label { name: name.as_str().into(), value: value.into() }).collect()
+    };
+    match names.iter().find_map(|name| labels.list(name)) {
+        Some(values) => values.iter().map(|value| set_with(value)).collect(),
+        None => vec![set_with("")],
+    }
+}
+
+/// Returns whether a section has data of a range, or `None` if that is unknown. Only labels need a profile that starts in it.
+fn has_profile(section: &Section, range: TimeRange, content: Content) -> Option<bool> {
+    match section.times.filter(|times| times.overlaps(range)) {
+        _ if matches!(content, Content::Load | Content::Code(_)) => Some(true),
+        None => Some(false),
+        Some(times) => (range.contains(times.from_nanos) || range.contains(times.to_nanos)).then_some(true),
+    }
+}

@@ -1,0 +1,152 @@
+//! Reads the list of the sections of a summary.
+
+use std::ops::Range;
+use std::slice;
+use std::sync::Arc;
+
+use flamestore_flamegraph::summary::{Section, SectionScope};
+use flamestore_model::{AskedType, Fault, ProfileType, TimeRange};
+use flamestore_tasks::try_blocking;
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::{SummaryReader, version1, wrong_entry};
+use crate::layout::{SummaryTable, Table};
+use crate::read::cache::{CachedItem, Entry, Key};
+use crate::read::columns::Checked;
+use crate::read::pieces::joined;
+
+/// The columns that tell where the rows of each section are.
+const PLACES: [&str; 4] = ["profile_type", "load_rows", "function_rows", "library_rows"];
+const DETAILS: [&str; 8] =
+    ["service_name", "labels", "min_time", "max_time", "total_value", "has_annotations", "symbol_tables", "amount"];
+
+/// A section without its details.
+struct Place {
+    row: u64,
+    profile_type: Arc<str>,
+    load: Range<u64>,
+    functions: Range<u64>,
+    libraries: Range<u64>,
+}
+
+impl SummaryReader {
+    /// Returns the sections of all services and types.
+    pub async fn sections(&self) -> Result<Arc<[Section]>, Fault> {
+        self.sections_of(SectionScope::Service, None).await
+    }
+
+    /// Returns the sections that may have a profile type, or else all, sorted by type and service.
+    pub async fn sections_of(
+        &self,
+        scope: SectionScope,
+        of_type: Option<&ProfileType>,
+    ) -> Result<Arc<[Section]>, Fault> {
+        let files = &self.files;
+        if scope == SectionScope::Group && files.meta.file(Table::Summary(scope, SummaryTable::Services)).is_err() {
+            return Ok(Arc::default());
+        }
+        let item = CachedItem::Sections(scope, of_type.map(|asked| xxh3_64(asked.to_string().as_bytes())));
+        let key = Key { tenant: files.tenant.clone(), block: files.meta.ulid, item };
+        let load = Box::pin(async { Ok(Entry::Sections(self.read_sections(scope, of_type).await?.into())) });
+        match files.cache.get(files.account(), key, load).await? {
+            Entry::Sections(sections) => Ok(sections),
+            _ => Err(wrong_entry()),
+        }
+    }
+
+    async fn read_sections(&self, scope: SectionScope, of_type: Option<&ProfileType>) -> Result<Vec<Section>, Fault> {
+        let table = Table::Summary(scope, SummaryTable::Services);
+        let all = 0..self.files.open_file(table).await?.footer.rows();
+        let columns = Box::pin(self.files.columns(table, &PLACES, slice::from_ref(&all))).await?;
+        let asked = of_type.map(AskedType::new);
+        let places = try_blocking(move || places(&columns.check()?, all, asked.as_ref())).await?;
+
+        let rows = joined(places.iter().map(|place| place.row..place.row + 1));
+        let columns = Box::pin(self.files.columns(table, &DETAILS, &rows)).await?;
+        let is_version1 = self.is_version1;
+        let mut found =
+            try_blocking(move || with_details(&columns.check()?, &rows, places, scope, is_version1)).await?;
+        if !is_version1 {
+            return Ok(found);
+        }
+        let table = Table::Summary(scope, SummaryTable::Load);
+        let rows = 0..found.last().map_or(0, |section| section.load.end);
+        let load = Box::pin(self.files.columns(table, &["amount"], slice::from_ref(&rows))).await?;
+        try_blocking(move || version1::set_amounts(&mut found, &load.check()?.f64s("amount", &[rows])?).map(|()| found))
+            .await
+    }
+}
+
+/// Neighbours share equal texts.
+fn texts(columns: &Checked, path: &str, rows: &[Range<u64>]) -> Result<Vec<Arc<str>>, Fault> {
+    let mut texts: Vec<Arc<str>> = Vec::new();
+    for value in columns.required_texts(path, rows)? {
+        let same = texts.last().filter(|last| last.as_bytes() == value.data()).cloned();
+        texts.push(same.map_or_else(|| columns.text(&value).map(Arc::from), Ok)?);
+    }
+    Ok(texts)
+}
+
+fn places(columns: &Checked, all: Range<u64>, asked: Option<&AskedType>) -> Result<Vec<Place>, Fault> {
+    let all = &[all];
+    let ranges = |path| {
+        let mut end = 0u64;
+        let next = |count: i64| {
+            let start = end;
+            end = end.saturating_add(count as u64);
+            start..end
+        };
+        Ok::<_, Fault>(columns.i64s(path, all)?.into_iter().map(next).collect::<Vec<_>>())
+    };
+    let load = ranges("load_rows")?;
+    let functions = ranges("function_rows")?;
+    let libraries = ranges("library_rows")?;
+    let mut found = Vec::new();
+    let mut first = 0;
+    for same in texts(columns, "profile_type", all)?.chunk_by(Arc::ptr_eq) {
+        let rows = first..first + same.len();
+        first = rows.end;
+        if asked.is_none_or(|asked| asked.may_be_among(&[same[0].to_string()])) {
+            found.extend(rows.map(|row| Place {
+                row: row as u64,
+                profile_type: same[0].clone(),
+                load: load[row].clone(),
+                functions: functions[row].clone(),
+                libraries: libraries[row].clone(),
+            }));
+        }
+    }
+    Ok(found)
+}
+
+fn with_details(
+    columns: &Checked,
+    rows: &[Range<u64>],
+    places: Vec<Place>,
+    scope: SectionScope,
+    is_version1: bool,
+) -> Result<Vec<Section>, Fault> {
+    let services = texts(columns, "service_name", rows)?;
+    let labels = texts(columns, "labels", rows)?;
+    let tables = texts(columns, "symbol_tables", rows)?;
+    let first = columns.i64s("min_time", rows)?;
+    let last = columns.i64s("max_time", rows)?;
+    let totals = columns.i64s("total_value", rows)?;
+    let has_annotations = columns.bools("has_annotations", rows)?;
+    let amounts = if is_version1 { vec![0.0; totals.len()] } else { columns.f64s("amount", rows)? };
+    let section = |(at, place): (usize, Place)| Section {
+        scope,
+        profile_type: place.profile_type,
+        service: services[at].clone(),
+        labels: labels[at].clone(),
+        times: Some(TimeRange { from_nanos: first[at], to_nanos: last[at] }).filter(|times| !times.is_empty()),
+        total: totals[at],
+        amount: amounts[at],
+        has_annotations: has_annotations[at],
+        symbol_tables: tables[at].clone(),
+        load: place.load,
+        functions: place.functions,
+        libraries: place.libraries,
+    };
+    Ok(places.into_iter().enumerate().map(section).collect())
+}

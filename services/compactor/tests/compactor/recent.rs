@@ -1,0 +1,83 @@
+//! Tests the summaries of five minutes, which large tenants have for their last two hours.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use flamestore_analysis::costs::CostsRequest;
+use flamestore_contract::Answer;
+use serde_json::Value;
+
+use crate::summaries::{
+    MEMORY, MINUTE_MS, START_MS, assert_same, costs, maintain, profile, push, run, summary_objects,
+};
+use crate::support::{TYPE, World, runtime, tenant_of};
+
+fn at(minute: i64) -> i64 {
+    START_MS + minute * MINUTE_MS
+}
+
+/// The services have sent for 20 minutes, and 6 more have passed.
+async fn fleet(services: u64) -> World {
+    let world = World::tuned(5, Arc::default(), |_| {}).await;
+    world.clock.advance(Duration::from_secs(26 * 60));
+    let mut profiles = Vec::new();
+    for service in 0..services {
+        profiles.extend([0, 2, 5, 7, 10, 12, 15, 17].map(|minute| profile(&world, service, 0, at(minute), TYPE)));
+        profiles.push(profile(&world, service, 0, at(1), MEMORY));
+    }
+    push(&world, profiles).await;
+    world.engine().flush().await.unwrap();
+    maintain(&world).await;
+    world
+}
+
+async fn recent_summaries(world: &World) -> usize {
+    summary_objects(world).await.iter().filter(|key| key.contains("/5m/") && key.ends_with("meta.json")).count()
+}
+
+async fn checked(world: &World, request: CostsRequest) -> Answer<Value> {
+    let answer = run(world, request.clone(), true).await;
+    assert_same(&answer.value, &run(world, request.clone(), false).await.value, &format!("{request:?}"));
+    answer
+}
+
+#[test]
+fn the_functions_of_recent_minutes_need_no_stacks() {
+    runtime().block_on(async {
+        assert_eq!(recent_summaries(&fleet(3).await).await, 0);
+        let world = fleet(101).await;
+        assert_eq!(recent_summaries(&world).await, 4);
+        let blocks = checked(&world, costs("{}", at(5), at(20))).await.reads.blocks;
+        assert!(blocks < 10, "{blocks} reads of the block: only the load of the services is in it");
+
+        // The stacks of so few profiles are read even if the client would accept an estimate.
+        let cut = checked(&world, CostsRequest { may_estimate: true, ..costs("{}", at(2), at(15)) }).await;
+        assert!(cut.reads.blocks > 100 && cut.value["Costs"].get("estimatedShare").is_none());
+    });
+}
+
+#[test]
+fn late_and_deleted_profiles_count_as_they_should_and_old_summaries_go() {
+    runtime().block_on(async {
+        let world = fleet(101).await;
+        push(&world, vec![profile(&world, 7, 1, at(6), TYPE), profile(&world, 500, 0, at(11), TYPE)]).await;
+        checked(&world, costs("{}", at(0), at(20))).await;
+        world.engine().flush().await.unwrap();
+        maintain(&world).await;
+        checked(&world, costs("{}", at(0), at(20))).await;
+
+        let admin = world.compactor().admin.clone();
+        admin.delete(&tenant_of(0), "{service_name=\"svc-3\"}", at(0), at(9)).await.unwrap();
+        checked(&world, costs("{}", at(0), at(20))).await;
+        let before = summary_objects(&world).await;
+        maintain(&world).await;
+        assert!(summary_objects(&world).await.iter().all(|key| !before.contains(key)));
+        checked(&world, costs("{}", at(0), at(20))).await;
+
+        for _ in 0..2 {
+            world.clock.advance(Duration::from_secs(3 * 3600));
+            maintain(&world).await;
+        }
+        assert_eq!(recent_summaries(&world).await, 0);
+    });
+}

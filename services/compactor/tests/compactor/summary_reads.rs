@@ -1,0 +1,108 @@
+//! Counts the blocks that queries read although summaries exist.
+
+use flamestore_analysis::AnyRequest;
+use flamestore_analysis::costs::{CostsRequest, RowChoice};
+use flamestore_analysis::quantities::WeightedTreeRequest;
+use flamestore_flamegraph::quantity::QuantityOptions;
+use flamestore_flamegraph::series::SeriesOptions;
+use flamestore_limits::Limits;
+use flamestore_model::{LabelQuery, LabelsWanted, Select, TimeRange};
+use serde_json::{Value, json};
+
+use crate::summaries::{
+    HOUR_MS, MINUTE_MS, START_MS, assert_same, costs, cpu_of, filled, quantities, run, series, summary_objects,
+};
+use crate::support::{TYPE, World, runtime, tenant_of};
+
+/// It has all profiles, and the time around them on which summaries depend.
+const AROUND_ALL: [i64; 2] = [START_MS - 24 * HOUR_MS, START_MS + 48 * HOUR_MS];
+const DAY: [i64; 2] = [START_MS, START_MS + 24 * HOUR_MS];
+
+/// Checks the answer against that of samples, and returns the number of blocks that it has read.
+async fn blocks_read(world: &World, request: impl Into<AnyRequest>) -> u64 {
+    let request = request.into();
+    let answer = run(world, request.clone(), true).await;
+    assert_same(&answer.value, &run(world, request.clone(), false).await.value, &format!("{request:?}"));
+    answer.reads.blocks
+}
+
+fn by(label: &str) -> SeriesOptions {
+    SeriesOptions { group_by: vec![label.to_owned()], ..SeriesOptions::default() }
+}
+
+fn costs_by(label: &str, selector: &str) -> CostsRequest {
+    let rows = RowChoice { by: label.to_owned(), function: None, library: None, file: None };
+    CostsRequest { rows, ..costs(selector, DAY[0], DAY[1]) }
+}
+
+#[test]
+fn time_series_and_labels_with_few_values_need_no_block() {
+    runtime().block_on(async {
+        let world = filled(6).await;
+        // The range of a series includes its end, and a range that ends on its grid would begin a step earlier.
+        let range = [AROUND_ALL[0], START_MS + 24 * HOUR_MS - 1];
+        for (step_seconds, label) in [(60.0, "service_name"), (7200.0, "version"), (600.0, "team")] {
+            let whole = blocks_read(&world, series("{}", range, step_seconds, by(label))).await;
+            assert!(whole <= 1, "{whole} blocks for steps of {step_seconds} s; only the last millisecond needs one");
+        }
+        for selector in ["{team=\"t1\"}", "{zone=\"z1\", version=~\"v[12]\"}", "{team=~\"t.\"}"] {
+            let options =
+                QuantityOptions { step_ms: Some(HOUR_MS), group_by: vec!["team".into()], ..Default::default() };
+            assert_eq!(blocks_read(&world, quantities(TYPE, selector, DAY, options)).await, 0, "{selector}");
+            assert_eq!(blocks_read(&world, costs_by("function", selector)).await, 0, "{selector}");
+        }
+        assert_eq!(blocks_read(&world, costs_by("version", "{}")).await, 0);
+    });
+}
+
+#[test]
+fn lists_of_values_name_the_pods_and_rule_out_services() {
+    runtime().block_on(async {
+        let world = filled(7).await;
+        world.clock.advance(std::time::Duration::from_secs(86_400));
+        crate::summaries::maintain(&world).await;
+        let range = TimeRange::from_millis(AROUND_ALL[0], AROUND_ALL[1] + 2 * HOUR_MS);
+        let pods = LabelQuery { select: Select::everything(range), wanted: LabelsWanted::Of(vec!["pod".into()]) };
+        assert_eq!(blocks_read(&world, pods).await, 0);
+        let absent = WeightedTreeRequest { wanted: cpu_of("{pod=\"p7\"}"), range: Some(range) };
+        assert_eq!(blocks_read(&world, absent.clone()).await, 0);
+        assert!(run(&world, absent, false).await.reads.blocks > 0);
+    });
+}
+
+fn first_point_ms(answer: &Value) -> i64 {
+    answer["Series"][0]["points"][0]["time_ms"].as_i64().unwrap()
+}
+
+#[test]
+fn a_tenant_can_align_long_steps() {
+    runtime().block_on(async {
+        let world = filled(8).await;
+        let start_ms = START_MS + 90 * MINUTE_MS + 1234;
+        let first_point = async |step_seconds| {
+            let request = series("{}", [start_ms, DAY[1]], step_seconds, by("service_name"));
+            first_point_ms(&run(&world, request, true).await.value) - START_MS
+        };
+        assert_eq!(first_point(600.0).await, 100 * MINUTE_MS + 1234);
+
+        let mut limits = Limits::default();
+        limits.set("align_series_steps", &json!(true)).unwrap();
+        world.compactor().admin.parts.overrides.replace([(tenant_of(0), limits)]);
+        assert_eq!(first_point(600.0).await % MINUTE_MS, 0);
+        assert_eq!(first_point(7200.0).await % HOUR_MS, 0);
+        assert_eq!(first_point(120.0).await % MINUTE_MS, 1234);
+    });
+}
+
+#[test]
+fn damaged_groups_change_no_answer() {
+    runtime().block_on(async {
+        let mut world = filled(9).await;
+        for key in summary_objects(&world).await.iter().filter(|key| key.ends_with("group_load.parquet")) {
+            world.bucket.put(key, "damaged".into()).await.unwrap();
+        }
+        world.crash().await;
+        assert!(blocks_read(&world, costs_by("function", "{zone=\"z1\"}")).await > 0);
+        assert_eq!(blocks_read(&world, costs_by("function", "{}")).await, 0);
+    });
+}
