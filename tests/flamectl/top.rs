@@ -2,7 +2,7 @@
 
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_pprof::encode::PprofWriter;
-use flamestore_tests::{Server, until};
+use flamestore_tests::Server;
 use serde_json::{Value, json};
 
 use crate::api::mcp::{call, has};
@@ -128,7 +128,7 @@ fn a_leak_is_the_first_row_of_a_comparison_and_memory_is_a_level() {
 }
 
 #[test]
-fn the_range_of_more_than_a_hundred_services_is_rounded_unless_it_must_be_exact() {
+fn a_part_of_an_hour_of_more_than_a_hundred_small_services_is_exact() {
     let flags = [
         "-validation.reject-older-than=0",
         "-compactor.summary-retention-period=500d",
@@ -147,19 +147,13 @@ fn the_range_of_more_than_a_hundred_services_is_rounded_unless_it_must_be_exact(
     }
     fleet.server.stop();
     fleet.server.start_again();
-    let expected = json!([["work", 20_200, 20_200]]);
-    until("a rounded range", || Some(rows(&fleet, 20..60, &[])).filter(|it| *it == expected).ok_or(String::new()));
-    assert_eq!(rows(&fleet, 20..60, &["--exact"]), json!([["work", 25_250, 25_250]]));
-
-    assert!(fleet.run(20..60, &["top"]).err.contains("--exact"));
-    // The last hour with a summary is no substitute for one in which all services have stopped.
-    let stopped = fleet.run(80..140, &["top"]);
-    assert!(stopped.code == Some(7) && !stopped.err.contains("--exact"), "{stopped:?}");
-
-    let (from, until) = (fleet.time(20), fleet.time(60));
-    for (rounding, texts) in [("hours", ["Total: 202 cores", "is rounded"]), ("none", ["Total: 25", "not partial"])] {
-        let arguments = json!({"from": from, "until": until, "rounding": rounding});
-        has(&call(&fleet.server.client(), "costs", arguments), &texts);
+    fleet.server.wait_for_log("summary written");
+    for args in [&[][..], &["--exact"]] {
+        assert_eq!(rows(&fleet, 20..60, args), json!([["work", 25_250, 25_250]]));
+    }
+    for rounding in ["hours", "none"] {
+        let arguments = json!({"from": fleet.time(20), "until": fleet.time(60), "rounding": rounding});
+        has(&call(&fleet.server.client(), "costs", arguments), &["Total: 25", "not partial"]);
     }
 }
 

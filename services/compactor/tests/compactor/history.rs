@@ -173,7 +173,7 @@ fn summaries_without_an_index_are_found_with_their_holes() {
         tenant.send(0..2, 0..4).await;
         tenant.send([0; 4], 0..1).await;
         tenant.expire().await;
-        tenant.delete("{service_name=\"svc-0\",pod=\"nobody\"}", 0..1).await;
+        tenant.delete("{service_name=\"svc-0\",pod=\"p1\"}", 0..1).await;
         tenant.pass(600).await;
         let before = tenant.found("{}").await;
         assert_eq!(before.1, Missing::History.into());
@@ -247,7 +247,7 @@ fn a_deletion_names_the_history_that_it_takes() {
         tenant.pass(40).await;
         tenant.assert_whole().await;
 
-        let part = tenant.delete("{service_name=\"svc-0\",pod=\"nobody\"}", 0..1).await;
+        let part = tenant.delete("{service_name=\"svc-0\",pod=\"p1\"}", 0..1).await;
         assert_eq!(part, serde_json::json!({ "hours": 1, "inexactHours": 1, "services": ["svc-0"] }));
         tenant.pass(40).await;
         tenant.assert_lacks("svc-0").await;

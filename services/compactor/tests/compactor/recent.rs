@@ -4,11 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_analysis::costs::CostsRequest;
-use flamestore_contract::Answer;
+use flamestore_contract::{Answer, PushedProfile};
+use flamestore_pprof::encode::PprofWriter;
 use serde_json::Value;
 
 use crate::summaries::{
-    MEMORY, MINUTE_MS, START_MS, assert_same, costs, maintain, profile, push, run, summary_objects,
+    MEMORY, MINUTE_MS, START_MS, assert_same, costs, maintain, profile, push, run, set_limits, summary_objects,
 };
 use crate::support::{TYPE, World, runtime, tenant_of};
 
@@ -79,5 +80,46 @@ fn late_and_deleted_profiles_count_as_they_should_and_old_summaries_go() {
             maintain(&world).await;
         }
         assert_eq!(recent_summaries(&world).await, 0);
+    });
+}
+
+/// Ten minutes in one function. The callers only make the symbols large.
+fn busy(world: &World, service: u64, minute: i64, function: &str, seconds: i64, callers: usize) -> PushedProfile {
+    let mut writer = PprofWriter::new();
+    writer.sample_type("cpu", "nanoseconds");
+    writer.time_nanos(at(minute) * 1_000_000);
+    writer.duration_nanos(10 * MINUTE_MS * 1_000_000);
+    let names = [function.to_owned()].into_iter().chain((0..callers).map(|n| format!("{n}{}", "x".repeat(50_000))));
+    let frames: Vec<_> = names.map(|name| writer.frame(&name)).collect();
+    writer.sample(&frames, &[seconds * 1_000_000_000], &[]);
+    PushedProfile { raw: writer.finish().into(), ..profile(world, service, 0, at(minute), TYPE) }
+}
+
+#[test]
+fn ends_that_would_take_long_are_estimated_and_marked_if_the_client_allows_it() {
+    runtime().block_on(async {
+        let world = World::tuned(5, Arc::default(), |_| {}).await;
+        set_limits(&world, "10d");
+        world.clock.advance(Duration::from_secs(6 * 3600));
+        let first_hour = (0..101).flat_map(|service| (0..6).map(move |n| (service, n * 10)));
+        push(&world, first_hour.map(|(service, minute)| busy(&world, service, minute, "work", 600, 0)).collect()).await;
+        world.engine().flush().await.unwrap();
+        maintain(&world).await;
+        for service in 0..101 {
+            let spin = busy(&world, service, 80, "spin", if service < 32 { 1200 } else { 600 }, 0);
+            let series = profile(&world, service, 0, at(80), MEMORY).series;
+            push(&world, vec![spin, PushedProfile { series, ..busy(&world, service, 80, "large", 1, 7) }]).await;
+        }
+
+        let request = CostsRequest { may_estimate: true, limit: 2, ..costs("{}", at(30), at(90)) };
+        let report = run(&world, request, true).await.value["Costs"].take();
+        let amount = |cores: &Value| (cores.as_f64().unwrap() * report["seconds"].as_f64().unwrap()).round() as i64;
+        let (work, read, skipped) = (101 * 1800, 32 * 1200, 69 * 600);
+        assert_eq!(amount(&report["total"]), work + read + skipped);
+        let rows =
+            report["rows"].as_array().unwrap().iter().map(|row| (row["name"].as_str().unwrap(), amount(&row["self"])));
+        assert_eq!(Vec::from_iter(rows), [("work", work + skipped), ("spin", read)]);
+        let share = (work + skipped) as f64 / (work + read + skipped) as f64;
+        assert!((report["estimatedShare"].as_f64().unwrap() - share).abs() < 1e-9, "{share}");
     });
 }

@@ -1,5 +1,7 @@
 //! Counts the blocks that queries read although summaries exist.
 
+use std::time::Duration;
+
 use flamestore_analysis::AnyRequest;
 use flamestore_analysis::costs::{CostsRequest, RowChoice};
 use flamestore_analysis::quantities::WeightedTreeRequest;
@@ -10,7 +12,7 @@ use flamestore_model::{LabelQuery, LabelsWanted, Select, TimeRange};
 use serde_json::{Value, json};
 
 use crate::summaries::{
-    HOUR_MS, MINUTE_MS, START_MS, assert_same, costs, cpu_of, filled, quantities, run, series, summary_objects,
+    HOUR_MS, MINUTE_MS, START_MS, assert_same, costs, cpu_of, filled, maintain, quantities, run, series, set_limits, summary_objects,
 };
 use crate::support::{TYPE, World, runtime, tenant_of};
 
@@ -59,8 +61,8 @@ fn time_series_and_labels_with_few_values_need_no_block() {
 fn lists_of_values_name_the_pods_and_rule_out_services() {
     runtime().block_on(async {
         let world = filled(7).await;
-        world.clock.advance(std::time::Duration::from_secs(86_400));
-        crate::summaries::maintain(&world).await;
+        world.clock.advance(Duration::from_secs(86_400));
+        maintain(&world).await;
         let range = TimeRange::from_millis(AROUND_ALL[0], AROUND_ALL[1] + 2 * HOUR_MS);
         let pods = LabelQuery { select: Select::everything(range), wanted: LabelsWanted::Of(vec!["pod".into()]) };
         assert_eq!(blocks_read(&world, pods).await, 0);
@@ -102,6 +104,7 @@ fn damaged_groups_change_no_answer() {
             world.bucket.put(key, "damaged".into()).await.unwrap();
         }
         world.crash().await;
+        set_limits(&world, "10d");
         assert!(blocks_read(&world, costs_by("function", "{zone=\"z1\"}")).await > 0);
         assert_eq!(blocks_read(&world, costs_by("function", "{}")).await, 0);
     });
