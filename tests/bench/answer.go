@@ -50,6 +50,9 @@ func (r reply) unmarshal(into any) error {
 // A costReport is the answer of /api/v1/costs. Its costs are means over its seconds.
 type costReport struct {
 	Total, Seconds float64
+	EarlierTotal   float64
+	RoundedMS      []int64
+	Matched        int
 	Rows           []struct {
 		Name        string
 		Self, Total float64

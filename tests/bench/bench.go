@@ -14,13 +14,13 @@ import (
 // A bench is one run of a scenario: its options, its output and the resources that it must release.
 type bench struct {
 	options
-	out    io.Writer
-	clock  clock
-	failed atomic.Bool
+	out     io.Writer
+	clock   clock
+	failed  atomic.Bool
+	folders atomic.Int64
 
 	mutex    sync.Mutex
 	root     string // the parent of the folders of the servers
-	folders  int
 	releases []func()
 }
 
@@ -36,8 +36,8 @@ func (b *bench) fail(format string, args ...any) {
 	b.say(format, args...)
 }
 
-// folder returns a new folder for a server.
-func (b *bench) folder() string {
+// rootFolder creates the parent of the folders of the servers on its first call.
+func (b *bench) rootFolder() string {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
 	if b.root == "" && b.dir == "" {
@@ -46,8 +46,12 @@ func (b *bench) folder() string {
 		check(os.Mkdir(b.dir, 0o755))
 		b.root = must(filepath.Abs(b.dir))
 	}
-	b.folders++
-	dir := filepath.Join(b.root, fmt.Sprint("server-", b.folders))
+	return b.root
+}
+
+// folder returns a new folder for a server.
+func (b *bench) folder() string {
+	dir := filepath.Join(b.rootFolder(), fmt.Sprint("server-", b.folders.Add(1)))
 	check(os.Mkdir(dir, 0o755))
 	return dir
 }

@@ -52,7 +52,7 @@ type storage struct {
 
 // storage reads the folder of the bucket, so it requires a server that the benchmark has started.
 func (s *server) storage() storage {
-	tenant := filepath.Join(s.bucketDir(), "anonymous")
+	tenant := s.tenantDir()
 	st := storage{blocks: must(s.blocks()), profiles: float64(s.ledger.totals().profiles), bytesByKindOfFile: map[string]float64{}}
 	for _, b := range st.blocks {
 		for _, file := range must(os.ReadDir(filepath.Join(tenant, "blocks", b.Block))) {
@@ -67,6 +67,18 @@ func (s *server) storage() storage {
 		}
 	}
 	return st
+}
+
+// filesOf returns the paths in the tenant's folder that match a pattern.
+func (s *server) filesOf(pattern string) []string {
+	return must(filepath.Glob(filepath.Join(s.tenantDir(), pattern)))
+}
+
+func (s *server) bytesOf(pattern string) (bytes float64) {
+	for _, file := range s.filesOf(pattern) {
+		bytes += float64(must(os.Stat(file)).Size())
+	}
+	return bytes
 }
 
 func kindOfFile(name string) string {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 )
@@ -10,17 +11,25 @@ import (
 func (s *shape) draw(from *program, k kind, watched []bool, r *rand.Rand) (*profile, watch) {
 	p := &profile{sampleTypes: cpuTypes, periodType: cpuTime, period: cpuPeriod, duration: usualInterval,
 		functions: from.functions, locations: from.locations}
-	if k == kindMemory {
+	switch {
+	case k == kindMemory:
 		p.sampleTypes, p.periodType = memoryTypes, valueType{"space", "bytes"}
-	} else if !s.memory {
+	case k == kindGoroutine:
+		p.sampleTypes, p.periodType = []valueType{goroutines}, goroutines
+	case k == kindMutex || k == kindBlock:
+		p.sampleTypes, p.periodType = lockTypes, lockTypes[0]
+	case !s.memory && !s.real:
 		p.sampleTypes = []valueType{cpuTime}
 	}
-	// An event is a stack and a span. Four in five have a span, and a span has about two events.
-	events, salt := make([]uint64, s.events), r.Uint64()
+	// An event is a stack and a span. With the trait spans, four in five have one, and in a real fleet one in four.
+	// A span has about two events.
+	events, salt := make([]uint64, s.eventsOf(k)), r.Uint64()
 	for i := range events {
 		events[i] = uint64(from.draw(r)) << 32
 		if span := 1 + r.Uint64N(uint64(len(events)*2/5+1)); s.spans && i%5 > 0 {
 			events[i] |= span
+		} else if s.real && k == kindCPU && i%4 == 0 {
+			events[i] |= uint64(1 + i/8)
 		}
 	}
 	slices.Sort(events)
@@ -30,11 +39,7 @@ func (s *shape) draw(from *program, k kind, watched []bool, r *rand.Rand) (*prof
 		for first := events[0]; len(events) > 0 && events[0] == first; events = events[1:] {
 			n++
 		}
-		values := []int64{n, n * cpuPeriod}
-		if k == kindMemory {
-			objects := int64(1 + mix(stack)%4096)
-			values = []int64{n * objects, n * (1<<19 + objects), (n/4 + 1) * objects, (n/4 + 1) * (1<<19 + objects)}
-		}
+		values := drawValues(k, stack, n, r)
 		if span != 0 {
 			if span = mix(salt, span); w.span == 0 || w.span == span {
 				w.span, w.inSpan = span, w.inSpan+n*cpuPeriod
@@ -46,6 +51,28 @@ func (s *shape) draw(from *program, k kind, watched []bool, r *rand.Rand) (*prof
 		p.samples = append(p.samples, sample{stack: from.stacks[stack], values: values[len(values)-len(p.sampleTypes):], span: span})
 	}
 	return p, w
+}
+
+func (s *shape) eventsOf(k kind) int {
+	if s.real {
+		return int(math.Ceil(float64(s.events) * realKinds[k].events))
+	}
+	return s.events
+}
+
+// drawValues returns those of a sample with n events.
+func drawValues(k kind, stack uint64, n int64, r *rand.Rand) []int64 {
+	switch k {
+	case kindCPU:
+		return []int64{n, n * cpuPeriod}
+	case kindMemory:
+		objects := int64(1 + mix(stack)%4096)
+		return []int64{n * objects, n * (1<<19 + objects), (n/4 + 1) * objects, (n/4 + 1) * (1<<19 + objects)}
+	case kindGoroutine:
+		return []int64{n}
+	}
+	usualDelay := float64(int64(1000) << (mix(stack) % 16))
+	return []int64{n, 1 + int64(float64(n)*usualDelay*logNormal(r, 0.4))}
 }
 
 // build returns the number of the build that a pod runs.
@@ -70,6 +97,7 @@ func (s *shape) variation(of *program, p pod) variation {
 	start, build := s.mapping(p).start, s.build(p)
 	// Each build moves all addresses, and one function in fifty by three lines.
 	shift := func(function int) uint64 { return 3 * ((build + mix(uint64(function))%50) / 50) }
+	module := "github.com/acme/" + realServiceName(p.service) + "/"
 	var lines []line
 	return variation{
 		location: func(l location) location {
@@ -89,6 +117,11 @@ func (s *shape) variation(of *program, p pod) variation {
 				}
 				f.name = fmt.Sprintf("%s$$Lambda$%d/0x00007f%010x.apply", f.name, h%4000, h>>24)
 				f.systemName = f.name
+			}
+			if of.own[i] {
+				f.name = module + f.name
+				f.systemName = f.name
+				f.file = module + f.file
 			}
 			return f
 		},

@@ -2,13 +2,15 @@ package main
 
 import (
 	"fmt"
-	"math"
-	"net/http/httptest"
 	"regexp"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 )
+
+// offGrid moves a range off all steps, minutes and seconds. No profile starts within a second of its ends.
+const offGrid = -(36*time.Minute + 18863*time.Millisecond)
 
 // timelineStep returns the step of the web UI for a range of at least an hour.
 func timelineStep(length time.Duration) time.Duration {
@@ -20,105 +22,116 @@ func timelineStep(length time.Duration) time.Duration {
 	return day
 }
 
-// askAll starts the stopped server for each row.
-func (h *history) askAll(s *server, only *regexp.Regexp) {
-	b, bucket := s.bench, &countingS3{dir: s.bucketDir()}
-	listener := httptest.NewServer(bucket)
-	b.onClose(func() { listener.Listener.Close() })
-	s.storeFlags = append(s3Flags(listener.Listener.Addr().String(), bucket.dir), "-ingester.log-copy=none")
-	s.client.http.Timeout = 11 * time.Minute
-	for service := range h.Services {
-		all := newSeries("__name__", "process_cpu", "service_name", serviceName(uint64(service)))
-		for hour := range 24 * (h.Days + 1) {
-			sums := h.Pushed[23-hour%24][service]
-			s.ledger.all = append(s.ledger.all, record{series: all, timeMS: h.End.Add(-time.Duration(hour+1)*time.Hour).UnixMilli() + 1,
-				types: 1, cpuNanos: sums.CPU, watch: watch{inFunction: sums.InFunction}})
-		}
-	}
-
-	b.say("\n%s", tableHead("cold query", "range", "CPU ms", "MB", "requests", "rounds", "MiB"))
-	row := func(name, length string, work func() (rounds float64)) {
-		bucket.requests.Store(0)
-		bucket.bytes.Store(0)
-		var rounds float64
-		spent := s.measure(func() { rounds = work() })
-		b.say("%s", tableRow(name, length, figure(spent.cpuMS), figure(float64(bucket.bytes.Load())/1e6),
-			fmt.Sprint(bucket.requests.Load()), figure(rounds), figure(spent.peakMiB)))
-	}
-	row("start", "-", func() float64 { s.start(withoutCompaction); return math.NaN() })
-	for _, length := range slices.Compact([]time.Duration{time.Hour, day, time.Duration(h.Days) * day}) {
-		label := fmt.Sprint(length.Hours(), " h")
-		cold := func(name string, work func()) bool {
-			if !only.MatchString(name + ", " + label) {
-				return false
-			}
-			s.restart()
-			row(name, label, func() float64 { return float64(bucket.rounds(s, work)) })
-			return true
-		}
-		// ask sends the first query, and then the others together.
-		ask := func(name string, queries ...query) {
-			replies := make([]reply, len(queries))
-			if !cold(name, func() {
-				replies[0] = s.ask(queries[0])
-				parallel(len(queries), upTo(len(queries)-1), func(i int) { replies[i+1] = s.ask(queries[i+1]) })
-			}) {
-				return
-			}
-			for _, r := range replies {
-				r.query.name = name + ", " + label
-				s.verify(r)
-			}
-		}
-		end, step := h.End.Add(-6*time.Hour), timelineStep(length)
-		start := end.Add(-length)
-		page := []query{servicesQuery("", start, end), sparklinesQuery("", start, end, step)}
-		if length <= day && h.Days > 1 {
-			page = append(page, sparklinesQuery("", start.Add(-day), end.Add(-day), 0))
-		}
-		ask("first page", page...)
-
-		one := query{method: flameGraph, service: serviceName(0), start: start, end: end, asJSON: true}
-		function, comparison := one, one
-		function.method, function.function, function.groupBy, function.step = quantities, h.Function, "version", step/sparklineSteps
-		// The days are copies, so the same hours would have the same samples.
-		comparison.method, comparison.earlier = compareHalves, 7*day+time.Hour
-		ask("flame graph", one)
-		ask("function", function)
-		if length <= day && h.Days > 7 {
-			ask("comparison", comparison)
-			cold("regressions", func() {
-				if _, findings := s.analyse(one, 1); findings > 0 {
-					abortf("regressions, %s: %d false findings", label, findings)
-				}
-			})
-		}
-		for _, by := range []string{"function", "library"} {
-			cold("costs by "+by, func() { h.checkCosts(s, by, query{start: start, end: end}) })
-		}
+// askAll starts the stopped server for each row. All ranges end within a compacted day.
+func (h *history) askAll(s *server, length time.Duration, only *regexp.Regexp) {
+	end := h.End.Add(-6 * time.Hour)
+	onGrid := query{start: end.Add(-length), end: end}
+	s.bench.say("\nranges of %v h; %v", length.Hours(), h)
+	table := newColdTable(s, only, h.count(busy))
+	for _, row := range slices.Concat(h.costRows(onGrid), h.firstPageRows(onGrid), h.grafanaRows(onGrid), h.stackRows(onGrid)) {
+		table.ask(row)
 	}
 	s.stop(syscall.SIGTERM)
 }
 
-// checkCosts asks for all rows. They are rates, and a pod starts its profiles up to a second after the range does.
-func (h *history) checkCosts(s *server, by string, q query) {
-	var report costReport
-	check(s.ask(query{method: costs, groupBy: by, round: true, start: q.start, end: q.end}).unmarshal(&report))
-	var ofRows, ofFunction float64
-	for _, row := range report.Rows {
-		if ofRows += row.Self; row.Name == h.Function {
-			ofFunction += row.Total
+func (q query) moved(by time.Duration) query {
+	q.start = q.start.Add(by)
+	q.end = q.end.Add(by)
+	return q
+}
+
+// exactly returns the check of an answer that has a sum or a count.
+func (h *history) exactly(selected selection) func(reply) (string, error) {
+	return func(r reply) (string, error) {
+		got, err := r.decode()
+		if want := h.expected(r.query, selected); err == nil && got.figure != want {
+			err = fmt.Errorf("got %d, want %d", got.figure, want)
+		}
+		return "", err
+	}
+}
+
+func (h *history) costRows(onGrid query) []coldRow {
+	verify := costCheck{cores: h.cores, function: h.Function, tolerance: 0.001, knowsEarlier: true}.verify
+	page := func(q query) [][]query { return together(costsPage(q.start, q.end)...) }
+	first := onGrid.moved(offGrid)
+	libraries := query{method: costs, groupBy: "library", round: true, start: onGrid.start, end: onGrid.end}
+	return []coldRow{
+		{name: "page Costs", rounds: page(first), again: page(first.moved(15 * time.Second)), verify: verify},
+		{name: "page Costs of whole hours", rounds: page(onGrid), again: page(onGrid), verify: verify},
+		{name: "costs by library", rounds: together(libraries), verify: verify},
+	}
+}
+
+func (h *history) firstPageRows(q query) []coldRow {
+	length := q.end.Sub(q.start)
+	page := func(matchers string) [][]query {
+		services := servicesQuery("", q.start, q.end)
+		services.matchers = matchers
+		sparklines := sparklinesQuery("", q.start, q.end, timelineStep(length))
+		sparklines.matchers = matchers
+		if length > day {
+			return [][]query{{services}, {sparklines}}
+		}
+		dayBefore := sparklines.moved(-day)
+		dayBefore.step = 0
+		return [][]query{{services}, {sparklines, dayBefore}}
+	}
+	inZone := func(_, slot uint64) bool { return realZone(slot) == realZone(0) }
+	return []coldRow{
+		{name: "first page", rounds: page(""), verify: h.exactly(nil)},
+		{name: "first page of one zone", rounds: page(fmt.Sprintf("zone=%q", realZone(0))), verify: h.exactly(inZone)},
+	}
+}
+
+func (h *history) grafanaRows(onGrid query) []coldRow {
+	// A panel of Grafana has some hundreds of points.
+	step := min(timelineStep(onGrid.end.Sub(onGrid.start)), time.Hour)
+	aligned := query{method: timeSeries, groupBy: "service_name", step: step, start: onGrid.start, end: onGrid.end}
+	unaligned := aligned.moved(offGrid)
+	largest := unaligned
+	largest.limit = 10
+	pods := query{method: podValues, start: unaligned.start, end: unaligned.end}
+	return []coldRow{
+		{name: "SelectSeries by service, limit 10", rounds: together(largest), verify: h.exactly(nil)},
+		{name: "SelectSeries by service, aligned", rounds: together(aligned), verify: h.exactly(nil)},
+		{name: "SelectSeries by service, neither", rounds: together(unaligned), verify: h.exactly(nil)},
+		{name: "values of pod", rounds: together(pods), verify: h.exactly(nil)},
+	}
+}
+
+func (h *history) stackRows(onGrid query) []coldRow {
+	graph := query{method: flameGraph, start: onGrid.start, end: onGrid.end, asJSON: true}
+	inNamespace := func(service, _ uint64) bool { return realNamespace(service) == realNamespace(0) }
+	var names []string
+	for _, m := range h.services() {
+		if inNamespace(m.number, 0) {
+			names = append(names, realServiceName(m.number))
 		}
 	}
-	compare := func(what string, got float64) {
-		length := q.end.Sub(q.start)
-		if want := float64(q.expected(s.ledger.records(), false)) / float64(length); math.Abs(got-want) > want/1000 {
-			s.bench.fail("WRONG costs by %s, %v h: %s has %g cores, want %g", by, length.Hours(), what, got, want)
-		}
-	}
-	compare("the total", report.Total)
-	compare("the sum of the rows", ofRows)
-	if q.function = h.Function; by == "function" {
-		compare(h.Function, ofFunction)
+	namespace := graph
+	namespace.matchers = fmt.Sprintf("namespace=%q", realNamespace(0))
+	byName := graph
+	byName.matchers = fmt.Sprintf("service_name=~%q", strings.Join(names, "|"))
+
+	one := graph
+	one.service = realServiceName(0)
+	function := one
+	function.method = quantities
+	function.function = h.Function
+	function.groupBy = "version"
+	function.step = timelineStep(one.end.Sub(one.start)) / sparklineSteps
+	comparison := one
+	comparison.method = compareHalves
+	comparison.start = one.end.Add(-min(day, one.end.Sub(one.start)))
+	// The days are copies, so the same hours would have the same samples.
+	comparison.earlier = comparedDays*day + time.Hour
+	ofOne := h.exactly(func(service, _ uint64) bool { return service == 0 })
+	return []coldRow{
+		{name: "flame graph of a namespace", rounds: together(namespace), verify: h.exactly(inNamespace)},
+		{name: "flame graph of its services by name", rounds: together(byName), verify: h.exactly(inNamespace)},
+		{name: "flame graph of one service", rounds: together(one), ofOneService: true, verify: ofOne},
+		{name: "one function of one service", rounds: together(function), ofOneService: true, verify: ofOne},
+		{name: "comparison of one service, at most a day", rounds: together(comparison), ofOneService: true, verify: ofOne},
 	}
 }

@@ -26,6 +26,8 @@ type valueType struct{ name, unit string }
 var (
 	cpuTime     = valueType{"cpu", "nanoseconds"}
 	cpuTypes    = []valueType{{"samples", "count"}, cpuTime}
+	goroutines  = valueType{"goroutine", "count"}
+	lockTypes   = []valueType{{"contentions", "count"}, {"delay", "nanoseconds"}}
 	memoryTypes = []valueType{{"alloc_objects", "count"}, {"alloc_space", "bytes"}, {"inuse_objects", "count"}, {"inuse_space", "bytes"}}
 )
 

@@ -19,6 +19,7 @@ type program struct {
 	stacks     [][]int
 	cumulative []float64 // weights
 	lambdas    map[int]bool
+	own        map[int]bool // the functions that have another name in each service
 }
 
 func (p *program) add(stack []int, weight float64) {
@@ -54,28 +55,20 @@ func (p *program) stacksWith(name string) (inStack []bool) {
 	return inStack
 }
 
-// withRareStacks returns a copy in which two thirds of the samples have one of 100,000 further stacks.
-func (p *program) withRareStacks(r *rand.Rand) *program {
-	const rare = 100_000
-	wider, weight := *p, 2*p.cumulative[len(p.cumulative)-1]
-	wider.stacks, wider.cumulative = slices.Clone(p.stacks), slices.Clone(p.cumulative)
-	for i := range rare {
-		share := math.Sqrt(float64(i+1)/rare) - math.Sqrt(float64(i)/rare)
-		wider.add(splice(r, p.stacks[r.IntN(len(p.stacks))], p.stacks[r.IntN(len(p.stacks))]), share*weight)
-	}
-	return &wider
-}
-
 // programOrder fixes which service runs which program, because queries select the first service. Other programs of
 // a corpus follow in alphabetical order.
 var programOrder = []string{"webapp", "parca", "pyroscope-v1", "nethttp", "pyroscope-v2", "compiler"}
 
-// capturedPrograms returns the stacks of CPU and of memory for each program of a corpus.
-func capturedPrograms(c corpus) (programs [][2]*program) {
+func orderedPrograms(c corpus) []string {
 	rank := func(name string) uint { return uint(slices.Index(programOrder, name)) } // -1 becomes the largest
 	names := c.programs()
 	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(rank(a), rank(b)) })
-	for _, name := range names {
+	return names
+}
+
+// capturedPrograms returns the stacks of CPU and of memory for each program of a corpus.
+func capturedPrograms(c corpus) (programs [][2]*program) {
+	for _, name := range orderedPrograms(c) {
 		programs = append(programs, [2]*program{captured(c.profile(name, "cpu")), captured(c.profile(name, "heap"))})
 	}
 	return programs
@@ -86,17 +79,23 @@ func captured(from *profile) *program {
 	if len(from.sampleTypes) < 2 {
 		abortf("a CPU or heap profile of the corpus has only the types %v", from.sampleTypes)
 	}
+	p := symbolsOf(from)
+	for _, s := range from.samples {
+		if len(s.stack) > 0 {
+			p.add(s.stack, float64(s.values[1]))
+		}
+	}
+	return p
+}
+
+// symbolsOf returns a program without stacks.
+func symbolsOf(from *profile) *program {
 	p := &program{}
 	for _, f := range from.functions {
 		p.functions = append(p.functions, function{f.name, f.name, f.file, f.startLine})
 	}
 	for _, l := range from.locations {
 		p.locations = append(p.locations, location{address: l.address % binaryBytes, lines: l.lines})
-	}
-	for _, s := range from.samples {
-		if len(s.stack) > 0 {
-			p.add(s.stack, float64(s.values[1]))
-		}
 	}
 	return p
 }

@@ -82,6 +82,12 @@ func (s *server) checkAccepted() {
 	}
 }
 
+func (s *server) checkAllAccepted() {
+	if t := s.ledger.totals(); t.refused > 0 {
+		abortf("%v has refused pushes: %v", s, t)
+	}
+}
+
 // parallel calls work for each job, in order, with a bounded number of goroutines.
 func parallel[T any](workers int, jobs iter.Seq[T], work func(T)) {
 	var running sync.WaitGroup

@@ -24,6 +24,7 @@ const (
 	exportPprof   method = "SelectMergeProfile"
 	diffHalves    method = "Diff"
 	podValues     method = "LabelValues"
+	labelNames    method = "LabelNames"
 	listSeries    method = "Series"
 	profileTypes  method = "ProfileTypes"
 	render        method = "render"
@@ -50,8 +51,9 @@ type query struct {
 	function   string
 	span       uint64
 	maxNodes   int64
+	limit      int64         // of the groups of a time series, or of the rows of costs
 	weighted   bool          // only sent as JSON
-	earlier    time.Duration // a comparison is with the range so much earlier, and not of the halves
+	earlier    time.Duration // a comparison is with the range so much earlier, and not of the halves; costs are compared too
 	round      bool          // costs may move their range to the borders of summaries
 	byServices bool          // a list of series has only the service and the profile type
 }
@@ -128,7 +130,12 @@ func (q query) parameters() parameters {
 			bounds = append(bounds, parameter{"matchers", 2, []string{q.selector()}})
 		}
 		return append(bounds, parameter{"name", 1, "pod"})
+	case labelNames:
+		return parameters{{"matchers", 1, []string{q.selector()}}, {"start", 2, q.start.UnixMilli()}, {"end", 3, q.end.UnixMilli()}}
 	case listSeries:
+		if q.byServices && q.matchers != "" {
+			bounds = append(bounds, parameter{"matchers", 1, []string{q.selector()}})
+		}
 		if q.byServices {
 			return append(bounds, parameter{"labelNames", 2, []string{"service_name", "__profile_type__"}})
 		}
@@ -162,6 +169,9 @@ func (q query) parameters() parameters {
 	if q.weighted {
 		all = append(all, parameter{"weighted", 0, true})
 	}
+	if q.limit > 0 {
+		all = append(all, parameter{"limit", 9, q.limit})
+	}
 	if q.maxNodes > 0 {
 		all = append(all, parameter{"maxNodes", 5, q.maxNodes})
 	}
@@ -182,8 +192,11 @@ func (s *server) ask(q query) reply {
 			"from": {fmt.Sprint(q.start.UnixMilli())}, "until": {fmt.Sprint(q.end.UnixMilli())}}
 		r.response, r.err = s.send(role, "/pyroscope/render?"+values.Encode(), "", nil)
 	case q.method == costs:
-		values := url.Values{"by": {q.groupBy}, "limit": {"10000"}, "round": {fmt.Sprint(q.round)},
+		values := url.Values{"by": {q.groupBy}, "limit": {fmt.Sprint(cmp.Or(q.limit, 10000))}, "round": {fmt.Sprint(q.round)},
 			"from": {fmt.Sprint(q.start.UnixMilli())}, "until": {fmt.Sprint(q.end.UnixMilli())}}
+		if q.earlier > 0 {
+			values.Set("compare", fmt.Sprint(int64(q.earlier.Seconds()), "s"))
+		}
 		r.response, r.err = s.send(role, "/api/v1/costs?"+values.Encode(), "", nil)
 	case q.asJSON:
 		body, _ := json.Marshal(q.parameters()) // fails for none of the types of parameters

@@ -101,6 +101,8 @@ func (s *server) canInspect(stage string) bool {
 
 func (s *server) bucketDir() string { return filepath.Join(s.dir, "buckets", "bench") }
 
+func (s *server) tenantDir() string { return filepath.Join(s.bucketDir(), "anonymous") }
+
 // urlOf returns the address of the first process with a role.
 func (s *server) urlOf(role string) string {
 	if s.isExternal() {

@@ -19,6 +19,8 @@ type shape struct {
 	batch                 int           // profiles of a request; 0 is 1
 
 	memory, noPodLabels, native, aslr, newBuilds, spans, jvm, podLambdas bool
+	// real gives each service its own code and all five kinds of profiles. See real_fleet.go.
+	real bool
 }
 
 // shapes returns the shapes at a scale. A control has the same samples without the trait of the shape.
@@ -39,15 +41,21 @@ func shapes(x int, control bool) map[string]*shape {
 
 func (s *shape) length() time.Duration { return time.Duration(s.ticks) * s.interval }
 
-// A kind is an index of the programs of a service.
+// A kind is an index of the programs of a service, and of streamKinds.
 type kind uint64
 
 const (
 	kindCPU kind = iota
 	kindMemory
+	kindGoroutine
+	kindMutex
+	kindBlock
 )
 
 func (s *shape) kinds() []kind {
+	if s.real {
+		return []kind{kindCPU, kindMemory, kindGoroutine, kindMutex, kindBlock}
+	}
 	if s.memory {
 		return []kind{kindCPU, kindMemory}
 	}

@@ -1,12 +1,27 @@
 package main
 
 import (
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
 )
+
+// alwaysSummarise gives summaries also to a tenant with few profiles.
+const alwaysSummarise = "-compactor.summary-retention-period=500d"
+
+// merge starts the stopped server until its blocks have the last of some ranges, and leaves it stopped. It gives
+// summaries next to no time.
+func (s *server) merge(ranges string) (stored storage) {
+	flags := s.flags
+	defer func() { s.flags = flags }()
+	s.flags = slices.Concat(flags, []string{"-compactor.block-ranges=" + ranges, "-compactor.compaction-interval=1s"})
+	for merges := -1; merges != 0; s.stop(syscall.SIGTERM) {
+		merges = s.compact()
+		stored = s.storage()
+	}
+	return stored
+}
 
 // compactAndSummarise starts the stopped server until a run neither merges nor summarises. Merges have the time of
 // a run until the last one is seen, and summaries have the rest. Both have the peak memory of the whole runs.
@@ -46,7 +61,7 @@ func (s *server) compactAndSummarise() (merges, summaries cost, stored storage) 
 
 // summaryFiles takes a pattern of PERIOD/ULID/FILE, or of its first parts.
 func (s *server) summaryFiles(pattern string) []string {
-	return must(filepath.Glob(filepath.Join(s.bucketDir(), "anonymous", "summaries", pattern)))
+	return s.filesOf("summaries/" + pattern)
 }
 
 // checkSummaries fails the run unless a day and each of its hours have a summary that lacks no service.

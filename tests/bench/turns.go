@@ -166,10 +166,7 @@ func (t *turns) push() (cpuMS [2]float64) {
 	}
 	for turn, uploads := range slices.Collect(slices.Chunk(t.data.uploads, perTurn)) {
 		for side, s := range t.order(turn) {
-			spent[side] = spent[side].plus(s.measure(func() {
-				plan := schedule{s.bench.clock.now(), t.rate}
-				parallel(t.connections, plan.paced(s.bench.clock, len(uploads)), func(i int) { s.push(plan.due(i), uploads[i]) })
-			}))
+			spent[side] = spent[side].plus(s.measure(func() { t.pushTurn(s, uploads) }))
 		}
 	}
 	for side, s := range t.servers {
@@ -194,6 +191,11 @@ func (t *turns) push() (cpuMS [2]float64) {
 		t.figures.add(side, "push: with background work", cpuMS[side]/n)
 	}
 	return cpuMS
+}
+
+func (t *turns) pushTurn(s *server, uploads []upload) {
+	plan := schedule{s.bench.clock.now(), t.rate}
+	parallel(t.connections, plan.paced(s.bench.clock, len(uploads)), func(i int) { s.push(plan.due(i), uploads[i]) })
 }
 
 func (t *turns) addStorage(side int, stage string, st storage) {

@@ -1,36 +1,80 @@
-//! Fills the bucket of the benchmark `history` with more days and services than it could push. No server may run on it.
+//! Copies blocks and summaries to more hours, services and days than the benchmark could push. The folders are those of
+//! tenants, and no server may run on them. Standard input has a list of [`Change`]s as JSON, one for each copy.
 //!
 //! ```text
-//! flamestore-bench-fill TENANT_FOLDER add < SERVICES.json    writes compacted blocks of services with tiny profiles
-//! flamestore-bench-fill TENANT_FOLDER repeat DAYS            copies the day of the blocks to so many days before it
+//! flamestore-bench-fill blocks FROM TO       adds copies of the blocks
+//! flamestore-bench-fill summaries FROM TO    replaces all summaries with copies of those of the day of the blocks
 //! ```
 
-mod repeat;
+mod copy;
+mod rename;
+mod rewrite;
 mod shift;
-mod tiny;
 
 use std::error::Error;
 use std::path::Path;
 use std::{env, fs, io};
 
+use flamestore_block::Shard;
 use flamestore_index::Snapshot;
+use serde::Deserialize;
+
+use crate::rename::Renames;
 
 type Result<T, E = Box<dyn Error>> = std::result::Result<T, E>;
 
+/// How a copy differs from its original.
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Change {
+    shift_nanos: i64,
+    renames: Renames,
+    /// Closes the open ends of the shards of blocks.
+    shard: Option<Shard>,
+    /// Selects the blocks that begin in the hour with this start. Without it, all are copied.
+    hour_nanos: Option<i64>,
+}
+
 fn main() -> Result<()> {
+    let usage = "usage: flamestore-bench-fill blocks|summaries FROM_TENANT_FOLDER TO_TENANT_FOLDER < CHANGES.json";
     let args: Vec<String> = env::args().skip(1).collect();
-    let usage = "usage: flamestore-bench-fill TENANT_FOLDER add | repeat DAYS";
-    let (tenant, command) = args.split_first().ok_or(usage)?;
-    let (tenant, index) = (Path::new(tenant), Path::new(tenant).join("index"));
-    let snapshots = fs::read_dir(&index)?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
-    let latest = snapshots.iter().filter(|path| path.extension().is_some_and(|it| it == "zst")).max();
-    let mut snapshot = Snapshot::from_bytes(&fs::read(latest.ok_or("the tenant has no index")?)?)?;
-    match command {
-        [add] if add == "add" => tiny::add(tenant, &mut snapshot, &serde_json::from_reader(io::stdin().lock())?)?,
-        [repeat, days] if repeat == "repeat" => repeat::repeat(tenant, &mut snapshot, days.parse()?)?,
+    let [command, from, to] = args.as_slice() else { return Err(usage.into()) };
+    let copy = match command.as_str() {
+        "blocks" => copy::blocks,
+        "summaries" => copy::summaries,
         _ => return Err(usage.into()),
+    };
+    let changes: Vec<Change> = serde_json::from_reader(io::stdin().lock())?;
+    let source = Tenant::open(Path::new(from))?;
+    if source.index.blocks.is_empty() {
+        return Err(format!("the index of {from} lists no blocks").into());
     }
-    snapshot.set_brief(true);
-    snapshot.seq += 1;
-    Ok(fs::write(index.join(format!("{:020}.json.zst", snapshot.seq)), snapshot.to_bytes()?)?)
+    let mut target = Tenant::open(Path::new(to))?;
+    copy(&source, &mut target, &changes)?;
+    target.write_index()
+}
+
+struct Tenant<'a> {
+    folder: &'a Path,
+    index: Snapshot,
+}
+
+impl<'a> Tenant<'a> {
+    /// Creates the tenant if it is missing.
+    fn open(folder: &'a Path) -> Result<Self> {
+        fs::create_dir_all(folder.join("index"))?;
+        let files = fs::read_dir(folder.join("index"))?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
+        let index = match files.iter().filter(|path| path.extension().is_some_and(|it| it == "zst")).max() {
+            Some(latest) => Snapshot::from_bytes(&fs::read(latest)?)?,
+            None => Snapshot::empty(&folder.file_name().ok_or("a tenant's folder has no name")?.to_string_lossy()),
+        };
+        Ok(Tenant { folder, index })
+    }
+
+    fn write_index(mut self) -> Result<()> {
+        // That of a large tenant, for which the copies stand.
+        self.index.set_brief(true);
+        self.index.seq += 1;
+        Ok(fs::write(self.folder.join(format!("index/{:020}.json.zst", self.index.seq)), self.index.to_bytes()?)?)
+    }
 }

@@ -1,0 +1,33 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"os/exec"
+	"path/filepath"
+	"time"
+)
+
+// A change says how a copy of blocks or summaries differs from its original. fill/src/main.rs has the fields.
+type change struct {
+	ShiftNanos time.Duration
+	Renames    renames
+	Shard      *shard `json:",omitempty"`
+	HourNanos  int64  `json:",omitempty"`
+}
+
+// A shard is the range of the names of services in a block.
+type shard struct {
+	From  string `json:"from,omitempty"`
+	Until string `json:"until,omitempty"`
+}
+
+// fill copies the "blocks" or "summaries" of one stopped server to another. It returns its CPU time.
+func (b *bench) fill(what string, from, to *server, copies []change) time.Duration {
+	command := exec.Command(filepath.Join(filepath.Dir(b.binary), "flamestore-bench-fill"), what, from.tenantDir(), to.tenantDir())
+	command.Stdin = bytes.NewReader(must(json.Marshal(copies)))
+	if output, err := command.CombinedOutput(); err != nil {
+		abortf("%v: %v: %s", command, err, output)
+	}
+	return command.ProcessState.UserTime() + command.ProcessState.SystemTime()
+}
