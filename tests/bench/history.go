@@ -141,7 +141,7 @@ func (h *history) plan(busyServices int, base realDay) {
 	}
 }
 
-// A copiedService is a service of a history.
+// A copiedService is a copy of a service of an original.
 type copiedService struct {
 	number   uint64
 	role     role

@@ -70,6 +70,9 @@ func (t tally) total(limit int) (sum int64) {
 // expected returns the figure of the right answer.
 func (h *history) expected(q query, selected selection) int64 {
 	startMS, endMS := q.boundsMS()
+	if q.method == timeSeries && endMS%q.step.Milliseconds() != 0 {
+		startMS = q.start.UnixMilli() // only on the grid does the first point have the step before the range
+	}
 	t := h.tally(selected, startMS, endMS)
 	switch {
 	case q.method == podValues:

@@ -120,7 +120,7 @@ func (l *life) summarise(profiles int) {
 // verifyDay fails the run unless all CPU time and all summaries have come through.
 func (l *life) verifyDay(s *server, profiles int) {
 	s.start(withoutCompaction)
-	s.checkSummaries(l.Start)
+	s.checkSummariesExist(l.Start)
 	got := must(s.ask(query{method: flameGraph, start: l.Start, end: l.hour(24), maxNodes: 100}).decode())
 	if want := int64(profiles/len(realKinds)) * realEvents * cpuPeriod; got.figure != want {
 		s.bench.fail("WRONG the day of %v: got %d, want %d", s, got.figure, want)

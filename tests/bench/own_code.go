@@ -122,3 +122,25 @@ func (p *program) hottestLibraryLeaf() string {
 	}
 	return p.functions[slices.Index(weights, slices.Max(weights))].name
 }
+
+// countFunctions draws events, and counts the names in their stacks.
+func (p *program) countFunctions(events int, r *rand.Rand) (all, own int) {
+	isUsed := make([]bool, len(p.locations))
+	for range events {
+		for _, l := range p.stacks[p.draw(r)] {
+			isUsed[l] = true
+		}
+	}
+	names := map[string]bool{}
+	for i, l := range p.locations {
+		for _, line := range l.lines {
+			if name := p.functions[line.function].name; isUsed[i] && !names[name] {
+				names[name] = true
+				if p.own[line.function] {
+					own++
+				}
+			}
+		}
+	}
+	return len(names), own
+}

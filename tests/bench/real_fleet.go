@@ -116,32 +116,9 @@ func (r renames) add(from, to pod) {
 // describe counts the functions in the CPU profiles of an hour of a service, for each program.
 func (f *realFleet) describe(eventsOfHour int) string {
 	var counts []string
-	for number := range f.programs {
-		all, own := f.countFunctions(number, eventsOfHour)
+	for _, programs := range f.programs {
+		all, own := programs[kindCPU].countFunctions(eventsOfHour, randomFor(f.seed))
 		counts = append(counts, fmt.Sprintf("%d (%d own)", all, own))
 	}
 	return "functions in an hour of CPU profiles of a service, by program: " + strings.Join(counts, ", ")
-}
-
-func (f *realFleet) countFunctions(number, events int) (all, own int) {
-	p := f.programs[number][kindCPU]
-	r := rand.New(rand.NewPCG(f.seed, 0))
-	isUsed := make([]bool, len(p.locations))
-	for range events {
-		for _, l := range p.stacks[p.draw(r)] {
-			isUsed[l] = true
-		}
-	}
-	names := map[string]bool{}
-	for i, l := range p.locations {
-		for _, line := range l.lines {
-			if name := p.functions[line.function].name; isUsed[i] && !names[name] {
-				names[name] = true
-				if p.own[line.function] {
-					own++
-				}
-			}
-		}
-	}
-	return len(names), own
 }

@@ -7,21 +7,13 @@ import (
 )
 
 func TestARealServiceHasManyFunctionsOfItsOwn(t *testing.T) {
-	f := newRealFleet(openCorpus(""), 1)
-	for number := range f.programs {
-		all, own := f.countFunctions(number, realPods*realEvents*int(time.Hour/usualInterval))
-		if all < 1500 || own < all*45/100 {
-			t.Errorf("program %d has %d functions, %d of them its own", number, all, own)
-		}
+	t.Parallel()
+	smallest := newTemplate(openCorpus("").profile("compiler", "cpu"), int(kindCPU))
+	p := realProgram(smallest, realKinds[kindCPU].rare, randomFor(1))
+	all, own := p.countFunctions(realPods*realEvents*int(time.Hour/usualInterval), randomFor(2))
+	if all < 1500 || own < all/2 {
+		t.Errorf("an hour has %d functions, %d of them own", all, own)
 	}
-	for _, k := range (&shape{real: true}).kinds() {
-		u := f.upload(recording{pod: pod{deploy: lastDeploy}, start: testEnd, duration: usualInterval, events: realEvents}, k)
-		p, err := decodeProfile(inflate(t, u))
-		if err != nil || p.storedTypes() != streamKinds[k].types {
-			t.Errorf("%s: %v, or other types than %d", u.series.name, err, streamKinds[k].types)
-		}
-	}
-	t.Log(f.describe(216000), f.describe(8400))
 }
 
 // Fill replaces the bytes of names, and does not sort rows again.

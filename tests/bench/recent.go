@@ -26,7 +26,7 @@ type recentFleet struct {
 func declareRecent(flags *flag.FlagSet) func(*bench) {
 	services := countFlag(flags, "services", 1000, "services")
 	pods := countFlag(flags, "pods", 1, "pods of a service")
-	events := countFlag(flags, "samples", 700, "samples of a profile of five minutes")
+	events := countFlag(flags, "samples", 1200, "samples of a profile of five minutes")
 	only := flags.String("only", "", "ask only the queries whose name matches this `pattern`")
 	return func(b *bench) {
 		if b.url != "" || b.s3 {
@@ -41,29 +41,41 @@ func declareRecent(flags *flag.FlagSet) func(*bench) {
 
 		// The old hour comes first, so that the last one is still recent when it is queried.
 		old := b.clock.now().Add(-comparedDays*day - time.Hour/2).Truncate(time.Hour)
-		for start := old; start.Before(old.Add(time.Hour)); start = start.Add(recentFlush) {
-			f.flush(start, recentFlush, lastDeploy-comparedDays)
-		}
+		f.pushOldHour(old)
 		f.compact("the old hour")
 		end := f.pushUntilNow()
 		f.compact("the last hour")
-		b.say("pushed %v; the last hour ended %v ago", s.ledger.totals(), b.clock.now().Sub(end).Round(time.Second))
+		b.say("pushed %v; all this took %v of CPU; the last hour ended %v ago",
+			s.ledger.totals(), (s.exitedCPU + self().cpu()).Round(time.Second), b.clock.now().Sub(end).Round(time.Second))
 		f.askAll(old, end, selected)
 	}
 }
 
-// flush writes a block with one profile of each pod.
-func (f *recentFleet) flush(start time.Time, length time.Duration, deploy uint64) {
-	var recordings []recording
+// recordings returns one for each pod.
+func (f *recentFleet) recordings(start time.Time, length time.Duration, deploy uint64) (all []recording) {
+	events := max(f.events*int(length/time.Second)/int(recentFlush/time.Second), 1)
 	for _, p := range (&shape{services: f.services, pods: f.pods}).podsAt(0) {
 		p.deploy = deploy
-		events := max(f.events*int(length/time.Second)/int(recentFlush/time.Second), 1)
-		recordings = append(recordings, recording{pod: p, start: start.Add(offset(p.service, p.slot)), duration: length, events: events})
+		all = append(all, recording{pod: p, start: start.Add(offset(p.service, p.slot)), duration: length, events: events})
 	}
 	f.lengths[start.Unix()] = length
+	return all
+}
+
+func (f *recentFleet) flush(recordings []recording) {
 	f.server.start(withoutCompaction)
 	f.pushAll(f.server, recordings, []kind{kindCPU})
 	f.server.stop(syscall.SIGTERM)
+}
+
+// pushOldHour sends longer profiles and flushes once. That is cheaper, and gives the same summary.
+func (f *recentFleet) pushOldHour(start time.Time) {
+	const length = 15 * time.Minute
+	var recordings []recording
+	for elapsed := time.Duration(0); elapsed < time.Hour; elapsed += length {
+		recordings = append(recordings, f.recordings(start.Add(elapsed), length, lastDeploy-comparedDays)...)
+	}
+	f.flush(recordings)
 }
 
 // pushUntilNow begins over an hour ago, and catches up with the clock. It returns the end of the last, shorter profiles.
@@ -72,7 +84,7 @@ func (f *recentFleet) pushUntilNow() time.Time {
 	for start := clock.now().Add(-time.Hour).Truncate(recentFlush); ; start = start.Add(recentFlush) {
 		length := min(clock.now().Sub(start).Truncate(recentGrid), recentFlush)
 		if length > 0 {
-			f.flush(start, length, lastDeploy)
+			f.flush(f.recordings(start, length, lastDeploy))
 		}
 		if length < recentFlush {
 			return start.Add(length)

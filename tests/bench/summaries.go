@@ -64,8 +64,8 @@ func (s *server) summaryFiles(pattern string) []string {
 	return s.filesOf("summaries/" + pattern)
 }
 
-// checkSummaries fails the run unless a day and each of its hours have a summary that lacks no service.
-func (s *server) checkSummaries(start time.Time) {
+// checkSummariesExist fails the run unless a day and each of its hours have a summary.
+func (s *server) checkSummariesExist(start time.Time) {
 	require := func(period string, window time.Time) {
 		if len(s.summaryFiles(period+"/"+ulidPrefix(window)+"*/services.parquet")) == 0 {
 			s.bench.fail("WRONG the %s from %s has no summary", period, window.UTC().Format(time.RFC3339))
@@ -75,6 +75,11 @@ func (s *server) checkSummaries(start time.Time) {
 	for hour := range time.Duration(24) {
 		require("hour", start.Add(hour*time.Hour))
 	}
+}
+
+// checkSummaries also requires that none lacks a service, which version 0.3 does not tell.
+func (s *server) checkSummaries(start time.Time) {
+	s.checkSummariesExist(start)
 	const incomplete = "flamestore_compactor_incomplete_summaries"
 	if m := s.metricsOf("compactor"); !strings.Contains(string(m), incomplete) {
 		s.bench.fail("ERROR the compactor has no metric %s", incomplete)
