@@ -121,7 +121,7 @@ func (h *history) save(b *bench) {
 	check(os.WriteFile(filepath.Join(b.root, "history.json"), must(json.Marshal(h)), 0o644))
 }
 
-// plan has three busy services in a block, and an idle one and a job after each fourth such block.
+// plan has three busy services in a group, and an idle one and a job after every fourth such group.
 func (h *history) plan(busyServices int, base realDay) {
 	const ofBusy, ofQuiet = 0, 1
 	for _, roles := range [][]role{ofBusy: {busy, busy, busy}, ofQuiet: {idle, job}} {
@@ -133,9 +133,9 @@ func (h *history) plan(busyServices int, base realDay) {
 		h.Groups = append(h.Groups, group{original, next})
 		next += uint64(len(h.Originals[original].Roles))
 	}
-	for block := 0; block*len(h.Originals[ofBusy].Roles) < busyServices; block++ {
+	for n := 0; n*len(h.Originals[ofBusy].Roles) < busyServices; n++ {
 		add(ofBusy)
-		if block%4 == 0 {
+		if n%4 == 0 {
 			add(ofQuiet)
 		}
 	}
