@@ -7,6 +7,7 @@
 //! ```
 
 mod copy;
+mod pages;
 mod rename;
 mod rewrite;
 mod shift;
@@ -31,7 +32,7 @@ struct Change {
     renames: Renames,
     /// Closes the open ends of the shards of blocks.
     shard: Option<Shard>,
-    /// Selects the blocks that begin in the hour with this start. Without it, all are copied.
+    /// Selects the blocks that begin in the hour with this start, and gives their profiles new ids. Without it, all are copied.
     hour_nanos: Option<i64>,
 }
 

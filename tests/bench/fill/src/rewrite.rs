@@ -1,4 +1,4 @@
-//! Writes a Parquet file again with other times and names. Columns without them are copied as they are.
+//! Writes a Parquet file again with other times, names and ids. Columns without them are copied as they are.
 
 use std::fs::File;
 use std::path::Path;
@@ -8,7 +8,7 @@ use parquet::column::writer::ColumnCloseResult;
 use parquet::file::metadata::{PageIndexPolicy, ParquetMetaDataReader};
 use parquet::file::writer::SerializedFileWriter;
 
-use crate::rename::{RenamedChunk, renamed};
+use crate::pages::{EditedChunk, edited};
 use crate::{Change, Result, shift};
 
 pub(crate) struct Rewritten {
@@ -22,17 +22,17 @@ pub(crate) fn rewritten(path: &Path, change: &Change) -> Result<Option<Rewritten
     let source = Arc::new(File::open(path)?);
     let reader = ParquetMetaDataReader::new().with_page_index_policy(PageIndexPolicy::Optional);
     let metadata = reader.parse_and_finish(&*source)?;
-    let mut texts: Vec<Option<RenamedChunk>> = Vec::new();
+    let mut edits: Vec<Option<EditedChunk>> = Vec::new();
     for (number, group) in metadata.row_groups().iter().enumerate() {
         let index = metadata.page_index_for_row_group(number);
         for (column, chunk) in group.columns().iter().enumerate() {
             let pages = index.offset_index(column).ok_or("a column has no offset index")?;
-            texts.push(renamed(&source, chunk, pages, group.num_rows() as usize, &change.renames)?);
+            edits.push(edited(&source, chunk, pages, group.num_rows() as usize, change)?);
         }
     }
     let chunks = || metadata.row_groups().iter().flat_map(|group| group.columns());
     let time = chunks().find(|chunk| change.shift_nanos != 0 && shift::is_time(chunk));
-    if time.is_none() && texts.iter().all(Option::is_none) {
+    if time.is_none() && edits.iter().all(Option::is_none) {
         return Ok(None);
     }
 
@@ -40,14 +40,14 @@ pub(crate) fn rewritten(path: &Path, change: &Change) -> Result<Option<Rewritten
     let properties = shift::properties(time).set_created_by(created_by).build();
     let schema = metadata.file_metadata().schema_descr().root_schema_ptr();
     let mut file = SerializedFileWriter::new(Vec::new(), schema, Arc::new(properties))?;
-    let mut texts = texts.into_iter();
+    let mut edits = edits.into_iter();
     for (number, group) in metadata.row_groups().iter().enumerate() {
         let index = metadata.page_index_for_row_group(number);
         let rows = group.num_rows() as usize;
         let mut writer = file.next_row_group()?;
         for (column, chunk) in group.columns().iter().enumerate() {
-            if let Some(text) = texts.next().flatten() {
-                writer.append_column(&text.bytes, text.description)?;
+            if let Some(edit) = edits.next().flatten() {
+                writer.append_column(&edit.bytes, edit.description)?;
             } else if time.is_some() && shift::is_time(chunk) {
                 let column = writer.next_column()?.ok_or("a row group has too many columns")?;
                 shift::write(&source, chunk, rows, change.shift_nanos, column)?;
