@@ -205,6 +205,7 @@ fn random_request(world: &World) -> AnyRequest {
             let wanted = LabelsWanted::Of(
                 ["service_name", pick(&["__profile_type__", "team", "pod", "zone"])].map(String::from).into(),
             );
+            let wanted = if world.below(3) == 0 { LabelsWanted::Names } else { wanted };
             LabelQuery { select: Select { selector, ..Select::everything(range) }, wanted }.into()
         }
         1 | 2 => {

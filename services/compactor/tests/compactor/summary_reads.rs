@@ -12,7 +12,8 @@ use flamestore_model::{LabelQuery, LabelsWanted, Select, TimeRange};
 use serde_json::{Value, json};
 
 use crate::summaries::{
-    HOUR_MS, MINUTE_MS, START_MS, assert_same, costs, cpu_of, filled, maintain, quantities, run, series, set_limits, summary_objects,
+    HOUR_MS, MINUTE_MS, START_MS, assert_same, costs, cpu_of, filled, maintain, quantities, run, series, set_limits,
+    summary_objects,
 };
 use crate::support::{TYPE, World, runtime, tenant_of};
 
@@ -66,6 +67,10 @@ fn lists_of_values_name_the_pods_and_rule_out_services() {
         let range = TimeRange::from_millis(AROUND_ALL[0], AROUND_ALL[1] + 2 * HOUR_MS);
         let pods = LabelQuery { select: Select::everything(range), wanted: LabelsWanted::Of(vec!["pod".into()]) };
         assert_eq!(blocks_read(&world, pods).await, 0);
+        assert_eq!(
+            blocks_read(&world, LabelQuery { select: Select::everything(range), wanted: LabelsWanted::Names }).await,
+            0
+        );
         let absent = WeightedTreeRequest { wanted: cpu_of("{pod=\"p7\"}"), range: Some(range) };
         assert_eq!(blocks_read(&world, absent.clone()).await, 0);
         assert!(run(&world, absent, false).await.reads.blocks > 0);

@@ -18,20 +18,23 @@ impl Session {
         tenant: &TenantLimits,
         query: &LabelQuery,
     ) -> Result<Option<Stored>, Fault> {
-        let select = query.select.clone();
-        let needs = match &query.wanted {
-            LabelsWanted::Of(names) => {
-                let mut labels = names.clone();
-                labels.sort_unstable();
-                labels.dedup();
-                Needs { prefers_samples: names_one_service(&select), select, labels, ..Needs::of(Content::LabelValues) }
-            }
-            // A section also has the names of series that ended shortly before its window.
-            LabelsWanted::Names => Needs { prefers_samples: true, select, ..Needs::of(Content::LabelNames) },
+        let (content, mut labels) = match &query.wanted {
+            LabelsWanted::Of(names) => (Content::LabelValues, names.clone()),
+            LabelsWanted::Names => (Content::LabelNames, Vec::new()),
             LabelsWanted::All => return Ok(None),
         };
-        let part_of =
-            |summary: &FoundSummary, overlap| (!is_day(summary) || overlap == summary.window).then_some(overlap);
+        labels.sort_unstable();
+        labels.dedup();
+        let select = query.select.clone();
+        let needs = Needs { prefers_samples: names_one_service(&select), select, labels, ..Needs::of(content) };
+        let part_of = |summary: &FoundSummary, overlap| {
+            let is_exact = match content {
+                // A section also has the names of series near its window.
+                Content::LabelNames => query.select.range.covers(summary.inputs),
+                _ => !is_day(summary) || overlap == summary.window,
+            };
+            is_exact.then_some(overlap)
+        };
         let Some(mut plan) = self.plan(tenant, &needs, &mut Skipped::default(), &part_of).await? else {
             return Ok(None);
         };

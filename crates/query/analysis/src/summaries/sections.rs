@@ -195,7 +195,11 @@ impl Selecting {
         }
         let undecided = selector.matchers.iter().filter(|matcher| labels.match_one(matcher).is_none());
         let mut unknown = undecided.map(|matcher| &matcher.name).chain(varying);
-        let has_content = !matches!(needs.content, Content::Code(_)) || needs.is_code_of_cpu_time();
+        let has_content = match needs.content {
+            Content::LabelValues | Content::Load => true,
+            Content::Code(_) => needs.is_code_of_cpu_time(),
+            Content::LabelNames => false,
+        };
         if has_content && unknown.all(|name| may_divide(name)) { Verdict::NeedsGroups } else { Verdict::NeedsSamples }
     }
 
