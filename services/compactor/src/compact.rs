@@ -50,10 +50,8 @@ impl Compactor {
             let (mut failed, mut done) = (None, 0);
             // The futures are created before the first await, so that the compiler can prove that the combined future
             // is `Send`.
-            let running: Vec<_> = free
-                .into_iter()
-                .map(|job| Box::pin(self.leased(index, &view, job, self.config.plan.limits, &leases)))
-                .collect();
+            let running: Vec<_> =
+                free.into_iter().map(|job| Box::pin(self.leased(index, &view, job, &leases))).collect();
             let mut running = futures::stream::iter(running).buffer_unordered(self.config.concurrency.max(1));
             while let Some(ended) = running.next().await {
                 match ended {
@@ -103,7 +101,6 @@ impl Compactor {
         index: &Index,
         view: &View,
         job: Job,
-        limits: BlockLimits,
         leases: &TenantLeases,
     ) -> Result<usize, Fault> {
         let sources = job.sources.iter().map(|source| source.ulid).collect();
@@ -111,7 +108,7 @@ impl Compactor {
             self.report_conflict(index.tenant(), &job);
             return Ok(0);
         };
-        let ended = self.leases.hold_during(&lease, Box::pin(self.attempt(index, view, job, limits))).await;
+        let ended = self.leases.hold_during(&lease, Box::pin(self.attempt(index, view, job))).await;
         if ended.is_err() {
             self.leases.release(&lease).await;
         }
@@ -123,10 +120,10 @@ impl Compactor {
         self.metrics.lease_conflicts_total.with([tenant.as_str()]).inc();
     }
 
-    async fn attempt(&self, index: &Index, view: &View, job: Job, limits: BlockLimits) -> Result<(), Fault> {
+    async fn attempt(&self, index: &Index, view: &View, job: Job) -> Result<(), Fault> {
         self.metrics.group_compaction_runs_started_total.inc();
         let started = self.clock.monotonic_nanos();
-        match Box::pin(self.run_job(index, view, &job, limits)).await {
+        match Box::pin(self.run_job(index, view, &job)).await {
             Ok(created) => {
                 let (tenant, took) = (index.tenant(), self.clock.since(started));
                 for created in &created {
@@ -159,7 +156,7 @@ impl Compactor {
     }
 
     /// Returns the new blocks. There are none if all profiles of the sources were deleted.
-    async fn run_job(&self, index: &Index, view: &View, job: &Job, limits: BlockLimits) -> Result<Vec<Meta>, Fault> {
+    async fn run_job(&self, index: &Index, view: &View, job: &Job) -> Result<Vec<Meta>, Fault> {
         let (tenant, base) = (index.tenant(), &view.snapshot);
         let hidden = hidden(base);
         let mut sources = Vec::with_capacity(job.sources.len());
@@ -169,7 +166,7 @@ impl Compactor {
         }
         let deletions: BTreeSet<Ulid> =
             job.sources.iter().flat_map(|s| base.deletions_of(s.ulid)).map(|d| d.id).collect();
-        let resources = self.resources(limits);
+        let resources = self.resources(job.limits);
         // Boxed because the futures are large and would be part of all their callers' futures.
         let mut merge = Box::pin(Merge::open(&sources, tenant, job.level, &deletions, &job.cuts, &resources)).await?;
         let (ids, mut created) = (Arc::<[Ulid]>::from(merge.upcoming()), Vec::new());

@@ -84,10 +84,11 @@ impl Compactor {
         sources.sort_by_key(|meta| (meta.min_time_nanos, meta.ulid));
         let has_all = sources.len() <= MAX_SOURCES;
         sources.truncate(MAX_SOURCES);
-        let job = Job { level: sources.iter().map(|meta| meta.level).fold(1, u32::max), sources, cuts: Vec::new() };
         // A service that is divided for its size could have its copies in different blocks.
         let limits = BlockLimits { day_nanos: self.config.plan.limits.day_nanos, ..BlockLimits::default() };
-        match self.leased(&index, &view, job, limits, &self.leases.tenant_leases(tenant).await).await? {
+        let level = sources.iter().map(|meta| meta.level).fold(1, u32::max);
+        let job = Job { level, sources, cuts: Vec::new(), limits };
+        match self.leased(&index, &view, job, &self.leases.tenant_leases(tenant).await).await? {
             0 => Err(Fault::unavailable("another compactor is merging the blocks: try again later")),
             _ if has_all => Ok(()),
             _ => Err(Fault::unavailable("the copies are in too many blocks for one merge: ask again")),

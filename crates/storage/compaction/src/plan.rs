@@ -49,6 +49,7 @@ pub struct Job {
     pub sources: Vec<Meta>,
     /// The services at which the result is divided, whatever its size.
     pub cuts: Vec<String>,
+    pub limits: BlockLimits,
 }
 
 impl Job {
@@ -67,9 +68,10 @@ impl Job {
 pub fn plan(blocks: &[Meta], rewrite: &BTreeSet<Ulid>, now_ms: i64, config: &PlanConfig) -> Vec<Job> {
     let (mut jobs, mut taken, mut cuts) = (Vec::new(), BTreeSet::new(), Cuts::latest(blocks));
     let last_level = u32::try_from(config.ranges.len()).unwrap_or(u32::MAX);
-    for block in blocks.iter().filter(|block| config.limits.spans_days(block)) {
+    let limits = config.limits;
+    for block in blocks.iter().filter(|block| limits.spans_days(block)) {
         taken.insert(block.ulid);
-        jobs.push(Job { level: 1, sources: vec![block.clone()], cuts: Vec::new() });
+        jobs.push(Job { level: 1, sources: vec![block.clone()], cuts: Vec::new(), limits });
     }
     // Its parts belong to any of the windows that it spans, so these wait.
     let waiting: Vec<TimeRange> = jobs.iter().flat_map(|job| &job.sources).map(Meta::range).collect();
@@ -95,7 +97,7 @@ pub fn plan(blocks: &[Meta], rewrite: &BTreeSet<Ulid>, now_ms: i64, config: &Pla
                 let cuts = if group[0].shard.is_all() { cuts.for_blocks(group, &all, config) } else { Vec::new() };
                 for batch in batches(group, config).into_iter().filter(|batch| batch.len() > 1 || !cuts.is_empty()) {
                     taken.extend(batch.iter().map(|block| block.ulid));
-                    jobs.push(Job { level, sources: batch.into_iter().cloned().collect(), cuts: cuts.clone() });
+                    jobs.push(Job { level, sources: batch.into_iter().cloned().collect(), cuts: cuts.clone(), limits });
                 }
             }
         }
@@ -106,7 +108,7 @@ pub fn plan(blocks: &[Meta], rewrite: &BTreeSet<Ulid>, now_ms: i64, config: &Pla
     let oversized = oversized.filter(|block| !rewrite.contains(&block.ulid));
     for block in free().filter(|block| rewrite.contains(&block.ulid)).chain(oversized) {
         // Only blocks of level 1 and higher can replace others.
-        jobs.push(Job { level: block.level.max(1), sources: vec![block.clone()], cuts: Vec::new() });
+        jobs.push(Job { level: block.level.max(1), sources: vec![block.clone()], cuts: Vec::new(), limits });
     }
     jobs
 }
@@ -230,8 +232,12 @@ mod tests {
 
     #[test]
     fn the_id_of_a_job_depends_on_its_blocks_and_level() {
-        let job =
-            |level, ids: &[u128]| Job { level, sources: ids.iter().map(|id| block(*id, 0, 1)).collect(), cuts: vec![] };
+        let job = |level, ids: &[u128]| Job {
+            level,
+            sources: ids.iter().map(|id| block(*id, 0, 1)).collect(),
+            cuts: vec![],
+            limits: BlockLimits::default(),
+        };
         assert_eq!(job(1, &[1, 2]).id(), job(1, &[2, 1]).id());
         assert_ne!(job(1, &[1, 2]).id(), job(2, &[1, 2]).id());
         assert_ne!(job(1, &[1, 2]).id(), job(1, &[1, 2, 3]).id());

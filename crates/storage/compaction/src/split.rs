@@ -8,7 +8,7 @@ use flamestore_block::{Meta, Shard, Ulid};
 use flamestore_model::TimeRange;
 
 /// The limits of a compacted block. The default has none.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BlockLimits {
     /// The size of a new block is estimated from its sources, so it can be somewhat larger.
     pub max_bytes: u64,
