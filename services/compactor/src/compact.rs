@@ -21,7 +21,7 @@ impl Compactor {
             Ok(Some(view)) => (view, Ok(())),
             merged => (self.admin.view(&index).await?, merged.map(drop)),
         };
-        let is_large = self.note_size(tenant, &view);
+        let is_large = self.is_large(&view);
         let summarised = merged.and(Box::pin(self.summarise(&index, view)).await);
         if is_large { summarised.and(Box::pin(self.summarise_recent(tenant)).await) } else { summarised }
     }

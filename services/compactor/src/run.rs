@@ -73,7 +73,7 @@ pub struct Compactor {
     pub(crate) merging: parking_lot::Mutex<Vec<Weak<[Ulid]>>>,
     pub(crate) idle: Idle,
     /// The tenants that get summaries of five minutes.
-    pub(crate) large_tenants: parking_lot::Mutex<BTreeSet<TenantId>>,
+    pub(crate) large_tenants: Mutex<BTreeSet<TenantId>>,
     pub(crate) duplicates: DuplicateRequests,
     /// Start time of this process. Older unfinished files belong to other processes.
     pub(crate) started_ms: i64,
@@ -101,7 +101,7 @@ impl Compactor {
             compacting: Mutex::default(),
             merging: Default::default(),
             idle: Idle::default(),
-            large_tenants: Default::default(),
+            large_tenants: Mutex::default(),
             duplicates: DuplicateRequests::new(),
             started_ms,
         }

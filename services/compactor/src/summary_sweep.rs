@@ -61,10 +61,10 @@ impl Compactor {
             }
         }
         damaged.retain(|hour| listed.lost_summary(*hour).is_none());
-        // Their objects are leftovers in the next cleanup, when no query reads them any more.
         let is_deleted = |info: &&SummaryInfo| listed.deletions.iter().any(|deletion| deletion.awaits(info));
         let is_useless =
             |info: &&SummaryInfo| is_deleted(info) || info.window().to_nanos < self.recent_range().from_nanos;
+        // Their objects are leftovers in the next cleanup, when no query reads them any more.
         let useless: Vec<&SummaryInfo> = listed.recent_summaries.iter().filter(is_useless).collect();
         let mut holes = Vec::new();
         let edit = |snapshot: &mut Snapshot| {
@@ -110,7 +110,7 @@ impl Compactor {
                 false => kept += 1,
             }
         }
-        // An adopted summary may have replaced one that is now a leftover.
+        // An adopted summary may have replaced one that is now a leftover. A deletion must also wait for the useless ones.
         Ok(kept + adopted.len() + useless.into_iter().filter(is_deleted).count())
     }
 

@@ -160,10 +160,12 @@ impl SeriesSum {
     /// Adds the profiles of a section in a range. That is exact for sums if no point of the grid lies within a row.
     pub fn add_section(&mut self, range: TimeRange, section: &SectionLoad) {
         let group = self.groups.entry(section.group.clone()).or_default();
-        for load in section.rows.iter().filter(|load| load.profiles > 0 && range.contains(load.from_nanos)) {
+        for load in section.rows.iter().filter(|load| load.profiles > 0) {
             // A profile exactly at the start of a bucket has a row without a length.
             let time_nanos = load.until_nanos.min(load.from_nanos + 1);
-            group.slots.entry(self.grid.point_of(time_nanos)).or_default().sum += i128::from(load.total);
+            if range.contains(time_nanos) {
+                group.slots.entry(self.grid.point_of(time_nanos)).or_default().sum += i128::from(load.total);
+            }
         }
     }
 

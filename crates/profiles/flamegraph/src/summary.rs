@@ -20,6 +20,9 @@ pub enum SectionScope {
     Group,
 }
 
+/// The stacks of this many services are read in a few seconds. More get summaries of five minutes, and estimates.
+pub const FEW_SERVICES: usize = 100;
+
 /// Labels of machines and containers. Like those of processes, they would give each instance a group of its own.
 const PLACE_LABELS: [&str; 9] = [
     "node",
@@ -89,7 +92,7 @@ impl Section {
 }
 
 /// The integrals of a section over a time without a gap, within one minute or hour. A row without a length only counts the
-/// profiles whose time is the end of the data, or exactly the start of a minute.
+/// profiles whose time is the end of the data, or exactly the start of that minute or hour.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct LoadRow {
     pub from_nanos: i64,

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use flamestore_contract::{Query, SeriesQuery};
 use flamestore_flamegraph::Flamegraph;
 use flamestore_flamegraph::series::{Aggregation, Grid, Series, SeriesOptions};
+use flamestore_flamegraph::summary::may_divide;
 use flamestore_model::{Fault, Matcher, TreeQuery};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
@@ -92,7 +93,10 @@ impl Session {
     ) -> Result<Vec<Matcher>, Fault> {
         let is_large = nanos(profiles.select.range) >= LONG_RANGE_NANOS && !names_one_service(&profiles.select);
         let has_limit = (1..=MAX_CHOSEN_GROUPS).contains(&options.limit) && !options.group_by.is_empty();
-        if !is_large || !has_limit || profiles.reads_samples() {
+        let has_summaries = options.group_by.iter().all(|label| may_divide(label)) && !profiles.reads_samples();
+        // Otherwise a group could be chosen for expired profiles, and then have no points.
+        let has_samples = profiles.select.range.from_nanos / 1_000_000 >= self.limits.profiles_from_ms();
+        if !(is_large && has_limit && has_summaries && has_samples) {
             return Ok(Vec::new());
         }
         let totals = SeriesOptions { aggregation: Aggregation::Sum, exemplars: false, ..options.clone() };

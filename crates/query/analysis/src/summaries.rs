@@ -19,14 +19,14 @@ use plan::Plan;
 pub(crate) const LONG_RANGE_NANOS: i64 = 6 * 3_600_000_000_000;
 
 /// The part of an answer that summaries have, and the queries for the rest.
-struct Stored {
+struct Summarised {
     answer: Answer<QueryResult>,
     rest: Vec<Query>,
 }
 
-impl Stored {
+impl Summarised {
     fn of(plan: &Plan, result: QueryResult, rest: impl Fn((Option<&str>, TimeRange)) -> Query) -> Self {
-        Stored { answer: plan.answer().map(|()| result), rest: plan.rest().map(rest).collect() }
+        Summarised { answer: plan.answer().map(|()| result), rest: plan.rest().map(rest).collect() }
     }
 }
 
@@ -55,7 +55,7 @@ impl Session {
             Query::Labels(query) => Box::pin(self.stored_labels(tenant, query)).await?,
             _ => None,
         };
-        let Some(Stored { answer, rest }) = found else { return Ok(None) };
+        let Some(Summarised { answer, rest }) = found else { return Ok(None) };
         let (stored, mut merged) = answer.split();
         let mut merger = Merger::new(self.max_bytes).add(stored).await?;
         let rest = &rest;

@@ -65,7 +65,12 @@ impl SharedLabels {
     /// Skips the labels that are not wanted, which is several times faster. They then look absent.
     pub fn parse_only(json: &str, is_wanted: &dyn Fn(&str) -> bool) -> Result<Self, Fault> {
         let labels = Wanted(is_wanted).deserialize(&mut serde_json::Deserializer::from_str(json));
-        labels.map_err(|e| Fault::corrupt("the labels in a summary cannot be read").caused_by(e))
+        labels.map_err(unreadable)
+    }
+
+    pub fn parse_names(json: &str) -> Result<impl Iterator<Item = Cow<'_, str>>, Fault> {
+        let names: BTreeMap<Name<'_>, IgnoredAny> = serde_json::from_str(json).map_err(unreadable)?;
+        Ok(names.into_keys().map(|Name(name)| name))
     }
 
     pub fn to_json(&self) -> String {
@@ -121,6 +126,11 @@ impl SharedLabels {
         names.iter().filter_map(pair).collect()
     }
 
+    /// Selects the series with the values of the labels that have only one.
+    pub fn matchers(&self) -> impl Iterator<Item = Matcher> {
+        self.names().filter_map(|name| Some(Matcher::equal(name, self.get(name)?)))
+    }
+
     /// The values of a label in which the series differ. `None` if they do not, or have too many.
     pub fn list(&self, name: &str) -> Option<&BTreeSet<String>> {
         if let Values::Several(values) = self.0.get(name)? { Some(values) } else { None }
@@ -153,6 +163,10 @@ impl SharedLabels {
     }
 }
 
+fn unreadable(error: serde_json::Error) -> Fault {
+    Fault::corrupt("the labels in a summary cannot be read").caused_by(error)
+}
+
 impl LabelLookup for SharedLabels {
     fn get(&self, name: &str) -> Option<&str> {
         if let Values::One(value) = self.0.get(name)? { Some(value) } else { None }
@@ -162,7 +176,7 @@ impl LabelLookup for SharedLabels {
 /// Reads the labels that its function accepts.
 struct Wanted<'a>(&'a dyn Fn(&str) -> bool);
 
-#[derive(Deserialize)]
+#[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 struct Name<'a>(#[serde(borrow)] Cow<'a, str>);
 
 impl<'de> DeserializeSeed<'de> for Wanted<'_> {

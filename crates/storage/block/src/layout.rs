@@ -111,7 +111,7 @@ pub(crate) struct Column {
 /// The effort for compression, and the size of pages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Packing {
-    /// For flushed blocks and those of the first compaction, which are replaced within hours.
+    /// For flushed blocks and those of the first compaction, which are usually replaced within hours.
     Quick,
     /// For flushed blocks with many services. Each has few rows, and a flame graph would decode mostly those of others.
     SmallPages,

@@ -7,6 +7,7 @@ use std::time::Duration;
 use flamestore_block::Meta;
 use flamestore_block::summary::{ListedSummary, Period, SummaryInfo};
 use flamestore_block::ulid::block_id;
+use flamestore_flamegraph::summary::FEW_SERVICES;
 use flamestore_index::{Index, Snapshot, View};
 use flamestore_model::selector::visible_series;
 use flamestore_model::{Fault, TenantId, TimeRange};
@@ -17,8 +18,6 @@ use super::{Update, new_info};
 use crate::run::Compactor;
 
 const KEPT_NANOS: i64 = 2 * Period::Hour.nanos();
-/// The stacks of this many services are read in a few seconds.
-const MAX_SERVICES_WITHOUT: usize = 100;
 const CHECK_INTERVAL: Duration = Duration::from_secs(150);
 /// A flush has the profiles of a window if it has some that are this much later.
 const LATER_NANOS: i64 = 60_000_000_000;
@@ -27,7 +26,7 @@ impl Compactor {
     /// Runs beside compactions, which can take many minutes. These find the large tenants.
     pub(crate) async fn summarise_recent_periodically(&self) {
         let round = || async {
-            let tenants = self.large_tenants.lock().clone();
+            let tenants = self.large_tenants.lock().await.clone();
             for tenant in tenants {
                 // The error is logged.
                 drop(Box::pin(self.summarise_recent(&tenant)).await);
@@ -36,24 +35,17 @@ impl Compactor {
         Periodic::every(CHECK_INTERVAL).after(CHECK_INTERVAL).run(round).await;
     }
 
-    /// Returns whether a tenant has many services now, and remembers that.
-    pub(crate) fn note_size(&self, tenant: &TenantId, view: &View) -> bool {
+    /// Returns whether a tenant has many services now.
+    pub(crate) fn is_large(&self, view: &View) -> bool {
         let recent = || view.live.iter().filter(|block| block.range().overlaps(self.recent_range()));
         let services: BTreeSet<&String> =
             recent().flat_map(|block| block.datasets.iter()).map(|it| &it.service_name).collect();
         // Only a large index has brief entries.
-        let is_large = services.len() > MAX_SERVICES_WITHOUT || recent().any(Meta::is_brief);
-        let mut large = self.large_tenants.lock();
-        if is_large {
-            large.insert(tenant.clone())
-        } else {
-            large.remove(tenant)
-        };
-        is_large
+        services.len() > FEW_SERVICES || recent().any(Meta::is_brief)
     }
 
     /// Writes those that are due, the newest first, for at most the interval of the checks.
-    pub async fn summarise_recent(&self, tenant: &TenantId) -> Result<(), Fault> {
+    pub(crate) async fn summarise_recent(&self, tenant: &TenantId) -> Result<(), Fault> {
         self.try_summarise_recent(&self.admin.index(tenant)).await.inspect_err(|fault| {
             tracing::warn!(target: "compactor", %tenant, %fault, "compactor: the last minutes cannot be summarised; queries read the samples");
         })
@@ -61,23 +53,29 @@ impl Compactor {
 
     async fn try_summarise_recent(&self, index: &Index) -> Result<(), Fault> {
         let tenant = index.tenant();
-        let mut view = self.admin.view(index).await?;
-        if !self.note_size(tenant, &view) || !(self.parts.is_upgraded)() {
+        // The lock also keeps a compaction run and a check apart, which a lease of this process would not.
+        let mut large_tenants = self.large_tenants.lock().await;
+        let view = self.listed_view(index).await?;
+        if !self.is_large(&view) {
+            large_tenants.remove(tenant);
             return Ok(());
         }
-        if view.unlisted > 0 {
-            view.snapshot = Box::pin(self.list(index, &view)).await?;
-        }
+        large_tenants.insert(tenant.clone());
         let due = self.due_windows(&view.snapshot);
-        if due.is_empty() {
+        if due.is_empty() || !(self.parts.is_upgraded)() {
             return Ok(());
         }
         let job = block_id(0, &[b"recent summaries"]);
         let leases = Box::pin(self.leases.tenant_leases(tenant)).await;
+        if !leases.is_free(job) {
+            return Ok(());
+        }
         let Some(lease) = Box::pin(self.leases.lease(tenant, job, vec![job], &leases)).await else { return Ok(()) };
         let started = self.clock.monotonic_nanos();
         let work = async {
             for window in due.into_iter().take_while(|_| self.clock.since(started) <= CHECK_INTERVAL) {
+                // A merge in the meantime would fail the commit.
+                let view = self.listed_view(index).await?;
                 let written = Vec::from_iter(Box::pin(self.summarise_window(tenant, &view.snapshot, window)).await?);
                 Box::pin(self.commit_summaries(index, &view, Update { written, ..Update::default() })).await?;
             }
@@ -86,6 +84,15 @@ impl Compactor {
         let ended = self.leases.hold_during(&lease, Box::pin(work)).await;
         self.leases.release(&lease).await;
         ended
+    }
+
+    /// Returns a view whose snapshot has the newest flushes.
+    async fn listed_view(&self, index: &Index) -> Result<View, Fault> {
+        let mut view = self.admin.view(index).await?;
+        if view.unlisted > 0 {
+            view.snapshot = Box::pin(self.list(index, &view)).await?;
+        }
+        Ok(view)
     }
 
     /// Returns `None` if a block cannot be opened.
@@ -131,7 +138,7 @@ impl Compactor {
         let age_nanos = self.clock.now_nanos() - window.to_nanos;
         let later = || index.blocks.iter().filter(|block| block.max_time_nanos > window.to_nanos + LATER_NANOS);
         if index.writers.is_empty() {
-            return age_nanos > 0 && later().next().is_some() || age_nanos > Period::FiveMinutes.nanos();
+            return (age_nanos > 0 && later().next().is_some()) || age_nanos > Period::FiveMinutes.nanos();
         }
         let has_flushed =
             |ingester: &str| later().flat_map(Meta::origins).any(|origin| origin.flushed_by() == ingester);

@@ -2,10 +2,10 @@
 
 use flamestore_analysis::stacktraces::{MergeForm, MergeRequest};
 use flamestore_flamegraph::quantity::QuantityOptions;
-use flamestore_model::{HoleCause, Missing};
+use flamestore_model::{HoleCause, LabelQuery, LabelsWanted, Missing, Select, TimeRange};
 
 use crate::same::live;
-use crate::summaries::{START_MS, maintain, quantities, run};
+use crate::summaries::{HOUR_MS, MINUTE_MS, START_MS, maintain, profile, push, quantities, run};
 use crate::support::{TYPE, runtime};
 use crate::tenant::{DAY_MS, Tenant, usual};
 
@@ -251,5 +251,23 @@ fn a_deletion_names_the_history_that_it_takes() {
         assert_eq!(part, serde_json::json!({ "hours": 1, "inexactHours": 1, "services": ["svc-0"] }));
         tenant.pass(40).await;
         tenant.assert_lacks("svc-0").await;
+    });
+}
+
+#[test]
+fn a_deleted_value_is_not_listed_by_the_next_hour() {
+    runtime().block_on(async {
+        let mut tenant = Tenant::start(11, usual).await;
+        let of_pod = |pod, minute| profile(&tenant.world, 0, pod, START_MS + minute * MINUTE_MS, TYPE);
+        // The last profile of pod 7 reaches into the second hour.
+        push(&tenant.world, vec![of_pod(7, 59), of_pod(1, 70)]).await;
+        tenant.world.engine().flush().await.unwrap();
+        tenant.expire().await;
+        tenant.delete("{service_name=\"svc-0\",pod=\"p7\"}", 0..1).await;
+        tenant.pass(600).await;
+        let select = Select::everything(TimeRange::from_millis(START_MS - 3 * HOUR_MS, START_MS + 5 * HOUR_MS));
+        let pods = run(&tenant.world, LabelQuery { select, wanted: LabelsWanted::Of(vec!["pod".into()]) }, true).await;
+        assert!(!pods.value.to_string().contains("p7"), "{}", pods.value);
+        assert_eq!(tenant.keys("summaries/hour").await.len(), 5, "the second hour stays");
     });
 }

@@ -343,8 +343,13 @@ fn summaries_outlast_their_profiles_but_not_a_deletion() {
         let mut world = filled(4).await;
         let (day, by_service) = ([START_MS, START_MS + 24 * HOUR_MS], vec!["service_name".to_owned()]);
         let options = QuantityOptions { step_ms: Some(HOUR_MS), group_by: by_service, ..QuantityOptions::default() };
-        let requests: [AnyRequest; 2] =
-            [costs("{}", day[0], day[1]).into(), quantities(TYPE, "{}", day, options).into()];
+        let minutes = [START_MS + 70 * MINUTE_MS, START_MS + 80 * MINUTE_MS];
+        let requests: [AnyRequest; 4] = [
+            costs("{}", day[0], day[1]).into(),
+            quantities(TYPE, "{}", day, options.clone()).into(),
+            quantities(TYPE, "{zone=\"z1\"}", day, options).into(),
+            series("{}", minutes, 60.0, SeriesOptions::default()).into(),
+        ];
         let mut before = Vec::new();
         for request in &requests {
             before.push(run(&world, request.clone(), false).await.value);

@@ -17,6 +17,8 @@ use super::schedule::{MAX_INTERVAL, NEIGHBOURHOOD, Schedule};
 const DEFAULT_INTERVAL: i64 = 15 * SECOND;
 /// A profile stands for at most an hour, with some delay, because a query looks only that far before its range.
 pub(super) const LONGEST_PROFILE: i64 = 3_720 * SECOND;
+/// An interval that exceeds the duration of a scrape by one part in this many has only jitter, and no pause.
+const JITTER_FRACTION: i64 = 1000;
 /// A longer duration is a mistake of the sender, such as a missing start time, and counts as none.
 const MAX_DURATION: i64 = 86_400 * SECOND;
 
@@ -182,7 +184,8 @@ impl<'a> Profiles<'a> {
             let rare = || until_next().filter(|nanos| *nanos > MAX_INTERVAL);
             return declared.or_else(|| planned(Schedule::usual_interval)).or_else(rare).unwrap_or(DEFAULT_INTERVAL);
         };
-        let scraped = || self.timing.pauses.then(|| planned(Schedule::fixed_interval)).flatten();
+        let has_pause = |interval: &i64| interval - duration > duration / JITTER_FRACTION;
+        let scraped = || self.timing.pauses.then(|| planned(Schedule::fixed_interval)).flatten().filter(has_pause);
         declared.or_else(scraped).unwrap_or(duration).max(duration)
     }
 

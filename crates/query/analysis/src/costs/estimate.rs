@@ -1,6 +1,7 @@
 //! Decides what is estimated if the stacks that no summary has would take long to read. The cost of each service stays exact.
 
 use flamestore_contract::Query;
+use flamestore_flamegraph::summary::FEW_SERVICES;
 use flamestore_model::Fault;
 
 use super::parts::Parts;
@@ -8,8 +9,7 @@ use crate::session::Session;
 use crate::summaries::narrowed;
 use crate::summaries::plan::Plan;
 
-/// The stacks of this many services are read in a few seconds, and so are this many bytes of symbols.
-const MAX_EXACT_SERVICES: usize = 100;
+/// Stacks with this many bytes of symbols are read in a few seconds.
 const MAX_EXACT_SYMBOL_BYTES: u64 = 32 << 20;
 /// The number of services whose stacks are read even so.
 const LARGEST_SERVICES: usize = 32;
@@ -17,7 +17,7 @@ const LARGEST_SERVICES: usize = 32;
 impl Session {
     /// Returns whether the rest of an exact plan is too much.
     pub(super) async fn needs_estimate(&self, parts: &Parts, exact: Option<&Plan>) -> Result<bool, Fault> {
-        if parts.parts.len() <= MAX_EXACT_SERVICES {
+        if parts.parts.len() <= FEW_SERVICES {
             return Ok(false);
         }
         let mut queries = Vec::new();

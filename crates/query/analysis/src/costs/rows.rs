@@ -36,7 +36,7 @@ pub(super) struct Row {
     pub(super) cost: RowCost,
     /// The start of the data of its parts.
     pub(super) first_ms: i64,
-    /// The length of that data, up to 49 days. It only tells a short run.
+    /// The length of that data. It stops at 49 days, which is enough to tell a short run.
     pub(super) length_ms: u32,
     pub(super) kind: Option<CodeKind>,
     pub(super) is_estimate: bool,

@@ -5,7 +5,7 @@ use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, LabelQuery, LabelsWanted, Matcher, Select, Selector, TimeRange};
 
 use super::plan::{Content, Needs, Skipped, is_day, nanos};
-use super::{LONG_RANGE_NANOS, Stored, names_one_service, narrowed};
+use super::{LONG_RANGE_NANOS, Summarised, names_one_service, narrowed};
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -17,7 +17,7 @@ impl Session {
         &self,
         tenant: &TenantLimits,
         query: &LabelQuery,
-    ) -> Result<Option<Stored>, Fault> {
+    ) -> Result<Option<Summarised>, Fault> {
         let (content, mut labels) = match &query.wanted {
             LabelsWanted::Of(names) => (Content::LabelValues, names.clone()),
             LabelsWanted::Names => (Content::LabelNames, Vec::new()),
@@ -44,7 +44,7 @@ impl Session {
             narrowed(&mut select, service);
             Query::Labels(LabelQuery { select, wanted: query.wanted.clone() })
         };
-        Ok(Some(Stored::of(&plan, QueryResult::Labels(sets), rest)))
+        Ok(Some(Summarised::of(&plan, QueryResult::Labels(sets), rest)))
     }
 
     /// Names the services of queries that select by a label such as `namespace`. Otherwise they would read the list of the
@@ -52,7 +52,7 @@ impl Session {
     pub(crate) async fn name_services(&self, tenant: &TenantLimits, queries: &mut [Query]) -> Result<(), Fault> {
         let Some(select) = common_select(queries) else { return Ok(()) };
         let query = LabelQuery { select, wanted: LabelsWanted::Of(vec![SERVICE_NAME.to_owned()]) };
-        let Some(Stored { answer, rest }) = self.stored_labels(tenant, &query).await? else { return Ok(()) };
+        let Some(Summarised { answer, rest }) = self.stored_labels(tenant, &query).await? else { return Ok(()) };
         let (mut sets, mut read) = answer.labels()?.split();
         let rest = &rest;
         let mut parts = produce(|out| async move { self.reader.read(&tenant.id, rest, &out).await });

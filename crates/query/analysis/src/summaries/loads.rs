@@ -9,7 +9,7 @@ use flamestore_tasks::blocking;
 use futures::StreamExt;
 
 use super::plan::{Content, Needs, PartOf, Piece, Plan, Skipped};
-use super::{Stored, names_one_service, narrowed};
+use super::{Summarised, names_one_service, narrowed};
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -26,7 +26,7 @@ impl Session {
         &self,
         tenant: &TenantLimits,
         query: &QuantityQuery,
-    ) -> Result<Option<Stored>, Fault> {
+    ) -> Result<Option<Summarised>, Fault> {
         let QuantitySteps { range, window, options, has_weights } = &query.steps;
         let select = &query.points.select;
         if *has_weights || query.points.reads_samples() {
@@ -52,14 +52,14 @@ impl Session {
             narrowed(&mut points.select, service);
             Query::Quantities(QuantityQuery::new(points, QuantitySteps { window, ..query.steps.clone() }))
         };
-        Ok(found.await?.map(|(plan, sum)| Stored::of(&plan, QueryResult::Quantities(Box::new(sum)), rest)))
+        Ok(found.await?.map(|(plan, sum)| Summarised::of(&plan, QueryResult::Quantities(Box::new(sum)), rest)))
     }
 
     pub(super) async fn stored_series(
         &self,
         tenant: &TenantLimits,
         query: &SeriesQuery,
-    ) -> Result<Option<Stored>, Fault> {
+    ) -> Result<Option<Summarised>, Fault> {
         let SeriesQuery { points, grid, options } = query;
         let has_one_point = grid.start_ms == grid.end_ms;
         let fits = |bucket_ms: i64| has_one_point || (grid.step_ms % bucket_ms == 0 && grid.start_ms % bucket_ms == 0);
@@ -86,7 +86,7 @@ impl Session {
             narrowed(&mut rest.points.select, service);
             Query::Series(rest)
         };
-        Ok(found.await?.map(|(plan, sum)| Stored::of(&plan, QueryResult::Series(sum), rest)))
+        Ok(found.await?.map(|(plan, sum)| Summarised::of(&plan, QueryResult::Series(sum), rest)))
     }
 
     /// Plans again until all summaries of a plan can be read.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use flamestore_contract::{Answer, FoundSummary, SummaryFiles, SummarySearch};
+use flamestore_flamegraph::budget;
 use flamestore_flamegraph::group::LabelList;
 use flamestore_flamegraph::summary::{CodeTable, Section, is_cpu_time};
 use flamestore_model::{Fault, LabelSet, Missing, Select, TimeRange};
@@ -18,6 +19,8 @@ use crate::session::Session;
 const PARALLEL_SUMMARIES: usize = 64;
 /// Maximum number of services whose samples of a day are read before its hours are tried.
 const MAX_MISSED_IN_DAY: usize = 8;
+/// The usual memory of one set of labels in an answer.
+const LABEL_SET_BYTES: usize = 128;
 const HOUR_NANOS: i64 = 3_600_000_000_000;
 
 /// The question to summaries.
@@ -218,6 +221,7 @@ impl Session {
                     None if skipped.all => return Ok(None),
                     None => is_complete = false,
                 }
+                budget::within(plan.label_sets.len() * LABEL_SET_BYTES, self.max_bytes)?;
             }
             if is_complete && plan.coarse_days.is_empty() {
                 plan.rest.values_mut().for_each(|ranges| *ranges = joined(std::mem::take(ranges)));

@@ -8,7 +8,7 @@ use flamestore_flamegraph::summary::{Section, SectionScope, may_divide};
 use flamestore_model::labels::names::{OTEL, PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::{Fault, Label, LabelSet, Matcher, Selector, TimeRange};
 use flamestore_tasks::blocking;
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
 
 use super::plan::{Choice, ChosenSection, Content, Needs};
 
@@ -26,7 +26,8 @@ pub(super) struct Question {
 pub(super) struct Selection {
     pub(super) services: Vec<ChosenSection>,
     pub(super) groups: Vec<ChosenSection>,
-    pub(super) label_sets: Vec<LabelSet>,
+    /// Those of missed services are right too, but incomplete.
+    pub(super) label_sets: HashSet<LabelSet>,
     /// The services that only samples can answer for.
     pub(super) missed: BTreeSet<String>,
     /// The number of sections that were chosen or ruled out.
@@ -39,8 +40,7 @@ struct Selecting {
     question: Arc<Question>,
     choice: Choice,
     found: Selection,
-    /// For queries of labels, each with its service.
-    label_sets: Vec<(Arc<str>, LabelSet)>,
+    label_names: HashSet<String>,
     /// The sections whose groups must decide.
     undecided: Vec<(Section, SharedLabels)>,
     /// It replaces the labels of chosen sections, which would be most of their memory.
@@ -118,18 +118,25 @@ impl Selecting {
         }
         let skipped = question.skipped.get(&choice.summary.window).into_iter().flatten();
         found.missed.extend(skipped.filter(|service| question.admits(service)).cloned());
-        Selecting { question, choice, found, label_sets: Vec::new(), undecided: Vec::new(), no_text: Arc::default() }
+        Selecting {
+            question,
+            choice,
+            found,
+            label_names: HashSet::default(),
+            undecided: Vec::new(),
+            no_text: Arc::default(),
+        }
     }
 
     fn with_services(mut self, sections: &[Section]) -> Result<Self, Fault> {
         let question = self.question.clone();
         let names = self.compared_labels();
-        let is_read = |name: &str| question.needs.content == Content::LabelNames || names.iter().any(|it| it == name);
+        let is_read = |name: &str| names.iter().any(|it| it == name);
         for section in sections.iter().filter(|section| question.admits(&section.service)) {
             let labels = SharedLabels::parse_only(&section.labels, &is_read)?;
             match self.verdict(section, &labels) {
                 Verdict::Excluded => self.found.decided += 1,
-                Verdict::Chosen => self.choose(section, &labels),
+                Verdict::Chosen => self.choose(section, &labels)?,
                 Verdict::NeedsGroups => self.undecided.push((section.clone(), labels)),
                 Verdict::NeedsSamples => self.miss(section),
             }
@@ -147,7 +154,7 @@ impl Selecting {
                 let labels = of_service.of_group(SharedLabels::parse(&group.labels)?);
                 match self.verdict(group, &labels) {
                     Verdict::Excluded => {}
-                    Verdict::Chosen => self.choose(group, &labels),
+                    Verdict::Chosen => self.choose(group, &labels)?,
                     Verdict::NeedsGroups | Verdict::NeedsSamples => self.miss(group),
                 }
             }
@@ -162,8 +169,8 @@ impl Selecting {
         let is_answered = |service: &str| !found.missed.contains(service);
         found.services.retain(|chosen| is_answered(&chosen.section.service));
         found.groups.retain(|chosen| is_answered(&chosen.section.service));
-        let sets = self.label_sets.into_iter().filter(|(service, set)| is_answered(service) && !set.is_empty());
-        found.label_sets = sets.map(|(_, set)| set).collect();
+        let set = |name: String| vec![Label { name: name.into(), value: Arc::default() }];
+        found.label_sets.extend(self.label_names.into_iter().map(set));
         (self.choice, found)
     }
 
@@ -185,9 +192,10 @@ impl Selecting {
             return Verdict::NeedsSamples;
         }
         let varying: Vec<&String> = needs.labels.iter().filter(|name| labels.value(name).is_none()).collect();
-        // A listed value can be that of a profile near the window.
+        // A listed value can be that of a profile near the window, or of another group.
         let is_listed = matches!(varying[..], [name] if labels.list(name).is_some())
             && needs.content == Content::LabelValues
+            && section.scope == SectionScope::Service
             && needs.select.range.covers(summary.inputs);
         if matches.is_some() && (varying.is_empty() || is_listed) {
             let is_exact = has_profile.is_some() && !(needs.annotations && section.has_annotations);
@@ -203,17 +211,20 @@ impl Selecting {
         if has_content && unknown.all(|name| may_divide(name)) { Verdict::NeedsGroups } else { Verdict::NeedsSamples }
     }
 
-    fn choose(&mut self, section: &Section, labels: &SharedLabels) {
+    fn choose(&mut self, section: &Section, labels: &SharedLabels) -> Result<(), Fault> {
         let needs = &self.question.needs;
         self.found.decided += usize::from(section.scope == SectionScope::Service);
-        let of_service = |set| (section.service.clone(), set);
         match needs.content {
             Content::LabelNames => {
-                let set = |name: &str| vec![Label { name: name.into(), value: Arc::default() }];
-                self.label_sets.extend(labels.names().map(set).map(of_service));
+                for name in SharedLabels::parse_names(&section.labels)? {
+                    if !self.label_names.contains(&*name) {
+                        self.label_names.insert(name.into_owned());
+                    }
+                }
             }
             Content::LabelValues => {
-                self.label_sets.extend(value_sets(labels, &needs.labels).into_iter().map(of_service))
+                let sets = value_sets(labels, &needs.labels);
+                self.found.label_sets.extend(sets.into_iter().filter(|set| !set.is_empty()));
             }
             Content::Load | Content::Code(_) => {
                 let section = Section { labels: self.no_text.clone(), ..section.clone() };
@@ -224,6 +235,7 @@ impl Selecting {
                 list.push(ChosenSection { section, labels: labels.pairs(&needs.labels) });
             }
         }
+        Ok(())
     }
 
     fn miss(&mut self, section: &Section) {

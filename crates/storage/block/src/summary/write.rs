@@ -164,17 +164,23 @@ impl Files {
             let row = next_row(&mut self.load, key)?;
             row.i64(2, load.from_nanos);
             row.i64(3, load.until_nanos - load.from_nanos);
-            row.f64(4, load.amount);
+            row.f64(4, without_noise(load.amount));
             row.f64(5, load.instance_seconds);
             row.f64(6, load.profiled_seconds);
             row.i64(7, load.total);
             row.u64(8, load.profiles);
-            row.f64(9, load.amount - load.measured_amount);
+            row.f64(9, without_noise(load.amount - load.measured_amount));
             row.rows(1)?;
         }
         add_code(&mut self.functions, key, &section.functions, true)?;
         add_code(&mut self.libraries, key, &section.libraries, false)
     }
+}
+
+/// Rounds to 33 significant bits, or ten digits. The others would be half of the bytes of the load.
+fn without_noise(amount: f64) -> f64 {
+    const DROPPED_BITS: u32 = 20;
+    f64::from_bits((amount.to_bits() + (1 << (DROPPED_BITS - 1))) >> DROPPED_BITS << DROPPED_BITS)
 }
 
 /// Begins a row with its service and profile type.

@@ -19,7 +19,7 @@ use flamestore_stacks::native::UsedTables;
 use flamestore_tasks::blocking;
 
 use super::StoredSummary;
-use super::copy::{Copy, Sums};
+use super::copy::{Copier, Sums};
 use super::inputs::{Inputs, inputs};
 use super::sums::SectionSums;
 use crate::naming::QueryTables;
@@ -214,7 +214,7 @@ impl Build<'_> {
     }
 
     async fn copy(&self, batch: &[(Arc<str>, Inputs)], tables: &[CodeTable]) -> Result<Sums, Fault> {
-        Copy { info: &self.job.info, earlier: self.earlier, batch, tables }.sums().await
+        Copier { info: &self.job.info, earlier: self.earlier, batch, tables }.sums().await
     }
 
     fn query(&self, range: TimeRange) -> Result<TreeQuery, Fault> {
@@ -252,9 +252,7 @@ impl Build<'_> {
     ) -> Result<(), Fault> {
         let query = |range, more: Option<Matcher>| {
             let mut query = self.query(range)?;
-            let of_group = group.into_iter().flat_map(|group| group.names().zip(std::iter::repeat(group)));
-            let of_group = of_group.map(|(name, group)| Matcher::equal(name, group.value(name).unwrap_or_default()));
-            query.select.selector.matchers.extend(of_group.chain(more));
+            query.select.selector.matchers.extend(group.into_iter().flat_map(SharedLabels::matchers).chain(more));
             Ok::<_, Fault>(query)
         };
         self.add_merge(services, query(self.job.info.window(), None)?, None, sums).await?;

@@ -18,7 +18,7 @@ use super::sums::SectionSums;
 pub(super) type Sums = BTreeMap<Arc<str>, SectionSums>;
 
 /// Copies some services of one profile type.
-pub(super) struct Copy<'a> {
+pub(super) struct Copier<'a> {
     pub(super) info: &'a SummaryInfo,
     pub(super) earlier: &'a [StoredSummary],
     pub(super) batch: &'a [(Arc<str>, Inputs)],
@@ -33,7 +33,7 @@ struct Fetched {
     bucket_nanos: i64,
 }
 
-impl Copy<'_> {
+impl Copier<'_> {
     pub(super) async fn sums(&self) -> Result<Sums, Fault> {
         let mut sums = Sums::new();
         for (summary, sections) in self.sections() {

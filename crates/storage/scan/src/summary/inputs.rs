@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use flamestore_block::summary::ListedSummary;
-use flamestore_contract::{DeletedPart, SummaryFiles};
+use flamestore_block::Hidden;
+use flamestore_block::summary::{ListedSummary, SummaryInfo};
+use flamestore_contract::{DeletedPart, SharedLabels, SummaryFiles};
 use flamestore_flamegraph::summary::Section;
 use flamestore_model::Fault;
 
@@ -57,7 +58,7 @@ pub(super) async fn inputs(
             }
             let inputs = entry(&mut all, &section.profile_type, &section.service);
             inputs.rows = inputs.rows.max(ROWS_PER_FUNCTION * (section.functions.end - section.functions.start));
-            inputs.sections.push((at, section.clone()));
+            inputs.sections.push((at, without_deleted_values(section, info, hidden)?));
         }
     }
     let is_changed =
@@ -87,6 +88,17 @@ pub(super) async fn inputs(
         }
     }
     Ok(all)
+}
+
+/// The lists of a section also have the values of profiles near its window. It loses them if those may be deleted.
+fn without_deleted_values(section: &Section, info: &SummaryInfo, requests: &[Hidden]) -> Result<Section, Fault> {
+    for request in requests.iter().filter(|request| request.range.overlaps(info.inputs())) {
+        let labels = SharedLabels::parse(&section.labels)?;
+        if labels.matches(&request.selector) != Some(false) {
+            return Ok(Section { labels: labels.without_lists(|_| true).to_json().into(), ..section.clone() });
+        }
+    }
+    Ok(section.clone())
 }
 
 fn entry<'a>(all: &'a mut AllInputs, profile_type: &str, service: &str) -> &'a mut Inputs {
