@@ -123,3 +123,20 @@ fn ends_that_would_take_long_are_estimated_and_marked_if_the_client_allows_it() 
         assert!((report["estimatedShare"].as_f64().unwrap() - share).abs() < 1e-9, "{share}");
     });
 }
+
+#[test]
+fn a_job_that_crosses_the_end_of_an_hour_counts_once() {
+    runtime().block_on(async {
+        let world = World::tuned(5, Arc::default(), |_| {}).await;
+        set_limits(&world, "10d");
+        world.clock.advance(Duration::from_secs(6 * 3600));
+        let runs = [(55, "first"), (115, "second"), (175, "third")];
+        push(&world, runs.map(|(minute, function)| busy(&world, 0, minute, function, 600, 0)).into()).await;
+        world.engine().flush().await.unwrap();
+        maintain(&world).await;
+        let answer = checked(&world, costs("{}", at(0), at(240))).await;
+        let report = &answer.value["Costs"];
+        let seconds = |row: &Value| (row["self"].as_f64().unwrap() * report["seconds"].as_f64().unwrap()).round();
+        assert_eq!(Vec::from_iter(report["rows"].as_array().unwrap().iter().map(seconds)), [600.0; 3]);
+    });
+}

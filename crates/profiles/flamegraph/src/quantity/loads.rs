@@ -96,7 +96,7 @@ impl LoadSum {
 
     /// Returns the merges that divide the amount among the stacks.
     pub fn plan(&self) -> TreePlan {
-        self.weights.plan(Some(TOLERATED_IN_HOURS))
+        self.plans_by(&[]).into_values().next().unwrap_or_default()
     }
 
     /// The same for each combination of the values of some labels.

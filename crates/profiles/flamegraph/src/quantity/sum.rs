@@ -271,7 +271,7 @@ impl QuantitySum {
     /// The reads for a flame graph with the weights of the added profiles. It has no parts without
     /// [`QuantitySum::with_weights`].
     pub fn tree_plan(&self) -> TreePlan {
-        self.weights.as_ref().map(|weights| weights.plan(None)).unwrap_or_default()
+        self.weights.as_ref().map(Weights::plan).unwrap_or_default()
     }
 
     /// The same for each combination of the values of some labels.

@@ -149,18 +149,18 @@ impl Weights {
         }
     }
 
-    /// The default of `tolerated_error` is that of a flame graph.
-    pub(super) fn plan(&self, tolerated_error: Option<f64>) -> TreePlan {
-        Planner { weights: self, series: self.series.iter().collect() }.plan(tolerated_error.unwrap_or(TOLERATED_ERROR))
+    /// Plans a flame graph of the whole range.
+    pub(super) fn plan(&self) -> TreePlan {
+        Planner { weights: self, series: self.series.iter().collect(), is_piece: false }.plan(TOLERATED_ERROR)
     }
 
-    /// Returns a plan for each combination of the values of some labels.
+    /// Plans a piece of a longer range, for each combination of the values of some labels.
     pub(super) fn plans_by(&self, labels: &[String], tolerated_error: f64) -> BTreeMap<LabelList, TreePlan> {
         let mut groups = BTreeMap::<LabelList, Vec<_>>::new();
         for series in &self.series {
             groups.entry(key_of(&series.0, labels)).or_default().push(series);
         }
-        let plan = |(group, series)| (group, Planner { weights: self, series }.plan(tolerated_error));
+        let plan = |(group, series)| (group, Planner { weights: self, series, is_piece: true }.plan(tolerated_error));
         groups.into_iter().map(plan).collect()
     }
 }

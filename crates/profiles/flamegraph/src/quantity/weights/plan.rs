@@ -65,6 +65,8 @@ struct Classes {
 pub(super) struct Planner<'a> {
     pub(super) weights: &'a Weights,
     pub(super) series: Vec<&'a (Labels, SeriesWeights)>,
+    /// The merges are added to those of other times, so their amount must be about right too.
+    pub(super) is_piece: bool,
 }
 
 impl Planner<'_> {
@@ -111,7 +113,12 @@ impl Planner<'_> {
         let exact: f64 = amounts.iter().map(|(exact, _)| exact).sum();
         let amount: f64 = amounts.iter().map(|(_, merged)| merged).sum();
         let misplaced = amounts.iter().map(|(own, merged)| (ratio(*own, exact) - ratio(*merged, amount)).abs());
-        (exact > 0.0 && amount > 0.0).then(|| TreePlan { parts, error: misplaced.sum::<f64>() / 2.0, amount })
+        let excess = if self.is_piece { ratio((amount - exact).abs(), exact) } else { 0.0 };
+        (exact > 0.0 && amount > 0.0).then(|| TreePlan {
+            parts,
+            error: excess.max(misplaced.sum::<f64>() / 2.0),
+            amount,
+        })
     }
 
     /// For each class, the time of its first profile that the end of the range cuts.
