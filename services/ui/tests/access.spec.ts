@@ -2,8 +2,9 @@
 
 import { request as ask, createServer, type Server as HttpServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { expect, test, watch } from './fixtures';
-import { CPU, start } from './server';
+import { expect, loaded, test, watch } from './fixtures';
+import { every, send } from './scenes';
+import { CPU, shell, start } from './server';
 
 interface Rules {
   /** The path under which the proxy shows the server. */
@@ -92,7 +93,7 @@ test('pages work under the path of a reverse proxy', async ({ browser, server })
   front.server.close();
 });
 
-test('an empty server with default limits loads demo data, continues after an error, and a tenant sees its own alone', async ({
+test('an empty server with default limits loads demo data after an error, shows it to one tenant, and removes it', async ({
   browser,
 }) => {
   const server = await start(['-auth.multitenancy-enabled']);
@@ -124,19 +125,51 @@ test('an empty server with default limits loads demo data, continues after an er
   expect(stored).toHaveLength(total);
   await page.goto('?tenant=other');
   await expect(page.getByRole('heading', { name: 'No profiles yet' })).toBeVisible();
+
+  await page.goto('?tenant=shop');
+  await page.getByRole('link', { name: 'Send profiles' }).click();
+  await shell((await page.locator('pre').innerText()).trim(), {});
+  await page.goBack();
+  await expect(page.locator('.service')).toHaveCount(6);
+  await page.getByRole('button', { name: 'Remove the demo…' }).click();
+  await page.getByRole('button', { name: 'Remove the demo', exact: true }).click();
+  await expect(page.locator('.service-main')).toHaveText(['demo']);
+  await expect(page.getByRole('button', { name: /^Remove the demo/ })).toHaveCount(0);
   expect(problems).toEqual([]);
   await context.close();
   await server.stop();
 });
 
-test('the demo names the limit that leaves too little history', async ({ browser }) => {
+test('the empty page names the limit that refuses a push, and the one that is too short for the demo', async ({
+  browser,
+}) => {
   const server = await start(['-validation.reject-older-than=10m']);
   const page = await browser.newPage({ baseURL: server.url });
+  const old = every(10, Math.floor(Date.now() / 1000) - 3600, 10, 'late.cpu', 'main 1');
+  await expect(send(server, old)).rejects.toThrow('pushing late.cpu');
   await page.goto('');
+  await expect(page.getByRole('region', { name: 'Refused profiles' })).toContainText('reject_older_than');
   await page.getByRole('button', { name: 'Load demo data' }).click();
   await expect(page.getByRole('alert')).toContainText(
     'This server rejects profiles older than 10m. The demo needs limits.reject_older_than of 36m or more.',
   );
   await page.close();
   await server.stop();
+});
+
+test('a lost connection is told once, and one click asks again for the whole page', async ({ browser, server }) => {
+  const page = await browser.newPage({ baseURL: server.url });
+  await page.goto(`explore?${new URLSearchParams({ query: `${CPU}{service_name="checkout"}` })}`);
+  await expect(page.locator('.functions tbody tr').first()).toBeVisible();
+  await loaded(page);
+  await page.context().setOffline(true);
+  await page.getByRole('button', { name: /^Refresh/ }).click();
+  await expect(page.getByRole('alert').first()).toBeVisible();
+  await loaded(page);
+  await expect(page.getByRole('alert')).toHaveText([/^The server does not answer/]);
+  await page.context().setOffline(false);
+  await page.getByRole('button', { name: 'Try again' }).click();
+  await expect(page.getByRole('alert')).toHaveCount(0);
+  await expect(page.getByRole('application')).toBeVisible();
+  await page.close();
 });

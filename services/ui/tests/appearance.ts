@@ -29,13 +29,15 @@ export async function settled(page: Page) {
   await page.waitForFunction(() => !document.getAnimations().some((one) => one instanceof CSSTransition));
 }
 
-/** `open` loads the view, once for each theme. `name` starts the file names of its pictures. */
+/** `open` loads the view. `name` starts the file names of its pictures. */
 export async function expectReadable(page: Page, name: string, open: () => Promise<void>) {
+  await open();
   for (const theme of ['light', 'dark'] as const) {
     await page.emulateMedia({ colorScheme: theme, reducedMotion: 'reduce' });
-    await open();
+    await expect(page.locator('html')).toHaveAttribute('data-theme', theme);
     await settled(page);
-    expect(await barriers(page)).toEqual([]);
+    // Only the colours differ between the themes.
+    expect(await barriers(page, theme === 'dark' ? 'color-contrast' : undefined)).toEqual([]);
     await expect(page.locator('h1')).toHaveCount(1);
     for (const [kind, [width, height]] of Object.entries(WIDTHS)) {
       await page.setViewportSize({ width, height });

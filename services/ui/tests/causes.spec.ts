@@ -48,28 +48,28 @@ test('a version that ran three times as long did not change', async ({ page, ser
 test('a slower canary beside nine pods reads +20 %', async ({ page, server }) => {
   const others = times(9, (i) => steady(`canary.cpu{version=1,pod=p${i}}`, 1, T0, 10 * MINUTE));
   await send(server, others, steady('canary.cpu{version=2,pod=new}', 1.2, T0, 10 * MINUTE));
-  await page.goto(`${versions('canary', 10 * MINUTE)}&values=absolute`);
+  await page.goto(versions('canary', 10 * MINUTE));
   await expect(page.locator('.verdict h2.grew')).toHaveText('+20 %');
   await expect(page.locator('.side-amount')).toHaveText(['9 cores · 9 instances, 1 core each', '1.2 cores']);
   expect(await cells(rows(page).filter({ hasText: /^work/ }))).toMatchObject({
-    Baseline: '0.75 cores',
-    Selection: '0.9 cores',
+    Before: '0.75 cores',
+    After: '0.90 cores',
   });
   await page.getByLabel('Search functions').fill('work');
   await page.getByRole('button', { name: 'Next match' }).click();
-  await expect(page.locator('.selected-frame')).toContainText(/baseline 0\.75 cores.*selection 0\.9 cores/);
+  await expect(page.locator('.selected-frame')).toContainText(/before 750 mcores · after 900 mcores/);
 });
 
 test('the cause is the first row, although its own code did not change', async ({ page, server }) => {
   await page.goto(await deploy(server, 'cause', ...CAUSE));
   expect(await cells(rows(page).first())).toMatchObject({
-    Function: expect.stringMatching(/^causecalled by main/),
-    Change: '+20 %',
-    Baseline: '20 %',
-    Selection: '40 %',
+    Function: expect.stringMatching(/^cause2× as much · called by main/),
+    Before: '0.2 cores',
+    After: '0.4 cores',
+    Difference: '+0.2 cores',
   });
   await expect(page.locator('.changes .grew')).toHaveCount(1);
-  await expect(page.locator('.verdict .mean')).toHaveText('cause adds 20 %');
+  await expect(page.locator('.verdict .mean')).toHaveText('cause +0.2 cores');
   await page.getByRole('button', { name: 'Grew' }).click();
   await expect(rows(page).first()).toContainText(/^cause/);
   await expect(rows(page).filter({ hasText: /^rest/ })).toHaveCount(0);
@@ -79,17 +79,19 @@ test('the cause is the first row, although its own code did not change', async (
   await expect(page.locator('.legend li')).toHaveText(['2 0.2 cores · 66.7 %', '1 0.1 cores · 33.3 %']);
 });
 
-test('the causes and everything else add up to the verdict', async ({ page, server }) => {
+test('the causes and the load add up to the verdict', async ({ page, server }) => {
   const rest = (n: number) => times(10, (i) => `main;serve;f${i} ${n}`).join('\n');
   // Load grows by half, and two new functions need 0.8 and 0.3 cores.
   const after = `${rest(150)}\nmain;serve;audit 800\nmain;serve;trace 300`;
   await page.goto(await deploy(server, 'sum', rest(100), after));
   await expect(page.locator('.verdict h2')).toHaveText('+160 %');
-  await expect(page.locator('.verdict .mean')).toHaveText('audit adds 80 %, trace adds 30 %, everything else +50 %');
-  await expect(page.locator('.changes .grew')).toHaveText(['+80 %', '+30 %']);
+  await expect(page.locator('.verdict .mean')).toHaveText('audit +0.8 cores, trace +0.3 cores, more load +0.5 cores');
   await expect(rows(page).first()).toContainText('new · called by serve');
-  await page.getByRole('button', { name: 'Amounts' }).click();
-  await expect(page.locator('.changes .grew')).toHaveText(['+0.8 cores', '+0.3 cores']);
+  await expect(page.locator('.changes .grew')).toHaveText(['+0.80 cores', '+0.30 cores']);
+  await expect(page.locator('.changes :is(.rest, .whole)')).toHaveText([
+    /^more load.*1\.00 cores1\.50 cores\+0\.50 cores$/,
+    /^total.*1\.00 cores2\.60 cores\+1\.60 cores$/,
+  ]);
 });
 
 test('a leak is the first row, as an amount and with its growth', async ({ page, server }) => {
@@ -99,10 +101,10 @@ test('a leak is the first row, as an amount and with its growth', async ({ page,
     every(MINUTE, T0 + i * MINUTE, MINUTE, 'leak.inuse_space', `${held}\nmain;serve;leak ${5 * i * 2 ** 20}`);
   await send(server, times(120, minute));
   await page.goto(address('diff', T0 + HOUR, HOUR, { query: query('leak', '', HEAP) }));
-  await expect(page.locator('.verdict .mean')).toHaveText('leak adds 300 MiB');
+  await expect(page.locator('.verdict .mean')).toHaveText('leak +300.0 MiB');
   expect(await cells(rows(page).first())).toMatchObject({
-    Function: expect.stringMatching(/^leakgrows by 300 MiB\/h · called by serve/),
-    Change: '+300 MiB',
+    Function: expect.stringMatching(/^leak3.03× as much · grows by 300 MiB\/h · called by serve/),
+    Difference: '+300.0 MiB',
   });
 });
 
@@ -120,21 +122,21 @@ test('a pod is compared with the pods that ran at the same time', async ({ page,
 
 test('a click on a function keeps the baseline and shows which caller grew', async ({ page, server }) => {
   const stacks = (n: number) => `main;orders;encode ${n}\nmain;users;encode 300\nmain;rest 600`;
-  await page.goto(`${await deploy(server, 'callers', stacks(100), stacks(300))}&values=absolute&search=encode`);
+  await page.goto(`${await deploy(server, 'callers', stacks(100), stacks(300))}&search=encode`);
   await page.getByRole('button', { name: 'encode', exact: true }).click();
   const callers = page.getByRole('region', { name: 'Callers', exact: true }).locator('tbody tr');
   expect(await cells(callers.first())).toEqual({
     Function: 'orders',
-    Change: '+0.2 cores',
-    Baseline: '0.1 cores',
-    Selection: '0.3 cores',
+    Before: '100 mcores',
+    After: '300 mcores',
+    Difference: '+200 mcores',
   });
   expect(await cells(callers.nth(1))).toMatchObject({
     Function: 'users',
-    Baseline: '0.3 cores',
-    Selection: '0.3 cores',
+    Before: '300 mcores',
+    After: '300 mcores',
   });
-  await expect(callers.locator('.grew')).toHaveText(['+0.2 cores']);
+  await expect(callers.locator('.grew')).toHaveText(['+200 mcores']);
   await page.goBack();
   await expect(page.locator('.verdict h2')).toHaveText('+20 %');
 });
@@ -175,7 +177,7 @@ test('an empty baseline shows no changes, and offers one that has profiles', asy
   await expect(page.locator('.verdict h2')).toHaveText('+20 %');
   await page.goBack();
   await page.getByRole('link', { name: 'Compare before and after the deploy of 2' }).click();
-  await expect(page.locator('.verdict')).toContainText('1 core → 1.2 cores per instance');
+  await expect(page.locator('.verdict')).toContainText('1.0 cores → 1.2 cores per instance');
 });
 
 test('a baseline with seconds of data gives no verdict', async ({ page, server }) => {
@@ -189,7 +191,7 @@ test('a phone shows the cause on its first screen, and the baseline on request',
   await page.goto(await deploy(server, 'phone', ...CAUSE));
   await expect(rows(page).first()).toBeInViewport({ ratio: 1 });
   await expect(page.getByRole('button', { name: 'Yesterday' })).toBeHidden();
-  await page.getByRole('button', { name: 'Timeline: against the period before' }).click();
+  await page.getByRole('button', { name: 'Edit the sides' }).click();
   await expect(page.getByRole('button', { name: 'Yesterday' })).toBeVisible();
   await expect(page.locator('.timeline canvas')).toBeVisible();
 });

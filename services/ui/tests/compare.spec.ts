@@ -72,7 +72,7 @@ test('two versions are compared by their label, or as text', async ({ page }) =>
 });
 
 test('functions are sorted out by how they changed', async ({ page }) => {
-  await page.goto(`diff?${new URLSearchParams({ query: QUERY, against: '1d', values: 'absolute' })}`);
+  await page.goto(`diff?${new URLSearchParams({ query: QUERY, against: '1d' })}`);
   const rows = page.locator('.functions tbody tr');
   await expect(rows.first()).toContainText('applyDiscounts');
   await page.getByRole('button', { name: 'Grew' }).click();
@@ -81,9 +81,16 @@ test('functions are sorted out by how they changed', async ({ page }) => {
   // The shares of the other functions fell, but their cost did not.
   await page.getByRole('button', { name: 'Shrank' }).click();
   await expect(rows).toHaveCount(0);
-  const reversed = { query: QUERY, leftFrom: 'now-1h', from: 'now-25h', until: 'now-24h', only: 'shrank' };
-  await page.goto(`diff?${new URLSearchParams(reversed)}`);
-  await expect(page.locator('.changes .faster')).toHaveText([/^shop\/price\.applyDiscounts.*−[\d.]+ %/]);
+  const version = (name: string) => `${CPU}{service_name="checkout", version="${name}"}`;
+  const rollback = { leftQuery: version('2.4.0'), query: version('2.3.1'), against: 'same', only: 'shrank' };
+  await page.goto(`diff?${new URLSearchParams(rollback)}`);
+  await expect(page.locator('.changes .faster')).toHaveText([/^shop\/price\.applyDiscounts.*−[\d.]+ m?cores$/]);
+});
+
+test('the earlier side is the baseline, also if it is written second', async ({ page }) => {
+  await page.goto(`?${new URLSearchParams({ query: '{service="checkout"} vs {service="checkout", offset=1d}' })}`);
+  await expect(page.locator('.changes .slower')).toHaveText([/^shop\/price\.applyDiscounts/]);
+  await expect(page.getByRole('button', { name: 'Time range: Last 1h' })).toBeVisible();
 });
 
 test('zoom and search hold for both sides of a comparison', async ({ page }) => {
@@ -114,13 +121,13 @@ async function drag(page: Page, handle: Locator, by: number) {
 
 test('each side is dragged in the timeline that both share', async ({ page }) => {
   const first = asked(page, 'Diff');
-  await page.goto(`diff?${new URLSearchParams({ query: QUERY, sides: '1' })}`);
+  await page.goto(`diff?${new URLSearchParams({ query: QUERY })}`);
   const before = (await first) as unknown as Sides;
   const timeline = page.getByRole('region', { name: 'Timeline', exact: true });
   const times = ({ left, right }: Sides) => [left.start, left.end, right.start, right.end].join();
   const other = (sides: Sides) => (body: Record<string, unknown>) => times(body as unknown as Sides) !== times(sides);
   const whole = asked(page, 'Diff', other(before));
-  await drag(page, timeline.getByRole('button', { name: /^Baseline: / }), -150);
+  await drag(page, timeline.getByRole('button', { name: /^Before: / }), -150);
   const moved = (await whole) as unknown as Sides;
   expect(moved.left.start).toBeLessThan(before.left.start);
   expect([moved.right.start, moved.right.end]).toEqual([before.right.start, before.right.end]);
@@ -134,15 +141,15 @@ test('each side is dragged in the timeline that both share', async ({ page }) =>
 
 test('each side can have filters of its own', async ({ page }) => {
   await page.goto(`compare?${new URLSearchParams({ query: QUERY, against: '1d' })}`);
-  await page.getByRole('button', { name: /^Timeline/ }).click();
+  await page.getByRole('button', { name: 'Edit the sides' }).click();
   await page.getByLabel('Filter each side').check();
-  const baseline = page.getByRole('region', { name: 'Baseline', exact: true });
+  const baseline = page.getByRole('region', { name: 'Before', exact: true });
   await baseline.getByRole('button', { name: 'Add filter' }).click();
   await page.getByRole('option', { name: 'region' }).click();
   const question = asked(page, 'SelectMergeStacktraces', (body) => String(body.labelSelector).includes('region'));
   await page.getByRole('option', { name: 'eu-west' }).click();
   await question;
-  await expect(page.getByRole('region', { name: 'Selection', exact: true }).locator('.chip')).toHaveCount(0);
+  await expect(page.getByRole('region', { name: 'After', exact: true }).locator('.chip')).toHaveCount(0);
   await page.getByLabel('Filter each side').uncheck();
   await expect(page.locator('.chip')).toHaveCount(0);
 });

@@ -46,7 +46,6 @@ test('an address copied into another browser shows the same', async ({ page, bro
   await page.goto(address(lastHour()));
   await page.getByLabel('Search functions').fill('price');
   await page.getByLabel('Group by').selectOption('region');
-  await page.getByRole('button', { name: 'Both' }).click();
   await frame(page, 'ArrowDown', 'ArrowDown', 'Enter');
   await expect(page.locator('.crumbs')).toContainText('net/http.(*conn).serve');
   const seen = async (p: Page) => [
@@ -78,7 +77,8 @@ test('dragging in the timeline narrows the range, and back widens it again', asy
   const before = await page.locator('[data-total]').getAttribute('data-total');
   const box = await chart.boundingBox();
   if (!box) throw new Error('the chart is not visible');
-  const question = asked(page, 'SelectMergeStacktraces');
+  // The table of the first range may still be asked for.
+  const question = asked(page, 'SelectMergeStacktraces', (body) => body.format === undefined);
   await page.mouse.move(box.x + box.width * 0.5, box.y + 40);
   await page.mouse.down();
   await page.mouse.move(box.x + box.width * 0.75, box.y + 40, { steps: 5 });
@@ -120,6 +120,7 @@ test('every control changes what is asked', async ({ page }) => {
   await page.goto(address());
   await expect(page.getByRole('application')).toBeVisible();
   const nodes = asked(page, 'SelectMergeStacktraces', (body) => body.maxNodes === 1024);
+  await page.getByRole('button', { name: 'Display' }).click();
   await page.getByLabel('Detail').selectOption('1024');
   await nodes;
   const day = asked(page, 'SelectMergeStacktraces', (body) => Number(body.end) - Number(body.start) === 24 * 3600_000);
@@ -150,7 +151,7 @@ test('ids of traces and spans narrow what is asked, as parameters and in a query
     .getByRole('textbox', { name: 'Query' })
     .fill('{service="checkout", trace_id="4bf92f3577b34da6a3ce929d0e0e4736"}');
   const byHand = asked(page, 'SelectMergeStacktraces', (body) => body.traceIdSelector !== undefined);
-  await page.getByRole('button', { name: 'Apply' }).click();
+  await page.getByRole('button', { name: 'Apply', exact: true }).click();
   expect((await byHand).traceIdSelector).toEqual(['4bf92f3577b34da6a3ce929d0e0e4736']);
 });
 
@@ -194,7 +195,9 @@ test('a long query leaves the old answer, marked, and can be cancelled and repea
     // The request may be cancelled by now.
     await route.continue().catch(() => {});
   });
+  await page.getByRole('button', { name: 'Display' }).click();
   await page.getByLabel('Detail').selectOption('1024');
+  await page.keyboard.press('Escape');
   await expect(graph.locator('.answer.stale')).toContainText('Querying for');
   await expect(graph.getByRole('application')).toBeVisible();
   await graph.getByRole('button', { name: 'Cancel' }).click();

@@ -96,12 +96,12 @@ export async function loaded(page: Page) {
   await expect(page.locator('[aria-busy="true"], .answer.stale')).toHaveCount(0);
 }
 
-/** The problems of accessibility on a page. */
-export async function barriers(page: Page): Promise<string[]> {
+/** The problems of accessibility on a page: of all rules, or of one. */
+export async function barriers(page: Page, rule?: string): Promise<string[]> {
   // Further rows are alike, and checking hundreds of them takes long.
   const rules = { 'label-content-name-mismatch': { enabled: true } };
   const { violations } = await new AxeBuilder({ page })
-    .options({ rules })
+    .options(rule ? { runOnly: [rule] } : { rules })
     .exclude('tbody tr:nth-child(n+16)')
     .analyze();
   return violations.map(({ id, nodes }) => `${id}: ${nodes.map((n) => n.html).join('\n')}`);

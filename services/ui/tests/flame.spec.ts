@@ -111,7 +111,7 @@ test('keys order and collapse the graph', async ({ page }) => {
   await expect(page.locator('.found')).toHaveText('55 % in 2 frames');
   await expect(await press(page, 'l', 'ArrowDown', 'ArrowDown', 'ArrowDown')).toContainText(/os\.Write .*35 %/);
   await expect(page.locator('.found')).toHaveText('55 % in 1 frame');
-  await page.getByRole('button', { name: 'Collapsed: all recursion, libraries' }).click();
+  await page.getByRole('button', { name: 'Display: collapsed' }).click();
   await page.getByRole('checkbox', { name: /^Libraries/ }).uncheck();
   await expect(page.locator('.found')).toHaveText('55 % in 2 frames');
   await page.goBack();
@@ -137,9 +137,11 @@ test('the menu of a frame gives the keyboard back to the graph', async ({ page }
 
 test('an inverted difference shows which caller grew', async ({ page }) => {
   await open(page, difference('shop'));
-  await expect(await press(page, 'i', 'ArrowDown')).toContainText(/runtime\.mallocgc .*\(50 %\).*\(80 %\)/);
-  await expect(await press(page, 'ArrowDown')).toContainText(/cart\.Load .*\(30 %\).*\(60 %\).*\+100 %/);
-  await expect(await press(page, 'ArrowRight')).toContainText(/store\.walk .*\(20 %\).*\(20 %\)/);
+  await expect(await press(page, 'i', 'ArrowDown')).toContainText(
+    /runtime\.mallocgc before 50 mcores · after 80 mcores/,
+  );
+  await expect(await press(page, 'ArrowDown')).toContainText(/cart\.Load .*\+30 mcores \(\+100 %\)/);
+  await expect(await press(page, 'ArrowRight')).toContainText(/store\.walk before 20 mcores · after 20 mcores/);
 });
 
 test('pictures are exported as arranged, and stacks as recorded', async ({ page }) => {
@@ -210,7 +212,7 @@ test.describe('in Berlin', () => {
     await page.getByRole('button', { name: /^Time range/ }).click();
     await page.getByLabel('From', { exact: true }).fill('2026-01-31 14:00');
     await page.getByLabel('Until', { exact: true }).fill('2026-01-31 15:00');
-    const here = asked(page, 'SelectMergeStacktraces');
+    const here = asked(page, 'SelectMergeStacktraces', (body) => body.format === undefined);
     await page.getByRole('button', { name: 'Apply' }).click();
     expect(await here).toMatchObject(RANGE);
 

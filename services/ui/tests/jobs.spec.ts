@@ -148,11 +148,11 @@ test('the most expensive library and its main caller take three clicks, and have
     /^encoding\/jsonstandard library2\.75 cores35\.7 %8[23] EUR\/mo/,
   );
   await link(page, 'encoding/json').click();
-  await expect(rows).toHaveText([/^checkout2 cores26 %60 EUR\/mo/, /^search0\.75 cores/]);
+  await expect(rows).toHaveText([/^checkout2\.00 cores26 %60 EUR\/mo/, /^search0\.75 cores/]);
   expect(await clicks()).toBe(3);
   await page.goto('?costs=service&show=inuse_space');
   // 200 MiB, and a mean of 147.5 MiB of the leak.
-  await expect(rows).toHaveText([/^search34[78] MiB100 %1\.36 EUR\/mo$/]);
+  await expect(rows).toHaveText([/^search347\.5 MiB100 %1\.36 EUR\/mo$/]);
   await expect(page.locator('.fleet')).toContainText('means over the same time');
   await page.goto(address('', END - 6 * HOUR, 6 * HOUR));
   // The first data is three hours old. Checkout ran for two of them, and search for one.
@@ -164,7 +164,9 @@ test('the most expensive library and its main caller take three clicks, and have
 test('what a deploy made slower takes one click', async ({ page, clicks }) => {
   await page.goto('');
   await link(service(page, 'checkout'), '1 → 2').click();
-  await expect(page.locator('.verdict')).toHaveText('+20 %1 core → 1.2 cores per instancemain.validateCart adds 20 %');
+  await expect(page.locator('.verdict')).toHaveText(
+    '+20 %1.0 cores → 1.2 cores per instancemain.validateCart +0.2 cores',
+  );
   expect(await clicks()).toBe(1);
   await page.goto(`explore?${new URLSearchParams({ query: query('checkout') })}`);
   await link(page, '1 → 2: before and after').click();
@@ -184,26 +186,31 @@ test('a hot pod is marked, and its cause takes two clicks', async ({ page, click
   await link(page, 'search').click();
   await expect(page.locator('.glance')).toHaveText('+30 % pod s2');
   await link(page, 'pod s2').click();
-  await expect(page.locator('.verdict .mean')).toHaveText('main.reindex adds 30 %');
+  await expect(page.locator('.verdict .mean')).toHaveText('main.reindex +0.3 cores');
   expect(await clicks()).toBe(2);
   await page.goto(`label-explorer?${new URLSearchParams({ query: query('search'), group: 'pod' })}`);
   await expect(page.locator('.label-value')).toHaveText(['s2outlier, +30 %', 's0', 's1']);
 });
 
-test('the function whose memory grows takes two clicks', async ({ page, clicks }) => {
+test('the function whose memory grows takes one click', async ({ page, clicks }) => {
   await page.goto('');
   await link(service(page, 'search'), /MiB$/).click();
-  await expect(page.locator('.glance')).toHaveText('+300 MiB/h Growth by function');
-  await link(page, 'Growth by function').click();
-  await expect(page.locator('.changes tbody tr').first()).toContainText('main.remembergrows by 300 MiB/h');
-  expect(await clicks()).toBe(2);
+  const growth = page.getByRole('region', { name: 'Growth' }).getByRole('listitem');
+  await expect(growth).toHaveText(['main.remember+300 MiB/h', 'the whole process+300 MiB/h']);
+  expect(await clicks()).toBe(1);
 });
 
 test('own code has its colour, and takes the cost of what it calls', async ({ page }) => {
   const explore = `explore?${new URLSearchParams({ query: query('checkout', 'version="1"'), view: 'both' })}`;
   await page.goto(explore);
   const kinds = page.getByRole('list', { name: 'Kinds of code' }).getByRole('listitem');
-  await expect(kinds).toHaveText(['own code 30 %', 'dependency 10 %', 'standard library 50 %', 'runtime 10 %']);
+  await expect(kinds).toHaveText([
+    'Self:',
+    'own code 30 %',
+    'dependency 10 %',
+    'standard library 50 %',
+    'runtime 10 %',
+  ]);
   await expect(functions(page).first().getByTitle('standard library')).toBeVisible();
   // The second level is `serve` for nine tenths, and the third is `handle`.
   const pixel = (level: number) =>
@@ -217,11 +224,11 @@ test('own code has its colour, and takes the cost of what it calls', async ({ pa
   await expect.poll(async () => [await pixel(1), await pixel(2)]).toEqual(['green', 'violet']);
   await page.getByLabel('Only own code').check();
   await expect(functions(page)).toHaveText([
-    /^main\.loadCart2 cores50 %/,
+    /^main\.loadCart2\.0 cores50 %/,
     /^main\.price1\.2 cores30 %/,
     /^main\.render0\.4 cores10 %/,
-    /^runtime\.gcBgMarkWorker0\.4 cores10 %/,
-    /^main\.handle0 cores0 %3\.6 cores90 %/,
+    /^outside own code0\.4 cores10 %/,
+    /^main\.handle0\.0 cores0 %3\.6 cores90 %/,
   ]);
   await expect.poll(() => pixel(1)).toBe('violet');
 
@@ -261,14 +268,14 @@ test('the hottest function of a trace takes one click, and its difference from u
   expect(new URL((await kinds).url()).searchParams.get('query')).toContain('{service_name=~"api|bank"}');
   await expect(functions(page).first()).toHaveText(/^main\.checkFraud100 ms66\.7 %/);
   expect(await clicks()).toBe(1);
-  await expect(request.locator('.amounts button')).toHaveText(['150 ms CPU time', '15 CPU samples']);
+  await expect(request.locator('.amounts button')).toHaveText(['150 ms CPU time']);
   await expect(request.locator('tbody tr')).toHaveText([/^POST \/pay130 msapib/, /^<b>book<\/b>20 msbankc/]);
   await expect(request).toContainText('4.33× a usual POST /pay 130 ms against 30 ms, the mean of 10 other spans');
   await press(page, 'Against usual');
   await expect(functions(page).first()).toContainText('main.checkFraud');
-  expect(await cells(functions(page).first())).toMatchObject({ 'Change, total': '+100 ms', Usual: '0 ns' });
-  await expect(functions(page).filter({ hasText: 'main.handle' })).toContainText('+100 ms30 ms130 ms');
-  await expect(functions(page).filter({ hasText: 'loadCart' })).toContainText('±030 ms30 ms');
+  expect(await cells(functions(page).first())).toMatchObject({ Difference: '+100 ms', Usual: '0 ms' });
+  await expect(functions(page).filter({ hasText: 'main.handle' })).toContainText('30 ms130 ms+100 ms');
+  await expect(functions(page).filter({ hasText: 'loadCart' })).toContainText('30 ms30 ms±0');
   await page.goto(`${page.url()}&hide=main.checkFraud`);
   await expect(request).toContainText('1× a usual POST /pay 30 ms against 30 ms');
   await expect(functions(page).filter({ hasText: 'checkFraud' })).toHaveCount(0);
@@ -287,13 +294,11 @@ test('the hottest function of a trace takes one click, and its difference from u
   await expect(request).toContainText('a usual POST /pay');
 });
 
-test('a service lists its most expensive spans, and each has its pod and time', async ({ page }) => {
-  await expectReadable(page, 'spans', async () => {
-    await page.goto(address('explore', TRACED, MINUTE, { query: query('api') }));
-    await link(page, 'Requests').click();
-    await expect(page.locator('.totals')).toHaveText('The most expensive of 11 spans');
-  });
-  const rows = page.locator('.spans tbody tr');
+test('an endpoint lists its most expensive spans, and each has its pod and time', async ({ page }) => {
+  await page.goto(address('explore', TRACED, MINUTE, { query: query('api') }));
+  await link(page, 'Endpoints').click();
+  await expect(page.locator('.totals')).toHaveText(['1 endpoint', 'The most expensive of 11 spans']);
+  const rows = page.getByRole('region', { name: 'Spans' }).locator('tbody tr');
   expect(await cells(rows.first())).toMatchObject({ 'CPU time': '130 ms', 'Against usual': '4.33×', Instance: 'b' });
   expect(await cells(rows.first())).toHaveProperty('Profile start');
   await rows.first().getByRole('link').click();

@@ -144,7 +144,7 @@ test('the copied command gives names and lines to the frames of a C program', as
   await expect(note.locator('.command')).toHaveCount(0);
   expect(readdirSync(dir)).not.toContain('ran');
 
-  await page.getByRole('button', { name: 'checksum', exact: true }).click();
+  await page.locator('.functions').getByRole('button', { name: 'checksum', exact: true }).click();
   const lines = page.getByRole('region', { name: 'Lines' });
   await rows(lines).toEqual(['2 200 ms 100 % 200 ms 100 %']);
   await expect(lines).toContainText('shop.c:2');
@@ -167,7 +167,7 @@ test('only a graph or a side with unnamed frames asks for them', async ({ page, 
   await expect(page.locator('[data-total]')).toHaveText('750 ms in total');
   await expect(page.locator('.unnamed')).toHaveCount(0);
   for (const [path, text] of [
-    ['diff', 'Frames without names in the selection have 25 %'],
+    ['diff', 'Frames without names in After have 25 %'],
     ['compare', 'Frames without names have 25 %'],
   ] as const) {
     await page.goto(at(path, { leftQuery: before, query: after, against: 'same' }));
@@ -207,14 +207,14 @@ test('lines are shown for one build at a time, with links to its revision', asyn
   const build = lines.getByLabel('Build');
   await expect(build.locator('option')).toHaveText(['2.4.0: 75 %', '2.3.1: 25 %']);
   await rows(lines).toEqual([
-    '46 100 ms 3.33 % 100 ms 3.33 %',
-    '49 200 ms 6.67 % 2.7 s 90 %',
-    '53 0 ns 0 % 200 ms 6.67 %',
+    '46 0.1 s 3.33 % 0.1 s 3.33 %',
+    '49 0.2 s 6.67 % 2.7 s 90 %',
+    '53 0.0 s 0 % 0.2 s 6.67 %',
   ]);
 
   await build.press('ArrowDown');
   await page.reload();
-  await rows(lines).toEqual(['42 100 ms 10 % 100 ms 10 %', '45 200 ms 20 % 700 ms 70 %', '49 0 ns 0 % 200 ms 20 %']);
+  await rows(lines).toEqual(['42 100 ms 10 % 100 ms 10 %', '45 200 ms 20 % 700 ms 70 %', '49 0 ms 0 % 200 ms 20 %']);
   const link = lines.getByRole('link', { name: '45', exact: true });
   await expect(link).toHaveAttribute('href', `${REPOSITORY}/blob/v2.3.1/price/total.go#L45`);
   await expect(link).toHaveAttribute('rel', /noopener/);

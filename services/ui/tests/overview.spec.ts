@@ -29,7 +29,7 @@ test('a gap, more pods and more load are grey, and a slower function is named', 
   await expect(page.locator('.services .grew')).toHaveText(['+20 %']);
   await page.getByRole('link', { name: /^gap: / }).click();
   await expect(page.locator('.verdict h2')).toHaveText('0 %');
-  await expect(page.locator('.incomplete')).toHaveText('Baseline incomplete: data for 50 % of its range');
+  await expect(page.locator('.incomplete')).toHaveText('Before is incomplete: data for 50 % of its range');
 });
 
 test('services that stopped sending are listed, and a type lists only those that have it', async ({ page, server }) => {

@@ -35,7 +35,6 @@ const PAGES: Record<string, { path: string | typeof uploaded; ready: string }> =
   services: { path: '', ready: '.service' },
   regression: { path: REGRESSION, ready: '.flame-canvas' },
   explore: { path: at('explore', { query: QUERY, from: 'now-24h', group: 'region' }), ready: '.flame-canvas' },
-  difference: { path: at('diff', VERSIONS), ready: '.changes tbody tr' },
   compare: { path: at('compare', { query: cpuOf('demo-javac'), against: '1d' }), ready: '.flame-canvas' },
   labels: { path: at('label-explorer', { query: QUERY }), ready: '.small-chart canvas' },
   values: { path: at('label-explorer', { query: QUERY, group: 'pod' }), ready: '.functions tbody tr' },
@@ -57,8 +56,8 @@ demoTest('the answer starts in the upper third of a laptop screen', async ({ pag
   for (const [path, answer] of [
     ['', '.service'],
     [at('explore', { query: QUERY }), '.flame-canvas'],
-    [at('diff', VERSIONS), '.changes tbody tr'],
-    [at('compare', VERSIONS), '.flame-canvas'],
+    [at('diff', VERSIONS), '.verdict'],
+    [at('compare', VERSIONS), '.half-card h2'],
   ] as const) {
     await page.goto(path);
     await expect(page.locator(answer).first()).toBeVisible();
@@ -86,7 +85,7 @@ test('docs/ui has the pictures of the manual, and no others', () => {
 
 demoTest('the function that the deploy made slower is the first row, and the only cause', async ({ page }) => {
   const expectCause = async () => {
-    await expect(page.locator('.changes tbody tr').first().getByRole('button')).toHaveText(DEPLOY.slower);
+    await expect(page.locator('.changes tbody tr').first().locator('.function-name')).toHaveText(DEPLOY.slower);
     await expect(page.locator('.changes tbody tr.slower')).toHaveCount(1);
   };
   await page.goto('');

@@ -115,7 +115,7 @@ test('the numbers of one profile type are never shown under another', async ({ p
     await expect(page.locator('main')).toContainText('100 MiB');
     await expect(page.locator('[aria-busy="true"]')).toHaveCount(0);
     // No query is answered from here on.
-    await page.route(/querier\.v1|api\/v1\/compare/, () => {});
+    await page.route(/querier\.v1|api\/v1\/(compare|advice)/, () => {});
     await page.getByRole('button', { name: /^Profile type/ }).click();
     await page.getByRole('option', { name: /^CPU time/ }).click();
     await expect(page).toHaveURL(/process_cpu/);
@@ -135,7 +135,8 @@ test('small charts show all labels and profile types at once, and lead to each',
   await page.goto(address('label-explorer', T0, 5 * MINUTE, { query: query('small') }));
   const chart = (name: string) => page.getByRole('region', { name, exact: true });
   await expect(chart('zone').locator('.legend li')).toHaveText(['a 3 cores · 75 %', 'b 1 core · 25 %']);
-  await expect(chart('version').locator('.legend li')).toHaveText(['1 4 cores · 100 %']);
+  await expect(page.locator('.constant-labels')).toContainText('version=1');
+  await expect(chart('version')).toHaveCount(0);
   await expect(chart('CPU time')).toContainText('4 cores');
   await expect(chart('Memory in use')).toContainText('100 MiB');
   await chart('zone').getByRole('link').click();
@@ -152,5 +153,5 @@ test('the links of a label value keep the stack filters', async ({ page, server 
   await expect(page.locator('.mean')).toHaveText('0.5 cores on average');
   await page.goBack();
   await page.getByRole('link', { name: 'Compare a with the others' }).click();
-  await expect(page.locator('.verdict')).toContainText('0.25 cores → 0.5 cores per instance');
+  await expect(page.locator('.verdict')).toContainText('250 mcores → 500 mcores per instance');
 });

@@ -77,8 +77,8 @@ test('an earlier range is analysed on request only, and a finding opens with the
 
   await row.press('Enter');
   await expect(page.getByRole('heading', { level: 1 })).toContainText(`shop ${VERSION}: ${SLOWER}`);
-  await expect(fact(page, 'Share after')).toContainText('25 % ±');
-  await expect(page.locator('.changes tbody tr').first().getByRole('button')).toHaveText(SLOWER);
+  await expect(fact(page, 'Share of the service')).toContainText('10 % → 25 % ±');
+  await expect(page.locator('.changes tbody tr').first().locator('.function-name')).toHaveText(SLOWER);
   await expect(await pointAt(page, 0.25)).toContainText('1: 10 %');
   await expect(await pointAt(page, 0.75)).toContainText(`${VERSION}: 25 %`);
   await expect(page.getByRole('button', { name: /^Accept/ })).toHaveCount(0);
@@ -131,7 +131,7 @@ serve (shop.py:8);price (shop.py:50) 6000`;
   }
   await page.getByRole('button', { name: 'Next match' }).click();
   await page.locator('.selected-frame').getByRole('button', { name: 'Callers and callees' }).click();
-  await expect(fact(page, 'With callees')).toContainText('0.2 cores → 0.2 cores');
+  await expect(fact(page, 'With callees')).toContainText('200 mcores → 200 mcores');
   await page.getByRole('link', { name: 'Explore the function' }).click();
   // 1.5 cores in one of two hours.
   await expect(page.locator('.mean')).toContainText('0.75 cores on average');

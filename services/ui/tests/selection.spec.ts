@@ -21,7 +21,8 @@ test('a spike is in the graph of its step, and of two seconds in which no profil
   // 11 of the 15 s have the 4 cores of the stall.
   await page.goto(address('explore', T0 + 45, 15, { query: query('stall'), view: 'both' }));
   await expect(page.locator('.mean')).toHaveText('3.93 cores on average');
-  await expect(row(page, 'stall')).toContainText('2.93 cores');
+  await expect(row(page, 'stall')).toContainText('2.933 cores');
+  await page.getByRole('button', { name: 'Display' }).click();
   await page.getByRole('button', { name: 'Sums' }).click();
   await expect(row(page, 'stall')).toContainText('44 s');
   await expect(page.locator('[data-total]')).toHaveText('59 s in total');
@@ -42,7 +43,7 @@ test('for any range and filter, the area under the timeline is the total of the 
     { at: 'main;work' },
     { hide: '/^s/' },
   ];
-  for (let i = 0; i < 10; i += 1) {
+  for (let i = 0; i < filters.length + 1; i += 1) {
     // The page of the last round may still get a response.
     await page.goto('about:blank');
     const chart = page.waitForResponse((r) => r.url().endsWith('/SelectQuantities'));
@@ -53,9 +54,8 @@ test('for any range and filter, the area under the timeline is the total of the 
     const area = points.reduce((sum, { value = 0 }) => sum + value * step, 0);
     const total = Number(await page.locator('[data-total]').getAttribute('data-total'));
     expect(Math.abs(total / area - 1), page.url()).toBeLessThan(0.01);
-    await expect(row(page, 'main').locator('td').last()).toHaveText(
-      `${await page.locator('.sum h2').innerText()}100 %`,
-    );
+    const [, amount, unit] = /^([\d.]+) (s|min)100 %$/.exec((await cells(row(page, 'main'))).Total ?? '') ?? [];
+    expect((Number(amount) * (unit === 'min' ? 60e9 : 1e9)) / total, page.url()).toBeCloseTo(1, 2);
   }
 });
 
@@ -80,7 +80,7 @@ test('the search of the table finds a function that is too small to be listed', 
   await expect(page.getByText('The largest 2000 of 2102 functions')).toBeVisible();
   await page.getByLabel('Search functions').fill('tiny.r');
   // 60 ms in a minute, and 6 of 42,006 samples.
-  expect(await cells(row(page, 'Tiny.run'))).toMatchObject({ Self: '0.001 cores0.01 %' });
+  expect(await cells(row(page, 'Tiny.run'))).toMatchObject({ Self: '1 mcore0.01 %' });
 });
 
 test('one profile has its time and labels, a mark, and neighbours', async ({ page, server }) => {
@@ -146,7 +146,7 @@ test('the query language works in the address and in the field', async ({ page, 
   await page.getByRole('button', { name: 'Edit as text' }).click();
   await page.getByRole('textbox', { name: 'Query' }).fill('spoken vs {service="spoken", offset=10m}');
   await page.getByRole('button', { name: 'Apply' }).click();
-  await expect(page.locator('.verdict h2')).toHaveText('−75 %');
+  await expect(page.locator('.verdict h2')).toHaveText('+300 %');
   await page.goBack();
   await expect(page.locator('.mean')).toHaveText('4 cores on average');
 });

@@ -32,14 +32,14 @@ test('a Python worker with 2.4 s of work a minute uses 0.04 cores', async ({ pag
   );
   await page.goto(address('', at, TEN));
   await expect(page.locator('.totals')).toHaveText('1 service · 0.04 cores CPU time');
-  await expect(page.locator('.service-rate')).toHaveText('0.04 cores');
+  await expect(page.locator('.service-rate')).toHaveText('40 mcores');
   await page.getByRole('link', { name: 'worker', exact: true }).click();
   await expect(page.locator('.mean')).toHaveText('0.04 cores on average');
   await expect(page.locator('[data-total]')).toHaveText('24 s in total');
   await expect(page.locator('.estimate')).toHaveCount(0);
   await page.goto(address('', at, TEN, { costs: 'service' }));
   await expect(page.locator('.totals')).toHaveText('0.04 cores in all services · 2.00 USD/mo');
-  await expect(tableRows(page)).toHaveText(['worker0.04 cores100 %2.00 USD/mo']);
+  await expect(tableRows(page)).toHaveText(['worker40 mcores100 %2.00 USD/mo']);
 });
 
 test('scrapes of 14 s in each minute are marked as estimates', async ({ page, server }) => {
@@ -53,22 +53,22 @@ test('scrapes of 14 s in each minute are marked as estimates', async ({ page, se
   await send(server, steady('pushed.cpu', 1, at, TEN));
   await page.goto(address('', at, TEN));
   await expect(page.locator('.totals')).toHaveText('2 services · ~1.5 cores CPU time');
-  await expect(page.locator('.service-rate')).toHaveText(['1 core', '~0.5 cores']);
+  await expect(page.locator('.service-rate')).toHaveText(['1.0 cores', '~0.5 cores']);
   await expect(page.getByText('~0.5 cores')).toHaveAttribute('title', /only a part of the time/);
 
   await page.goto(address('explore', at, TEN, { ...of('scraped'), view: 'both' }));
   await expect(headline(page)).toContainText('0.5 cores on average5 min in totalestimated from 1.17 min measured');
   await expect(page.locator('.estimate')).toHaveAttribute('title', /only a part of the time/);
-  await expect(tableRows(page)).toContainText(['~0.5 cores']);
+  await expect(tableRows(page)).toContainText(['~500 mcores']);
   await page.goto(address('label-explorer', at, TEN, { ...of('scraped'), group: 'job' }));
-  expect(await cells(tableRows(page))).toMatchObject({ Total: '~5 min', Mean: '~0.5 cores' });
+  expect(await cells(tableRows(page))).toMatchObject({ Total: '~5 min', Mean: '~500 mcores' });
   await page.goto(address('diff', at + TEN / 2, TEN / 2, of('scraped')));
-  await expect(page.locator('.verdict')).toContainText('~0.5 cores → ~0.5 cores per instanceestimated');
+  await expect(page.locator('.verdict')).toContainText('~500 mcores → ~500 mcores per instanceestimated');
 
   await page.goto(address('', at, TEN, { costs: 'service' }));
   // 1 + 70 s / 600 s.
   await expect(page.locator('.estimate')).toHaveText('estimated from 1.12 cores measured');
-  await expect(tableRows(page)).toHaveText([/^pushed1 core66.7 %50 USD/, 'scraped~0.5 cores33.3 %~25 USD/mo']);
+  await expect(tableRows(page)).toHaveText([/^pushed1.0 cores66.7 %50 USD/, 'scraped~0.5 cores33.3 %~25 USD/mo']);
 });
 
 const script = (at: number) => every(10, at + TEN, 10, 'script.cpu{user=a}', 'main;work 300');
@@ -87,8 +87,9 @@ test('a short run reads as an amount', async ({ page, server }) => {
   await page.goto(address('explore', at, HOUR, { ...of('script'), view: 'both' }));
   await expect(headline(page)).toContainText('3 s in total0.3 cores while it ran');
   await expect(tableRows(page).first()).toContainText('work3 s');
+  await page.getByRole('button', { name: 'Display' }).click();
   await page.getByRole('button', { name: 'Rates' }).click();
-  await expect(tableRows(page).first()).toContainText('work0.3 cores');
+  await expect(tableRows(page).first()).toContainText('work300 mcores');
   await page.goto(address('explore', at, HOUR, { ...of('script'), fn: 'work' }));
   await expect(page.getByRole('region', { name: 'Callers and callees' })).toContainText('3 s with everything');
 });
@@ -125,7 +126,7 @@ test('the CPU time of Node.js and Go is one column and one graph', async ({ page
   );
   await page.goto(address('', at, TEN));
   await expect(page.locator('.totals')).toHaveText(
-    '4 services · 1.5 cores CPU time · 1 s/s Wall-clock time · 3 KiB in use',
+    '4 services · 1.5 cores CPU time · 1 thread Wall-clock time · 3 KiB in use',
   );
   await expect(page.locator('.services th', { hasText: /CPU|Memory/ })).toHaveText(['CPU time', 'Memory in use']);
   expect(await cells(page.locator('.service', { hasText: 'node' }))).toMatchObject({ 'CPU time': '0.5 cores' });
@@ -133,18 +134,18 @@ test('the CPU time of Node.js and Go is one column and one graph', async ({ page
   await expect(page.locator('.mean')).toHaveText('0.5 cores on average');
 
   for (const query of ['', 'cpu{}', '{type="cpu"}']) {
-    const question = asked(page, 'SelectMergeStacktraces');
+    const question = asked(page, 'SelectMergeStacktraces', (body) => body.labelSelector === '{}');
     await page.goto(address('explore', at, TEN, { query, view: 'both' }));
     expect((await question).profileTypeID).toBe('cpu');
     await expect(page.locator('.mean')).toContainText('1.5 cores on average');
-    await expect(tableRows(page).filter({ hasText: 'render' })).toContainText('0.5 cores');
+    await expect(tableRows(page).filter({ hasText: 'render' })).toContainText('0.50 cores');
     await expect(page.locator('.incomplete')).toHaveText(
       'Left out, because it cannot be added: Wall-clock time of waiter',
     );
     await loaded(page);
   }
   await page.goto(address('diff', at + TEN / 2, TEN / 2));
-  await expect(page.locator('.verdict')).toContainText('0.75 cores → 0.75 cores per instance');
+  await expect(page.locator('.verdict')).toContainText('750 mcores → 750 mcores per instance');
   await expect(page.locator('.incomplete')).toContainText('Left out');
   await page.goto(address('compare', at + TEN / 2, TEN / 2));
   await expect(page.locator('.half-card h2')).toHaveText(['0.75 cores', '0.75 cores']);
@@ -160,7 +161,7 @@ test('a comparison follows a change of the profiler between its sides', async ({
   );
   await send(server, steady('moved.cpu', 1, at + HOUR, TEN));
   await page.goto(address('diff', at + HOUR, TEN, { ...of('moved'), against: '1h' }));
-  await expect(page.locator('.verdict')).toContainText('0.5 cores → 1 core per instance');
+  await expect(page.locator('.verdict')).toContainText('0.5 cores → 1.0 cores per instance');
 });
 
 test('the menu of a JVM offers the sum of its allocations', async ({ page, server }) => {
@@ -190,9 +191,9 @@ test('costs keep Python functions of one name apart by their file', async ({ pag
     }));
   await sendPprof(server, [...run('jobs', 'app/jobs.py', 30), ...run('web', 'app/web.py', 15)]);
   await page.goto(address('', at, TEN, { costs: 'function' }));
-  await expect(tableRows(page)).toHaveText([/^runjobs\.py.*0\.5 cores/, /^runweb\.py.*0\.25 cores/]);
+  await expect(tableRows(page)).toHaveText([/^runjobs\.py.*500 mcores/, /^runweb\.py.*250 mcores/]);
   await tableRows(page).first().getByRole('link').click();
-  await expect(tableRows(page)).toHaveText([/^jobs0\.5 cores/]);
+  await expect(tableRows(page)).toHaveText([/^jobs500 mcores/]);
   await page.getByRole('button', { name: 'Remove the filter jobs.py' }).click();
   await expect(tableRows(page)).toHaveText([/^jobs/, /^web/]);
 });

@@ -9,14 +9,15 @@ import { Bench } from './pages/bench';
 import { Compare } from './pages/compare';
 import { CostsPage } from './pages/costs';
 import { Difference } from './pages/diff';
+import { EndpointsPage } from './pages/endpoints';
 import { Explore } from './pages/explore';
 import { Labels } from './pages/labels';
 import { LoginPage } from './pages/login';
 import { NoReader, NoTenant } from './pages/no-access';
 import { RegressionPage } from './pages/regression';
 import { RequestPage } from './pages/request';
+import { SendPage } from './pages/send';
 import { Services } from './pages/services';
-import { SpansPage } from './pages/spans';
 import { StatusPage } from './pages/status';
 import { textsOf } from './query/address';
 import { href, location, type Page } from './state/location';
@@ -31,9 +32,9 @@ const TITLES: Partial<Record<Page, string>> = {
   compare: 'Compare',
   diff: 'Compare',
   regression: 'Regression',
-  request: 'Requests',
+  request: 'Endpoints',
   'label-explorer': 'Labels',
-  adhoc: 'Ad hoc',
+  adhoc: 'Files',
   status: 'Status',
 };
 
@@ -46,7 +47,7 @@ function Content() {
   if (texts.length > 0) return <ReadAddress texts={texts} />;
   switch (page) {
     case '':
-      return <Services />;
+      return params.has('send') ? <SendPage /> : <Services />;
     case 'costs':
       return <CostsPage />;
     case 'explore':
@@ -58,7 +59,7 @@ function Content() {
     case 'regression':
       return <RegressionPage />;
     case 'request':
-      return params.get('id') ? <RequestPage /> : <SpansPage />;
+      return params.get('id') ? <RequestPage /> : <EndpointsPage />;
     case 'label-explorer':
       return <Labels />;
     case 'adhoc':

@@ -10,6 +10,8 @@ export class ApiError extends Error {
   }
 }
 
+export const isUnreachable = (error: Error) => error instanceof ApiError && error.status === 0;
+
 export interface Credentials {
   tenant?: string | undefined;
   /** The value of the `Authorization` header. */

@@ -1,37 +1,33 @@
 /** The server's comparison of two selections: a verdict, and the functions that explain it. */
 
 import { type ProfileType, profileType } from '../query/profile-type';
+import { rateUnit, type Unit } from '../query/units';
 import { fields, list, number, string } from './decode';
 import type { Summary } from './quantities';
 
 const VERDICTS = ['unchanged', 'changed', 'grew-alike', 'shrank-alike', 'no-data'] as const;
 const KINDS = ['slower', 'faster', 'moved', 'follows', 'noise'] as const;
 
-/** The value of a function on one side. */
-export interface Amount {
-  /** The rate or level for each instance. */
-  cost: number;
-  /** The part of the side, from 0 to 1. */
-  share: number;
-}
-
+/** The measured rate or level of one instance on both sides. */
 export interface Amounts {
-  left: Amount;
-  right: Amount;
+  before: number;
+  after: number;
 }
 
 /** A caller with the value of the function below it, or a callee with its value below the function. */
 export interface Call extends Amounts {
   name: string;
+  /** As for a function. */
   change: number;
 }
 
-export interface FunctionChange {
+/** The amounts of a cause are the stacks that it explains. Those of other functions are `total`. */
+export interface FunctionChange extends Amounts {
   name: string;
   kind: (typeof KINDS)[number];
   /** The other name of a function that moved, or the cause that it follows; otherwise empty. */
   related: string;
-  /** The change beyond `common`, as a part of the baseline's cost. Apart from noise, `common` and the causes add up. */
+  /** The change apart from the load, as a part of the baseline's cost. It is for order and direction, and not shown. */
   change: number;
   /** Of a level, for each instance; 0 if it is not known. */
   growthPerHour: number;
@@ -44,13 +40,23 @@ export interface FunctionChange {
   callees: Call[];
 }
 
+/** The causes, the other causes and the rest add up to the whole. */
+export interface Breakdown {
+  whole: Amounts;
+  causes: Pick<FunctionChange, 'name' | 'kind' | 'before' | 'after'>[];
+  /** The causes beyond the limit of rows. */
+  otherCauses: Amounts | undefined;
+  rest: Amounts;
+  /** Most of the rest moved together. */
+  isLoad: boolean;
+}
+
 export interface Comparison {
   type: ProfileType;
   left: Summary;
   right: Summary;
   verdict: (typeof VERDICTS)[number];
-  /** The relative change that all functions share; 0 if it is within noise. */
-  common: number;
+  breakdown: Breakdown;
   /** The sides ran at the same time, so load hardly explains a change of all functions. */
   concurrent: boolean;
   /** Small functions are missing, because a side exceeded the memory of a query. */
@@ -75,46 +81,68 @@ function readSide(value: unknown): Summary {
 }
 
 function readAmounts(value: unknown): Amounts {
+  const { before, after } = fields(value);
+  return { before: number(before), after: number(after) };
+}
+
+function readCosts(value: unknown): Amounts {
   const { left, right } = fields(value);
-  const amount = (side: unknown) => ({ cost: number(fields(side).cost), share: number(fields(side).share) });
-  return { left: amount(left), right: amount(right) };
+  return { before: number(fields(left).cost), after: number(fields(right).cost) };
 }
 
-function readCall(value: unknown, scale: number): Call {
+function readCall(value: unknown): Call {
   const { name, change } = fields(value);
-  return { name: string(name), change: number(change) * scale, ...readAmounts(value) };
+  return { name: string(name), change: number(change), ...readCosts(value) };
 }
 
-function readRow(value: unknown, scale: number): FunctionChange {
+function readCause(value: unknown): Breakdown['causes'][number] {
+  const { name, kind } = fields(value);
+  return { name: string(name), kind: KINDS.find((one) => one === kind) ?? 'noise', ...readAmounts(value) };
+}
+
+function readRow(value: unknown): FunctionChange {
   const row = fields(value);
   return {
-    name: string(row.name),
-    kind: KINDS.find((kind) => kind === row.kind) ?? 'noise',
+    ...readCause(value),
     related: string(row.related),
-    change: number(row.change) * scale,
+    change: number(row.change),
     growthPerHour: number(row.growthPerHour),
-    total: readAmounts(row.total),
-    self: readAmounts(row.self),
+    total: readCosts(row.total),
+    self: readCosts(row.self),
     folded: list(row.folded, string),
     foldedCount: number(row.foldedCount),
-    callers: list(row.callers, (call) => readCall(call, scale)),
-    callees: list(row.callees, (call) => readCall(call, scale)),
+    callers: list(row.callers, readCall),
+    callees: list(row.callees, readCall),
+  };
+}
+
+function readBreakdown(value: unknown): Breakdown {
+  const { whole, causes, otherCauses, rest, isLoad } = fields(value);
+  return {
+    whole: readAmounts(whole),
+    causes: list(causes, readCause),
+    otherCauses: otherCauses ? readAmounts(otherCauses) : undefined,
+    rest: readAmounts(rest),
+    isLoad: isLoad === true,
   };
 }
 
 export function readComparison(value: unknown): Comparison {
   const answer = fields(value);
-  const common = number(answer.common);
   return {
     type: { ...profileType(string(answer.profileType)), cumulative: answer.quantity !== 'level' },
     left: readSide(answer.left),
     right: readSide(answer.right),
     verdict: VERDICTS.find((verdict) => verdict === answer.verdict) ?? 'changed',
-    common,
+    breakdown: readBreakdown(answer.breakdown),
     concurrent: answer.concurrent === true,
     truncated: list(answer.warnings, string).includes('truncated'),
     matched: number(answer.matched),
-    // The server's changes are those at the load of the baseline.
-    rows: list(answer.rows, (row) => readRow(row, 1 + common)),
+    rows: list(answer.rows, readRow),
   };
+}
+
+/** The unit of all amounts of a comparison. */
+export function unitOfSides({ type, left, right }: Comparison): Unit {
+  return { ...rateUnit(type), isEstimate: left.isEstimate || right.isEstimate };
 }

@@ -32,8 +32,6 @@ export interface Costs {
   seconds: number;
   isShortRun: boolean;
   earlierTotal: number;
-  /** The start and the end of the range if the server has rounded it, and else empty. */
-  rounded: number[];
   leftOut: LeftOut[];
   /** The number of rows before the limit. */
   matched: number;
@@ -66,7 +64,6 @@ export async function loadCosts(client: Client, parameters: URLSearchParams, sig
     seconds: number(answer.seconds),
     isShortRun: answer.isShortRun === true,
     earlierTotal: number(answer.earlierTotal),
-    rounded: list(answer.roundedMs, number),
     leftOut: list(answer.leftOut, readLeftOut),
     matched: number(answer.matched),
     rows: list(answer.rows, readCost),

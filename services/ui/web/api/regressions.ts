@@ -66,6 +66,11 @@ export interface Current {
   enabled: boolean;
   /** 0 before the first evaluation. */
   evaluatedAt: number;
+  /** The number of services that had enough data in the last evaluation, and of those that had not. */
+  judged: number;
+  notJudged: number;
+  /** Some of the services that were not judged. */
+  notJudgedNames: string[];
   regressions: Regression[];
 }
 
@@ -166,9 +171,13 @@ export class Regressions {
   /** Reads no profiles. */
   async current(signal: AbortSignal): Promise<Current> {
     const answer = fields(await this.client.json('api/v1/regressions/current', signal));
+    const services = fields(answer.services);
     return {
       enabled: answer.enabled === true,
       evaluatedAt: number(answer.evaluatedAtMs),
+      judged: number(services.judged),
+      notJudged: number(services.notJudged),
+      notJudgedNames: list(services.notJudgedNames, string),
       regressions: list(answer.regressions, readRegression),
     };
   }

@@ -29,11 +29,34 @@ export interface Spans {
   matched: number;
   /** Within a type, the largest is first. */
   rows: SpanRow[];
-  /** The number of all spans of each name, and their sum. */
-  names: ReadonlyMap<string, { spans: number; total: number }>;
+  names: SpanName[];
 }
 
-function readRow(value: unknown): SpanRow {
+/** All spans of one name in one service. */
+export interface SpanName {
+  service: string;
+  name: string;
+  spans: number;
+  total: number;
+  /** Most of them have one sample or none, so that their mean is too high. */
+  isUsualBelowSample: boolean;
+}
+
+export const namesakesOf = (row: SpanRow, names: readonly SpanName[]) =>
+  names.find(({ service, name }) => service === row.service && name === row.name);
+
+function readName(value: unknown): SpanName {
+  const one = fields(value);
+  return {
+    service: string(one.service),
+    name: string(one.name),
+    spans: number(one.spans),
+    total: number(one.total),
+    isUsualBelowSample: one.isUsualBelowSample === true,
+  };
+}
+
+export function readSpan(value: unknown): SpanRow {
   const row = fields(value);
   const labels = Object.fromEntries(Object.entries(fields(row.labels)).map(([name, text]) => [name, string(text)]));
   return {
@@ -58,13 +81,10 @@ export async function loadSpans(
 ): Promise<Spans> {
   const parameters = new URLSearchParams({ ...question, from: String(start), until: String(end) });
   const answer = fields(await client.json(`api/v1/spans?${parameters}`, signal));
-  const names = list(answer.names, fields).map(
-    ({ name, spans, total }) => [string(name), { spans: number(spans), total: number(total) }] as const,
-  );
   return {
     kind: KINDS.find((kind) => kind === answer.kind),
     matched: number(answer.matched),
-    rows: list(answer.rows, readRow),
-    names: new Map(names),
+    rows: list(answer.rows, readSpan),
+    names: list(answer.names, readName),
   };
 }

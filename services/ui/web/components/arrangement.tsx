@@ -1,6 +1,7 @@
+import type { ComponentChildren } from 'preact';
 import type { Collapse } from '../flame/collapse';
 import { set } from '../state/location';
-import { look, setInverted, setOrder, toggleCollapse } from '../state/look';
+import { look, setInverted, setOrder, toggleCollapse, toggleFold } from '../state/look';
 import { Popover } from './popover';
 import { Segments } from './segments';
 
@@ -10,96 +11,129 @@ const COLLAPSE: readonly { kind: Collapse; title: string; detail: string }[] = [
   { kind: 'libraries', title: 'Libraries', detail: 'Calls within a library count for its first frame.' },
 ];
 
-function CollapseMenu() {
-  const { collapse } = look().arrangement;
-  const chosen = COLLAPSE.filter(({ kind }) => collapse.includes(kind)).map(({ title }) => title.toLowerCase());
-  const text = chosen.length > 0 ? `Collapsed: ${chosen.join(', ')}` : 'Collapse';
+function Check({
+  title,
+  detail,
+  checked,
+  toggle,
+}: {
+  title: string;
+  detail: string;
+  checked: boolean;
+  toggle(): void;
+}) {
   return (
-    <Popover
-      button={chosen.length > 0 ? 'Collapsed' : 'Collapse'}
-      label={text}
-      class={chosen.length > 0 ? 'in-force' : ''}
-      align="end"
-    >
-      {() =>
-        COLLAPSE.map(({ kind, title, detail }) => (
-          <label class="check" key={kind}>
-            <input type="checkbox" checked={collapse.includes(kind)} onChange={() => toggleCollapse(kind)} />
-            <span class="option">
-              <span class="option-title">{title}</span>
-              <span class="option-detail">{detail}</span>
-            </span>
-          </label>
-        ))
-      }
-    </Popover>
+    <label class="check">
+      <input type="checkbox" checked={checked} onChange={toggle} />
+      <span class="option">
+        <span class="option-title">{title}</span>
+        <span class="option-detail">{detail}</span>
+      </span>
+    </label>
+  );
+}
+
+function Collapsing({ kinds }: { kinds: boolean }) {
+  const { fold, arrangement } = look();
+  return (
+    <div class="collapsing" role="group" aria-label="Collapse">
+      {kinds && (
+        <Check
+          title="Frameworks"
+          detail="Other code that leads to own code is one frame."
+          checked={fold}
+          toggle={toggleFold}
+        />
+      )}
+      {COLLAPSE.map(({ kind, ...texts }) => (
+        <Check
+          key={kind}
+          {...texts}
+          checked={arrangement.collapse.includes(kind)}
+          toggle={() => toggleCollapse(kind)}
+        />
+      ))}
+    </div>
   );
 }
 
 interface Props {
   difference: boolean;
+  /** Whether the kinds of code can be known. */
   kinds: boolean;
 }
 
-function DisplayMenu({ difference, kinds }: Props) {
+function GraphOptions({ difference, kinds }: Props) {
   const { arrangement, upwards, colorBy } = look();
   const usual = kinds ? 'kind' : 'package';
   return (
-    <Popover button="Display" align="end">
+    <>
+      <span class="quiet">Order</span>
+      <Segments
+        label="Order"
+        value={arrangement.order}
+        options={[
+          ['name', 'By name'],
+          ['heaviest', 'Heaviest first'],
+        ]}
+        onPick={setOrder}
+      />
+      <span class="quiet">Direction</span>
+      <Segments
+        label="Direction"
+        value={upwards ? 'flame' : 'icicle'}
+        options={[
+          ['icicle', 'Icicle'],
+          ['flame', 'Flame'],
+        ]}
+        onPick={(value) => set({ shape: value === 'flame' ? value : null })}
+      />
+      {!difference && (
+        <>
+          <span class="quiet">Colours</span>
+          <Segments
+            label="Colours"
+            value={colorBy === 'kind' ? usual : colorBy}
+            options={[...(kinds ? [['kind', 'Kind'] as const] : []), ['package', 'Package'], ['value', 'Value']]}
+            onPick={(value) => set({ color: value === usual ? null : value })}
+          />
+        </>
+      )}
+      <span class="quiet">Collapse</span>
+      <Collapsing kinds={kinds} />
+    </>
+  );
+}
+
+/** The options that are seldom changed. `children` are more rows, each of a title and a control. */
+export function DisplayMenu({
+  hasGraph,
+  children,
+  ...props
+}: Props & { hasGraph: boolean; children: ComponentChildren }) {
+  const isCollapsed = hasGraph && look().arrangement.collapse.length > 0;
+  return (
+    <Popover button={isCollapsed ? 'Display: collapsed' : 'Display'} class={isCollapsed ? 'in-force' : ''} align="end">
       {() => (
         <div class="display-menu">
-          <span class="quiet">Order</span>
-          <Segments
-            label="Order"
-            value={arrangement.order}
-            options={[
-              ['name', 'By name'],
-              ['heaviest', 'Heaviest first'],
-            ]}
-            onPick={setOrder}
-          />
-          <span class="quiet">Direction</span>
-          <Segments
-            label="Direction"
-            value={upwards ? 'flame' : 'icicle'}
-            options={[
-              ['icicle', 'Icicle'],
-              ['flame', 'Flame'],
-            ]}
-            onPick={(value) => set({ shape: value === 'flame' ? value : null })}
-          />
-          {!difference && (
-            <>
-              <span class="quiet">Colours</span>
-              <Segments
-                label="Colours"
-                value={colorBy === 'kind' ? usual : colorBy}
-                options={[...(kinds ? [['kind', 'Kind'] as const] : []), ['package', 'Package'], ['value', 'Value']]}
-                onPick={(value) => set({ color: value === usual ? null : value })}
-              />
-            </>
-          )}
+          {children}
+          {hasGraph && <GraphOptions {...props} />}
         </div>
       )}
     </Popover>
   );
 }
 
-/** The controls that arrange and colour the flame graphs of a page. */
-export function ArrangementControls(props: Props) {
+export function CallTree() {
   return (
-    <>
-      <Segments
-        label="Call tree"
-        value={look().arrangement.inverted ? 'inverted' : 'top-down'}
-        options={[
-          ['top-down', 'Top-down'],
-          ['inverted', 'Inverted'],
-        ]}
-        onPick={(value) => setInverted(value === 'inverted')}
-      />
-      <CollapseMenu />
-      <DisplayMenu {...props} />
-    </>
+    <Segments
+      label="Call tree"
+      value={look().arrangement.inverted ? 'inverted' : 'top-down'}
+      options={[
+        ['top-down', 'Top-down'],
+        ['inverted', 'Inverted'],
+      ]}
+      onPick={(value) => setInverted(value === 'inverted')}
+    />
   );
 }

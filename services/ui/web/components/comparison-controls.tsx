@@ -6,7 +6,7 @@ import { changed, go, href, location, type Page, set } from '../state/location';
 import { allMatchers, type Choice, writeQuery } from '../state/selection';
 import type { Services } from '../state/services';
 import { querier, tenant } from '../state/session';
-import { halvesOf, PREVIOUS, SAME, type Side, type Sides, setSide } from '../state/sides';
+import { halvesOf, SAME, type Side, type Sides, setSide } from '../state/sides';
 import type { ChosenType } from '../state/type';
 import { Baseline, SeparateFilters } from './baseline';
 import { ComparisonTimeline, type OfSides } from './comparison-timeline';
@@ -28,16 +28,14 @@ interface Props {
   summaries: OfSides<Summary>;
 }
 
-/** Names what is folded away: the baseline's time, and the filters of each side. */
-function describeSides({ against, separate, left, right }: Sides): string {
+/** Names the filters in which the sides differ. */
+function describeSides({ left, right }: Sides): string {
   const filters = ({ choice }: Side) =>
     (left.choice.service === right.choice.service ? choice.matchers : allMatchers(choice))
       .map(formatMatcher)
-      .join(', ') || 'all';
-  const times: Record<string, string> = { [PREVIOUS]: 'the period before', '1d': 'yesterday', '7d': 'last week' };
-  const time = against === SAME ? 'the same time' : (times[against] ?? 'another time');
-  if (!separate) return `against ${time}`;
-  return `${filters(right)} against ${filters(left)}${against === SAME ? '' : `, ${time}`}`;
+      .join(', ');
+  const [before, after] = [filters(left), filters(right)];
+  return before === after ? 'Edit the sides' : `Edit the sides: ${before || 'no filter'} → ${after || 'no filter'}`;
 }
 
 /** Offers baselines that have profiles, where the one chosen has next to none. */
@@ -66,7 +64,7 @@ function OtherBaselines({ selection }: { selection: Selection }) {
   );
 }
 
-/** The selection of a comparison, its baseline and its timeline. The timeline is shown on request, so that the answer is first. */
+/** The selection of a comparison, its baseline and its timeline. */
 export function ComparisonControls({ sides, services, meant, selections, summaries }: Props) {
   const { left, right, separate } = sides;
   const { type } = meant;
@@ -120,12 +118,12 @@ export function ComparisonControls({ sides, services, meant, selections, summari
           aria-expanded={open}
           onClick={() => set({ sides: open ? null : '1' }, 'replace')}
         >
-          <span class="clip">Timeline: {describeSides(sides)}</span>
+          <span class="clip">{describeSides(sides)}</span>
           <span class="caret" aria-hidden="true" />
         </button>
         {open && <SeparateFilters sides={sides} type={type.id} />}
       </div>
-      {open && <ComparisonTimeline sides={sides} selections={selections} summaries={summaries} type={type} />}
+      <ComparisonTimeline sides={sides} selections={selections} summaries={summaries} type={type} open={open} />
       {[...problems].map((problem) => problem && <Problem key={problem} error={new Error(problem)} />)}
       {services.error && <Problem error={services.error} retry={services.retry} />}
       <TypeNotes of={meant} />
@@ -138,8 +136,8 @@ export function ComparisonControls({ sides, services, meant, selections, summari
       {/* Two versions share one range between them, so their gaps are expected. */}
       {sides.against !== SAME && (
         <p class="gaps">
-          {summaries.left && <Incomplete title="Baseline" summary={summaries.left} />}
-          {summaries.right && <Incomplete title="Selection" summary={summaries.right} />}
+          {summaries.left && <Incomplete title="Before" summary={summaries.left} />}
+          {summaries.right && <Incomplete title="After" summary={summaries.right} />}
         </p>
       )}
     </>

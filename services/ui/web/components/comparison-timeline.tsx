@@ -23,7 +23,7 @@ const COLORS = { light: ['#566070', '#5b45c2', '#566070'], dark: ['#a6b0bf', '#b
 
 type Which = 'left' | 'right';
 export type OfSides<T> = Partial<Record<Which, T | undefined>>;
-const TITLES: Record<Which, string> = { left: 'Baseline', right: 'Selection' };
+const TITLES: Record<Which, string> = { left: 'Before', right: 'After' };
 
 interface SideProps {
   which: Which;
@@ -42,7 +42,7 @@ function SideHead({ which, sides, type, summary }: SideProps) {
   return (
     <section class={`side ${which}`} aria-label={title}>
       <h2>{title}</h2>
-      <Popover button={shown} label={`Time range of the ${title.toLowerCase()}: ${shown}`}>
+      <Popover button={shown} label={`Time range ${title.toLowerCase()}: ${shown}`}>
         {(close) => (
           <RangeForm
             value={side.span}
@@ -72,6 +72,8 @@ interface Props {
   selections: OfSides<Selection>;
   summaries: OfSides<Summary>;
   type: ProfileType;
+  /** Each side has its controls. A phone shows the timeline only then, so that the answer is on its first screen. */
+  open: boolean;
 }
 
 interface Line {
@@ -85,9 +87,9 @@ function linesOf({ left, right }: Record<Which, Selection>): Line[] {
   const { range: _, ...before } = left;
   const { range: __, ...after } = right;
   if (JSON.stringify(before) === JSON.stringify(after)) return [{ title: 'total', color: 2, selection: after }];
-  const comparison = { title: 'selection', color: 1, selection: after };
+  const comparison = { title: 'after', color: 1, selection: after };
   // Two types have no common scale.
-  return before.type === after.type ? [{ title: 'baseline', color: 0, selection: before }, comparison] : [comparison];
+  return before.type === after.type ? [{ title: 'before', color: 0, selection: before }, comparison] : [comparison];
 }
 
 async function loadLines(lines: readonly Line[], range: Range, signal: AbortSignal): Promise<Chart> {
@@ -149,7 +151,7 @@ function Stretches({ sides, selections }: { sides: Sides; selections: Record<Whi
                   <Timeline
                     chart={chart}
                     deploysOf={right}
-                    height={140}
+                    height={92}
                     highest={highest}
                     colors={colors.map((color) => COLORS[scheme.value][color] ?? '')}
                     onBrush={(start, end) => change(nearest(start, end), { start, end })}
@@ -176,14 +178,16 @@ function Stretches({ sides, selections }: { sides: Sides; selections: Record<Whi
 }
 
 /** Both sides of a comparison in one timeline, each with a period that can be dragged. */
-export function ComparisonTimeline({ sides, selections, summaries, type }: Props) {
+export function ComparisonTimeline({ sides, selections, summaries, type, open }: Props) {
   const { left, right } = selections;
   return (
-    <section class="card" aria-label="Timeline">
-      <header class="sides">
-        <SideHead which="left" sides={sides} type={left ? typeOf(left) : type} summary={summaries.left} />
-        <SideHead which="right" sides={sides} type={type} summary={summaries.right} />
-      </header>
+    <section class={open ? 'card' : 'card sides-closed'} aria-label="Timeline">
+      {open && (
+        <header class="sides">
+          <SideHead which="left" sides={sides} type={left ? typeOf(left) : type} summary={summaries.left} />
+          <SideHead which="right" sides={sides} type={type} summary={summaries.right} />
+        </header>
+      )}
       {left && right && <Stretches key={type.id} sides={sides} selections={{ left, right }} />}
     </section>
   );

@@ -1,6 +1,6 @@
 import type { Cost, Costs } from '../api/costs';
 import { isKind, KINDS } from '../flame/kinds';
-import { formatMoney, formatSigned, type Unit } from '../query/units';
+import { columnUnit, formatDifference, formatMoney, type Unit } from '../query/units';
 import { FunctionName } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { Amount } from './functions';
@@ -27,7 +27,9 @@ interface Props {
 
 export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) {
   const { rows, total, earlierTotal, matched } = costs;
-  const scale = (row: Cost) => scaleOf(costs, row.isShortRun, row.isEstimate);
+  const means = rows.filter((row) => !row.isShortRun).flatMap((row) => [row.self, row.total, row.earlierTotal]);
+  const ofColumn = { ...costs, unit: columnUnit(costs.unit, means) };
+  const scale = (row: Cost) => scaleOf(ofColumn, row.isShortRun, row.isEstimate);
   const ofCode = by === 'function' || by === 'library';
   const text = (id: string, title: string, key: (row: Cost) => string): Column<Cost> => ({
     id,
@@ -70,7 +72,7 @@ export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) 
         </span>
       ),
     },
-    by === 'function' && text('library', 'Library', (row) => row.library),
+    by === 'function' && rows.some(({ library }) => library) && text('library', 'Library', (row) => row.library),
     ofCode && {
       ...text('kind', 'Kind', (row) => row.kind),
       cell: ({ kind }) =>
@@ -94,7 +96,7 @@ export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) 
           '±0'
         ) : (
           <span class="amount plain">
-            <span>{formatSigned(change(row), unit)}</span>
+            <span>{formatDifference(row.earlierTotal, row.total, unit)}</span>
             {price && (
               <span class="money">
                 {change(row) > 0 && '+'}

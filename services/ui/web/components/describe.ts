@@ -1,7 +1,9 @@
+import { foldTitle } from '../flame/fold';
 import { type FlameGraph, nameOf, TRUNCATED } from '../flame/graph';
+import { type Code, type CodeOf, KINDS } from '../flame/kinds';
 import { shortName } from '../flame/names';
 import type { Unit } from '../query/profile-type';
-import { formatChange, formatShare, formatValue } from '../query/units';
+import { columnUnit, formatChange, formatDifference, formatShare, formatValue } from '../query/units';
 
 /** The meaning of a node's value in an inverted graph. */
 function describeInverted(graph: FlameGraph, node: number): string[] {
@@ -14,27 +16,43 @@ function describeInverted(graph: FlameGraph, node: number): string[] {
   return [`${formatShare(graph.value[node] ?? 0, graph.value[leaf] ?? 0)} of ${name} is called this way`];
 }
 
-/** A node in words: its name, then a line for each fact. */
-export function describeNode(graph: FlameGraph, unit: Unit, node: number): string[] {
-  const name = node === 0 ? 'total' : nameOf(graph, node);
+/** The library and the file of a frame, as far as they are known. */
+export function describeCode(code: Code | undefined): string[] {
+  if (!code) return [];
+  return [[KINDS[code.kind], code.library].filter(Boolean).join(': '), code.file].filter(Boolean);
+}
+
+function describeValues(graph: FlameGraph, unit: Unit, node: number): string[] {
   const d = graph.difference;
   if (d) {
     const [left, right] = [d.left[node] ?? 0, d.right[node] ?? 0];
+    const common = columnUnit(unit, [left, right]);
     return [
-      name,
-      `baseline ${formatValue(left, unit)} (${formatShare(left, d.leftTotal)})`,
-      `selection ${formatValue(right, unit)} (${formatShare(right, d.rightTotal)})`,
-      formatChange(left, right),
+      `before ${formatValue(left, common)}`,
+      `after ${formatValue(right, common)}`,
+      `${formatDifference(left, right, common)} (${formatChange(left, right)})`,
       ...(graph.inverted ? describeInverted(graph, node) : []),
     ];
   }
   const [value, self] = [graph.value[node] ?? 0, graph.self[node] ?? 0];
   return [
-    name,
     `${formatValue(value, unit)}, ${formatShare(value, graph.total)} of the total`,
     ...(graph.inverted
       ? describeInverted(graph, node)
       : [`itself ${formatValue(self, unit)} (${formatShare(self, graph.total)})`]),
-    ...(name === TRUNCATED && node > 0 ? ['too small to be shown one by one'] : []),
+  ];
+}
+
+/** A node in words: its name, then a line for each fact. */
+export function describeNode(graph: FlameGraph, unit: Unit, node: number, codeOf?: CodeOf): string[] {
+  const values = describeValues(graph, unit, node);
+  if (node === 0) return ['total', ...values];
+  const fold = graph.folds?.get(node);
+  if (fold) return [foldTitle(fold), ...values, 'click to open'];
+  const name = nameOf(graph, node);
+  return [
+    name,
+    ...values,
+    ...(name === TRUNCATED ? ['too small to be shown one by one'] : describeCode(codeOf?.(name))),
   ];
 }

@@ -1,20 +1,17 @@
-import { isCause } from '../api/comparison';
+import { unitOfSides } from '../api/comparison';
 import { isSparse } from '../api/quantities';
 import type { Selection } from '../api/querier';
 import { weighted } from '../flame/graph';
 import { functionOf } from '../flame/names';
-import type { ProfileType } from '../query/profile-type';
-import { rateUnit } from '../query/units';
 import { useKinds } from '../state/kinds';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
-import { defaultNodes, inPercent, look } from '../state/look';
+import { defaultNodes, look } from '../state/look';
 import { querier, tenant } from '../state/session';
 import { Changes, MOST_CHANGES } from './changes';
 import { ExportMenu } from './export-menu';
 import { GraphPanel } from './graph-panel';
 import { Answer } from './notices';
-import { Segments } from './segments';
 import { UnnamedFrames } from './unnamed-frames';
 import { Verdict } from './verdict';
 
@@ -25,12 +22,10 @@ async function load(left: Selection, right: Selection, nodes: number, signal: Ab
     querier.diff(left, right, nodes, signal),
   ]);
   const { leftTotal = 0, rightTotal = 0 } = sums.difference ?? {};
-  // Not from `common`, which is 0 within noise: that noise would colour every frame.
-  const explained =
-    comparison.rows.filter(isCause).reduce((sum, { change }) => sum + change, 0) / (1 + comparison.common);
-  const usualRatio = comparison.right.perInstance / comparison.left.perInstance / (1 + explained);
+  const { rest, isLoad } = comparison.breakdown;
+  const loadFactor = isLoad ? rest.after / rest.before : 1;
   const graph = weighted(
-    { ...sums, usualRatio },
+    { ...sums, loadFactor },
     comparison.left.perInstance / (leftTotal || 1),
     comparison.right.perInstance / (rightTotal || 1),
   );
@@ -49,20 +44,6 @@ export function useDifference(before: Selection | undefined, after: Selection | 
   );
 }
 
-export function Values({ type }: { type: ProfileType }) {
-  return (
-    <Segments
-      label="Values"
-      value={inPercent(type) ? 'relative' : 'absolute'}
-      options={[
-        ['relative', 'Percent'],
-        ['absolute', 'Amounts'],
-      ]}
-      onPick={(values) => set({ values })}
-    />
-  );
-}
-
 interface Props {
   answer: ReturnType<typeof useDifference>;
   service: string;
@@ -74,9 +55,7 @@ interface Props {
 export function DifferenceCard({ answer, service, overTime }: Props) {
   const { params } = location.value;
   const { data } = answer;
-  // The colours show the change, so the kinds are needed only to hide code.
-  const { own } = look().arrangement;
-  const kinds = useKinds(own && data ? [data.left, data.right] : [], data?.graph);
+  const kinds = useKinds(data ? [data.left, data.right] : [], data?.graph);
   return (
     <section class="card" aria-label="Difference">
       <Answer of={answer}>
@@ -85,8 +64,8 @@ export function DifferenceCard({ answer, service, overTime }: Props) {
             <div class="empty">
               <h2>Nothing to compare</h2>
               <p>
-                The {comparison.right.coverage === 0 ? 'selection' : 'baseline'} needs profiles. Choose another time, or
-                remove a filter.
+                {comparison.right.coverage === 0 ? 'After' : 'Before'} has no profiles. Choose another time, or remove a
+                filter.
               </p>
             </div>
           ) : (
@@ -103,13 +82,11 @@ export function DifferenceCard({ answer, service, overTime }: Props) {
               <UnnamedFrames graph={sums} selection={right} side="right" />
               <GraphPanel
                 graph={graph}
-                kinds={own ? kinds : null}
-                unit={{
-                  ...rateUnit(comparison.type),
-                  isEstimate: comparison.left.isEstimate || comparison.right.isEstimate,
-                }}
+                kinds={kinds}
+                selection={right}
+                causes={comparison.breakdown.causes.map(({ name }) => name)}
+                unit={unitOfSides(comparison)}
                 label={`Difference of ${comparison.type.title}`}
-                defaultView="both"
                 actions={{
                   sandwich: (name) => set({ fn: functionOf(name) }),
                   keep: (name) => set({ keep: [...params.getAll('keep'), name], focus: null }),
@@ -121,23 +98,20 @@ export function DifferenceCard({ answer, service, overTime }: Props) {
                     right={right}
                     comparison={comparison}
                     search={text}
-                    own={kinds}
+                    own={look().arrangement.own ? kinds : undefined}
                     overTime={overTime}
                   />
                 )}
                 tools={(picture) => (
-                  <>
-                    <Values type={comparison.type} />
-                    <ExportMenu
-                      graph={graph}
-                      sums={async () => sums}
-                      selection={right}
-                      baseline={left}
-                      unit={comparison.type.unit}
-                      name={`${service || 'all'}-difference`}
-                      picture={picture}
-                    />
-                  </>
+                  <ExportMenu
+                    graph={graph}
+                    sums={async () => sums}
+                    selection={right}
+                    baseline={left}
+                    unit={comparison.type.unit}
+                    name={`${service || 'all'}-difference`}
+                    picture={picture}
+                  />
                 )}
               />
             </>

@@ -1,6 +1,6 @@
 import type { SeriesSummary } from '../api/quantities';
 import type { ProfileType } from '../query/profile-type';
-import { formatListed } from '../query/units';
+import { formatListed, type Unit } from '../query/units';
 
 export const ESTIMATE =
   'An estimate: a scraper or sampling measures only a part of the time, which stands for the rest.';
@@ -15,7 +15,7 @@ export function Estimate({ measured }: { measured?: string }) {
 }
 
 /** The value of a row in a list. */
-export function Listed({ summary, type }: { summary: SeriesSummary; type: ProfileType }) {
+export function Listed({ summary, type, unit }: { summary: SeriesSummary; type: ProfileType; unit?: Unit }) {
   const notes = [summary.isShortRun && 'The amount of one short run.', summary.isEstimate && ESTIMATE];
-  return <span title={notes.filter(Boolean).join(' ') || undefined}>{formatListed([summary], type)}</span>;
+  return <span title={notes.filter(Boolean).join(' ') || undefined}>{formatListed([summary], type, unit)}</span>;
 }

@@ -20,6 +20,7 @@ export function Flame(props: Props) {
       select: (node) => latest.current.select(node),
       menu: (node, x, y) => latest.current.menu(node, x, y),
       describe: (node) => latest.current.describe(node),
+      point: (node, changed) => latest.current.point?.(node, changed),
     };
     view.current = new FlameView(host.current, events, latest.current.label);
     return () => view.current?.destroy();

@@ -1,28 +1,29 @@
 import type { ComponentChildren } from 'preact';
-import type { Call, Comparison, FunctionChange } from '../api/comparison';
+import { type Amounts, type Call, type Comparison, type FunctionChange, unitOfSides } from '../api/comparison';
 import type { Selection } from '../api/querier';
 import { functionOf } from '../flame/names';
-import { formatRate, formatShare } from '../query/units';
+import { columnUnit, formatDifference, formatValue } from '../query/units';
 import { useLoad } from '../state/load';
 import { set } from '../state/location';
 import { querier, tenant } from '../state/session';
-import { changeColumn, sideColumns } from './change-columns';
-import { describeChange, isChange, NOTABLE_PART, toneOf } from './changes';
-import { Values } from './difference-card';
+import { describeChange, isChange, NOTABLE_PART, toneOf } from './change-note';
 import { Facts } from './facts';
 import { FunctionLink } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { Answer } from './notices';
-import { formatEffect } from './verdict';
+import { sideColumns } from './side-columns';
 
 function Calls({ of, row, comparison }: { of: 'callers' | 'callees'; row: FunctionChange; comparison: Comparison }) {
   const title = of === 'callers' ? 'Callers' : 'Callees';
   const least = isChange(row) ? NOTABLE_PART * Math.abs(row.change) : Number.POSITIVE_INFINITY;
-  const tone = ({ change }: Call) => (Math.abs(change) <= least ? 'quiet' : change > 0 ? 'grew' : 'shrank');
+  const tone = ({ change, before, after }: Call) => {
+    if (change > least) return 'grew';
+    // A call that only missed a growing load is no saving.
+    return change < -least && after < before ? 'shrank' : 'quiet';
+  };
   const columns: Column<Call>[] = [
     { id: 'name', title: 'Function', key: (call) => call.name, cell: (call) => <FunctionLink name={call.name} /> },
-    changeColumn(comparison, (call) => call.change, tone),
-    ...sideColumns<Call>(comparison, (call) => call),
+    ...sideColumns(row[of], unitOfSides(comparison), (call) => call, { tone }),
   ];
   return (
     <section aria-label={title}>
@@ -45,18 +46,15 @@ function Calls({ of, row, comparison }: { of: 'callers' | 'callees'; row: Functi
 }
 
 function Details({ row, comparison }: { row: FunctionChange; comparison: Comparison }) {
-  const { type } = comparison;
-  const effect = isChange(row) && formatEffect(row.change, comparison);
-  const sides = ({ left, right }: FunctionChange['total']) => (
-    <>
-      {formatRate(left.cost, type)} → {formatRate(right.cost, type)} per instance
-      <br />
-      {formatShare(left.share, 1)} → {formatShare(right.share, 1)}
-    </>
+  const unit = columnUnit(
+    unitOfSides(comparison),
+    [row.total, row.self].flatMap(({ before, after }) => [before, after]),
   );
+  const sides = ({ before, after }: Amounts) =>
+    `${formatValue(before, unit)} → ${formatValue(after, unit)} per instance, ${formatDifference(before, after, unit)}`;
   return (
     <div class="function-change">
-      <p class={toneOf(row)}>{[effect, describeChange(row, type, String)].filter(Boolean).join(' · ')}</p>
+      <p class={toneOf(row)}>{describeChange(row, comparison, String)}</p>
       <Facts
         of={[
           ['With callees', sides(row.total)],
@@ -108,7 +106,6 @@ export function FunctionChangeCard({ left, right, name, children }: Props) {
         <h2 class="name">{name}</h2>
         <span class="fill" />
         {children}
-        {answer.data && <Values type={answer.data.type} />}
       </header>
       <Answer of={answer}>
         {(data) =>

@@ -1,4 +1,4 @@
-import type { KindOf } from '../flame/kinds';
+import type { CodeOf } from '../flame/kinds';
 import { functionEnd } from '../flame/names';
 import { set } from '../state/location';
 import { KindMark } from './kinds';
@@ -17,7 +17,7 @@ export function FunctionName({ name }: { name: string }) {
 }
 
 /** A name that opens the details of its function, after the colour of its kind. */
-export function FunctionLink({ name, kinds }: { name: string; kinds?: KindOf | undefined }) {
+export function FunctionLink({ name, kinds }: { name: string; kinds?: CodeOf | undefined }) {
   const link = (
     <button type="button" class="link" onClick={() => set({ fn: name })}>
       <FunctionName name={name} />
@@ -26,7 +26,7 @@ export function FunctionLink({ name, kinds }: { name: string; kinds?: KindOf | u
   if (!kinds) return link;
   return (
     <span class="with-kind">
-      <KindMark kind={kinds(name)} />
+      <KindMark kind={kinds(name)?.kind} />
       {link}
     </span>
   );

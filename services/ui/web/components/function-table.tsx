@@ -1,6 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { functionOf } from '../flame/names';
-import { pattern } from '../flame/search';
+import { matcherOf } from '../flame/search';
 import { location, set } from '../state/location';
 
 export interface Column<Row> {
@@ -45,8 +44,8 @@ export function FunctionTable<Row>(props: Props<Row>) {
   const sort = location.value.params.get(param) ?? defaultSort;
   const descending = sort.startsWith('-');
   const by = columns.find((c) => c.id === sort.replace('-', ''));
-  const matches = search.trim() ? pattern(search.trim()) : () => true;
-  const fitting = rows.filter((row) => matches(name(row)) || matches(functionOf(name(row))));
+  const matches = matcherOf(search) ?? (() => true);
+  const fitting = rows.filter((row) => matches(name(row)));
   const key = by?.key;
   if (key) {
     fitting.sort((a, b) => {

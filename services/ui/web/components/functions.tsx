@@ -1,9 +1,9 @@
 import { ApiError } from '../api/client';
-import type { FunctionRow, Selection, FunctionTable as Table } from '../api/querier';
-import type { KindOf } from '../flame/kinds';
+import type { Selection, FunctionTable as Table } from '../api/querier';
+import type { CodeOf } from '../flame/kinds';
 import { escaped } from '../flame/search';
 import type { ProfileType, Unit } from '../query/profile-type';
-import { formatMoney, formatShare, formatValue, type Price } from '../query/units';
+import { columnUnit, formatMoney, formatShare, formatValue, type Price } from '../query/units';
 import { useLoad, useSettled } from '../state/load';
 import { querier } from '../state/session';
 import { ESTIMATE } from './estimate';
@@ -20,7 +20,7 @@ interface Props {
   /** Names the selection, so that the same one is not asked for again. */
   question: string;
   search: string;
-  kinds: KindOf | undefined;
+  kinds: CodeOf | undefined;
 }
 
 interface AmountProps {
@@ -45,13 +45,23 @@ export function Amount({ value, total, unit, price }: AmountProps) {
 }
 
 /** The columns Self and Total, with shares of `total`. */
-export function costColumns<Row extends { self: number; total: number }>(total: number, unit?: Unit): Column<Row>[] {
+export function costColumns<Row extends { self: number; total: number }>(
+  rows: readonly Row[],
+  total: number,
+  unit?: Unit,
+): Column<Row>[] {
+  const common =
+    unit &&
+    columnUnit(
+      unit,
+      rows.flatMap((row) => [row.self, row.total]),
+    );
   const column = (id: 'self' | 'total', title: string): Column<Row> => ({
     id,
     title,
     numeric: true,
     key: (row) => row[id],
-    cell: (row) => <Amount value={row[id]} total={total} unit={unit} />,
+    cell: (row) => <Amount value={row[id]} total={total} unit={common} />,
   });
   return [column('self', 'Self'), column('total', 'Total')];
 }
@@ -99,7 +109,7 @@ export function Functions({ selection, type, question, search, kinds }: Props) {
           key: (row) => row.name,
           cell: (row) => <FunctionLink name={row.name} kinds={kinds} />,
         },
-        ...costColumns<FunctionRow>(total, unitOfValues(meaning, type)),
+        ...costColumns(rows, total, unitOfValues(meaning, type)),
       ]}
       footer={
         totalFunctions > rows.length && (

@@ -1,15 +1,13 @@
 import { type Selection, typeFields } from '../api/querier';
 import { shortName } from '../flame/names';
-import { growthOf, type Version } from '../query/glance';
+import type { Version } from '../query/glance';
 import type { ProfileType } from '../query/profile-type';
-import { formatChange, formatRate } from '../query/units';
+import { formatChange } from '../query/units';
 import { instanceLabel, useOutliers, useVersions } from '../state/glance';
-import { useLoad } from '../state/load';
 import { href } from '../state/location';
 import { regressionAddress, useCurrent } from '../state/regressions';
 import { type Choice, carriedParams, withLabel, writeQuery } from '../state/selection';
-import { querier, tenant } from '../state/session';
-import { halvesOf, SAME } from '../state/sides';
+import { SAME } from '../state/sides';
 import { deployAddress } from './deploys';
 import { formatCost } from './regression-row';
 
@@ -38,24 +36,6 @@ export function VersionLink({
   );
 }
 
-function Growth({ selection, choice, type }: Omit<Props, 'labels'>) {
-  const question = `${tenant.value} ${JSON.stringify(selection)}`;
-  const { range } = selection;
-  const { data } = useLoad(question, (signal) => querier.quantities(selection, { step: range.step }, signal), question);
-  if (!data || data.total.points.length < 2) return null;
-  const { firstTime, lastTime } = data.total.summary;
-  const halves = halvesOf({ firstTime: Math.max(firstTime, range.start), lastTime: Math.min(lastTime, range.end) });
-  const growth = growthOf(data.total);
-  return (
-    <li>
-      {growth > 0 && <b title="For each instance">+{formatRate(growth, type)}/h</b>}{' '}
-      <a href={href('diff', { ...carriedParams(), ...halves, query: writeQuery(choice) })} data-page>
-        Growth by function
-      </a>
-    </li>
-  );
-}
-
 interface Props {
   selection: Selection;
   /** With the id of `type`. */
@@ -64,9 +44,8 @@ interface Props {
   labels: readonly string[];
 }
 
-/** The version of one service, its open regressions, an instance that stands out, and the growth of a level. */
-export function Glance({ labels, ...props }: Props) {
-  const { selection, choice, type } = props;
+/** The version of one service, its open regressions, and an instance that stands out. */
+export function Glance({ labels, selection, choice, type }: Props) {
   const whole = { ...typeFields(type), selector: selection.selector, range: selection.range };
   const version = useVersions([whole]).data?.get(choice.service);
   const [outlier] = useOutliers(whole, labels);
@@ -111,7 +90,6 @@ export function Glance({ labels, ...props }: Props) {
           </a>
         </li>
       )}
-      {!type.cumulative && <Growth {...props} />}
       {version && (
         <li>
           {!version.deploy && <span class="quiet">version </span>}

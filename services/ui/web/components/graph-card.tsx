@@ -7,7 +7,7 @@ import { formatRate, formatShare, formatValue } from '../query/units';
 import { useKinds } from '../state/kinds';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
-import { defaultNodes, look, type View } from '../state/look';
+import { defaultNodes, look } from '../state/look';
 import { formatPath } from '../state/path';
 import { querier } from '../state/session';
 import { Estimate } from './estimate';
@@ -16,8 +16,9 @@ import { Functions } from './functions';
 import { GraphFunctions } from './graph-functions';
 import { GraphPanel } from './graph-panel';
 import { Answer } from './notices';
+import { OwnCode } from './own-code';
 import { details } from './side-summary';
-import { Sums, unitOfValues } from './sums';
+import { hasSums, Sums, unitOfValues } from './sums';
 import { UnnamedFrames } from './unnamed-frames';
 
 const NODES = [1024, 8192, 16384, 65536, 262144];
@@ -30,11 +31,12 @@ interface Props {
   type: ProfileType;
   /** The name of the graph, for labels and file names. */
   name: string;
-  defaultView?: View;
   /** False where the page already has the sum. */
   headline?: boolean;
   /** Follows the headline. */
   children?: ComponentChildren;
+  /** Stands above the own code and the table. */
+  findings?: ComponentChildren;
   /** Explains a graph without samples. */
   empty?: ComponentChildren;
 }
@@ -89,16 +91,7 @@ function Headline({ graph, type, selection }: { graph: MergedGraph; type: Profil
 }
 
 /** The merged profile of a selection. */
-export function GraphCard({
-  selection,
-  question,
-  type,
-  name,
-  defaultView = 'graph',
-  headline = true,
-  children,
-  empty,
-}: Props) {
+export function GraphCard({ selection, question, type, name, headline = true, children, findings, empty }: Props) {
   const { params } = location.value;
   const nodes = defaultNodes();
   const answer = useLoad(`${question} ${nodes}`, async (signal) => ({
@@ -126,7 +119,7 @@ export function GraphCard({
               <GraphPanel
                 graph={graph}
                 kinds={kinds}
-                defaultView={defaultView}
+                selection={shown}
                 unit={unitOfValues(graph.meaning, type)}
                 label={`Flame graph of ${name}: ${type.title}`}
                 actions={{ sandwich: (fn) => set({ fn }), keep: add('keep'), hide: add('hide') }}
@@ -145,19 +138,31 @@ export function GraphCard({
                 onDetail={(path) =>
                   set({ at: formatPath(path), nodes: String(Math.min(NODES.at(-1) ?? nodes, nodes * 8)) })
                 }
-                tools={(picture) => (
+                summary={
                   <>
-                    <Sums selection={selection} type={type} meaning={graph.meaning} />
-                    <Detail nodes={nodes} />
-                    <ExportMenu
-                      graph={graph}
-                      selection={{ ...shown, values: undefined }}
-                      {...(shown.values && { sums: () => querier.flameGraph({ ...shown, values: undefined }, nodes) })}
-                      unit={type.unit}
-                      name={`${name}-${type.title}`}
-                      picture={picture}
-                    />
+                    {findings}
+                    {kinds && !look().arrangement.own && (
+                      <OwnCode graph={graph} kinds={kinds} unit={unitOfValues(graph.meaning, type)} />
+                    )}
                   </>
+                }
+                display={
+                  <>
+                    {hasSums(selection, type) && <span class="quiet">Values</span>}
+                    <Sums selection={selection} type={type} meaning={graph.meaning} />
+                    <span class="quiet">Detail</span>
+                    <Detail nodes={nodes} />
+                  </>
+                }
+                tools={(picture) => (
+                  <ExportMenu
+                    graph={graph}
+                    selection={{ ...shown, values: undefined }}
+                    {...(shown.values && { sums: () => querier.flameGraph({ ...shown, values: undefined }, nodes) })}
+                    unit={type.unit}
+                    name={`${name}-${type.title}`}
+                    picture={picture}
+                  />
                 )}
               />
             </>

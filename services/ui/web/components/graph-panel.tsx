@@ -1,21 +1,24 @@
 import type { ComponentChildren } from 'preact';
-import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
+import type { Selection } from '../api/querier';
 import { arranged, changesStacks } from '../flame/arrange';
 import { type ColorBy, css, ofChange } from '../flame/colors';
 import { type FlameGraph, isEmpty, nameOf, nodeAt, pathOf, TRUNCATED, truncatedBelow } from '../flame/graph';
-import type { KindOf } from '../flame/kinds';
+import { type CodeOf, OUTSIDE } from '../flame/kinds';
 import { functionOf } from '../flame/names';
 import { escaped, search } from '../flame/search';
 import type { Unit } from '../query/profile-type';
 import { formatShare } from '../query/units';
+import { useFiles } from '../state/files';
+import { useFolded } from '../state/fold';
 import { location, set } from '../state/location';
-import { defaultNodes, loadMoreNodes, look, MOST_NODES, type View } from '../state/look';
+import { defaultNodes, loadMoreNodes, look, MOST_NODES } from '../state/look';
 import { formatPath, parsePath } from '../state/path';
 import { scheme } from '../state/session';
+import { Crumbs } from './crumbs';
 import { describeNode } from './describe';
 import { Flame } from './flame';
 import { ActionButtons, type FrameActions, FrameMenu } from './frame-actions';
-import { FunctionName } from './function-name';
 import { KindLegend, OwnCodeOnly } from './kinds';
 import { Swatch } from './legend';
 import { Toolbar } from './toolbar';
@@ -29,50 +32,32 @@ export interface Picture {
 
 interface Props {
   graph: FlameGraph;
-  /** `null` if the kinds are loaded only on request; `undefined` if there are none. */
-  kinds?: KindOf | null | undefined;
+  /** `undefined` if the kinds of code are not available. */
+  kinds?: CodeOf | undefined;
+  /** The profiles in which the files of functions are looked up. */
+  selection?: Selection | undefined;
+  /** The functions that explain a difference. They are never folded. */
+  causes?: readonly string[];
   unit: Unit;
   label: string;
   actions: Omit<FrameActions, 'search'>;
   /** The table of functions; made only when it is shown. */
   table?(text: string): ComponentChildren;
+  /** Stands above the table. */
+  summary?: ComponentChildren;
+  /** More rows of the menu Display. */
+  display?: ComponentChildren;
   /** More controls at the end of the toolbar. */
   tools?(picture: Picture): ComponentChildren;
   /** False where the page has one toolbar for several graphs. */
   toolbar?: boolean;
   /** Asks for everything below a node that was cut. */
   onDetail?(path: string[]): void;
-  defaultView?: View;
-}
-
-function Crumbs({ path, label }: { path: readonly string[]; label: string }) {
-  const nav = useRef<HTMLElement>(null);
-  // The frame in focus is the last of a path that may be wider than the graph.
-  useLayoutEffect(() => {
-    if (nav.current) nav.current.scrollLeft = nav.current.scrollWidth;
-  }, [formatPath(path)]);
-  return (
-    <nav ref={nav} class="crumbs" aria-label={`Path of the frame in focus, ${label}`}>
-      <button type="button" aria-current={path.length === 0 ? 'true' : undefined} onClick={() => set({ focus: null })}>
-        total
-      </button>
-      {path.map((name, i) => (
-        <button
-          type="button"
-          key={`${i} ${name}`}
-          aria-current={i === path.length - 1 ? 'true' : undefined}
-          onClick={() => set({ focus: formatPath(path.slice(0, i + 1)) })}
-        >
-          <FunctionName name={name} />
-        </button>
-      ))}
-    </nav>
-  );
 }
 
 const CHANGES = { grew: 0.7, unchanged: 0, shrank: -0.7 };
 
-function ChangeLegend({ common }: { common: boolean }) {
+function ChangeLegend({ loadFactor }: { loadFactor: number | undefined }) {
   return (
     <ul class="graph-legend" aria-label="Colours">
       {Object.entries(CHANGES).map(([word, change]) => (
@@ -81,7 +66,7 @@ function ChangeLegend({ common }: { common: boolean }) {
           {word}
         </li>
       ))}
-      {common && <li>beyond the common change</li>}
+      {loadFactor !== 1 && <li>{loadFactor ? 'apart from the load' : 'as a share of the total'}</li>}
     </ul>
   );
 }
@@ -110,22 +95,38 @@ function Truncated({ share, path, onDetail }: TruncatedProps) {
 
 /** A flame graph with its table, search and the actions on frames. Everything chosen is in the address. */
 export function GraphPanel(props: Props) {
-  const { graph: source, unit, label, actions, table, tools, toolbar = true, onDetail, defaultView = 'graph' } = props;
-  const { view, arrangement, upwards, colorBy: chosen, search: text } = look(defaultView);
-  const kinds = props.kinds ?? undefined;
-  const graph = arranged(source, arrangement, kinds);
-  const difference = graph.difference !== undefined;
+  const {
+    graph: source,
+    unit,
+    label,
+    actions,
+    kinds,
+    table,
+    summary,
+    display,
+    tools,
+    toolbar = true,
+    onDetail,
+  } = props;
+  const { view, arrangement, opened, upwards, colorBy: chosen, search: text } = look();
+  const whole = arranged(source, arrangement, kinds);
+  const difference = whole.difference !== undefined;
   const colorBy = difference ? 'difference' : chosen === 'kind' ? (kinds ?? 'package') : chosen;
   const focusPath = location.value.params.get('focus');
-  const focus = useMemo(() => nodeAt(graph, parsePath(focusPath)), [graph, focusPath]);
+  // The address has the whole path, so that it does not depend on what is folded.
+  const wholeFocus = useMemo(() => nodeAt(whole, parsePath(focusPath)), [whole, focusPath]);
+  const { graph, sourceOf, shownAs } = useFolded(whole, kinds, wholeFocus, props.causes);
+  const focus = shownAs(wholeFocus);
   const found = useMemo(() => search(graph, text), [graph, text]);
   // The server knows no inverted or collapsed paths, so more detail is then loaded for the whole graph.
-  const [sent, sentFocus] = changesStacks(arrangement) ? [source, 0] : [graph, focus];
+  const [sent, sentFocus] = changesStacks(arrangement) ? [source, 0] : [whole, wholeFocus];
   const cut = useMemo(() => truncatedBelow(sent, sentFocus), [sent, sentFocus]);
-  // A node has a meaning only in its graph.
-  const [selection, setSelection] = useState<{ graph: FlameGraph; node: number | undefined }>();
-  const selected = selection?.graph === graph ? selection.node : undefined;
-  const setSelected = (node: number | undefined) => setSelection({ graph, node });
+  // A node has a meaning only in its graph. It stays selected when runs are folded or opened.
+  const [marked, setMarked] = useState<{ graph: FlameGraph; node: number }>();
+  const selected = marked?.graph === whole ? shownAs(marked.node) : undefined;
+  const setSelected = (node: number | undefined) =>
+    setMarked(node === undefined ? undefined : { graph: whole, node: sourceOf(node) });
+  const files = useFiles(props.selection);
   const [menu, setMenu] = useState<{ name: string; x: number; y: number }>();
 
   if (isEmpty(graph)) {
@@ -145,15 +146,23 @@ export function GraphPanel(props: Props) {
     const at = selected === undefined ? -1 : nodes.indexOf(selected);
     setSelected(nodes[(Math.max(at, by < 0 ? 0 : -1) + by + nodes.length) % nodes.length]);
   };
-  const path = pathOf(graph, focus);
-  // The root, and what was cut, are no functions.
-  const isFunction = (node: number) => node > 0 && nameOf(graph, node) !== TRUNCATED;
+  const zoom = (node: number) => set({ focus: formatPath(pathOf(whole, sourceOf(node))) });
+  const enter = (node: number) =>
+    graph.folds?.has(node) ? set({ open: [...opened, nameOf(graph, node)] }) : zoom(node);
+  const isFunction = (node: number) =>
+    node > 0 && !graph.folds?.has(node) && ![TRUNCATED, OUTSIDE].includes(nameOf(graph, node));
+  const withFile: CodeOf = (frame) => {
+    const code = kinds?.(frame);
+    return code && { ...code, file: code.file || files.of(frame) };
+  };
+  const describe = (node: number) => describeNode(graph, unit, node, withFile);
+  const lacksFile = (node: number) => isFunction(node) && kinds?.(nameOf(graph, node))?.file === '';
   const shown = selected !== undefined && selected > 0 ? selected : undefined;
   const legend = (
     <>
-      {difference && view !== 'table' && <ChangeLegend common={source.usualRatio !== 1} />}
+      {difference && view !== 'table' && <ChangeLegend loadFactor={source.loadFactor} />}
       {kinds && !difference && (colorBy === kinds || view !== 'graph') && <KindLegend kinds={kinds} graph={source} />}
-      {props.kinds !== undefined ? (
+      {kinds ? (
         <OwnCodeOnly />
       ) : (
         arrangement.own && <span class="warning">The kinds of code are not available, so all code is shown.</span>
@@ -166,20 +175,30 @@ export function GraphPanel(props: Props) {
         <Toolbar
           found={[{ found, total: graph.total }]}
           onStep={step}
-          defaultView={defaultView}
+          display={display}
           difference={difference}
-          kinds={props.kinds !== undefined}
+          kinds={kinds !== undefined}
         >
           {tools?.({ graph, focus, colorBy })}
         </Toolbar>
       )}
       {table && view === 'table' && <div class="graph-head">{legend}</div>}
-      <div class={`graph-and-table ${table ? view : 'graph'}`}>
-        {table && view !== 'graph' && table(text)}
+      <div class={`graph-and-table ${table ? view : 'graph'} ${difference ? 'of-sides' : ''}`}>
+        {table && view !== 'graph' && (
+          <div class="table-column">
+            {view === 'both' && !text && summary}
+            {table(text)}
+          </div>
+        )}
         {!(table && view === 'table') && (
           <div class="graph-column">
             <div class="graph-head">
-              <Crumbs path={path} label={label} />
+              <Crumbs graph={graph} focus={focus} label={label} zoom={zoom} />
+              {opened.length > 0 && (
+                <button type="button" class="link" onClick={() => set({ open: null, focus: null })}>
+                  Fold again
+                </button>
+              )}
               {legend}
             </div>
             {cut > 0 && (
@@ -198,10 +217,11 @@ export function GraphPanel(props: Props) {
               found={found}
               focus={focus}
               selected={selected}
-              zoom={(node) => set({ focus: formatPath(pathOf(graph, node)) })}
+              zoom={enter}
               select={setSelected}
               menu={(node, x, y) => isFunction(node) && setMenu({ name: nameOf(graph, node), x, y })}
-              describe={(node) => describeNode(graph, unit, node)}
+              describe={describe}
+              point={(node, changed) => files.find(node && lacksFile(node) ? nameOf(graph, node) : undefined, changed)}
             />
           </div>
         )}
@@ -209,7 +229,7 @@ export function GraphPanel(props: Props) {
       {shown !== undefined && (
         <div class="selected-frame">
           <p>
-            <strong>{nameOf(graph, shown)}</strong> {describeNode(graph, unit, shown).slice(1).join(' · ')}
+            <strong>{describe(shown)[0]}</strong> {describe(shown).slice(1).join(' · ')}
           </p>
           <span class="row">
             {isFunction(shown) && <ActionButtons name={nameOf(graph, shown)} actions={all} />}

@@ -2,6 +2,7 @@ import { useEffect, useRef } from 'preact/hooks';
 import { fixedLink } from '../state/link';
 import { changed, href, location, type Page } from '../state/location';
 import { readWanted } from '../state/regressions';
+import { allMatchers, readQuery, writeQuery } from '../state/selection';
 import { mayOpen, preferences, setPreferences, type Theme } from '../state/session';
 import { Account } from './account';
 import { CopyButton } from './frame-actions';
@@ -13,8 +14,8 @@ const PAGES: readonly [Page, string][] = [
   ['explore', 'Explore'],
   ['diff', 'Compare'],
   ['label-explorer', 'Labels'],
-  ['request', 'Requests'],
-  ['adhoc', 'Ad hoc'],
+  ['request', 'Endpoints'],
+  ['adhoc', 'Files'],
   ['status', 'Status'],
 ];
 
@@ -24,14 +25,28 @@ const THEMES: Record<Theme, { next: Theme; title: string }> = {
   dark: { next: 'auto', title: 'Dark theme' },
 };
 
+/** The selection of the page that is shown. Costs has it as its filter. */
+function currentQuery(): string | null {
+  const { page, params } = location.value;
+  if (page === 'regression') return readWanted().query;
+  return page === 'costs' ? params.get('filter') : params.get('rightQuery') || params.get('query');
+}
+
+/** The filter of Services or Costs. Costs keeps the service of the page that is shown, and Services lists all. */
+function filterFor(page: Page): string | null {
+  const { service } = readQuery(currentQuery());
+  const { matchers } = readQuery(location.value.params.get('filter'));
+  const choice = { type: '', service: page === 'costs' ? service : '', matchers };
+  return allMatchers(choice).length > 0 ? writeQuery(choice) : null;
+}
+
 /** The parameters that a link to another page keeps. */
 function carried(page: Page): URLSearchParams {
-  const { page: current, params } = location.value;
+  const { params } = location.value;
   const ofFleet = page === '' || page === 'costs';
-  const kept = ['from', 'until', 'tenant', 'utc', ...(ofFleet ? ['filter'] : ['keep', 'hide'])];
-  const query = current === 'regression' ? readWanted().query : params.get('rightQuery') || params.get('query');
+  const kept = ['from', 'until', 'tenant', 'utc', ...(ofFleet ? [] : ['keep', 'hide'])];
   return changed(new URLSearchParams(), {
-    query: ofFleet ? null : query,
+    ...(ofFleet ? { filter: filterFor(page) } : { query: currentQuery() }),
     ...Object.fromEntries(kept.map((name) => [name, params.getAll(name)])),
   });
 }

@@ -1,7 +1,7 @@
 import { useMemo } from 'preact/hooks';
 import { css, ofKind } from '../flame/colors';
 import type { FlameGraph } from '../flame/graph';
-import { isKind, KINDS, type Kind, type KindOf, selfByKind } from '../flame/kinds';
+import { type CodeOf, isKind, KINDS, type Kind, selfByKind } from '../flame/kinds';
 import { isLoading } from '../state/kinds';
 import { look, toggleOwn } from '../state/look';
 import { scheme } from '../state/session';
@@ -16,10 +16,11 @@ export function KindMark({ kind }: { kind: Kind | undefined }) {
 }
 
 /** The colours of the kinds. With a graph, each has the share of the stacks that end in it. */
-export function KindLegend({ kinds, graph }: { kinds: KindOf; graph?: FlameGraph }) {
+export function KindLegend({ kinds, graph }: { kinds: CodeOf; graph?: FlameGraph }) {
   const selves = useMemo(() => graph && selfByKind(graph, kinds), [graph, kinds]);
   return (
     <ul class="graph-legend" aria-label="Kinds of code" aria-busy={isLoading(kinds)}>
+      {selves && selves.size > 0 && <li>Self:</li>}
       {Object.keys(KINDS)
         .filter(isKind)
         .filter((kind) => !selves || selves.has(kind))

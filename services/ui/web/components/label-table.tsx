@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { isIncomplete } from '../api/quantities';
 import type { Outlier } from '../query/glance';
-import { formatChange, formatRate, formatShare, formatValue } from '../query/units';
+import { columnUnit, formatChange, formatShare, formatValue, listedUnit, rateUnit } from '../query/units';
 import type { Line, SelectionChart } from '../state/chart';
 import { href } from '../state/location';
 import { type Choice, carriedParams, withLabel, writeQuery } from '../state/selection';
@@ -67,11 +67,21 @@ export function LabelTable({ chart, choice, drawn, outliers }: Props) {
     key,
     cell: (line: Line) => cell(key(line), line),
   });
-  const rate = (value: number, { summary }: Line) => formatRate(value, type, summary.isEstimate);
+  const summaries = lines.map(({ summary }) => summary);
+  const column = (id: string, title: string, field: 'amount' | 'deviation' | 'highest' | 'perInstance') => {
+    const values = summaries.map((summary) => summary[field]);
+    const unit = columnUnit(field === 'amount' ? type.unit : rateUnit(type), values);
+    const cell = (value: number, { summary: { isEstimate } }: Line) => formatValue(value, { ...unit, isEstimate });
+    return numeric(id, title, (line) => line.summary[field], cell);
+  };
+  const meanUnit = listedUnit(summaries, type);
   const mean = (_: number, { summary }: Line) =>
-    summary.isShortRun ? <span class="quiet">short run</span> : <Listed summary={summary} type={type} />;
+    summary.isShortRun ? (
+      <span class="quiet">short run</span>
+    ) : (
+      <Listed summary={summary} type={type} unit={meanUnit} />
+    );
   const share = (value: number) => formatShare(value, 1);
-  const sum = (value: number, { summary: { isEstimate } }: Line) => formatValue(value, { ...type.unit, isEstimate });
   const againstAll = (cost: number) => formatChange(total.summary.perInstance, cost);
   const columns: Column<Line>[] = [
     {
@@ -81,7 +91,7 @@ export function LabelTable({ chart, choice, drawn, outliers }: Props) {
       cell: (line) => (
         <span class="row label-value">
           <Swatch color={colors[lines.indexOf(line)]} />
-          {line.name}
+          <span class="label-name">{line.name}</span>
           {outliers
             .filter(({ name }) => name === line.name)
             .map(({ factor }) => (
@@ -92,12 +102,12 @@ export function LabelTable({ chart, choice, drawn, outliers }: Props) {
         </span>
       ),
     },
-    ...(type.cumulative ? [numeric('total', 'Total', (line) => line.summary.amount, sum)] : []),
+    ...(type.cumulative ? [column('total', 'Total', 'amount')] : []),
     numeric('share', 'Share', (line) => line.summary.share, share),
     numeric('mean', 'Mean', (line) => line.summary.rangeMean, mean),
-    numeric('deviation', 'Standard deviation', (line) => line.summary.deviation, rate),
-    numeric('most', 'Highest', (line) => line.summary.highest, rate),
-    numeric('each', 'Per instance', (line) => line.summary.perInstance, rate),
+    column('deviation', 'Standard deviation', 'deviation'),
+    column('most', 'Highest', 'highest'),
+    column('each', 'Per instance', 'perInstance'),
     numeric('off', 'Against the mean instance', (line) => line.summary.perInstance, againstAll),
     numeric('coverage', 'Coverage', (line) => line.summary.coverage, share),
     {

@@ -5,13 +5,18 @@ import { Problem } from './notices';
 
 const MOST_NAMES = 3;
 
+/** The first names of `count` services. */
+export function listServices(names: readonly string[], count = names.length): string {
+  const first = names.slice(0, MOST_NAMES);
+  return first.join(', ') + (count > first.length ? ` and ${countOf(count - first.length, 'other service')}` : '');
+}
+
 export function LeftOutNotes({ leftOut }: { leftOut: readonly LeftOut[] }) {
   return (
     <>
       {leftOut.map(({ type, services }) => (
         <p class="incomplete" key={type.id} title={type.id}>
-          Left out, because it cannot be added: {type.title} of {services.slice(0, MOST_NAMES).join(', ')}
-          {services.length > MOST_NAMES && ` and ${countOf(services.length - MOST_NAMES, 'other service')}`}
+          Left out, because it cannot be added: {type.title} of {listServices(services)}
         </p>
       ))}
     </>

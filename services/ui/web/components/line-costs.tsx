@@ -1,6 +1,6 @@
 /** The cost of a function by source line, for one build at a time. */
 
-import type { BuildCost, FileCost, LineCost, Lines } from '../api/lines';
+import type { BuildCost, FileCost, Lines } from '../api/lines';
 import type { Selection } from '../api/querier';
 import { shortName } from '../flame/names';
 import type { Unit } from '../query/profile-type';
@@ -51,7 +51,7 @@ function FileLines({ file, total, unit }: { file: FileCost; total: number; unit:
               key: ({ line }) => line,
               cell: ({ line, url }) => <SourceLink url={url} text={line > 0 ? String(line) : 'unknown'} />,
             },
-            ...costColumns<LineCost>(total, unit),
+            ...costColumns(file.lines, total, unit),
           ]}
         />
       )}

@@ -1,6 +1,7 @@
+import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
-import { ApiError } from '../api/client';
+import { useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { ApiError, isUnreachable } from '../api/client';
 import { type Loaded, partialAnswers } from '../state/load';
 import { identity } from '../state/session';
 
@@ -14,7 +15,35 @@ function advice(error: Error): string {
   return '';
 }
 
-export function Problem({ error, retry }: { error: Error; retry?: () => void }) {
+/** The parts of the page that could not reach the server. */
+const unreached = signal<readonly { retry?: (() => void) | undefined }[]>([]);
+
+/** The first part tells of a lost connection for all of them, and its button asks again for all. */
+function LostConnection({ error, retry }: ProblemProps) {
+  const own = useMemo<(typeof unreached.value)[number]>(() => ({}), []);
+  own.retry = retry;
+  useLayoutEffect(() => {
+    unreached.value = [...unreached.value, own];
+    return () => {
+      unreached.value = unreached.value.filter((one) => one !== own);
+    };
+  }, []);
+  const retryAll = () => {
+    for (const one of unreached.value) one.retry?.();
+  };
+  return unreached.value[0] === own ? <Notice error={error} retry={retryAll} /> : null;
+}
+
+interface ProblemProps {
+  error: Error;
+  retry?: () => void;
+}
+
+export function Problem(props: ProblemProps) {
+  return isUnreachable(props.error) && props.retry ? <LostConnection {...props} /> : <Notice {...props} />;
+}
+
+function Notice({ error, retry }: ProblemProps) {
   return (
     <div class="notice error" role="alert">
       <p>

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { ALL_FUNCTIONS, type Estimate, type Regression } from '../api/regressions';
+import { ALL_FUNCTIONS, type Regression } from '../api/regressions';
 import { formatInstant } from '../query/time';
 import { formatShare } from '../query/units';
 import { regressions, utc } from '../state/session';
@@ -7,8 +7,6 @@ import { Facts } from './facts';
 import { FunctionLink } from './function-name';
 import { Problem } from './notices';
 import { describeCause, formatAffected, formatCost, formatSlowdown, notesOf } from './regression-row';
-
-const formatEstimate = ({ share, error }: Estimate) => `${formatShare(share, 1)} ± ${formatShare(error, 1)}`;
 
 function describeState({ state, ended, acceptedBy }: Regression): string {
   if (state === 'accepted') return `accepted${acceptedBy && ` by ${acceptedBy}`}`;
@@ -22,14 +20,16 @@ export function RegressionFacts({ regression }: { regression: Regression }) {
   const size: [string, string][] = everywhere
     ? [['Increase', formatSlowdown(regression)]]
     : [
-        ['Share before', formatEstimate(before)],
-        ['Share after', formatEstimate(after)],
+        [
+          'Share of the service',
+          `${formatShare(before.share, 1)} → ${formatShare(after.share, 1)} ± ${formatShare(after.error, 1)}`,
+        ],
       ];
   return (
     <section class="card regression-facts" aria-label="Facts">
       <Facts
         of={[
-          ['Cost', formatCost(regression)],
+          ['Cost of all instances', formatCost(regression)],
           [
             'State',
             <span key="state" class={state === 'open' ? 'grew' : ''}>
@@ -45,7 +45,7 @@ export function RegressionFacts({ regression }: { regression: Regression }) {
           ...(notes ? [[everywhere ? 'Note' : 'Runtime', notes] as const] : []),
         ]}
       />
-      {!everywhere && <p class="quiet">Shares are of the whole service and include callees. ± is the 95 % interval.</p>}
+      {!everywhere && <p class="quiet">The share includes callees. ± is the 95 % interval.</p>}
     </section>
   );
 }

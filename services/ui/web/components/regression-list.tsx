@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks';
+import { isUnreachable } from '../api/client';
 import type { Current, Regression, Report, ServiceCheck } from '../api/regressions';
 import { formatPeriod, MINUTE, type Period, roughly } from '../query/time';
 import { countOf } from '../state/chart';
@@ -6,6 +7,7 @@ import type { Loaded } from '../state/load';
 import { type Analysis, analyse, analysis, dropAnalysis } from '../state/regressions';
 import { utc } from '../state/session';
 import { now } from '../state/time';
+import { listServices } from './left-out';
 import { Problem } from './notices';
 import { OptionList } from './picker';
 import { Popover } from './popover';
@@ -114,15 +116,22 @@ function AnalysisResult({ of: { service, period, report, error }, fitting }: { o
   );
 }
 
-/** The title claims that nothing is open only after an evaluation. */
+/** The title claims that nothing is open only if a service could be judged. */
 function describeCurrent({ data, error }: Loaded<Current>, open: readonly Regression[]): [title: string, note: string] {
-  if (error) return ['Regressions', `The stored regressions are not available. ${error.message}`];
+  // The page tells of a lost connection once.
+  if (error)
+    return ['Regressions', `The stored regressions are not available. ${isUnreachable(error) ? '' : error.message}`];
   if (!data) return ['Regressions', ''];
   if (!data.enabled) return ['Regressions', 'Continuous evaluation is off.'];
-  if (!data.evaluatedAt) return ['Regressions', 'The first evaluation is still to come.'];
+  if (!data.evaluatedAt) return ['Not judged yet', 'The first search for regressions is still to come.'];
   const age = now.value - data.evaluatedAt;
-  const note = age < MINUTE ? 'Evaluated just now.' : `Evaluated ${roughly(age)} ago.`;
-  return [open.length > 0 ? countEntries(open, 'open regression') : 'No open regressions', note];
+  const evaluated = age < MINUTE ? 'Evaluated just now.' : `Evaluated ${roughly(age)} ago.`;
+  const lacking = `Too little data for ${listServices(data.notJudgedNames, data.notJudged)}.`;
+  const note = data.notJudged > 0 ? `${evaluated} ${lacking}` : evaluated;
+  if (open.length > 0) return [countEntries(open, 'open regression'), note];
+  if (data.judged === 0)
+    return ['Not judged yet', data.notJudged > 0 ? note : `${evaluated} It found no service to judge.`];
+  return [`No open regressions in ${countOf(data.judged, 'service')}`, note];
 }
 
 interface Props {

@@ -1,13 +1,14 @@
 import { useState } from 'preact/hooks';
 import type { Selection } from '../api/querier';
 import { type FlameGraph, nameOf, TRUNCATED } from '../flame/graph';
-import type { KindOf } from '../flame/kinds';
+import type { CodeOf } from '../flame/kinds';
 import type { ProfileType, Unit } from '../query/profile-type';
 import { formatShare, formatValue } from '../query/units';
 import { useKinds } from '../state/kinds';
 import { useLoad } from '../state/load';
 import { set } from '../state/location';
 import { querier, scheme } from '../state/session';
+import { describeCode } from './describe';
 import { Flame } from './flame';
 import { KindLegend } from './kinds';
 import { LineCosts } from './line-costs';
@@ -26,7 +27,7 @@ interface Props {
 interface HalfProps {
   graph: FlameGraph;
   unit: Unit;
-  kinds: KindOf | undefined;
+  kinds: CodeOf | undefined;
   upwards: boolean;
   label: string;
 }
@@ -55,6 +56,7 @@ function Half({ graph, unit, kinds, upwards, label }: HalfProps) {
       describe={(node) => [
         nameOf(graph, node),
         `${formatValue(graph.value[node] ?? 0, unit)} (${formatShare(graph.value[node] ?? 0, graph.total)} of the function)`,
+        ...describeCode(kinds?.(nameOf(graph, node))),
       ]}
     />
   );

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import { quoted, server } from '../commands';
+import { href, location } from '../state/location';
 import { identity, may, tenant } from '../state/session';
 import { CopyButton } from './frame-actions';
 import { Segments } from './segments';
@@ -43,6 +44,7 @@ function snippets(login: boolean): { name: string; title: string; text: string }
     login && 'PYROSCOPE_BASIC_AUTH_USER="$WRITER_NAME" PYROSCOPE_BASIC_AUTH_PASSWORD="$WRITER_TOKEN"',
     `PYROSCOPE_LABELS="${labels((name, variable) => `${name}=$${variable}`, ',')}"`,
     'PYROSCOPE_FORMAT=jfr PYROSCOPE_PROFILER_EVENT=itimer',
+    'PYROSCOPE_PROFILER_ALLOC=512k PYROSCOPE_ALLOC_LIVE=true',
     'java -javaagent:agent.jar -jar app.jar',
   ];
   const python = [
@@ -52,6 +54,7 @@ function snippets(login: boolean): { name: string; title: string; text: string }
     `    server_address="${url}",`,
     id && `    tenant_id=${id},`,
     login && '    basic_auth_username=os.environ["WRITER_NAME"], basic_auth_password=os.environ["WRITER_TOKEN"],',
+    '    mem_enabled=True,',
     '    tags={',
     labels((name, variable) => `        "${name}": os.getenv("${variable}", "unknown"),`),
     '    },',
@@ -104,12 +107,24 @@ function snippets(login: boolean): { name: string; title: string; text: string }
   return [
     { name: 'curl', title: 'One profile, to try it', text: join(curl, ' ') },
     { name: 'Go', title: 'go get github.com/grafana/pyroscope-go', text: join(go, '\n') },
-    { name: 'Java', title: 'Download io.pyroscope:agent as agent.jar', text: join(java, ' \\\n') },
+    {
+      name: 'Java',
+      title: 'Download io.pyroscope:agent as agent.jar, for Java 11 or later',
+      text: join(java, ' \\\n'),
+    },
     { name: 'Python', title: 'pip install pyroscope-io', text: join(python, '\n') },
     { name: 'Node.js', title: 'npm install @pyroscope/nodejs', text: join(node, '\n') },
     { name: 'Rust', title: 'cargo add pyroscope --features backend-pprof-rs', text: join(rust, '\n') },
     { name: 'Alloy', title: 'Everything on a Linux machine, with Grafana Alloy', text: join(alloy, '\n') },
   ];
+}
+
+export function SendLink() {
+  return (
+    <a href={href('', { send: '1', tenant: location.value.params.get('tenant') })} data-page>
+      Send profiles
+    </a>
+  );
 }
 
 export function SendProfiles() {

@@ -100,12 +100,20 @@ function Reasons({ of, texts, noun }: { of: [string, number][]; texts: Record<st
   );
 }
 
-export function Refused({ samples }: { samples: readonly Sample[] }) {
+function refusedIn(samples: readonly Sample[]) {
   const ofWriters = samples.filter(({ labels }) => labels.role === 'writer');
-  const pushes = sumBy(ofWriters, 'flamestore_auth_refused_total', 'reason');
-  const dropped = sumBy(samples, 'pyroscope_discarded_samples_total', 'reason');
-  if (pushes.length + dropped.length === 0)
-    return <p class="quiet">Nothing was refused for a credential or a limit.</p>;
+  return {
+    pushes: sumBy(ofWriters, 'flamestore_auth_refused_total', 'reason'),
+    dropped: sumBy(samples, 'pyroscope_discarded_samples_total', 'reason'),
+  };
+}
+
+export const hasRefused = (samples: readonly Sample[]) =>
+  Object.values(refusedIn(samples)).some(({ length }) => length > 0);
+
+export function Refused({ samples }: { samples: readonly Sample[] }) {
+  if (!hasRefused(samples)) return <p class="quiet">Nothing was refused for a credential or a limit.</p>;
+  const { pushes, dropped } = refusedIn(samples);
   return (
     <>
       <Reasons of={pushes} texts={CREDENTIAL_REASONS} noun="Pushes" />

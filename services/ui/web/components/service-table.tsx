@@ -1,10 +1,11 @@
 import { isIncomplete } from '../api/quantities';
 import type { Regression } from '../api/regressions';
+import { isDemo } from '../demo/fleet';
 import { shortName } from '../flame/names';
 import type { Version } from '../query/glance';
 import { formatSelector } from '../query/selector';
 import { roughly } from '../query/time';
-import { formatChange, formatListed, haveOneUnit } from '../query/units';
+import { formatChange, formatListed, haveOneUnit, listedUnit } from '../query/units';
 import { countOf } from '../state/chart';
 import { href, location } from '../state/location';
 import { dayBefore, type Overview, type ServiceRow as Row } from '../state/overview';
@@ -42,6 +43,7 @@ export function serviceAddress({ service, type, today }: Row, overview: Overview
 function Change({ row, overview, finding }: { row: Row; overview: Overview; finding: Finding | undefined }) {
   const { service, type, today, yesterday, trend } = row;
   if (!today || trend === 'silent') {
+    if (isDemo(service)) return <span class="quiet">the demo has ended</span>;
     const since = today && roughly(Math.min(now.value, overview.range.end) - today.summary.lastTime);
     return (
       <span class="service-change">
@@ -122,6 +124,10 @@ export function ServiceTable({ overview, rows, findings, versions, open }: Props
   const openOf = (row: Row) => open.filter(({ service }) => service === row.service);
   const { types, withMemory } = columnsOf(overview);
   const instances = (row: Row) => row.today?.summary.instances ?? 0;
+  const memoryUnit = listedUnit(
+    rows.map(({ memory }) => memory),
+    overview.memoryType,
+  );
   const columns: (Column<Row> | false)[] = [
     {
       id: 'name',
@@ -142,6 +148,7 @@ export function ServiceTable({ overview, rows, findings, versions, open }: Props
     // Each type has a column, because the values of two types have no common order.
     ...types.map((type, i): Column<Row> => {
       const summaryOf = (row: Row) => (row.type === type ? row.today?.summary : undefined);
+      const unit = listedUnit(rows.map(summaryOf), type);
       return {
         id: i === 0 ? 'cost' : `cost${i}`,
         title: type.title,
@@ -153,7 +160,7 @@ export function ServiceTable({ overview, rows, findings, versions, open }: Props
           return (
             summary && (
               <b class="service-rate">
-                <Listed summary={summary} type={type} />
+                <Listed summary={summary} type={type} unit={unit} />
               </b>
             )
           );
@@ -169,7 +176,7 @@ export function ServiceTable({ overview, rows, findings, versions, open }: Props
       cell: ({ service, memory }) =>
         memory !== undefined && (
           <a href={address('explore', service, 'inuse_space', overview)} data-page>
-            <Listed summary={memory} type={overview.memoryType} />
+            <Listed summary={memory} type={overview.memoryType} unit={memoryUnit} />
           </a>
         ),
     },
@@ -199,7 +206,7 @@ export function ServiceTable({ overview, rows, findings, versions, open }: Props
         );
       },
     },
-    {
+    rows.some(({ today, yesterday, trend }) => !today || yesterday || trend === 'silent') && {
       id: 'change',
       title: 'Since yesterday',
       descending: true,

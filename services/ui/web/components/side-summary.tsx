@@ -34,7 +34,7 @@ export function Incomplete({ title, summary }: { title: string; summary: Summary
   if (!isIncomplete(summary)) return null;
   return (
     <span class="incomplete" title="Means are taken over the time in which it ran.">
-      {title} incomplete: data for {formatShare(summary.coverage, 1)} of its range
+      {title} is incomplete: data for {formatShare(summary.coverage, 1)} of its range
     </span>
   );
 }

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { type Selection, typeOf } from '../api/querier';
 import { compareTypes, profileType } from '../query/profile-type';
 import { countOf, loadChart } from '../state/chart';
@@ -22,17 +22,22 @@ interface ChartProps {
   link: string;
   selection: Selection;
   group?: string;
+  /** Is told the value of a label that has only one, which then has no chart. */
+  onSingle?(value: string | undefined): void;
 }
 
-function SmallChart({ title, link, selection, group = '' }: ChartProps) {
+function SmallChart({ title, link, selection, group = '', onSingle }: ChartProps) {
   const chart = useLoad(
     `${tenant.value} small ${group} ${JSON.stringify(selection)}`,
     (signal) => loadChart(selection, { group, limit: LINES }, signal),
     selection.type,
   );
   const { data } = chart;
+  const single = group && data?.values === 1 ? data.lines[0]?.name : undefined;
+  useEffect(() => onSingle?.(single), [single]);
+  if (single !== undefined) return null;
   return (
-    <section class={`card small-chart ${group && data?.values === 1 ? 'one-value' : ''}`} aria-label={title}>
+    <section class="card small-chart" aria-label={title}>
       <header class="row spread">
         <h3>
           <a href={link} data-page>
@@ -61,16 +66,26 @@ function SmallChart({ title, link, selection, group = '' }: ChartProps) {
   );
 }
 
-function Grid({ title, charts }: { title: string; charts: ComponentChildren[] }) {
-  const [most, setMost] = useState(AT_FIRST);
+interface GridProps {
+  title: string;
+  charts: ComponentChildren[];
+  /** So many charts are hidden, and leave their place to others. */
+  hidden?: number;
+  children?: ComponentChildren;
+}
+
+function Grid({ title, charts, hidden = 0, children }: GridProps) {
+  const [shown, setShown] = useState(AT_FIRST);
+  const most = shown + hidden;
   if (charts.length === 0) return null;
   return (
     <>
       <h2>{title}</h2>
+      {children}
       <div class="small-charts">{charts.slice(0, most)}</div>
       {charts.length > most && (
         <p>
-          <button type="button" onClick={() => setMost(most + AT_FIRST)}>
+          <button type="button" onClick={() => setShown(shown + AT_FIRST)}>
             Show more ({charts.length - most} left)
           </button>
         </p>
@@ -88,9 +103,12 @@ interface Props {
 
 /** A selection by each of its labels, and in each of its profile types. */
 export function SmallCharts({ choice, selection, labels, types }: Props) {
+  const [singles, setSingles] = useState<ReadonlyMap<string, string | undefined>>(new Map());
+  const constant = labels.filter((group) => singles.get(group) !== undefined);
   const byLabel = labels.map((group) => {
+    const onSingle = (value: string | undefined) => setSingles((known) => new Map(known).set(group, value));
     const link = href('label-explorer', changed(location.value.params, { group, sort: null }));
-    return <SmallChart key={group} title={group} link={link} selection={selection} group={group} />;
+    return <SmallChart key={group} title={group} link={link} selection={selection} group={group} onSingle={onSingle} />;
   });
   const byType = types
     .map(profileType)
@@ -101,7 +119,13 @@ export function SmallCharts({ choice, selection, labels, types }: Props) {
     });
   return (
     <>
-      <Grid title={`${typeOf(selection).title} by each label`} charts={byLabel} />
+      <Grid title={`${typeOf(selection).title} by each label`} charts={byLabel} hidden={constant.length}>
+        {constant.length > 0 && (
+          <p class="quiet constant-labels">
+            Labels with one value: {constant.map((group) => `${group}=${singles.get(group)}`).join(', ')}
+          </p>
+        )}
+      </Grid>
       <Grid title="All profile types" charts={byType} />
     </>
   );

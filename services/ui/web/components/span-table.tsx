@@ -1,24 +1,30 @@
-import type { SpanRow, Spans } from '../api/spans';
+import { namesakesOf, type SpanRow, type Spans } from '../api/spans';
 import { formatMoment } from '../query/time';
-import { formatCount, formatValue } from '../query/units';
+import { columnUnit, formatTimes, formatValue } from '../query/units';
 import { instanceLabel } from '../state/glance';
 import { rowAddress } from '../state/requests';
 import { utc } from '../state/session';
 import { type Column, FunctionTable } from './function-table';
 
-/** `12.5×` */
-export const formatTimes = (value: number, usual: number) => `${formatCount(value / usual)}×`;
+export const BELOW_SAMPLE = 'under one sample';
 
 const instanceOf = ({ labels }: SpanRow) => labels[instanceLabel(Object.keys(labels)) ?? ''] ?? '';
 
 /** Spans of one profile type. Each leads to its own page. */
-export function SpanTable({ rows, names }: { rows: readonly SpanRow[]; names?: Spans['names'] }) {
+export function SpanTable({ rows, names = [] }: { rows: readonly SpanRow[]; names?: Spans['names'] }) {
   const text = (id: string, title: string, key: (row: SpanRow) => string) =>
     rows.some(key) && { id, title, minor: true, key, cell: key };
-  const others = ({ name, value }: SpanRow) => {
-    const { spans = 0, total = 0 } = (name && names?.get(name)) || {};
-    return spans > 1 ? (total - value) / (spans - 1) : 0;
+  const namesakes = (row: SpanRow) => (row.name ? namesakesOf(row, names) : undefined);
+  const others = (row: SpanRow) => {
+    const { spans = 0, total = 0 } = namesakes(row) ?? {};
+    return spans > 1 ? (total - row.value) / (spans - 1) : 0;
   };
+  const unit =
+    rows[0] &&
+    columnUnit(
+      rows[0].type.unit,
+      rows.map(({ value }) => value),
+    );
   const columns: (Column<SpanRow> | false)[] = [
     {
       id: 'name',
@@ -38,14 +44,19 @@ export function SpanTable({ rows, names }: { rows: readonly SpanRow[]; names?: S
       title: rows[0]?.type.title ?? '',
       numeric: true,
       key: (row) => row.value,
-      cell: (row) => formatValue(row.value, row.type.unit),
+      cell: (row) => formatValue(row.value, unit ?? row.type.unit),
     },
     rows.some(others) && {
       id: 'usual',
       title: 'Against usual',
       numeric: true,
       key: (row) => (others(row) > 0 ? row.value / others(row) : 0),
-      cell: (row) => others(row) > 0 && formatTimes(row.value, others(row)),
+      cell: (row) =>
+        namesakes(row)?.isUsualBelowSample ? (
+          <span class="quiet">usual is {BELOW_SAMPLE}</span>
+        ) : (
+          others(row) > 0 && formatTimes(row.value, others(row))
+        ),
     },
     new Set(rows.map(({ service }) => service)).size > 1 && text('service', 'Service', (row) => row.service),
     text('instance', 'Instance', instanceOf),

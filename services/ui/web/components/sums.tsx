@@ -9,6 +9,10 @@ export function unitOfValues({ values, isEstimate }: Values, type: ProfileType):
   return { ...(values === 'mean' || values === 'perInstance' ? rateUnit(type) : type.unit), isEstimate };
 }
 
+export function hasSums(selection: Selection, type: ProfileType): boolean {
+  return type.cumulative && !isRequest(selection) && !selection.profiles?.length;
+}
+
 interface Props {
   selection: Selection;
   type: ProfileType;
@@ -18,7 +22,7 @@ interface Props {
 
 /** Chooses between rates and sums, where both have a meaning. */
 export function Sums({ selection, type, meaning }: Props) {
-  if (!type.cumulative || isRequest(selection) || selection.profiles?.length) return null;
+  if (!hasSums(selection, type)) return null;
   return (
     <Segments
       label="Values"

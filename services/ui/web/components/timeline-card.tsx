@@ -111,7 +111,7 @@ export function TimelineCard({ labels, ...props }: Props) {
           label="Chart"
           value={kind}
           options={[
-            ['rate', type.cumulative ? 'Rate' : 'Level'],
+            ['rate', 'Over time'],
             ['profiles', 'Profiles'],
             ['spans', 'Spans'],
           ]}

@@ -3,8 +3,17 @@ import { useEffect, useRef } from 'preact/hooks';
 import type { Found } from '../flame/search';
 import { formatShare } from '../query/units';
 import { set } from '../state/location';
-import { look, setInverted, setOrder, toggleCollapse, toggleOwn, type View } from '../state/look';
-import { ArrangementControls } from './arrangement';
+import {
+  defaultView,
+  look,
+  setInverted,
+  setOrder,
+  toggleCollapse,
+  toggleFold,
+  toggleOwn,
+  type View,
+} from '../state/look';
+import { CallTree, DisplayMenu } from './arrangement';
 import { Fold } from './fold';
 import { isCommand } from './keys';
 import { Segments } from './segments';
@@ -14,18 +23,19 @@ interface Props {
   found: readonly { found: Found | undefined; total: number }[];
   /** Goes to the next match, or to the previous one. */
   onStep?(by: 1 | -1): void;
-  defaultView?: View;
   difference?: boolean;
   /** Whether the kinds of code can be known. */
   kinds?: boolean;
   views?: boolean;
+  /** More rows of the menu Display. */
+  display?: ComponentChildren;
   children?: ComponentChildren;
 }
 
 /** Search and look of the flame graphs of a page. Each frequent action has a key. */
 export function Toolbar(props: Props) {
-  const { found, onStep, defaultView = 'graph', difference = false, kinds = true, views = true, children } = props;
-  const { view, arrangement, search } = look(defaultView);
+  const { found, onStep, difference = false, kinds = true, views = true, display, children } = props;
+  const { view, arrangement, search } = look();
   const input = useRef<HTMLInputElement>(null);
   const hasGraph = !views || view !== 'table';
   const frames = found.reduce((sum, one) => sum + (one.found?.nodes.length ?? 0), 0);
@@ -37,7 +47,7 @@ export function Toolbar(props: Props) {
         '/': () => input.current?.focus(),
         n: () => onStep?.(1),
         p: () => onStep?.(-1),
-        ...(kinds && { o: toggleOwn }),
+        ...(kinds && { o: toggleOwn, f: toggleFold }),
         ...(hasGraph && {
           i: () => setInverted(!look().arrangement.inverted),
           h: () => setOrder(look().arrangement.order === 'name' ? 'heaviest' : 'name'),
@@ -96,11 +106,16 @@ export function Toolbar(props: Props) {
             ['both', 'Both'],
             ['table', 'Table'],
           ]}
-          onPick={(value) => set({ view: value === defaultView ? null : value })}
+          onPick={(value) => set({ view: value === defaultView() ? null : value })}
         />
       )}
       <Fold label={['Options', ...(hasGraph ? inForce : [])].join(' · ')}>
-        {hasGraph && <ArrangementControls difference={difference} kinds={kinds} />}
+        {hasGraph && <CallTree />}
+        {(hasGraph || display) && (
+          <DisplayMenu hasGraph={hasGraph} difference={difference} kinds={kinds}>
+            {display}
+          </DisplayMenu>
+        )}
         {children}
       </Fold>
     </div>

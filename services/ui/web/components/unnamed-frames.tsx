@@ -76,7 +76,7 @@ function Note({ selection, side }: Omit<Props, 'graph'>) {
     (signal) => querier.missingNames(selection, signal),
     tenant.value,
   );
-  const title = `Frames without names${side ? ` in the ${side === 'left' ? 'baseline' : 'selection'}` : ''}`;
+  const title = `Frames without names${side ? ` in ${side === 'left' ? 'Before' : 'After'}` : ''}`;
   if (error) {
     return (
       <p class="unnamed warning">
@@ -116,7 +116,7 @@ function Note({ selection, side }: Omit<Props, 'graph'>) {
             noun="binaries"
             columns={[
               { id: 'name', title: 'Binary and build id', key: ({ name }) => name, cell: (b) => <Binary binary={b} /> },
-              ...costColumns<UnnamedBinary>(data.total),
+              ...costColumns(data.binaries, data.total),
             ]}
             footer={
               data.omittedBinaries > 0 && (

@@ -1,5 +1,5 @@
 import type { SpanRow } from '../api/spans';
-import { formatValue } from '../query/units';
+import { formatTimes, formatValue } from '../query/units';
 import { countOf } from '../state/chart';
 import { useKinds } from '../state/kinds';
 import { type Loaded, useLoad } from '../state/load';
@@ -11,7 +11,7 @@ import { tenant } from '../state/session';
 import { GraphFunctions } from './graph-functions';
 import { GraphPanel } from './graph-panel';
 import { Answer } from './notices';
-import { formatTimes } from './span-table';
+import { BELOW_SAMPLE } from './span-table';
 
 /** From this factor on, a span has the colour of what got worse. */
 const NOTABLE_FACTOR = 2;
@@ -26,8 +26,14 @@ export function useUsual(row: SpanRow | undefined): Loaded<Usual | null> {
   );
 }
 
-export function UsualVerdict({ row, usual: { value, mean, spans } }: { row: SpanRow; usual: Usual }) {
+export function UsualVerdict({ row, usual: { value, mean, spans, isBelowSample } }: { row: SpanRow; usual: Usual }) {
   const amount = (value: number) => formatValue(value, row.type.unit);
+  if (isBelowSample)
+    return (
+      <p class="usual quiet">
+        A usual {row.name} is {BELOW_SAMPLE}, so its cost is unknown.
+      </p>
+    );
   return (
     <p class="usual">
       {mean > 0 && (
@@ -56,7 +62,6 @@ export function UsualCard({ row, answer }: { row: SpanRow; answer: Loaded<Usual 
               kinds={kinds}
               unit={unit}
               label={`Difference from a usual ${row.name}`}
-              defaultView="both"
               actions={{ sandwich: (fn) => set({ fn }) }}
               table={(text) => (
                 <GraphFunctions

@@ -1,7 +1,6 @@
-import { type Comparison, isCause } from '../api/comparison';
+import { type Amounts, type Comparison, unitOfSides } from '../api/comparison';
 import { shortName } from '../flame/names';
-import { formatChange, formatRate } from '../query/units';
-import { formatPart } from './change-columns';
+import { columnUnit, formatChange, formatDifference, formatValue, NO_DIFFERENCE, type Unit } from '../query/units';
 import { Estimate } from './estimate';
 
 export interface Finding {
@@ -27,23 +26,30 @@ export function findingOf({ verdict, concurrent, left, rows }: Comparison): Find
   return { text: `everything ${direction} alike`, tone: concurrent ? direction : 'quiet' };
 }
 
-/** `adds 9.1 %` or `saves 3 MiB`. */
-export function formatEffect(change: number, comparison: Comparison, several = false): string {
-  return `${change < 0 ? 'save' : 'add'}${several ? '' : 's'} ${formatPart(Math.abs(change), comparison)}`;
+/** The name of all stacks that no cause explains. */
+export function titleOfRest({ breakdown: { rest, isLoad }, concurrent, type }: Comparison): string {
+  if (!isLoad) return 'everything else';
+  // Sides that ran at the same time had about the same load, and a level is no work.
+  if (concurrent || !type.cumulative) return 'everything else alike';
+  return rest.after > rest.before ? 'more load' : 'less load';
 }
 
-/** Apart from noise, the parts of a verdict with causes add up to the change of the cost. */
-function explain(comparison: Comparison): string {
-  const { verdict, concurrent, common, type, rows } = comparison;
-  const [cause, ...others] = rows.filter(isCause);
+/** The parts add up to the change of the cost. */
+function explain(comparison: Comparison, unit: Unit): string {
+  const { verdict, concurrent, type, breakdown } = comparison;
+  const [cause, ...others] = breakdown.causes;
   if (cause) {
-    const rest = others.reduce((sum, { change }) => sum + change, 0);
-    const several = others.length > 1;
-    const second = several ? `${others.length} more functions` : others[0] && shortName(others[0].name);
+    const part = (title: string, all: readonly Amounts[]) => {
+      const sum = (side: keyof Amounts) => all.reduce((total, one) => total + one[side], 0);
+      return `${title} ${formatDifference(sum('before'), sum('after'), unit)}`;
+    };
+    const more = [...others, ...(breakdown.otherCauses ? [breakdown.otherCauses] : [])];
+    const second = more.length === 1 && others[0] ? shortName(others[0].name) : 'other causes';
+    const rest = part(titleOfRest(comparison), [breakdown.rest]);
     return [
-      `${shortName(cause.name)} ${formatEffect(cause.change, comparison)}`,
-      ...(second ? [`${second} ${formatEffect(rest, comparison, several)}`] : []),
-      ...(common ? [`everything else ${formatChange(1, 1 + common)}`] : []),
+      part(shortName(cause.name), [cause]),
+      ...(more.length > 0 ? [part(second, more)] : []),
+      ...(rest.endsWith(NO_DIFFERENCE) ? [] : [rest]),
     ].join(', ');
   }
   const { text } = findingOf(comparison);
@@ -54,20 +60,25 @@ function explain(comparison: Comparison): string {
 
 /** The change of the cost for each instance, and its explanation. */
 export function Verdict({ comparison }: { comparison: Comparison }) {
-  const { left, right, type, verdict, truncated } = comparison;
+  const { left, right, verdict, breakdown, truncated } = comparison;
   if (verdict === 'no-data') return null;
   const { tone } = findingOf(comparison);
+  const amounts = [breakdown.whole, breakdown.rest, ...breakdown.causes].flatMap(({ before, after }) => [
+    before,
+    after,
+  ]);
+  const unit = columnUnit(unitOfSides(comparison), amounts);
+  const side = ({ perInstance, isEstimate }: typeof left) => formatValue(perInstance, { ...unit, isEstimate });
   // A function can grow while the whole shrinks.
   const agrees = right.perInstance > left.perInstance === (tone === 'grew');
   return (
     <header class="card-head verdict">
       <h2 class={agrees || tone === 'quiet' ? tone : ''}>{formatChange(left.perInstance, right.perInstance)}</h2>
       <span>
-        {formatRate(left.perInstance, type, left.isEstimate)} → {formatRate(right.perInstance, type, right.isEstimate)}{' '}
-        per instance
+        {side(left)} → {side(right)} per instance
       </span>
       {(left.isEstimate || right.isEstimate) && <Estimate />}
-      <span class="mean">{explain(comparison)}</span>
+      <span class="mean">{explain(comparison, unit)}</span>
       {truncated && <span class="warning">The profiles are too large: small functions are missing.</span>}
     </header>
   );

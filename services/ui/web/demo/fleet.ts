@@ -86,3 +86,5 @@ export const SERVICES: readonly Service[] = [
     sources: [cpu(new URL('./cpp-cpu.pprof', import.meta.url), 0.14)],
   },
 ];
+
+export const isDemo = (service: string) => SERVICES.some(({ name }) => name === service);

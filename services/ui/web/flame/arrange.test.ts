@@ -4,7 +4,7 @@ import { functionsOf } from './functions';
 import { children, type FlameGraph, fromLevels, nameOf, nodeAt, truncatedBelow, weighted } from './graph';
 import { inverted } from './invert';
 import { layOut, treeOf } from './layout';
-import { graphOf, type Stacks, stacksOf } from './stacks.fixture';
+import { codeOf, graphOf, type Stacks, stacksOf } from './stacks.fixture';
 import { sequence, synthetic } from './synthetic';
 import { againstOthers } from './usual';
 
@@ -134,22 +134,21 @@ test('100,000 frames keep their total and the self value of each function', () =
   ).toEqual(selves.sort());
 });
 
-test('own code gets the values of what it calls, and a stack without own code keeps its first frame', () => {
-  const kindOf = (frame: string) => (frame === 'other' ? undefined : frame.startsWith('shop') ? 'own' : 'runtime');
+test('own code gets the values of what it calls, and the stacks without own code are one frame', () => {
   const graph = graphOf({
     'serve;shop.Load;json;malloc': 1,
     'serve;route;shop.Load': 2,
     'serve;shop.Load;json;shop.Item;json': 4,
     'serve;route;read': 8,
     'gc;scan': 16,
+    'gc;other': 64,
     'serve;shop.Load;json;other': 32,
   });
-  expect(stacksOf(arranged(graph, { inverted: false, collapse: [], order: 'name', own: true }, kindOf))).toEqual({
+  expect(stacksOf(arranged(graph, { inverted: false, collapse: [], order: 'name', own: true }, codeOf))).toEqual({
     'shop.Load': 3,
     'shop.Load;shop.Item': 4,
     'shop.Load;other': 32,
-    serve: 8,
-    gc: 16,
+    'outside own code': 88,
   });
 });
 

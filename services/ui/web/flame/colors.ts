@@ -2,11 +2,11 @@
 
 import { firstEndingAfter } from './blocks';
 import { type FlameGraph, nameOf, TRUNCATED } from './graph';
-import type { Kind, KindOf } from './kinds';
+import { type CodeOf, type Kind, OUTSIDE } from './kinds';
 import { functionOf, packageOf } from './names';
 
 /** A function colours by the kind of code. */
-export type ColorBy = 'package' | 'value' | 'difference' | KindOf;
+export type ColorBy = 'package' | 'value' | 'difference' | CodeOf;
 export type Scheme = 'light' | 'dark';
 
 /** Without orange, which means growth. */
@@ -97,19 +97,24 @@ function withoutLines(graph: FlameGraph, sides: Float64Array[]): Float64Array[] 
   });
 }
 
-/** Returns the change of the nodes `[first, end)` beyond that of all functions. */
+/**
+ * Returns the change of the nodes `[first, end)`. Code that kept its cost is unchanged, and so is code that followed the
+ * load. Without a known load, the shares of the totals are compared.
+ */
 export function changesOf(graph: FlameGraph): (first: number, end?: number) => number {
   const d = graph.difference;
   if (!d) return () => 0;
   const [lefts, rights] = withoutLines(graph, [d.left, d.right]);
-  const ratio = graph.usualRatio || d.rightTotal / (d.leftTotal || 1) || 1;
+  const factors = graph.loadFactor ? [1, graph.loadFactor] : [d.rightTotal / (d.leftTotal || 1) || 1];
+  const [lowest, highest] = [Math.min(...factors), Math.max(...factors)];
   return (first, end = first + 1) => {
     let [left, right] = [0, 0];
     for (let node = first; node < end; node += 1) {
-      left += (lefts?.[node] ?? 0) * ratio;
+      left += lefts?.[node] ?? 0;
       right += rights?.[node] ?? 0;
     }
-    return (right - left) / (Math.max(left, right) || 1);
+    const expected = Math.min(Math.max(right, left * lowest), left * highest);
+    return (right - expected) / (Math.max(expected, right) || 1);
   };
 }
 
@@ -125,13 +130,16 @@ export function palette(graph: FlameGraph, by: ColorBy, scheme: Scheme): Palette
   const cached: (Color | undefined)[] = [];
   // The packages of a kind differ in their shade.
   const ofName = (name: string) =>
-    typeof by === 'function' ? ofKind(by(name), scheme, (hash(packageOf(name)) % 3) - 1) : ofPackage(name, scheme);
+    typeof by === 'function'
+      ? ofKind(by(name)?.kind, scheme, (hash(packageOf(name)) % 3) - 1)
+      : ofPackage(name, scheme);
   const byName = (node: number) => {
+    if (graph.folds?.has(node)) return NEUTRAL[scheme];
     const id = graph.name[node] ?? 0;
     const found = cached[id];
     if (found) return found;
     const name = nameOf(graph, node);
-    const color = node === 0 || name === TRUNCATED ? NEUTRAL[scheme] : ofName(name);
+    const color = node === 0 || name === TRUNCATED || name === OUTSIDE ? NEUTRAL[scheme] : ofName(name);
     cached[id] = color;
     return color;
   };

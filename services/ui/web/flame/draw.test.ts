@@ -53,14 +53,14 @@ test('a match is visible whatever the widths of its neighbours', () => {
 
 test('a moved line and the change of all functions have no colour', () => {
   const graph = graphOf({ 'main;a (x.py:1)': 10, 'main;b': 10 }, { 'main;a (x.py:2)': 20, 'main;b': 40 });
-  const changeOf = changesOf({ ...graph, usualRatio: 2 });
+  const changeOf = changesOf({ ...graph, loadFactor: 2 });
   // The nodes are the root, main, both lines of a, and b.
   expect([2, 3, 4].map((node) => changeOf(node))).toEqual([0, 0, 0.5]);
 });
 
 test('a pixel of a difference has the change of the frames in it', () => {
   const graph = graphOf(callees(2000), { ...callees(2000), 'main;f00000': 2 });
-  const { line, where } = row({ ...graph, usualRatio: 1 }, 'difference');
+  const { line, where } = row({ ...graph, loadFactor: 1 }, 'difference');
   // The first pixel holds two callees: 2 became 3.
   expect(line[0]).toBe(ofChange(1 / 3, 'light'));
   expect(where(ofChange(0, 'light'))).toHaveLength(WIDTH - 1);

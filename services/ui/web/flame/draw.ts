@@ -2,8 +2,8 @@
 
 import { firstEndingAfter, forEachBlock, type Viewport } from './blocks';
 import type { Palette } from './colors';
-import { type FlameGraph, nameOf } from './graph';
-import { longestFitting } from './names';
+import type { FlameGraph } from './graph';
+import { labelOf } from './label';
 import type { Found } from './search';
 
 export const ROW = 20;
@@ -125,7 +125,7 @@ function label(
   if (room < 3) return;
   ctx.fillStyle = dimmed ? scene.outline : '#10151c';
   ctx.globalAlpha = dimmed ? 0.55 : 1;
-  ctx.fillText(longestFitting(nameOf(scene.graph, node), room), x + PADDING, top + (ROW - GAP) / 2 + 0.5);
+  ctx.fillText(labelOf(scene.graph, node, room), x + PADDING, top + (ROW - GAP) / 2 + 0.5);
   ctx.globalAlpha = 1;
 }
 

@@ -5,7 +5,7 @@ import { forEachBlock, windowOf } from './blocks';
 import { type ColorBy, css, palette, type Scheme } from './colors';
 import { contentHeight, draw, ROW, type Scene } from './draw';
 import { children, type FlameGraph, levelOf, nameOf } from './graph';
-import { longestFitting } from './names';
+import { labelOf } from './label';
 
 const PART = 64 * 1024;
 const CHAR_WIDTH = 7.23;
@@ -93,7 +93,7 @@ export function svg(graph: FlameGraph, options: PictureOptions): string[] {
       const name = first === 0 ? 'total' : nameOf(graph, first);
       const title = end - first > 1 ? `${end - first} frames` : `${xml(name)}: ${graph.value[first]}`;
       const room = Math.floor((right - left - 8) / CHAR_WIDTH);
-      const text = room >= 3 ? `<text x="${left + 4}" y="${y + 14}">${xml(longestFitting(name, room))}</text>` : '';
+      const text = room >= 3 ? `<text x="${left + 4}" y="${y + 14}">${xml(labelOf(graph, first, room))}</text>` : '';
       parts.push(
         `<g><title>${title}</title><rect x="${left}" y="${y}" width="${right - left}" ` +
           `height="${ROW - 1}" fill="${css(colors.of(first, end))}"/>${text}</g>`,

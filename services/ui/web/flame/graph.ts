@@ -15,10 +15,19 @@ export interface FlameGraph {
   firstChild: Uint32Array;
   total: number;
   difference?: Difference;
-  /** The ratio between the sides for code that did not change. By default, that of their totals. */
-  usualRatio?: number | undefined;
+  /** The factor by which the load changed between the sides. Absent if their amounts cannot be compared. */
+  loadFactor?: number | undefined;
   /** The children of a node are its callers. */
   inverted?: boolean;
+  /** The nodes that stand for a run of frames. */
+  folds?: ReadonlyMap<number, Fold>;
+}
+
+export interface Fold {
+  /** The number of frames in the longest stack of the run. */
+  depth: number;
+  /** The libraries of the run, the one with the most frames first. */
+  libraries: string[];
 }
 
 /** The two sides of a difference, by node; `value` and `self` are their sums. */

@@ -1,14 +1,17 @@
 import { expect, test } from 'vitest';
-import { kindsByName } from './kinds';
+import { codeByName } from './kinds';
 
 test('the most expensive kind of the functions with one name is that of their frames', () => {
   const functions = [
-    { name: 'encode', kind: 'own', total: 99 },
-    { name: 'run', kind: 'dependency', total: 5 },
-    { name: 'run', kind: 'own', total: 4 },
-    { name: 'run', kind: 'own', total: 3 },
-    { name: 'encode', kind: 'dependency', total: 1 },
-    { name: 'other', kind: '', total: 1 },
-  ];
-  expect(Object.fromEntries(kindsByName(functions))).toEqual({ encode: 'own', run: 'own' });
+    { name: 'encode', kind: 'own', file: 'video.py', total: 99 },
+    { name: 'run', kind: 'dependency', file: 'uvicorn/main.py', total: 5 },
+    { name: 'run', kind: 'own', file: 'jobs.py', total: 4 },
+    { name: 'run', kind: 'own', file: 'web.py', total: 3 },
+    { name: 'encode', kind: 'dependency', file: 'yaml/dump.py', total: 1 },
+    { name: 'other', kind: '', file: '', total: 1 },
+  ].map((one) => ({ ...one, library: '' }));
+  expect(Object.fromEntries(codeByName(functions))).toEqual({
+    encode: { kind: 'own', library: '', file: 'video.py' },
+    run: { kind: 'own', library: '', file: 'jobs.py' },
+  });
 });

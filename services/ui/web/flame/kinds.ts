@@ -11,27 +11,43 @@ export const KINDS = {
 } as const;
 export type Kind = keyof typeof KINDS;
 
-/** The kind of a frame, if it is known. */
-export type KindOf = (frame: string) => Kind | undefined;
+/** The origin of a function. Library and file are empty if they are unknown. */
+export interface Code {
+  kind: Kind;
+  library: string;
+  file: string;
+}
+
+/** The origin of a frame, if it is known. */
+export type CodeOf = (frame: string) => Code | undefined;
+
+/** Stands for the stacks that have no own code. */
+export const OUTSIDE = 'outside own code';
 
 export const isKind = (text: string): text is Kind => Object.hasOwn(KINDS, text);
 
-/** A graph has one name for functions of several files. It gets the kind that has the largest total among them. */
-export function kindsByName(functions: readonly { name: string; kind: string; total: number }[]): Map<string, Kind> {
-  const totals = new Map<string, number>();
-  const kinds = new Map<string, Kind>();
-  for (const { name, kind, total } of functions) {
+/**
+ * A graph has one name for functions of several files. It gets the kind that has the largest total among them, and the
+ * library and the file of the first function of that kind.
+ */
+export function codeByName(
+  functions: readonly { name: string; kind: string; library: string; file: string; total: number }[],
+): Map<string, Code> {
+  const ofKinds = new Map<string, { code: Code; total: number }>();
+  const largest = new Map<string, { code: Code; total: number }>();
+  for (const { name, kind, library, file, total } of functions) {
     if (!isKind(kind)) continue;
-    const sum = (totals.get(`${kind} ${name}`) ?? 0) + total;
-    totals.set(`${kind} ${name}`, sum);
-    if (sum > (totals.get(`${kinds.get(name)} ${name}`) ?? -1)) kinds.set(name, kind);
+    const sum = ofKinds.get(`${kind} ${name}`) ?? { code: { kind, library, file }, total: 0 };
+    sum.total += total;
+    ofKinds.set(`${kind} ${name}`, sum);
+    if (sum.total > (largest.get(name)?.total ?? -1)) largest.set(name, sum);
   }
-  return kinds;
+  return new Map([...largest].map(([name, { code }]) => [name, code]));
 }
 
 /** The self value of each kind. */
-export function selfByKind({ names, name, self }: FlameGraph, kindOf: KindOf): Map<Kind, number> {
-  const kinds = names.map((one) => (one === TRUNCATED ? undefined : kindOf(one)));
+export function selfByKind({ names, name, self }: FlameGraph, codeOf: CodeOf): Map<Kind, number> {
+  const kinds = names.map((one) => (one === TRUNCATED ? undefined : codeOf(one)?.kind));
   const sums = new Map<Kind, number>();
   for (let node = 1; node < self.length; node += 1) {
     const kind = kinds[name[node] ?? 0];
@@ -42,11 +58,11 @@ export function selfByKind({ names, name, self }: FlameGraph, kindOf: KindOf): M
 
 /**
  * Removes the frames of other code, and adds their values to the nearest caller that stays. Frames of an unknown kind
- * stay. A stack without own code keeps its first frame.
+ * stay, except for truncated frames without an own caller. All stacks without own code become the frame `OUTSIDE`.
  */
-export function ownCode(source: Tree, kindOf: KindOf): Tree {
-  const { names } = source;
-  const stays = names.map((one) => (kindOf(one) ?? 'own') === 'own');
+export function ownCode(source: Tree, codeOf: CodeOf): Tree {
+  const names = [...source.names, OUTSIDE];
+  const stays = source.names.map((one) => (codeOf(one)?.kind ?? 'own') === 'own');
   const [parent, name] = [[0], [source.name[0] ?? 0]];
   const children = new Map<number, number>();
   const childOf = (above: number, id: number) => {
@@ -62,8 +78,10 @@ export function ownCode(source: Tree, kindOf: KindOf): Tree {
   const [kept, target] = [new Uint32Array(source.count), new Uint32Array(source.count)];
   for (let node = 1; node < source.count; node += 1) {
     const [above, id] = [source.parent[node] ?? 0, source.name[node] ?? 0];
-    kept[node] = stays[id] ? childOf(kept[above] ?? 0, id) : (kept[above] ?? 0);
-    target[node] = kept[node] || target[above] || childOf(0, id);
+    const caller = kept[above] ?? 0;
+    const isForeignRest = above > 0 && caller === 0 && names[id] === TRUNCATED;
+    kept[node] = stays[id] && !isForeignRest ? childOf(caller, id) : caller;
+    target[node] = kept[node] || childOf(0, names.length - 1);
   }
   const selves = source.selves.map((self) => {
     const sums = new Float64Array(parent.length);

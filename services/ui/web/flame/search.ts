@@ -29,10 +29,17 @@ export function escaped(text: string): string {
   return text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
 }
 
-export function search(graph: FlameGraph, text: string): Found | undefined {
+/** Matches the frames that a search finds, with or without their lines. An empty search has no matcher. */
+export function matcherOf(text: string): ((frame: string) => boolean) | undefined {
   if (text.trim() === '') return undefined;
   const matches = pattern(text.trim());
-  const named = graph.names.map((name) => matches(name) || matches(functionOf(name)));
+  return (frame) => matches(frame) || matches(functionOf(frame));
+}
+
+export function search(graph: FlameGraph, text: string): Found | undefined {
+  const matches = matcherOf(text);
+  if (!matches) return undefined;
+  const named = graph.names.map(matches);
   const count = graph.value.length;
   const before = new Uint32Array(count + 1);
   const covered = new Uint8Array(count);

@@ -1,6 +1,7 @@
 /** Flame graphs for tests, from and to collapsed stacks. */
 
 import { type FlameGraph, pathOf } from './graph';
+import type { CodeOf } from './kinds';
 import { layOut } from './layout';
 
 export type Stacks = Record<string, number>;
@@ -33,3 +34,9 @@ export function stacksOf(graph: FlameGraph, column = graph.self): Stacks {
     [...column].flatMap((value, node) => (value ? [[pathOf(graph, node).join(';'), value]] : [])),
   );
 }
+
+/** The package `shop` is own code, and every other package is a dependency. */
+export const codeOf: CodeOf = (frame) => {
+  const [library = ''] = frame.split('.');
+  return frame === 'other' ? undefined : { kind: library === 'shop' ? 'own' : 'dependency', library, file: '' };
+};

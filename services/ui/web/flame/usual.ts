@@ -30,5 +30,5 @@ export function againstOthers(one: FlameGraph, all: FlameGraph, count: number): 
   // A frame of the span may be too small for the graph of all.
   const left = selves(all).map((sum, node) => Math.max(0, sum - (right[node] ?? 0)) / (count - 1));
   const columns = { parent: Uint32Array.from(parent), name: Uint32Array.from(name), selves: [left, right] };
-  return { ...layOut({ names: [...ids.keys()], count: parent.length, ...columns }, 'name'), usualRatio: 1 };
+  return { ...layOut({ names: [...ids.keys()], count: parent.length, ...columns }, 'name'), loadFactor: 1 };
 }

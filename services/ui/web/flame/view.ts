@@ -28,6 +28,8 @@ export interface FlameEvents {
   menu(node: number, x: number, y: number): void;
   /** Lines of text about a node, the name first. */
   describe(node: number): string[];
+  /** The pointer has come to a node, or has left all. `changed` renews the tooltip. */
+  point?(node: number | undefined, changed: () => void): void;
 }
 
 export class FlameView {
@@ -217,19 +219,29 @@ export class FlameView {
     if (node !== this.hovered) {
       this.hovered = node;
       this.canvas.style.cursor = node === undefined ? 'default' : 'pointer';
-      if (node !== undefined) {
-        this.tip.replaceChildren(
-          ...this.events.describe(node).map((text, i) => {
-            const line = document.createElement(i === 0 ? 'strong' : 'span');
-            line.textContent = text;
-            return line;
-          }),
-        );
-      }
+      this.fillTip();
+      this.events.point?.(node, () => {
+        this.fillTip();
+        this.placeTip(event);
+      });
       this.redraw();
     }
     this.tip.hidden = node === undefined;
-    if (node === undefined) return;
+    if (node !== undefined) this.placeTip(event);
+  }
+
+  private fillTip() {
+    if (this.hovered === undefined) return;
+    this.tip.replaceChildren(
+      ...this.events.describe(this.hovered).map((text, i) => {
+        const line = document.createElement(i === 0 ? 'strong' : 'span');
+        line.textContent = text;
+        return line;
+      }),
+    );
+  }
+
+  private placeTip(event: PointerEvent) {
     const { offsetWidth: w, offsetHeight: h } = this.tip;
     const x = Math.min(event.clientX + 14, window.innerWidth - w - 8);
     const below = event.clientY + 18;
@@ -238,6 +250,7 @@ export class FlameView {
   }
 
   private leave() {
+    this.events.point?.(undefined, () => {});
     this.hovered = undefined;
     this.tip.hidden = true;
     this.redraw();

@@ -8,7 +8,7 @@ import { unitOfValues } from '../components/sums';
 import { Toolbar } from '../components/toolbar';
 import { UnnamedFrames } from '../components/unnamed-frames';
 import { arranged } from '../flame/arrange';
-import type { KindOf } from '../flame/kinds';
+import type { CodeOf } from '../flame/kinds';
 import { search } from '../flame/search';
 import type { ProfileType } from '../query/profile-type';
 import { formatRate } from '../query/units';
@@ -43,26 +43,27 @@ interface HalfProps {
   title: string;
   type: ProfileType;
   graph: Loaded<MergedGraph>;
-  kinds: KindOf | undefined;
+  kinds: CodeOf | undefined;
   selection: Selection | undefined;
 }
 
 function Half({ which, title, type, graph, kinds, selection }: HalfProps) {
   const { params } = location.value;
   return (
-    <section class={`card half-card ${which}`} aria-label={`Flame graph of the ${title}`}>
+    <section class={`card half-card ${which}`} aria-label={`Flame graph, ${title}`}>
       <Answer of={graph}>
         {(data) => (
           <>
             <header class="card-head">
               <h2>{formatRate(data.total, type)}</h2>
-              <span class="mean">per instance of the {title}</span>
+              <span class="mean">per instance, {title}</span>
               {data.meaning.isEstimate && <Estimate />}
             </header>
             {selection && <UnnamedFrames graph={data} selection={selection} />}
             <GraphPanel
               graph={data}
               kinds={kinds}
+              selection={selection}
               unit={unitOfValues(data.meaning, type)}
               toolbar={false}
               label={`${title}: ${type.title}`}
@@ -103,8 +104,8 @@ export function Compare() {
       />
       <Toolbar found={found} views={false} />
       <div class="two">
-        <Half which="left" title="baseline" {...before} />
-        <Half which="right" title="selection" {...after} />
+        <Half which="left" title="before" {...before} />
+        <Half which="right" title="after" {...after} />
       </div>
     </>
   );

@@ -9,15 +9,17 @@ import { RangePicker } from '../components/range-picker';
 import { Segments } from '../components/segments';
 import { FunctionChip } from '../components/stack-filters';
 import { formatSelector } from '../query/selector';
-import { formatMoment, type Period } from '../query/time';
+import type { Period } from '../query/time';
 import { formatChange, formatMoney, formatNanos, formatValue } from '../query/units';
 import { useLoad } from '../state/load';
 import { changed, href, location, set } from '../state/location';
 import { allMatchers, type Choice, carriedParams, readQuery, withLabel, writeQuery } from '../state/selection';
-import { client, tenant, utc } from '../state/session';
+import { client, tenant } from '../state/session';
 import { resolved } from '../state/time';
 
 const MOST_ROWS = 300;
+/** A price for a month from less data than this has a note. */
+const LEAST_SECONDS_FOR_PRICE = 1800;
 const GROUPS = [
   ['function', 'Functions'],
   ['library', 'Libraries'],
@@ -25,20 +27,12 @@ const GROUPS = [
 ] as const;
 
 /** The next step from a row: to the services that use it, to the functions of a library in one, and to the flame graph. */
-function addressOf(
-  { name, library, file }: Cost,
-  by: string,
-  choice: Choice,
-  [from, until]: number[],
-): string | undefined {
+function addressOf({ name, library, file }: Cost, by: string, choice: Choice): string | undefined {
   const { params } = location.value;
-  // The range of fewer services is not rounded, and would have other profiles.
-  const time = from && until ? { from: String(from), until: String(until) } : {};
-  const costs = (changes: Record<string, string>) =>
-    href('costs', changed(params, { sort: null, ...time, ...changes }));
+  const costs = (changes: Record<string, string>) => href('costs', changed(params, { sort: null, ...changes }));
   const filter = (narrower: Choice) => writeQuery({ ...narrower, type: '' });
   const explore = (service: string, fn: string | null) =>
-    href('explore', { ...carriedParams(), ...time, query: writeQuery({ ...choice, service }), fn });
+    href('explore', { ...carriedParams(), query: writeQuery({ ...choice, service }), fn });
   if (!GROUPS.some(([id]) => id === by))
     return costs({ costs: 'service', filter: filter(withLabel(choice, by, '=', name)) });
   if (!name) return undefined;
@@ -51,23 +45,12 @@ function addressOf(
   return costs({ costs: 'function', filter: filter({ ...choice, service: name }) });
 }
 
-function Rounding({ range }: { range: number[] }) {
-  const { params } = location.value;
-  const link = (exact: string | null, text: string) => <a href={href('costs', changed(params, { exact }))}>{text}</a>;
-  if (params.has('exact')) return <p class="mean">Exact range. {link(null, 'Allow rounding')}</p>;
-  if (range.length === 0) return null;
-  return (
-    <p class="mean" title="The costs of many services are read from summaries of whole hours.">
-      Rounded to {range.map((ms) => formatMoment(ms, utc.value, false)).join(' – ')}.{' '}
-      {link('true', 'Read the exact range (slow)')}
-    </p>
-  );
-}
-
 function Summary({ costs, of, range }: { costs: Costs; of: string; range: Period | undefined }) {
-  const { total, measuredTotal, earlierTotal, seconds, isShortRun, rounded, leftOut } = costs;
+  const { total, measuredTotal, earlierTotal, seconds, isShortRun, leftOut } = costs;
   const { unit, price } = scaleOf(costs, isShortRun);
-  const isBrief = range && !isShortRun && seconds > 0 && seconds * 1000 < (range.end - range.start) / 2;
+  const isMean = !isShortRun && seconds > 0;
+  const isBrief = isMean && range && seconds * 1000 < (range.end - range.start) / 2;
+  const isGuess = isMean && price && seconds < LEAST_SECONDS_FOR_PRICE;
   return (
     <header class="card-head">
       <h2 class="totals">
@@ -79,11 +62,11 @@ function Summary({ costs, of, range }: { costs: Costs; of: string; range: Period
       <span class="mean">
         {earlierTotal > 0 ? `${formatChange(earlierTotal, total)} since last week` : 'No profiles a week earlier'}
       </span>
-      <Rounding range={rounded} />
-      {isBrief && (
+      {(isBrief || isGuess) && (
         <p class="incomplete">
-          Costs {price && 'and the price per month '}are means over only {formatNanos(seconds * 1e9)}: there is no data
-          for the rest of the range.
+          Costs {price && 'and the price per month '}are means over only {formatNanos(seconds * 1e9)}
+          {isBrief && ': there is no data for the rest of the range'}. Work at the start of a program, such as imports,
+          may weigh too much.
         </p>
       )}
       <LeftOutNotes leftOut={leftOut} />
@@ -110,7 +93,6 @@ export function CostsPage() {
     from: String(range?.start),
     until: String(range?.end),
     compare: '7d',
-    round: String(!params.has('exact')),
     sort: (params.get('sort') ?? defaultSort).endsWith('self') ? 'self' : 'total',
     limit: String(MOST_ROWS),
   });
@@ -164,7 +146,6 @@ export function CostsPage() {
               <div class="empty">
                 <h2>No profiles here</h2>
                 <p>Nothing matches in this time range. Choose a longer range, or remove a filter.</p>
-                <Rounding range={costs.rounded} />
               </div>
             ) : (
               <>
@@ -178,7 +159,7 @@ export function CostsPage() {
                   by={by}
                   ofFrames={ofCode || Boolean(frames.function ?? frames.library)}
                   defaultSort={defaultSort}
-                  address={(row) => addressOf(row, by, choice, costs.rounded)}
+                  address={(row) => addressOf(row, by, choice)}
                 />
                 <p class="quiet pad">All rows are means over the same time, in which silence counts as no work.</p>
               </>

@@ -1,7 +1,9 @@
-import { isRequest, withFunction } from '../api/querier';
+import { isRequest, narrowsStacks, withFunction } from '../api/querier';
+import { ServiceAdvice, useAdvice } from '../components/advice';
 import { useLabelNames } from '../components/filters';
 import { Glance } from '../components/glance';
 import { GraphCard } from '../components/graph-card';
+import { GrowthByFunction } from '../components/growth';
 import { TypeNotes } from '../components/left-out';
 import { NoProfiles } from '../components/no-profiles';
 import { Problem } from '../components/notices';
@@ -14,7 +16,7 @@ import { TimelineCard } from '../components/timeline-card';
 import { TraceFilter } from '../components/trace-filter';
 import { formatSelector } from '../query/selector';
 import { location, set } from '../state/location';
-import { valuesOf } from '../state/look';
+import { look, valuesOf } from '../state/look';
 import { parsePath } from '../state/path';
 import { allMatchers, readQuery, selectionOf, writeQuery } from '../state/selection';
 import { typesOf, useServices } from '../state/services';
@@ -38,6 +40,10 @@ export function Explore() {
   const fn = params.get('fn');
   const callSite = selection?.callSite.at(-1);
   const single = selection && (isRequest(selection) || Boolean(selection.profiles?.length));
+  // Advice and growth are of whole services, so they would not fit a part of the stacks.
+  const whole =
+    selection && !single && !narrowsStacks(selection) && fn === null && look().view === 'both' ? selection : undefined;
+  const advice = useAdvice(whole?.selector ?? '', type.onCpu ? whole?.range : undefined);
   const name = choice.service || 'all services';
   return (
     <>
@@ -88,6 +94,14 @@ export function Explore() {
           question={question}
           type={type}
           name={name}
+          findings={
+            whole && (
+              <>
+                {type.onCpu && <ServiceAdvice of={advice} withService={!choice.service} />}
+                {choice.service && !type.cumulative && <GrowthByFunction selection={whole} unit={type.unit} />}
+              </>
+            )
+          }
           empty={
             services.data &&
             !typesOf(services.data, choice.service).includes(type.storedId) && (

@@ -1,7 +1,9 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { Problem } from '../components/notices';
 import { RangePicker } from '../components/range-picker';
-import { SendProfiles } from '../components/send-profiles';
+import { RefusedPushes } from '../components/refused-pushes';
+import { SendLink, SendProfiles } from '../components/send-profiles';
+import { DEPLOY } from '../demo/fleet';
 import type { Push } from '../demo/push';
 import { formatInstant, grid, HOUR, MINUTE } from '../query/time';
 import { useLoad } from '../state/load';
@@ -28,7 +30,6 @@ async function prepare(): Promise<Push> {
 async function openDemo() {
   const end = Date.now();
   const period = { start: end - HOUR, end };
-  const { DEPLOY } = await import('../demo/fleet');
   const report = await regressions.detect(DEPLOY.service, period, new AbortController().signal).catch(() => undefined);
   const [found] = report?.regressions ?? [];
   if (found) go(regressionAddress(found, period));
@@ -107,6 +108,7 @@ export function FirstRun() {
       <>
         <div class="controls">
           <span class="fill" />
+          <SendLink />
           <RangePicker />
         </div>
         <div class="empty">
@@ -135,6 +137,7 @@ export function FirstRun() {
           Waiting for the first profile. It opens here when it arrives.
         </p>
       )}
+      {!demo && <RefusedPushes />}
       {may('writer') && <Demo key={tenant.value} onStart={() => setDemo(true)} />}
       <SendProfiles />
     </div>

@@ -56,7 +56,8 @@ function Details({ regression, wanted, onAccepted }: Props) {
     sides: '1',
   };
   const fn = params.get('fn');
-  const lined = fn ?? cause;
+  // The user can change the own caller, and not the library that it calls.
+  const lined = fn ?? (regression.caller || cause);
   return (
     <div class="stack">
       <header class="regression-title">

@@ -10,7 +10,7 @@ import { SpanTable } from '../components/span-table';
 import { StackFilters } from '../components/stack-filters';
 import { TraceLink, TracingSystem } from '../components/trace-filter';
 import { UsualCard, UsualVerdict, useUsual } from '../components/usual-span';
-import { compareTypes } from '../query/profile-type';
+import { compareTypes, profileType, withoutSampleCounts } from '../query/profile-type';
 import { formatInstant, formatPeriod, MINUTE } from '../query/time';
 import { formatValue } from '../query/units';
 import { countOf } from '../state/chart';
@@ -79,7 +79,9 @@ function Title({
 
 function Found({ id, found: { kind, rows: all, matched } }: { id: string; found: Spans }) {
   const { params } = location.value;
-  const types = [...new Map(all.map(({ type }) => [type.id, type])).values()].sort(compareTypes);
+  const types = withoutSampleCounts([...new Set(all.map(({ type }) => type.id))])
+    .map(profileType)
+    .sort(compareTypes);
   const ofType = (type: string | undefined) => all.filter((row) => row.type.id === type);
   const chosen = types.find((type) => type.id === params.get('type')) ?? types[0];
   const [first, ...others] = ofType(chosen?.id);
@@ -152,7 +154,6 @@ function Found({ id, found: { kind, rows: all, matched } }: { id: string; found:
           question={question}
           type={type}
           name={`${kind} ${id}`}
-          defaultView="both"
           headline={false}
         />
       )}
@@ -201,10 +202,14 @@ export function RequestPage() {
           ) : (
             <div class="empty">
               <h2>No samples have this id</h2>
-              <p>
-                The time range and the last 24 hours were searched. A request that is shorter than the interval between
-                samples, often 10 ms, may have none.
-              </p>
+              <p>The time range and the last 24 hours were searched. These are the usual reasons:</p>
+              <ul class="reasons">
+                <li>
+                  The id is that of a child span. SDKs label only the root span in each service: try the trace id.
+                </li>
+                <li>The request was waiting, for example for a database. Waiting has no CPU samples.</li>
+                <li>It used less CPU time than the interval between samples, often 10 ms.</li>
+              </ul>
             </div>
           )
         }

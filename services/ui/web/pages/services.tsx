@@ -1,14 +1,18 @@
 import { useState } from 'preact/hooks';
 import { typeFields } from '../api/querier';
 import type { Regression } from '../api/regressions';
+import { FleetAdvice, NoAdvice, useAdvice } from '../components/advice';
 import { LabelFilter } from '../components/filters';
 import { Answer, Problem } from '../components/notices';
 import { Picker } from '../components/picker';
 import { isQuery, openQuery } from '../components/query-text';
 import { RangePicker } from '../components/range-picker';
 import { RegressionList } from '../components/regression-list';
+import { RemoveDemo } from '../components/remove-demo';
+import { SendLink } from '../components/send-profiles';
 import { ServiceTable, serviceAddress, Totals } from '../components/service-table';
 import { type Finding, findingOf } from '../components/verdict';
+import { isDemo } from '../demo/fleet';
 import { compareTypes, typesWithSums } from '../query/profile-type';
 import { formatSelector } from '../query/selector';
 import type { Trend } from '../query/trend';
@@ -71,7 +75,8 @@ function useFindings(overview: Overview, rows: readonly Row[]) {
 }
 
 function Silent({ overview }: { overview: Overview }) {
-  const silent = overview.rows.filter(({ trend }) => trend === 'silent').sort(byName);
+  // The demo sends nothing after its history.
+  const silent = overview.rows.filter(({ service, trend }) => trend === 'silent' && !isDemo(service)).sort(byName);
   if (silent.length === 0) return null;
   return (
     <p class="silent">
@@ -147,6 +152,8 @@ export function Services() {
   useScrollRestoration(overview.data !== undefined);
   const types = typesWithSums(typesOf(services.data, ''));
   const current = useCurrent();
+  // The list comes first: advice reads the stacks of many services.
+  const advice = useAdvice(formatSelector(matchers), overview.data && !overview.stale ? range : undefined);
   const open = current.data?.regressions.filter(({ state }) => state === 'open') ?? [];
   const names = [...(services.data?.keys() ?? [])];
   const regressions = <RegressionList current={current} services={names} range={range} find={find} />;
@@ -187,14 +194,18 @@ export function Services() {
         />
         <LabelFilter matchers={matchers} range={range} />
         <span class="fill" />
+        <SendLink />
+        <RemoveDemo services={names} />
         <RangePicker />
       </div>
       {problem && <Problem error={new Error(problem)} />}
       {services.error && <Problem error={services.error} retry={services.retry} />}
       {regressions}
+      <FleetAdvice of={advice} find={find} />
       <Answer of={overview}>
         {(data) => <List key={data.question} overview={data} find={find} regressions={open} />}
       </Answer>
+      {overview.data && <NoAdvice of={advice} />}
     </>
   );
 }

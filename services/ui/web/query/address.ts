@@ -18,6 +18,16 @@ export function textsOf(params: URLSearchParams): string[] {
   return texts.map((text) => text ?? '').filter((text) => parseQuery(text)?.matchers.some(isId) ?? true);
 }
 
+/** Whether both sides of an address select the same profiles, apart from their time. A text that is still to be read does not. */
+export function haveOneQuery(params: URLSearchParams): boolean {
+  const right = params.get('rightQuery') || params.get('query') || '';
+  const [before, after] = [params.get('leftQuery') || right, right].map(parseQuery);
+  if (!before || !after) return false;
+  const labels = ({ matchers }: Query) => String(matchers.map(formatMatcher).sort());
+  // A side without a type takes that of the other.
+  return labels(before) === labels(after) && (!before.type || !after.type || before.type === after.type);
+}
+
 function plain({ type, matchers }: Query): string {
   const text = formatQuery({ type, matchers: matchers.filter((one) => !isId(one)) });
   // The page would wait for ever for this text to be read.

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { readSummary, type Series } from '../api/quantities';
-import { growthOf, outliersOf, versionOf } from './glance';
+import { outliersOf, versionOf } from './glance';
 import { MINUTE } from './time';
 
 /** A series with a value for each minute, from the minute `from` on. */
@@ -61,9 +61,4 @@ test('an outlier is above the pods of its own time, and not only once', () => {
   ];
   expect(outliersOf(all, 'pod', MINUTE)).toEqual([{ name: 'hot', factor: 1.5, start: 56 * MINUTE, end: 60 * MINUTE }]);
   expect(outliersOf([pod('hot', 0, flat(2, 9)), pod('a', 0, flat(1, 9))], 'pod', MINUTE)).toEqual([]);
-});
-
-test('growth is for each hour, and a steady or single value has none', () => {
-  const growth = (...values: number[]) => growthOf(series({}, 0, values));
-  expect([growth(10, 15, 20, 25), growth(100, 101, 100, 102), growth(7), growth()]).toEqual([300, 0, 0, 0]);
 });

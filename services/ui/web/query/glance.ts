@@ -1,8 +1,8 @@
-/** What the series of a service tell at a glance: its version, instances that stand out, and a level that grows. */
+/** What the series of a service tell at a glance: its version, and instances that stand out. */
 
 import type { Series } from '../api/quantities';
 import type { Deploy } from '../api/regressions';
-import { HOUR, MINUTE } from './time';
+import { MINUTE } from './time';
 
 export interface Version {
   /** The versions at the end of the service's data, the newest first. */
@@ -111,17 +111,4 @@ export function outliersOf(series: readonly Series[], label: string, step: numbe
     return [{ name, factor, start: steps[0]?.time ?? 0, end: (steps.at(-1)?.time ?? 0) + step }];
   });
   return outliers.sort((a, b) => Math.round((b.end - a.end) / SAME_TIME) || b.factor - a.factor);
-}
-
-const LEAST_GROWTH = 0.05;
-
-/** The growth of a level for each instance and hour, between the halves of its steps. It is 0 if it is small. */
-export function growthOf({ points }: Series): number {
-  const half = points.length >> 1;
-  const [before, after] = [points.slice(0, half), points.slice(half)].map((part) => ({
-    time: mean(part.map(({ time }) => time)),
-    level: mean(part.map(({ value, instances }) => value / (instances || 1))),
-  }));
-  if (!before || !after || !(after.level > (1 + LEAST_GROWTH) * before.level)) return 0;
-  return ((after.level - before.level) / (after.time - before.time)) * HOUR;
 }

@@ -154,6 +154,13 @@ export function sumOf(word: string, storedId: string): ProfileType {
   return { ...type, id: word, title: measureOf(type) };
 }
 
+/** Agents send the number of samples beside their time. It has the same graph, in a unit that says less. */
+export function withoutSampleCounts(ids: readonly string[]): string[] {
+  const profileOf = (id: string) => id.split(':')[0];
+  const timed = new Set(ids.filter((id) => profileType(id).unit.kind === 'time').map(profileOf));
+  return ids.filter((id) => !(/^[^:]*:samples:count:/.test(id) && timed.has(profileOf(id))));
+}
+
 const SUMS = new Map([
   ['CPU time', 'cpu'],
   ['Memory in use', 'inuse_space'],

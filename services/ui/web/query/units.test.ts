@@ -1,16 +1,20 @@
 import { expect, test } from 'vitest';
 import { readSummary } from '../api/quantities';
+import { sequence } from '../flame/synthetic';
 import { compareTypes, profileType, typesWithSums } from './profile-type';
 import {
+  columnUnit,
   formatBytes,
   formatChange,
   formatCount,
+  formatDifference,
   formatListed,
   formatMoney,
   formatNanos,
   formatRate,
   formatShare,
   formatValue,
+  rateUnit,
   unitOf,
   unitOfRendered,
 } from './units';
@@ -52,13 +56,14 @@ test.each([
   [CPU.id, 0.999e9, '1 core'],
   [CPU.id, -2.5e9, '−2.5 cores'],
   [CPU.id, 0, '0 cores'],
+  [CPU.id, 68_000, '0.068 mcores'],
   ['process_cpu:cpu:microseconds:cpu:microseconds', 2e6, '2 cores'],
   ['wall:cpu:nanoseconds:wall:nanoseconds', 2e9, '2 cores'],
-  ['wall:wall:microseconds:wall:microseconds', 1e6, '1 s/s'],
-  ['process_cpu:wall:nanoseconds:cpu:nanoseconds', 1e9, '1 s/s'],
-  ['off_cpu:off_cpu:nanoseconds::', 1e9, '1 s/s'],
-  ['off_cpu:events:nanoseconds::', 1e9, '1 s/s'],
-  ['mutex:delay:milliseconds:contentions:count', 250, '0.25 s/s'],
+  ['wall:wall:microseconds:wall:microseconds', 1e6, '1 thread'],
+  ['process_cpu:wall:nanoseconds:cpu:nanoseconds', 1e9, '1 thread'],
+  ['off_cpu:off_cpu:nanoseconds::', 1e9, '1 thread'],
+  ['off_cpu:events:nanoseconds::', 1e9, '1 thread'],
+  ['mutex:delay:milliseconds:contentions:count', 250, '0.25 threads'],
   ['process_cpu:samples:count:cpu:nanoseconds', 100, '100/s'],
   ['exceptions:samples:count::', 0.0021, '0.0021/s'],
   ['memory:alloc_space:bytes:space:bytes', 2048, '2 KiB/s'],
@@ -149,4 +154,26 @@ test('a menu offers a sum only before several types of one measure', () => {
     'Allocation samples',
   ]);
   expect(menu[2]?.id).toBe('alloc_space');
+});
+
+test.each([
+  [CPU.id, [2e9, 0.5e9, 0], ['2.0 cores', '0.5 cores', '0.0 cores']],
+  [CPU.id, [0.072e9, 68_000, 900], ['72.00 mcores', '0.07 mcores', '< 0.01 mcores']],
+  [CPU.id, [0.9999999e9], ['1 core']],
+  ['memory:alloc_space:bytes:space:bytes', [3 * 2 ** 20, 2 ** 18], ['3.00 MiB/s', '0.25 MiB/s']],
+  ['goroutine:goroutine:count::', [180, 2], ['180', '2']],
+])('a column of %s has one unit for %o', (id, values, shown) => {
+  const unit = columnUnit(rateUnit(profileType(id)), values);
+  expect(values.map((value) => formatValue(value, unit))).toEqual(shown);
+});
+
+test('the texts of Before and After subtract to that of the Difference, for any amounts', () => {
+  const random = sequence(3);
+  const read = (text: string) => (/^[<±]/.test(text) ? 0 : Number.parseFloat(text.replace('−', '-')));
+  for (let round = 0; round < 2000; round += 1) {
+    const [whole = 0, before = 0, after = 0] = [1, 2, 3].map(() => 10 ** (4 + 8 * random()));
+    const unit = columnUnit(rateUnit(CPU), [whole, before, after]);
+    const shown = read(formatValue(after, unit)) - read(formatValue(before, unit));
+    expect(read(formatDifference(before, after, unit))).toBeCloseTo(shown, 9);
+  }
 });

@@ -12,6 +12,15 @@ export interface Unit {
   rate?: 'cores' | 'second';
   /** Values are estimates, and get a tilde. */
   isEstimate?: boolean;
+  /** Set for the values of a column, which all have one scale. */
+  scale?: Scale;
+}
+
+interface Scale {
+  name: string;
+  /** The nanoseconds, bytes or items of the value 1 in this scale. */
+  size: number;
+  decimals: number;
 }
 
 /** The units of pprof with their aliases, and the binary prefixes. As in pprof, a kilobyte has 1,024 bytes. */
@@ -80,12 +89,19 @@ const trim = (text: string) => (text.includes('.') ? text.replace(/\.?0+$/, '') 
 const threeDigits = (size: number) => trim(size.toFixed(size >= 100 ? 0 : size >= 10 ? 1 : 2));
 const sign = (value: number, text: string) => (value < 0 && text !== '0' ? '−' : '');
 
+const COUNTS = ['', 'k', 'M', 'G', 'T', 'P'];
+const BYTES = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+const CORES = [
+  ['cores', 1e9],
+  ['mcores', 1e6],
+] as const;
+
 export function formatCount(value: number): string {
-  return scaled(value, 1000, ['', 'k', 'M', 'G', 'T', 'P'], ' ');
+  return scaled(value, 1000, COUNTS, ' ');
 }
 
 export function formatBytes(value: number): string {
-  return scaled(value, 1024, ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'], ' ');
+  return scaled(value, 1024, BYTES, ' ');
 }
 
 const TIMES: readonly (readonly [string, number])[] = [
@@ -109,11 +125,60 @@ export function formatNanos(value: number): string {
 }
 
 /** A sum, a level or a rate, given in the unit of its profile. */
-export function formatValue(value: number, { kind, factor, rate, isEstimate }: Unit): string {
+export function formatValue(value: number, { kind, factor, rate, isEstimate, scale }: Unit): string {
   const amount = value * factor;
   const mark = isEstimate && value !== 0 ? '~' : '';
+  if (scale) return mark + formatInScale(amount, scale) + (rate && kind !== 'time' ? '/s' : '');
   if (kind === 'time') return mark + (rate ? formatLoad(amount / 1e9, rate) : formatNanos(amount));
   return `${mark}${kind === 'bytes' ? formatBytes(amount) : formatCount(amount)}${rate ? '/s' : ''}`;
+}
+
+/** A column shows its largest value with so many digits. */
+const COLUMN_DIGITS = 4;
+
+/** The names and sizes of the scales of a unit, the largest first. */
+function scalesOf({ kind, rate }: Unit): readonly (readonly [string, number])[] {
+  const powers = (names: readonly string[], base: number) =>
+    names.map((name, i) => [name, base ** i] as const).reverse();
+  if (kind !== 'time') return kind === 'bytes' ? powers(BYTES, 1024) : powers(COUNTS, 1000);
+  if (rate === 'second') return [['threads', 1e9]];
+  return rate ? CORES : TIMES;
+}
+
+/** The unit for all `values` of a column: the scale of the largest, and no more decimals than any of them needs. */
+export function columnUnit(unit: Unit, values: readonly number[]): Unit {
+  const amounts = values.map((value) => Math.abs(value * unit.factor));
+  const largest = amounts.reduce((most, amount) => Math.max(most, amount), 0);
+  if (largest === 0) return unit;
+  const scales = scalesOf(unit);
+  // Rounding may reach the next scale: 999.99 mcores are 1 core.
+  const largestIn = (size: number) => Number((largest / size).toPrecision(COLUMN_DIGITS));
+  const [name, size] = scales.find(([, size]) => largestIn(size) >= 1) ?? scales.at(-1) ?? ['', 1];
+  const digits = Math.floor(Math.log10(largestIn(size))) + 1;
+  const most = Math.max(0, COLUMN_DIGITS - digits);
+  const needed = (amount: number) => {
+    const text = trim((amount / size).toFixed(most));
+    return text === '0' && amount > 0 ? most : (text.split('.')[1]?.length ?? 0);
+  };
+  const decimals = amounts.reduce((found, amount) => Math.max(found, needed(amount)), 0);
+  return { ...unit, scale: { name, size, decimals } };
+}
+
+function formatInScale(amount: number, { name, size, decimals }: Scale): string {
+  const text = Math.abs(amount / size).toFixed(decimals);
+  const isTiny = amount !== 0 && Number(text) === 0;
+  const number = isTiny ? `< ${(10 ** -decimals).toFixed(decimals)}` : sign(amount, text) + text;
+  return name ? `${number} ${number === '1' ? singular(name) : name}` : number;
+}
+
+const singular = (name: string) => name.replace(/(core|thread)s$/, '$1');
+
+/** `after - before` as a column shows both, so that the numbers on the screen subtract. */
+export function formatDifference(before: number, after: number, unit: Unit): string {
+  const { scale, factor } = unit;
+  if (!scale) return formatSigned(after - before, unit);
+  const shown = (value: number) => Number(((value * factor) / scale.size).toFixed(scale.decimals));
+  return formatSigned(((shown(after) - shown(before)) * scale.size) / factor, unit);
 }
 
 /** The unit of a type's rate, or of its level if its values do not add up over time. */
@@ -132,21 +197,32 @@ export function formatRate(rate: number, type: ProfileType, isEstimate = false):
 }
 
 /** Rows of a list together: their mean over the whole range, or their amount if all are short runs. */
-export function formatListed(rows: readonly SeriesSummary[], type: ProfileType): string {
+export function formatListed(rows: readonly SeriesSummary[], type: ProfileType, unit = rateUnit(type)): string {
   const sum = (field: 'amount' | 'rangeMean') => rows.reduce((total, row) => total + row[field], 0);
   const isEstimate = rows.some((row) => row.isEstimate);
   if (rows.every((row) => row.isShortRun)) return formatValue(sum('amount'), { ...type.unit, isEstimate });
-  return formatRate(sum('rangeMean'), type, isEstimate);
+  return formatValue(sum('rangeMean'), { ...unit, isEstimate });
 }
 
-/** Seconds for each second. */
-function formatLoad(load: number, rate: 'cores' | 'second'): string {
+/** The unit of the means in a column of a list. */
+export function listedUnit(rows: readonly (SeriesSummary | undefined)[], type: ProfileType): Unit {
+  const means = rows.flatMap((row) => (row && !row.isShortRun ? [row.rangeMean] : []));
+  return columnUnit(rateUnit(type), means);
+}
+
+/** Below this, a single value is in millicores. */
+const LEAST_CORES = 0.01;
+
+/** Seconds for each second: busy cores, or threads that run or wait. */
+function formatLoad(load: number, rate: 'cores' | 'mcores' | 'second'): string {
   const size = Math.abs(load);
+  if (rate === 'cores' && size > 0 && size < LEAST_CORES) return formatLoad(load * 1000, 'mcores');
   const text = size >= 1000 ? formatCount(size) : size >= 1 ? trim(size.toFixed(size >= 100 ? 0 : 2)) : small(size);
-  return `${sign(load, text)}${text} ${rate === 'second' ? 's/s' : text === '1' ? 'core' : 'cores'}`;
+  const name = rate === 'second' ? 'threads' : rate;
+  return `${sign(load, text)}${text} ${text === '1' ? singular(name) : name}`;
 }
 
-/** Two significant digits of a number below 1: a service may use a thousandth of a core. */
+/** Two significant digits of a number below 1. */
 function small(value: number): string {
   const digits = Math.min(8, 1 - Math.floor(Math.log10(Math.abs(value))));
   return trim(value.toFixed(digits));
@@ -159,6 +235,9 @@ export function formatShare(part: number, whole: number): string {
   return `${trim(share.toFixed(Math.abs(share) >= 10 ? 1 : 2))} %`;
 }
 
+/** `12.5×` */
+export const formatTimes = (value: number, usual: number) => `${formatCount(value / usual)}×`;
+
 /** `+12.3 %`, `×30`, `new` or `gone`. */
 export function formatChange(before: number, after: number): string {
   if (before === 0) return after === 0 ? '0 %' : 'new';
@@ -169,9 +248,11 @@ export function formatChange(before: number, after: number): string {
   return text === '0' ? '0 %' : `${change < 0 ? '−' : '+'}${text} %`;
 }
 
+export const NO_DIFFERENCE = '±0';
+
 /** A difference of two values. */
 export function formatSigned(value: number, unit: Unit): string {
-  if (value === 0) return '±0';
+  if (value === 0) return NO_DIFFERENCE;
   return `${unit.isEstimate ? '~' : ''}${value > 0 ? '+' : ''}${formatValue(value, { ...unit, isEstimate: false })}`;
 }
 

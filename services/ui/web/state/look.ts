@@ -6,12 +6,17 @@ import { COLLAPSES, type Collapse } from '../flame/collapse';
 import type { Order } from '../flame/layout';
 import type { ProfileType } from '../query/profile-type';
 import { location, set } from './location';
+import { kiosk } from './time';
 
 export type View = 'graph' | 'both' | 'table';
 
 export interface Look {
   view: View;
   arrangement: Arrangement;
+  /** Runs of other code that lead to own code are one frame. */
+  fold: boolean;
+  /** The first frames of the runs that the user has opened. */
+  opened: string[];
   upwards: boolean;
   colorBy: 'kind' | 'package' | 'value';
   search: string;
@@ -19,29 +24,28 @@ export interface Look {
 
 const defaultOrder = (inverted: boolean): Order => (inverted ? 'heaviest' : 'name');
 
-export function look(defaultView: View = 'graph'): Look {
+/** A wall or a frame has little room, and no control that hides the table. */
+export const defaultView = (): View => (kiosk.value && location.value.page === 'explore' ? 'graph' : 'both');
+
+export function look(): Look {
   const { params } = location.value;
   const one = <T extends string>(name: string, allowed: readonly T[], otherwise: T): T =>
     allowed.find((value) => value === params.get(name)) ?? otherwise;
   const inverted = params.get('invert') === '1';
   return {
-    view: one('view', ['graph', 'both', 'table'], defaultView),
+    view: one('view', ['graph', 'both', 'table'], defaultView()),
     arrangement: {
       inverted,
       collapse: COLLAPSES.filter((kind) => params.getAll('collapse').includes(kind)),
       order: one('order', ['name', 'heaviest'], defaultOrder(inverted)),
       own: params.get('own') === '1',
     },
+    fold: params.get('fold') !== '0',
+    opened: params.getAll('open'),
     upwards: params.get('shape') === 'flame',
     colorBy: one('color', ['package', 'value'], 'kind'),
     search: params.get('search') ?? '',
   };
-}
-
-/** Whether a comparison shows parts of the baseline's cost instead of amounts. By default, only rates do. */
-export function inPercent({ cumulative }: ProfileType): boolean {
-  const values = location.value.params.get('values');
-  return values ? values !== 'absolute' : cumulative;
 }
 
 export const MOST_NODES = 262_144;
@@ -63,6 +67,10 @@ export function setInverted(inverted: boolean) {
 export function toggleCollapse(kind: Collapse) {
   const { collapse } = look().arrangement;
   set({ collapse: COLLAPSES.filter((one) => collapse.includes(one) !== (one === kind)), focus: null });
+}
+
+export function toggleFold() {
+  set({ fold: look().fold ? '0' : null, open: null });
 }
 
 export function toggleOwn() {

@@ -1,7 +1,7 @@
 /** Finds the samples of a trace, a span or a profile, and the usual span to compare them with. */
 
 import { type FrameFilter, narrowsStacks, type Selection } from '../api/querier';
-import { loadSpans, type SpanRow, type Spans } from '../api/spans';
+import { loadSpans, namesakesOf, type SpanRow, type Spans } from '../api/spans';
 import { type FlameGraph, weighted } from '../flame/graph';
 import { escaped } from '../flame/search';
 import { againstOthers } from '../flame/usual';
@@ -77,6 +77,8 @@ export interface Usual {
   /** The number of the other spans, and their mean. */
   spans: number;
   mean: number;
+  /** The mean is then only an upper bound. */
+  isBelowSample: boolean;
   /** The profiles of all spans of the name. */
   selection: Selection;
   /** The mean is the baseline. */
@@ -99,10 +101,17 @@ export async function loadUsual(
     querier.flameGraph({ ...filtered, spans: [row.span] }, nodes, signal),
     narrowsStacks(filtered) ? querier.functions(selection, 1, signal) : undefined,
   ]);
-  const { spans = 0, total = 0 } = names.get(row.name) ?? {};
+  const { spans = 0, total = 0, isUsualBelowSample = false } = namesakesOf(row, names) ?? {};
   if (spans < 2) return null;
   // Samples with the name need not have the id of a span.
   const ofSpans = weighted(all, total / ((unfiltered ?? all).total || 1));
   const mean = Math.max(0, Math.round(ofSpans.total - one.total)) / (spans - 1);
-  return { value: one.total, spans: spans - 1, mean, selection, graph: againstOthers(one, ofSpans, spans) };
+  return {
+    value: one.total,
+    spans: spans - 1,
+    mean,
+    isBelowSample: isUsualBelowSample,
+    selection,
+    graph: againstOthers(one, ofSpans, spans),
+  };
 }

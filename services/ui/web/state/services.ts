@@ -1,5 +1,6 @@
 /** The services, and the types of profile that each has. */
 
+import { withoutSampleCounts } from '../query/profile-type';
 import type { Range } from '../query/time';
 import { type Loaded, useLoad } from './load';
 import { querier, tenant } from './session';
@@ -14,7 +15,7 @@ export function useServices(range: Range | undefined): Loaded<Services> {
       const [service, type] = [set.service_name ?? '', set.__profile_type__];
       if (type) found.set(service, [...(found.get(service) ?? []), type]);
     }
-    return found;
+    return new Map([...found].map(([service, types]) => [service, withoutSampleCounts(types)]));
   });
 }
 

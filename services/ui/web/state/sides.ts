@@ -3,7 +3,9 @@
  * other pages, so that going to the comparison keeps it. The left side is its baseline: earlier, or with other labels.
  */
 
+import { effect } from '@preact/signals';
 import type { Selection } from '../api/querier';
+import { haveOneQuery } from '../query/address';
 import { type ProfileType, profileType } from '../query/profile-type';
 import { formatMatcher, isFullType, type Matcher } from '../query/selector';
 import { parseDuration, type Range, type Span, shift } from '../query/time';
@@ -55,6 +57,18 @@ export function readSides(): Sides {
     : earlier(rightSpan, right.resolved.range, against);
   const leftQuery = params.get('leftQuery');
   return { left: side(leftQuery || rightQuery, leftSpan), right, separate: Boolean(leftQuery), against };
+}
+
+/** Swaps two sides that differ only in time if the baseline is the later one, so that an incident is no improvement. */
+export function keepEarlierSideFirst() {
+  effect(() => {
+    if (!['diff', 'compare'].includes(location.value.page)) return;
+    const { left, right } = readSides();
+    const [before, after] = [left.resolved.range, right.resolved.range];
+    if (!before || !after || before.start <= after.start || !haveOneQuery(location.value.params)) return;
+    const { from: leftFrom, until: leftUntil } = right.span;
+    set({ ...left.span, leftFrom, leftUntil, rightFrom: null, rightUntil: null }, 'replace');
+  });
 }
 
 /** The profiles of a side: of the full id that it names, else of `type`. `undefined` if something of it is missing or wrong. */

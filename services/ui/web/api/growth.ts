@@ -1,0 +1,45 @@
+/** The growth of a level, such as memory in use, within each process. Restarts do not count. */
+
+import type { Client } from './client';
+import { fields, list, number, string } from './decode';
+import type { Selection } from './querier';
+
+const MOST_ROWS = 20;
+
+export interface GrowthRow {
+  name: string;
+  /** The nearest own caller of other code; else empty. */
+  caller: string;
+  perHour: number;
+  /** It grows throughout, and beyond noise. */
+  isSteady: boolean;
+}
+
+/** Values are in the unit of the profile, for one instance. */
+export interface Growth {
+  /** The time of all processes that were read; 0 if there is too little data. */
+  seconds: number;
+  perHour: number;
+  /** The largest growth is first. */
+  rows: GrowthRow[];
+}
+
+function readRow(value: unknown): GrowthRow {
+  const { name, caller, perHour, isSteady } = fields(value);
+  return { name: string(name), caller: string(caller), perHour: number(perHour), isSteady: isSteady === true };
+}
+
+export async function loadGrowth(
+  client: Client,
+  { type, selector, range }: Selection,
+  signal: AbortSignal,
+): Promise<Growth> {
+  const parameters = new URLSearchParams({
+    query: type + selector,
+    from: String(range.start),
+    until: String(range.end),
+    limit: String(MOST_ROWS),
+  });
+  const answer = fields(await client.json(`api/v1/growth?${parameters}`, signal));
+  return { seconds: number(answer.seconds), perHour: number(answer.perHour), rows: list(answer.rows, readRow) };
+}

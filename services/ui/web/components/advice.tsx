@@ -1,0 +1,131 @@
+import { useState } from 'preact/hooks';
+import { type Advice, type AdviceItem, loadAdvice } from '../api/advice';
+import { isUnreachable } from '../api/client';
+import { readUnit } from '../api/regressions';
+import { shortName } from '../flame/names';
+import type { Period } from '../query/time';
+import { columnUnit, formatShare, formatValue } from '../query/units';
+import { countOf } from '../state/chart';
+import { type Loaded, useLoad } from '../state/load';
+import { changed, href, location } from '../state/location';
+import { client, tenant } from '../state/session';
+import { listServices } from './left-out';
+
+/** The number of items that are shown at first. */
+const FIRST = 3;
+
+/** Asks nothing without a range. */
+export function useAdvice(selector: string, range: Period | undefined): Loaded<Advice> {
+  return useLoad(
+    range && `${range.start} ${range.end}`,
+    (signal) => {
+      if (!range) throw new Error('Nothing is selected.');
+      return loadAdvice(client, selector, range, signal);
+    },
+    `${tenant.value} ${selector}`,
+  );
+}
+
+function stacksAddress({ stacks }: AdviceItem): string {
+  const { params } = location.value;
+  return href('explore', changed(stacks, { tenant: params.get('tenant'), utc: params.get('utc') }));
+}
+
+function Items({ items, withService }: { items: readonly AdviceItem[]; withService: boolean }) {
+  const [all, setAll] = useState(false);
+  const unit = columnUnit(
+    readUnit('cores'),
+    items.map(({ cost }) => cost),
+  );
+  return (
+    <>
+      <ul>
+        {(all ? items : items.slice(0, FIRST)).map((item) => (
+          <li class="advice-item" key={`${item.service} ${item.rule} ${item.caller}`}>
+            {withService && <b class="advice-service">{item.service}</b>}
+            <span class="advice-title">
+              <a href={stacksAddress(item)} data-page title={`Show the stacks of ${item.function}`}>
+                {item.title}
+              </a>{' '}
+              {item.caller && (
+                <span title={item.caller}>
+                  in <code>{shortName(item.caller)}</code>
+                  {item.otherCallers > 0 && ` and ${countOf(item.otherCallers, 'other caller')}`}
+                </span>
+              )}
+            </span>
+            <span class="numeric">
+              <b>{formatValue(item.cost, { ...unit, isEstimate: item.isEstimate })}</b>{' '}
+              <span class="quiet" title="Of the CPU time of the service">
+                {formatShare(item.share, 1)}
+              </span>
+            </span>
+            <span class="advice-remedy quiet">{item.remedy}</span>
+          </li>
+        ))}
+      </ul>
+      {items.length > FIRST && (
+        <button type="button" class="link advice-more" aria-expanded={all} onClick={() => setAll(!all)}>
+          {all ? 'Show fewer' : `Show ${items.length - FIRST} more`}
+        </button>
+      )}
+    </>
+  );
+}
+
+/** What the advice does not cover. */
+function describeGaps({ items, matched, notJudged, skipped }: Advice): string {
+  return [
+    matched > items.length && `The ${items.length} most expensive of ${matched} are listed.`,
+    notJudged.length > 0 && `Too little data for ${listServices(notJudged)}.`,
+    skipped.length > 0 && `Not read: ${listServices(skipped)}. Open a service for its advice.`,
+  ]
+    .filter(Boolean)
+    .join(' ');
+}
+
+/** The advice for all services whose names contain `find`. Is empty without any. */
+export function FleetAdvice({ of: { data }, find }: { of: Loaded<Advice>; find: string }) {
+  const items = data?.items.filter(({ service }) => service.toLowerCase().includes(find.trim().toLowerCase())) ?? [];
+  if (!data || items.length === 0) return null;
+  return (
+    <section class="card fleet-advice" aria-label="Advice">
+      <header class="regression-head">
+        <h2>Advice: {countOf(items.length, 'thing')} to fix</h2>
+        <span class="quiet fill">{describeGaps(data)}</span>
+      </header>
+      <Items items={items} withService />
+    </section>
+  );
+}
+
+/** Says why a page has no advice. */
+export function NoAdvice({ of: { data, error, loading } }: { of: Loaded<Advice> }) {
+  if (error)
+    return isUnreachable(error) ? null : <p class="quiet no-advice">Advice is not available. {error.message}</p>;
+  if (!data)
+    return loading ? (
+      <p class="quiet no-advice" aria-busy="true">
+        Looking for well-known waste…
+      </p>
+    ) : null;
+  if (data.items.length > 0 || data.services === 0) return null;
+  const judged = data.services - data.notJudged.length - data.skipped.length;
+  return (
+    <p class="quiet no-advice">
+      {judged > 0 ? `No well-known waste in ${countOf(judged, 'service')}.` : 'No advice yet.'} {describeGaps(data)}
+    </p>
+  );
+}
+
+/** The advice for the selection of Explore. Is empty without any. */
+export function ServiceAdvice({ of, withService }: { of: Loaded<Advice>; withService: boolean }) {
+  if (of.error) return <NoAdvice of={of} />;
+  if (!of.data?.items.length) return null;
+  return (
+    <section class="brief" aria-label="Advice">
+      <h3>Advice</h3>
+      <Items items={of.data.items} withService={withService} />
+    </section>
+  );
+}

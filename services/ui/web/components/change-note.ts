@@ -1,0 +1,41 @@
+import type { Comparison, FunctionChange } from '../api/comparison';
+import { formatRate, formatTimes } from '../query/units';
+
+/** A caller or callee is named, or has a colour, if it accounts for more than this part of a function's change. */
+export const NOTABLE_PART = 0.1;
+/** From this factor on, the note of a cause has it. */
+const NOTABLE_FACTOR = 2;
+
+export const isChange = ({ kind }: FunctionChange) => kind !== 'noise' && kind !== 'moved';
+
+/** Only a cause has a colour. */
+export function toneOf({ kind }: FunctionChange): string {
+  return kind === 'slower' ? 'grew' : kind === 'faster' ? 'shrank' : 'quiet';
+}
+
+function describeSize({ kind, before, after, total }: FunctionChange): string {
+  if (total.before === 0) return 'new';
+  if (total.after === 0) return 'gone';
+  if (kind === 'slower' && after <= before) return 'fell less than the load';
+  return before > 0 && after >= NOTABLE_FACTOR * before ? `${formatTimes(after, before)} as much` : '';
+}
+
+/** The reason for the place of a row. `name` shortens the names of other functions. */
+export function describeChange(
+  row: FunctionChange,
+  { type, breakdown }: Comparison,
+  name: (name: string) => string,
+): string {
+  const { kind, related, change, growthPerHour } = row;
+  if (kind === 'noise') return breakdown.isLoad ? 'no change of its own' : 'within noise';
+  if (kind === 'follows') return `because of ${name(related)}`;
+  if (kind === 'moved') return related ? `moved ${row.after > row.before ? 'from' : 'to'} ${name(related)}` : 'moved';
+  const callers = row.callers.filter((call) => call.change / change > NOTABLE_PART).map((call) => name(call.name));
+  return [
+    describeSize(row),
+    growthPerHour !== 0 && `grows by ${formatRate(growthPerHour, type)}/h`,
+    callers.length > 0 && `called by ${callers.join(', ')}`,
+  ]
+    .filter(Boolean)
+    .join(' · ');
+}

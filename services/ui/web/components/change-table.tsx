@@ -1,0 +1,118 @@
+import { useState } from 'preact/hooks';
+import { type Amounts, type Comparison, type FunctionChange, isCause, unitOfSides } from '../api/comparison';
+import { shortName } from '../flame/names';
+import { countOf } from '../state/chart';
+import { describeChange, toneOf } from './change-note';
+import { FunctionLink } from './function-name';
+import { type Column, FunctionTable } from './function-table';
+import { sideColumns } from './side-columns';
+import { titleOfRest } from './verdict';
+
+/** A row that is no function. */
+interface Sum extends Amounts {
+  kind: 'rest' | 'whole';
+  name: string;
+  note: string;
+}
+
+type Row = FunctionChange | Sum;
+
+const isSum = (row: Row): row is Sum => 'note' in row;
+
+function sumsOf(comparison: Comparison): Sum[] {
+  const { whole, causes, otherCauses, rest, isLoad } = comparison.breakdown;
+  const note = isLoad ? 'most other functions moved together' : 'no other function changed clearly';
+  return [
+    ...(otherCauses ? [{ kind: 'rest', name: 'other causes', note: '', ...otherCauses } as const] : []),
+    ...(causes.length > 0 || isLoad ? [{ kind: 'rest', name: titleOfRest(comparison), note, ...rest } as const] : []),
+    { kind: 'whole', name: 'total, per instance', note: '', ...whole },
+  ];
+}
+
+interface Props {
+  comparison: Comparison;
+  /** The rows to list, in the order of the server. */
+  rows: readonly FunctionChange[];
+  /** The causes and the rest are followed by their sum, and each cause holds the rows that follow from it. */
+  isBreakdown: boolean;
+  /** The address of a function's timeline. */
+  overTime(name: string): string;
+}
+
+export function ChangeTable({ comparison, rows: functions, isBreakdown, overTime }: Props) {
+  const [opened, setOpened] = useState<readonly string[]>([]);
+  const causes = isBreakdown ? functions.filter(isCause) : [];
+  const followersOf = (cause: FunctionChange) =>
+    functions.filter(({ kind, related }) => kind === 'follows' && related === cause.name);
+  const followers = new Map(causes.map((cause) => [cause, followersOf(cause)]));
+  const placed = new Set([...followers].flat(2));
+  const rows: Row[] = [
+    ...causes.flatMap((cause) => [cause, ...((opened.includes(cause.name) && followers.get(cause)) || [])]),
+    ...(isBreakdown ? sumsOf(comparison) : []),
+    ...functions.filter((row) => !placed.has(row)),
+  ];
+  const toggle = (name: string) =>
+    setOpened(opened.includes(name) ? opened.filter((one) => one !== name) : [...opened, name]);
+  const nameCell = (row: FunctionChange) => {
+    const count = followers.get(row)?.length ?? 0;
+    return (
+      <>
+        <FunctionLink name={row.name} />
+        <span class="change-note">
+          <span class="clip" title={describeChange(row, comparison, String)}>
+            {describeChange(row, comparison, shortName)}
+          </span>
+          <a href={overTime(row.name)} data-page aria-label={`${row.name} over time`}>
+            over time
+          </a>
+        </span>
+        {count > 0 && (
+          <button
+            type="button"
+            class="link followers"
+            aria-expanded={opened.includes(row.name)}
+            onClick={() => toggle(row.name)}
+          >
+            {countOf(count, 'function')} changed with it
+          </button>
+        )}
+      </>
+    );
+  };
+  const sumCell = ({ name, note }: Sum) => (
+    <>
+      <span class="sum-title">{name}</span>
+      <span class="change-note">{note}</span>
+    </>
+  );
+  const columns: Column<Row>[] = [
+    {
+      id: 'name',
+      title: 'Function',
+      key: (row) => row.name,
+      cell: (row) => (isSum(row) ? sumCell(row) : nameCell(row)),
+    },
+    ...sideColumns(rows, unitOfSides(comparison), (row) => row, { tone: (row) => (isSum(row) ? '' : toneOf(row)) }),
+  ];
+  const { matched, rows: loaded } = comparison;
+  return (
+    <FunctionTable
+      caption="Functions by how much they changed, the causes first"
+      rows={rows}
+      columns={columns}
+      name={(row) => `${row.name}${isSum(row) ? ' (sum)' : ''}`}
+      rowClass={(row) => `${row.kind}${!isSum(row) && row.kind === 'follows' && placed.has(row) ? ' below-cause' : ''}`}
+      param="sort"
+      defaultSort="rank"
+      search=""
+      footer={
+        matched > loaded.length && (
+          <p class="quiet pad">
+            The {loaded.length.toLocaleString('en')} largest changes of {countOf(matched, 'function')}. The search finds
+            all.
+          </p>
+        )
+      }
+    />
+  );
+}

@@ -1,0 +1,126 @@
+import type { Endpoint, Endpoints } from '../api/endpoints';
+import { columnUnit, formatDifference, formatValue } from '../query/units';
+import { href, type Page } from '../state/location';
+import { rowAddress } from '../state/requests';
+import { type Choice, carriedParams, withLabel, writeQuery } from '../state/selection';
+import { type Column, FunctionTable } from './function-table';
+import { BELOW_SAMPLE } from './span-table';
+
+/** Each number leads to its details: the name to the flame graph, the difference to its causes, the count to the spans. */
+export function EndpointTable({
+  endpoints: { rows, unit, type, matched },
+  choice,
+}: {
+  endpoints: Endpoints;
+  choice: Choice;
+}) {
+  const address = (page: Page, { service, name }: Endpoint) =>
+    href(page, { ...carriedParams(), query: writeQuery(withLabel({ ...choice, service }, 'span_name', '=', name)) });
+  const costUnit = columnUnit(
+    unit,
+    rows.flatMap(({ cost, earlier = 0 }) => [cost, earlier]),
+  );
+  const usualUnit = columnUnit(
+    type.unit,
+    rows.map((row) => (row.isUsualBelowSample ? 0 : (row.usual ?? 0))),
+  );
+  const spanUnit = columnUnit(
+    type.unit,
+    rows.flatMap(({ slowest }) => slowest.map(({ value }) => value)),
+  );
+  const hasSpans = rows.some(({ spans }) => spans > 0);
+  const columns: (Column<Endpoint> | false)[] = [
+    {
+      id: 'name',
+      title: 'Endpoint',
+      key: (row) => row.name,
+      cell: (row) => (
+        <a class="service-main clip" href={address('explore', row)} data-page title={row.name}>
+          {row.name}
+        </a>
+      ),
+    },
+    !choice.service && { id: 'service', title: 'Service', key: (row) => row.service, cell: (row) => row.service },
+    {
+      id: 'cost',
+      title: type.title,
+      numeric: true,
+      key: (row) => row.cost,
+      cell: (row) => formatValue(row.cost, { ...costUnit, isEstimate: row.isEstimate }),
+    },
+    rows.some(({ earlier }) => earlier !== undefined) && {
+      id: 'change',
+      title: 'Since the period before',
+      numeric: true,
+      key: ({ cost, earlier = cost }) => cost - earlier,
+      cell: (row) =>
+        row.earlier !== undefined && (
+          <a href={address('diff', row)} data-page title={`From ${formatValue(row.earlier, costUnit)}`}>
+            {formatDifference(row.earlier, row.cost, { ...costUnit, isEstimate: row.isEstimate })}
+          </a>
+        ),
+    },
+    hasSpans && {
+      id: 'spans',
+      title: 'Sampled requests',
+      numeric: true,
+      minor: true,
+      key: (row) => row.spans,
+      cell: (row) =>
+        row.spans > 0 && (
+          <a href={address('request', row)} data-page>
+            {row.spans.toLocaleString('en')}
+          </a>
+        ),
+    },
+    hasSpans && {
+      id: 'usual',
+      title: 'Usual',
+      numeric: true,
+      minor: true,
+      key: (row) => row.usual ?? 0,
+      cell: ({ usual, isUsualBelowSample }) =>
+        isUsualBelowSample ? (
+          <span class="quiet">{BELOW_SAMPLE}</span>
+        ) : (
+          usual !== undefined && formatValue(usual, usualUnit)
+        ),
+    },
+    hasSpans && {
+      id: 'slowest',
+      title: 'Most expensive',
+      numeric: true,
+      key: (row) => row.slowest[0]?.value ?? 0,
+      cell: ({ slowest }) => (
+        <span class="slowest">
+          {slowest.map((span) => (
+            <a key={span.span} href={rowAddress(span)} data-page title={`Span ${span.span}`}>
+              {formatValue(span.value, spanUnit)}
+            </a>
+          ))}
+        </span>
+      ),
+    },
+  ];
+  return (
+    <div class="spans endpoints">
+      <FunctionTable
+        caption="Endpoints by cost"
+        rows={rows}
+        columns={columns.filter((column) => column !== false)}
+        name={(row) => `${row.service} ${row.name}`}
+        noun="endpoints"
+        param="sort"
+        defaultSort="-cost"
+        search=""
+        footer={
+          matched > rows.length && (
+            <p class="quiet pad">
+              The largest {rows.length} of {matched.toLocaleString('en')}. Add a filter to see smaller ones.
+            </p>
+          )
+        }
+      />
+    </div>
+  );
+}

@@ -1,0 +1,52 @@
+import { type Growth, loadGrowth } from '../api/growth';
+import type { Selection } from '../api/querier';
+import { shortName } from '../flame/names';
+import { columnUnit, formatSigned, type Unit } from '../query/units';
+import { useLoad } from '../state/load';
+import { client, tenant } from '../state/session';
+import { FunctionLink } from './function-name';
+import { Answer } from './notices';
+
+const MOST_FUNCTIONS = 5;
+
+function Rows({ growth: { seconds, perHour, rows }, unit }: { growth: Growth; unit: Unit }) {
+  if (seconds === 0) return <p class="quiet">No process ran long enough in this range to tell.</p>;
+  const steady = rows.filter((row) => row.isSteady && row.perHour > 0).slice(0, MOST_FUNCTIONS);
+  if (steady.length === 0) return <p class="quiet">No function grows steadily.</p>;
+  const common = columnUnit(unit, [perHour, ...steady.map((row) => row.perHour)]);
+  return (
+    <ul>
+      {steady.map((row) => (
+        <li key={`${row.name} ${row.caller}`}>
+          <span>
+            <FunctionLink name={row.name} />
+            {row.caller && <span class="change-note">called by {shortName(row.caller)}</span>}
+          </span>
+          <b class="numeric grew">{formatSigned(row.perHour, common)}/h</b>
+        </li>
+      ))}
+      <li class="quiet">
+        <span>the whole process</span>
+        <span class="numeric">{formatSigned(perHour, common)}/h</span>
+      </li>
+    </ul>
+  );
+}
+
+/** The functions whose level keeps growing. */
+export function GrowthByFunction({ selection, unit }: { selection: Selection; unit: Unit }) {
+  const { type, selector, range } = selection;
+  const growth = useLoad(
+    `${range.start} ${range.end}`,
+    (signal) => loadGrowth(client, selection, signal),
+    `${tenant.value} ${type}${selector}`,
+  );
+  return (
+    <section class="brief" aria-label="Growth">
+      <h3>
+        Growth <span class="quiet">within each process, without restarts</span>
+      </h3>
+      <Answer of={growth}>{(data) => <Rows growth={data} unit={unit} />}</Answer>
+    </section>
+  );
+}

@@ -1,0 +1,46 @@
+import { useMemo } from 'preact/hooks';
+import { functionsOf } from '../flame/functions';
+import { type FlameGraph, TRUNCATED } from '../flame/graph';
+import { type CodeOf, OUTSIDE, ownCode } from '../flame/kinds';
+import { layOut, treeOf } from '../flame/layout';
+import { columnUnit, type Unit } from '../query/units';
+import { FunctionLink } from './function-name';
+import { Amount } from './functions';
+
+const MOST_FUNCTIONS = 3;
+/** With less own code, the answer is in the table of all functions. */
+const LEAST_SHARE = 0.05;
+
+/** The most expensive own functions, each with the other code that it calls, and then the stacks without own code. */
+function largestOf(graph: FlameGraph, kinds: CodeOf) {
+  if (!graph.names.some((name) => (kinds(name)?.kind ?? 'own') !== 'own')) return [];
+  const all = functionsOf(layOut(ownCode(treeOf(graph), kinds), 'name')).sort((a, b) => b.self - a.self);
+  const own = all.filter(({ name, self }) => self > 0 && name !== TRUNCATED && kinds(name)?.kind === 'own');
+  const isNotable = own.reduce((sum, { self }) => sum + self, 0) > LEAST_SHARE * graph.total;
+  return isNotable ? [...own.slice(0, MOST_FUNCTIONS), ...all.filter(({ name }) => name === OUTSIDE)] : [];
+}
+
+/** Is empty unless the graph has both own and other code. Otherwise the table of functions says the same. */
+export function OwnCode({ graph, kinds, unit }: { graph: FlameGraph; kinds: CodeOf; unit: Unit }) {
+  const rows = useMemo(() => largestOf(graph, kinds), [graph, kinds]);
+  if (rows.length === 0) return null;
+  const common = columnUnit(
+    unit,
+    rows.map(({ self }) => self),
+  );
+  return (
+    <section class="brief" aria-label="Own code">
+      <h3>
+        Own code <span class="quiet">with the libraries that it calls</span>
+      </h3>
+      <ul>
+        {rows.map(({ name, self }) => (
+          <li key={name}>
+            {name === OUTSIDE ? <span class="quiet">{name}</span> : <FunctionLink name={name} kinds={kinds} />}
+            <Amount value={self} total={graph.total} unit={common} />
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}

@@ -1,0 +1,42 @@
+import type { Amounts } from '../api/comparison';
+import { columnUnit, formatDifference, formatValue, type Unit } from '../query/units';
+import type { Column } from './function-table';
+
+interface Options<Row> {
+  titles?: readonly [string, string] | undefined;
+  /** The class of a row's difference. */
+  tone?(row: Row): string;
+}
+
+/** The columns Before, After and Difference. They have one unit, and each row subtracts as it is shown. */
+export function sideColumns<Row>(
+  rows: readonly Row[],
+  unit: Unit,
+  amountsOf: (row: Row) => Amounts,
+  { titles = ['Before', 'After'], tone }: Options<Row> = {},
+): Column<Row>[] {
+  const amounts = rows.map(amountsOf).flatMap(({ before, after }) => [before, after]);
+  const common = columnUnit(unit, amounts);
+  const side = (id: keyof Amounts, title: string): Column<Row> => ({
+    id,
+    title,
+    numeric: true,
+    minor: true,
+    key: (row) => amountsOf(row)[id],
+    cell: (row) => formatValue(amountsOf(row)[id], common),
+  });
+  return [
+    side('before', titles[0]),
+    side('after', titles[1]),
+    {
+      id: 'change',
+      title: 'Difference',
+      numeric: true,
+      key: (row) => amountsOf(row).after - amountsOf(row).before,
+      cell: (row) => {
+        const { before, after } = amountsOf(row);
+        return <span class={tone?.(row)}>{formatDifference(before, after, common)}</span>;
+      },
+    },
+  ];
+}

@@ -1,0 +1,66 @@
+import { expect, test } from 'vitest';
+import { changesOf } from './colors';
+import { folded } from './fold';
+import { children, nameOf, nodeAt } from './graph';
+import { labelOf } from './label';
+import { codeOf, graphOf, type Stacks, stacksOf } from './stacks.fixture';
+import { sequence } from './synthetic';
+
+const SERVE = 'http.serve;chi.route;chi.recover;chi.log';
+const SHOP = {
+  [`${SERVE};shop.Pay;json.Marshal;json.encode;json.value`]: 8,
+  [`${SERVE};shop.Pay;sort.Slice;sort.quick;shop.less`]: 4,
+  'http.serve;chi.route': 2,
+  'http.serve;chi.route;chi.match': 1,
+  'gc.work;gc.drain;gc.scan': 16,
+};
+
+test('only long runs that lead to own code are folded, and they name their libraries', () => {
+  const { graph } = folded(graphOf(SHOP), codeOf, () => false);
+  expect(stacksOf(graph)).toEqual({
+    'http.serve': 2,
+    'http.serve;chi.match': 1,
+    'http.serve;shop.Pay;json.Marshal;json.encode;json.value': 8,
+    'http.serve;shop.Pay;sort.Slice;sort.quick;shop.less': 4,
+    'gc.work;gc.drain;gc.scan': 16,
+  });
+  expect(labelOf(graph, nodeAt(graph, ['http.serve']), 80)).toBe('▸ 4 frames of chi, http');
+});
+
+test('a run with a wanted frame stays open, and so does a library with a rare callback', () => {
+  const source = graphOf(SHOP);
+  expect(folded(source, codeOf, (node) => nameOf(source, node) === 'chi.recover').graph).toBe(source);
+  const foreign = graphOf({ [SERVE]: 95, [`${SERVE};shop.hook`]: 5 });
+  expect(folded(foreign, codeOf, () => false).graph).toBe(foreign);
+});
+
+test('in random differences, each frame keeps its place, and is the sum of itself and its callees on both sides', () => {
+  const random = sequence(5);
+  const pick = (count: number) => Math.floor(random() * count);
+  const stack = () => Array.from({ length: 1 + pick(12) }, () => `${pick(6) ? 'lib' : 'shop'}.f${pick(2)}`).join(';');
+  const side = (): Stacks => Object.fromEntries(Array.from({ length: 30 }, () => [stack(), 1 + pick(1000)]));
+  for (let round = 0; round < 20; round += 1) {
+    const source = graphOf(side(), side());
+    const { graph, sourceOf, shownAs } = folded(source, codeOf, () => false);
+    const { left, right, leftSelf, rightSelf } = graph.difference ?? expect.unreachable();
+    expect(graph.value.length).toBeLessThan(source.value.length);
+    for (const node of graph.value.keys()) {
+      expect([graph.x[node], shownAs(sourceOf(node))]).toEqual([source.x[sourceOf(node)], node]);
+      const below = (totals: Float64Array) => totals.subarray(...children(graph, node)).reduce((a, b) => a + b, 0);
+      expect([leftSelf[node], rightSelf[node]]).toEqual([
+        (left[node] ?? 0) - below(left),
+        (right[node] ?? 0) - below(right),
+      ]);
+    }
+  }
+});
+
+test('with more load, neither code that follows it nor code that keeps its cost has a colour', () => {
+  const sides = graphOf(
+    { follows: 10, constant: 10, slower: 10, faster: 10 },
+    { follows: 20, constant: 10, slower: 40, faster: 5 },
+  );
+  const graph = { ...sides, loadFactor: 2 };
+  const changes = ['follows', 'constant', 'slower', 'faster'].map((name) => changesOf(graph)(nodeAt(graph, [name])));
+  expect(changes).toEqual([0, 0, 0.5, -0.5]);
+});
