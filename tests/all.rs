@@ -1,5 +1,6 @@
 //! A single binary with all tests of the real server, so that it is linked only once.
 
+mod advice;
 mod api;
 mod buckets;
 mod cluster;

@@ -3,14 +3,17 @@
 mod adhoc;
 mod analyze;
 mod annotations;
+mod answers;
 pub(crate) mod arrow;
 mod bombs;
 mod debuginfo;
+mod endpoints;
 mod export;
 mod federation;
 mod frames;
 mod functions;
 mod grafana;
+mod growth;
 mod kinds;
 mod label_values;
 mod large;

@@ -131,6 +131,55 @@ paths:
           description: One side, or two for a text with `vs`. A side that adds up stored types also has `profileTypes`. A side with those or with `leftOut` has `shortType`.
           content: { application/json: {} }
         default: { $ref: "#/components/responses/Error" }
+  /api/v1/advice:
+    get:
+      operationId: advice
+      tags: [query]
+      summary: List well-known waste of CPU time, for one service or for all
+      description: "[advice.md](../using/advice.md) describes the parameters and the fields."
+      parameters:
+        - { name: query, in: query, schema: { type: string }, example: "{}" }
+        - { $ref: "#/components/parameters/from" }
+        - { $ref: "#/components/parameters/until" }
+        - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 100 } }
+      responses:
+        "200":
+          description: The items in `advice`, the most expensive first, each with `service`, `rule`, `function`, `caller` and its `cost` in cores.
+          content: { application/json: {} }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/growth:
+    get:
+      operationId: growth
+      tags: [query]
+      summary: Measure the growth of a level within processes, by function
+      description: "[compare.md](../using/compare.md#find-a-memory-leak) describes the parameters and the fields."
+      parameters:
+        - { name: query, in: query, required: true, schema: { type: string }, example: checkout }
+        - { $ref: "#/components/parameters/from" }
+        - { $ref: "#/components/parameters/until" }
+        - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 100 } }
+      responses:
+        "200":
+          description: The functions of one service, the largest growth first.
+          content: { application/json: {} }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/endpoints:
+    get:
+      operationId: endpoints
+      tags: [query]
+      summary: List each span name with its cost, its change and its most expensive spans
+      description: "[requests.md](../using/requests.md) describes the parameters and the fields."
+      parameters:
+        - { name: query, in: query, schema: { type: string }, example: "cpu{}" }
+        - { $ref: "#/components/parameters/from" }
+        - { $ref: "#/components/parameters/until" }
+        - { name: compare, in: query, schema: { type: string }, example: 7d }
+        - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 100 } }
+      responses:
+        "200":
+          description: One row for each service and span name, the most expensive first.
+          content: { application/json: {} }
+        default: { $ref: "#/components/responses/Error" }
   /api/v1/spans:
     get:
       operationId: spans
@@ -164,7 +213,7 @@ paths:
               limit: 20
       responses:
         "200":
-          description: Both sides, the change of the cost of an instance, and the ranked functions. A side has `estimated` if its cost includes an estimate.
+          description: Both sides, the change of the cost of an instance, its `breakdown` into causes and load, and the ranked functions. A side has `estimated` if its cost includes an estimate.
           content: { application/json: {} }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/costs:
@@ -305,6 +354,12 @@ paths:
                 properties:
                   enabled: { type: boolean }
                   evaluatedAtMs: { type: [integer, "null"] }
+                  services:
+                    type: object
+                    properties:
+                      judged: { type: integer }
+                      notJudged: { type: integer }
+                      notJudgedNames: { type: array, items: { type: string } }
                   regressions: { type: array, items: { $ref: "#/components/schemas/Regression" } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/regressions/accept:

@@ -99,7 +99,19 @@ fn the_tools_are_read_only_and_refuse_what_they_do_not_declare() {
     let names: Vec<_> = tools.iter().map(|tool| tool["name"].as_str().unwrap()).collect();
     assert_eq!(
         names,
-        ["services", "regressions", "top_functions", "compare", "callers_callees", "lines", "series", "costs", "spans"]
+        [
+            "services",
+            "regressions",
+            "top_functions",
+            "compare",
+            "callers_callees",
+            "lines",
+            "series",
+            "costs",
+            "spans",
+            "advice",
+            "endpoints"
+        ]
     );
     let manual = include_str!("../../docs/using/agents.md");
     for (tool, name) in tools.iter().zip(names) {
@@ -190,14 +202,14 @@ fn a_comparison_names_the_cause_for_versions_labels_and_ranges() {
             &answer,
             &[
                 "changed by +25.0%",
-                "function\nslower +25.0%",
-                "10.0% 28.0% 0.100 cores 0.350 cores xml.Encode\nLeft out: no",
+                "(everything else) 0.90 cores to 0.90 cores, 0.00 cores.\n(all functions) 1.00 cores to 1.25 cores, +0.25 cores.",
+                "function\nslower 0.10 cores 0.35 cores +0.25 cores xml.Encode\nLeft out: no",
             ],
         );
         has(&follow(&client, &answer), &["With callees: 1.05 cores (28.0% of the total)", "Function: xml.Encode"]);
     }
     let same = call(&client, "compare", json!({"from": deployed + 5 * MINUTE, "until": deployed + 10 * MINUTE}));
-    has(&same, &["Verdict: nothing changed beyond noise.", "No changed functions."]);
+    has(&same, &["Verdict: no function changed beyond noise.", "No changed functions."]);
 }
 
 #[test]
@@ -216,7 +228,7 @@ fn a_leak_of_any_speed_is_the_first_row_of_a_comparison() {
         let arguments = json!({"service": service, "profile_type": "inuse_space", "from": from, "until": until});
         has(
             &call(&client, "compare", arguments),
-            &["function\nslower", &format!("(+{shown} MiB an hour) leak\nLeft out: no")],
+            &["function\nslower", &format!("leak (+{shown} MiB an hour)\nLeft out: no")],
         );
     }
 }
@@ -287,6 +299,6 @@ fn three_calls_lead_from_a_regression_to_the_callers_of_its_function() {
     );
     has(&found, &[&format!("\nUI: {}/regression?", client.url())]);
     let compared = follow(&client, &found);
-    has(&compared, &["function\nslower +25.0%", "xml.Encode\nLeft out: no"]);
+    has(&compared, &["function\nslower 0.10 cores 0.35 cores +0.25 cores", "xml.Encode\nLeft out: no"]);
     has(&follow(&client, &compared), &["Function: xml.Encode", "\n100.0% 1.05 cores handle\n"]);
 }

@@ -10,7 +10,7 @@ fn one_core_is_one_core_in_every_range() {
     for minutes in [0..10, 3..4, -20..30] {
         let table = words(&fleet.run(minutes, &["query", "app"]));
         assert!(
-            table.contains(", mean 1.00 cores") && table.contains("0.750 cores 75.00% 0.750 cores 75.00% work\n"),
+            table.contains(", mean 1.00 cores") && table.contains("0.75 cores 75.00% 0.75 cores 75.00% work\n"),
             "{table}"
         );
     }
@@ -18,9 +18,9 @@ fn one_core_is_one_core_in_every_range() {
     // A range within a profile has the rate of this profile.
     let [from, until] = [20, 35].map(|seconds| (fleet.time(3) + seconds).to_string());
     let tree = words(&run(&fleet.server, &["query", "app", "-o", "tree", "--from", &from, "--until", &until]));
-    assert!(tree.contains("1.00 cores 100.00% 0 cores total\n"), "{tree}");
+    assert!(tree.contains("1.00 cores 100.00% 0.00 cores total\n"), "{tree}");
     let watched = words(&run(&fleet.server, &["watch", "app", "--window", "3h", "--count", "1"]));
-    assert!(watched.contains("0.250 cores 25.00% idle\n"), "{watched}");
+    assert!(watched.contains("0.25 cores 25.00% idle\n"), "{watched}");
 }
 
 #[test]

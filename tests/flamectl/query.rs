@@ -34,7 +34,7 @@ fn every_output_format_shows_the_profile() {
     );
 
     let tree = query("tree");
-    let lines: Vec<&str> = tree.text().lines().map(|l| l.get(31..).unwrap_or_default()).collect();
+    let lines: Vec<&str> = tree.text().lines().map(|l| l.get(25..).unwrap_or_default()).collect();
     assert_eq!(lines[1..5], ["total", "└─ main", "   ├─ work", "   │  └─ decode"], "{}", tree.text());
 
     let json = query("json").json();

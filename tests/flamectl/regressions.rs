@@ -33,9 +33,9 @@ fn a_slower_canary_beside_nine_pods_fails_the_build() {
             && table.contains("1.20 cores per instance, 1 instance,"),
         "{table}"
     );
-    assert!(table.contains("FUNCTION\n+20.00% slower 20.00% 33.33% 0.200 cores 0.400 cores cause\n"), "{table}");
+    assert!(table.contains("FUNCTION\n0.20 cores 0.40 cores +0.20 cores slower cause\n"), "{table}");
     assert!(
-        table.contains("+10.00% calls malloc\n") && table.contains("FAIL regression>5%: cause (+20.00%)\n"),
+        table.contains("+0.10 cores calls malloc\n") && table.contains("FAIL regression>5%: cause (+20.00%)\n"),
         "{table}"
     );
     assert_eq!(diff(&fleet, "2", "regression>25%").code, Some(0));
@@ -59,8 +59,9 @@ fn harmless_changes_pass_the_build() {
     fleet.push("app.cpu{version=busy}", 15..30, &USUAL.replace("600", "1200").replace("4800", "9600"));
     for (version, line) in [
         ("longer", "cost per instance 0.0% (noise ±0.8%): no function changed beyond noise\n"),
-        ("renamed", "+20.00% moved 0.00% 20.00% 0 cores 0.200 cores reason (was in cause)\n"),
+        ("renamed", "0.00 cores 0.20 cores +0.20 cores moved reason (was in cause)\n"),
         ("busy", "cost per instance +100.0% (noise ±0.8%): everything grew alike\n"),
+        ("busy", "1.00 cores 2.00 cores +1.00 cores load (more load"),
     ] {
         let ran = diff(&fleet, version, "regression>0%");
         assert!(ran.code == Some(0) && words(&ran).contains(line), "{version}: {}", words(&ran));
@@ -165,7 +166,7 @@ fn an_older_server_gets_a_comparison_of_sums() {
     });
     let diff = |condition: &str| run_at(&old, &["diff", "a", "b", "--type", CPU, "--fail-if", condition], b"");
     let ran = diff("total>10%");
-    assert!(ran.text().contains("SELF LEFT") && ran.text().contains("ok   total>10%: 10.0 ms to 10.0 ms"), "{ran:?}");
+    assert!(ran.text().contains("SELF BEFORE") && ran.text().contains("ok   total>10%: 10.0 ms to 10.0 ms"), "{ran:?}");
     assert!(ran.err.contains("the values are plain sums"), "{ran:?}");
     diff("regression>5%").failed(3, "needs /api/v1/compare");
 }

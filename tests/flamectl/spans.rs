@@ -60,13 +60,13 @@ fn an_id_is_found_in_all_services_and_types_and_a_span_adds_up_over_profiles() {
         assert_eq!(rows(&["shop", "-n", "2"]), json!([null, [["shop", 130], ["shop", 10]]]));
         let listed = report(&["shop"]);
         let slow = &listed["rows"][0];
-        assert_eq!(listed["names"], json!([{"name": "pay", "spans": 3, "total": 150 * MS}]));
+        assert_eq!(listed["names"], json!([{"name": "pay", "service": "shop", "spans": 3, "total": 150 * MS}]));
         assert_eq!([&slow["startMs"], &slow["lastMs"]], [fleet.time(0) * 1000, fleet.time(1) * 1000]);
         assert_eq!(rows(&["--id", slow["profileId"].as_str().unwrap()]), json!(["profile", [["shop", 80]]]));
         fleet.server.stop();
         fleet.server.start_again();
     }
-    has(&words(&fleet.run(0..10, &["spans", "shop"])), &["\n130 ms 10.0 ms cpu ", SLOW, " shop pay pod=a "]);
+    has(&words(&fleet.run(0..10, &["spans", "shop"])), &["\n130 ms 10 ms cpu ", SLOW, " shop pay pod=a "]);
     assert!(fleet.run(0..10, &["spans", "--id", "00000000000000ff"]).err.contains("no sample has this id"));
     assert!(fleet.run(0..10, &["spans", "--id", "GET /pay"]).err.contains("is not an id"));
 }
@@ -89,12 +89,12 @@ fn the_functions_of_a_span_are_amounts() {
     assert_eq!(run(&["query", "--id", SLOW, "--hide", "retry", "-o", "collapsed"]), "main;serve;render 10000000\n");
     assert_eq!(run(&["query", "--id", TRACE, "--keep", "/^bo/", "-o", "collapsed"]), "main;serve;book 20000000\n");
     let calls = run(&["calls", "shop", "serv", "--sums"]);
-    has(&calls, &["serve: 150 ms with callees", "150 ms 100.0% main", "120 ms 80.0% retry", "30.0 ms 20.0% render"]);
+    has(&calls, &["serve: 150 ms with callees", "150 ms 100.0% main", "120 ms 80.0% retry", "30 ms 20.0% render"]);
     assert!(fleet.run(0..10, &["query", &format!("{{span_id=\"{SLOW}\"}}")]).err.contains("use --id"));
 
     let client = fleet.server.client();
     let found = call(&client, "spans", json!({"id": TRACE, "from": fleet.time(0)}));
-    has(&found, &["130 ms - cpu", "20.0 ms - cpu", "900 ms - wall", "/request?id="]);
+    has(&found, &["130 ms - cpu", "20 ms - cpu", "900 ms - wall", "/request?id="]);
     let functions = follow(&client, &found);
     has(&functions, &["Total: 130 ms in the span", "92.3% 120 ms", "retry", "span=00000000000000a7"]);
     has(&follow(&client, &functions), &["With callees: 120 ms"]);

@@ -91,9 +91,9 @@ fn the_table_has_the_change_and_names_what_cannot_be_added() {
     let fleet = fleet();
     fleet.push("report.cpu{team=data}", 30..40, "main (job.py:4);price (job.py:8) 6000\n");
     let ran = fleet.run(30..40, &["top", "--compare", "30m", "report"]);
-    assert!(words(&ran).contains("\n1.00 cores 100.0% 1.00 cores +0.500 cores own code price (job.py)\n"), "{ran:?}");
+    assert!(words(&ran).contains("\n1.00 cores 100.0% 1.00 cores +0.50 cores own code price (job.py)\n"), "{ran:?}");
     let ran = fleet.run(30..40, &["top", "--compare", "30m", "--by", "service"]);
-    assert!(words(&ran).contains("\n0 cores 0.0% 0 cores -2.00 cores - shop\n"), "{ran:?}");
+    assert!(words(&ran).contains("\n0.00 cores 0.0% 0.00 cores -2.00 cores - shop\n"), "{ran:?}");
 
     push_pprof(&fleet, "waiting", [["wall", "nanoseconds"]; 2], &[["sleep", ""]], 600_000_000_000);
     let ran = fleet.run(0..10, &["top"]);
@@ -124,7 +124,7 @@ fn a_leak_is_the_first_row_of_a_comparison_and_memory_is_a_level() {
         assert!(first.contains(" slower ") && first.ends_with(&format!(" leak (+{shown} MiB an hour)")), "{ran:?}");
     }
     let ran = fleet.run(60..120, &["top", "--type", "inuse_space", "--function", "load", "--by", "service"]);
-    assert!(words(&ran).contains("0 B 0.0% 200 MiB - - app300\n"), "{ran:?}");
+    assert!(words(&ran).contains("0 MiB 0.0% 200 MiB - - app300\n"), "{ran:?}");
 }
 
 #[test]

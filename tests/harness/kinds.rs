@@ -139,6 +139,9 @@ impl Kind {
         }
         if std::env::var_os("FLAMESTORE_OTHER_RELEASE").is_some() {
             remove_newer_fields(&mut answer);
+            if self.name == "comparison" {
+                remove_amounts(&mut answer);
+            }
         }
         if answer["partial"] == true { Err(format!("{answer}")) } else { Ok(answer) }
     }
@@ -155,6 +158,14 @@ fn remove_newer_fields(value: &mut Value) {
             fields.values_mut().for_each(remove_newer_fields);
         }
         _ => {}
+    }
+}
+
+/// The comparisons of versions up to 0.3 have no amounts that add up.
+fn remove_amounts(comparison: &mut Value) {
+    comparison.as_object_mut().expect("a comparison").remove("breakdown");
+    for row in comparison["rows"].as_array_mut().expect("rows") {
+        row.as_object_mut().expect("a row").retain(|key, _| !["before", "after", "difference"].contains(&&**key));
     }
 }
 

@@ -42,6 +42,7 @@ fn expected(port: &str, method: &str, path: &str) -> &'static str {
         ("GET", "/render" | "/render-diff" | "/labels" | "/label-values" | "/api/v1/query") => "reader",
         ("GET", "/api/v1/regressions" | "/api/v1/deploys" | "/api/v1/costs") => "reader",
         ("GET", "/api/v1/spans" | "/api/v1/query/parse") => "reader",
+        ("GET", "/api/v1/advice" | "/api/v1/endpoints" | "/api/v1/growth") => "reader",
         ("GET", "/api/v1/blocks" | "/api/v1/retention/plan" | "/api/v1/tenant_limits") => "reader",
         ("GET", "/api/v1/delete" | "/api/v1/delete/{id}") | ("POST", "/api/v1/compare") => "reader",
         _ if is_below(&["/settings.v1.", "/adhocprofiles.v1."]) => {

@@ -50,9 +50,10 @@ pub(crate) fn run(client: &Client, args: &Calls) -> Result<Exit, Failure> {
     for (title, half) in [("CALLER", sandwich.callers), ("CALLEE", sandwich.callees)] {
         let SandwichNode { total, mut children, .. } = half.unwrap_or_default();
         children.sort_by_key(|node| (node.truncated, Reverse(node.total)));
+        let show = values.column(children.iter().map(|node| node.total));
         let row = |node: &SandwichNode| {
             let name = sandwich.names.get(node.name_index as usize).cloned().unwrap_or_default();
-            [values.show(node.total), format!("{:.1}%", percent(node.total, total)), name]
+            [show(node.total), format!("{:.1}%", percent(node.total, total)), name]
         };
         writeln!(out)?;
         columns::write(&mut out, ["TOTAL", "SHARE", title], &children.iter().map(row).collect::<Vec<_>>())?;

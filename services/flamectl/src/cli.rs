@@ -6,8 +6,8 @@ use std::time::Duration;
 use clap::{Args, ColorChoice, Parser, Subcommand};
 
 use crate::{
-    blocks, calls, completions, debuginfo, delete, diff, import, labels, lines, man, pgo, push, query, record,
-    regressions, series, spans, targets, times, token, top, types, watch,
+    advice, blocks, calls, completions, debuginfo, delete, diff, endpoints, import, labels, lines, man, pgo, push,
+    query, record, regressions, series, spans, targets, times, token, top, types, watch,
 };
 
 /// Push, query and compare profiles.
@@ -85,7 +85,9 @@ pub(crate) enum Command {
     Push(push::Push),
     Query(query::Query),
     Top(top::Top),
+    Advice(advice::Advice),
     Calls(calls::Calls),
+    Endpoints(endpoints::Endpoints),
     Spans(spans::Spans),
     Lines(lines::Lines),
     Diff(diff::Diff),

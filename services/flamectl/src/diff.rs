@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, ColorChoice, ValueEnum};
-use flamestore_model::Missing;
 use flamestore_model::measure::Measure;
 use flamestore_model::query_text::sides;
+use flamestore_model::{Missing, Selector};
 use flamestore_report::Warning;
 
 use crate::answer::Functions;
@@ -34,7 +34,7 @@ use condition::Condition;
 ///
 /// LEFT is the baseline. RIGHT is compared with it, and defaults to the same selector. Alternatively, LEFT contains both, as
 /// in 'checkout vs {service="checkout",version="1.5"}'. The selectors or the time ranges must differ (--offset, or
-/// --left-from and --left-until).
+/// --left-from and --left-until). If the sides differ only in time, the earlier one is the baseline.
 #[derive(Debug, Args)]
 #[command(after_long_help = condition::HELP)]
 pub(crate) struct Diff {
@@ -92,7 +92,7 @@ pub(crate) struct Diff {
 /// The forms of a comparison.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Form {
-    /// The functions that explain the difference, with their shares and their cost per instance.
+    /// The functions that explain the difference, with their cost per instance before and after.
     Table,
     /// The plain sums of each function on both sides, and their change.
     Sums,
@@ -129,13 +129,17 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         return Err(Failure::usage("both sides are the same: name a second selector, or give --offset or --left-from"));
     }
     let mut out = Output::open_painted(args.file.as_deref())?;
-    let right = Selection::of(client, wanted_right, right).map_err(|e| e.at("right"))?;
+    let mut right = Selection::of(client, wanted_right, right).map_err(|e| e.at("right"))?;
     let mut left = Selection { range: left, labels: wanted_left.labels.clone(), ..right.clone() };
     if wanted_left.type_word.is_some() {
         left = Selection::of(client, wanted_left, left.range).map_err(|e| e.at("left"))?;
     }
     if left.profile_type != right.profile_type {
         return Err(Failure::usage(format!("{} cannot be compared with {}", left.profile_type, right.profile_type)));
+    }
+    if is_same_but_earlier(&right, &left) {
+        std::mem::swap(&mut left, &mut right);
+        eprintln!("flamectl: the sides differ only in time, so the earlier one is the baseline");
     }
     let report = match explained::fetch(client, &left, &right, args.limit) {
         Ok(report) if report.change.is_none() => {
@@ -184,6 +188,13 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         return Err(Failure::new(Exit::Partial, "the conditions cannot be judged, because the stacks are truncated"));
     }
     Ok(Exit::Done)
+}
+
+fn is_same_but_earlier(side: &Selection, other: &Selection) -> bool {
+    let selectors = Selector::parse(&side.labels).ok().zip(Selector::parse(&other.labels).ok());
+    side.range.from_ms < other.range.from_ms
+        && side.range.until_ms < other.range.until_ms
+        && selectors.is_some_and(|(own, others)| own.has_conditions_of(&others))
 }
 
 impl Diff {
@@ -311,6 +322,8 @@ pub(crate) mod tests {
             functions: comparison.functions(),
             matched,
             rows,
+            breakdown: comparison.breakdown(100),
+            swapped: false,
         }
     }
 

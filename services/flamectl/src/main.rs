@@ -3,6 +3,7 @@
 //! Each command has a file. [`query`] and [`diff`] also have a file for each output format. Only [`client`] sends
 //! requests to the server, and only [`blocks`], [`token`] and [`record`] work without a server.
 
+mod advice;
 mod answer;
 mod blocks;
 mod calls;
@@ -13,6 +14,7 @@ mod completions;
 mod debuginfo;
 mod delete;
 mod diff;
+mod endpoints;
 mod failure;
 mod function_args;
 mod import;
@@ -81,6 +83,8 @@ fn run(cli: Cli) -> Result<Exit, Failure> {
         Command::Query(args) => read(&client()?, |client| query::run(client, args, color)),
         Command::Top(args) => read(&client()?, |client| top::run(client, args)),
         Command::Calls(args) => read(&client()?, |client| calls::run(client, args)),
+        Command::Advice(args) => read(&client()?, |client| advice::run(client, args, color)),
+        Command::Endpoints(args) => read(&client()?, |client| endpoints::run(client, args)),
         Command::Spans(args) => read(&client()?, |client| spans::run(client, args)),
         Command::Lines(args) => read(&client()?, |client| lines::run(client, args, color)),
         Command::Pgo(args) => read(&client()?, |client| pgo::run(client, args)),

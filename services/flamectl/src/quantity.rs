@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use flamestore_model::ProfileType;
-use flamestore_model::measure::{Gauge, Measure, estimate, gaps, instances, percent};
+use flamestore_model::measure::{Column, Gauge, Measure, estimate, gaps, instances, percent};
 use flamestore_proto::querier::v1::{QuantityKind, TreeQuantity};
 
 /// A larger error of the weights is mentioned.
@@ -62,18 +62,28 @@ pub(crate) struct Values<'a> {
 impl Values<'_> {
     pub(crate) fn show(&self, value: i64) -> String {
         match self.quantity {
-            Some(quantity) if quantity.is_short_run => {
-                let share = percent(value, self.whole) / 100.0;
-                Measure::of(&self.profile_type.sample_unit).show_mean(share * quantity.amount)
-            }
-            Some(quantity) => Gauge::of(self.profile_type, quantity.is_rate).show(quantity.part(value, self.whole)),
+            Some(_) => self.gauge().show(self.convert(value)),
             None => Measure::of(&self.profile_type.sample_unit).show(value),
         }
     }
 
-    /// Returns the width of a column of values.
-    pub(crate) fn width(&self) -> usize {
-        if self.quantity.is_some() { 13 } else { 10 }
+    /// Returns a function that formats the values of a table in one unit.
+    pub(crate) fn column<I: IntoIterator<Item = i64>>(&self, values: I) -> impl Fn(i64) -> String {
+        let column = Column::of(self.gauge(), values.into_iter().map(|value| self.convert(value)));
+        move |value| column.show(self.convert(value))
+    }
+
+    fn gauge(&self) -> Gauge {
+        Gauge::of(self.profile_type, self.quantity.is_some_and(|quantity| quantity.is_rate && !quantity.is_short_run))
+    }
+
+    /// Returns a stored value in the unit of the gauge.
+    fn convert(&self, value: i64) -> f64 {
+        match self.quantity {
+            Some(quantity) if quantity.is_short_run => percent(value, self.whole) / 100.0 * quantity.amount,
+            Some(quantity) => quantity.part(value, self.whole),
+            None => value as f64,
+        }
     }
 
     /// Describes the whole selection.

@@ -53,8 +53,7 @@ pub(crate) fn run(client: &Client, args: &Spans) -> Result<Exit, Failure> {
         Form::Table if report.rows.is_empty() => {}
         Form::Table => {
             let titles = SpanReport::COLUMNS.map(str::to_uppercase);
-            let rows: Vec<_> = report.rows.iter().map(|row| report.cells(row)).collect();
-            columns::write(&mut out, titles.each_ref().map(String::as_str), &rows)?;
+            columns::write(&mut out, titles.each_ref().map(String::as_str), &report.cells())?;
         }
     }
     out.finish()?;

@@ -1,9 +1,11 @@
 //! `flamectl top`: lists the most expensive functions, libraries, services or label values of a fleet.
 
-use std::io::Write;
+use std::io::{self, Write};
 
 use clap::{Args, ValueEnum};
+use flamestore_model::measure::{Column, Gauge, Measure};
 use flamestore_report::costs::{CostReport, CostRow};
+use flamestore_report::wording::gauge_of;
 use form_urlencoded::Serializer;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -99,8 +101,7 @@ pub(crate) fn run(client: &Client, args: &Top) -> Result<Exit, Failure> {
             if let Some(note) = report.short_data_note((range.until_ms - range.from_ms) as f64 / 1e3) {
                 eprintln!("flamectl: {note}");
             }
-            let rows: Vec<_> = report.rows.iter().map(|row| cells(&report, row)).collect();
-            columns::write(&mut out, ["SELF", "SELF%", "TOTAL", "CHANGE", "KIND", &args.by.to_uppercase()], &rows)?;
+            write_rows(&mut out, &report, &args.by.to_uppercase())?;
         }
     }
     out.finish()?;
@@ -123,15 +124,47 @@ pub(crate) fn fetch<T: DeserializeOwned>(client: &Client, path: &str) -> Result<
     Ok((response, report))
 }
 
-fn cells(report: &CostReport, row: &CostRow) -> [String; 6] {
-    let name = if row.name.is_empty() { "(unknown)".to_owned() } else { row.full_name() };
-    let library = row.library.as_ref().filter(|library| !name.contains(&**library));
-    [
-        report.show_of(row, row.cost.own),
-        format!("{:.1}%", 100.0 * row.cost.own / report.total.max(f64::MIN_POSITIVE)),
-        report.show_of(row, row.cost.total),
-        report.change(row),
-        row.kind.map_or("-", |kind| kind.words()).to_owned(),
-        library.map_or(name.to_owned(), |library| format!("{name}  ({library})")),
-    ]
+/// All rows have the unit of the total: an amount if the whole selection is a short run, and otherwise a rate or a level.
+fn write_rows(out: &mut impl Write, report: &CostReport, title: &str) -> io::Result<()> {
+    let gauge = match gauge_of(&report.unit) {
+        Gauge::Cores(seconds) if report.is_short_run => Gauge::Level(Measure::Time(seconds)),
+        Gauge::Rate(measure) if report.is_short_run => Gauge::Level(measure),
+        gauge => gauge,
+    };
+    let factor = if report.is_short_run { report.seconds } else { 1.0 };
+    let costs =
+        report.rows.iter().flat_map(|row| [row.cost.own, row.cost.total, row.earlier.unwrap_or_default().total]);
+    let column = Column::of(gauge, costs.map(|cost| cost * factor));
+    let cells = |row: &CostRow| {
+        let name = if row.name.is_empty() { "(unknown)".to_owned() } else { row.full_name() };
+        let library = row.library.as_ref().filter(|library| !name.contains(&**library));
+        let run = if row.is_short_run && !report.is_short_run {
+            format!("  ({} in one short run)", report.show_of(row, row.cost.total))
+        } else {
+            String::new()
+        };
+        let show = |cost: f64| {
+            let price = report.price_of(cost).filter(|_| !row.is_short_run);
+            format!(
+                "{}{}{}",
+                if row.is_estimate { "~" } else { "" },
+                column.show(cost * factor),
+                price.unwrap_or_default()
+            )
+        };
+        [
+            show(row.cost.own),
+            format!("{:.1}%", 100.0 * row.cost.own / report.total.max(f64::MIN_POSITIVE)),
+            show(row.cost.total),
+            row.earlier
+                .map_or("-".to_owned(), |earlier| column.difference(earlier.total * factor, row.cost.total * factor)),
+            row.kind.map_or("-", |kind| kind.words()).to_owned(),
+            library.map_or(name.to_owned(), |library| format!("{name}  ({library})")) + &run,
+        ]
+    };
+    columns::write(
+        out,
+        ["SELF", "SELF %", "TOTAL", "CHANGE", "KIND", title],
+        &Vec::from_iter(report.rows.iter().map(cells)),
+    )
 }

@@ -1,9 +1,11 @@
 //! Plain HTTP endpoints for queries: `/pyroscope/render`, `/pyroscope/render-diff` and `/pyroscope/label-values`, also
-//! without the prefix, `/api/v1/query`, and those of [`code`], [`costs`], [`spans`] and [`times`].
+//! without the prefix, `/api/v1/query`, and those of [`advice`], [`code`], [`costs`], [`growth`], [`spans`] and [`times`].
 
+mod advice;
 mod code;
 pub(crate) mod compare;
 mod costs;
+mod growth;
 pub(crate) mod regressions;
 mod spans;
 mod times;
@@ -17,7 +19,7 @@ use axum::response::{IntoResponse, Response};
 use flamestore_analysis::Caller;
 use flamestore_flamegraph::series::Aggregation;
 use flamestore_model::labels::names;
-use flamestore_model::{Fault, QueryText, Select, parameter, time_text};
+use flamestore_model::{Fault, QueryText, Question, Select, parameter, time_text};
 use flamestore_rpc::{Access, HttpRoutes, plain_response};
 use http::header::CONTENT_TYPE;
 
@@ -39,6 +41,9 @@ pub fn routes(frontend: Arc<Frontend>) -> HttpRoutes {
         .get("/api/v1/query", Access::Read, query)
         .get("/api/v1/query/parse", Access::Read, parse_query)
         .get("/api/v1/spans", Access::Read, spans::spans)
+        .get("/api/v1/endpoints", Access::Read, spans::endpoints)
+        .get("/api/v1/advice", Access::Read, advice::advice)
+        .get("/api/v1/growth", Access::Read, growth::growth)
         .get("/api/v1/import/times", Access::Admin, times::times)
         .get("/api/v1/costs", Access::Read, costs::costs)
         .get("/api/v1/lines", Access::Read, code::lines)
@@ -109,6 +114,14 @@ impl Parameters {
         let until_ms = self.time_ms(until, now_ms)?.unwrap_or(now_ms);
         let from_ms = self.time_ms(from, now_ms)?.unwrap_or_else(|| until_ms.saturating_sub(LOOKBACK_MS));
         Ok((from_ms, until_ms))
+    }
+
+    /// Returns the query of a report that has one side. The default selects everything.
+    fn single_query(&self) -> Result<QueryText, Fault> {
+        match Question::parse(self.get("query").unwrap_or("{}"))? {
+            Question::One(query) => Ok(query),
+            Question::Versus(..) => Err(Fault::invalid("query: this route cannot compare with \"vs\"")),
+        }
     }
 
     fn selection(&self, now_ms: i64) -> Result<Selection, Fault> {

@@ -1,9 +1,12 @@
 //! Formats and parses values with units, such as `1.21 s`, `3.4 MiB` and `12.3 k`.
 
+mod column;
+
 use std::mem::discriminant;
 
 use crate::profile_type::QuantityKind;
 use crate::{ProfileType, Unit};
+pub use column::Column;
 
 /// The dimension of the values of a profile.
 #[derive(Debug, Clone, Copy, PartialEq)]

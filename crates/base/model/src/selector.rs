@@ -180,6 +180,12 @@ pub struct Selector {
 }
 
 impl Selector {
+    /// Returns whether both have the same conditions, in any order.
+    pub fn has_conditions_of(&self, other: &Selector) -> bool {
+        let includes = |a: &Selector, b: &Selector| b.matchers.iter().all(|matcher| a.matchers.contains(matcher));
+        includes(self, other) && includes(other, self)
+    }
+
     /// Reads one selector. The empty text is an error (the wire says `{}` for everything).
     pub fn parse(text: &str) -> Result<Self, Fault> {
         if text.len() > MAX_SELECTOR_BYTES {

@@ -34,6 +34,25 @@ pub struct CompareRequest {
     pub search: Search,
 }
 
+impl CompareRequest {
+    /// Swaps the sides if they differ only in time, and the right one is earlier. Returns whether it did.
+    pub fn take_earlier_baseline(&mut self) -> bool {
+        let CompareRequest { left, right, .. } = self;
+        let start_of = |side: &MergeRequest| side.start_ms.saturating_sub(side.offset_ms);
+        let end_of = |side: &MergeRequest| side.end_ms.saturating_sub(side.offset_ms);
+        let swaps = start_of(right) < start_of(left)
+            && end_of(right) < end_of(left)
+            && left.wanted.selector.has_conditions_of(&right.wanted.selector)
+            && left.wanted.stacks.call_site == right.wanted.stacks.call_site
+            && left.wanted.stacks.frames.patterns() == right.wanted.stacks.frames.patterns()
+            && [&left.wanted, &right.wanted].iter().all(|side| !side.has_ids());
+        if swaps {
+            std::mem::swap(left, right);
+        }
+        swaps
+    }
+}
+
 impl Session {
     /// Makes three reads: the labels of both sides, their quantities, and the trees of all their parts.
     pub(crate) async fn compare(&self, request: CompareRequest) -> Result<Report, Fault> {
@@ -128,5 +147,7 @@ fn report(comparer: Comparer, sums: [f64; 2], sides: [Parts; 2], request: &Compa
         functions: comparison.functions(),
         matched,
         rows,
+        breakdown: comparison.breakdown(request.limit),
+        swapped: false,
     }
 }

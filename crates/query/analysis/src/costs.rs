@@ -16,6 +16,7 @@ use flamestore_report::costs::{CostReport, CostRow};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
+use crate::advice::BY_WASTE;
 use crate::session::Session;
 use parts::{Part, Parts};
 use table::{ALL_HASHES, Table};
@@ -150,10 +151,10 @@ fn with_largest(mut report: CostReport, mut rows: Vec<CostRow>, request: &CostsR
 
 impl RowChoice {
     fn label(&self) -> Option<&str> {
-        Some(&*self.by).filter(|by| !["function", "library", "service", SERVICE_NAME].contains(by))
+        Some(&*self.by).filter(|by| !["function", "library", "service", SERVICE_NAME, BY_WASTE].contains(by))
     }
 
     fn needs_frames(&self) -> bool {
-        matches!(&*self.by, "function" | "library") || self.function.is_some() || self.library.is_some()
+        matches!(&*self.by, "function" | "library" | BY_WASTE) || self.function.is_some() || self.library.is_some()
     }
 }

@@ -3,11 +3,13 @@
 //! A [`Caller`] sends a [`QuerierRequest`] to the [`Queriers`]. One of them runs it in a [`Session`], and returns the small result.
 //! `request.rs` lists all requests. To follow a query for a flame graph, start at [`Session::stacks`].
 
+pub mod advice;
 pub mod arrow;
 mod caller;
 pub mod compare;
 pub mod costs;
 pub mod diff;
+pub mod endpoints;
 pub mod heatmap;
 mod history;
 mod instances;

@@ -6,6 +6,7 @@
 
 mod deploys;
 mod describe;
+mod growth;
 mod history;
 mod screen;
 mod subjects;
@@ -16,6 +17,7 @@ use flamestore_report::regressions::{CheckStatus, DeployMark, RegressionReport};
 use serde::{Deserialize, Serialize};
 
 use crate::session::Session;
+pub use growth::GrowthRequest;
 pub(crate) use history::version_label;
 pub use screen::{AnalyseRequest, Candidate, RECENT_MS, RecheckRequest, ScreenOutcome, ScreenRequest, ScreenState};
 pub use subjects::Subject;

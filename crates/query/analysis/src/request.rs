@@ -9,16 +9,21 @@ use flamestore_flamegraph::series::Series;
 use flamestore_model::short_types::ChosenType;
 use flamestore_model::{Fault, LabelQuery, LabelSet, QueryCost, TimeRange};
 use flamestore_report::Report;
+use flamestore_report::advice::AdviceReport;
 use flamestore_report::costs::CostReport;
+use flamestore_report::endpoints::EndpointReport;
+use flamestore_report::growth::GrowthReport;
 use flamestore_report::regressions::{DeployMark, RegressionReport};
 use flamestore_report::spans::SpanReport;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 
+use crate::advice::AdviceRequest;
 use crate::compare::CompareRequest;
 use crate::costs::CostsRequest;
 use crate::diff::{DiffAnswer, DiffRequest};
+use crate::endpoints::EndpointsRequest;
 use crate::heatmap::HeatmapRequest;
 use crate::history::ExpiredRequest;
 use crate::limits::QueryLimits;
@@ -27,7 +32,8 @@ use crate::metadata::{BoundsRequest, CostRequest};
 use crate::missing_names::{MissingNames, MissingNamesRequest};
 use crate::quantities::{QuantitiesRequest, TreeQuantity, WeightedTree, WeightedTreeRequest};
 use crate::regressions::{
-    AnalyseRequest, Candidate, DeploysRequest, ExamineRequest, RecheckRequest, ScreenOutcome, ScreenRequest,
+    AnalyseRequest, Candidate, DeploysRequest, ExamineRequest, GrowthRequest, RecheckRequest, ScreenOutcome,
+    ScreenRequest,
 };
 use crate::select::CheckedSelect;
 use crate::series::{SeriesRequest, TimelineRequest};
@@ -102,7 +108,10 @@ requests! {
     Heatmap(HeatmapRequest) -> Heatmap = heatmap;
     Compare(CompareRequest) -> Report = compare;
     Costs(CostsRequest) -> CostReport = costs;
+    Advice(AdviceRequest) -> AdviceReport = advice;
     Spans(SpansRequest) -> SpanReport = spans;
+    Endpoints(EndpointsRequest) -> EndpointReport = endpoints;
+    Growth(GrowthRequest) -> GrowthReport = growth;
     Lines(LinesRequest) -> LineReport = lines;
     MissingNames(MissingNamesRequest) -> MissingNames = missing_names;
     Examine(ExamineRequest) -> RegressionReport = examine;

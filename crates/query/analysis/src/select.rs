@@ -70,6 +70,10 @@ impl CheckedSelect {
         }
     }
 
+    pub(crate) fn has_ids(&self) -> bool {
+        !(self.profile_ids.is_empty() && self.span_ids.is_empty() && self.trace_ids.is_empty())
+    }
+
     /// Narrows the selection to the samples of an id.
     pub fn add_id(&mut self, id: AnyId) {
         match id {

@@ -3,10 +3,12 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use flamestore_compare::sample_value;
 use flamestore_contract::{Answer, Query, QueryResult};
 use flamestore_flamegraph::heatmap::Observation;
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
-use flamestore_model::{AnyId, Fault, Labels, Select, TreeQuery};
+use flamestore_model::measure::Measure;
+use flamestore_model::{AnyId, Fault, Labels, ProfileType, Select, TreeQuery};
 use flamestore_report::spans::{SPAN_NAME, SpanName, SpanReport, SpanRow};
 use flamestore_tasks::blocking;
 use foldhash::HashMap;
@@ -18,6 +20,10 @@ use crate::session::Session;
 const SPAN_BYTES: usize = 512;
 /// Further names of spans get no mean.
 const MAX_NAMES: usize = 10_000;
+/// The usual cost of a name is below one sample if at most this part of its spans has a second one.
+const MAX_WITH_SECOND_SAMPLE: f64 = 0.25;
+/// The sampling period in seconds of profilers whose values do not show it.
+const USUAL_PERIOD: f64 = 0.01;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct SpansRequest {
@@ -29,15 +35,31 @@ pub struct SpansRequest {
 }
 
 impl Session {
+    async fn span_table(&self, query: Query, id: Option<AnyId>, limit: usize) -> Result<Table, Fault> {
+        let max_spans = (self.max_bytes / SPAN_BYTES).max(2 * limit);
+        self.fold(query, Table { id, max_spans, ..Table::default() }, Table::add_part).await
+    }
+
+    /// Returns all names, and as rows the `limit` most expensive spans of each.
+    pub(crate) async fn spans_by_name(&self, select: Select, limit: usize) -> Result<SpanReport, Fault> {
+        let table = self.span_table(Query::Spans(select), None, limit).await?;
+        blocking(move || {
+            let mut counts: HashMap<NameKey, usize> = HashMap::default();
+            table.finish(|span| {
+                let count =
+                    NameKey::of(&span.labels).map(|key| counts.entry(key).and_modify(|count| *count += 1).or_insert(1));
+                count.is_some_and(|count| *count <= limit)
+            })
+        })
+        .await
+    }
+
     pub(crate) async fn spans(&self, request: SpansRequest) -> Result<SpanReport, Fault> {
         let SpansRequest { select, readings, limit } = request;
-        let read = async |query, id: Option<AnyId>| {
-            let max_spans = (self.max_bytes / SPAN_BYTES).max(2 * limit);
-            self.fold(query, Table { id, max_spans, ..Table::default() }, Table::add_part).await
-        };
+        let read = |query, id| self.span_table(query, id, limit);
         if readings.is_empty() {
             let table = read(Query::Spans(select), None).await?;
-            return blocking(move || table.finish(limit)).await;
+            return blocking(move || table.first_rows(limit)).await;
         }
         let totals = |select| Query::Points(TreeQuery::whole(select));
         for id in readings {
@@ -55,7 +77,7 @@ impl Session {
                 }
             };
             if table.matched > 0 {
-                let report = blocking(move || table.finish(limit)).await?;
+                let report = blocking(move || table.first_rows(limit)).await?;
                 return Ok(SpanReport { kind: Some(id.kind().to_owned()), ..report });
             }
         }
@@ -68,6 +90,20 @@ struct Key {
     profile_type: Arc<str>,
     service: Arc<str>,
     span_id: u64,
+}
+
+/// Services often have spans with equal names.
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct NameKey {
+    service: String,
+    name: String,
+}
+
+impl NameKey {
+    fn of(labels: &Labels) -> Option<NameKey> {
+        let service = labels.get(SERVICE_NAME).unwrap_or_default().to_owned();
+        Some(NameKey { service, name: labels.get(SPAN_NAME)?.to_owned() })
+    }
 }
 
 struct Span {
@@ -85,7 +121,7 @@ struct Table {
     max_spans: usize,
     spans: HashMap<Key, Span>,
     matched: usize,
-    names: HashMap<String, SpanName>,
+    names: HashMap<NameKey, SpanName>,
 }
 
 impl Table {
@@ -116,9 +152,9 @@ impl Table {
                 self.spans = self.take_sorted(self.max_spans / 2).into_iter().collect();
             }
         }
-        let has_room = |name: &&str| self.names.len() < MAX_NAMES || self.names.contains_key(*name);
-        if let Some(name) = labels.get(SPAN_NAME).filter(|name| self.id.is_none() && has_room(name)) {
-            let usual = self.names.entry(name.to_owned()).or_default();
+        let has_room = |key: &NameKey| self.names.len() < MAX_NAMES || self.names.contains_key(key);
+        if let Some(key) = NameKey::of(labels).filter(|key| self.id.is_none() && has_room(key)) {
+            let usual = self.names.entry(key).or_default();
             (usual.spans, usual.total) =
                 (usual.spans + self.matched - matched_before, usual.total.saturating_add(total));
         }
@@ -150,7 +186,42 @@ impl Table {
         all
     }
 
-    fn finish(mut self, limit: usize) -> SpanReport {
+    fn first_rows(self, limit: usize) -> SpanReport {
+        let mut places = 0..;
+        self.finish(|_| places.next() < Some(limit))
+    }
+
+    /// Marks the names whose spans rarely have a second sample.
+    fn mark_short_names(&mut self) {
+        let mut by_profiler: HashMap<(&str, &str), Vec<&Span>> = HashMap::default();
+        for (key, span) in &self.spans {
+            by_profiler.entry((&key.service, &key.profile_type)).or_default().push(span);
+        }
+        for ((_, profile_type), spans) in by_profiler {
+            let Some(period) = period(profile_type, &Vec::from_iter(spans.iter().map(|span| span.first.value))) else {
+                continue;
+            };
+            let mut longer: HashMap<NameKey, usize> = HashMap::default();
+            for span in spans {
+                if let Some(key) = NameKey::of(&span.labels) {
+                    *longer.entry(key).or_default() += usize::from(span.first.value as f64 >= 1.5 * period);
+                }
+            }
+            // The table may have dropped cheap spans with several samples, which only the mean shows.
+            let is_complete = self.spans.len() == self.matched;
+            for (key, count) in longer {
+                if let Some(usual) = self.names.get_mut(&key) {
+                    let has_low_mean = (usual.total as f64) < 2.0 * period * usual.spans as f64;
+                    usual.is_usual_below_sample =
+                        count as f64 <= MAX_WITH_SECOND_SAMPLE * usual.spans as f64 && (is_complete || has_low_mean);
+                }
+            }
+        }
+    }
+
+    /// `is_listed` gets the spans in the order of the rows.
+    fn finish(mut self, mut is_listed: impl FnMut(&Span) -> bool) -> SpanReport {
+        self.mark_short_names();
         let trace = self.id.filter(|id| matches!(id, AnyId::Trace(_)));
         let row = |(key, Span { first, last_nanos, labels }): (Key, Span)| SpanRow {
             profile_type: key.profile_type.to_string(),
@@ -164,12 +235,22 @@ impl Table {
             last_ms: last_nanos / 1_000_000,
             value: first.value,
         };
-        let rows = self.take_sorted(limit).into_iter().map(row).collect();
+        let rows = self.take_sorted(usize::MAX).into_iter().filter(|(_, span)| is_listed(span)).map(row).collect();
         let named = self.names.into_iter().filter(|(_, usual)| usual.spans > 0);
-        let mut names: Vec<_> = named.map(|(name, usual)| SpanName { name, ..usual }).collect();
-        names.sort_unstable_by_key(|usual| (Reverse(usual.total), usual.name.clone()));
+        let mut names: Vec<_> = named
+            .map(|(NameKey { service, name }, usual)| SpanName { name, service: Some(service), ..usual })
+            .collect();
+        names.sort_unstable_by_key(|usual| (Reverse(usual.total), usual.name.clone(), usual.service.clone()));
         SpanReport { kind: None, matched: self.matched, rows, names }
     }
+}
+
+/// Estimates the value of one sample from the values of spans. Returns `None` if they are no times.
+fn period(profile_type: &str, values: &[i64]) -> Option<f64> {
+    let Measure::Time(seconds) = Measure::of(&ProfileType::parse(profile_type).ok()?.sample_unit) else { return None };
+    let period = sample_value(values, Some(seconds));
+    let is_divisor = values.iter().all(|value| *value as f64 % period == 0.0);
+    Some(if is_divisor { period } else { USUAL_PERIOD / seconds })
 }
 
 impl Span {
@@ -200,8 +281,9 @@ mod tests {
         };
         table.add(&Labels::from_pairs([(SPAN_NAME, "pay")]), (1..=100).map(span));
         assert!(table.spans.len() <= 10);
-        let report = table.finish(3);
+        let report = table.first_rows(3);
         assert_eq!(report.rows.iter().map(|row| row.value).collect::<Vec<_>>(), [100, 99, 98]);
-        assert_eq!(report.names, [SpanName { name: "pay".to_owned(), spans: 100, total: 5050 }]);
+        let [SpanName { name, spans, total, .. }] = &report.names[..] else { panic!("{report:?}") };
+        assert_eq!((&**name, *spans, *total), ("pay", 100, 5050));
     }
 }

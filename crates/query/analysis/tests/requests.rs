@@ -4,8 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use async_trait::async_trait;
+use flamestore_analysis::advice::AdviceRequest;
 use flamestore_analysis::compare::CompareRequest;
 use flamestore_analysis::costs::CostsRequest;
+use flamestore_analysis::endpoints::EndpointsRequest;
 use flamestore_analysis::regressions::{ExamineRequest, RegressionRequest, Subject};
 use flamestore_analysis::search::Search;
 use flamestore_analysis::select::CheckedSelect;
@@ -140,6 +142,18 @@ async fn a_comparison_makes_three_reads() {
     assert_eq!((&*report.rows[0].name, report.rows[0].kind, reads), ("encode", RowKind::Slower, 3));
     assert_eq!([report.left.sum, report.right.sum], [10, 11].map(|cores| 3 * cores * 2 * HOUR_MS * 1_000_000));
     assert!((report.change.unwrap() - 0.1).abs() < 1e-9, "{report:?}");
+    assert_eq!(report.rows[0].costs, report.breakdown.map(|breakdown| breakdown.causes[0].costs));
+    assert!(report.rows[0].costs.is_some());
+}
+
+#[tokio::test]
+async fn advice_and_endpoints_pass_between_processes() {
+    let store = Store::start().await;
+    let query = || QueryText::parse("cpu{}").unwrap();
+    let (advice, _) = store.run(AdviceRequest::new(query(), END_MS - HOUR_MS, END_MS, 10)).await;
+    assert_eq!((advice.services, advice.advice.len(), advice.until_ms), (1, 0, END_MS));
+    let (endpoints, _) = store.run(EndpointsRequest::new(query(), END_MS - HOUR_MS, END_MS, None, 10)).await;
+    assert_eq!((&*endpoints.unit, endpoints.compare_ms), ("cores", HOUR_MS));
 }
 
 #[tokio::test]

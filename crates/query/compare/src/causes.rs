@@ -73,6 +73,8 @@ pub(crate) struct Causes {
     pub(crate) grown: Vec<Cause>,
     /// The ratio between the sides in the stacks that no cause explains.
     pub(crate) scale: f64,
+    /// The self values of these stacks, in the order of a depth-first walk.
+    pub(crate) rest: Vec<Pair>,
     /// For each function, the values of its explained stacks, and the index of the cause that changed it most.
     pub(crate) explained: Vec<(Pair, Option<usize>)>,
     /// The dispersion of each function, and the highest squared z-score of its unexplained stacks or calls.
@@ -415,7 +417,9 @@ impl Search<'_> {
         }
         let has_moved =
             |function: u32| explained[function as usize].1.is_some_and(|cause| found[cause].moved.is_some());
-        Causes { grown: self.grown(scale, has_moved), found, scale, explained, tests }
+        let values_of = |node: u32| [self.own[node as usize][0], self.own[node as usize][1]];
+        let rest = self.stacks.preorder().into_iter().map(values_of).filter(|values| *values != [0.0; 2]).collect();
+        Causes { grown: self.grown(scale, has_moved), found, scale, rest, explained, tests }
     }
 
     fn grown(&self, scale: f64, has_moved: impl Fn(u32) -> bool) -> Vec<Cause> {

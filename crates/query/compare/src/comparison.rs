@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use foldhash::HashMap;
 
-use crate::causes::{self, Causes};
+use crate::causes::{self, Cause, Causes};
 use crate::explanation::Explanation;
 use crate::keys::{Key, Keys};
+use crate::load::Rest;
 use crate::moves::{self, Moves};
 use crate::noise::Noise;
-use crate::stacks::{Pair, ROOT, Stacks, excess};
-use flamestore_report::{Amount, Amounts, Call, Conclusion, Row, RowKind};
+use crate::stacks::{Pair, ROOT, Stacks, add, excess};
+use flamestore_report::{Amount, Amounts, Breakdown, Call, CauseCost, Conclusion, CostChange, Row, RowKind};
 
 /// A function changed like a cause if their changes differ by at most this part.
 const ALIKE: f64 = 0.1;
@@ -18,6 +19,8 @@ const ALIKE: f64 = 0.1;
 const MIN_PART: f64 = 0.1;
 /// A change within noise is a near miss if its test reaches this part of the threshold.
 const NEAR_MISS: f64 = 0.6;
+/// At least this part of the change of a cause must show in its measured cost. Otherwise only the other stacks changed.
+const MIN_MEASURED: f64 = 0.25;
 /// Maximum number of other possible causes that are not folded into a cause.
 const MAX_RIVALS: usize = 2;
 /// Maximum number of folded functions, of callers and of callees in a row.
@@ -36,6 +39,8 @@ struct Ranked {
     /// Higher values come first within a kind.
     rank: f64,
     is_folded: bool,
+    /// The values of the stacks that a cause explains.
+    explained: Option<Pair>,
 }
 
 /// The explained difference between two sides.
@@ -45,7 +50,7 @@ pub struct Comparison {
     pub change: Option<f64>,
     /// A `change` up to this size is noise.
     pub noise: f64,
-    /// The relative change that all functions share. 0 if it is within noise.
+    /// The relative change that all functions share. 0 if it is within noise, or if most of the work did not move together.
     pub common: f64,
     /// Whether some frames did not fit into memory.
     pub is_truncated: bool,
@@ -89,11 +94,23 @@ impl Comparison {
             let expected = profiled[1] / profiled[0];
             let moves = moves::undo(stacks, &this.names, &mut this.keys, &this.sums, noise, expected);
             let causes = causes::find(&moves.stacks, &this.names, &mut this.keys, noise, expected);
-            let common = causes.scale / expected - 1.0;
             this.change = Some(right / left / expected - 1.0);
             this.noise = noise.of_cost;
-            this.common = if common.abs() > noise.of_cost { common } else { 0.0 };
             this.scale = causes.scale;
+            let common = causes.scale / expected - 1.0;
+            if common.abs() > noise.of_cost {
+                let changed = causes
+                    .found
+                    .iter()
+                    .filter(|cause| this.is_measured(cause, causes.scale))
+                    .map(|cause| cause.values[0]);
+                let rest =
+                    Rest { stacks: &causes.rest, changed: changed.sum(), whole: left, expected, weight: noise.weight };
+                match rest.has_moved_by(1.0 + common) {
+                    true => this.common = common,
+                    false => this.scale = expected,
+                }
+            }
             this.explanation = Explanation::new(&moves, &causes, &this.names);
             this.ranked = this.classify(&moves, &causes, noise);
         } else {
@@ -130,6 +147,29 @@ impl Comparison {
         self.amounts(self.total(ROOT))
     }
 
+    /// Divides the costs among the first `limit` causes, the further ones and the rest. Returns `None` if a side is empty.
+    pub fn breakdown(&self, limit: usize) -> Option<Breakdown> {
+        self.change?;
+        let mut causes = Vec::new();
+        let mut others = None;
+        let mut rest = self.total(ROOT);
+        for (row, values) in self.ranked.iter().filter_map(|row| Some((row, row.explained?))) {
+            add(&mut rest, values.map(|value| -value));
+            if causes.len() < limit {
+                causes.push(CauseCost { name: self.name(row.function), kind: row.kind, costs: self.costs(values) });
+            } else {
+                add(others.get_or_insert([0.0; 2]), values);
+            }
+        }
+        Some(Breakdown {
+            whole: self.costs(self.total(ROOT)),
+            causes,
+            other_causes: others.map(|values| self.costs(values)),
+            rest: self.costs(rest),
+            is_load: self.common != 0.0,
+        })
+    }
+
     /// Returns the first `limit` rows, and the number of all rows. A search also finds the folded functions.
     pub fn rows(&self, search: Option<&dyn Fn(&str) -> bool>, limit: usize) -> (Vec<Row>, usize) {
         let is_listed =
@@ -161,6 +201,7 @@ impl Comparison {
                 related: (row.related != ROOT).then(|| self.name(row.related)),
                 change: row.change,
                 noise: row.noise,
+                costs: Some(self.costs(row.explained.unwrap_or(self.total(row.function)))),
                 total: self.amounts(self.total(row.function)),
                 own: self.amounts(self.sums[self.keys.own(row.function)]),
                 folded: folded.iter().take(MAX_FOLDED).map(|function| self.name(*function)).collect(),
@@ -190,7 +231,9 @@ impl Comparison {
                 let related = if shown(*other) == function { *other } else { shown(*other) };
                 return Ranked { kind: RowKind::Moved, related, noise: limit.min(change.abs()), ..row };
             }
-            if let (explained, Some(cause)) = causes.explained[function as usize] {
+            if let (explained, Some(cause)) = causes.explained[function as usize]
+                && self.stands(&causes.found[cause], causes.scale)
+            {
                 let (explained, cause) = (self.change_of(explained), &causes.found[cause]);
                 let part = explained / self.change_of(cause.values);
                 let is_alike = (part - 1.0).abs() <= ALIKE;
@@ -213,7 +256,7 @@ impl Comparison {
             Ranked { noise: limit.max(change.abs()), rank, ..row }
         };
         let mut ranked: Vec<Ranked> = (0..self.keys.functions() as u32).map(classify).collect();
-        for cause in &causes.found {
+        for cause in causes.found.iter().filter(|cause| self.stands(cause, causes.scale)) {
             let (function, change) = (shown(cause.function), self.change_of(cause.values));
             let (kind, related) = match cause.moved {
                 Some(other) => (RowKind::Moved, shown(other)),
@@ -225,10 +268,24 @@ impl Comparison {
                 change,
                 noise: noise_of(cause.values, cause.dispersion).min(change.abs()),
                 rank: change.abs(),
+                explained: kind.is_cause().then_some(cause.values),
                 ..Ranked::unchanged(function)
             };
         }
         ranked
+    }
+
+    /// Returns whether the cost of a cause has changed like its share. `rest` is the ratio between the sides in the other stacks.
+    fn is_measured(&self, cause: &Cause, rest: f64) -> bool {
+        excess(cause.values, self.profiled[1] / self.profiled[0]) / excess(cause.values, rest) >= MIN_MEASURED
+    }
+
+    /// Code that has kept its cost is no saving, whatever the rest does. Only less load can hide a growth.
+    fn stands(&self, cause: &Cause, rest: f64) -> bool {
+        let is_rest_reference = self.scale == rest;
+        cause.moved.is_some()
+            || self.is_measured(cause, rest)
+            || (is_rest_reference && excess(cause.values, rest) > 0.0)
     }
 
     /// Returns the calls with the largest changes.
@@ -256,6 +313,11 @@ impl Comparison {
         Amounts { left, right }
     }
 
+    fn costs(&self, values: Pair) -> CostChange {
+        let Amounts { left, right } = self.amounts(values);
+        CostChange::new(left.cost, right.cost)
+    }
+
     fn total(&self, function: u32) -> Pair {
         self.sums[self.keys.total(function)]
     }
@@ -267,6 +329,15 @@ impl Comparison {
 
 impl Ranked {
     fn unchanged(function: u32) -> Ranked {
-        Ranked { function, kind: RowKind::Noise, related: ROOT, change: 0.0, noise: 0.0, rank: 0.0, is_folded: false }
+        Ranked {
+            function,
+            kind: RowKind::Noise,
+            related: ROOT,
+            change: 0.0,
+            noise: 0.0,
+            rank: 0.0,
+            is_folded: false,
+            explained: None,
+        }
     }
 }

@@ -7,13 +7,15 @@
 //! 2. `noise` estimates how large a difference chance can cause.
 //! 3. `moves` undoes renaming and inlining, so that the same code has the same stacks on both sides.
 //! 4. `causes` finds the functions that explain the remaining difference.
-//! 5. [`Comparison`] ranks all functions and returns the rows of a [`Report`](flamestore_report::Report).
+//! 5. `load` tests whether most of the remaining work moved together.
+//! 6. [`Comparison`] ranks all functions and returns the rows of a [`Report`](flamestore_report::Report).
 
 mod causes;
 mod comparer;
 mod comparison;
 mod explanation;
 mod keys;
+mod load;
 mod moves;
 mod noise;
 mod sample_weight;

@@ -17,6 +17,10 @@ const TYPICAL_FREEDOM: f64 = 4.0;
 /// The right side counts with at most this multiple of the baseline's dispersion. A regression that begins within its
 /// range, or in some of its instances, would otherwise hide itself.
 const MAX_RIGHT_DISPERSION: f64 = 3.0;
+/// Compilers and runtimes make processes of equal code differ by less than this part of the baseline.
+pub(crate) const LARGE_CHANGE: f64 = 0.05;
+/// A large growth by this factor is no variation between equal instances, even if only one of them has it.
+const GROSS_GROWTH: f64 = 3.0;
 /// Beside a baseline that hardly varies, the cost of one new instance may still be off by this part.
 const COST_NOISE_OF_NEW_INSTANCE: f64 = 0.4;
 /// Measured variation counts this many times, because it is an estimate from a few parts.
@@ -79,8 +83,9 @@ impl Split {
         self.sides[self.usual].freedom() > 0.0
     }
 
-    /// Returns the dispersion that the variation between parts adds to the comparison of a key.
-    fn excess(&self, key: usize, share: f64, weight: f64, whole: Pair) -> f64 {
+    /// Returns the dispersion that the variation between parts adds to the comparison of a key. If its change is gross, the
+    /// right side cannot raise that.
+    fn excess(&self, key: usize, share: f64, weight: f64, whole: Pair, is_gross: bool) -> f64 {
         if !self.is_measured() {
             return 0.0;
         }
@@ -90,6 +95,7 @@ impl Split {
             |side: usize, dispersion: f64| (dispersion - weight) * (part / self.sides[side].mean_total()).max(1.0);
         let typical = scaled(self.usual, self.typical.of(share)).max(0.0);
         let (mut sum, mut freedom, mut limit) = (typical * TYPICAL_FREEDOM, TYPICAL_FREEDOM, f64::INFINITY);
+        let mut most = f64::INFINITY;
         for side in self.usual..2 {
             let measured = self.sides[side].dispersion(key).map(|dispersion| scaled(side, dispersion).min(limit));
             if let Some(measured) = measured {
@@ -97,8 +103,11 @@ impl Split {
                 freedom += self.sides[side].freedom();
             }
             limit = (measured.unwrap_or(0.0).max(typical) + weight) * MAX_RIGHT_DISPERSION - weight;
+            if is_gross && side == self.usual {
+                most = sum / freedom;
+            }
         }
-        (sum / freedom).max(typical)
+        (sum / freedom).min(most).max(typical)
     }
 
     /// Returns the relative change of the cost that the variation between parts causes in 1 of 20 comparisons.
@@ -172,7 +181,9 @@ impl Noise {
         let balance = 2.0 * (left * right).sqrt() / (left + right);
         let of_stacks = balance * variance * share * (1.0 - share) / sampling;
         let share = size(set) / (self.whole[0] + self.whole[1]);
-        let of_parts = self.splits.iter().map(|split| split.excess(key, share, self.weight, self.whole));
+        let after = set[1] * rest[0] / rest[1];
+        let is_gross = after >= GROSS_GROWTH * set[0] && after - set[0] >= LARGE_CHANGE * self.whole[0];
+        let of_parts = self.splits.iter().map(|split| split.excess(key, share, self.weight, self.whole, is_gross));
         // Each estimate contains much of the others, so they are not added.
         self.weight + MARGIN * of_parts.fold(of_stacks, f64::max)
     }

@@ -11,6 +11,7 @@ use flamestore_flamegraph::Tree;
 use flamestore_model::frame::RuntimeWork;
 
 use crate::ShareEstimate;
+use crate::affected::affected_part;
 use crate::cell::{Cell, Key};
 use crate::grid::Grid;
 use crate::history::{History, ValueMeaning};
@@ -47,6 +48,8 @@ pub(crate) const MIN_SAMPLES: f64 = 200.0;
 /// Maximum numbers of tested causes, and of the instances of a side that are read.
 const MAX_CAUSES: usize = 8;
 pub(crate) const MAX_INSTANCES: usize = 5;
+/// Maximum number of instances that are read to count the affected ones. Beyond it, the number is an estimate.
+const MAX_COUNTED_INSTANCES: usize = 40;
 /// A cause with a larger relative change is never noise, so it does not count for the scatter.
 const GROSS_CHANGE: f64 = 0.3;
 /// No function differs by this factor between processes of equal code.
@@ -86,6 +89,8 @@ pub(crate) struct Suspect {
     pub(crate) shares: [ShareEstimate; 2],
     /// The part of the instances of the second side that have the change.
     pub(crate) affected: f64,
+    /// The relative variance between instances that the count of the affected ones allows for.
+    instance_variance: f64,
 }
 
 impl Suspect {
@@ -239,6 +244,9 @@ impl Contrast {
                 this.suspects.push(trial.suspect);
             }
         }
+        if !this.suspects.is_empty() && instances > MAX_INSTANCES as f64 {
+            this.count_affected(reader).await?;
+        }
         Ok(this)
     }
 
@@ -374,6 +382,7 @@ impl Contrast {
             caller_change: 0.0,
             shares,
             affected: 1.0,
+            instance_variance: 0.0,
         };
         let costs = self.windows.each_ref().map(|window| window.load.per_instance());
         let load = scale * left / right * costs[1] / costs[0];
@@ -436,11 +445,21 @@ impl Contrast {
             trial.suspect.shares[side] = self.cells[side].share(&trial.function).estimate(variance);
         }
         trial.suspect.shares[0].share += trial.replaced;
-        // An instance is unaffected if it is near the old level and far from the new one.
-        let level = Share { value: trial.suspect.levels[1], samples: self.cells[1].samples };
-        let is_unaffected = |s: &&Share| trial.suspect.progress(s.value) < 0.25 && level.score(**s, variance) < -3.0;
-        let unaffected = groups[1].iter().filter(is_unaffected).count();
-        trial.suspect.affected = 1.0 - unaffected as f64 / (groups[1].len().max(unaffected + 1)) as f64;
+        // Other causes lower its share, so that is no measure of a gross change.
+        let is_gross = is_gross || trial.shares[1].value >= GROSS_RATIO * trial.shares[0].value;
+        trial.suspect.instance_variance = if is_gross { 0.0 } else { variance };
+        trial.suspect.affected = affected_part(&trial.suspect, &groups[1], trial.suspect.instance_variance);
+    }
+
+    /// Counts the affected instances among more of them than the tests have read.
+    async fn count_affected<H: History>(&mut self, reader: &mut Reader<'_, H>) -> Result<(), H::Error> {
+        let [cells] = reader.instances([&self.windows[1].scope], MAX_COUNTED_INSTANCES).await?;
+        let parts: Vec<f64> = cells.iter().map(|cell| usual_part(&self.cells[1], cell)).collect();
+        for suspect in &mut self.suspects {
+            let shares = cells.iter().zip(&parts).map(|(cell, part)| cell.share(&suspect.keys).of_part(*part));
+            suspect.affected = affected_part(suspect, &Vec::from_iter(shares), suspect.instance_variance);
+        }
+        Ok(())
     }
 }
 

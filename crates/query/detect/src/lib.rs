@@ -9,8 +9,10 @@
 //! - `place` finds the own code that calls a cause, and `canary` versions that are slower in all functions.
 //! - `course` follows a cause through the later data, to tell transients from regressions and to find their end.
 //! - `growth` finds levels that keep growing, and `onset` the time at which they began to.
+//! - [`slopes`] measures the growth of each function within processes, for people who look at one service.
 //! - [`Screen`] and [`recheck`] are the cheap checks of continuous evaluation.
 
+mod affected;
 mod allocations;
 mod canary;
 mod cell;
@@ -31,6 +33,7 @@ mod reader;
 mod recheck;
 mod restarts;
 mod screen;
+mod slopes;
 mod statistics;
 mod steps;
 mod window;
@@ -42,6 +45,7 @@ pub use flamestore_report::regressions::ShareEstimate;
 pub use history::{History, HistoryScope, InstanceSpan, LoadPoint, ValueMeaning, VersionSeries};
 pub use recheck::{Recheck, recheck};
 pub use screen::Screen;
+pub use slopes::slopes;
 
 const MINUTE: i64 = 60_000;
 const HOUR: i64 = 60 * MINUTE;

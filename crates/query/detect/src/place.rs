@@ -1,10 +1,11 @@
 //! Finds the place of a cause in its program: the own code that calls it, and whether it is work of the runtime.
 
 use std::collections::BTreeMap;
+use std::iter::successors;
 use std::sync::Arc;
 
 use flamestore_flamegraph::Tree;
-use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork};
+use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork, without_position};
 use foldhash::HashSet;
 
 use crate::history::{History, HistoryScope};
@@ -25,7 +26,7 @@ impl<'a> Ownership<'a> {
     }
 
     /// Returns `None` if neither the name nor the file of a function tells.
-    fn is_own(&self, name: &str) -> Option<bool> {
+    pub(crate) fn is_own(&self, name: &str) -> Option<bool> {
         self.by_file.get(name).copied().or_else(|| {
             let origin = Frame { name, ..Frame::default() }.origin(self.by_name);
             (!origin.library.is_empty()).then_some(origin.kind == CodeKind::Own)
@@ -74,13 +75,32 @@ impl Place {
             }
         }
         let work = largest(works);
-        let caller = largest(callers).filter(|_| itself != Some(true) && work.is_none());
-        Place {
-            caller: caller.map(str::to_owned),
-            work,
-            new_share: unknown_share(trees[1], &names[1], &functions(trees[0])),
-        }
+        let needs_caller = itself != Some(true) && work.is_none();
+        let caller = largest(callers).map(str::to_owned);
+        let is_own = |name: &String| ownership.is_own(name) == Some(true);
+        let through_twin = || caller_of_async_twin(trees[1], &names[1], ownership);
+        let caller = needs_caller.then(|| caller.clone().filter(is_own).or_else(through_twin).or(caller)).flatten();
+        Place { caller, work, new_share: unknown_share(trees[1], &names[1], &functions(trees[0])) }
     }
+}
+
+/// Asynchronous SQLAlchemy runs `Session.execute` in a greenlet, whose stacks start there. The stacks of its caller have
+/// `AsyncSession.execute`. Returns the own code that calls such a twin of the stacks of a function.
+fn caller_of_async_twin(tree: &Tree, function: &str, ownership: &Ownership<'_>) -> Option<String> {
+    let totals = tree.totals();
+    let callers =
+        |node: u32| successors(Some(node), |node| Some(tree.parents()[*node as usize])).take_while(|node| *node != 0);
+    let heaviest = |is_wanted: &dyn Fn(&str) -> bool, start_of: &dyn Fn(u32) -> Option<u32>| {
+        let mut sums = BTreeMap::<Option<&str>, f64>::new();
+        for node in (1..totals.len() as u32).filter(|node| is_wanted(tree.name_of(*node))) {
+            *sums.entry(start_of(node).map(|start| tree.name_of(start))).or_default() += totals[node as usize] as f64;
+        }
+        largest(sums)
+    };
+    let start = heaviest(&|name| name == function, &|node| callers(node).last())?;
+    let own_caller = |node: u32| callers(node).find(|node| ownership.is_own(tree.name_of(*node)) == Some(true));
+    let is_twin = |name: &str| without_position(name).strip_prefix("Async") == Some(without_position(start));
+    heaviest(&is_twin, &own_caller).map(str::to_owned)
 }
 
 fn functions(tree: &Tree) -> HashSet<&str> {

@@ -69,11 +69,11 @@ impl<'a, H: History> Reader<'a, H> {
     }
 
     /// Returns the cells of up to `limit` instances of each side. Those that ran only briefly are left out.
-    pub(crate) async fn instances(
+    pub(crate) async fn instances<const N: usize>(
         &mut self,
-        sides: [&HistoryScope; 2],
+        sides: [&HistoryScope; N],
         limit: usize,
-    ) -> Result<[Vec<Arc<Cell>>; 2], H::Error> {
+    ) -> Result<[Vec<Arc<Cell>>; N], H::Error> {
         let mut spans = self.history.instances(&sides.map(Clone::clone)).await?.into_iter();
         let scopes = sides.map(|scope| some_instances(scope, spans.next().unwrap_or_default(), limit));
         let mut cells = self.all_cells(&scopes.concat()).await?.into_iter();
@@ -82,7 +82,7 @@ impl<'a, H: History> Reader<'a, H> {
 }
 
 /// Lines move between versions, so only whole functions can be compared.
-fn by_function(tree: Tree) -> Tree {
+pub(crate) fn by_function(tree: Tree) -> Tree {
     tree.by_function().unwrap_or(tree)
 }
 

@@ -18,6 +18,11 @@ const PROFILE_INTERVAL: i64 = 5 * MINUTE;
 /// The median of the absolute difference of two standard normal values.
 const MEDIAN_DIFFERENCE: f64 = 0.954;
 
+/// A sudden fall has this part of the level, and this many times the usual step. That many points on each side lie apart.
+const MIN_FALL: f64 = 0.03;
+const MIN_FALL_STEPS: f64 = 3.0;
+const FALL_POINTS: usize = 3;
+
 /// `step` is the time between the points.
 pub(crate) fn restarts(points: &[LoadPoint], step: i64) -> Vec<i64> {
     let levels: Vec<f64> = points.iter().map(|point| (point.value / point.instances).max(1.0).ln()).collect();
@@ -47,6 +52,20 @@ pub(crate) fn restarts(points: &[LoadPoint], step: i64) -> Vec<i64> {
     }
     kept.sort_unstable();
     kept.into_iter().map(|at| points[at].time_ms).collect()
+}
+
+/// Returns the times at which a level falls at once and stays low for some points. Unlike [`restarts`], it needs only minutes of
+/// data, but it also finds large collections of garbage.
+pub(crate) fn sudden_falls(points: &[LoadPoint]) -> Vec<i64> {
+    let levels: Vec<f64> = points.iter().map(|point| point.value / point.instances).collect();
+    let usual_step = median(levels.windows(2).map(|pair| (pair[1] - pair[0]).abs())).unwrap_or(0.0);
+    let is_fall = |at: &usize| {
+        let lowest_before = levels[at.saturating_sub(FALL_POINTS)..*at].iter().copied().fold(f64::INFINITY, f64::min);
+        let highest_after = levels[*at..].iter().take(FALL_POINTS).copied().fold(0.0, f64::max);
+        let fall = levels[at - 1] - levels[*at];
+        highest_after < lowest_before && fall > (MIN_FALL_STEPS * usual_step).max(MIN_FALL * levels[at - 1])
+    };
+    (1..levels.len()).filter(is_fall).map(|at| points[at].time_ms).collect()
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
-//! Links findings to the UI.
+//! Links findings and advice to the UI.
 
 use flamestore_detect::BASELINE_MS;
+use flamestore_report::advice::Advice;
 use flamestore_report::regressions::Regression;
 
 /// Returns the address of a regression's page in the UI. It is a path if `external_url` is empty.
@@ -20,6 +21,16 @@ pub(crate) fn link(external_url: &str, regression: &Regression, extra: &[(&str, 
         .extend_pairs(extra)
         .finish();
     format!("{external_url}/regression?{query}")
+}
+
+/// Returns the address of the stacks of some advice in the UI.
+pub(crate) fn link_to_stacks(external_url: &str, advice: &Advice, extra: &[(&str, String)]) -> String {
+    let query = form_urlencoded::Serializer::new(String::new())
+        .append_pair("query", &advice.query)
+        .extend_pairs(extra)
+        .extend_pairs(advice.stacks_with.iter().map(|function| ("keep", function)))
+        .finish();
+    format!("{external_url}/explore?{query}")
 }
 
 #[cfg(test)]

@@ -1,16 +1,18 @@
-//! Searches for regressions on request: one request to the queriers for each service and profile type.
+//! Searches for regressions and for waste on request. Regressions take one request to the queriers for each service and profile type.
 
 use std::time::Duration;
 
 use flamestore_analysis::Caller;
+use flamestore_analysis::advice::AdviceRequest;
 use flamestore_analysis::regressions::{DeploysRequest, ExamineRequest, RegressionRequest};
 use flamestore_model::{Fault, FaultId};
+use flamestore_report::advice::AdviceReport;
 use flamestore_report::regressions::{CheckStatus, DeployMark, Regression, RegressionReport, RegressionState};
 use flamestore_server::Context;
 use futures::stream::{self, StreamExt};
 use tokio::time::{Instant, timeout_at};
 
-use crate::link::link;
+use crate::link::{link, link_to_stacks};
 use crate::watch::is_same_regression;
 
 /// The part of the query timeout that the services get. The rest is left for the response.
@@ -60,6 +62,17 @@ pub async fn regressions(
     Ok(report)
 }
 
+/// Returns the advice with its links.
+pub async fn advice(context: &Context, caller: &Caller, request: AdviceRequest) -> Result<AdviceReport, Fault> {
+    let mut report = caller.run(request).await?;
+    let mut parameters = vec![("from", report.from_ms.to_string()), ("until", report.until_ms.to_string())];
+    parameters.extend(tenant_parameter(context, caller));
+    for item in &mut report.advice {
+        item.link = link_to_stacks(&context.config.external_url, item, &parameters);
+    }
+    Ok(report)
+}
+
 /// Returns the deploys in a range by time, and whether some may be missing.
 pub async fn deploys(
     context: &Context,
@@ -102,13 +115,15 @@ fn add_links(context: &Context, caller: &Caller, request: &RegressionRequest, re
     if !request.selector.matchers.is_empty() {
         parameters.push(("query", request.selector.to_string()));
     }
-    if context.config.multitenancy_enabled {
-        let tenants: Vec<String> = caller.limits.tenants().iter().map(ToString::to_string).collect();
-        parameters.push(("tenant", tenants.join("|")));
-    }
+    parameters.extend(tenant_parameter(context, caller));
     for regression in regressions {
         regression.link = link(&context.config.external_url, regression, &parameters);
     }
+}
+
+fn tenant_parameter(context: &Context, caller: &Caller) -> Option<(&'static str, String)> {
+    let tenants: Vec<String> = caller.limits.tenants().iter().map(ToString::to_string).collect();
+    context.config.multitenancy_enabled.then(|| ("tenant", tenants.join("|")))
 }
 
 /// Marks the open regressions that users have accepted. They stay open if the stored state cannot be read.

@@ -3,10 +3,11 @@
 use flamestore_analysis::compare::CompareRequest;
 use flamestore_analysis::search::Search;
 use flamestore_analysis::stacktraces::MergeRequest;
-use flamestore_model::measure::{gaps, instances};
+use flamestore_model::measure::{Column, gaps, instances};
 use flamestore_model::short_types::UncountedServices;
 use flamestore_model::{Fault, Matcher};
-use flamestore_report::{Conclusion, Report, Row, RowKind, SideSummary};
+use flamestore_report::wording::SumLine;
+use flamestore_report::{Conclusion, CostChange, Report, Row, RowKind, SideSummary};
 
 use crate::arguments::Arguments;
 use crate::links::pair;
@@ -23,11 +24,14 @@ impl Toolbox {
         let has_version = arguments.get("version").or(arguments.get("baseline_version")).is_some();
         let period = self.period(arguments, if has_version { VERSIONS_RANGE_MS } else { HOUR_MS })?;
         let mut right = self.scope(arguments, period).await?;
-        let left = self.baseline(arguments, &mut right).await.map_err(|fault| fault.at("baseline"))?;
+        let mut left = self.baseline(arguments, &mut right).await.map_err(|fault| fault.at("baseline"))?;
         let filter = arguments.get("name_filter");
         let search = Search::new(filter.unwrap_or_default(), Vec::new());
-        let request = CompareRequest { left: side(&left), right: side(&right), limit: MAX_ROWS, search };
-        let report = self.caller.run(request).await?.at_right_load();
+        let mut request = CompareRequest { left: side(&left), right: side(&right), limit: MAX_ROWS, search };
+        if request.take_earlier_baseline() {
+            std::mem::swap(&mut left, &mut right);
+        }
+        let report = self.caller.run(request).await?;
         if report.verdict == Conclusion::NoData {
             let (name, empty) = if report.left.sum == 0 { ("the baseline", &left) } else { ("the selection", &right) };
             let (query, period) = (empty.query(), empty.period);
@@ -37,20 +41,24 @@ impl Toolbox {
 
         let is_listed = |row: &&Row| filter.is_some() || !matches!(row.kind, RowKind::Follows | RowKind::Noise);
         let listed: Vec<&Row> = report.rows.iter().filter(is_listed).collect();
-        let explained =
-            |row: &&Row| if matches!(row.kind, RowKind::Slower | RowKind::Faster) { row.change.abs() } else { 0.0 };
+        let shown = &listed[..listed.len().min(arguments.max_rows())];
+        let causes = shown.iter().filter(|row| row.kind.is_cause()).count();
+        let breakdown = report.breakdown.as_ref().filter(|_| filter.is_none());
+        let sums = breakdown.map_or(Vec::new(), |breakdown| breakdown.lines_after(causes));
+        let all_costs = shown.iter().map(|row| row.cost_change()).chain(sums.iter().map(|line| line.costs));
+        let column = Column::of(right.gauge(), all_costs.flat_map(|costs| [costs.before, costs.after]));
+        let of_function =
+            |row: &&Row| (0.0, cells(row.kind.word(), row.cost_change(), name(row, &right, arguments), &column));
         let table = Table {
-            header: header(&["kind", "change", "noise", "share before", "after", "cost before", "after", "function"]),
-            rows: listed
-                .iter()
-                .take(arguments.max_rows())
-                .map(|row| (explained(row), cells(row, &right, arguments)))
-                .collect(),
-            all: (if filter.is_some() { report.matched } else { listed.len() }, listed.iter().map(explained).sum()),
-            words: (
-                if filter.is_some() { "matching functions" } else { "changed functions" },
-                "the baseline as their change",
-            ),
+            header: header(&["kind", "before", "after", "difference", "function"]),
+            rows: shown.iter().map(of_function).collect(),
+            all: (if filter.is_some() { report.matched } else { listed.len() }, 0.0),
+            words: (if filter.is_some() { "matching functions" } else { "changed functions" }, ""),
+        };
+        let sum_note = |line: &SumLine| {
+            let CostChange { before, after, .. } = line.costs;
+            let difference = column.difference(before, after);
+            format!("{} {} to {}, {difference}.", line.words, column.show(before), column.show(after))
         };
         let describe = |name: &str, scope: &Scope, side: SideSummary| {
             let (cost, count) = (scope.gauge().show(side.cost), instances(side.instances));
@@ -64,10 +72,11 @@ impl Toolbox {
         };
         let mut notes = vec![
             verdict(&report),
-            "Shares and costs (of one instance) include callees. change is relative to the whole baseline.".to_owned(),
+            "Costs are those of one instance, with callees. A cause has only the stacks that it explains.".to_owned(),
             describe("Before", &left, report.left),
             describe("After", &right, report.right),
         ];
+        notes.extend(sums.iter().map(sum_note));
         notes.extend(right.left_out.iter().map(UncountedServices::note));
         if filter.is_none() {
             notes.push("Functions that changed within noise or through a listed one need name_filter.".to_owned());
@@ -141,19 +150,17 @@ fn verdict(report: &Report) -> String {
         Conclusion::Changed => "some functions changed beyond noise",
         Conclusion::GrewAlike => "all functions grew alike, as with more load",
         Conclusion::ShrankAlike => "all functions shrank alike, as with less load",
-        Conclusion::Unchanged | Conclusion::NoData => "nothing changed beyond noise",
+        Conclusion::Unchanged | Conclusion::NoData => "no function changed beyond noise",
     };
     let (change, noise) = (report.change.unwrap_or_default() * 100.0, percentage(report.noise));
-    let has_common = report.verdict == Conclusion::Changed && report.common != 0.0;
-    let common = if has_common {
-        format!(" That includes {:+.1}% by which all functions changed alike.", report.common * 100.0)
-    } else {
-        String::new()
-    };
-    format!("Verdict: {words}. The cost of an instance changed by {change:+.1}% (noise {noise}).{common}")
+    format!("Verdict: {words}. The cost of an instance changed by {change:+.1}% (noise {noise}).")
 }
 
-fn cells(row: &Row, scope: &Scope, arguments: &Arguments) -> Vec<String> {
+fn cells(kind: &str, CostChange { before, after, .. }: CostChange, name: String, column: &Column) -> Vec<String> {
+    vec![kind.to_owned(), column.show(before), column.show(after), column.difference(before, after), name]
+}
+
+fn name(row: &Row, scope: &Scope, arguments: &Arguments) -> String {
     let relation = match row.kind {
         RowKind::Slower | RowKind::Faster => "was",
         RowKind::Moved | RowKind::Noise => "see",
@@ -161,15 +168,5 @@ fn cells(row: &Row, scope: &Scope, arguments: &Arguments) -> Vec<String> {
     };
     let related = row.related.as_ref().map(|name| format!("  ({relation} {})", names::quoted(name)));
     let growth = row.growth_per_hour.map(|growth| format!(" (+{} an hour)", scope.gauge().show(growth)));
-    let (before, after) = (row.total.left, row.total.right);
-    vec![
-        row.kind.word().to_owned(),
-        format!("{:+.1}%", row.change * 100.0),
-        percentage(row.noise),
-        percentage(before.share),
-        percentage(after.share),
-        scope.gauge().show(before.cost),
-        scope.gauge().show(after.cost) + &growth.unwrap_or_default(),
-        arguments.shown(&row.name) + &related.unwrap_or_default(),
-    ]
+    arguments.shown(&row.name) + &related.unwrap_or_default() + &growth.unwrap_or_default()
 }

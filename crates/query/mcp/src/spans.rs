@@ -3,7 +3,7 @@
 use flamestore_analysis::spans::SpansRequest;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{AnyId, Fault};
-use flamestore_report::spans::{SpanReport, SpanRow};
+use flamestore_report::spans::SpanReport;
 
 use crate::Toolbox;
 use crate::arguments::Arguments;
@@ -31,10 +31,10 @@ impl Toolbox {
                 scope.period
             )));
         };
-        let row = |row: &SpanRow| (0.0, report.cells(row).map(|cell| arguments.shown(&cell)).into());
+        let row = |cells: [String; 8]| (0.0, cells.map(|cell| arguments.shown(&cell)).into());
         let table = Table {
             header: header(&SpanReport::COLUMNS),
-            rows: report.rows.iter().map(row).collect(),
+            rows: report.cells().into_iter().map(row).collect(),
             all: (report.matched, 0.0),
             words: ("spans", ""),
         };

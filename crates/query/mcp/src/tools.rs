@@ -18,6 +18,8 @@ pub(crate) enum Tool {
     Series,
     Costs,
     Spans,
+    Advice,
+    Endpoints,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -48,6 +50,9 @@ const NAME_FILTER: Parameter =
     text("name_filter", "Lists only names that contain this text or match this regular expression, in any case.");
 
 const ID: Parameter = text("id", "Only the samples of this trace, span or profile. Values are then sums.");
+
+const EARLIER: Parameter =
+    text("compare", "The change is since the range this much earlier, such as 7d. Default: the range just before.");
 
 const SELECTION: &[Parameter] = &[SERVICE, PROFILE_TYPE, VERSION, LABELS];
 const STACKS: &[Parameter] = &[
@@ -101,7 +106,7 @@ const COSTS: &[Parameter] = &[
 ];
 
 impl Tool {
-    pub(crate) const ALL: [Tool; 9] = [
+    pub(crate) const ALL: [Tool; 11] = [
         Tool::Services,
         Tool::Regressions,
         Tool::TopFunctions,
@@ -111,6 +116,8 @@ impl Tool {
         Tool::Series,
         Tool::Costs,
         Tool::Spans,
+        Tool::Advice,
+        Tool::Endpoints,
     ];
 
     pub(crate) fn name(self) -> &'static str {
@@ -124,6 +131,8 @@ impl Tool {
             Tool::Series => "series",
             Tool::Costs => "costs",
             Tool::Spans => "spans",
+            Tool::Advice => "advice",
+            Tool::Endpoints => "endpoints",
         }
     }
 
@@ -154,6 +163,13 @@ impl Tool {
                 "Lists what costs most in all services together, in cores or bytes: libraries, functions, services or the \
                  values of a label. With function or library, and by=service, it lists who uses that code."
             }
+            Tool::Advice => {
+                "Answers \"what should I fix?\": well-known waste of CPU time, such as compiling a template for each request, with \
+                 its cost, the own function that causes it and the remedy. Needs no arguments."
+            }
+            Tool::Endpoints => {
+                "Lists each span name of each service, with its cost, its change and its most expensive request."
+            }
             Tool::Spans => {
                 "Answers \"why was this request slow?\". With id, finds a trace, span or profile in all services and \
                  profile types. Without, lists the most expensive spans, beside the usual cost of their names."
@@ -169,6 +185,8 @@ impl Tool {
             Tool::Compare => [SELECTION, BASELINE, &[NAME_FILTER], SHARED].concat(),
             Tool::CallersCallees => [&[FUNCTION, ID], SELECTION, STACKS, SHARED].concat(),
             Tool::Spans => [&[ID], SELECTION, SHARED].concat(),
+            Tool::Advice => [&[SERVICE, LABELS], SHARED].concat(),
+            Tool::Endpoints => [&[SERVICE, PROFILE_TYPE, LABELS, EARLIER], SHARED].concat(),
             Tool::Lines => [&[FUNCTION], SELECTION, STACKS, SHARED].concat(),
             Tool::Costs => [COSTS, &[SERVICE, PROFILE_TYPE, LABELS, SORT_BY], SHARED].concat(),
             Tool::Series => [SELECTION, SERIES, STACKS, SHARED].concat(),

@@ -17,7 +17,7 @@ pub struct Report {
     pub change: Option<f64>,
     /// A `change` up to this size is noise.
     pub noise: f64,
-    /// The relative change that all functions share. 0 if it is within noise.
+    /// The relative change that all functions share. 0 if it is within noise, or if most of the work did not move together.
     pub common: f64,
     /// Whether the sides ran at the same time.
     pub concurrent: bool,
@@ -28,18 +28,48 @@ pub struct Report {
     /// The number of rows before the limit.
     pub matched: usize,
     pub rows: Vec<Row>,
+    /// `None` if a side is empty, and from servers up to version 0.3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub breakdown: Option<Breakdown>,
+    /// Whether the right side of the request became the baseline, which is `left` here.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub swapped: bool,
 }
 
-impl Report {
-    /// Converts the changes of the rows from the load of the baseline to that of the right side. The causes and `common` then
-    /// add up to `change`, as people expect.
-    pub fn at_right_load(mut self) -> Report {
-        for row in &mut self.rows {
-            let calls = row.callers.iter_mut().chain(&mut row.callees).map(|call| &mut call.change);
-            calls.chain([&mut row.change, &mut row.noise]).for_each(|change| *change *= 1.0 + self.common);
-        }
-        self
+/// The measured costs of one instance on both sides.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+pub struct CostChange {
+    pub before: f64,
+    pub after: f64,
+    pub difference: f64,
+}
+
+impl CostChange {
+    pub fn new(before: f64, after: f64) -> Self {
+        CostChange { before, after, difference: after - before }
     }
+}
+
+/// Divides all stacks among the causes and the rest, so that their costs add up to `whole`.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Breakdown {
+    pub whole: CostChange,
+    pub causes: Vec<CauseCost>,
+    /// The causes beyond the limit of the rows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub other_causes: Option<CostChange>,
+    pub rest: CostChange,
+    /// Whether most of the work moved together. The change of `rest` is then one of load.
+    pub is_load: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct CauseCost {
+    pub name: String,
+    pub kind: RowKind,
+    #[serde(flatten)]
+    pub costs: CostChange,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
@@ -95,6 +125,12 @@ pub enum RowKind {
     Noise,
 }
 
+impl RowKind {
+    pub fn is_cause(self) -> bool {
+        matches!(self, RowKind::Slower | RowKind::Faster)
+    }
+}
+
 /// One function.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -108,6 +144,9 @@ pub struct Row {
     pub change: f64,
     /// A `change` up to this size is noise.
     pub noise: f64,
+    /// The stacks that a cause explains, and all stacks of other functions. `None` from servers up to version 0.3.
+    #[serde(flatten)]
+    pub costs: Option<CostChange>,
     pub total: Amounts,
     #[serde(rename = "self")]
     pub own: Amounts,
@@ -119,6 +158,12 @@ pub struct Row {
     pub folded_count: usize,
     pub callers: Vec<Call>,
     pub callees: Vec<Call>,
+}
+
+impl Row {
+    pub fn cost_change(&self) -> CostChange {
+        self.costs.unwrap_or(CostChange::new(self.total.left.cost, self.total.right.cost))
+    }
 }
 
 /// The stacks in which the function of a row has a certain caller or callee.

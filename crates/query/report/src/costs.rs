@@ -92,9 +92,13 @@ pub struct RowCost {
 impl CostReport {
     /// Formats a cost, such as `1.00 MiB/s` or `3.20 cores (96.00 EUR/month)`.
     pub fn show(&self, value: f64) -> String {
-        let money = |price: &Price| format!("{:.2} {}", value * price.per_month, price.currency);
-        let money = self.price.as_ref().map(|price| format!(" ({}/month)", money(price).trim_end()));
-        amount(value, &self.unit) + &money.unwrap_or_default()
+        amount(value, &self.unit) + &self.price_of(value).unwrap_or_default()
+    }
+
+    /// Returns the text after a cost that has a price, such as ` (96.00 EUR/month)`.
+    pub fn price_of(&self, value: f64) -> Option<String> {
+        let money = self.price.as_ref().map(|price| format!("{:.2} {}", value * price.per_month, price.currency))?;
+        Some(format!(" ({}/month)", money.trim_end()))
     }
 
     /// Formats the self or total cost of a row. An estimate has a tilde, and a short run is an amount.

@@ -1,11 +1,16 @@
-//! The results of comparisons, of searches for regressions and of queries for costs and spans, and their wording.
+//! The results of comparisons, of searches for regressions and waste, and of queries for costs and spans, and their wording.
 //! The API, MCP and flamectl share them.
 
+pub mod advice;
 mod comparison;
 pub mod costs;
+pub mod endpoints;
+pub mod growth;
 pub mod regressions;
 pub mod spans;
 pub mod targets;
 pub mod wording;
 
-pub use comparison::{Amount, Amounts, Call, Conclusion, Report, Row, RowKind, SideSummary, Warning};
+pub use comparison::{
+    Amount, Amounts, Breakdown, Call, CauseCost, Conclusion, CostChange, Report, Row, RowKind, SideSummary, Warning,
+};

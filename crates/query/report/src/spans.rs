@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use flamestore_model::ProfileType;
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::measure::Measure;
+use flamestore_model::measure::{Column, Gauge, Measure};
 use flamestore_model::time_text::rfc3339;
 use serde::{Deserialize, Serialize};
 
@@ -42,34 +42,66 @@ pub struct SpanRow {
     pub value: i64,
 }
 
+/// The spans of one service that have one name.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct SpanName {
     pub name: String,
+    /// Servers up to version 0.3 send none, and add up all services.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub service: Option<String>,
     pub spans: usize,
     pub total: i64,
+    /// Most of them have a single sample. Spans without one are unknown, so their mean is too high.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_usual_below_sample: bool,
 }
+
+/// The cell of a usual cost that is below one sample.
+pub const BELOW_SAMPLE: &str = "<1 sample";
 
 impl SpanReport {
     pub const COLUMNS: [&str; 8] = ["value", "usual", "type", "time", "id", "service", "name", "labels"];
 
-    /// Formats a row. `usual` is the mean of the other spans with its name.
-    pub fn cells(&self, row: &SpanRow) -> [String; 8] {
-        let profile_type = ProfileType::parse(&row.profile_type).ok();
-        let measure = Measure::of(profile_type.as_ref().map_or("", |it| &it.sample_unit));
+    /// Formats the rows. Those of one profile type have one unit.
+    pub fn cells(&self) -> Vec<[String; 8]> {
+        let mut cells = Vec::new();
+        for rows in self.rows.chunk_by(|a, b| a.profile_type == b.profile_type) {
+            let profile_type = ProfileType::parse(&rows[0].profile_type).ok();
+            let measure = Measure::of(profile_type.as_ref().map_or("", |it| &it.sample_unit));
+            let type_name = profile_type.map_or(rows[0].profile_type.clone(), |it| it.sample_type);
+            let column = Column::of(Gauge::Level(measure), rows.iter().map(|row| row.value as f64));
+            cells.extend(rows.iter().map(|row| self.cells_of(row, &type_name, &column)));
+        }
+        cells
+    }
+
+    /// `usual` is the mean of the other spans with the same name and service.
+    fn cells_of(&self, row: &SpanRow, type_name: &str, column: &Column) -> [String; 8] {
         let label = |name: &str| row.labels.get(name).map_or("-", String::as_str).to_owned();
-        let named = self.names.iter().find(|all| Some(&all.name) == row.labels.get(SPAN_NAME) && all.spans > 1);
-        let usual = named.map(|all| all.total.saturating_sub(row.value) as f64 / (all.spans - 1) as f64);
+        let usual = match self.names.iter().find(|all| all.includes(row) && all.spans > 1) {
+            Some(all) if all.is_usual_below_sample => BELOW_SAMPLE.to_owned(),
+            Some(all) => column.show(all.total.saturating_sub(row.value) as f64 / (all.spans - 1) as f64),
+            None => "-".to_owned(),
+        };
         let others = row.labels.iter().filter(|(name, _)| ![SERVICE_NAME, SPAN_NAME].contains(&name.as_str()));
         [
-            measure.show(row.value),
-            usual.map_or("-".to_owned(), |usual| measure.show_mean(usual)),
-            profile_type.map_or(row.profile_type.clone(), |it| it.sample_type),
+            column.show(row.value as f64),
+            usual,
+            type_name.to_owned(),
             rfc3339(row.start_ms),
             row.id().to_owned(),
             label(SERVICE_NAME),
             label(SPAN_NAME),
             others.map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(" "),
         ]
+    }
+}
+
+impl SpanName {
+    fn includes(&self, row: &SpanRow) -> bool {
+        row.labels.get(SPAN_NAME) == Some(&self.name)
+            && (self.service.is_none() || self.service.as_ref() == row.labels.get(SERVICE_NAME))
     }
 }
 

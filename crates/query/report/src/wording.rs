@@ -4,7 +4,7 @@ use chrono::DateTime;
 use flamestore_model::measure::{Gauge, Measure};
 use flamestore_model::{Labels, ProfileType};
 
-use crate::comparison::RowKind;
+use crate::comparison::{Breakdown, CostChange, RowKind};
 use crate::regressions::{ALL_FUNCTIONS, BYTES, CORES, Regression, RegressionState, RuntimeEffect};
 
 impl RowKind {
@@ -16,6 +16,32 @@ impl RowKind {
             RowKind::Follows => "follows",
             RowKind::Noise => "noise",
         }
+    }
+}
+
+/// A line of a comparison that is no function.
+pub struct SumLine {
+    pub kind: &'static str,
+    pub words: &'static str,
+    pub costs: CostChange,
+}
+
+impl Breakdown {
+    /// Returns the lines below the first `listed` causes. With these causes, they add up to the last line.
+    pub fn lines_after(&self, listed: usize) -> Vec<SumLine> {
+        let unlisted = self.causes.iter().skip(listed).map(|cause| cause.costs).chain(self.other_causes);
+        let unlisted = unlisted.reduce(|a, b| CostChange::new(a.before + b.before, a.after + b.after));
+        let mut lines = Vec::from_iter(unlisted.map(|costs| SumLine { kind: "", words: "(further causes)", costs }));
+        let words = match self.is_load {
+            true if self.rest.difference > 0.0 => "(more load, or a slower machine: most functions grew alike)",
+            true => "(less load, or a faster machine: most functions shrank alike)",
+            false => "(everything else)",
+        };
+        if self.is_load || !self.causes.is_empty() || self.other_causes.is_some() {
+            lines.push(SumLine { kind: if self.is_load { "load" } else { "" }, words, costs: self.rest });
+        }
+        lines.push(SumLine { kind: "total", words: "(all functions)", costs: self.whole });
+        lines
     }
 }
 
@@ -73,6 +99,19 @@ pub fn cost_unit(gauge: Gauge) -> (f64, &'static str) {
         Gauge::Rate(Measure::Bytes(bytes)) => (bytes, "bytes/s"),
         Gauge::Rate(Measure::Time(seconds)) => (seconds, "seconds/s"),
         Gauge::Rate(Measure::Count) => (1.0, "count/s"),
+    }
+}
+
+/// Returns the gauge of a [unit of a cost](cost_unit).
+pub fn gauge_of(unit: &str) -> Gauge {
+    match unit {
+        CORES => Gauge::Cores(1.0),
+        BYTES => Gauge::Level(Measure::BYTES),
+        "bytes/s" => Gauge::Rate(Measure::BYTES),
+        "seconds" => Gauge::Level(Measure::Time(1.0)),
+        "seconds/s" => Gauge::Rate(Measure::Time(1.0)),
+        "count/s" => Gauge::Rate(Measure::Count),
+        _ => Gauge::Level(Measure::Count),
     }
 }
 

@@ -2,9 +2,11 @@
 
 use std::io::{self, Write};
 
-use crate::columns::plain;
+use flamestore_model::measure::{Column, Gauge};
+
+use crate::columns::{Lines, plain};
 use crate::diff::Compared;
-use crate::diff::changes::Pair;
+use crate::diff::changes::{Change, Pair};
 use crate::diff::verdict::signed_percent;
 use crate::paint::Paint;
 
@@ -15,30 +17,40 @@ pub(crate) fn write(out: &mut dyn Write, compared: &Compared, limit: usize, pain
     let (left, right) = (&compared.left, &compared.right);
     let whole = changes.whole;
     writeln!(out, "{}", plain(&right.type_id()))?;
-    writeln!(out, "left  {} {}, total {}", plain(&left.labels), left.range, measure.show(whole.left))?;
+    writeln!(out, "before {} {}, total {}", plain(&left.labels), left.range, measure.show(whole.left))?;
     writeln!(
         out,
-        "right {} {}, total {} ({})",
+        "after  {} {}, total {} ({})",
         plain(&right.labels),
         right.range,
         measure.show(whole.right),
-        shown(whole, paint, 0)
+        coloured(&signed_percent(whole), whole, paint)
     )?;
     if left.range.seconds() != right.range.seconds() {
         writeln!(out, "{}", paint.bad("The sides are not of the same length: compare shares, not values."))?;
     }
     writeln!(out)?;
-    let columns = ["SELF LEFT", "SELF RIGHT", "CHANGE", "TOTAL LEFT", "TOTAL RIGHT", "CHANGE"];
-    let head = columns.map(|c| format!("{c:>11}")).join(" ") + "  FUNCTION";
-    writeln!(out, "{}", paint.head(&head))?;
     let changed: Vec<_> = changes.rows.iter().filter(|r| r.own.change() != 0 || r.total.change() != 0).collect();
     let count = if limit == 0 { changed.len() } else { limit.min(changed.len()) };
-    for row in changed.iter().take(count) {
-        for pair in [row.own, row.total] {
-            let [left, right] = [pair.left, pair.right].map(|v| measure.show(v));
-            write!(out, "{left:>11} {right:>11} {} ", shown(pair, paint, 11))?;
-        }
-        writeln!(out, " {}", plain(&row.name))?;
+    let values = changed[..count].iter().flat_map(|row| [row.own.left, row.own.right, row.total.left, row.total.right]);
+    let column = Column::of(Gauge::Level(measure), values.map(|value| value as f64));
+    let cells = |Change { name, own, total }: &&Change| {
+        let show = |value: i64| column.show(value as f64);
+        [
+            show(own.left),
+            show(own.right),
+            signed_percent(*own),
+            show(total.left),
+            show(total.right),
+            signed_percent(*total),
+            name.clone(),
+        ]
+    };
+    let titles = ["SELF BEFORE", "SELF AFTER", "CHANGE", "TOTAL BEFORE", "TOTAL AFTER", "CHANGE", "FUNCTION"];
+    let lines = Lines::of(titles, &Vec::from_iter(changed[..count].iter().map(cells)));
+    writeln!(out, "{}", paint.head(&lines.head))?;
+    for (row, line) in changed.iter().zip(&lines.rows) {
+        writeln!(out, "{}", coloured(line, row.own, paint))?;
     }
     if count < changed.len() {
         let left = format!("… and {} more; --limit 0 shows all", changed.len() - count);
@@ -47,13 +59,12 @@ pub(crate) fn write(out: &mut dyn Write, compared: &Compared, limit: usize, pain
     Ok(())
 }
 
-/// Formats the change in percent. Increases are red and decreases are green.
-fn shown(pair: Pair, paint: Paint, width: usize) -> String {
-    let text = format!("{:>width$}", signed_percent(pair));
+/// Increases are red and decreases are green.
+fn coloured(text: &str, pair: Pair, paint: Paint) -> String {
     match pair.change() {
-        change if change > 0 => paint.bad(&text),
-        change if change < 0 => paint.good(&text),
-        _ => text,
+        change if change > 0 => paint.bad(text),
+        change if change < 0 => paint.good(text),
+        _ => text.to_owned(),
     }
 }
 

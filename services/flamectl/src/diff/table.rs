@@ -3,10 +3,10 @@
 use std::io::{self, Write};
 
 use flamestore_model::QuantityKind;
-use flamestore_model::measure::{Gauge, gaps, instances};
-use flamestore_report::{Conclusion, Report, Row, RowKind, Warning};
+use flamestore_model::measure::{Column, Gauge, gaps, instances};
+use flamestore_report::{Conclusion, CostChange, Report, Row, RowKind, Warning};
 
-use crate::columns::plain;
+use crate::columns::{Lines, plain};
 use crate::merged::Selection;
 use crate::paint::Paint;
 
@@ -14,6 +14,8 @@ use crate::paint::Paint;
 const MAX_NOISE_ROWS: usize = 5;
 /// Maximum number of callers, and of callees, below a cause.
 const MAX_CALLS: usize = 3;
+/// Maximum number of names in the line of the functions that follow from a cause.
+const MAX_FOLLOWERS: usize = 3;
 /// A caller or callee is listed if it has at least this part of the change.
 const MIN_CALL_PART: f64 = 0.1;
 
@@ -25,10 +27,9 @@ pub(crate) fn write(
     limit: usize,
     paint: Paint,
 ) -> io::Result<()> {
-    let report = &report.clone().at_right_load();
     let gauge = Gauge::of(&right.profile_type, report.quantity == QuantityKind::Rate);
     writeln!(out, "{}", plain(&right.type_id()))?;
-    for (name, selection, side) in [("left ", left, report.left), ("right", right, report.right)] {
+    for (name, selection, side) in [("before", left, report.left), ("after ", right, report.right)] {
         let (cost, instances, gaps) = (gauge.show(side.cost), instances(side.instances), gaps(side.coverage));
         let estimated = if side.estimated { " (estimated)" } else { "" };
         writeln!(
@@ -47,33 +48,95 @@ pub(crate) fn write(
         )?;
     }
     writeln!(out)?;
-    let head =
-        format!("{:>8} {:7} {:>7} {:>7} {:>14} {:>14}  FUNCTION", "CHANGE", "", "LEFT %", "RIGHT %", "LEFT", "RIGHT");
-    writeln!(out, "{}", paint.head(&head))?;
-    let findings = report.rows.iter().take_while(|row| row.kind != RowKind::Noise).count();
-    let count = if limit == 0 { usize::MAX } else { limit.min(findings + MAX_NOISE_ROWS) }.min(report.rows.len());
-    for row in &report.rows[..count] {
-        let colour: fn(Paint, &str) -> String = match row.kind {
-            RowKind::Slower => Paint::bad,
-            RowKind::Faster => Paint::good,
-            RowKind::Moved | RowKind::Follows | RowKind::Noise => Paint::faint,
-        };
-        let change = colour(paint, &format!("{:>8} {:7}", signed(row.change, 2), row.kind.word()));
-        let [left, right] = [row.total.left, row.total.right];
-        write!(out, "{change} {:>6.2}% {:>6.2}% ", left.share * 100.0, right.share * 100.0)?;
-        let growth = row.growth_per_hour.map(|growth| format!("  (+{} an hour)", gauge.show(growth)));
-        let name = plain(&format!("{}{}{}", row.name, relation(row), growth.unwrap_or_default()));
-        writeln!(out, "{:>14} {:>14}  {name}", gauge.show(left.cost), gauge.show(right.cost))?;
-        for detail in details(row) {
-            writeln!(out, "{}", paint.faint(&format!("{:9}{detail}", "")))?;
-        }
+    let (entries, left_out) = entries(report, limit, gauge);
+    let column = Column::of(gauge, entries.iter().filter_map(|entry| entry.costs).flat_map(|it| [it.before, it.after]));
+    let cells = |Entry { costs, kind, text, .. }: &Entry| {
+        let amounts =
+            costs.map(|it| [column.show(it.before), column.show(it.after), column.difference(it.before, it.after)]);
+        let [before, after, difference] = amounts.unwrap_or_default();
+        [before, after, difference, (*kind).to_owned(), text.clone()]
+    };
+    let titles = ["BEFORE", "AFTER", "DIFFERENCE", "KIND", "FUNCTION"];
+    let lines = Lines::of(titles, &Vec::from_iter(entries.iter().map(cells)));
+    writeln!(out, "{}", paint.head(&lines.head))?;
+    for (entry, line) in entries.iter().zip(&lines.rows) {
+        writeln!(out, "{}", (entry.colour)(paint, line))?;
     }
-    if count < report.matched {
-        let noise = if findings <= count && count < report.rows.len() { " within noise" } else { "" };
+    if left_out > 0 {
         let hint = if limit == 0 { "-o sums" } else { "--limit 0" };
-        writeln!(out, "{}", paint.faint(&format!("… and {} more{noise}; {hint} shows all", report.matched - count)))?;
+        writeln!(out, "{}", paint.faint(&format!("… and {left_out} more; {hint} shows all")))?;
     }
     Ok(())
+}
+
+/// A line of the table.
+struct Entry {
+    costs: Option<CostChange>,
+    kind: &'static str,
+    text: String,
+    colour: fn(Paint, &str) -> String,
+}
+
+impl Entry {
+    fn of(row: &Row, indent: &str, gauge: Gauge) -> Entry {
+        let growth = row.growth_per_hour.map(|growth| format!("  (+{} an hour)", gauge.show(growth)));
+        Entry {
+            costs: Some(row.cost_change()),
+            kind: row.kind.word(),
+            text: format!("{indent}{}{}{}", row.name, relation(row), growth.unwrap_or_default()),
+            colour: match row.kind {
+                RowKind::Slower => Paint::bad,
+                RowKind::Faster => Paint::good,
+                RowKind::Moved | RowKind::Follows | RowKind::Noise => Paint::faint,
+            },
+        }
+    }
+
+    fn note(costs: Option<CostChange>, text: String) -> Entry {
+        Entry { costs, kind: "", text, colour: Paint::faint }
+    }
+}
+
+/// Returns the causes, the lines that complete their sum, and then other functions. Also counts the rows that are left out.
+fn entries(report: &Report, limit: usize, gauge: Gauge) -> (Vec<Entry>, usize) {
+    let of_kind = |kind: RowKind| report.rows.iter().filter(move |row| row.kind == kind);
+    let max_rows = if limit == 0 { usize::MAX } else { limit };
+    let causes: Vec<&Row> = report.rows.iter().filter(|row| row.kind.is_cause()).take(max_rows).collect();
+    let noise = of_kind(RowKind::Noise).take(if limit == 0 { usize::MAX } else { MAX_NOISE_ROWS });
+    let others: Vec<&Row> = of_kind(RowKind::Moved).chain(noise).take(max_rows - causes.len()).collect();
+    let mut listed = causes.len() + others.len();
+    let mut entries = Vec::new();
+    let mut add_function = |entries: &mut Vec<Entry>, row: &Row| {
+        entries.push(Entry::of(row, "", gauge));
+        entries.extend(calls(row));
+        let followers: Vec<&Row> =
+            of_kind(RowKind::Follows).filter(|it| it.related.as_ref() == Some(&row.name)).collect();
+        if limit == 0 {
+            listed += followers.len();
+            entries.extend(followers.into_iter().map(|follower| Entry::of(follower, "  ", gauge)));
+        } else if !followers.is_empty() {
+            entries.push(Entry::note(None, format!("  changed with it: {}", names(&followers))));
+        }
+    };
+    causes.iter().for_each(|row| add_function(&mut entries, row));
+    for line in report.breakdown.iter().flat_map(|breakdown| breakdown.lines_after(causes.len())) {
+        entries.push(Entry {
+            costs: Some(line.costs),
+            kind: line.kind,
+            text: line.words.to_owned(),
+            colour: Paint::head,
+        });
+    }
+    if !others.is_empty() {
+        entries.push(Entry::note(None, String::new()));
+    }
+    others.iter().for_each(|row| add_function(&mut entries, row));
+    (entries, report.matched.saturating_sub(listed))
+}
+
+fn names(rows: &[&Row]) -> String {
+    let named = Vec::from_iter(rows.iter().take(MAX_FOLLOWERS).map(|row| &*row.name)).join(", ");
+    if rows.len() > MAX_FOLLOWERS { format!("{named} and {} more", rows.len() - MAX_FOLLOWERS) } else { named }
 }
 
 /// Formats a fraction in percent, with its sign unless it rounds to 0.
@@ -100,7 +163,7 @@ fn result(report: &Report) -> String {
 /// Returns the text after the name of a function.
 fn relation(row: &Row) -> String {
     match (row.kind, &row.related) {
-        (RowKind::Follows, Some(cause)) => format!("  (because of {cause})"),
+        (RowKind::Follows, _) => String::new(),
         (RowKind::Moved, Some(other)) if row.change < 0.0 => format!("  (now in {other})"),
         (_, Some(other)) => format!("  (was in {other})"),
         (RowKind::Slower, None) if row.total.left.sum == 0 => "  (new)".to_owned(),
@@ -109,15 +172,17 @@ fn relation(row: &Row) -> String {
 }
 
 /// Returns the lines below a cause: the callers and callees that have its change.
-fn details(row: &Row) -> Vec<String> {
-    if !matches!(row.kind, RowKind::Slower | RowKind::Faster) {
+fn calls(row: &Row) -> Vec<Entry> {
+    if !row.kind.is_cause() {
         return Vec::new();
     }
-    let lines = [("called by", &row.callers), ("calls", &row.callees)].into_iter().flat_map(|(word, calls)| {
+    let entries = [("called by", &row.callers), ("calls", &row.callees)].into_iter().flat_map(|(word, calls)| {
         let calls = calls.iter().filter(|call| call.change / row.change >= MIN_CALL_PART).take(MAX_CALLS);
-        calls.map(move |call| format!("{:>7} {word} {}", signed(call.change, 2), plain(&call.name)))
+        calls.map(move |call| {
+            Entry::note(Some(CostChange::new(call.left.cost, call.right.cost)), format!("  {word} {}", call.name))
+        })
     });
-    lines.collect()
+    entries.collect()
 }
 
 #[cfg(test)]
@@ -134,12 +199,13 @@ mod tests {
     }
 
     #[test]
-    fn the_causes_and_the_common_change_add_up() {
-        // The cause adds 20 % to one and a half times the load.
-        let (compared, mut out) = (compared(), Vec::new());
-        let report = Report { change: Some(0.8), common: 0.5, ..report() };
-        write(&mut out, [&compared.left, &compared.right], &report, 30, Paint::OFF).unwrap();
+    fn the_rows_that_follow_from_a_cause_are_below_it() {
+        let compared = compared();
+        let mut out = Vec::new();
+        write(&mut out, [&compared.left, &compared.right], &report(), 0, Paint::OFF).unwrap();
         let text = String::from_utf8(out).unwrap();
-        assert!(["+80.0%", "alike by +50.0%", "+30.00% slower"].iter().all(|part| text.contains(part)), "{text}");
+        let places =
+            ["slower   shop.Price", "follows    copy", "(everything else)", "moved"].map(|part| text.find(part));
+        assert!(places[0].is_some() && places.is_sorted(), "{text}");
     }
 }

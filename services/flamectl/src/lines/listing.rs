@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-use flamestore_model::measure::{Measure, percent};
+use flamestore_model::measure::{Column, Gauge, Measure, percent};
 
 use super::checkout::LocalFile;
 use super::{Build, Report, SourceFile, SourceLine};
@@ -81,13 +81,16 @@ impl Listing<'_> {
         let near = near.filter(|number| (1..=text.len() as i64).contains(number));
         let mut rows: BTreeMap<i64, Option<&SourceLine>> = near.map(|number| (number, None)).collect();
         rows.extend(file.lines.iter().map(|line| (line.line, Some(line))));
+        let values = file.lines.iter().flat_map(|line| [line.own as f64, line.total as f64]);
+        let column = Column::of(Gauge::Level(Measure::of(&self.report.unit)), values);
         let mut previous = 0;
         for (number, cost) in rows {
             if !text.is_empty() && previous > 0 && number > previous + 1 {
                 writeln!(out, "{}", self.paint.faint(&format!("{:>44}", "…")))?;
             }
             previous = number;
-            let [own, total] = cost.map_or([0, 0], |line| [line.own, line.total]).map(|value| self.cells(value));
+            let [own, total] =
+                cost.map_or([0, 0], |line| [line.own, line.total]).map(|value| self.cells(value, &column));
             let source = usize::try_from(number).ok().and_then(|number| text.get(number.checked_sub(1)?));
             let number = if number > 0 { number.to_string() } else { "?".to_owned() };
             let row = format!("{own} {total} {number:>6}  {}", source.map_or("", String::as_str));
@@ -96,12 +99,12 @@ impl Listing<'_> {
         Ok(())
     }
 
-    fn cells(&self, value: i64) -> String {
+    fn cells(&self, value: i64, column: &Column) -> String {
         if value == 0 {
             return format!("{:>10} {:>7}", ".", "");
         }
         let share = percent(value, self.report.total);
-        self.paint.heat(share, &format!("{:>10} {share:>6.2}%", self.show(value)))
+        self.paint.heat(share, &format!("{:>10} {share:>6.2}%", column.show(value as f64)))
     }
 }
 

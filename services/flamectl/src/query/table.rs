@@ -2,26 +2,31 @@
 
 use std::io::{self, Write};
 
+use flamestore_flamegraph::FunctionTableRow;
 use flamestore_model::measure::percent;
 
 use crate::answer::Functions;
-use crate::columns::plain;
+use crate::columns::{Lines, plain};
 use crate::paint::Paint;
 
 /// Writes the selection and the `limit` functions with the largest self values. If `limit` is 0, writes all functions.
 pub(crate) fn write(out: &mut dyn Write, answer: &Functions, limit: usize, paint: Paint) -> io::Result<()> {
     let (Functions { selection, table, .. }, values) = (answer, answer.values());
-    let (whole, width) = (table.total, values.width());
+    let whole = table.total;
     writeln!(out, "{}", plain(&format!("{} {}{}", selection.type_id(), selection.labels, selection.samples)))?;
     writeln!(out, "{}, {}, {} functions", selection.range, values.summary(), table.functions)?;
     writeln!(out)?;
-    let head = format!("{:>width$} {:>7} {:>width$} {:>7}  {}", "SELF", "SELF %", "TOTAL", "TOTAL %", "FUNCTION");
-    writeln!(out, "{}", paint.head(&head))?;
     let shown = if limit == 0 { table.rows.len() } else { limit.min(table.rows.len()) };
-    for row in table.rows.iter().take(shown) {
-        let (own, total) = (percent(row.self_value, whole), percent(row.total, whole));
-        let own = paint.heat(own, &format!("{:>width$} {own:>6.2}%", values.show(row.self_value)));
-        writeln!(out, "{own} {:>width$} {total:>6.2}%  {}", values.show(row.total), plain(&row.name))?;
+    let rows = &table.rows[..shown];
+    let show = values.column(rows.iter().flat_map(|row| [row.self_value, row.total]));
+    let share = |value: i64| format!("{:.2}%", percent(value, whole));
+    let cells = |row: &FunctionTableRow| {
+        [show(row.self_value), share(row.self_value), show(row.total), share(row.total), row.name.clone()]
+    };
+    let lines = Lines::of(["SELF", "SELF %", "TOTAL", "TOTAL %", "FUNCTION"], &Vec::from_iter(rows.iter().map(cells)));
+    writeln!(out, "{}", paint.head(&lines.head))?;
+    for (row, line) in rows.iter().zip(&lines.rows) {
+        writeln!(out, "{}", paint.heat(percent(row.self_value, whole), line))?;
     }
     if shown < table.functions {
         let left = format!("… and {} more; --limit 0 shows all", table.functions - shown);

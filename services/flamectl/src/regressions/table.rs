@@ -2,9 +2,11 @@
 
 use std::io::{self, Write};
 
+use flamestore_model::measure::Column;
 use flamestore_report::regressions::{CheckStatus, Regression, RegressionReport, RegressionState};
+use flamestore_report::wording::gauge_of;
 
-use crate::columns::plain;
+use crate::columns::{Lines, plain};
 use crate::paint::Paint;
 use crate::times::{self, Range};
 
@@ -13,22 +15,16 @@ const HEAD: [&str; 9] = ["STATE", "COST", "BEFORE", "AFTER", "INSTANCES", "SINCE
 const MAX_NOTES: usize = 20;
 
 pub(super) fn write(out: &mut impl Write, report: &RegressionReport, url: &str, paint: Paint) -> io::Result<()> {
-    let rows: Vec<[String; 9]> = report.regressions.iter().map(row).collect();
-    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).fold(HEAD[column].len(), usize::max);
-    let widths: Vec<usize> = (0..HEAD.len()).map(width).collect();
-    let line = |cells: &[String]| {
-        let padded: Vec<_> = cells.iter().zip(&widths).map(|(cell, width)| format!("{cell:width$}")).collect();
-        padded.join("  ").trim_end().to_owned()
-    };
+    let rows: Vec<[String; 9]> = report.regressions.iter().map(|one| row(one, &report.regressions)).collect();
+    let Lines { head, rows } = Lines::of(HEAD, &rows);
     if rows.is_empty() {
         let range = Range { from_ms: report.from_ms, until_ms: report.until_ms };
         let is_examined = report.services.iter().any(|check| check.status == CheckStatus::Examined);
         writeln!(out, "{} from {range}", if is_examined { "No regressions" } else { "Nothing could be examined" })?;
     } else {
-        writeln!(out, "{}", paint.head(&line(&HEAD.map(str::to_owned))))?;
+        writeln!(out, "{}", paint.head(&head))?;
     }
-    for (regression, cells) in report.regressions.iter().zip(&rows) {
-        let text = line(cells);
+    for (regression, text) in report.regressions.iter().zip(rows) {
         writeln!(out, "{}", if regression.state == RegressionState::Open { paint.bad(&text) } else { text })?;
         let server = if regression.link.starts_with('/') { url } else { "" };
         writeln!(out, "{}", paint.faint(&format!("  {server}{}", plain(&regression.link))))?;
@@ -44,12 +40,13 @@ pub(super) fn write(out: &mut impl Write, report: &RegressionReport, url: &str, 
     Ok(())
 }
 
-fn row(regression: &Regression) -> [String; 9] {
+fn row(regression: &Regression, all: &[Regression]) -> [String; 9] {
     let Regression { before, after, instances, .. } = regression;
+    let alike = all.iter().filter(|other| other.cost_unit == regression.cost_unit);
     let [before, after] = [before, after].map(|one| format!("{:.1}% ±{:.1}", one.share * 100.0, one.error * 100.0));
     [
         regression.state.word().to_owned(),
-        regression.increase(regression.cost),
+        Column::of(gauge_of(&regression.cost_unit), alike.map(|other| other.cost)).difference(0.0, regression.cost),
         before,
         after,
         format!("{}/{}", instances.affected, instances.total),

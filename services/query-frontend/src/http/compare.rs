@@ -9,6 +9,7 @@ use flamestore_analysis::search::Search;
 use flamestore_analysis::stacktraces::MergeRequest;
 use flamestore_model::Fault;
 use flamestore_proto::querier::v1::SelectMergeStacktracesRequest;
+use flamestore_report::Report;
 use flamestore_rpc::json::{MessageIndex, Schema, Unknown};
 use flamestore_rpc::{Access, HttpRoutes, plain_response, read_body};
 use flamestore_tasks::blocking;
@@ -39,8 +40,9 @@ async fn compare(State(frontend): State<Arc<Frontend>>, request: Request) -> Res
     let answer = async {
         let caller = frontend.caller(&parts.extensions)?;
         let body = read_body(&parts, body, MAX_BODY_BYTES).await?;
-        let request = blocking(move || parse(&body)).await??;
-        caller.run(request).await
+        let (mut request, baseline) = blocking(move || parse(&body)).await??;
+        let swapped = baseline == Baseline::Earlier && request.take_earlier_baseline();
+        caller.run(request).await.map(|report| Report { swapped, ..report })
     };
     match answer.await {
         Ok(report) => axum::Json(report).into_response(),
@@ -58,9 +60,20 @@ struct Body<'a> {
     limit: Option<usize>,
     search: Option<String>,
     functions: Option<Vec<String>>,
+    #[serde(default)]
+    baseline: Baseline,
 }
 
-fn parse(json: &[u8]) -> Result<CompareRequest, Fault> {
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Baseline {
+    #[default]
+    Left,
+    /// The earlier side if the sides differ only in time, and otherwise the left one.
+    Earlier,
+}
+
+fn parse(json: &[u8]) -> Result<(CompareRequest, Baseline), Fault> {
     let body: Body<'_> = serde_json::from_slice(json)
         .map_err(|e| Fault::invalid(format!("the body must be a JSON object with left and right: {e}")))?;
     let left = selection(body.left).map_err(|f| f.at("left"))?;
@@ -78,7 +91,8 @@ fn parse(json: &[u8]) -> Result<CompareRequest, Fault> {
         let count = names.len();
         return Err(Fault::invalid(format!("functions has {count} names, but at most {MAX_FUNCTIONS} are allowed")));
     }
-    Ok(CompareRequest { left, right, limit, search: Search::new(&body.search.unwrap_or_default(), names) })
+    let search = Search::new(&body.search.unwrap_or_default(), names);
+    Ok((CompareRequest { left, right, limit, search }, body.baseline))
 }
 
 /// Reads a `SelectMergeStacktracesRequest` in JSON.
@@ -104,7 +118,7 @@ mod tests {
             body[field] = value;
             parse(body.to_string().as_bytes())
         };
-        assert_eq!(with("limit", json!(7)).unwrap().limit, 7);
+        assert_eq!(with("limit", json!(7)).unwrap().0.limit, 7);
         for (field, value, words) in [
             ("limit", json!(10_001), "at most 10000"),
             ("limt", json!(1), "unknown field `limt`"),

@@ -1,10 +1,12 @@
-//! The route `/api/v1/spans`.
+//! The routes `/api/v1/spans` and `/api/v1/endpoints`.
 
 use axum::extract::RawQuery;
 use axum::response::Response;
 use flamestore_analysis::Caller;
+use flamestore_analysis::endpoints::EndpointsRequest;
 use flamestore_analysis::spans::SpansRequest;
-use flamestore_model::{AnyId, Fault, QueryText, Question, Select, TimeRange, TypeWanted};
+use flamestore_model::query_text::parse_offset_ms;
+use flamestore_model::{AnyId, Fault, Select, TimeRange, TypeWanted};
 
 use super::{FromCaller, Parameters, json, refused};
 use crate::render::stored_types;
@@ -14,12 +16,22 @@ pub(super) async fn spans(FromCaller(caller): FromCaller, RawQuery(query): RawQu
     answer.await.unwrap_or_else(refused)
 }
 
+pub(super) async fn endpoints(FromCaller(caller): FromCaller, RawQuery(query): RawQuery) -> Response {
+    let answer = async {
+        let parameters = Parameters::read(query, &["query", "from", "until", "compare", "limit"])?;
+        let (from_ms, until_ms) = parameters.range_ms("from", "until", caller.limits.now_ms)?;
+        let compare_ms =
+            parameters.get("compare").map(parse_offset_ms).transpose().map_err(|fault| fault.at("compare"))?;
+        let request =
+            EndpointsRequest::new(parameters.single_query()?, from_ms, until_ms, compare_ms, parameters.limit()?);
+        json(&caller.run(request).await?)
+    };
+    answer.await.unwrap_or_else(refused)
+}
+
 async fn request(caller: &Caller, query: Option<String>) -> Result<SpansRequest, Fault> {
     let parameters = Parameters::read(query, &["query", "from", "until", "id", "limit"])?;
-    let query: QueryText = match Question::parse(parameters.get("query").unwrap_or("{}"))? {
-        Question::One(query) => query,
-        Question::Versus(..) => return Err(Fault::invalid("query: spans cannot be compared with \"vs\"")),
-    };
+    let query = parameters.single_query()?;
     let readings = parameters.get("id").map(AnyId::readings).transpose()?.unwrap_or_default();
     let (from_ms, until_ms) = parameters.range_ms("from", "until", caller.limits.now_ms)?;
     let range = caller.limits.checked(from_ms, until_ms)?.and_then(|it| caller.limits.moved_back(it, query.offset_ms));

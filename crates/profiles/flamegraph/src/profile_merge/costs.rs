@@ -19,7 +19,42 @@ impl ProfileMerge {
     }
 
     /// Returns the cost of each group that has one. A stack counts once for a group. Frames without a group count for none.
-    pub fn cost_by<G: Ord>(&self, mut group_of: impl FnMut(Frame<'_>) -> Option<G>) -> Vec<(G, CodeCost)> {
+    pub fn cost_by<G: Ord>(&self, group_of: impl FnMut(Frame<'_>) -> Option<G>) -> Vec<(G, CodeCost)> {
+        let (marks, groups) = self.marks_of_groups(group_of);
+        let costs = self.cost_of_marks(&marks, groups.len());
+        groups.into_iter().map(|(group, key)| (group, costs[key])).filter(|(_, cost)| cost.total != 0).collect()
+    }
+
+    /// Folds the groups of the frames of each stack, from its root to its leaf. Returns the sum of the stacks for each result.
+    pub fn sum_by_stack<G: Ord + Copy, S: Ord + Copy + Default>(
+        &self,
+        group_of: impl FnMut(Frame<'_>) -> Option<G>,
+        add_frame: impl Fn(S, G) -> S,
+    ) -> BTreeMap<S, i64> {
+        let (marks, keys) = self.marks_of_groups(group_of);
+        let groups: BTreeMap<usize, G> = keys.into_iter().map(|(group, key)| (key, group)).collect();
+        let mut states = vec![S::default(); self.values.len()];
+        let mut sums = BTreeMap::new();
+        for (node, value) in self.values.iter().enumerate().skip(1) {
+            let location = self.tables.location[node];
+            let first = marks.partition_point(|mark| mark.location < location);
+            let end = marks.partition_point(|mark| mark.location <= location);
+            // The first frame of a location is its innermost one.
+            let frames = marks[first..end].iter().rev().map(|mark| groups[&mark.key]);
+            states[node] = frames.fold(states[self.tables.parent[node] as usize], &add_frame);
+            if *value > 0 {
+                let sum: &mut i64 = sums.entry(states[node]).or_default();
+                *sum = sum.saturating_add(*value);
+            }
+        }
+        sums
+    }
+
+    /// Returns the marks of all frames that have a group, and the key of each group.
+    fn marks_of_groups<G: Ord>(
+        &self,
+        mut group_of: impl FnMut(Frame<'_>) -> Option<G>,
+    ) -> (Vec<Mark>, BTreeMap<G, usize>) {
         let (tables, mut groups) = (&self.tables, BTreeMap::new());
         let is_in_jvm = tables.functions.iter().any(|function| Frame::reveals_jvm(tables.strings.get(function.name)));
         let mut key_of = |frame: Frame<'_>| {
@@ -42,7 +77,6 @@ impl ProfileMerge {
                 marks.extend(key.map(|key| Mark { location, key, is_leaf: depth == 0 }));
             }
         }
-        let costs = self.cost_of_marks(&marks, groups.len());
-        groups.into_iter().map(|(group, key)| (group, costs[key])).filter(|(_, cost)| cost.total != 0).collect()
+        (marks, groups)
     }
 }

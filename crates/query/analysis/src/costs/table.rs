@@ -15,6 +15,7 @@ use foldhash::quality::FixedState;
 use foldhash::{HashMap, HashSet};
 
 use super::{CostsRequest, Part, RowChoice};
+use crate::advice::{BY_WASTE, rule_of};
 
 /// The memory of a row beside its names.
 const ROW_BYTES: usize = 256;
@@ -63,7 +64,11 @@ struct RowName<'a> {
 impl RowChoice {
     /// Returns the table of a summary that has the rows.
     pub(super) fn code(&self) -> CodeTable {
-        if self.by == "function" || self.function.is_some() { CodeTable::Functions } else { CodeTable::Libraries }
+        if self.by == "function" || self.by == BY_WASTE || self.function.is_some() {
+            CodeTable::Functions
+        } else {
+            CodeTable::Libraries
+        }
     }
 
     fn has_kinds(&self) -> bool {
@@ -72,6 +77,13 @@ impl RowChoice {
 
     /// Returns the row for which a frame counts. `code` names its function, and `value` is that of the label.
     fn row_of<'a>(&self, frame: &str, code: RowName<'a>, value: &'a str) -> Option<RowName<'a>> {
+        if self.by == BY_WASTE {
+            return rule_of(code.name, code.library, code.file).map(|rule| RowName {
+                name: value,
+                library: rule,
+                file: "",
+            });
+        }
         let is_function = |wanted: &String| {
             (frame.contains(wanted) || code.name.contains(wanted) || frame.contains(['<', '[']))
                 && names_of(frame).iter().any(|name| name == wanted)
@@ -258,7 +270,7 @@ impl Table {
             let kind = if is_foreign { Some(CodeKind::Dependency) } else { kind };
             CostRow {
                 name: name.to_owned(),
-                library: (by == "function").then(|| library.to_owned()),
+                library: (by == "function" || by == BY_WASTE).then(|| library.to_owned()),
                 file: (!file.is_empty()).then(|| file.to_owned()),
                 kind: kind.filter(|_| self.choice.has_kinds()),
                 cost,

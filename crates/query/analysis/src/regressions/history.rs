@@ -103,6 +103,18 @@ impl Session {
         history
     }
 
+    /// Opens the history of exactly the series of a selector.
+    pub(super) fn history_of_series(
+        &self,
+        subject: &Subject,
+        selector: Selector,
+        series: &[LabelSet],
+    ) -> StoredHistory<'_> {
+        let mut history = StoredHistory { selector, ..self.open_history(subject, Vec::new()) };
+        history.choose_labels(series, &self.limits.version_labels);
+        history
+    }
+
     fn open_history(&self, subject: &Subject, matchers: Vec<Matcher>) -> StoredHistory<'_> {
         let mut selector = subject.selector();
         // A request for one container has its condition already.

@@ -1,8 +1,8 @@
 //! Compares work instead of names: a function that replaces others below its caller changes only by the difference.
 
 use super::{Finding, Search};
-use crate::noise::{deviance, sums_of, without};
-use crate::stacks::excess;
+use crate::noise::{LARGE_CHANGE, deviance, sums_of, without};
+use crate::stacks::{ROOT, excess};
 
 /// A function with a smaller part of a change is not recorded for it.
 pub(super) const MIN_PART: f64 = 0.1;
@@ -27,7 +27,23 @@ impl Search<'_> {
                 together += part * change(other);
             }
             let [left, right] = [others[0] * scale, others[1]];
+            // Work that has changed together with much more outside its place was not replaced there.
+            let has_changed_alike = |other: &Finding| {
+                let [old, new] = other.best.values();
+                let factors = (right / left) / (new / (old * scale));
+                change(other) * sign < 0.0
+                    && other.within.iter().any(|(it, part)| *it == place && *part <= MAX_REMAINING)
+                    && others[0] <= MAX_REMAINING * old
+                    && factors.min(1.0 / factors) >= MAX_REMAINING
+            };
+            // Work that has kept its cost is still done, whatever the rest does.
+            let has_other_cost = excess([others[0], others[1]], self.expected_scale) * sign < 0.0;
+            // A small change is more likely another choice of a compiler, so its share alone decides.
+            let is_small = change(&self.findings[*i]).abs() < LARGE_CHANGE * self.totals[ROOT as usize][0];
+            let has_given_way =
+                || has_other_cost && !findings.iter().any(|other| has_changed_alike(&self.findings[*other]));
             let is_replaced = self.is_specific(place)
+                && (is_small || has_given_way())
                 && left.min(right) <= MAX_REMAINING * left.max(right)
                 && deviance(others, rest) >= MIN_EVIDENCE * self.noise.weight;
             if is_replaced && together != 0.0 {

@@ -311,3 +311,52 @@ fn a_few_threads_of_the_runtime_are_no_reference_for_the_whole_program() {
     assert!(findings(&comparison).iter().all(|row| !row.contains(" Slower ")), "{:?}", findings(&comparison));
     assert!((0.18..0.22).contains(&comparison.common), "{}", comparison.common);
 }
+
+#[test]
+fn code_that_has_kept_its_cost_is_no_saving_under_more_load() {
+    let comparison = compare("m;a 4000, m;b 4000, timer;tick 2000", "m;a 8000, m;b 8000, timer;tick 1980");
+    assert!(findings(&comparison).iter().all(|row| !row.contains(" Faster ")), "{:?}", findings(&comparison));
+    let stacks = |work: u32, tick: u32| {
+        (0..9).map(|n| format!("t{n};f{n} {work}, ")).collect::<String>() + &format!("timer;tick {tick}")
+    };
+    let load = compare(&stacks(1000, 1000), &stacks(2000, 990));
+    assert_eq!((findings(&load), load.verdict()), (vec![], Conclusion::GrewAlike));
+    assert_eq!(findings(&compare(&stacks(1000, 1000), &stacks(2000, 300))), ["tick Faster -8.5%"]);
+}
+
+#[test]
+fn a_part_of_the_work_that_grew_within_its_noise_is_no_load() {
+    let stacks = |job: u32| {
+        (0..20).map(|n| format!("t{n};f 300, ")).collect::<String>()
+            + &format!("cron;job {job}, other;rest {}", 6000 - job.min(6000))
+    };
+    let mut comparer = Comparer::new(QuantityKind::Rate, usize::MAX);
+    // The cost of the baseline is steady, but its job is not.
+    for job in [100, 5900, 100, 5900, 100, 5900] {
+        comparer.add_slice(Side::Left, &tree(&stacks(job)), 10.0);
+        comparer.add_slice(Side::Right, &tree(&(stacks(3000) + ", cron;job 2000")), 10.0);
+    }
+    let comparison = comparer.finish(Setting { profiled: [60.0; 2], ..SETTING });
+    assert!(comparison.change > Some(0.15) && comparison.noise < 0.05, "{:?}", comparison.change);
+    assert_eq!((findings(&comparison), comparison.common), (vec![], 0.0));
+}
+
+#[test]
+fn new_code_has_not_replaced_work_that_also_shrank_elsewhere() {
+    let before =
+        "m;app;list;score 2700, m;app;get;describe 1500, m;app;send 1200, load;import 3000, green;execute 2000";
+    let after = "m;app;list;score 1080, m;app;get;describe 600, m;app;send 480, load;import 3000, green;execute 2000, m;app;list;count 1500";
+    assert!(
+        findings(&compare(before, after)).iter().any(|row| row.starts_with("count Slower")),
+        "{:?}",
+        findings(&compare(before, after))
+    );
+}
+
+#[test]
+fn new_code_has_not_replaced_work_that_has_kept_its_cost() {
+    let stacks = |rest: u32| (0..6).map(|n| format!("t{n};f {rest}, ")).collect::<String>();
+    let before = stacks(1000) + "m;checkout;write 1000";
+    let comparison = compare(&before, &(stacks(2000) + "m;checkout;write 1050, m;checkout;validate 950"));
+    assert_eq!(row(&comparison, "validate").kind, RowKind::Slower, "{:?}", findings(&comparison));
+}

@@ -19,7 +19,7 @@ use flamestore_server::Context;
 use flamestore_tasks::Pacing;
 use futures::future::join_all;
 
-use super::state::{Observation, Tracked};
+use super::state::{Observation, Tracked, WatchedServices};
 use crate::link::link;
 use crate::metrics::RegressionMetrics;
 
@@ -33,6 +33,9 @@ const CATCH_UP_DIVISOR: u32 = 10;
 const PAUSE_DIVISOR: u32 = 10;
 /// Maximum number of services that one request screens.
 const BATCH_SERVICES: usize = 100;
+
+/// Maximum number of stored names of services that are not judged.
+const MAX_NAMED_SERVICES: usize = 20;
 
 /// A subject as findings name it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -63,6 +66,8 @@ pub(super) struct Screened {
     state: ScreenState,
     due: Option<Due>,
     analysed_ms: i64,
+    /// The time from which the service has a baseline. `None` if it has a history that was not analysed yet.
+    judged_from_ms: Option<i64>,
 }
 
 /// The reason for a full analysis, the most urgent first.
@@ -160,7 +165,30 @@ impl<'a> Evaluation<'a> {
             self.observations.extend(observation);
         }
         self.analyse_due(screens, &subjects).await;
+        if !is_partial {
+            self.observations.push(Observation::Services(self.watched(screens, &subjects, known)));
+        }
         Ok(())
+    }
+
+    /// A service is judged if it has a finding, or if one of its profile types has a baseline.
+    fn watched(
+        &self,
+        screens: &Screens,
+        subjects: &BTreeMap<SubjectKey, Subject>,
+        known: &[Tracked],
+    ) -> WatchedServices {
+        let has_baseline =
+            |screened: &Screened| screened.judged_from_ms.is_some_and(|from_ms| from_ms <= self.until_ms);
+        let mut judged: BTreeSet<&str> = known.iter().map(|tracked| &*tracked.regression.service).collect();
+        judged.extend(screens.iter().filter(|(_, screened)| has_baseline(screened)).map(|(key, _)| &*key.service));
+        let all: BTreeSet<&str> = subjects.keys().map(|key| &*key.service).collect();
+        let waiting: Vec<&str> = all.difference(&judged).copied().collect();
+        WatchedServices {
+            judged: all.len() - waiting.len(),
+            not_judged: waiting.len(),
+            not_judged_names: waiting.into_iter().take(MAX_NAMED_SERVICES).map(str::to_owned).collect(),
+        }
     }
 
     /// Clears `due`. Until the results are in the bucket, the next evaluation repeats the analyses.
@@ -187,6 +215,11 @@ impl<'a> Evaluation<'a> {
                 let Some(screened) = screens.get_mut(*key) else { continue };
                 let is_too_large = analysis.as_ref().is_err_and(|fault| fault.id == FaultId::MergeTooLarge);
                 let candidates = self.note(key, analysis).flatten();
+                if let Some(found) = &candidates
+                    && (screened.judged_from_ms.is_none() || !found.is_empty())
+                {
+                    screened.judged_from_ms = Some(self.until_ms);
+                }
                 if candidates.is_some() || is_too_large {
                     self.observations.extend(candidates.map(Observation::Analysis));
                     self.analysed.insert((*key).clone());
@@ -245,7 +278,9 @@ impl<'a> Evaluation<'a> {
         let old = old.ok().filter(|_| !caller.report.lacks_data());
         for key in new {
             let has_history = old.as_ref().is_none_or(|old| old.contains(&key.service));
-            screens.insert(key.clone(), Screened { due: has_history.then_some(Due::CatchUp), ..Screened::default() });
+            let judged_from_ms = (!has_history).then_some(self.until_ms + Screen::SHORT_HISTORY_MS);
+            let due = has_history.then_some(Due::CatchUp);
+            screens.insert(key.clone(), Screened { due, judged_from_ms, ..Screened::default() });
         }
     }
 

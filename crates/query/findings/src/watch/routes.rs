@@ -64,9 +64,13 @@ async fn stored(context: &Context, tenant: &TenantId) -> Result<Findings, Fault>
 
 /// Returns the response of `/api/v1/regressions/current`.
 async fn current(context: &Context, tenant: &TenantId) -> Result<Value, Fault> {
-    let Findings { evaluated_at_ms, tracked } = stored(context, tenant).await?;
+    let Findings { evaluated_at_ms, tracked, services } = stored(context, tenant).await?;
     let enabled = context.config.regressions.enabled;
-    Ok(json!({"enabled": enabled, "evaluatedAtMs": evaluated_at_ms, "regressions": rows(&tracked)}))
+    let mut response = json!({"enabled": enabled, "evaluatedAtMs": evaluated_at_ms, "regressions": rows(&tracked)});
+    if let Some(services) = services {
+        response["services"] = json!(services);
+    }
+    Ok(response)
 }
 
 pub async fn accepted(context: &Context, tenant: &TenantId) -> Result<Vec<Regression>, Fault> {

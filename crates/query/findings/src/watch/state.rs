@@ -26,6 +26,18 @@ pub(super) struct Findings {
     /// Open findings come first, then accepted and resolved ones, each by cost.
     #[serde(rename = "findings")]
     pub tracked: Vec<Tracked>,
+    /// Versions up to 0.3 store none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub services: Option<WatchedServices>,
+}
+
+/// Tells "no regressions" from "not judged yet".
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct WatchedServices {
+    pub judged: usize,
+    pub not_judged: usize,
+    pub not_judged_names: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -61,6 +73,7 @@ pub(super) enum Observation {
     Deleted {
         id: String,
     },
+    Services(WatchedServices),
 }
 
 impl Tracked {
@@ -182,6 +195,7 @@ impl Findings {
                     (None, _) | (_, Recheck::Unknown) => {}
                 },
                 Observation::Deleted { id } => self.tracked.retain(|known| known.regression.id != *id),
+                Observation::Services(services) => self.services = Some(services.clone()),
             }
         }
         self.tracked.retain(|known| !known.has_expired(now_ms));

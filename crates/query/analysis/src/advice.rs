@@ -1,0 +1,239 @@
+//! Handles `/api/v1/advice`: well-known waste, which needs no baseline. See docs/using/advice.md.
+//!
+//! [`rules`] has the functions that show waste. Their costs in all services come from [`Session::costs`], and so from summaries.
+//! Only the services in which these are large enough are suspects. [`stacks`] reads some slices of their time, and finds the
+//! callers and the work that lasts.
+
+mod rules;
+mod stacks;
+
+use std::collections::BTreeMap;
+
+use flamestore_contract::Query;
+use flamestore_flamegraph::ProfileMerge;
+use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
+use flamestore_model::frame::OwnCode;
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::measure::{Gauge, Measure};
+use flamestore_model::{Fault, Matcher, QueryText, Selector, TimeRange, TypeWanted};
+use flamestore_report::advice::{Advice, AdviceReport};
+use flamestore_report::costs::CostRow;
+use flamestore_report::regressions::CORES;
+use flamestore_tasks::blocking;
+use serde::{Deserialize, Serialize};
+
+use crate::costs::CostsRequest;
+use crate::quantities::{finished, quantity_query, without_end};
+use crate::select::CheckedSelect;
+use crate::session::Session;
+use crate::types::TypesRequest;
+pub(crate) use rules::rule_of;
+use rules::{GARBAGE_COLLECTION, RULES, WITHOUT_CODE};
+use stacks::{Slice, Waste, largest_own_code, lasting_waste};
+
+/// The rows of costs with a service as their name, and the id of a rule as their library. No label can have this name.
+pub(crate) const BY_WASTE: &str = "(waste)";
+/// Maximum number of services whose stacks are read. Those with the most waste are.
+const MAX_SUSPECTS: usize = 30;
+/// Maximum number of rows of costs that are screened.
+const MAX_ROWS: usize = 100_000;
+/// The number of slices of the time of a service, and the longest part of each that is read.
+const SLICES: i64 = 6;
+const MAX_SLICE_MS: i64 = 30 * 60_000;
+/// Shorter data may all be start-up work.
+const MIN_DATA_MS: i64 = 60_000;
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct AdviceRequest {
+    /// Has the selection and the range.
+    costs: CostsRequest,
+    limit: usize,
+}
+
+impl AdviceRequest {
+    pub fn new(query: QueryText, from_ms: i64, until_ms: i64, limit: usize) -> Self {
+        let profile_type = match query.profile_type {
+            TypeWanted::Unsaid => TypeWanted::Short("cpu".to_owned()),
+            named => named,
+        };
+        let query = QueryText { profile_type, ..query };
+        // Exact ends would need the samples of each service of a large fleet.
+        let costs = CostsRequest {
+            rounds: true,
+            sorts_by_total: true,
+            limit: MAX_ROWS,
+            ..CostsRequest::new(query, from_ms, until_ms)
+        };
+        AdviceRequest { costs, limit }
+    }
+
+    fn costs_by(&self, by: &str) -> CostsRequest {
+        let mut request = self.costs.clone();
+        by.clone_into(&mut request.rows.by);
+        request
+    }
+}
+
+impl Session {
+    pub(crate) async fn advice(&self, mut request: AdviceRequest) -> Result<AdviceReport, Fault> {
+        let waste = self.costs(request.costs_by(BY_WASTE)).await?;
+        if waste.unit != CORES {
+            return Err(Fault::invalid(format!(
+                "advice is about CPU time, but the query has {}: omit its type",
+                waste.unit
+            )));
+        }
+        if let Some([from_ms, until_ms]) = waste.rounded_ms {
+            request.costs = CostsRequest { from_ms, until_ms, rounds: false, ..request.costs };
+        }
+        let costs = self.costs(request.costs_by("service")).await?;
+        let services: BTreeMap<&str, &CostRow> = costs.rows.iter().map(|row| (&*row.name, row)).collect();
+        let CostsRequest { from_ms, until_ms, offset_ms, .. } = request.costs;
+        let mut report = AdviceReport {
+            from_ms: from_ms.saturating_sub(offset_ms),
+            until_ms: until_ms.saturating_sub(offset_ms),
+            services: costs.matched,
+            ..AdviceReport::default()
+        };
+        let uncounted = costs.left_out.iter().flat_map(|left_out| &left_out.services);
+        report.not_judged.extend(uncounted.filter(|name| !services.contains_key(&***name)).cloned());
+
+        let range = self.limits.checked(from_ms, until_ms)?.and_then(|range| self.limits.moved_back(range, offset_ms));
+        for (place, service) in suspects(&waste.rows, &services).into_iter().enumerate() {
+            let Some(range) = range.filter(|_| place < MAX_SUSPECTS) else {
+                report.skipped.push(service.name.clone());
+                continue;
+            };
+            match self.advice_for(service, &request.costs, range).await? {
+                Some(items) => report.advice.extend(items),
+                None => report.not_judged.push(service.name.clone()),
+            }
+        }
+        report.not_judged.sort_unstable();
+        report.not_judged.dedup();
+        report.advice.sort_by(|a, b| b.cost.total_cmp(&a.cost));
+        report.matched = report.advice.len();
+        report.advice.truncate(request.limit);
+        Ok(report)
+    }
+
+    /// Returns `None` if the service has too few profiles.
+    async fn advice_for(
+        &self,
+        service: &CostRow,
+        request: &CostsRequest,
+        range: TimeRange,
+    ) -> Result<Option<Vec<Advice>>, Fault> {
+        let selector = request.selector.clone();
+        let of_service = Matcher::equal(SERVICE_NAME, &service.name);
+        let selector = if selector.matchers.contains(&of_service) { selector } else { selector.and(of_service) };
+        let wanted = self.select_type(request.profile_type.clone(), &selector, range).await?;
+        let Gauge::Cores(unit_seconds) = Gauge::of_type(&wanted.profile_type) else { return Ok(None) };
+        // Only summaries remain of older times, and they have no stacks.
+        let from_nanos = range.from_nanos.max(self.limits.profiles_from_ms().saturating_mul(1_000_000));
+        let readable = TimeRange { from_nanos, ..range };
+        if readable.is_empty() {
+            return Ok(None);
+        }
+        let data = quantity_query(&wanted, readable, Some(readable), QuantityOptions::default());
+        let data = finished(self.read(Query::Quantities(data)).await?).await?.total.summary;
+        let ranges = slices(&data);
+        let mut slices = Vec::new();
+        self.each_profile(&wanted, &ranges, &service.name, Slice::of, |slice| slices.push(slice)).await?;
+        let Some(found) = lasting_waste(&slices, unit_seconds) else { return Ok(None) };
+
+        let is_sampled = readable != range || data.last_ms - data.first_ms > SLICES * MAX_SLICE_MS;
+        let mut items = Vec::new();
+        for Waste { rule, function, caller, other_callers, share } in found {
+            let stacks_with =
+                [Some(function.clone()), caller.clone().filter(|_| other_callers == 0)].into_iter().flatten().collect();
+            let is_collection = rule.id == GARBAGE_COLLECTION;
+            items.push(Advice {
+                service: service.name.clone(),
+                rule: rule.id.to_owned(),
+                title: rule.title.to_owned(),
+                function,
+                caller: if is_collection { self.allocator(&selector, &service.name, &ranges).await? } else { caller },
+                other_callers,
+                cost: share * service.cost.total,
+                share,
+                is_estimate: service.is_estimate || is_sampled,
+                remedy: rule.remedy.to_owned(),
+                profile_type: wanted.profile_type.to_string(),
+                query: format!("{}{selector}", wanted.profile_type),
+                stacks_with,
+                link: String::new(),
+            });
+        }
+        Ok(Some(items))
+    }
+
+    /// Returns the own code that allocates most in the last slice, if the service sends allocations.
+    async fn allocator(
+        &self,
+        selector: &Selector,
+        service: &str,
+        slices: &[TimeRange],
+    ) -> Result<Option<String>, Fault> {
+        let Some(last) = slices.last() else { return Ok(None) };
+        let wanted = self.select_type(TypeWanted::Short("alloc_space".to_owned()), selector, *last).await?;
+        let mut allocator = None;
+        if matches!(Gauge::of_type(&wanted.profile_type), Gauge::Rate(Measure::Bytes(_))) {
+            self.each_profile(&wanted, &[*last], service, largest_own_code, |found| allocator = found).await?;
+        }
+        Ok(allocator)
+    }
+
+    async fn select_type(
+        &self,
+        wanted: TypeWanted,
+        selector: &Selector,
+        range: TimeRange,
+    ) -> Result<CheckedSelect, Fault> {
+        let chosen =
+            self.types(TypesRequest { wanted, selector: selector.clone(), range: Some(range), shown: None }).await?;
+        Ok(CheckedSelect { type_parts: chosen.parts, ..CheckedSelect::new(chosen.profile_type, selector.clone()) })
+    }
+
+    /// Merges the profiles of each range, and reduces them at once.
+    async fn each_profile<T: Send + 'static>(
+        &self,
+        wanted: &CheckedSelect,
+        ranges: &[TimeRange],
+        service: &str,
+        reduce: fn(&ProfileMerge, OwnCode<'_>) -> T,
+        mut each: impl FnMut(T),
+    ) -> Result<(), Fault> {
+        let queries: Vec<Query> = ranges.iter().map(|range| Query::Profile(wanted.over(*range))).collect();
+        let mut profiles = self.read_all(&queries);
+        for _ in ranges {
+            let profile = profiles.next().await?.profile()?.value;
+            let limits = self.limits.clone();
+            let service = service.to_owned();
+            each(blocking(move || reduce(&profile, OwnCode { prefixes: &limits.own_code, service: &service })).await?);
+        }
+        Ok(())
+    }
+}
+
+/// Returns the services in which the functions of some rule are large enough, in the order of `waste`.
+fn suspects<'a>(waste: &[CostRow], services: &BTreeMap<&str, &'a CostRow>) -> Vec<&'a CostRow> {
+    let without_code = waste.iter().filter(|row| row.library.as_deref() == Some(WITHOUT_CODE));
+    let without_code: BTreeMap<&str, f64> = without_code.map(|row| (&*row.name, row.cost.total)).collect();
+    let mut left = services.clone();
+    let take = |row: &CostRow| {
+        let rule = RULES.iter().find(|rule| Some(rule.id) == row.library.as_deref())?;
+        let total = left.get(&*row.name)?.cost.total;
+        let is_large = row.cost.total >= rule.min_value(total, without_code.get(&*row.name).copied().unwrap_or(0.0));
+        is_large.then(|| left.remove(&*row.name))?
+    };
+    waste.iter().filter_map(take).collect()
+}
+
+/// Returns the ranges to read, whose ends are included. They divide the time that has data.
+fn slices(data: &Summary) -> Vec<TimeRange> {
+    let length_ms = data.last_ms.saturating_sub(data.first_ms);
+    let limit = |n: i64| data.first_ms + length_ms / SLICES * n + if n == SLICES { length_ms % SLICES } else { 0 };
+    let slice = |n: i64| without_end(TimeRange::from_millis(limit(n).max(limit(n + 1) - MAX_SLICE_MS), limit(n + 1)));
+    (0..SLICES).filter(|_| length_ms >= MIN_DATA_MS).map(slice).collect()
+}

@@ -1,0 +1,101 @@
+//! Handles `/api/v1/endpoints`: joins the costs of span names with their spans.
+
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::{Fault, Matcher, QueryText, Select, TimeRange};
+use flamestore_report::costs::CostRow;
+use flamestore_report::endpoints::{EndpointReport, EndpointRow};
+use flamestore_report::spans::{SPAN_NAME, SpanReport};
+use foldhash::HashMap;
+use serde::{Deserialize, Serialize};
+
+use crate::costs::CostsRequest;
+use crate::session::Session;
+use crate::types::TypesRequest;
+
+/// Maximum number of services that are read. The most expensive ones are.
+const MAX_SERVICES: usize = 50;
+/// The number of spans in a row.
+const SLOWEST: usize = 3;
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct EndpointsRequest {
+    /// Has the selection and the range.
+    costs: CostsRequest,
+    compare_ms: i64,
+    limit: usize,
+}
+
+impl EndpointsRequest {
+    /// By default, the earlier range ends where this one starts.
+    pub fn new(query: QueryText, from_ms: i64, until_ms: i64, compare_ms: Option<i64>, limit: usize) -> Self {
+        let compare_ms = compare_ms.unwrap_or(until_ms.saturating_sub(from_ms));
+        EndpointsRequest { costs: CostsRequest::new(query, from_ms, until_ms), compare_ms, limit }
+    }
+
+    fn costs_by(&self, label: &str, condition: Matcher, limit: usize) -> CostsRequest {
+        let mut request =
+            CostsRequest { selector: self.costs.selector.clone().and(condition), limit, ..self.costs.clone() };
+        label.clone_into(&mut request.rows.by);
+        request
+    }
+}
+
+impl Session {
+    pub(crate) async fn endpoints(&self, request: EndpointsRequest) -> Result<EndpointReport, Fault> {
+        let EndpointsRequest { compare_ms, limit, .. } = request;
+        let named = request.costs_by("service", Matcher::not_equal(SPAN_NAME, ""), MAX_SERVICES);
+        let services = self.costs(named.clone()).await?;
+        let mut report = EndpointReport {
+            unit: services.unit,
+            seconds: services.seconds,
+            compare_ms,
+            omitted_services: services.matched - services.rows.len(),
+            ..EndpointReport::default()
+        };
+        for CostRow { name: service, .. } in &services.rows {
+            // One row has the samples without a span.
+            let of_service = request.costs_by(SPAN_NAME, Matcher::equal(SERVICE_NAME, service), limit + 1);
+            let names = self.costs(CostsRequest { compare_ms: Some(compare_ms), ..of_service }).await?;
+            let has_earlier = names.earlier_total.is_some_and(|total| total > 0.0);
+            report.matched += names.matched - names.rows.iter().filter(|row| row.name.is_empty()).count();
+            report.rows.extend(names.rows.into_iter().filter(|row| !row.name.is_empty()).map(|row| EndpointRow {
+                service: service.clone(),
+                name: row.name,
+                cost: row.cost.total,
+                earlier: row.earlier.filter(|_| has_earlier).map(|earlier| earlier.total),
+                is_estimate: row.is_estimate,
+                ..EndpointRow::default()
+            }));
+            report.rows.sort_by(|a, b| b.cost.total_cmp(&a.cost));
+            report.rows.truncate(limit);
+        }
+
+        let CostsRequest { profile_type: wanted, selector, from_ms, until_ms, offset_ms, .. } = named;
+        let range = self.limits.checked(from_ms, until_ms)?.and_then(|range| self.limits.moved_back(range, offset_ms));
+        let chosen = self.types(TypesRequest { wanted, selector: selector.clone(), range, shown: None }).await?;
+        report.profile_type = chosen.profile_type.to_string();
+        let everything = Select::everything(range.unwrap_or(TimeRange::EMPTY));
+        let select =
+            Select { selector, profile_type: Some(chosen.profile_type), type_parts: chosen.parts, ..everything };
+        add_spans(&mut report.rows, self.spans_by_name(select, SLOWEST).await?);
+        Ok(report)
+    }
+}
+
+fn add_spans(endpoints: &mut [EndpointRow], spans: SpanReport) {
+    let mut by_name: HashMap<_, _> =
+        endpoints.iter_mut().map(|it| ((it.service.clone(), it.name.clone()), it)).collect();
+    for usual in spans.names {
+        if let Some(endpoint) = by_name.get_mut(&(usual.service.unwrap_or_default(), usual.name)) {
+            endpoint.spans = usual.spans;
+            endpoint.usual = Some(usual.total as f64 / usual.spans as f64);
+            endpoint.is_usual_below_sample = usual.is_usual_below_sample;
+        }
+    }
+    for span in spans.rows {
+        let label = |name: &str| span.labels.get(name).cloned().unwrap_or_default();
+        if let Some(endpoint) = by_name.get_mut(&(label(SERVICE_NAME), label(SPAN_NAME))) {
+            endpoint.slowest.push(span);
+        }
+    }
+}

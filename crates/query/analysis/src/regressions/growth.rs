@@ -1,0 +1,49 @@
+//! Handles `/api/v1/growth`: the growth of a level within processes, by function.
+
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::{Fault, LabelQuery, LabelsWanted, QuantityKind, value_of};
+use flamestore_report::growth::GrowthReport;
+use serde::{Deserialize, Serialize};
+
+use super::Subject;
+use crate::quantities::without_end;
+use crate::session::Session;
+use crate::stacktraces::MergeRequest;
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct GrowthRequest {
+    pub selection: MergeRequest,
+    pub limit: usize,
+}
+
+impl Session {
+    pub(crate) async fn growth(
+        &self,
+        GrowthRequest { selection, limit }: GrowthRequest,
+    ) -> Result<GrowthReport, Fault> {
+        let profile_type = &selection.wanted.profile_type;
+        if QuantityKind::of(profile_type) != QuantityKind::Level {
+            return Err(Fault::invalid(format!(
+                "{profile_type} is a rate, and only levels grow: use a type such as inuse_space"
+            )));
+        }
+        let mut report = GrowthReport::default();
+        if let Some(range) = selection.range(&self.limits)? {
+            let select = selection.wanted.over(without_end(range)).select;
+            let series = self.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?;
+            let service = series.first().and_then(|set| value_of(set, SERVICE_NAME));
+            if series.iter().any(|set| value_of(set, SERVICE_NAME) != service) {
+                return Err(Fault::invalid(
+                    "the selection has several services, but growth is measured in one: select it",
+                ));
+            }
+            let service = service.unwrap_or_default().to_owned();
+            let subject = Subject { service, container: None, profile_type: profile_type.clone() };
+            let history = self.history_of_series(&subject, selection.wanted.selector.clone(), &series);
+            report =
+                flamestore_detect::slopes(&history, range.from_nanos / 1_000_000, range.to_nanos / 1_000_000).await?;
+        }
+        report.rows.truncate(limit);
+        Ok(GrowthReport { profile_type: profile_type.to_string(), unit: profile_type.sample_unit.clone(), ..report })
+    }
+}

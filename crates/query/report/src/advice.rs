@@ -1,0 +1,94 @@
+//! The response of `/api/v1/advice`. `docs/using/advice.md` describes its fields.
+
+use flamestore_model::measure::{Column, Gauge};
+use serde::{Deserialize, Serialize};
+
+/// Maximum number of services in a note.
+const MAX_NAMED: usize = 10;
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct AdviceReport {
+    /// The most expensive first.
+    pub advice: Vec<Advice>,
+    /// The number of items before the limit.
+    pub matched: usize,
+    pub from_ms: i64,
+    pub until_ms: i64,
+    /// The number of services with CPU time.
+    pub services: usize,
+    /// The services that may have waste, but too few profiles to tell it from start-up work, and those without CPU time.
+    pub not_judged: Vec<String>,
+    /// The services that may have waste, beyond those that one request reads.
+    pub skipped: Vec<String>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Advice {
+    pub service: String,
+    pub rule: String,
+    pub title: String,
+    /// The function that does the work.
+    pub function: String,
+    /// The nearest own code that calls it. For garbage collection, the own code that allocates most.
+    pub caller: Option<String>,
+    /// The number of further callers that `cost` includes. Each has too little for an item of its own.
+    pub other_callers: usize,
+    /// The cores of all instances.
+    pub cost: f64,
+    /// The part of the CPU time of the service.
+    pub share: f64,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_estimate: bool,
+    pub remedy: String,
+    pub profile_type: String,
+    /// Selects the profiles of the service.
+    pub query: String,
+    /// The functions that its stacks contain.
+    pub stacks_with: Vec<String>,
+    pub link: String,
+}
+
+impl Advice {
+    /// Says which code does the work, such as `regexp.MustCompile, called by main.validate`.
+    pub fn place(&self) -> String {
+        match (&self.caller, self.other_callers) {
+            (None, _) => self.function.clone(),
+            (Some(caller), 0) if !self.stacks_with.contains(caller) => {
+                format!("{}; {caller} allocates most", self.function)
+            }
+            (Some(caller), 0) => format!("{}, called by {caller}", self.function),
+            (Some(caller), others) => format!("{}, called by {caller} and {others} more", self.function),
+        }
+    }
+}
+
+impl AdviceReport {
+    pub const COLUMNS: [&str; 5] = ["cost", "share", "service", "rule", "function"];
+
+    pub fn cells(&self) -> Vec<[String; 5]> {
+        let column = Column::of(Gauge::Cores(1.0), self.advice.iter().map(|item| item.cost));
+        let cells = |item: &Advice| {
+            let cost = format!("{}{}", if item.is_estimate { "~" } else { "" }, column.show(item.cost));
+            [cost, format!("{:.1}%", item.share * 100.0), item.service.clone(), item.rule.clone(), item.place()]
+        };
+        self.advice.iter().map(cells).collect()
+    }
+
+    /// Returns sentences about the services for which the absence of advice means nothing.
+    pub fn notes(&self) -> Vec<String> {
+        let kinds =
+            [("Not judged, for too few CPU profiles", &self.not_judged), ("Not read, so select them", &self.skipped)];
+        let note = |(title, services): (&str, &Vec<String>)| {
+            let more = if services.len() > MAX_NAMED {
+                format!(" and {} more", services.len() - MAX_NAMED)
+            } else {
+                String::new()
+            };
+            (!services.is_empty())
+                .then(|| format!("{title}: {}{more}.", services[..services.len().min(MAX_NAMED)].join(", ")))
+        };
+        kinds.into_iter().filter_map(note).collect()
+    }
+}

@@ -1,0 +1,81 @@
+//! The response of `/api/v1/endpoints`. `docs/using/requests.md` describes its fields.
+
+use flamestore_model::ProfileType;
+use flamestore_model::measure::{Column, Gauge, Measure};
+use serde::{Deserialize, Serialize};
+
+use crate::spans::{BELOW_SAMPLE, SpanRow};
+use crate::wording::gauge_of;
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct EndpointReport {
+    /// The unit of the costs.
+    pub unit: String,
+    /// Its unit is that of the values of spans.
+    pub profile_type: String,
+    /// The length of time over which the costs are means.
+    pub seconds: f64,
+    /// The distance to the earlier range.
+    pub compare_ms: i64,
+    /// The number of rows before the limit.
+    pub matched: usize,
+    /// The number of cheaper services that were not read.
+    pub omitted_services: usize,
+    /// The most expensive first.
+    pub rows: Vec<EndpointRow>,
+}
+
+/// The samples of one service that have one span name.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct EndpointRow {
+    pub service: String,
+    pub name: String,
+    pub cost: f64,
+    /// `None` if the service has no data in the earlier range.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub earlier: Option<f64>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_estimate: bool,
+    /// The number of spans that have samples, and their mean.
+    pub spans: usize,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub usual: Option<f64>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_usual_below_sample: bool,
+    pub slowest: Vec<SpanRow>,
+}
+
+impl EndpointReport {
+    pub const COLUMNS: [&str; 8] = ["cost", "change", "spans", "usual", "slowest", "id", "service", "name"];
+
+    pub fn cells(&self) -> Vec<[String; 8]> {
+        let costs = self.rows.iter().flat_map(|row| row.earlier.into_iter().chain([row.cost]));
+        let costs = Column::of(gauge_of(&self.unit), costs);
+        let measure = Measure::of(&ProfileType::parse(&self.profile_type).map(|it| it.sample_unit).unwrap_or_default());
+        let values = self
+            .rows
+            .iter()
+            .flat_map(|row| row.slowest.first().map(|span| span.value as f64).into_iter().chain(row.usual));
+        let values = Column::of(Gauge::Level(measure), values);
+        let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
+        let cells = |row: &EndpointRow| {
+            [
+                format!("{}{}", if row.is_estimate { "~" } else { "" }, costs.show(row.cost)),
+                or_dash(row.earlier.map(|earlier| costs.difference(earlier, row.cost))),
+                row.spans.to_string(),
+                if row.is_usual_below_sample {
+                    BELOW_SAMPLE.to_owned()
+                } else {
+                    or_dash(row.usual.map(|it| values.show(it)))
+                },
+                or_dash(row.slowest.first().map(|span| values.show(span.value as f64))),
+                or_dash(row.slowest.first().map(|span| span.id().to_owned())),
+                row.service.clone(),
+                row.name.clone(),
+            ]
+        };
+        self.rows.iter().map(cells).collect()
+    }
+}

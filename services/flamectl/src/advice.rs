@@ -1,0 +1,78 @@
+//! `flamectl advice`: lists well-known waste.
+
+use std::io::{self, Write};
+
+use clap::{Args, ColorChoice};
+use flamestore_report::advice::AdviceReport;
+
+use crate::client::Client;
+use crate::columns::{Lines, plain};
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::paint::Paint;
+use crate::selector;
+use crate::series::write_json;
+use crate::times::{self, Range, RangeArgs};
+use crate::top::{Form, fetch, text_query};
+
+/// List well-known waste of CPU time, with its cost, the own function that causes it, and the usual remedy.
+///
+/// It needs no baseline. Without a selector, it covers all services. Needs a Flamestore server.
+#[derive(Debug, Args)]
+pub(crate) struct Advice {
+    #[arg(help = selector::HELP)]
+    selector: Option<String>,
+
+    #[command(flatten)]
+    range: RangeArgs,
+
+    /// Number of rows.
+    #[arg(long, short = 'n', value_name = "ROWS", default_value_t = 30)]
+    limit: usize,
+
+    /// Output format.
+    #[arg(long, short, value_enum, value_name = "FORM", default_value = "table")]
+    output: Form,
+}
+
+pub(crate) fn run(client: &Client, args: &Advice, color: ColorChoice) -> Result<Exit, Failure> {
+    let wanted = selector::read(args.selector.as_deref(), None)?;
+    let range = args.range.read(times::now_nanos())?.back_by(wanted.back);
+    let query = text_query(wanted, range).append_pair("limit", &args.limit.to_string()).finish();
+    let (response, report): (_, AdviceReport) = fetch(client, &format!("/api/v1/advice?{query}"))?;
+    let mut out = Output::open(None)?;
+    match args.output {
+        Form::Json => write_json(&mut out, &response)?,
+        Form::Table if report.services == 0 => {}
+        Form::Table => write(&mut out, &report, client.url(), Paint::for_stdout(color))?,
+    }
+    out.finish()?;
+    if report.services == 0 {
+        return Err(Failure::nothing(format!("there are no CPU profiles from {range}")));
+    }
+    Ok(Exit::Done)
+}
+
+fn write(out: &mut impl Write, report: &AdviceReport, url: &str, paint: Paint) -> io::Result<()> {
+    let titles = AdviceReport::COLUMNS.map(str::to_uppercase);
+    let lines = Lines::of(titles.each_ref().map(String::as_str), &report.cells());
+    if report.advice.is_empty() {
+        writeln!(out, "No advice from {}", Range { from_ms: report.from_ms, until_ms: report.until_ms })?;
+    } else {
+        writeln!(out, "{}", paint.head(&lines.head))?;
+    }
+    for (item, line) in report.advice.iter().zip(&lines.rows) {
+        let server = if item.link.starts_with('/') { url } else { "" };
+        writeln!(out, "{line}")?;
+        writeln!(out, "{}", plain(&format!("  {}. {}", item.title, item.remedy)))?;
+        writeln!(out, "{}", paint.faint(&plain(&format!("  {server}{}", item.link))))?;
+    }
+    if report.matched > report.advice.len() {
+        writeln!(
+            out,
+            "{}",
+            paint.faint(&format!("… and {} more; raise --limit", report.matched - report.advice.len()))
+        )?;
+    }
+    report.notes().iter().try_for_each(|note| writeln!(out, "{}", paint.faint(&plain(note))))
+}

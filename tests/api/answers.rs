@@ -1,0 +1,99 @@
+//! Tests that comparisons and findings lead to the right side, the right pods and own code.
+
+use flamestore_tests::client::CPU;
+use flamestore_tests::history::{END, FLAGS, Past, SLOWER, USUAL};
+use flamestore_tests::{Client, Server, until};
+use serde_json::{Value, json};
+
+use super::mcp::{call, has};
+use crate::flamectl::run;
+
+#[test]
+fn the_earlier_side_is_the_baseline_if_the_sides_differ_only_in_time() {
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    past.push(&client, "shop", "", 0..30, USUAL);
+    past.push(&client, "shop", "", 30..60, SLOWER);
+    let compare = |earlier_selector: &str, baseline: &str| {
+        let side = |selector: &str, from: i64| json!({"profileTypeID": CPU, "labelSelector": selector, "start": past.time_ms(from), "end": past.time_ms(from + 30)});
+        let body = json!({"left": side("{}", 30), "right": side(earlier_selector, 0), "baseline": baseline});
+        let report = client.call("api/v1/compare", &body);
+        (report["swapped"] == true, report["breakdown"]["causes"][0]["kind"].clone())
+    };
+    assert_eq!(compare("{}", "earlier"), (true, json!("slower")));
+    assert_eq!(compare("{}", "left"), (false, json!("faster")));
+    assert_eq!(compare(r#"{pod="1"}"#, "earlier"), (false, json!("faster")));
+
+    let [start, middle, end] = [0, 30, 60].map(|minute| past.time_ms(minute).to_string());
+    let question = r#"{service="shop"} vs {service="shop", offset=30m}"#;
+    let arguments = ["diff", question, "--from", &middle, "--until", &end, "--fail-if", "regression>5%"];
+    run(&server, &arguments).failed(1, "the earlier one is the baseline");
+    let arguments = json!({"from": start, "until": middle, "baseline_from": middle, "baseline_until": end});
+    has(&call(&client, "compare", arguments), &["\nslower "]);
+}
+
+/// Pushes an hour of a version. `stacks` returns those of each pod.
+fn push_version(client: &Client, past: &Past, version: i64, pods: usize, stacks: impl Fn(usize) -> String) {
+    for minute in (60 * version..60 * (version + 1)).step_by(10) {
+        for pod in 0..pods {
+            let [from, until] = [minute, minute + 10].map(|minute| past.time_ms(minute) / 1000);
+            let name = format!("shop.cpu%7Bversion={version},pod={version}-{pod}%7D");
+            let path = format!("/ingest?name={name}&format=folded&from={from}&until={until}&sampleRate=100");
+            assert_eq!(client.post(&path, "text/plain", &[], stacks(pod).as_bytes()).expect("an answer").0, 200);
+        }
+    }
+}
+
+fn findings(client: &Client, past: &Past) -> Vec<Value> {
+    past.get(client, "regressions", 0..120, "")["regressions"].as_array().expect("a list").clone()
+}
+
+#[test]
+fn a_finding_counts_the_pods_that_changed() {
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    let stacks =
+        |sign: usize| format!("main.serve;main.Write 600\nmain.serve;main.Total 300\nmain.serve;main.Sign {sign}");
+    push_version(&client, &past, 0, 12, |pod| stacks(40 + 40 * (pod % 2)));
+    push_version(&client, &past, 1, 12, |pod| {
+        stacks(if [0, 5, 7].contains(&pod) { 1200 } else { 40 + 40 * (pod % 2) })
+    });
+    let found = findings(&client, &past);
+    assert_eq!(
+        (&found[0]["function"], &found[0]["instances"]),
+        (&json!("main.Sign"), &json!({"affected": 3, "total": 12}))
+    );
+}
+
+#[test]
+fn work_in_a_greenlet_has_the_caller_of_its_asynchronous_twin() {
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    let usual = "run (asyncio/events.py:80);list (shop/api.py:7);score (shop/api.py:30) 9000\n\
+        Session.execute (sqlalchemy/orm/session.py:9) 3000\n";
+    let more = "run (asyncio/events.py:80);count (shop/api.py:40);AsyncSession.scalar (sqlalchemy/ext/asyncio/session.py:5) 20\n\
+        Session.scalar (sqlalchemy/orm/session.py:20) 4000";
+    push_version(&client, &past, 0, 1, |_| usual.to_owned());
+    push_version(&client, &past, 1, 1, |_| format!("{usual}{more}"));
+    let found = findings(&client, &past);
+    let names = [&found[0]["function"], &found[0]["caller"]];
+    assert_eq!(names, ["Session.scalar (sqlalchemy/orm/session.py)", "count (shop/api.py)"]);
+}
+
+#[test]
+fn a_new_service_is_not_judged_yet() {
+    let server = Server::start(&[&FLAGS[..], &["-regressions.evaluation-interval=1s"]].concat());
+    let client = server.client();
+    let past = Past::start();
+    past.push_each(&client, "old.cpu", "", END - 90..END, |_| "main;work 3000".to_owned());
+    past.push_each(&client, "new.cpu", "", END - 10..END, |_| "main;work 3000".to_owned());
+    let expected = json!({"judged": 1, "notJudged": 1, "notJudgedNames": ["new"]});
+    until("an evaluation of both services", || {
+        let current: Value =
+            serde_json::from_str(&client.get("/api/v1/regressions/current").expect("an answer")).expect("JSON");
+        if current["services"] == expected { Ok(()) } else { Err(current.to_string()) }
+    });
+}

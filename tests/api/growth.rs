@@ -1,0 +1,43 @@
+//! Tests the growth of levels within processes.
+
+use flamestore_tests::Server;
+use flamestore_tests::history::{FLAGS, Past};
+
+const MIB: i64 = 1 << 20;
+
+#[test]
+fn a_restart_does_not_hide_a_leak() {
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    // The leak is 60 MiB an hour. A cache is filled once, and the halves of the range are equal.
+    let stacks = |minute: i64| {
+        let age = minute % 60;
+        let cache = if age < 30 { MIB } else { 3 * MIB };
+        format!(
+            "main.main;main.load {}\nmain.serve;main.remember;bytes.Clone {}\nmain.serve;main.cache {cache}",
+            300 * MIB,
+            (age + 1) * MIB
+        )
+    };
+    past.push_each(&client, "restarted.inuse_space", "", 0..120, stacks);
+    past.push_each(&client, "replaced.inuse_space", "version=1", 0..60, stacks);
+    past.push_each(&client, "replaced.inuse_space", "version=2", 60..120, stacks);
+    for service in ["restarted", "replaced"] {
+        let report = past.get(&client, "growth", 0..120, service);
+        let rows = report["rows"].as_array().unwrap();
+        assert_eq!(
+            (rows[0]["name"].as_str(), rows[0]["caller"].as_str()),
+            (Some("bytes.Clone"), Some("main.remember"))
+        );
+        assert!((rows[0]["perHour"].as_f64().unwrap() / MIB as f64 - 60.0).abs() < 3.0, "{report}");
+        assert_eq!(Vec::from_iter(rows.iter().map(|row| row["isSteady"] == true)), [true, false, false], "{report}");
+        assert_eq!(report["processes"], 6, "{report}");
+    }
+    assert_eq!(past.get(&client, "growth", 0..10, "restarted")["processes"], 0);
+    let range = format!("from={}&until={}", past.time_ms(0), past.time_ms(120));
+    for (query, words) in [("%7B%7D", "several services"), ("cpu%7B%7D", "is a rate")] {
+        let (status, text) = client.try_get(&format!("/api/v1/growth?query={query}&{range}")).expect("an answer");
+        assert!(status == 400 && text.contains(words), "{text}");
+    }
+}
