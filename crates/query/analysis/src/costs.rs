@@ -18,6 +18,7 @@ use flamestore_report::costs::{CostReport, CostRow, RowCost};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
+use crate::advice::BY_WASTE;
 use crate::session::Session;
 use crate::summaries::plan::Skipped;
 use parts::{Part, Parts};
@@ -169,10 +170,10 @@ fn keep_largest(rows: &mut Vec<CostRow>, request: &CostsRequest) {
 
 impl RowChoice {
     fn label(&self) -> Option<&str> {
-        Some(&*self.by).filter(|by| !["function", "library", "service", SERVICE_NAME].contains(by))
+        Some(&*self.by).filter(|by| !["function", "library", "service", SERVICE_NAME, BY_WASTE].contains(by))
     }
 
     fn needs_frames(&self) -> bool {
-        matches!(&*self.by, "function" | "library") || self.function.is_some() || self.library.is_some()
+        matches!(&*self.by, "function" | "library" | BY_WASTE) || self.function.is_some() || self.library.is_some()
     }
 }

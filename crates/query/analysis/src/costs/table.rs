@@ -14,6 +14,7 @@ use foldhash::{HashMap, HashSet};
 
 use super::rows::{Named, Row, RowName, Rows};
 use super::{CostsRequest, Part, RowChoice};
+use crate::advice::{BY_WASTE, rule_of};
 
 /// The memory of the total of a library beside its name.
 const LIBRARY_BYTES: usize = 128;
@@ -36,7 +37,11 @@ pub(super) struct Table {
 impl RowChoice {
     /// Returns the table of a summary that has the rows.
     pub(super) fn code(&self) -> CodeTable {
-        if self.by == "function" || self.function.is_some() { CodeTable::Functions } else { CodeTable::Libraries }
+        if self.by == "function" || self.by == BY_WASTE || self.function.is_some() {
+            CodeTable::Functions
+        } else {
+            CodeTable::Libraries
+        }
     }
 
     fn has_kinds(&self) -> bool {
@@ -45,6 +50,13 @@ impl RowChoice {
 
     /// Returns the row for which a frame counts. `code` names its function, and `value` is that of the label.
     fn row_of<'a>(&self, frame: &str, code: RowName<'a>, value: &'a str) -> Option<RowName<'a>> {
+        if self.by == BY_WASTE {
+            return rule_of(code.name, code.library, code.file).map(|rule| RowName {
+                name: value,
+                library: rule,
+                file: "",
+            });
+        }
         let is_function = |wanted: &String| {
             (frame.contains(wanted) || code.name.contains(wanted) || frame.contains(['<', '[']))
                 && names_of(frame).iter().any(|name| name == wanted)
@@ -200,7 +212,7 @@ impl Table {
             let last_ms = row.first_ms.saturating_add(row.length_ms.into());
             CostRow {
                 name: name.clone(),
-                library: (by == "function").then(|| library.clone()),
+                library: (by == "function" || by == BY_WASTE).then(|| library.clone()),
                 file: (!file.is_empty()).then(|| file.clone()),
                 kind: kind.filter(|_| self.choice.has_kinds()),
                 cost: row.cost,
