@@ -1,8 +1,9 @@
 /** The page Costs, from all services to one function. */
 
 import { expectReadable } from './appearance';
-import { expect } from './fixtures';
-import { address, DAY, every, MINUTE, send, T0, test } from './scenes';
+import { expect, WIDE_LIMITS } from './fixtures';
+import { address, DAY, every, HOUR, MINUTE, send, T0, test } from './scenes';
+import { start } from './server';
 
 test('costs lead from a library and a function to the services that use them', async ({ page, server }) => {
   // A time of its own, because the page adds up all services. 6,000 samples in a minute are one core.
@@ -57,4 +58,21 @@ test('costs lead from a library and a function to the services that use them', a
   await expect(rows).toHaveText(['mail3 KiB100 %']);
   await click('mail');
   await expect(page.locator('.mean')).toHaveText('3 KiB on average');
+});
+
+test('a division among functions that is estimated says so', async ({ browser }) => {
+  const flags = ['-compactor.summary-retention-period=500d', '-compactor.compaction-interval=1s'];
+  const server = await start([...flags, '-ingester.max-head-age=1s', '-retention-period=1h'], WIDE_LIMITS);
+  const at = T0 - DAY;
+  await send(server, every(HOUR, at, HOUR, 'shop.cpu', 'work 360000'));
+  const range = (path: string) => server.url + address(path, at + 30 * MINUTE, 30 * MINUTE, {});
+  // Only the summary of the hour remains, and the range has half of it.
+  const costs = async () => (await fetch(range('api/v1/costs'))).json();
+  await expect.poll(costs, { timeout: 60_000 }).toMatchObject({ estimatedShare: expect.closeTo(1) });
+
+  const page = await browser.newPage();
+  await page.goto(`${range('')}&costs=function`);
+  await expect(page.locator('.fleet header')).toContainText('For 100 % of the cost, the functions are estimated');
+  await page.close();
+  await server.stop();
 });

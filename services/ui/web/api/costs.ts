@@ -17,6 +17,9 @@ export interface Cost {
   self: number;
   total: number;
   earlierTotal: number;
+  /** The share of the cost whose division among the rows is estimated, in the range and a week earlier. */
+  estimatedShare: number;
+  earlierEstimatedShare: number;
   isEstimate: boolean;
   isShortRun: boolean;
 }
@@ -32,6 +35,9 @@ export interface Costs {
   seconds: number;
   isShortRun: boolean;
   earlierTotal: number;
+  /** The share of the cost whose division among the rows is estimated, in the range and a week earlier. */
+  estimatedShare: number;
+  earlierEstimatedShare: number;
   leftOut: LeftOut[];
   /** The number of rows before the limit. */
   matched: number;
@@ -64,6 +70,8 @@ export async function loadCosts(client: Client, parameters: URLSearchParams, sig
     seconds: number(answer.seconds),
     isShortRun: answer.isShortRun === true,
     earlierTotal: number(answer.earlierTotal),
+    estimatedShare: number(answer.estimatedShare),
+    earlierEstimatedShare: number(answer.earlierEstimatedShare),
     leftOut: list(answer.leftOut, readLeftOut),
     matched: number(answer.matched),
     rows: list(answer.rows, readCost),

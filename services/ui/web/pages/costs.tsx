@@ -10,7 +10,7 @@ import { Segments } from '../components/segments';
 import { FunctionChip } from '../components/stack-filters';
 import { formatSelector } from '../query/selector';
 import type { Period } from '../query/time';
-import { formatChange, formatMoney, formatNanos, formatValue } from '../query/units';
+import { formatChange, formatMoney, formatNanos, formatShare, formatValue } from '../query/units';
 import { useLoad } from '../state/load';
 import { changed, href, location, set } from '../state/location';
 import { allMatchers, type Choice, carriedParams, readQuery, withLabel, writeQuery } from '../state/selection';
@@ -45,6 +45,21 @@ function addressOf({ name, library, file }: Cost, by: string, choice: Choice): s
   return costs({ costs: 'function', filter: filter({ ...choice, service: name }) });
 }
 
+function EstimateNote({ costs: { estimatedShare, earlierEstimatedShare } }: { costs: Costs }) {
+  const { params } = location.value;
+  const parts = [
+    estimatedShare > 0 && `${formatShare(estimatedShare, 1)} of the cost`,
+    earlierEstimatedShare > 0 && `${formatShare(earlierEstimatedShare, 1)} of last week's`,
+  ].filter(Boolean);
+  if (parts.length === 0) return null;
+  return (
+    <p class="mean">
+      For {parts.join(' and ')}, the functions are estimated from the time around it.{' '}
+      {!params.has('exact') && <a href={href('costs', changed(params, { exact: 'true' }))}>Read all stacks (slow)</a>}
+    </p>
+  );
+}
+
 function Summary({ costs, of, range }: { costs: Costs; of: string; range: Period | undefined }) {
   const { total, measuredTotal, earlierTotal, seconds, isShortRun, leftOut } = costs;
   const { unit, price } = scaleOf(costs, isShortRun);
@@ -62,6 +77,7 @@ function Summary({ costs, of, range }: { costs: Costs; of: string; range: Period
       <span class="mean">
         {earlierTotal > 0 ? `${formatChange(earlierTotal, total)} since last week` : 'No profiles a week earlier'}
       </span>
+      <EstimateNote costs={costs} />
       {(isBrief || isGuess) && (
         <p class="incomplete">
           Costs {price && 'and the price per month '}are means over only {formatNanos(seconds * 1e9)}
@@ -93,6 +109,7 @@ export function CostsPage() {
     from: String(range?.start),
     until: String(range?.end),
     compare: '7d',
+    round: String(!params.has('exact')),
     sort: (params.get('sort') ?? defaultSort).endsWith('self') ? 'self' : 'total',
     limit: String(MOST_ROWS),
   });

@@ -20,6 +20,7 @@ async function loadFunctions({ type, selector, range }: Selection, signal: Abort
     by: 'function',
     sort: 'total',
     limit: String(MOST_FUNCTIONS),
+    round: 'true',
   });
   return (await loadCosts(client, question, signal)).rows;
 }
