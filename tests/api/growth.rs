@@ -34,6 +34,13 @@ fn a_restart_does_not_hide_a_leak() {
         assert_eq!(Vec::from_iter(rows.iter().map(|row| row["isSteady"] == true)), [true, false, false], "{report}");
         assert_eq!(report["processes"], 6, "{report}");
     }
+    past.push_each(&client, "deployed.inuse_space", "version=1", 0..60, |_| stacks(0));
+    past.push_each(&client, "deployed.inuse_space", "version=2", 60..120, stacks);
+    let report = past.get(&client, "growth", 0..120, "deployed");
+    let leak = &report["rows"][0];
+    assert!(leak["isSteady"] == true && leak["processes"] == 3, "{report}");
+    assert!((leak["perHour"].as_f64().unwrap() / MIB as f64 - 60.0).abs() < 3.0, "{report}");
+
     assert_eq!(past.get(&client, "growth", 0..10, "restarted")["processes"], 0);
     let range = format!("from={}&until={}", past.time_ms(0), past.time_ms(120));
     for (query, words) in [("%7B%7D", "several services"), ("cpu%7B%7D", "is a rate")] {

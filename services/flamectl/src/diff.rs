@@ -137,7 +137,8 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     if left.profile_type != right.profile_type {
         return Err(Failure::usage(format!("{} cannot be compared with {}", left.profile_type, right.profile_type)));
     }
-    if is_same_but_earlier(&right, &left) {
+    let is_swapped = is_same_but_earlier(&right, &left);
+    if is_swapped {
         std::mem::swap(&mut left, &mut right);
         eprintln!("flamectl: the sides differ only in time, so the earlier one is the baseline");
     }
@@ -168,7 +169,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     }
     let paint = if args.file.is_some() { Paint::OFF } else { Paint::for_stdout(color) };
     match (args.output, &report) {
-        (Form::Json, report) => json::write(&mut out, &compared, report.as_ref().ok(), &verdicts)?,
+        (Form::Json, report) => json::write(&mut out, &compared, report.as_ref().ok(), &verdicts, is_swapped)?,
         (Form::Table, Ok(report)) => {
             table::write(&mut out, [&compared.left, &compared.right], report, args.limit, paint)?
         }

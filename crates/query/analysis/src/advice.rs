@@ -15,7 +15,7 @@ use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
 use flamestore_model::frame::OwnCode;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::measure::{Gauge, Measure};
-use flamestore_model::{Fault, Matcher, QueryText, Selector, TimeRange, TypeWanted};
+use flamestore_model::{Fault, FaultId, Matcher, QueryText, Selector, TimeRange, TypeWanted};
 use flamestore_report::advice::{Advice, AdviceReport};
 use flamestore_report::costs::CostRow;
 use flamestore_report::regressions::CORES;
@@ -94,6 +94,8 @@ impl Session {
         };
         let uncounted = costs.left_out.iter().flat_map(|left_out| &left_out.services);
         report.not_judged.extend(uncounted.filter(|name| !services.contains_key(&***name)).cloned());
+        let is_short = |row: &&CostRow| row.is_short_run || costs.seconds * 1e3 < MIN_DATA_MS as f64;
+        report.not_judged.extend(costs.rows.iter().filter(is_short).map(|row| row.name.clone()));
 
         let range = self.limits.checked(from_ms, until_ms)?.and_then(|range| self.limits.moved_back(range, offset_ms));
         for (place, service) in suspects(&waste.rows, &services).into_iter().enumerate() {
@@ -101,13 +103,18 @@ impl Session {
                 report.skipped.push(service.name.clone());
                 continue;
             };
-            match self.advice_for(service, &request.costs, range).await? {
-                Some(items) => report.advice.extend(items),
-                None => report.not_judged.push(service.name.clone()),
+            match self.advice_for(service, &request.costs, range).await {
+                Ok(Some(items)) => report.advice.extend(items),
+                Ok(None) => report.not_judged.push(service.name.clone()),
+                Err(fault) if fault.id == FaultId::MergeTooLarge => report.skipped.push(service.name.clone()),
+                Err(fault) => return Err(fault),
             }
         }
         report.not_judged.sort_unstable();
         report.not_judged.dedup();
+        let is_judged =
+            |name: &&String| report.not_judged.binary_search(name).is_err() && !report.skipped.contains(name);
+        report.judged = costs.rows.iter().map(|row| &row.name).filter(is_judged).count();
         report.advice.sort_by(|a, b| b.cost.total_cmp(&a.cost));
         report.matched = report.advice.len();
         report.advice.truncate(request.limit);

@@ -49,6 +49,8 @@ pub struct Screen {
     analysed_ms: i64,
     versions: Vec<Seen>,
     functions: Vec<Usual>,
+    /// The last trees had too few samples for an analysis.
+    lacks_samples: bool,
     /// The lowest level of an instance since the last analysis.
     level: u64,
     /// The time and the level from which an instance has grown fast without a break, and without an analysis for that.
@@ -73,6 +75,10 @@ struct Usual(u32, u16, u16, u8);
 impl Screen {
     /// A shorter history can only have regressions of deploys, which the screen finds without earlier state.
     pub const SHORT_HISTORY_MS: i64 = steps::MIN_AGE;
+
+    pub fn lacks_samples(&self) -> bool {
+        self.lacks_samples
+    }
 
     /// Returns the start of the timeline that [`Screen::advance`] will read.
     pub fn next_from_ms(&self, until_ms: i64) -> i64 {
@@ -179,8 +185,10 @@ impl Screen {
             return Ok(false);
         }
         let scope = HistoryScope::all(self.read_ms.max(until_ms - HOUR), until_ms);
+        let hours = scope.length() as f64 / HOUR as f64;
         let cell = cell_of(history, measure, scope).await?;
         self.read_ms = until_ms;
+        self.lacks_samples = cell.samples / hours < MIN_SAMPLES;
         let risen = if cell.samples >= MIN_SAMPLES { self.note_shares(&cell) } else { Vec::new() };
         if risen.is_empty() {
             return Ok(false);

@@ -1,6 +1,7 @@
 //! Measures how fast the level of each function grows within processes.
 //!
-//! Each process has its own line, and all lines of a function have one slope. A restart or a new pod therefore changes nothing.
+//! Each process has its own line, so a restart or a new pod changes nothing. The lines of a function have one slope: that of
+//! all processes, or else that of those in which it grows steadily, as after a deploy that brings a leak.
 
 use std::cmp::Reverse;
 
@@ -16,7 +17,7 @@ use crate::reader::by_function;
 use crate::restarts::{restarts, sudden_falls};
 use crate::{HOUR, MINUTE};
 
-/// Maximum numbers of instances and of processes that are read. The longest ones are.
+/// Maximum numbers of instances and of processes that are read: half for their length, and the newest of the others.
 const MAX_INSTANCES: usize = 8;
 const MAX_PROCESSES: usize = 8;
 /// The number of times at which a process is read, and the minimum.
@@ -24,8 +25,10 @@ const CELLS: usize = 8;
 const MIN_CELLS: usize = 4;
 /// Further functions count as one.
 const MAX_FUNCTIONS: usize = 10_000;
-/// A line through a steady growth explains this part of its variance. It explains at most 0.76 of a single step.
+/// A line through a steady growth explains this part of its variance. It explains at most 0.8 of a single step.
 const MIN_EXPLAINED: f64 = 0.85;
+/// A steady growth adds at least this part to the level of a process. Among many small functions, some rise by chance.
+const MIN_GROWTH: f64 = 0.005;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Code {
@@ -34,10 +37,39 @@ struct Code {
 }
 
 /// Sums of the distances from the mean time and the mean level of each process.
-#[derive(Default)]
+#[derive(Clone, Copy, Default)]
 struct Fit {
     products: f64,
     squares: f64,
+    time_squares: f64,
+    /// The sum of the products of a line that adds [`MIN_GROWTH`].
+    min_products: f64,
+}
+
+impl Fit {
+    fn add(&mut self, other: Fit) {
+        self.products += other.products;
+        self.squares += other.squares;
+        self.time_squares += other.time_squares;
+        self.min_products += other.min_products;
+    }
+
+    fn per_hour(self) -> f64 {
+        self.products / self.time_squares
+    }
+
+    fn is_steady(self) -> bool {
+        self.products > self.min_products && self.products.powi(2) >= MIN_EXPLAINED * self.time_squares * self.squares
+    }
+}
+
+/// The fits of one function.
+#[derive(Default)]
+struct Fits {
+    /// The processes that have the function.
+    present: Fit,
+    steady: Fit,
+    steady_processes: usize,
     latest_level: f64,
 }
 
@@ -60,8 +92,9 @@ pub async fn slopes<H: History>(history: &H, from_ms: i64, until_ms: i64) -> Res
         return Ok(GrowthReport::default());
     };
     let ownership = Ownership::read(history, latest).await?;
-    let mut fits: HashMap<Code, Fit> = HashMap::default();
-    let mut time_squares = 0.0;
+    let mut fits: HashMap<Code, Fits> = HashMap::default();
+    // The times of all processes.
+    let mut times = Fit::default();
     for process in &processes {
         let mut levels: HashMap<Code, [f64; CELLS]> = HashMap::default();
         let mut hours = Vec::new();
@@ -75,28 +108,42 @@ pub async fn slopes<H: History>(history: &H, from_ms: i64, until_ms: i64) -> Res
             hours.push((load.centre_ms - from_ms as f64) / HOUR as f64);
         };
         history.trees(&process.cells, add_cell).await?;
+        let [first_hour, .., last_hour] = hours[..] else { continue };
         let hours = centred(&hours);
-        time_squares += dot(&hours, &hours);
-        fits.values_mut().for_each(|fit| fit.latest_level = 0.0);
+        let time_squares = dot(&hours, &hours);
+        let mean_level = process.loads.iter().map(Load::per_instance).sum::<f64>() / process.loads.len() as f64;
+        let min_products = MIN_GROWTH * mean_level / (last_hour - first_hour) * time_squares;
+        let of_times = Fit { time_squares, min_products, ..Fit::default() };
+        times.add(of_times);
+        fits.values_mut().for_each(|fits| fits.latest_level = 0.0);
         for (code, levels) in levels {
-            let fit = entry(&mut fits, code);
-            fit.latest_level += levels[hours.len() - 1];
+            let fits = entry(&mut fits, code);
+            fits.latest_level += levels[hours.len() - 1];
             let levels = centred(&levels[..hours.len()]);
-            fit.products += dot(&hours, &levels);
-            fit.squares += dot(&levels, &levels);
+            let fit = Fit { products: dot(&hours, &levels), squares: dot(&levels, &levels), ..of_times };
+            fits.present.add(fit);
+            if fit.is_steady() {
+                fits.steady.add(fit);
+                fits.steady_processes += 1;
+            }
         }
     }
-    if time_squares == 0.0 {
+    if times.time_squares == 0.0 {
         return Ok(GrowthReport::default());
     }
-    let row = |(Code { name, caller }, fit): (Code, Fit)| GrowthRow {
-        name,
-        caller,
-        per_hour: fit.products / time_squares,
-        level: fit.latest_level,
-        // Rounding errors of a constant level must not pass for growth.
-        is_steady: fit.products / time_squares > 1e-6 * fit.latest_level
-            && fit.products.powi(2) >= MIN_EXPLAINED * time_squares * fit.squares,
+    let of_all = |fits: &Fits| Fit { products: fits.present.products, squares: fits.present.squares, ..times };
+    let per_hour = fits.values().map(|fits| of_all(fits).per_hour()).sum();
+    let row = |(Code { name, caller }, fits): (Code, Fits)| {
+        let is_in_some = !of_all(&fits).is_steady() && fits.steady_processes > 0;
+        let fit = if is_in_some { fits.steady } else { of_all(&fits) };
+        GrowthRow {
+            name,
+            caller,
+            per_hour: fit.per_hour(),
+            processes: if is_in_some { fits.steady_processes } else { processes.len() },
+            level: fits.latest_level,
+            is_steady: fit.is_steady(),
+        }
     };
     let mut rows: Vec<GrowthRow> = fits.into_iter().map(row).collect();
     rows.sort_by(|a, b| {
@@ -105,19 +152,19 @@ pub async fn slopes<H: History>(history: &H, from_ms: i64, until_ms: i64) -> Res
     Ok(GrowthReport {
         processes: processes.len(),
         seconds: processes.iter().map(Process::covered_ms).sum::<f64>() / 1e3,
-        per_hour: rows.iter().map(|row| row.per_hour).sum(),
+        per_hour,
         matched: rows.len(),
         rows,
         ..GrowthReport::default()
     })
 }
 
-/// Returns the longest processes, by their end.
+/// Returns the processes to read, by their end.
 async fn processes<H: History>(history: &H, whole: HistoryScope) -> Result<Vec<Process>, H::Error> {
     let mut spans = history.instances(std::slice::from_ref(&whole)).await?.concat();
     spans.sort_by_key(|span| (Reverse(span.last_ms - span.first_ms), span.name.clone()));
-    let named =
-        spans.into_iter().take(MAX_INSTANCES).map(|span| HistoryScope { instance: Some(span.name), ..whole.clone() });
+    keep_some(&mut spans, MAX_INSTANCES, |span| span.first_ms);
+    let named = spans.into_iter().map(|span| HistoryScope { instance: Some(span.name), ..whole.clone() });
     let mut instances: Vec<HistoryScope> = named.collect();
     if instances.is_empty() {
         instances.push(whole);
@@ -140,9 +187,17 @@ async fn processes<H: History>(history: &H, whole: HistoryScope) -> Result<Vec<P
         }
     }
     processes.sort_by(|a, b| b.covered_ms().total_cmp(&a.covered_ms()));
-    processes.truncate(MAX_PROCESSES);
+    keep_some(&mut processes, MAX_PROCESSES, |process| process.cells[0].from_ms);
     processes.sort_by_key(|process| process.cells.last().map(|cell| cell.until_ms));
     Ok(processes)
+}
+
+/// Keeps the first half of `count` items, and the newest of the others.
+fn keep_some<T>(longest_first: &mut Vec<T>, count: usize, start_ms: impl Fn(&T) -> i64) {
+    if longest_first.len() > count {
+        longest_first[count / 2..].sort_by_key(|item| Reverse(start_ms(item)));
+        longest_first.truncate(count);
+    }
 }
 
 /// Divides the time of a process into cells of whole steps. Returns `None` if it has too few.

@@ -17,9 +17,11 @@ pub struct AdviceReport {
     pub until_ms: i64,
     /// The number of services with CPU time.
     pub services: usize,
-    /// The services that may have waste, but too few profiles to tell it from start-up work, and those without CPU time.
+    /// The number of those for which the absence of advice means that they have no such waste.
+    pub judged: usize,
+    /// The services with too few profiles to tell waste from start-up work, and those without CPU time.
     pub not_judged: Vec<String>,
-    /// The services that may have waste, beyond those that one request reads.
+    /// The services that may have waste, but are too large or beyond those that one request reads.
     pub skipped: Vec<String>,
 }
 

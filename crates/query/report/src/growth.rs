@@ -27,6 +27,8 @@ pub struct GrowthRow {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caller: Option<String>,
     pub per_hour: f64,
+    /// The number of processes that `per_hour` is of: all, or those in which it grows steadily.
+    pub processes: usize,
     /// The level at the end of the latest process.
     pub level: f64,
     /// Whether it grows throughout, and beyond its scatter.

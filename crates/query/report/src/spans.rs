@@ -70,7 +70,10 @@ impl SpanReport {
             let profile_type = ProfileType::parse(&rows[0].profile_type).ok();
             let measure = Measure::of(profile_type.as_ref().map_or("", |it| &it.sample_unit));
             let type_name = profile_type.map_or(rows[0].profile_type.clone(), |it| it.sample_type);
-            let column = Column::of(Gauge::Level(measure), rows.iter().map(|row| row.value as f64));
+            let shown =
+                self.names.iter().filter(|all| !all.is_usual_below_sample && rows.iter().any(|it| all.includes(it)));
+            let usual = shown.map(|all| all.total as f64 / all.spans as f64);
+            let column = Column::of(Gauge::Level(measure), rows.iter().map(|row| row.value as f64).chain(usual));
             cells.extend(rows.iter().map(|row| self.cells_of(row, &type_name, &column)));
         }
         cells

@@ -24,7 +24,8 @@ Use them for a benchmark with a fixed amount of work: a slower version runs for 
             | FUNCTION total     the function with its callees
             | * self | * total   any function
 
-  NUMBER is the change from left to right. It is negative if the value decreased. UNIT is one of:
+  NUMBER is the change from left to right; of sides that differ only in time, the earlier one is left.
+  It is negative if the value decreased. UNIT is one of:
     %                       percent of the left value; infinite if that is 0
     pp                      percentage points of the share of the profile, which does not depend on load
     ns us ms s min h        time, for profiles of time

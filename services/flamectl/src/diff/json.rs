@@ -18,6 +18,7 @@ pub(crate) fn write(
     compared: &Compared,
     report: Option<&Report>,
     verdicts: &[Verdict],
+    is_swapped: bool,
 ) -> io::Result<()> {
     let whole = compared.changes.whole;
     let side = |selection: &Selection, total: i64| {
@@ -47,6 +48,9 @@ pub(crate) fn write(
         "functions": functions,
         "conditions": conditions,
     });
+    if is_swapped {
+        object["swapped"] = true.into();
+    }
     if let Some(report) = report {
         object["comparison"] = serde_json::to_value(report)?;
     }

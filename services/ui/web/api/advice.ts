@@ -29,6 +29,8 @@ export interface Advice {
   matched: number;
   /** The number of services with CPU time. */
   services: number;
+  /** The number of those that are in neither list below. */
+  judged: number;
   /** Services with too little data to tell their start from steady work. */
   notJudged: string[];
   /** Services that were not read, because there were too many. */
@@ -64,6 +66,7 @@ export async function loadAdvice(
     items: list(answer.advice, readItem),
     matched: number(answer.matched),
     services: number(answer.services),
+    judged: number(answer.judged),
     notJudged: list(answer.notJudged, string),
     skipped: list(answer.skipped, string),
   };

@@ -56,6 +56,8 @@ export interface Comparison {
   left: Summary;
   right: Summary;
   verdict: (typeof VERDICTS)[number];
+  /** The cost of an instance has changed by more than its noise. */
+  isBeyondNoise: boolean;
   breakdown: Breakdown;
   /** The sides ran at the same time, so load hardly explains a change of all functions. */
   concurrent: boolean;
@@ -104,6 +106,8 @@ function readRow(value: unknown): FunctionChange {
   const row = fields(value);
   return {
     ...readCause(value),
+    // Version 0.3 has only the totals.
+    ...(row.before === undefined && readCosts(row.total)),
     related: string(row.related),
     change: number(row.change),
     growthPerHour: number(row.growthPerHour),
@@ -134,6 +138,7 @@ export function readComparison(value: unknown): Comparison {
     left: readSide(answer.left),
     right: readSide(answer.right),
     verdict: VERDICTS.find((verdict) => verdict === answer.verdict) ?? 'changed',
+    isBeyondNoise: Math.abs(number(answer.change)) > number(answer.noise),
     breakdown: readBreakdown(answer.breakdown),
     concurrent: answer.concurrent === true,
     truncated: list(answer.warnings, string).includes('truncated'),

@@ -17,9 +17,6 @@ export interface Cost {
   self: number;
   total: number;
   earlierTotal: number;
-  /** The share of the cost whose division among the rows is estimated, in the range and a week earlier. */
-  estimatedShare: number;
-  earlierEstimatedShare: number;
   isEstimate: boolean;
   isShortRun: boolean;
 }

@@ -11,6 +11,8 @@ export interface GrowthRow {
   /** The nearest own caller of other code; else empty. */
   caller: string;
   perHour: number;
+  /** The number of processes that the growth is of. */
+  processes: number;
   /** It grows throughout, and beyond noise. */
   isSteady: boolean;
 }
@@ -19,14 +21,21 @@ export interface GrowthRow {
 export interface Growth {
   /** The time of all processes that were read; 0 if there is too little data. */
   seconds: number;
+  processes: number;
   perHour: number;
   /** The largest growth is first. */
   rows: GrowthRow[];
 }
 
 function readRow(value: unknown): GrowthRow {
-  const { name, caller, perHour, isSteady } = fields(value);
-  return { name: string(name), caller: string(caller), perHour: number(perHour), isSteady: isSteady === true };
+  const { name, caller, perHour, processes, isSteady } = fields(value);
+  return {
+    name: string(name),
+    caller: string(caller),
+    perHour: number(perHour),
+    processes: number(processes),
+    isSteady: isSteady === true,
+  };
 }
 
 export async function loadGrowth(
@@ -41,5 +50,10 @@ export async function loadGrowth(
     limit: String(MOST_ROWS),
   });
   const answer = fields(await client.json(`api/v1/growth?${parameters}`, signal));
-  return { seconds: number(answer.seconds), perHour: number(answer.perHour), rows: list(answer.rows, readRow) };
+  return {
+    seconds: number(answer.seconds),
+    processes: number(answer.processes),
+    perHour: number(answer.perHour),
+    rows: list(answer.rows, readRow),
+  };
 }

@@ -66,8 +66,8 @@ export interface Current {
   enabled: boolean;
   /** 0 before the first evaluation. */
   evaluatedAt: number;
-  /** The number of services that had enough data in the last evaluation, and of those that had not. */
-  judged: number;
+  /** The number of services that had enough data in the last evaluation, unless that was of version 0.3. */
+  judged: number | undefined;
   notJudged: number;
   /** Some of the services that were not judged. */
   notJudgedNames: string[];
@@ -175,7 +175,7 @@ export class Regressions {
     return {
       enabled: answer.enabled === true,
       evaluatedAt: number(answer.evaluatedAtMs),
-      judged: number(services.judged),
+      judged: answer.services ? number(services.judged) : undefined,
       notJudged: number(services.notJudged),
       notJudgedNames: list(services.notJudgedNames, string),
       regressions: list(answer.regressions, readRegression),

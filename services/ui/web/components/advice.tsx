@@ -13,6 +13,18 @@ import { listServices } from './left-out';
 
 /** The number of items that are shown at first. */
 const FIRST = 3;
+/** Its caller is the own function that allocates most. */
+const GARBAGE_COLLECTION = 'garbage-collection';
+/** With more services, the server has summaries of five minutes. */
+const FEW_SERVICES = 100;
+const FIVE_MINUTES = 300_000;
+
+/** Advice for a large fleet keeps to the summaries of five minutes, so a refresh seldom asks again. */
+export function rangeOfAdvice(range: Period, services: number): Period {
+  if (services <= FEW_SERVICES || range.end - range.start < 2 * FIVE_MINUTES) return range;
+  const floor = (time: number) => Math.floor(time / FIVE_MINUTES) * FIVE_MINUTES;
+  return { start: floor(range.start), end: floor(range.end) };
+}
 
 /** Asks nothing without a range. */
 export function useAdvice(selector: string, range: Period | undefined): Loaded<Advice> {
@@ -49,7 +61,8 @@ function Items({ items, withService }: { items: readonly AdviceItem[]; withServi
               </a>{' '}
               {item.caller && (
                 <span title={item.caller}>
-                  in <code>{shortName(item.caller)}</code>
+                  {item.rule === GARBAGE_COLLECTION ? '– most is allocated in' : 'in'}{' '}
+                  <code>{shortName(item.caller)}</code>
                   {item.otherCallers > 0 && ` and ${countOf(item.otherCallers, 'other caller')}`}
                 </span>
               )}
@@ -110,7 +123,7 @@ export function NoAdvice({ of: { data, error, loading } }: { of: Loaded<Advice> 
       </p>
     ) : null;
   if (data.items.length > 0 || data.services === 0) return null;
-  const judged = data.services - data.notJudged.length - data.skipped.length;
+  const { judged } = data;
   return (
     <p class="quiet no-advice">
       {judged > 0 ? `No well-known waste in ${countOf(judged, 'service')}.` : 'No advice yet.'} {describeGaps(data)}

@@ -9,7 +9,7 @@ import { Answer } from './notices';
 
 const MOST_FUNCTIONS = 5;
 
-function Rows({ growth: { seconds, perHour, rows }, unit }: { growth: Growth; unit: Unit }) {
+function Rows({ growth: { seconds, processes, perHour, rows }, unit }: { growth: Growth; unit: Unit }) {
   if (seconds === 0) return <p class="quiet">No process ran long enough in this range to tell.</p>;
   const steady = rows.filter((row) => row.isSteady && row.perHour > 0).slice(0, MOST_FUNCTIONS);
   if (steady.length === 0) return <p class="quiet">No function grows steadily.</p>;
@@ -21,12 +21,17 @@ function Rows({ growth: { seconds, perHour, rows }, unit }: { growth: Growth; un
           <span>
             <FunctionLink name={row.name} />
             {row.caller && <span class="change-note">called by {shortName(row.caller)}</span>}
+            {row.processes < processes && (
+              <span class="change-note">
+                in {row.processes} of {processes} processes
+              </span>
+            )}
           </span>
           <b class="numeric grew">{formatSigned(row.perHour, common)}/h</b>
         </li>
       ))}
       <li class="quiet">
-        <span>the whole process</span>
+        <span>{steady.some((row) => row.processes < processes) ? 'the mean process' : 'the whole process'}</span>
         <span class="numeric">{formatSigned(perHour, common)}/h</span>
       </li>
     </ul>

@@ -126,9 +126,10 @@ function describeCurrent({ data, error }: Loaded<Current>, open: readonly Regres
   if (!data.evaluatedAt) return ['Not judged yet', 'The first search for regressions is still to come.'];
   const age = now.value - data.evaluatedAt;
   const evaluated = age < MINUTE ? 'Evaluated just now.' : `Evaluated ${roughly(age)} ago.`;
-  const lacking = `Too little data for ${listServices(data.notJudgedNames, data.notJudged)}.`;
+  const lacking = `Too little data, or not analysed yet: ${listServices(data.notJudgedNames, data.notJudged)}.`;
   const note = data.notJudged > 0 ? `${evaluated} ${lacking}` : evaluated;
   if (open.length > 0) return [countEntries(open, 'open regression'), note];
+  if (data.judged === undefined) return ['No open regressions', note];
   if (data.judged === 0)
     return ['Not judged yet', data.notJudged > 0 ? note : `${evaluated} It found no service to judge.`];
   return [`No open regressions in ${countOf(data.judged, 'service')}`, note];

@@ -12,9 +12,10 @@ export interface Finding {
 }
 
 /** The verdict of a comparison in a few words. */
-export function findingOf({ verdict, concurrent, left, rows }: Comparison): Finding {
+export function findingOf({ verdict, isBeyondNoise, concurrent, left, rows }: Comparison): Finding {
   if (verdict === 'no-data') return { text: left.coverage === 0 ? 'no baseline' : 'nothing to compare', tone: 'quiet' };
   if (verdict === 'unchanged') {
+    if (isBeyondNoise) return { text: 'changed, but no single function explains it', tone: 'quiet' };
     return { text: rows.some(({ kind }) => kind === 'moved') ? 'code moved' : 'within usual variation', tone: 'quiet' };
   }
   if (verdict === 'changed') {

@@ -65,7 +65,8 @@ export function keepEarlierSideFirst() {
     if (!['diff', 'compare'].includes(location.value.page)) return;
     const { left, right } = readSides();
     const [before, after] = [left.resolved.range, right.resolved.range];
-    if (!before || !after || before.start <= after.start || !haveOneQuery(location.value.params)) return;
+    const isLater = before && after && before.start > after.start && before.end > after.end;
+    if (!isLater || !haveOneQuery(location.value.params)) return;
     const { from: leftFrom, until: leftUntil } = right.span;
     set({ ...left.span, leftFrom, leftUntil, rightFrom: null, rightUntil: null }, 'replace');
   });

@@ -49,7 +49,6 @@ pub(super) const RULES: [Rule; 10] = [
         signs: &[
             sign("crypto/tls", "clientHandshake"),
             sign("urllib3", "_ssl_wrap_socket_and_match_hostname ssl_wrap_socket"),
-            sign("ssl", "do_handshake"),
             sign("sun.security", "SSLSocketImpl.startHandshake"),
             sign("node", "node:_tls_wrap:TLSSocket._start node:_tls_wrap:connect"),
         ],

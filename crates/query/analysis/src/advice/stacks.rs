@@ -207,7 +207,7 @@ fn describe(rule: &'static Rule, parts: &[Part<'_>], share: f64) -> Waste {
         rule,
         function: largest(parts.iter().map(|part| (&part.place.function, part.value))).cloned().unwrap_or_default(),
         caller: largest(callers()).cloned(),
-        other_callers: BTreeSet::from_iter(callers().map(|(caller, _)| caller)).len().saturating_sub(1),
+        other_callers: BTreeSet::from_iter(parts.iter().map(|part| &part.place.caller)).len().saturating_sub(1),
         share,
     }
 }

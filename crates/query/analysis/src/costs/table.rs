@@ -32,6 +32,8 @@ pub(super) struct Table {
     own_totals: BTreeMap<String, BTreeMap<String, f64>>,
     /// Whether the kind of a row depends on `own_totals`.
     needs_libraries: bool,
+    /// The last library that was found not to need them. Most rows follow one of the same library.
+    checked_library: String,
 }
 
 impl RowChoice {
@@ -92,6 +94,7 @@ impl Table {
             own_code,
             own_totals: BTreeMap::new(),
             needs_libraries: false,
+            checked_library: String::new(),
         }
     }
 
@@ -161,7 +164,11 @@ impl Table {
         let kind = OwnCode { prefixes: &self.own_code, service: &part.service }.configured(row.library, row.kind);
         if kind == CodeKind::Own && self.choice.has_kinds() {
             match code {
-                CodeTable::Functions => self.needs_libraries = self.needs_libraries || may_be_foreign(row.library),
+                CodeTable::Functions if self.needs_libraries || row.library == self.checked_library => {}
+                CodeTable::Functions => {
+                    self.needs_libraries = may_be_foreign(row.library);
+                    row.library.clone_into(&mut self.checked_library);
+                }
                 CodeTable::Libraries => self.add_own_total(&part.service, row.library, row.amount.total * scale)?,
             }
         }

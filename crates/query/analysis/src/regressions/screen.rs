@@ -42,6 +42,13 @@ pub struct ScreenState {
     version_label: Option<String>,
 }
 
+impl ScreenState {
+    /// Returns whether the subject is a rate whose newest profiles have too few samples for an analysis.
+    pub fn lacks_samples(&self) -> bool {
+        self.screen.lacks_samples()
+    }
+}
+
 #[derive(Debug, Serialize, Deserialize)]
 pub enum ScreenOutcome {
     Advanced {

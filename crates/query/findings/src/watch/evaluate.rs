@@ -13,7 +13,7 @@ use flamestore_analysis::regressions::{
 };
 use flamestore_analysis::{Caller, Queriers};
 use flamestore_detect::{BASELINE_MS, Screen};
-use flamestore_model::{Completeness, Fault, FaultId, Missing, TenantId};
+use flamestore_model::{Completeness, Fault, FaultId, Missing, QuantityKind, TenantId};
 use flamestore_report::regressions::Regression;
 use flamestore_server::Context;
 use flamestore_tasks::Pacing;
@@ -171,17 +171,24 @@ impl<'a> Evaluation<'a> {
         Ok(())
     }
 
-    /// A service is judged if it has a finding, or if one of its profile types has a baseline.
+    /// A service is judged if it has a finding, or if one of its rates has a baseline and enough samples. A level counts only
+    /// for a service without rates, because it needs no samples.
     fn watched(
         &self,
         screens: &Screens,
         subjects: &BTreeMap<SubjectKey, Subject>,
         known: &[Tracked],
     ) -> WatchedServices {
-        let has_baseline =
-            |screened: &Screened| screened.judged_from_ms.is_some_and(|from_ms| from_ms <= self.until_ms);
+        let is_rate = |subject: &Subject| QuantityKind::of(&subject.profile_type) == QuantityKind::Rate;
+        let with_rates: BTreeSet<&str> = subjects.values().filter(|it| is_rate(it)).map(|it| &*it.service).collect();
         let mut judged: BTreeSet<&str> = known.iter().map(|tracked| &*tracked.regression.service).collect();
-        judged.extend(screens.iter().filter(|(_, screened)| has_baseline(screened)).map(|(key, _)| &*key.service));
+        for (key, subject) in subjects.iter().filter(|(key, it)| is_rate(it) || !with_rates.contains(&*key.service)) {
+            let is_judged = screens.get(key).is_some_and(|screened| {
+                screened.judged_from_ms.is_some_and(|from_ms| from_ms <= self.until_ms)
+                    && !screened.state.lacks_samples()
+            });
+            judged.extend(is_judged.then_some(&*subject.service));
+        }
         let all: BTreeSet<&str> = subjects.keys().map(|key| &*key.service).collect();
         let waiting: Vec<&str> = all.difference(&judged).copied().collect();
         WatchedServices {
