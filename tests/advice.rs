@@ -141,7 +141,8 @@ fn start_up_work_small_shares_and_short_data_give_no_advice() {
     push(&client, &past, "small", MINUTES, |_| "main.serve;main.check;regexp.MustCompile 300");
     push(&client, &past, "collects", MINUTES, |_| "runtime.gcBgMarkWorker;runtime.gcDrain 3000");
     push(&client, &past, "short", 0..5, |_| COMPILE);
-    push(&client, &past, "since", MINUTES, |minute| if minute >= 15 { COMPILE } else { "" });
+    push(&client, &past, "since", MINUTES, |minute| if minute >= 20 { COMPILE } else { "" });
+    push(&client, &past, "fixed", MINUTES, |minute| if minute < 20 { COMPILE } else { "" });
     let report = past.get(&client, "advice", MINUTES, "");
     assert_eq!(
         (items(&report).len(), rules_of(&report, "since")),

@@ -53,3 +53,15 @@ fn each_span_name_of_each_service_has_its_cost_its_change_and_its_slowest_spans(
     has(&follow(&client, &answer), &["900 ms", "handle"]);
     has(run(&server, &["spans", "--from", &from, "--until", &until]).text(), &["900 ms 525 ms", "10 ms <1 sample"]);
 }
+
+#[test]
+fn a_service_that_has_just_started_has_no_earlier_cost() {
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    for (service, minutes) in [("old", 0..8), ("young", 3..8)] {
+        minutes.for_each(|minute| push(&client, service, past.time_ms(minute), &[("GET /", 600)]));
+    }
+    let has_earlier = |service| past.get(&client, "endpoints", 4..8, service)["rows"][0]["earlier"].is_number();
+    assert_eq!(["old", "young"].map(has_earlier), [true, false]);
+}

@@ -48,3 +48,15 @@ fn a_restart_does_not_hide_a_leak() {
         assert!(status == 400 && text.contains(words), "{text}");
     }
 }
+
+#[test]
+fn a_process_that_runs_out_of_memory_every_40_minutes_has_a_finding() {
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    let stacks = |minute: i64| format!("main;load {}\nmain;leak {}", 100 * MIB, (minute % 40 + 1) * 10 * MIB);
+    past.push_each(&client, "loop.inuse_space", "", 0..120, stacks);
+    let report = past.get(&client, "regressions", 0..120, "loop");
+    let finding = &report["regressions"][0];
+    assert!(finding["kind"] == "growth" && finding["function"] == "leak", "{report}");
+}

@@ -154,8 +154,12 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     let compared = if needs_sums {
         let sums =
             |side: &Selection, name: &str| query::functions(client, side, Weights::Equal).map_err(|e| e.at(name));
-        let (left, right) = (sums(&left, "left")?, sums(&right, "right")?);
-        Compared::of(left, right)
+        // Sums include the end of their range, and a profile at that time belongs to the side that starts there.
+        let is_adjacent = left.range.until_ms == right.range.from_ms && left.range.from_ms < left.range.until_ms;
+        let range = Range { until_ms: left.range.until_ms - i64::from(is_adjacent), ..left.range };
+        let mut compared = Compared::of(sums(&Selection { range, ..left.clone() }, "left")?, sums(&right, "right")?);
+        compared.left.range = left.range;
+        compared
     } else {
         Compared { left, right, changes: Changes::default() }
     };

@@ -160,6 +160,7 @@ impl Session {
                 caller: if is_collection { self.allocator(&selector, &service.name, &ranges).await? } else { caller },
                 other_callers,
                 cost: share * service.cost.total,
+                cost_while_running: share * data.mean * unit_seconds,
                 share,
                 is_estimate: service.is_estimate || is_sampled,
                 remedy: rule.remedy.to_owned(),

@@ -1,5 +1,9 @@
 //! Handles `/api/v1/endpoints`: joins the costs of span names with their spans.
 
+use std::collections::BTreeMap;
+
+use flamestore_contract::Query;
+use flamestore_flamegraph::quantity::QuantityOptions;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Matcher, QueryText, Select, TimeRange};
 use flamestore_report::costs::CostRow;
@@ -9,11 +13,15 @@ use foldhash::HashMap;
 use serde::{Deserialize, Serialize};
 
 use crate::costs::CostsRequest;
+use crate::quantities::quantity_query;
+use crate::select::CheckedSelect;
 use crate::session::Session;
 use crate::types::TypesRequest;
 
 /// Maximum number of services that are read. The most expensive ones are.
 const MAX_SERVICES: usize = 50;
+/// A service has an earlier cost if it ran then for at least this part of the time that it runs now.
+const MIN_EARLIER_TIME: f64 = 0.9;
 /// The number of spans in a row.
 const SLOWEST: usize = 3;
 
@@ -52,11 +60,25 @@ impl Session {
             omitted_services: services.matched - services.rows.len(),
             ..EndpointReport::default()
         };
+        let CostsRequest { profile_type: wanted, selector, from_ms, until_ms, offset_ms, .. } = named;
+        let asked = self.limits.checked(from_ms, until_ms)?;
+        let moved_back = |ms: i64| asked.and_then(|range| self.limits.moved_back(range, offset_ms.saturating_add(ms)));
+        let range = moved_back(0);
+        let chosen = self.types(TypesRequest { wanted, selector: selector.clone(), range, shown: None }).await?;
+        report.profile_type = chosen.profile_type.to_string();
+        let all = CheckedSelect::new(chosen.profile_type.clone(), request.costs.selector.clone());
+        let all = CheckedSelect { type_parts: chosen.parts.clone(), ..all };
+        let running = self.running_seconds(&all, range, &services.rows).await?;
+        let running_earlier = self.running_seconds(&all, moved_back(compare_ms), &services.rows).await?;
+
         for CostRow { name: service, .. } in &services.rows {
             // One row has the samples without a span.
             let of_service = request.costs_by(SPAN_NAME, Matcher::equal(SERVICE_NAME, service), limit + 1);
             let names = self.costs(CostsRequest { compare_ms: Some(compare_ms), ..of_service }).await?;
-            let has_earlier = names.earlier_total.is_some_and(|total| total > 0.0);
+            let seconds = |of: &BTreeMap<String, f64>| of.get(service).copied().unwrap_or(0.0);
+            // Otherwise a service that has just started would seem to have grown.
+            let has_earlier = names.earlier_total.is_some_and(|total| total > 0.0)
+                && seconds(&running_earlier) >= MIN_EARLIER_TIME * seconds(&running);
             report.matched += names.matched - names.rows.iter().filter(|row| row.name.is_empty()).count();
             report.rows.extend(names.rows.into_iter().filter(|row| !row.name.is_empty()).map(|row| EndpointRow {
                 service: service.clone(),
@@ -70,15 +92,27 @@ impl Session {
             report.rows.truncate(limit);
         }
 
-        let CostsRequest { profile_type: wanted, selector, from_ms, until_ms, offset_ms, .. } = named;
-        let range = self.limits.checked(from_ms, until_ms)?.and_then(|range| self.limits.moved_back(range, offset_ms));
-        let chosen = self.types(TypesRequest { wanted, selector: selector.clone(), range, shown: None }).await?;
-        report.profile_type = chosen.profile_type.to_string();
         let everything = Select::everything(range.unwrap_or(TimeRange::EMPTY));
         let select =
             Select { selector, profile_type: Some(chosen.profile_type), type_parts: chosen.parts, ..everything };
         add_spans(&mut report.rows, self.spans_by_name(select, SLOWEST).await?);
         Ok(report)
+    }
+
+    /// Returns the time in which each of some services ran.
+    async fn running_seconds(
+        &self,
+        all: &CheckedSelect,
+        range: Option<TimeRange>,
+        services: &[CostRow],
+    ) -> Result<BTreeMap<String, f64>, Fault> {
+        let Some(range) = range.filter(|_| !services.is_empty()) else { return Ok(BTreeMap::new()) };
+        let mut wanted = all.clone();
+        wanted.selector.matchers.push(Matcher::any_of(SERVICE_NAME, services.iter().map(|row| &*row.name))?);
+        let options = QuantityOptions { group_by: vec![SERVICE_NAME.to_owned()], ..QuantityOptions::default() };
+        let sum =
+            self.read(Query::Quantities(quantity_query(&wanted, range, Some(range), options))).await?.quantities()?;
+        Ok(sum.value.covered_by(SERVICE_NAME).into_iter().map(|(service, time)| (service, time.seconds())).collect())
     }
 }
 

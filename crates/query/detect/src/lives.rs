@@ -2,7 +2,7 @@
 
 use crate::fleet::Fleet;
 use crate::history::{History, HistoryScope};
-use crate::restarts::restarts;
+use crate::restarts::{crashes, restarts};
 use crate::{HOUR, MINUTE};
 
 /// A shorter life cannot tell a leak from warming up.
@@ -68,7 +68,12 @@ pub(crate) async fn previous<H: History>(history: &H, fleet: &Fleet, life: &Life
 async fn split<H: History>(history: &H, run: usize, scope: HistoryScope, min_life: i64) -> Result<Vec<Life>, H::Error> {
     let Some(timeline) = Fleet::read(history, &scope).await? else { return Ok(Vec::new()) };
     let timeline = std::sync::Arc::new(timeline);
-    let limits = [vec![scope.from_ms], restarts(&timeline.whole.points, timeline.step), vec![scope.until_ms]].concat();
+    let points = &timeline.whole.points;
+    let mut limits = [vec![scope.from_ms], restarts(points, timeline.step), vec![scope.until_ms]].concat();
+    if min_life == MIN_FAST_LIFE {
+        limits.extend(crashes(points, min_life));
+        limits.sort_unstable();
+    }
     let life = |part: &[i64]| {
         // The time of a restart is not exact.
         let until_ms = if part[1] < scope.until_ms { part[1] - (2 * timeline.step).max(5 * MINUTE) } else { part[1] };

@@ -68,6 +68,20 @@ pub(crate) fn sudden_falls(points: &[LoadPoint]) -> Vec<i64> {
     (1..levels.len()).filter(is_fall).map(|at| points[at].time_ms).collect()
 }
 
+/// Returns the sudden falls to less than half that are at least `min_life` apart. They are the restarts of a process that runs out
+/// of memory too often for [`restarts`].
+pub(crate) fn crashes(points: &[LoadPoint], min_life: i64) -> Vec<i64> {
+    let level = |point: &LoadPoint| point.value / point.instances;
+    let halves = |time_ms: &i64| {
+        let at = points.partition_point(|point| point.time_ms < *time_ms);
+        // The point of the fall can have both processes.
+        level(&points[(at + 1).min(points.len() - 1)]) < level(&points[at - 1]) / 2.0
+    };
+    let deep: Vec<i64> = sudden_falls(points).into_iter().filter(halves).collect();
+    let is_alone = |time_ms: &i64| deep.iter().all(|other| other == time_ms || (other - time_ms).abs() >= min_life);
+    deep.iter().copied().filter(is_alone).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

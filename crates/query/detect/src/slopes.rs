@@ -23,6 +23,8 @@ const MAX_PROCESSES: usize = 8;
 /// The number of times at which a process is read, and the minimum.
 const CELLS: usize = 8;
 const MIN_CELLS: usize = 4;
+/// The end of a long range that is read again if the whole shows no growth.
+const RECENT_MS: i64 = 6 * HOUR;
 /// Further functions count as one.
 const MAX_FUNCTIONS: usize = 10_000;
 /// A line through a steady growth explains this part of its variance. It explains at most 0.8 of a single step.
@@ -77,6 +79,8 @@ struct Fits {
 struct Process {
     cells: Vec<HistoryScope>,
     loads: Vec<Load>,
+    /// It starts with a fall of the level, which is only taken for a restart.
+    follows_fall: bool,
 }
 
 impl Process {
@@ -87,6 +91,17 @@ impl Process {
 
 /// Returns all rows, and no profile type.
 pub async fn slopes<H: History>(history: &H, from_ms: i64, until_ms: i64) -> Result<GrowthReport, H::Error> {
+    let has_growth = |report: &GrowthReport| report.rows.iter().any(|row| row.is_steady);
+    let whole = slopes_within(history, from_ms, until_ms).await?;
+    if has_growth(&whole) || until_ms - from_ms < 2 * RECENT_MS {
+        return Ok(whole);
+    }
+    // The steps of a long timeline hide frequent restarts.
+    let recent = slopes_within(history, until_ms - RECENT_MS, until_ms).await?;
+    Ok(if has_growth(&recent) { recent } else { whole })
+}
+
+async fn slopes_within<H: History>(history: &H, from_ms: i64, until_ms: i64) -> Result<GrowthReport, H::Error> {
     let processes = processes(history, HistoryScope::all(from_ms, until_ms)).await?;
     let Some(latest) = processes.last().and_then(|process| process.cells.last()) else {
         return Ok(GrowthReport::default());
@@ -151,6 +166,7 @@ pub async fn slopes<H: History>(history: &H, from_ms: i64, until_ms: i64) -> Res
     });
     Ok(GrowthReport {
         processes: processes.len(),
+        assumed_restarts: processes.iter().filter(|process| process.follows_fall).count(),
         seconds: processes.iter().map(Process::covered_ms).sum::<f64>() / 1e3,
         per_hour,
         matched: rows.len(),
@@ -183,7 +199,8 @@ async fn processes<H: History>(history: &H, whole: HistoryScope) -> Result<Vec<P
             // The points beside a restart can have both processes.
             let from_ms = if at == 0 { *start_ms } else { start_ms + step };
             let until_ms = starts.get(at + 1).map_or(timeline.whole.until_ms, |next_ms| next_ms - step);
-            processes.extend(process(&timeline, &instance.during(from_ms, until_ms), step));
+            let found = process(&timeline, &instance.during(from_ms, until_ms), step);
+            processes.extend(found.map(|process| Process { follows_fall: at > 0, ..process }));
         }
     }
     processes.sort_by(|a, b| b.covered_ms().total_cmp(&a.covered_ms()));
@@ -205,7 +222,7 @@ fn process(timeline: &Fleet, scope: &HistoryScope, step: i64) -> Option<Process>
     let steps = scope.length() / step;
     let count = steps.min(CELLS as i64);
     let limit = |n: i64| scope.from_ms + steps * n / count * step;
-    let mut process = Process { cells: Vec::new(), loads: Vec::new() };
+    let mut process = Process { cells: Vec::new(), loads: Vec::new(), follows_fall: false };
     for cell in (0..count).map(|n| scope.during(limit(n), limit(n + 1))) {
         let load = timeline.load(&timeline.whole, cell.from_ms, cell.until_ms);
         if load.per_instance() > 0.0 {

@@ -37,8 +37,10 @@ pub struct Advice {
     pub caller: Option<String>,
     /// The number of further callers that `cost` includes. Each has too little for an item of its own.
     pub other_callers: usize,
-    /// The cores of all instances.
+    /// The cores of all instances, as a mean over the range.
     pub cost: f64,
+    /// The same over the time in which the service ran, as in a flame graph.
+    pub cost_while_running: f64,
     /// The part of the CPU time of the service.
     pub share: f64,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -11,6 +11,8 @@ pub struct GrowthReport {
     /// The number of processes that were read, and their time together. A restart begins another process.
     pub processes: usize,
     pub seconds: f64,
+    /// The number of these processes that start with a fall of the level. A cache that is emptied looks the same.
+    pub assumed_restarts: usize,
     pub per_hour: f64,
     /// The number of rows before the limit.
     pub matched: usize,

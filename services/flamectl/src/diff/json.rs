@@ -76,7 +76,7 @@ mod tests {
         let conditions = [Condition::parse("* self>20pp").unwrap(), Condition::parse("total>50%").unwrap()];
         let verdicts = judge(&conditions, &compared.changes, Ok(&report()), compared.measure()).unwrap();
         let mut out = Vec::new();
-        write(&mut out, &compared, None, &verdicts).unwrap();
+        write(&mut out, &compared, None, &verdicts, false).unwrap();
         golden::check("diff.json", &String::from_utf8(out).unwrap());
     }
 }

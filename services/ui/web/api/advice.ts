@@ -17,6 +17,8 @@ export interface AdviceItem {
   /** The cores of all instances, and their part of the service. */
   cost: number;
   share: number;
+  /** The mean over the time in which the service ran. */
+  costWhileRunning: number;
   isEstimate: boolean;
   /** The parameters with which Explore shows its stacks. */
   stacks: URLSearchParams;
@@ -49,6 +51,7 @@ function readItem(value: unknown): AdviceItem {
     otherCallers: number(item.otherCallers),
     cost: number(item.cost),
     share: number(item.share),
+    costWhileRunning: number(item.costWhileRunning),
     isEstimate: item.isEstimate === true,
     stacks: new URLSearchParams(string(item.link).replace(/^[^?]*/, '')),
   };

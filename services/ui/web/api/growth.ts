@@ -22,6 +22,8 @@ export interface Growth {
   /** The time of all processes that were read; 0 if there is too little data. */
   seconds: number;
   processes: number;
+  /** The number of processes that start with a fall of the level. */
+  assumedRestarts: number;
   perHour: number;
   /** The largest growth is first. */
   rows: GrowthRow[];
@@ -53,6 +55,7 @@ export async function loadGrowth(
   return {
     seconds: number(answer.seconds),
     processes: number(answer.processes),
+    assumedRestarts: number(answer.assumedRestarts),
     perHour: number(answer.perHour),
     rows: list(answer.rows, readRow),
   };

@@ -135,10 +135,12 @@ export function NoAdvice({ of: { data, error, loading } }: { of: Loaded<Advice> 
 export function ServiceAdvice({ of, withService }: { of: Loaded<Advice>; withService: boolean }) {
   if (of.error) return <NoAdvice of={of} />;
   if (!of.data?.items.length) return null;
+  // The graph beside it has means over the time in which the selection ran.
+  const items = of.data.items.map((item) => (withService ? item : { ...item, cost: item.costWhileRunning }));
   return (
     <section class="brief" aria-label="Advice">
       <h3>Advice</h3>
-      <Items items={of.data.items} withService={withService} />
+      <Items items={items} withService={withService} />
     </section>
   );
 }

@@ -12,7 +12,10 @@ const MOST_FUNCTIONS = 5;
 function Rows({ growth: { seconds, processes, perHour, rows }, unit }: { growth: Growth; unit: Unit }) {
   if (seconds === 0) return <p class="quiet">No process ran long enough in this range to tell.</p>;
   const steady = rows.filter((row) => row.isSteady && row.perHour > 0).slice(0, MOST_FUNCTIONS);
-  if (steady.length === 0) return <p class="quiet">No function grows steadily.</p>;
+  if (steady.length === 0) {
+    const read = processes === 1 ? 'the process that was' : `the ${processes} processes that were`;
+    return <p class="quiet">No function grows steadily in {read} read.</p>;
+  }
   const common = columnUnit(unit, [perHour, ...steady.map((row) => row.perHour)]);
   return (
     <ul>
@@ -52,6 +55,9 @@ export function GrowthByFunction({ selection, unit }: { selection: Selection; un
         Growth <span class="quiet">within each process, without restarts</span>
       </h3>
       <Answer of={growth}>{(data) => <Rows growth={data} unit={unit} />}</Answer>
+      {growth.data && growth.data.assumedRestarts > 0 && growth.data.rows.some((row) => row.isSteady) && (
+        <p class="quiet">Sudden falls count as restarts. If the program empties a cache, this is no leak.</p>
+      )}
     </section>
   );
 }

@@ -10,8 +10,9 @@ use super::rules::{GARBAGE_COLLECTION, RULES, Rule, STACK_TRACE, is_start_up, is
 /// A slice with less CPU time shows nothing, and fewer slices cannot tell start-up from lasting work.
 const MIN_SLICE_SECONDS: f64 = 0.2;
 const MIN_SLICES: usize = 3;
-/// Waste lasts if this part of the slices has at least half of the minimum share of its rule, or if the last
-/// [`MIN_SLICES`] have.
+/// Waste lasts if all of this many last slices have at least half of the minimum share of its rule. If only some of them
+/// have, it needs [`MIN_LASTING`] of all slices.
+const LAST_SLICES: usize = 2;
 const MIN_LASTING: f64 = 0.66;
 /// Less waste may be a few samples by chance.
 const MIN_WASTE_SECONDS: f64 = 0.5;
@@ -175,7 +176,8 @@ pub(super) fn lasting_waste(all: &[Slice], unit_seconds: f64) -> Option<Vec<Wast
                 of_slice >= rule.min_value(slices[*at].total, slices[*at].without_code) / 2.0
             };
             let is_frequent = (0..slices.len()).filter(has_it).count() as f64 >= MIN_LASTING * slices.len() as f64;
-            let lasts = is_frequent || (slices.len() - MIN_SLICES..slices.len()).all(|at| has_it(&at));
+            let recent = (slices.len() - LAST_SLICES..slices.len()).filter(has_it).count();
+            let lasts = recent == LAST_SLICES || (recent > 0 && is_frequent);
             (lasts && sum >= min_value && sum * unit_seconds >= MIN_WASTE_SECONDS)
                 .then(|| describe(rule, parts, sum / total))
         };
