@@ -1,7 +1,8 @@
 //! Tests stored summaries of each version, with the first split blocks and brief index.
 //!
 //! Each version in `tests/golden/summaries` has the same two hours of four services. They use 1, 2, 3 and 4 cores in a
-//! function of their own, and half a core each in `gc`. In `1-only`, version 0.3.0 has deleted the profiles.
+//! function of their own, and half a core each in `gc`. In `1-only`, version 0.3.0 has deleted the profiles. In `3`, each
+//! service runs in two zones, and the block is not split.
 
 use std::path::Path;
 
@@ -58,8 +59,17 @@ fn functions() -> Value {
 }
 
 #[test]
-fn a_cluster_reads_whole_hours_from_summaries_and_the_rest_from_split_blocks() {
-    let bucket = bucket("2");
+fn a_cluster_reads_whole_hours_from_summaries_and_the_rest_from_blocks() {
+    assert_eq!(blocks_of_whole_hours_in_a_cluster("3"), 0);
+}
+
+#[test]
+fn a_cluster_reads_split_blocks_in_place_of_summaries_of_an_earlier_version() {
+    assert!(blocks_of_whole_hours_in_a_cluster("2") > 0);
+}
+
+fn blocks_of_whole_hours_in_a_cluster(version: &str) -> u64 {
+    let bucket = bucket(version);
     let mut members = Vec::new();
     for (name, roles) in [("a", "store-gateway"), ("b", "store-gateway"), ("c", "querier,query-frontend")] {
         members.push(Member::start(name, roles, &flags(&bucket, &[]), &members));
@@ -68,8 +78,10 @@ fn a_cluster_reads_whole_hours_from_summaries_and_the_rest_from_split_blocks() {
     let (rows, blocks) = until("complete costs", || costs(&client, "function", START + 1800));
     assert!(rows == functions() && blocks > 0, "{rows} from {blocks} blocks");
     assert_eq!(costs(&client, "function", START + 3600).unwrap().0, functions());
-    assert_eq!(costs(&client, "team", START).unwrap(), (json!([["t0", 7000], ["t1", 5000]]), 0));
     assert_eq!(client.cpu("{service_name=\"shop\"}", START, END).total, 7200 * 3_500_000_000);
+    let (rows, blocks) = costs(&client, "team", START).unwrap();
+    assert_eq!(rows, json!([["t0", 7000], ["t1", 5000]]));
+    blocks
 }
 
 fn start(bucket: &TempDir, more: &[&str]) -> Server {
@@ -77,20 +89,22 @@ fn start(bucket: &TempDir, more: &[&str]) -> Server {
 }
 
 #[test]
-fn summaries_of_version_1_are_written_again_from_their_profiles() {
-    let bucket = bucket("1");
-    let server = start(&bucket, &[KEEP_SUMMARIES]);
-    until("costs from summaries alone", || {
-        let (rows, blocks) = costs(&server.client(), "function", START)?;
-        assert_eq!(rows, functions());
-        (blocks == 0).then_some(()).ok_or_else(|| format!("{blocks} blocks were read"))
-    });
-    server.wait_for_log("summary written");
+fn summaries_of_earlier_versions_are_written_again_from_their_profiles() {
+    for version in ["1", "2"] {
+        let bucket = bucket(version);
+        let server = start(&bucket, &[KEEP_SUMMARIES]);
+        until("costs from summaries alone", || {
+            let (rows, blocks) = costs(&server.client(), "function", START)?;
+            assert_eq!(rows, functions());
+            (blocks == 0).then_some(()).ok_or_else(|| format!("{blocks} blocks were read"))
+        });
+        server.wait_for_log("summary written");
+    }
 }
 
 #[test]
 fn costs_remain_after_the_profiles_have_expired() {
-    for version in ["1-only", "1", "2"] {
+    for version in ["1-only", "1", "2", "3"] {
         let bucket = bucket(version);
         let server = start(&bucket, &[EXPIRE, KEEP_SUMMARIES, "-compactor.cleanup-interval=200ms"]);
         if version != "1-only" {
@@ -98,6 +112,9 @@ fn costs_remain_after_the_profiles_have_expired() {
         }
         assert_eq!(costs(&server.client(), "function", START + 1800).unwrap().0, functions());
         assert_samples_have_expired(&server.client());
+        if version == "3" {
+            assert_eq!(costs(&server.client(), "zone", START).unwrap().0, json!([["a", 6000], ["b", 6000]]));
+        }
     }
 }
 
@@ -156,7 +173,7 @@ fn damaged_and_missing_summaries_fail_the_verification() {
 pub(super) fn run_recipes(engine: &str) -> Value {
     let (root, mut script) = (Path::new(env!("CARGO_MANIFEST_DIR")), python("summaries.py"));
     script.env("SPARK_LOCAL_IP", "127.0.0.1").arg(engine).arg(root.join("../docs/reference/summary-format.md"));
-    let found = answer(script.arg(root.join("golden/summaries/2/anonymous")));
+    let found = answer(script.arg(root.join("golden/summaries/3/anonymous")));
     assert_eq!(found[0][0], json!(["users.work", "users", 4 * 7_200_000_000_000_i64, 4 * 7_200_000_000_000_i64]));
     found
 }
