@@ -108,7 +108,7 @@ fn ends_that_would_take_long_are_estimated_and_marked_if_the_client_allows_it() 
         for service in 0..101 {
             let spin = busy(&world, service, 80, "spin", if service < 32 { 1200 } else { 600 }, 0);
             let series = profile(&world, service, 0, at(80), MEMORY).series;
-            push(&world, vec![spin, PushedProfile { series, ..busy(&world, service, 80, "large", 1, 7) }]).await;
+            push(&world, vec![spin, PushedProfile { series, ..busy(&world, service, 80, "large", 1, 2) }]).await;
         }
 
         let request = CostsRequest { may_estimate: true, limit: 2, ..costs("{}", at(30), at(90)) };

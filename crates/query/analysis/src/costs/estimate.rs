@@ -10,7 +10,7 @@ use crate::summaries::narrowed;
 use crate::summaries::plan::Plan;
 
 /// Stacks with this many bytes of symbols are read in a few seconds.
-const MAX_EXACT_SYMBOL_BYTES: u64 = 32 << 20;
+const MAX_EXACT_SYMBOL_BYTES: u64 = 8 << 20;
 /// The number of services whose stacks are read even so.
 const LARGEST_SERVICES: usize = 32;
 
