@@ -37,7 +37,8 @@ fn goldens() -> Vec<Golden> {
 }
 
 /// Limits that do not change a response, with the reason or the test for them.
-const WITHOUT_ANSWER: [(&str, &str); 19] = [
+const WITHOUT_ANSWER: [(&str, &str); 20] = [
+    ("align_series_steps", "services/compactor: only the times of the points change"),
     ("debug_info_retention_period", "crates/storage/debuginfo: unused files expire"),
     ("max_debug_info_files", "debuginfo.rs: needs an ELF file"),
     ("max_debug_info_size_bytes", "debuginfo.rs: needs an ELF file"),

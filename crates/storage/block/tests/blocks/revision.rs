@@ -20,24 +20,24 @@ fn checksums() -> Vec<(String, u32)> {
 fn another_revision_is_due_when_the_bytes_change() {
     let checksums: Vec<(String, u32)> = checksums();
     let said: Vec<(&str, u32)> = checksums.iter().map(|(path, crc)| (path.as_str(), *crc)).collect();
-    let of_revision_6 = [
-        ("series.parquet", 169914327),
-        ("profiles.parquet", 4223076940),
-        ("samples.parquet", 2763045373),
-        ("stacktraces.parquet", 838896913),
-        ("fn_tree.parquet", 3696170643),
-        ("locations.parquet", 2436544047),
-        ("functions.parquet", 748915070),
-        ("rollup_tree.parquet", 423283984),
-        ("rollup_tree_samples.parquet", 2351304866),
-        ("rollup_block.parquet", 1108435738),
-        ("rollup_block_samples.parquet", 2830586008),
-        ("rollup_1h.parquet", 148561514),
-        ("rollup_1h_samples.parquet", 3493926399),
+    let of_revision_7 = [
+        ("series.parquet", 1721209137),
+        ("profiles.parquet", 3790709093),
+        ("samples.parquet", 4072359406),
+        ("stacktraces.parquet", 3466011125),
+        ("fn_tree.parquet", 1633194769),
+        ("locations.parquet", 2946093464),
+        ("functions.parquet", 2311388376),
+        ("rollup_tree.parquet", 1808379366),
+        ("rollup_tree_samples.parquet", 963594655),
+        ("rollup_block.parquet", 820118508),
+        ("rollup_block_samples.parquet", 3912251536),
+        ("rollup_1h.parquet", 2049556124),
+        ("rollup_1h_samples.parquet", 860618508),
     ];
     assert_eq!(
         (REVISION, said.as_slice()),
-        (6, of_revision_6.as_slice()),
+        (7, of_revision_7.as_slice()),
         "the same rows are encoded differently: increase REVISION in layout.rs and update the checksums here"
     );
 }
