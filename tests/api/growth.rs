@@ -50,6 +50,18 @@ fn a_restart_does_not_hide_a_leak() {
 }
 
 #[test]
+fn instances_that_are_not_read_are_counted() {
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    for pod in 0..12 {
+        past.push_each(&client, "wide.inuse_space", &format!("pod=p{pod}"), 0..30, |_| format!("main;load {MIB}"));
+    }
+    let report = past.get(&client, "growth", 0..30, "wide");
+    assert!(report["processes"] == 8 && report["unreadInstances"] == 4, "{report}");
+}
+
+#[test]
 fn a_process_that_runs_out_of_memory_every_40_minutes_has_a_finding() {
     let server = Server::start(&FLAGS);
     let client = server.client();

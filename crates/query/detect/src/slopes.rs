@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use flamestore_flamegraph::Tree;
 use flamestore_flamegraph::tree::OTHER;
 use flamestore_report::growth::{GrowthReport, GrowthRow};
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
 
 use crate::fleet::{Fleet, Load};
 use crate::history::{History, HistoryScope};
@@ -102,7 +102,7 @@ pub async fn slopes<H: History>(history: &H, from_ms: i64, until_ms: i64) -> Res
 }
 
 async fn slopes_within<H: History>(history: &H, from_ms: i64, until_ms: i64) -> Result<GrowthReport, H::Error> {
-    let processes = processes(history, HistoryScope::all(from_ms, until_ms)).await?;
+    let (processes, unread_instances) = processes(history, HistoryScope::all(from_ms, until_ms)).await?;
     let Some(latest) = processes.last().and_then(|process| process.cells.last()) else {
         return Ok(GrowthReport::default());
     };
@@ -167,6 +167,7 @@ async fn slopes_within<H: History>(history: &H, from_ms: i64, until_ms: i64) -> 
     Ok(GrowthReport {
         processes: processes.len(),
         assumed_restarts: processes.iter().filter(|process| process.follows_fall).count(),
+        unread_instances,
         seconds: processes.iter().map(Process::covered_ms).sum::<f64>() / 1e3,
         per_hour,
         matched: rows.len(),
@@ -175,9 +176,10 @@ async fn slopes_within<H: History>(history: &H, from_ms: i64, until_ms: i64) -> 
     })
 }
 
-/// Returns the processes to read, by their end.
-async fn processes<H: History>(history: &H, whole: HistoryScope) -> Result<Vec<Process>, H::Error> {
+/// Returns the processes to read, by their end, and the number of instances that have none of them.
+async fn processes<H: History>(history: &H, whole: HistoryScope) -> Result<(Vec<Process>, usize), H::Error> {
     let mut spans = history.instances(std::slice::from_ref(&whole)).await?.concat();
+    let all_instances = spans.len();
     spans.sort_by_key(|span| (Reverse(span.last_ms - span.first_ms), span.name.clone()));
     keep_some(&mut spans, MAX_INSTANCES, |span| span.first_ms);
     let named = spans.into_iter().map(|span| HistoryScope { instance: Some(span.name), ..whole.clone() });
@@ -206,7 +208,9 @@ async fn processes<H: History>(history: &H, whole: HistoryScope) -> Result<Vec<P
     processes.sort_by(|a, b| b.covered_ms().total_cmp(&a.covered_ms()));
     keep_some(&mut processes, MAX_PROCESSES, |process| process.cells[0].from_ms);
     processes.sort_by_key(|process| process.cells.last().map(|cell| cell.until_ms));
-    Ok(processes)
+    let read: HashSet<_> = processes.iter().filter_map(|process| process.cells[0].instance.as_ref()).collect();
+    let unread_instances = all_instances - read.len();
+    Ok((processes, unread_instances))
 }
 
 /// Keeps the first half of `count` items, and the newest of the others.

@@ -13,6 +13,8 @@ pub struct GrowthReport {
     pub seconds: f64,
     /// The number of these processes that start with a fall of the level. A cache that is emptied looks the same.
     pub assumed_restarts: usize,
+    /// The number of instances in the range of which no process was read. A leak in only these is not seen.
+    pub unread_instances: usize,
     pub per_hour: f64,
     /// The number of rows before the limit.
     pub matched: usize,

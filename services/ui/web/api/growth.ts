@@ -24,6 +24,8 @@ export interface Growth {
   processes: number;
   /** The number of processes that start with a fall of the level. */
   assumedRestarts: number;
+  /** The number of instances of which no process was read. */
+  unreadInstances: number;
   perHour: number;
   /** The largest growth is first. */
   rows: GrowthRow[];
@@ -56,6 +58,7 @@ export async function loadGrowth(
     seconds: number(answer.seconds),
     processes: number(answer.processes),
     assumedRestarts: number(answer.assumedRestarts),
+    unreadInstances: number(answer.unreadInstances),
     perHour: number(answer.perHour),
     rows: list(answer.rows, readRow),
   };

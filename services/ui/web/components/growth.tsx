@@ -58,6 +58,11 @@ export function GrowthByFunction({ selection, unit }: { selection: Selection; un
       {growth.data && growth.data.assumedRestarts > 0 && growth.data.rows.some((row) => row.isSteady) && (
         <p class="quiet">Sudden falls count as restarts. If the program empties a cache, this is no leak.</p>
       )}
+      {growth.data && growth.data.unreadInstances > 0 && (
+        <p class="quiet">
+          Instances that were not read: {growth.data.unreadInstances}. To check one, select it by its label.
+        </p>
+      )}
     </section>
   );
 }
