@@ -51,7 +51,7 @@ enum Role {
     Waste { rule: usize, name: usize },
 }
 
-/// What the frames of a stack have shown so far.
+/// The state of a walk along a stack, from its root to the current frame.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Path {
     is_start_up: bool,

@@ -12,7 +12,7 @@ use foldhash::{HashMap, HashSet};
 
 use super::plan::{Choice, ChosenSection, Content, Needs};
 
-/// What a plan asks of each of its summaries.
+/// The criteria by which a plan selects the sections of each summary.
 pub(super) struct Question {
     needs: Needs,
     /// It also selects the profile type.
@@ -21,7 +21,7 @@ pub(super) struct Question {
     skipped: HashMap<TimeRange, BTreeSet<String>>,
 }
 
-/// What one summary answers.
+/// The sections and labels that one summary contributes, and the services that it misses.
 #[derive(Default)]
 pub(super) struct Selection {
     pub(super) services: Vec<ChosenSection>,
